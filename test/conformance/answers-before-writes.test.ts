@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { dnsEndpointType, gslbType } from "@meridian/gslb";
 import { ingressType, invalid, type ResourceType } from "@meridian/kube";
-import { addressesOf, host, name, ReferenceFleet } from "./reference-fleet.ts";
-import { ingressRules, ReferenceWorld, zone } from "./reference-world.ts";
+import { addressesOf, host, name, ReferenceFleet } from "./fleet-fixture.ts";
+import { ingressRules, ReferenceWorld, zone } from "./cluster-fixture.ts";
 
 // The operator updates DNS answers first and writes to the API server afterwards. See
 // docs/adr/0022-answer-before-writing.md.

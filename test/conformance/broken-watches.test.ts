@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Informer } from "@meridian/controller";
 import type { ConfigMap } from "@meridian/kube";
-import { ApiWorld, everything } from "./api-world.ts";
+import { ApiWorld, everything } from "./api-fixture.ts";
 
 /** A common watch failure, played between Meridian's API server and informer. */
 interface Story {

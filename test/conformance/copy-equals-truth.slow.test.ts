@@ -5,8 +5,8 @@ import type { CutKind } from "@meridian/controller/testing";
 import type { ConfigMap } from "@meridian/kube";
 import type { CrashKind } from "@meridian/runtime/sim";
 import fc from "fast-check";
-import { ApiWorld, everything } from "./api-world.ts";
-import type { RecordedObject } from "./truth-recorder.ts";
+import { ApiWorld, everything } from "./api-fixture.ts";
+import type { RecordedObject } from "./store-recorder.ts";
 
 const runs = Number(process.env["MERIDIAN_RUNS"] ?? 60);
 const seed = Number(process.env["MERIDIAN_SEED"] ?? 20_261_130);

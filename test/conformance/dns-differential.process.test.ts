@@ -10,7 +10,7 @@ import { Simulation } from "@meridian/runtime/sim";
 import { handWritten, occluded, randomZone, type DifferentialZone } from "./differential-zones.ts";
 import { datapaths } from "./datapath.ts";
 import { missingReferenceServers } from "./reference-servers.ts";
-import { ServedBeside } from "./served-beside.ts";
+import { ServedBeside } from "./compared-servers.ts";
 
 // `meridian dns`, BIND, NSD and Knot serve the same zones. Where BIND and NSD agree, Meridian must give the same
 // answer. Where they differ, the difference must be listed with a reason.

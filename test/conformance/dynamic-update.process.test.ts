@@ -8,7 +8,7 @@ import { DnsClient } from "@meridian/dns";
 import { silentLogger, type Clock, type Runtime } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
 import { datapaths, type Datapath } from "./datapath.ts";
-import { keyText, startUpdatedServer, type UpdatedServer } from "./update-world.ts";
+import { keyText, startUpdatedServer, type UpdatedServer } from "./update-servers.ts";
 
 let folder: string;
 let runtime: Runtime;

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import type { Edns, Message } from "@meridian/dns";
 import { configMapType } from "@meridian/kube";
-import { ask as askAt, plainEdns, reply, said as saidAt, type Asking } from "./cluster-asking.ts";
-import { ReferenceWorld, zone } from "./reference-world.ts";
+import { ask as askAt, plainEdns, reply, said as saidAt, type Asking } from "./cluster-queries.ts";
+import { ReferenceWorld, zone } from "./cluster-fixture.ts";
 
 // Regression tests for problems that users of other DNS servers reported, sent as raw messages to a complete cluster.
 

@@ -11,8 +11,8 @@ import {
   type Condition,
   type KubeObject,
 } from "@meridian/kube";
-import { addressesOf, host, name, ReferenceFleet } from "./reference-fleet.ts";
-import { ingressRules, zone } from "./reference-world.ts";
+import { addressesOf, host, name, ReferenceFleet } from "./fleet-fixture.ts";
+import { ingressRules, zone } from "./cluster-fixture.ts";
 
 // Regression tests for problems that users of other load balancers reported, checked at every DNS server of a fleet.
 

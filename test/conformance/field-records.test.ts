@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { parseMessage, ZoneTransferClient } from "@meridian/dns";
 import { dnsEndpointType } from "@meridian/gslb";
-import { ask, plainEdns, reply, said } from "./cluster-asking.ts";
-import { ReferenceWorld, zone } from "./reference-world.ts";
+import { ask, plainEdns, reply, said } from "./cluster-queries.ts";
+import { ReferenceWorld, zone } from "./cluster-fixture.ts";
 
 // Regression tests for record problems that users of CoreDNS and its plugin reported, set up with DNSEndpoints.
 

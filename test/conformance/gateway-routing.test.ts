@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { gslbType } from "@meridian/gslb";
 import { namespaceType } from "@meridian/kube";
-import { foreignType, ReferenceWorld, zone } from "./reference-world.ts";
+import { foreignType, ReferenceWorld, zone } from "./cluster-fixture.ts";
 import {
   assertOutcome,
   assumeHealthy,
@@ -16,7 +16,7 @@ import {
   served,
   unverifiable,
   type Outcome,
-} from "./routing-world.ts";
+} from "./routing-helpers.ts";
 
 // Tests when the host of a Gateway API route counts as served, in a complete cluster.
 

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { dnsEndpointType, gslbType } from "@meridian/gslb";
 import { configMapType, findCondition, ingressType } from "@meridian/kube";
-import { ingressRules, ReferenceWorld } from "./reference-world.ts";
-import { assertOutcome, createBackends, hostOf, refTo, served } from "./routing-world.ts";
+import { ingressRules, ReferenceWorld } from "./cluster-fixture.ts";
+import { assertOutcome, createBackends, hostOf, refTo, served } from "./routing-helpers.ts";
 
 // Which object decides a host's answer, and what the others' conditions say.
 

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { gslbType } from "@meridian/gslb";
 import { endpointSliceType, ingressType, namespaceType, serviceType } from "@meridian/kube";
-import { ReferenceWorld } from "./reference-world.ts";
+import { ReferenceWorld } from "./cluster-fixture.ts";
 import {
   assertOutcome,
   assumeHealthy,
@@ -16,7 +16,7 @@ import {
   served,
   unverifiable,
   type Outcome,
-} from "./routing-world.ts";
+} from "./routing-helpers.ts";
 
 // Tests when the host of an Ingress or a Service counts as served, in a complete cluster.
 

@@ -1,6 +1,6 @@
 import { after, before, test } from "node:test";
 import { namespaceType, serviceType } from "@meridian/kube";
-import { foreignType, ReferenceWorld, zone } from "./reference-world.ts";
+import { foreignType, ReferenceWorld, zone } from "./cluster-fixture.ts";
 import {
   assertOutcome,
   assumeHealthy,
@@ -13,7 +13,7 @@ import {
   served,
   unverifiable,
   type Outcome,
-} from "./routing-world.ts";
+} from "./routing-helpers.ts";
 
 // Tests when the host of an Istio VirtualService counts as served, in a complete cluster.
 

@@ -8,7 +8,7 @@ import {
   type KubeObject,
   type ResourceType,
 } from "@meridian/kube";
-import { assertServed, ingressRules, ReferenceWorld, zone } from "./reference-world.ts";
+import { assertServed, ingressRules, ReferenceWorld, zone } from "./cluster-fixture.ts";
 
 // Tests embedded Ingresses, Gslbs created from annotated Ingresses, address annotations and health in a complete
 // cluster. The cases come from k8gb's scenarios and from user reports.

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { addressesOf, host, name, ReferenceFleet, tags, variants } from "./reference-fleet.ts";
+import { addressesOf, host, name, ReferenceFleet, tags, variants } from "./fleet-fixture.ts";
 
 // A port of k8gb's older end-to-end suite. Applications stop and start in fleets of 2 to 8 clusters, and every cluster
 // is queried.

@@ -15,7 +15,7 @@ import {
   zone,
   type ObjectFields,
   type SeenStatus,
-} from "./reference-world.ts";
+} from "./cluster-fixture.ts";
 
 // Tests the legacy API group in a complete cluster: k8gb's migration scenarios and tables, and k8gb's known bugs there.
 

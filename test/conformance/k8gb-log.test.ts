@@ -4,7 +4,7 @@ import { after, before, test } from "node:test";
 import { dnsEndpointType, gslbType, zoneDelegationType } from "@meridian/gslb";
 
 import { ingressType } from "@meridian/kube";
-import { ingressRules, ReferenceWorld, zone } from "./reference-world.ts";
+import { ingressRules, ReferenceWorld, zone } from "./cluster-fixture.ts";
 
 // Checks that a complete cluster logs the phrases that k8gb users search for.
 

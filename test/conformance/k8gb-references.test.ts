@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { gslbType } from "@meridian/gslb";
 import { customResourceDefinitionType, ingressType, serviceType, type ResourceType } from "@meridian/kube";
-import { assertServed, foreignType, ingressRules, ReferenceWorld, zone } from "./reference-world.ts";
+import { assertServed, foreignType, ingressRules, ReferenceWorld, zone } from "./cluster-fixture.ts";
 
 // Tests every reference kind in a complete cluster: k8gb's scenarios, and k8gb's known bugs there.
 

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { gslbType } from "@meridian/gslb";
 import { namespaceType } from "@meridian/kube";
-import { assertServed, foreignType, ReferenceWorld, zone } from "./reference-world.ts";
+import { assertServed, foreignType, ReferenceWorld, zone } from "./cluster-fixture.ts";
 
 // Gateway API edge cases in a complete cluster. A route counts only where a Gateway serves it.
 

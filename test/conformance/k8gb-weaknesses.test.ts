@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { gslbType, zoneDelegationType } from "@meridian/gslb";
 import { ingressType, serviceType } from "@meridian/kube";
-import { assertServed, ingressRules, ReferenceWorld, zone } from "./reference-world.ts";
+import { assertServed, ingressRules, ReferenceWorld, zone } from "./cluster-fixture.ts";
 
 // Covers the k8gb bugs that no other file here does. The cluster is configured with a GeoIP database and without
 // periodic reconciliation.

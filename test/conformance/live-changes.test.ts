@@ -6,7 +6,7 @@ import { gslbType } from "@meridian/gslb";
 import { endpointSliceType, serviceType, type KubeObject, type ResourceType } from "@meridian/kube";
 import { startCluster, type Cluster } from "@meridian/meridian";
 import { Simulation } from "@meridian/runtime/sim";
-import { ingressRules, ReferenceWorld, zone } from "./reference-world.ts";
+import { ingressRules, ReferenceWorld, zone } from "./cluster-fixture.ts";
 
 // Changes the configuration and adds clusters under live traffic. No answer may ever be empty.
 

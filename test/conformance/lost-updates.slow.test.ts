@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { isConflict, type ConfigMap } from "@meridian/kube";
-import { ApiWorld, configMaps } from "./api-world.ts";
+import { ApiWorld, configMaps } from "./api-fixture.ts";
 
 const seeds = Number(process.env["MERIDIAN_SEEDS"] ?? 6);
 const firstSeed = Number(process.env["MERIDIAN_SEED"] ?? 1);

@@ -7,7 +7,7 @@ import { SecondaryZone } from "@meridian/dns";
 import { output, run } from "../../e2e/harness/command.ts";
 import { ChildServer, freePort } from "./child-server.ts";
 import { datapaths, type Datapath } from "./datapath.ts";
-import { openTransferWorld, pollUntil, toLines, type TransferWorld } from "./transfer-world.ts";
+import { openTransferWorld, pollUntil, toLines, type TransferWorld } from "./transfer-fixture.ts";
 
 // BIND signs a changing zone (dnssec-policy, inline signing), Meridian follows it by AXFR and IXFR, and delv validates
 // Meridian's answers: while the zone grows, during a switch from NSEC to NSEC3, and after loading it from disk.

@@ -13,7 +13,7 @@ import { randomZone } from "./differential-zones.ts";
 import { datapaths } from "./datapath.ts";
 import type { DnsExchange } from "./dns-exchange.ts";
 import { missingReferenceServers } from "./reference-servers.ts";
-import { ServedBeside } from "./served-beside.ts";
+import { ServedBeside } from "./compared-servers.ts";
 import { missingSigners, signZone, zoneToSign, type SignedZone, type Signing } from "./signed-zones.ts";
 
 // `meridian dns`, BIND, NSD and Knot serve the same zone files, signed by third-party tools. Where BIND and NSD agree

@@ -8,7 +8,7 @@ import { DnsClient, parseTsigKey, updateZone, type UpdateZoneOptions } from "@me
 import { silentLogger, type Endpoint, type Runtime } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
 import type { ChildServer } from "./child-server.ts";
-import { key, keyText, startNamed } from "./update-world.ts";
+import { key, keyText, startNamed } from "./update-servers.ts";
 
 const missing = ["named", "openssl"].filter((tool) => spawnSync(tool, ["version"]).error !== undefined);
 const absent =

@@ -1,6 +1,6 @@
 import { silentLogger } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
-import { startUpdatedServer } from "./update-world.ts";
+import { startUpdatedServer } from "./update-servers.ts";
 
 /** Runs a server that accepts updates, in a process that a test can kill: `update-crash-child.js FOLDER`. */
 const runtime = nodeRuntime({ dataFolder: process.argv[2]!, log: silentLogger });

@@ -8,7 +8,7 @@ import { DnsClient, updateZone } from "@meridian/dns";
 import { silentLogger, type Endpoint } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
 import { ChildServer } from "./child-server.ts";
-import { key } from "./update-world.ts";
+import { key } from "./update-servers.ts";
 
 const child = fileURLToPath(new URL("./update-crash-child.js", import.meta.url));
 const rounds = 5;

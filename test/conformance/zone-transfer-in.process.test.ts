@@ -6,7 +6,7 @@ import { after, before, test } from "node:test";
 import { SecondaryZone, type Verdict } from "@meridian/dns";
 import { missingPeer, peerKinds, startPeer, transferKey, type TransferPeer } from "./transfer-peers.ts";
 import { datapaths, type Datapath } from "./datapath.ts";
-import { openTransferWorld, pollUntil, type TransferWorld } from "./transfer-world.ts";
+import { openTransferWorld, pollUntil, type TransferWorld } from "./transfer-fixture.ts";
 
 const names = 900;
 const zoneText = (origin: string, serial = 4294967294): string => `

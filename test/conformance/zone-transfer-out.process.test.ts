@@ -6,7 +6,7 @@ import { after, before, test } from "node:test";
 import { parseZoneFile, ZoneNotifier, type RecordSet, type Zone } from "@meridian/dns";
 import { missingPeer, peerKinds, startPeer, transferKey } from "./transfer-peers.ts";
 import { datapaths, type Datapath } from "./datapath.ts";
-import { openTransferWorld, pollUntil, type TransferWorld } from "./transfer-world.ts";
+import { openTransferWorld, pollUntil, type TransferWorld } from "./transfer-fixture.ts";
 
 const zoneText = (origin: string): string => `
 $ORIGIN ${origin}.

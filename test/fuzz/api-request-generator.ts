@@ -1,7 +1,7 @@
 import { apiSamples, otherPaths } from "./api-samples.ts";
 import { pick, type Integers } from "./fuzz-seed.ts";
 import { hostileNames, mutatedJsonText, mutateJson } from "./json-mutator.ts";
-import { mutateOctets } from "./octet-mutator.ts";
+import { mutateOctets } from "./byte-mutator.ts";
 
 /** A request for the server's handler, without its client and signal. */
 export interface FuzzRequest {

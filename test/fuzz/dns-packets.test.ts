@@ -13,7 +13,7 @@ import { Simulation } from "@meridian/runtime/sim";
 import { handWritten } from "../conformance/differential-zones.ts";
 import { dnsSamples } from "./dns-samples.ts";
 import { fuzzRuns, fuzzSeed, seededIntegers } from "./fuzz-seed.ts";
-import { mutateOctets } from "./octet-mutator.ts";
+import { mutateOctets } from "./byte-mutator.ts";
 
 const packets = 200_000 * fuzzRuns;
 const margin = 32;

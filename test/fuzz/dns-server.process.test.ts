@@ -11,7 +11,7 @@ import { handWritten } from "../conformance/differential-zones.ts";
 import { DnsExchange } from "../conformance/dns-exchange.ts";
 import { dnsSamples } from "./dns-samples.ts";
 import { fuzzRuns, fuzzSeed, pick, seededIntegers, type Integers } from "./fuzz-seed.ts";
-import { mutateOctets } from "./octet-mutator.ts";
+import { mutateOctets } from "./byte-mutator.ts";
 import { openPacketSender } from "./packet-sender.ts";
 
 /** Datagrams sent to each datapath. */

@@ -30,7 +30,7 @@ import { handWritten } from "../conformance/differential-zones.ts";
 import { apiSamples, widgetDefinition } from "./api-samples.ts";
 import { fuzzRuns, fuzzSeed, pick, seededIntegers } from "./fuzz-seed.ts";
 import { mutateJson } from "./json-mutator.ts";
-import { mutateOctets, mutateText } from "./octet-mutator.ts";
+import { mutateOctets, mutateText } from "./byte-mutator.ts";
 
 const samples = apiSamples.map(({ object }) => object as unknown as Json);
 

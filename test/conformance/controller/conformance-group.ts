@@ -1,6 +1,6 @@
 import { after, before, describe, it } from "node:test";
 import assert from "node:assert/strict";
-import { CaseWorld } from "./case-world.ts";
+import { CaseWorld } from "./case-fixture.ts";
 import type { ServerUnderTest } from "./server-under-test.ts";
 
 /** A check that must pass on every server. It throws on failure. */

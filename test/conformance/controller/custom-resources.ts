@@ -7,7 +7,7 @@ import {
   type KubeObject,
   type ResourceType,
 } from "@meridian/kube";
-import type { CaseWorld } from "./case-world.ts";
+import type { CaseWorld } from "./case-fixture.ts";
 import type { ConformanceGroup } from "./conformance-group.ts";
 import { refusal } from "./refusal.ts";
 

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { configMapType, type ConfigMap } from "@meridian/kube";
 import type { ConformanceGroup } from "./conformance-group.ts";
 import { configMap } from "./objects.ts";
-import { followThroughProxy } from "./proxied-copy.ts";
+import { followThroughProxy } from "./proxied-informer.ts";
 import { writeSome } from "./write-some.ts";
 
 /** Informers, checked against the server during network and server faults. */

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import type { ConformanceGroup } from "./conformance-group.ts";
-import { followThroughProxy } from "./proxied-copy.ts";
+import { followThroughProxy } from "./proxied-informer.ts";
 import { writeSome } from "./write-some.ts";
 
 /** Connections that stay open but carry no data. Each case lasts as long as the client's idle timeout. */

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import type { WatchEvent, WatchOptions, WatchStream } from "@meridian/controller";
 import { configMapType, isExpired, StatusError, type ConfigMap } from "@meridian/kube";
-import type { CaseWorld } from "./case-world.ts";
+import type { CaseWorld } from "./case-fixture.ts";
 import type { ConformanceGroup } from "./conformance-group.ts";
 import { configMap } from "./objects.ts";
 

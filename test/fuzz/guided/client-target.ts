@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { DnsClient } from "@meridian/dns";
 import type { Endpoint } from "@meridian/runtime";
-import { answeringConnection, fuzzRuntime } from "./fuzz-world.ts";
+import { answeringConnection, fuzzRuntime } from "./fuzz-runtime.ts";
 import { fuzzKey } from "./request-signing.ts";
 
 /** A limit on event loop iterations, more than all replies need. */

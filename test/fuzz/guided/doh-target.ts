@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { Authority, parseMessage, serveDns } from "@meridian/dns";
 import type { HttpHandler } from "@meridian/runtime";
-import { fuzzRuntime, fuzzZone } from "./fuzz-world.ts";
+import { fuzzRuntime, fuzzZone } from "./fuzz-runtime.ts";
 
 let handler: HttpHandler | undefined;
 const runtime = fuzzRuntime({

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { answerProxied, Authority, parseMessage, ProxySources } from "@meridian/dns";
 import { ReusedClient, type DatagramClient } from "@meridian/runtime";
-import { fuzzRuntime, fuzzZone } from "./fuzz-world.ts";
+import { fuzzRuntime, fuzzZone } from "./fuzz-runtime.ts";
 
 const authority = new Authority({ ...fuzzRuntime(), rateLimit: false });
 authority.setZone(fuzzZone());

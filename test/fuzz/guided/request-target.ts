@@ -10,7 +10,7 @@ import {
   type Zone,
 } from "@meridian/dns";
 import { deferred, ReusedClient } from "@meridian/runtime";
-import { fuzzRuntime, fuzzZone, MemoryDisk } from "./fuzz-world.ts";
+import { fuzzRuntime, fuzzZone, MemoryDisk } from "./fuzz-runtime.ts";
 import { fuzzKey, signRequest } from "./request-signing.ts";
 
 const zoneText = `$TTL 60

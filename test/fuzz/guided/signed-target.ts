@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { AnswerSigner, Authority, generateKey, parseMessage, ZoneKeys } from "@meridian/dns";
 import { ReusedClient } from "@meridian/runtime";
-import { fuzzRuntime, fuzzZone } from "./fuzz-world.ts";
+import { fuzzRuntime, fuzzZone } from "./fuzz-runtime.ts";
 
 const { clock, random, log } = fuzzRuntime();
 const authority = new Authority({ random, clock, rateLimit: false });

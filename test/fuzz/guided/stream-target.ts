@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { Authority, parseMessage, serveDns } from "@meridian/dns";
 import type { StreamServer, StreamServerOptions, UdpServerOptions } from "@meridian/runtime";
-import { framesOf, fuzzRuntime, fuzzZone, HeldConnection, inPieces } from "./fuzz-world.ts";
+import { framesOf, fuzzRuntime, fuzzZone, HeldConnection, inPieces } from "./fuzz-runtime.ts";
 
 let accept: StreamServerOptions["onConnection"] | undefined;
 const runtime = fuzzRuntime({

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { DnsError, ZoneTransferClient } from "@meridian/dns";
-import { answeringConnection, fuzzRuntime, fuzzZone, inPieces } from "./fuzz-world.ts";
+import { answeringConnection, fuzzRuntime, fuzzZone, inPieces } from "./fuzz-runtime.ts";
 
 let stream: Uint8Array = new Uint8Array();
 let lengths: Uint8Array = new Uint8Array();

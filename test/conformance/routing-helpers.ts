@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { findCondition, endpointSliceType, serviceType, type ResourceType } from "@meridian/kube";
-import { zone, type ReferenceWorld } from "./reference-world.ts";
+import { zone, type ReferenceWorld } from "./cluster-fixture.ts";
 
 // Helpers for the tests of when a host counts as served.
 

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { gslbType } from "@meridian/gslb";
 import { ingressType, serviceType } from "@meridian/kube";
 import { Simulation } from "@meridian/runtime/sim";
-import { foreignType, ingressRules, ReferenceWorld, zone } from "./reference-world.ts";
+import { foreignType, ingressRules, ReferenceWorld, zone } from "./cluster-fixture.ts";
 
 /** The geo tags available to a fleet. */
 export const tags: readonly string[] = ["eu", "us", "cz", "af", "ru", "ap", "uk", "ca"];

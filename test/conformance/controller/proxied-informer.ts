@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import type { TcpProxy } from "../tcp-proxy.ts";
-import type { CaseWorld } from "./case-world.ts";
-import type { FollowedCopy } from "./followed-copy.ts";
+import type { CaseWorld } from "./case-fixture.ts";
+import type { FollowedCopy } from "./checked-informer.ts";
 
 /** An informer that connects through its own proxy. */
 export interface ProxiedCopy {

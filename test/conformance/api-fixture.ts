@@ -8,8 +8,8 @@ import { isStatusError, type ConfigMap, type ResourceType } from "@meridian/kube
 import type { HttpServer } from "@meridian/runtime";
 import { Simulation } from "@meridian/runtime/sim";
 import type { CrashKind, SimLogLine, SimNode } from "@meridian/runtime/sim";
-import { TruthRecorder, stateText } from "./truth-recorder.ts";
-import type { RecordedObject } from "./truth-recorder.ts";
+import { TruthRecorder, stateText } from "./store-recorder.ts";
+import type { RecordedObject } from "./store-recorder.ts";
 
 export const configMaps: ResourceType = {
   group: "",

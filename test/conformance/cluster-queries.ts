@@ -1,6 +1,6 @@
 import { composeMessage, parseMessage, type Edns, type Message } from "@meridian/dns";
 import { ReusedClient } from "@meridian/runtime";
-import type { ReferenceWorld } from "./reference-world.ts";
+import type { ReferenceWorld } from "./cluster-fixture.ts";
 
 export const plainEdns: Edns = { payloadSize: 1232, version: 0, dnssecOk: false, options: [] };
 

@@ -6,7 +6,7 @@ import type { InformerOptions, KubeClientOptions } from "@meridian/controller";
 import { namespaceType, type ConfigMap, type KubeObject } from "@meridian/kube";
 import { silentLogger, type Runtime } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
-import { FollowedCopy } from "./followed-copy.ts";
+import { FollowedCopy } from "./checked-informer.ts";
 import type { Credential, ServerUnderTest, ServerUser } from "./server-under-test.ts";
 
 /** The identity and route of a test client. */
