@@ -8,7 +8,7 @@ import { isStatusError, type ConfigMap, type ResourceType } from "@meridian/kube
 import type { HttpServer } from "@meridian/runtime";
 import { Simulation } from "@meridian/runtime/sim";
 import type { CrashKind, SimLogLine, SimNode } from "@meridian/runtime/sim";
-import { TruthRecorder, stateText } from "./store-recorder.ts";
+import { StoreRecorder, stateText } from "./store-recorder.ts";
 import type { RecordedObject } from "./store-recorder.ts";
 
 export const configMaps: ResourceType = {
@@ -38,7 +38,7 @@ export interface Acknowledged {
   readonly value: string;
 }
 
-export interface ApiWorldOptions {
+export interface ApiFixtureOptions {
   readonly seed: number;
   readonly retention?: Partial<RetentionPolicy>;
 }
@@ -47,9 +47,9 @@ export interface ApiWorldOptions {
  * Meridian's API server on a simulated disk, with clients that reach it through a middlebox on a simulated network. A
  * recorder inside the server's process keeps the reference history.
  */
-export class ApiWorld {
+export class ApiFixture {
   readonly simulation: Simulation;
-  readonly truth: TruthRecorder = new TruthRecorder();
+  readonly recorder: StoreRecorder = new StoreRecorder();
   readonly acknowledged: Acknowledged[] = [];
   readonly box: FaultyHttp;
   readonly client: KubeClient;
@@ -63,7 +63,7 @@ export class ApiWorld {
   #failure: unknown;
   #writes = 0;
 
-  private constructor({ seed, retention = {} }: ApiWorldOptions) {
+  private constructor({ seed, retention = {} }: ApiFixtureOptions) {
     this.simulation = new Simulation({ seed, onLog: (line) => this.logged.push(line) });
     this.#retention = retention;
     this.#serverNode = this.simulation.node({ name: "server", addresses: ["10.0.0.1"] });
@@ -76,10 +76,10 @@ export class ApiWorld {
     });
   }
 
-  static async start(options: ApiWorldOptions): Promise<ApiWorld> {
-    const world = new ApiWorld(options);
-    await world.startServer();
-    return world;
+  static async start(options: ApiFixtureOptions): Promise<ApiFixture> {
+    const fixture = new ApiFixture(options);
+    await fixture.startServer();
+    return fixture;
   }
 
   get serverRuns(): boolean {
@@ -167,7 +167,7 @@ export class ApiWorld {
     });
     this.simulation.onStep(() => {
       if (!informer.hasSynced) return;
-      const expected = this.truth.stateAt(Number(informer.version), selects);
+      const expected = this.recorder.stateAt(Number(informer.version), selects);
       assert.equal(stateOf(informer), expected, `the cache differs from the store at ${informer.version}`);
     });
     const running = informer.run(this.#stopping.signal);
@@ -187,28 +187,28 @@ export class ApiWorld {
   }
 
   /** Clears all faults, waits until idle, and checks caches and acknowledged writes against the recorded history. */
-  async settle(copies: ReadonlyMap<Informer<ConfigMap>, (object: RecordedObject) => boolean>): Promise<void> {
+  async settle(caches: ReadonlyMap<Informer<ConfigMap>, (object: RecordedObject) => boolean>): Promise<void> {
     this.simulation.heal();
     await this.startServer();
     // Longer than every timeout: a write that waits for the server, a stalled watch, and the backoff after it.
     await this.pass(900_000);
-    for (const [informer, selects] of copies) {
+    for (const [informer, selects] of caches) {
       await this.simulation.run({
         until: () => informer.connected,
         untilMs: this.simulation.nowMs + 60_000,
       });
       assert.equal(
         stateOf(informer),
-        this.truth.stateAt(Infinity, selects),
+        this.recorder.stateAt(Infinity, selects),
         "the cache differs from the store",
       );
       assert.equal(informer.status.handlerErrors, 0);
     }
     for (const { name, version, value } of this.acknowledged) {
-      const change = this.truth.changes.find((candidate) => candidate.version === version);
+      const change = this.recorder.changes.find((candidate) => candidate.version === version);
       assert.ok(change !== undefined, `${name} was acknowledged at ${version}, and no such version exists`);
       assert.equal(change.name, name);
-      assert.equal(change.object?.data?.["value"], value, `version ${version} holds another content`);
+      assert.equal(change.object?.data?.["value"], value, `version ${version} has different content`);
     }
   }
 
@@ -227,7 +227,7 @@ export class ApiWorld {
       snapshotAfterBytes: 4_000,
     });
     const stopRecording = new AbortController();
-    const recording = this.truth.follow(storage, stopRecording.signal);
+    const recording = this.recorder.follow(storage, stopRecording.signal);
     recording.catch((error: unknown) => this.#fail(error));
     const api = createApiServer(runtime, {
       storage,
@@ -269,8 +269,8 @@ export class ApiWorld {
       assert.ok(response.body instanceof Uint8Array);
       const answer: unknown = JSON.parse(new TextDecoder().decode(response.body));
       if (response.status < 300) return answer;
-      const told = JSON.stringify(answer);
-      assert.ok([404, 409, 503].includes(response.status), `${method} ${target}: ${told}`);
+      const details = JSON.stringify(answer);
+      assert.ok([404, 409, 503].includes(response.status), `${method} ${target}: ${details}`);
     } catch (error) {
       this.#fail(error);
     }

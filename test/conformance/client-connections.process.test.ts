@@ -201,9 +201,10 @@ test("an API server outage causes no unhandled rejection, and the informer resum
 
 test("a rotated client certificate is used after the next reload, and open watches keep the old one", async () => {
   const seen: (string | undefined)[] = [];
-  const whoAsks = ({ clientCertificate }: HttpRequest): void => void seen.push(clientCertificate?.commonName);
+  const recordClient = ({ clientCertificate }: HttpRequest): void =>
+    void seen.push(clientCertificate?.commonName);
   await using server = await serve((request) => {
-    whoAsks(request);
+    recordClient(request);
     return handler(request);
   });
   const [first, second] = [

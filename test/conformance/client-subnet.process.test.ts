@@ -156,7 +156,7 @@ for (const datapath of datapaths) {
     // Two of the networks have three clients each, and their repeated queries are cache hits.
     assert.ok(
       authority.counters.queries <= clients.length,
-      `${authority.counters.queries} questions came through`,
+      `${authority.counters.queries} queries reached the server`,
     );
   });
 

@@ -22,7 +22,7 @@ export const zone = "cloud.example.com";
 const namespace = "default";
 
 /** A cluster's place in a fleet. */
-export interface ReferencePlace {
+export interface FleetPlacement {
   readonly geoTag: string;
   /** Its addresses are `10.0.<network>.*`. */
   readonly network: number;
@@ -37,7 +37,7 @@ export function foreignType(group: string, version: string, kind: string): Resou
 }
 
 /** The fields of a Gslb's status that the tests use. */
-export interface SeenStatus {
+export interface ObservedStatus {
   readonly conditions?: readonly Condition[];
   readonly serviceHealth?: Readonly<Record<string, string>>;
   readonly healthyRecords?: Readonly<Record<string, readonly string[]>>;
@@ -46,7 +46,7 @@ export interface SeenStatus {
 }
 
 /** A DNSEndpoint. */
-export interface SeenEndpoint extends KubeObject {
+export interface ObservedEndpoint extends KubeObject {
   readonly spec?: {
     readonly endpoints?: readonly {
       readonly dnsName: string;
@@ -71,7 +71,7 @@ export interface ObjectFields {
  * A complete simulated cluster (API server, operator and DNS server) with its objects in one namespace. Tests write API
  * objects and check the Gslb status and DNS answers.
  */
-export class ReferenceWorld {
+export class ClusterFixture {
   readonly simulation: Simulation;
   /** The log of a standalone cluster. */
   readonly logged: readonly SimLogLine[];
@@ -82,7 +82,7 @@ export class ReferenceWorld {
   readonly #address: string;
 
   private constructor(
-    { simulation, geoTag, network }: ReferencePlace,
+    { simulation, geoTag, network }: FleetPlacement,
     logged: readonly SimLogLine[],
     { start, cluster }: { readonly start: () => Promise<Cluster>; readonly cluster: Cluster },
   ) {
@@ -99,10 +99,10 @@ export class ReferenceWorld {
   /** Opens a cluster. Without a place, it is a standalone cluster with the geo tag `eu`. */
   static async open(
     settings: Readonly<Record<string, string>> = {},
-    { place, ...parts }: Pick<ClusterOptions, "openFile"> & { readonly place?: ReferencePlace } = {},
-  ): Promise<ReferenceWorld> {
+    { place, ...parts }: Pick<ClusterOptions, "openFile"> & { readonly place?: FleetPlacement } = {},
+  ): Promise<ClusterFixture> {
     const logged: SimLogLine[] = [];
-    const alone = (): ReferencePlace => ({
+    const alone = (): FleetPlacement => ({
       geoTag: "eu",
       network: 0,
       simulation: new Simulation({ seed: 1, onLog: (line) => logged.push(line) }),
@@ -130,7 +130,7 @@ export class ReferenceWorld {
       });
     const cluster = await simulation.complete(start());
     await simulation.complete(cluster.ready, { untilMs: simulation.nowMs + 120_000 });
-    return new ReferenceWorld(at, logged, { start, cluster });
+    return new ClusterFixture(at, logged, { start, cluster });
   }
 
   /** Restarts every component on the same storage. The zones may not be served yet when this resolves. */
@@ -268,8 +268,11 @@ export class ReferenceWorld {
       .join()}`.trim();
   }
 
-  async status(name: string): Promise<SeenStatus | undefined> {
-    const gslb: (KubeObject & { readonly status?: SeenStatus }) | undefined = await this.find(gslbType, name);
+  async status(name: string): Promise<ObservedStatus | undefined> {
+    const gslb: (KubeObject & { readonly status?: ObservedStatus }) | undefined = await this.find(
+      gslbType,
+      name,
+    );
     return gslb?.status;
   }
 
@@ -279,8 +282,8 @@ export class ReferenceWorld {
     return `${condition?.status} ${condition?.reason}`;
   }
 
-  async endpoint(name: string): Promise<SeenEndpoint | undefined> {
-    return this.find<SeenEndpoint>(dnsEndpointType, name);
+  async endpoint(name: string): Promise<ObservedEndpoint | undefined> {
+    return this.find<ObservedEndpoint>(dnsEndpointType, name);
   }
 
   /** Returns an object's events as `kind reason: message`. */
@@ -305,12 +308,12 @@ export class ReferenceWorld {
  * k8gb's standard check: the DNSEndpoint has one owner and lists the local targets before the host's record, and DNS
  * returns that record.
  */
-export async function assertServed(world: ReferenceWorld, name: string, addresses: string): Promise<void> {
+export async function assertServed(fixture: ClusterFixture, name: string, addresses: string): Promise<void> {
   const host = `${name}.${zone}`;
-  const endpoint = await world.endpoint(name);
+  const endpoint = await fixture.endpoint(name);
   assert.ok(
     endpoint !== undefined,
-    `there is no DNSEndpoint ${name}: ${JSON.stringify(await world.status(name))}`,
+    `there is no DNSEndpoint ${name}: ${JSON.stringify(await fixture.status(name))}`,
   );
   assert.equal(endpoint.metadata.ownerReferences?.length, 1);
   assert.equal(endpoint.metadata.labels?.["k8gb.io/dnstype"], "local");
@@ -318,7 +321,7 @@ export async function assertServed(world: ReferenceWorld, name: string, addresse
     ({ dnsName, recordType, targets }) => `${dnsName} ${recordType} ${targets?.join()}`,
   );
   assert.deepEqual(records, [`localtargets-${host} A ${addresses}`, `${host} A ${addresses}`]);
-  assert.equal(await world.dig(host), `data ${addresses}`);
+  assert.equal(await fixture.dig(host), `data ${addresses}`);
 }
 
 /** Builds Ingress rules from a map of hosts to Services. */

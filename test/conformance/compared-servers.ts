@@ -6,7 +6,7 @@ import { DnsExchange } from "./dns-exchange.ts";
 import { startReferenceServers, type ReferenceServer } from "./reference-servers.ts";
 
 /** The same zones served by the reference servers and, on each datapath, by `meridian dns`. */
-export class ServedBeside implements AsyncDisposable {
+export class ComparedServers implements AsyncDisposable {
   readonly references: readonly ReferenceServer[];
   readonly #children: readonly ChildServer[];
   readonly #exchanges: ReadonlyMap<Datapath, DnsExchange>;
@@ -25,7 +25,7 @@ export class ServedBeside implements AsyncDisposable {
   static async start(
     runtime: Runtime,
     where: Parameters<typeof startReferenceServers>[1],
-  ): Promise<ServedBeside> {
+  ): Promise<ComparedServers> {
     const references = await startReferenceServers(runtime, where);
     const files = where.zones.flatMap(({ origin }) => [
       ...["--zone-file", path.join(where.folder, origin)],
@@ -39,7 +39,7 @@ export class ServedBeside implements AsyncDisposable {
       children.push(await ChildServer.start([...meridianCommand, "dns", ...files, ...how], /Serving /));
       exchanges.set(datapath, new DnsExchange(runtime, { address: "127.0.0.1", port }));
     }
-    return new ServedBeside(references, children, exchanges);
+    return new ComparedServers(references, children, exchanges);
   }
 
   /** Meridian's server on a datapath. The datapath does not affect TCP. */

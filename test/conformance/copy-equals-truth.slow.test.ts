@@ -5,7 +5,7 @@ import type { CutKind } from "@meridian/controller/testing";
 import type { ConfigMap } from "@meridian/kube";
 import type { CrashKind } from "@meridian/runtime/sim";
 import fc from "fast-check";
-import { ApiWorld, everything } from "./api-fixture.ts";
+import { ApiFixture, everything } from "./api-fixture.ts";
 import type { RecordedObject } from "./store-recorder.ts";
 
 const runs = Number(process.env["MERIDIAN_RUNS"] ?? 60);
@@ -89,25 +89,26 @@ interface Scenario {
 }
 
 async function play(acts: readonly Act[], scenario: Scenario): Promise<void> {
-  const world = await ApiWorld.start({
+  const fixture = await ApiFixture.start({
     seed: scenario.seed,
     ...(scenario.shortHistory ? { retention: { revisionsMin: 2, revisionsMax: 8, ageMs: 1_000 } } : {}),
   });
-  for (const name of ["a", "b", "c"]) world.write(name, { shown: "yes" });
+  for (const name of ["a", "b", "c"]) fixture.write(name, { shown: "yes" });
   const { pageSize, watchList } = scenario;
-  const copies = new Map<Informer<ConfigMap>, (object: RecordedObject) => boolean>();
-  const histories: { readonly copy: Informer<ConfigMap>; readonly history: HandlerHistory<ConfigMap> }[] = [];
-  const listen = (copy: Informer<ConfigMap>): void => {
+  const caches = new Map<Informer<ConfigMap>, (object: RecordedObject) => boolean>();
+  const histories: { readonly cache: Informer<ConfigMap>; readonly history: HandlerHistory<ConfigMap> }[] =
+    [];
+  const listen = (cache: Informer<ConfigMap>): void => {
     const history = new HandlerHistory<ConfigMap>();
-    copy.addHandler(history.handler);
-    histories.push({ copy, history });
+    cache.addHandler(history.handler);
+    histories.push({ cache, history });
   };
   const follow = (selected: boolean): void => {
     const selects = selected ? isShown : everything;
     const selector = selected ? { labelSelector: "shown=yes" } : {};
-    const copy = world.follow({ pageSize, watchList, ...selector }, selects);
-    copies.set(copy, selects);
-    listen(copy);
+    const cache = fixture.follow({ pageSize, watchList, ...selector }, selects);
+    caches.set(cache, selects);
+    listen(cache);
   };
   follow(false);
   follow(true);
@@ -115,66 +116,66 @@ async function play(acts: readonly Act[], scenario: Scenario): Promise<void> {
   for (const step of acts) {
     switch (step.do) {
       case "write":
-        world.write(step.name, step.shown ? { shown: "yes" } : {});
+        fixture.write(step.name, step.shown ? { shown: "yes" } : {});
         break;
       case "write remotely":
-        world.writeRemotely(step.name);
+        fixture.writeRemotely(step.name);
         break;
       case "remove":
-        world.remove(step.name);
+        fixture.remove(step.name);
         break;
       case "pass":
-        await world.pass(step.ms);
+        await fixture.pass(step.ms);
         break;
       case "hold":
-        world.box.hold(step.ms);
+        fixture.box.hold(step.ms);
         break;
       case "cut":
-        world.box.cutWatches(step.how);
+        fixture.box.cutWatches(step.how);
         break;
       case "repeat":
-        world.box.repeat(step.back);
+        fixture.box.repeat(step.back);
         break;
       case "refuse":
-        world.box.befallRequest({ do: "refuse", with: refusals[step.how] });
+        fixture.box.befallRequest({ do: "refuse", with: refusals[step.how] });
         break;
       case "garbage":
-        world.box.forge("<html>502 Bad Gateway</html>\n");
+        fixture.box.forge("<html>502 Bad Gateway</html>\n");
         break;
       case "tick":
-        world.tick();
+        fixture.tick();
         break;
       case "compact":
-        world.compact();
+        fixture.compact();
         break;
       case "partition":
-        world.simulation.partition("client", "server");
+        fixture.simulation.partition("client", "server");
         break;
       case "heal":
-        world.simulation.heal();
+        fixture.simulation.heal();
         break;
       case "crash":
-        world.crashServer(step.how);
+        fixture.crashServer(step.how);
         break;
       case "start":
-        await world.startServer();
+        await fixture.startServer();
         break;
       case "stop":
-        await world.stopServer();
+        await fixture.stopServer();
         break;
       case "late copy":
-        if (copies.size < 5) follow(copies.size % 2 === 0);
+        if (caches.size < 5) follow(caches.size % 2 === 0);
         break;
       case "handler": {
-        const [copy] = copies.keys();
-        if (copy !== undefined) listen(copy);
+        const [cache] = caches.keys();
+        if (cache !== undefined) listen(cache);
         break;
       }
     }
   }
-  await world.settle(copies);
-  for (const { copy, history } of histories) history.check(copy.lister.list());
-  await world.stop();
+  await fixture.settle(caches);
+  for (const { cache, history } of histories) history.check(cache.lister.list());
+  await fixture.stop();
 }
 
 test(`the cache matches the store at its resource version under any server or network fault (${runs} programs, seed ${seed})`, async () => {

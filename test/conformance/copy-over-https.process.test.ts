@@ -56,7 +56,7 @@ after(async () => {
 const polling = { withinMs: 120_000, everyMs: 10 };
 
 /** An informer that connects through the proxy, with a handler that checks every notification. */
-class FollowedCopy implements AsyncDisposable {
+class CheckedInformer implements AsyncDisposable {
   readonly informer: Informer<ConfigMap>;
   readonly history: HandlerHistory<ConfigMap> = new HandlerHistory();
   readonly #client: KubeClient;
@@ -124,23 +124,23 @@ async function writeSome(client: KubeClient, prefix: string, round: number): Pro
 
 test("the cache misses no change when connections are cut repeatedly", async () => {
   await using proxy = await TcpProxy.start(port);
-  await using copy = new FollowedCopy(clientThrough(proxy), "cut");
+  await using cache = new CheckedInformer(clientThrough(proxy), "cut");
   await using writer = new KubeClient(runtime, direct);
-  await copy.informer.synced;
+  await cache.informer.synced;
   for (let round = 0; round < 8; round++) {
     const writing = writeSome(writer, "cut", round);
     proxy.cut();
     await writing;
-    if (round % 2 === 1) await copy.catchUp("cut");
+    if (round % 2 === 1) await cache.catchUp("cut");
   }
-  await copy.catchUp("cut");
+  await cache.catchUp("cut");
   assert.ok(proxy.accepted > 1);
 });
 
 test("the API server keeps acknowledged writes after SIGKILL, and the informer resumes", async () => {
   await using proxy = await TcpProxy.start(port);
-  await using copy = new FollowedCopy(clientThrough(proxy), "kill");
-  await copy.informer.synced;
+  await using cache = new CheckedInformer(clientThrough(proxy), "kill");
+  await cache.informer.synced;
   for (let round = 0; round < 4; round++) {
     await using writer = new KubeClient(runtime, direct);
     await writeSome(writer, "kill", round);
@@ -153,7 +153,7 @@ test("the API server keeps acknowledged writes after SIGKILL, and the informer r
     const last = await reader.get<ConfigMap>(configMaps, { namespace, name: "kill-4" });
     const value = last.data?.["value"] ?? "";
     assert.ok([`${round}.9`, `${round + 100}.4`, `${round + 100}.9`].includes(value), value);
-    await copy.catchUp("kill");
+    await cache.catchUp("kill");
   }
 });
 
@@ -214,12 +214,12 @@ test("watches on one connection do not disturb each other", async () => {
 
 test("an HTTP/2 PING detects a stalled connection, and no event is lost", async () => {
   await using proxy = await TcpProxy.start(port);
-  await using copy = new FollowedCopy(clientThrough(proxy), "stall");
+  await using cache = new CheckedInformer(clientThrough(proxy), "stall");
   await using writer = new KubeClient(runtime, direct);
-  await copy.informer.synced;
-  await eventually("the watch is open", () => assert.ok(copy.informer.connected), polling);
+  await cache.informer.synced;
+  await eventually("the watch is open", () => assert.ok(cache.informer.connected), polling);
   proxy.stall();
   await writeSome(writer, "stall", 0);
-  await copy.catchUp("stall");
+  await cache.catchUp("stall");
   assert.equal(proxy.accepted, 2);
 });

@@ -16,7 +16,7 @@ ns1 A 192.0.2.53
 `;
 
 /** A fixed zone with every kind of owner name and answer that the RFCs distinguish. */
-export const handWritten: DifferentialZone = zoneOf(
+export const fixedZone: DifferentialZone = zoneOf(
   "p.test",
   `www A 192.0.2.1
 www A 192.0.2.2
@@ -136,11 +136,11 @@ function dataOf(type: string, { target, number }: { target: string; number: numb
 }
 
 function zoneOf(origin: string, records: string): DifferentialZone {
-  return { origin, text: `$ORIGIN ${origin}.\n${apex}${records}`, names: namesToAsk(origin, records) };
+  return { origin, text: `$ORIGIN ${origin}.\n${apex}${records}`, names: namesToQuery(origin, records) };
 }
 
 /** Returns each owner name with its ancestors, children and siblings, in several spellings. */
-function namesToAsk(origin: string, records: string): string[] {
+function namesToQuery(origin: string, records: string): string[] {
   const names = new Set([origin, `nx.${origin}`, `x.nx.${origin}`, `x.ns1.${origin}`, "other.example", "."]);
   for (const line of records.split("\n")) {
     const owner = line.split(" ")[0]!;

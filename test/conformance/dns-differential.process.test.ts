@@ -7,17 +7,17 @@ import type { Message, MessageRecord, Question } from "@meridian/dns";
 import { silentLogger } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
 import { Simulation } from "@meridian/runtime/sim";
-import { handWritten, occluded, randomZone, type DifferentialZone } from "./differential-zones.ts";
+import { fixedZone, occluded, randomZone, type DifferentialZone } from "./differential-zones.ts";
 import { datapaths } from "./datapath.ts";
 import { missingReferenceServers } from "./reference-servers.ts";
-import { ServedBeside } from "./compared-servers.ts";
+import { ComparedServers } from "./compared-servers.ts";
 
 // `meridian dns`, BIND, NSD and Knot serve the same zones. Where BIND and NSD agree, Meridian must give the same
 // answer. Where they differ, the difference must be listed with a reason.
 
 const seed = Number(process.env["MERIDIAN_SEED"] ?? 1034);
 const zones: readonly DifferentialZone[] = [
-  handWritten,
+  fixedZone,
   occluded,
   ...randomZones(Number(process.env["MERIDIAN_ZONES"] ?? 40)),
 ];
@@ -45,7 +45,7 @@ const runtime = nodeRuntime({ dataFolder: tmpdir(), log: silentLogger });
 const missing = missingReferenceServers();
 const skip = missing ?? false;
 let folder: string;
-let served: ServedBeside;
+let served: ComparedServers;
 
 /** A known difference between BIND and NSD, and the reason for Meridian's choice. */
 interface Difference {
@@ -87,7 +87,7 @@ const listed: readonly Difference[] = [
 before(async () => {
   if (missing !== undefined) return;
   folder = await mkdtemp(path.join(tmpdir(), "meridian-differential-"));
-  served = await ServedBeside.start(runtime, { folder, zones });
+  served = await ComparedServers.start(runtime, { folder, zones });
 });
 
 after(async () => {
@@ -100,7 +100,7 @@ test(`over TCP (${zones.length} zones, seed ${seed})`, { skip }, async (t) => {
   const comparison = new Comparison();
   for (const zone of zones) {
     for (const name of zone.names) {
-      for (const type of zone === handWritten ? everyType : fewTypes) {
+      for (const type of zone === fixedZone ? everyType : fewTypes) {
         const question = { name, type, class: 1 };
         const [mine, ...others] = await Promise.all([
           served.ours().overTcp(question),
@@ -118,7 +118,7 @@ test(`over TCP (${zones.length} zones, seed ${seed})`, { skip }, async (t) => {
 for (const datapath of datapaths)
   test(`over UDP, with and without EDNS (${datapath})`, { skip }, async (t) => {
     const comparison = new Comparison();
-    for (const name of handWritten.names) {
+    for (const name of fixedZone.names) {
       for (const type of ["A", "TXT", "DS"]) {
         for (const payloadSize of [undefined, 512, 1232]) {
           const edns =

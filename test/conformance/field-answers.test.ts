@@ -2,8 +2,14 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import type { Edns, Message } from "@meridian/dns";
 import { configMapType } from "@meridian/kube";
-import { ask as askAt, plainEdns, reply, said as saidAt, type Asking } from "./cluster-queries.ts";
-import { ReferenceWorld, zone } from "./cluster-fixture.ts";
+import {
+  ask as askAt,
+  plainEdns,
+  reply,
+  answerText as answerTextAt,
+  type QueryOptions,
+} from "./cluster-queries.ts";
+import { ClusterFixture, zone } from "./cluster-fixture.ts";
 
 // Regression tests for problems that users of other DNS servers reported, sent as raw messages to a complete cluster.
 
@@ -11,55 +17,56 @@ const negativeTtl = 30;
 const address = "192.0.2.1";
 const hostOf = (name: string): string => `${name}.${zone}`;
 
-let world: ReferenceWorld;
+let fixture: ClusterFixture;
 
 before(async () => {
-  world = await ReferenceWorld.open();
+  fixture = await ClusterFixture.open();
   for (const [name, host] of [
     ["app", hostOf("app")],
     ["deep", hostOf("a.b")],
     ["wild", hostOf("*.wild")],
     ["near", hostOf("near")],
   ] as const) {
-    await world.serve(name);
-    await world.ingress(name, { [host]: name });
+    await fixture.serve(name);
+    await fixture.ingress(name, { [host]: name });
     const strategy = { type: name === "near" ? "geoip" : "roundRobin" };
-    await world.gslb(
+    await fixture.gslb(
       name,
       { apiVersion: "networking.k8s.io/v1", kind: "Ingress", name },
       { spec: { strategy } },
     );
   }
   const data = { "geo.yaml": "networks: { 192.0.2.0/24: eu, 10.0.0.0/8: eu, 10.1.0.0/16: us }" };
-  await world.create(configMapType, "meridian-geo-map", { namespace: "k8gb", data });
-  await world.settle(60_000);
+  await fixture.create(configMapType, "meridian-geo-map", { namespace: "k8gb", data });
+  await fixture.settle(60_000);
 });
-after(() => world.close());
+after(() => fixture.close());
 
-const said = (name: string, type = "A"): string => saidAt(world, name, type);
-const ask = (name: string, asking: Asking = {}): Message => askAt(world, name, asking);
+const answerText = (name: string, type = "A"): string => answerTextAt(fixture, name, type);
+const ask = (name: string, options: QueryOptions = {}): Message => askAt(fixture, name, options);
 
 const nodata = `NOERROR SOA of ${zone} for ${negativeTtl}`;
 const nxdomain = `NXDOMAIN SOA of ${zone} for ${negativeTtl}`;
 
 test("a missing type returns NODATA with the SOA for negative caching", () => {
-  for (const type of ["AAAA", "TXT", "MX", "HTTPS"]) assert.equal(said(hostOf("app"), type), nodata, type);
-  assert.equal(said(hostOf("app")), `NOERROR ${address}`);
+  for (const type of ["AAAA", "TXT", "MX", "HTTPS"])
+    assert.equal(answerText(hostOf("app"), type), nodata, type);
+  assert.equal(answerText(hostOf("app")), `NOERROR ${address}`);
 });
 
 test("an empty non-terminal returns NODATA, and only a name with nothing at or below it returns NXDOMAIN", async () => {
-  assert.equal(said(hostOf("b")), nodata, "an empty non-terminal");
-  assert.equal(said(hostOf("a.b")), `NOERROR ${address}`);
-  assert.equal(said(hostOf("c.b")), nxdomain);
-  for (const name of ["app", "deep"]) await world.setReady(name, false);
-  await world.settle();
+  assert.equal(answerText(hostOf("b")), nodata, "an empty non-terminal");
+  assert.equal(answerText(hostOf("a.b")), `NOERROR ${address}`);
+  assert.equal(answerText(hostOf("c.b")), nxdomain);
+  for (const name of ["app", "deep"]) await fixture.setReady(name, false);
+  await fixture.settle();
   for (const name of ["app", "a.b", "b"])
     for (const type of ["A", "AAAA", "TXT"])
-      assert.equal(said(hostOf(name), type), nodata, `${type} of ${name}`);
-  assert.equal(said(hostOf("x.app")), nxdomain);
-  for (const name of ["app", "deep"]) await world.setReady(name, true);
-  await world.settle();
-  assert.equal(said(hostOf("app")), `NOERROR ${address}`);
+      assert.equal(answerText(hostOf(name), type), nodata, `${type} of ${name}`);
+  assert.equal(answerText(hostOf("x.app")), nxdomain);
+  for (const name of ["app", "deep"]) await fixture.setReady(name, true);
+  await fixture.settle();
+  assert.equal(answerText(hostOf("app")), `NOERROR ${address}`);
 });
 
 test("out-of-zone queries are refused for every type and transport, even before any zone is served", async () => {
@@ -78,9 +85,9 @@ test("out-of-zone queries are refused for every type and transport, even before 
     assert.equal(ask(foreign[0]!).rcode, 5, "over UDP");
   };
   refused();
-  await world.restart();
+  await fixture.restart();
   refused();
-  await world.settle(20_000);
+  await fixture.settle(20_000);
 });
 
 test("an answer carries its ECS scope, which covers all clients if the answer does not depend on the client", () => {
@@ -104,19 +111,19 @@ test("an answer carries its ECS scope, which covers all clients if the answer do
   assert.equal(
     ask(hostOf("near"), { edns: plainEdns }).edns?.options.some(({ code }) => code === 8),
     false,
-    "who does not ask for it gets none",
+    "a query without the option gets none back",
   );
 });
 
 test("a flood from one spoofed network is rate limited, including wildcard and ANY queries, but TCP and cookies are exempt", () => {
   const count = 10_000;
-  const { rateLimit } = world.cluster.authority;
-  const flood = (nameOf: (index: number) => string, asking: Asking = {}): number[] => {
+  const { rateLimit } = fixture.cluster.authority;
+  const flood = (nameOf: (index: number) => string, options: QueryOptions = {}): number[] => {
     let [whole, slipped, silent] = [0, 0, 0];
     for (let index = 0; index < count; index += 1) {
-      const octets = reply(world, nameOf(index), {
-        ...asking,
-        from: asking.from ?? `198.51.100.${index % 256}`,
+      const octets = reply(fixture, nameOf(index), {
+        ...options,
+        from: options.from ?? `198.51.100.${index % 256}`,
       });
       if (octets === undefined) silent += 1;
       else if ((octets[2]! & 2) === 0) whole += 1;

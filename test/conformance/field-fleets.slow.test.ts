@@ -11,7 +11,7 @@ import {
   type Condition,
   type KubeObject,
 } from "@meridian/kube";
-import { addressesOf, host, name, ReferenceFleet } from "./fleet-fixture.ts";
+import { addressesOf, host, name, FleetFixture } from "./fleet-fixture.ts";
 import { ingressRules, zone } from "./cluster-fixture.ts";
 
 // Regression tests for problems that users of other load balancers reported, checked at every DNS server of a fleet.
@@ -23,7 +23,7 @@ const answerOf = (...members: readonly string[]): string =>
 
 /** Waits until a cluster gives the expected answer. If a NOTIFY is lost, that takes one polling period. */
 async function becomes(
-  fleet: ReferenceFleet,
+  fleet: FleetFixture,
   [tag, type, asked]: readonly [tag: string, type: string, asked: string],
   expected: string,
 ): Promise<void> {
@@ -36,19 +36,19 @@ async function becomes(
 }
 
 /** Collects a cluster's distinct answers over a period, ignoring the time before it serves the zone. */
-async function answersWithin(fleet: ReferenceFleet, tag: string, forMs: number): Promise<readonly string[]> {
-  const world = fleet.at(tag);
-  const until = world.simulation.nowMs + forMs;
+async function answersWithin(fleet: FleetFixture, tag: string, forMs: number): Promise<readonly string[]> {
+  const fixture = fleet.at(tag);
+  const until = fixture.simulation.nowMs + forMs;
   const seen = new Set<string>();
-  while (world.simulation.nowMs < until) {
-    seen.add(await world.dig(host));
-    await world.settle(20);
+  while (fixture.simulation.nowMs < until) {
+    seen.add(await fixture.dig(host));
+    await fixture.settle(20);
   }
   return [...seen].filter((answer) => answer !== "unreachable" && answer !== "refused");
 }
 
 /** Gives all clusters the TSIG key with which they transfer each other's state. */
-async function shareKey(fleet: ReferenceFleet): Promise<void> {
+async function shareKey(fleet: FleetFixture): Promise<void> {
   const key =
     'key "meridian-peers" { algorithm hmac-sha256; secret "MDEyMzQ1Njc4OTAxMjM0NTY3ODkwMTIzNDU2Nzg5MDE="; };';
   for (const tag of fleet.tags)
@@ -61,7 +61,7 @@ async function shareKey(fleet: ReferenceFleet): Promise<void> {
 }
 
 /** Adds enough latency to expose the interval between querying a peer and getting its response. */
-function setApart(fleet: ReferenceFleet): void {
+function addLatency(fleet: FleetFixture): void {
   const { simulation } = fleet.at("eu");
   for (const a of fleet.tags)
     for (const b of fleet.tags) if (a < b) simulation.setLink(a, b, { delayMs: { min: 300, max: 400 } });
@@ -69,7 +69,7 @@ function setApart(fleet: ReferenceFleet): void {
 
 for (let count = 2; count <= 7; count += 1)
   test(`failover on ${count} clusters: all answer with the primary only, and agree while it is down`, async () => {
-    const fleet = await ReferenceFleet.open(count);
+    const fleet = await FleetFixture.open(count);
     await fleet.deploy("referenced", () => failover);
     await fleet.answers("eu");
     await fleet.at("eu").setReady(name, false);
@@ -80,10 +80,10 @@ for (let count = 2; count <= 7; count += 1)
   });
 
 test("no restarting cluster answers with the backup while the primary is healthy, whether one restarts or all", async () => {
-  const fleet = await ReferenceFleet.open(3);
+  const fleet = await FleetFixture.open(3);
   await fleet.deploy("referenced", () => failover);
   await fleet.answers("eu");
-  setApart(fleet);
+  addLatency(fleet);
   for (const restarted of [["us"], ["eu"], fleet.tags]) {
     for (const tag of restarted) await fleet.at(tag).restart();
     for (const tag of restarted)
@@ -97,9 +97,9 @@ test("no restarting cluster answers with the backup while the primary is healthy
 });
 
 test("with a shared key, a new Gslb in a backup cluster answers with the primary from the start", async () => {
-  const fleet = await ReferenceFleet.open(2);
+  const fleet = await FleetFixture.open(2);
   await shareKey(fleet);
-  setApart(fleet);
+  addLatency(fleet);
   await fleet.deploy("referenced", () => failover, ["eu"]);
   await fleet.answers("eu");
   await fleet.deploy("referenced", () => failover, ["us"]);
@@ -111,7 +111,7 @@ test("with a shared key, a new Gslb in a backup cluster answers with the primary
 });
 
 test("a starting cluster applies a peer's update without waiting for the next period", async () => {
-  const fleet = await ReferenceFleet.open(3, { settingsOf: () => ({ RECONCILE_REQUEUE_SECONDS: "3600" }) });
+  const fleet = await FleetFixture.open(3, { settingsOf: () => ({ RECONCILE_REQUEUE_SECONDS: "3600" }) });
   await shareKey(fleet);
   await fleet.deploy("referenced", () => failover, ["eu", "us"]);
   await fleet.answers("eu");
@@ -131,7 +131,7 @@ test("an unresolvable peer does not prevent discovery of the others", async () =
   const peers = "cz=10.0.2.1:53";
   const settingsOf = (tag: string): Readonly<Record<string, string>> =>
     tag === "eu" ? { MERIDIAN_PEERS: peers } : {};
-  const fleet = await ReferenceFleet.open(3, { settingsOf });
+  const fleet = await FleetFixture.open(3, { settingsOf });
   await fleet.deploy("referenced", () => failover);
   await fleet.answers("eu");
   await fleet.at("eu").setReady(name, false);
@@ -143,7 +143,7 @@ test("an unresolvable peer does not prevent discovery of the others", async () =
 });
 
 test("clusters start and serve while a peer is unreachable, report it, and add the peer when it appears", async () => {
-  const fleet = await ReferenceFleet.open(3, { started: 2 });
+  const fleet = await FleetFixture.open(3, { started: 2 });
   await fleet.deploy("referenced", () => roundRobin);
   await fleet.answers("eu", "us");
   for (const tag of ["eu", "us"]) {
@@ -162,17 +162,17 @@ test("clusters start and serve while a peer is unreachable, report it, and add t
 });
 
 test("A and AAAA targets of a dual-stack Service are handled separately, alongside an IPv4-only cluster", async () => {
-  const fleet = await ReferenceFleet.open(2);
+  const fleet = await FleetFixture.open(2);
   const annotations = { "k8gb.io/hostname": host };
   const entries = { eu: ["192.0.2.1", "2001:db8::1"], us: ["192.0.2.2"] } as const;
   const deploy = async (tag: "eu" | "us"): Promise<void> => {
-    const world = fleet.at(tag);
-    await world.serve(name, { type: "LoadBalancer" });
-    await world.patchStatus(serviceType, name, {
+    const fixture = fleet.at(tag);
+    await fixture.serve(name, { type: "LoadBalancer" });
+    await fixture.patchStatus(serviceType, name, {
       loadBalancer: { ingress: entries[tag].map((ip) => ({ ip })) },
     });
     const reference = { apiVersion: "v1", kind: "Service", name };
-    await world.gslb(name, reference, { annotations, spec: { strategy: roundRobin } });
+    await fixture.gslb(name, reference, { annotations, spec: { strategy: roundRobin } });
   };
   for (const tag of ["eu", "us"] as const) await deploy(tag);
   const everywhere = async (a: string, aaaa: string): Promise<void> => {
@@ -195,7 +195,7 @@ test("A and AAAA targets of a dual-stack Service are handled separately, alongsi
 });
 
 test("a cluster with weight 0 is answered only when no other cluster is healthy", async () => {
-  const fleet = await ReferenceFleet.open(2);
+  const fleet = await FleetFixture.open(2);
   await fleet.deploy("referenced", () => ({ ...roundRobin, weight: { eu: 0, us: 100 } }));
   const alwaysAnswered = async (tag: string): Promise<void> => {
     await fleet.answers(tag);
@@ -209,7 +209,7 @@ test("a cluster with weight 0 is answered only when no other cluster is healthy"
 });
 
 test("the clusters' answer counters are exact and reflect the weights", async () => {
-  const fleet = await ReferenceFleet.open(2);
+  const fleet = await FleetFixture.open(2);
   await fleet.deploy("referenced", () => ({ ...roundRobin, weight: { eu: 80, us: 20 } }));
   await fleet.at("eu").settle(60_000);
   const seen = { eu: 0, us: 0 };
@@ -225,7 +225,7 @@ test("the clusters' answer counters are exact and reflect the weights", async ()
 });
 
 test("a cluster without a weight gets the mean weight, and balancing continues", async () => {
-  const fleet = await ReferenceFleet.open(2);
+  const fleet = await FleetFixture.open(2);
   await fleet.deploy("referenced", () => ({ ...roundRobin, weight: { eu: 1 } }));
   const { simulation } = fleet.at("eu");
   await simulation.run({ untilMs: simulation.nowMs + 35_000 });
@@ -243,7 +243,7 @@ test("a cluster without a weight gets the mean weight, and balancing continues",
 });
 
 test("a manually deleted DNSEndpoint is recreated with the current healthy targets", async () => {
-  const fleet = await ReferenceFleet.open(2);
+  const fleet = await FleetFixture.open(2);
   await fleet.deploy("referenced", () => roundRobin);
   await fleet.answers("eu", "us");
   const targetsAfterDeletion = async (): Promise<readonly unknown[] | undefined> => {
@@ -267,16 +267,16 @@ test("a manually deleted DNSEndpoint is recreated with the current healthy targe
 });
 
 test("two hosts at one address have independent health", async () => {
-  const fleet = await ReferenceFleet.open(2);
+  const fleet = await FleetFixture.open(2);
   const [first, second] = [`first.${zone}`, `second.${zone}`];
   for (const [index, tag] of fleet.tags.entries()) {
-    const world = fleet.at(tag);
-    for (const service of ["first", "second"]) await world.serve(service);
-    await world.ingress("shared", { [first]: "first", [second]: "second" });
-    await world.patchStatus(ingressType, "shared", {
+    const fixture = fleet.at(tag);
+    for (const service of ["first", "second"]) await fixture.serve(service);
+    await fixture.ingress("shared", { [first]: "first", [second]: "second" });
+    await fixture.patchStatus(ingressType, "shared", {
       loadBalancer: { ingress: [{ ip: `192.0.2.${index}` }] },
     });
-    await world.gslb("shared", { apiVersion: "networking.k8s.io/v1", kind: "Ingress", name: "shared" });
+    await fixture.gslb("shared", { apiVersion: "networking.k8s.io/v1", kind: "Ingress", name: "shared" });
   }
   await fleet.at("eu").setReady("second", false);
   for (const tag of fleet.tags) {
@@ -287,15 +287,15 @@ test("two hosts at one address have independent health", async () => {
 });
 
 test("the first tenant to claim a host keeps it in every cluster and across restarts, and the second learns only of the conflict", async () => {
-  const fleet = await ReferenceFleet.open(2);
+  const fleet = await FleetFixture.open(2);
   await fleet.deploy("referenced", () => roundRobin);
   // Ages are in whole seconds.
   await fleet.at("eu").settle(5_000);
   const thief = { namespace: "thief", name: "mine" };
   const ofThief = async (tag: string): Promise<string> => {
-    const world = fleet.at(tag);
-    const { status } = await world.simulation.complete(
-      world.cluster.client.get<
+    const fixture = fleet.at(tag);
+    const { status } = await fixture.simulation.complete(
+      fixture.cluster.client.get<
         KubeObject & { readonly status?: { readonly conditions?: readonly Condition[] } }
       >(gslbType, thief),
     );
@@ -303,23 +303,26 @@ test("the first tenant to claim a host keeps it in every cluster and across rest
     return `${accepted?.reason}: ${accepted?.message}`;
   };
   for (const tag of fleet.tags) {
-    const world = fleet.at(tag);
+    const fixture = fleet.at(tag);
     const { namespace } = thief;
-    await world.create(namespaceType, namespace);
-    await world.create(serviceType, thief.name, { namespace, spec: { ports: [{ name: "http", port: 80 }] } });
-    await world.create(endpointSliceType, thief.name, {
+    await fixture.create(namespaceType, namespace);
+    await fixture.create(serviceType, thief.name, {
+      namespace,
+      spec: { ports: [{ name: "http", port: 80 }] },
+    });
+    await fixture.create(endpointSliceType, thief.name, {
       namespace,
       labels: { "kubernetes.io/service-name": thief.name },
       addressType: "IPv4",
       endpoints: [{ addresses: ["10.244.0.9"], conditions: { ready: true } }],
     });
-    await world.create(ingressType, thief.name, {
+    await fixture.create(ingressType, thief.name, {
       namespace,
       spec: { rules: ingressRules({ [host]: thief.name }) },
     });
     const annotations = { "k8gb.io/exposed-ip-addresses": "203.0.113.66" };
     const resourceRef = { apiVersion: "networking.k8s.io/v1", kind: "Ingress", name: thief.name };
-    await world.create(gslbType, thief.name, {
+    await fixture.create(gslbType, thief.name, {
       namespace,
       annotations,
       spec: { strategy: failover, resourceRef },
@@ -353,22 +356,22 @@ test("with 1,000 hosts, all 7 clusters answer correctly within 2 s of a Pod beco
   // The polling period is so long that only a push can meet the deadline. Virtual time counts waiting but not CPU time,
   // which the benchmark measures.
   const settingsOf = (): Readonly<Record<string, string>> => ({ RECONCILE_REQUEUE_SECONDS: "3600" });
-  const fleet = await ReferenceFleet.open(7, { settingsOf });
+  const fleet = await FleetFixture.open(7, { settingsOf });
   await shareKey(fleet);
   const services = ["still", "moved"];
   const hostsOf = (service: string): readonly string[] =>
     Array.from({ length: 500 }, (_, index) => `${service}-${index}.${zone}`);
   for (const [index, tag] of fleet.tags.entries()) {
-    const world = fleet.at(tag);
+    const fixture = fleet.at(tag);
     for (const service of services) {
-      await world.serve(service);
+      await fixture.serve(service);
       const rules = ingressRules(Object.fromEntries(hostsOf(service).map((each) => [each, service])));
-      await world.create(ingressType, service, { spec: { rules } });
-      await world.patchStatus(ingressType, service, {
+      await fixture.create(ingressType, service, { spec: { rules } });
+      await fixture.patchStatus(ingressType, service, {
         loadBalancer: { ingress: [{ ip: `192.0.2.${index}` }] },
       });
       const reference = { apiVersion: "networking.k8s.io/v1", kind: "Ingress", name: service };
-      await world.gslb(service, reference, { spec: { strategy: failover } });
+      await fixture.gslb(service, reference, { spec: { strategy: failover } });
     }
   }
   await fleet.at("eu").settle(60_000);
@@ -389,17 +392,17 @@ test("with 1,000 hosts, all 7 clusters answer correctly within 2 s of a Pod beco
 
 for (const hasKey of [false, true])
   test(`the zone apex fails over ${hasKey ? "with" : "without"} the peer key, and keeps its SOA and NS records`, async () => {
-    const fleet = await ReferenceFleet.open(3);
+    const fleet = await FleetFixture.open(3);
     if (hasKey) await shareKey(fleet);
     // With the key, a cluster without the Gslb answers too.
     const declaring = hasKey ? fleet.tags.slice(0, 2) : fleet.tags;
     for (const tag of declaring) {
-      const world = fleet.at(tag);
-      await world.serve(name);
-      await world.ingress(name, { [zone]: name });
+      const fixture = fleet.at(tag);
+      await fixture.serve(name);
+      await fixture.ingress(name, { [zone]: name });
       const annotations = { "k8gb.io/exposed-ip-addresses": addressesOf(tag).join() };
       const ref = { apiVersion: "networking.k8s.io/v1", kind: "Ingress", name };
-      await world.gslb(name, ref, { annotations, spec: { strategy: failover } });
+      await fixture.gslb(name, ref, { annotations, spec: { strategy: failover } });
     }
     for (const tag of fleet.tags) await becomes(fleet, [tag, "A", zone], answerOf("eu"));
     await fleet.at("eu").setReady(name, false);

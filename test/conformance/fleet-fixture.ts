@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { gslbType } from "@meridian/gslb";
 import { ingressType, serviceType } from "@meridian/kube";
 import { Simulation } from "@meridian/runtime/sim";
-import { foreignType, ingressRules, ReferenceWorld, zone } from "./cluster-fixture.ts";
+import { foreignType, ingressRules, ClusterFixture, zone } from "./cluster-fixture.ts";
 
 /** The geo tags available to a fleet. */
 export const tags: readonly string[] = ["eu", "us", "cz", "af", "ru", "ap", "uk", "ca"];
@@ -23,8 +23,8 @@ export const variants: readonly Variant[] = ["embedded", "referenced", "istio"];
 type SettingsOf = (tag: string) => Readonly<Record<string, string>>;
 
 /** Complete clusters in one simulation, configured as each other's peers. */
-export class ReferenceFleet {
-  readonly #clusters = new Map<string, ReferenceWorld>();
+export class FleetFixture {
+  readonly #clusters = new Map<string, ClusterFixture>();
   readonly #simulation: Simulation;
   readonly #members: readonly string[];
   readonly #settingsOf: SettingsOf;
@@ -48,8 +48,8 @@ export class ReferenceFleet {
       readonly started?: number;
       readonly settingsOf?: SettingsOf;
     } = {},
-  ): Promise<ReferenceFleet> {
-    const fleet = new ReferenceFleet(tags.slice(0, count), settingsOf);
+  ): Promise<FleetFixture> {
+    const fleet = new FleetFixture(tags.slice(0, count), settingsOf);
     for (const tag of tags.slice(0, started)) await fleet.join(tag);
     return fleet;
   }
@@ -65,7 +65,7 @@ export class ReferenceFleet {
       ...this.#settingsOf(geoTag),
     };
     const place = { geoTag, network, simulation: this.#simulation };
-    this.#clusters.set(geoTag, await ReferenceWorld.open(settings, { place }));
+    this.#clusters.set(geoTag, await ClusterFixture.open(settings, { place }));
   }
 
   /** The geo tags of the running clusters. */
@@ -74,7 +74,7 @@ export class ReferenceFleet {
   }
 
   /** Returns the cluster with a geo tag. */
-  at(tag: string): ReferenceWorld {
+  at(tag: string): ClusterFixture {
     return this.#clusters.get(tag)!;
   }
 
@@ -85,10 +85,10 @@ export class ReferenceFleet {
     at: readonly string[] = this.tags,
   ): Promise<void> {
     for (const tag of at) {
-      const world = this.at(tag);
-      await world.serve(name);
+      const fixture = this.at(tag);
+      await fixture.serve(name);
       await deployments[variant](
-        world,
+        fixture,
         addressesOf(tag).map((ip) => ({ ip })),
         strategyOf(tag),
       );
@@ -115,40 +115,40 @@ export class ReferenceFleet {
 
   /** Stops all clusters. */
   async close(): Promise<void> {
-    for (const world of this.#clusters.values()) await world.close();
+    for (const fixture of this.#clusters.values()) await fixture.close();
   }
 }
 
 const deployments: Readonly<
-  Record<Variant, (world: ReferenceWorld, entries: readonly object[], strategy: object) => Promise<void>>
+  Record<Variant, (fixture: ClusterFixture, entries: readonly object[], strategy: object) => Promise<void>>
 > = {
-  embedded: async (world, entries, strategy) => {
+  embedded: async (fixture, entries, strategy) => {
     const ingress = { rules: ingressRules({ [host]: name }) };
-    await world.create(gslbType, name, { spec: { strategy, ingress } });
-    await world.settle();
-    await world.patchStatus(ingressType, name, { loadBalancer: { ingress: entries } });
+    await fixture.create(gslbType, name, { spec: { strategy, ingress } });
+    await fixture.settle();
+    await fixture.patchStatus(ingressType, name, { loadBalancer: { ingress: entries } });
   },
-  referenced: async (world, entries, strategy) => {
-    await world.ingress(name, { [host]: name });
-    await world.patchStatus(ingressType, name, { loadBalancer: { ingress: entries } });
+  referenced: async (fixture, entries, strategy) => {
+    await fixture.ingress(name, { [host]: name });
+    await fixture.patchStatus(ingressType, name, { loadBalancer: { ingress: entries } });
     const ref = { apiVersion: "networking.k8s.io/v1", kind: "Ingress", name };
-    await world.gslb(name, ref, { spec: { strategy } });
+    await fixture.gslb(name, ref, { spec: { strategy } });
   },
-  istio: async (world, entries, strategy) => {
-    await world.define(istioGateways);
-    await world.define(virtualServices);
+  istio: async (fixture, entries, strategy) => {
+    await fixture.define(istioGateways);
+    await fixture.define(virtualServices);
     const labels = { app: "istio-ingressgateway" };
-    await world.create(serviceType, "gateway", {
+    await fixture.create(serviceType, "gateway", {
       labels,
       spec: { type: "LoadBalancer", ports: [{ name: "http", port: 80 }] },
     });
-    await world.patchStatus(serviceType, "gateway", { loadBalancer: { ingress: entries } });
-    await world.create(istioGateways, "edge", { spec: { selector: labels } });
+    await fixture.patchStatus(serviceType, "gateway", { loadBalancer: { ingress: entries } });
+    await fixture.create(istioGateways, "edge", { spec: { selector: labels } });
     const http = [{ route: [{ destination: { host: name } }] }];
-    await world.create(virtualServices, name, {
+    await fixture.create(virtualServices, name, {
       spec: { hosts: [host], gateways: ["default/edge"], http },
     });
-    await world.gslb(
+    await fixture.gslb(
       name,
       { apiVersion: `${istio}/v1`, kind: "VirtualService", name },
       { spec: { strategy } },

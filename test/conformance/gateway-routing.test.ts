@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { gslbType } from "@meridian/gslb";
 import { namespaceType } from "@meridian/kube";
-import { foreignType, ReferenceWorld, zone } from "./cluster-fixture.ts";
+import { foreignType, ClusterFixture, zone } from "./cluster-fixture.ts";
 import {
   assertOutcome,
   assumeHealthy,
@@ -25,17 +25,17 @@ const [gateways, listenerSets, routes] = ["Gateway", "ListenerSet", "HTTPRoute"]
 ) as [ReturnType<typeof foreignType>, ReturnType<typeof foreignType>, ReturnType<typeof foreignType>];
 const web = { name: "web", port: 80, protocol: "HTTP" };
 
-let world: ReferenceWorld;
+let fixture: ClusterFixture;
 
 before(async () => {
-  world = await ReferenceWorld.open();
-  for (const type of [gateways, listenerSets, routes]) await world.define(type);
-  await createBackends(world);
-  await world.create(namespaceType, "infra");
+  fixture = await ClusterFixture.open();
+  for (const type of [gateways, listenerSets, routes]) await fixture.define(type);
+  await createBackends(fixture);
+  await fixture.create(namespaceType, "infra");
   const listeners = [{ ...web, allowedRoutes: { namespaces: { from: "Same" } } }];
-  await world.create(gateways, "private", { namespace: "infra", spec: { listeners } });
+  await fixture.create(gateways, "private", { namespace: "infra", spec: { listeners } });
 });
-after(() => world.close());
+after(() => fixture.close());
 
 const failing = (type: string, reason: string, more: object = {}): object => ({
   conditions: [{ type, status: "False", reason, message: "", ...more }],
@@ -61,26 +61,26 @@ async function createGateway(
   address: string,
   listeners: readonly object[] = [web],
 ): Promise<void> {
-  await world.create(gateways, name, { spec: { listeners } });
-  await world.patchStatus(gateways, name, { addresses: [{ value: address }] });
+  await fixture.create(gateways, name, { spec: { listeners } });
+  await fixture.patchStatus(gateways, name, { addresses: [{ value: address }] });
 }
 
 /** Creates a Gateway, a route and a Gslb with the same name. */
 async function create(name: string, given: Given = {}): Promise<void> {
   const { rules = [to("up")], annotations = {}, setStatus, routeStatus } = given;
   await createGateway(name, "192.0.2.1", given.listeners);
-  await world.patchStatus(gateways, name, given.gatewayStatus ?? {});
+  await fixture.patchStatus(gateways, name, given.gatewayStatus ?? {});
   if (setStatus !== undefined) {
-    await world.create(listenerSets, name, { spec: { parentRef: { name }, listeners: [web] } });
-    await world.patchStatus(listenerSets, name, setStatus);
+    await fixture.create(listenerSets, name, { spec: { parentRef: { name }, listeners: [web] } });
+    await fixture.patchStatus(listenerSets, name, setStatus);
   }
   const parentRef = { name, kind: setStatus === undefined ? "Gateway" : "ListenerSet" };
-  await world.create(routes, name, {
+  await fixture.create(routes, name, {
     spec: { hostnames: [hostOf(name)], parentRefs: [parentRef], rules, ...given.route },
   });
   if (routeStatus !== undefined)
-    await world.patchStatus(routes, name, { parents: [{ parentRef, ...routeStatus }] });
-  await world.gslb(name, refTo(routes, name), { annotations });
+    await fixture.patchStatus(routes, name, { parents: [{ parentRef, ...routeStatus }] });
+  await fixture.gslb(name, refTo(routes, name), { annotations });
 }
 
 const noResources = failing("Programmed", "NoResources");
@@ -183,44 +183,44 @@ const cases: Record<string, readonly [Given, Outcome]> = {
 for (const [index, [name, [given, outcome]]] of Object.entries(cases).entries())
   test(`HTTPRoute: ${name}`, async () => {
     await create(`case${index}`, given);
-    await assertOutcome(world, `case${index}`, outcome);
+    await assertOutcome(fixture, `case${index}`, outcome);
   });
 
 for (const [source, annotations] of Object.entries({ shown: {}, listed: listedAddress })) {
   test(`NoResources gets no grace period, with ${source} addresses`, async () => {
     const name = `stopped-${source}`;
     await create(name, { annotations });
-    await assertOutcome(world, name, [served]);
-    await world.patchStatus(gateways, name, noResources);
-    await assertOutcome(world, name, dataPlaneDown);
-    assert.deepEqual((await world.status(name))?.serviceHealth, { [hostOf(name)]: "Unhealthy" });
-    await world.patchStatus(gateways, name, { conditions: [] });
-    await assertOutcome(world, name, [served]);
+    await assertOutcome(fixture, name, [served]);
+    await fixture.patchStatus(gateways, name, noResources);
+    await assertOutcome(fixture, name, dataPlaneDown);
+    assert.deepEqual((await fixture.status(name))?.serviceHealth, { [hostOf(name)]: "Unhealthy" });
+    await fixture.patchStatus(gateways, name, { conditions: [] });
+    await assertOutcome(fixture, name, [served]);
   });
 
   test(`another reason gets the grace period, with ${source} addresses`, async () => {
     const name = `pending-${source}`;
     await create(name, { annotations });
-    await assertOutcome(world, name, [served]);
-    await world.patchStatus(gateways, name, failing("Programmed", "Pending"));
-    await assertOutcome(world, name, [served, "AddressesMissing", /Pending/]);
-    await world.settle(300_000);
-    await assertOutcome(world, name, ["nodata", "ExposedAddressesUnresolved"]);
-    await world.patch(gslbType, name, { metadata: { annotations: ignoreDataPlane } });
-    await assertOutcome(world, name, [served]);
+    await assertOutcome(fixture, name, [served]);
+    await fixture.patchStatus(gateways, name, failing("Programmed", "Pending"));
+    await assertOutcome(fixture, name, [served, "AddressesMissing", /Pending/]);
+    await fixture.settle(300_000);
+    await assertOutcome(fixture, name, ["nodata", "ExposedAddressesUnresolved"]);
+    await fixture.patch(gslbType, name, { metadata: { annotations: ignoreDataPlane } });
+    await assertOutcome(fixture, name, [served]);
   });
 }
 
 test("a host is withdrawn while the Service at the Gateway's address has no ready endpoint", async () => {
   await createGateway("proxied-edge", "192.0.2.7");
-  await createProxy(world, "envoy", { ip: "192.0.2.7" });
+  await createProxy(fixture, "envoy", { ip: "192.0.2.7" });
   await create("proxied", { route: { parentRefs: [{ name: "proxied-edge" }] } });
-  await assertOutcome(world, "proxied", ["data 192.0.2.7"]);
-  await world.setReady("envoy", false);
-  await assertOutcome(world, "proxied", dataPlaneDown);
-  await world.patchStatus(gateways, "proxied-edge", { addresses: [], ...unassigned });
-  await world.settle();
-  assert.equal(await world.dig(hostOf("proxied")), "nodata");
+  await assertOutcome(fixture, "proxied", ["data 192.0.2.7"]);
+  await fixture.setReady("envoy", false);
+  await assertOutcome(fixture, "proxied", dataPlaneDown);
+  await fixture.patchStatus(gateways, "proxied-edge", { addresses: [], ...unassigned });
+  await fixture.settle();
+  assert.equal(await fixture.dig(hostOf("proxied")), "nodata");
 });
 
 test("each host has the addresses of its own Gateways, and its own grace period", async () => {
@@ -229,20 +229,20 @@ test("each host has the addresses of its own Gateways, and its own grace period"
   const hostnames = [hostOf("shop"), hostOf("shop.office")];
   await create("shop", { route: { hostnames, parentRefs: [{ name: "public" }, { name: "office" }] } });
   const answers = async (): Promise<readonly string[]> => {
-    await world.settle();
-    return [await world.dig(hostnames[0]!), await world.dig(hostnames[1]!)];
+    await fixture.settle();
+    return [await fixture.dig(hostnames[0]!), await fixture.dig(hostnames[1]!)];
   };
   assert.deepEqual(await answers(), ["data 192.0.2.10", "data 192.0.2.20"]);
-  await world.patchStatus(gateways, "office", { addresses: [] });
+  await fixture.patchStatus(gateways, "office", { addresses: [] });
   assert.deepEqual(await answers(), ["data 192.0.2.10", "data 192.0.2.20"]);
-  await world.settle(300_000);
+  await fixture.settle(300_000);
   assert.deepEqual(await answers(), ["data 192.0.2.10", "nodata"]);
 });
 
 test("a route that moves to a Gateway without an address does not keep the old Gateway's address", async () => {
   await create("moving");
-  await assertOutcome(world, "moving", [served]);
-  await world.create(gateways, "new", { spec: { listeners: [web] } });
-  await world.patch(routes, "moving", { spec: { parentRefs: [{ name: "new" }] } });
-  await assertOutcome(world, "moving", ["nodata"]);
+  await assertOutcome(fixture, "moving", [served]);
+  await fixture.create(gateways, "new", { spec: { listeners: [web] } });
+  await fixture.patch(routes, "moving", { spec: { parentRefs: [{ name: "new" }] } });
+  await assertOutcome(fixture, "moving", ["nodata"]);
 });

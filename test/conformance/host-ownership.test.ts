@@ -2,23 +2,23 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { dnsEndpointType, gslbType } from "@meridian/gslb";
 import { configMapType, findCondition, ingressType } from "@meridian/kube";
-import { ingressRules, ReferenceWorld } from "./cluster-fixture.ts";
+import { ingressRules, ClusterFixture } from "./cluster-fixture.ts";
 import { assertOutcome, createBackends, hostOf, refTo, served } from "./routing-helpers.ts";
 
 // Which object decides a host's answer, and what the others' conditions say.
 
-let world: ReferenceWorld;
+let fixture: ClusterFixture;
 
 before(async () => {
-  world = await ReferenceWorld.open();
-  await createBackends(world);
+  fixture = await ClusterFixture.open();
+  await createBackends(fixture);
 });
-after(() => world.close());
+after(() => fixture.close());
 
 const strategy = { "k8gb.io/strategy": "roundRobin" };
 const addresses = "k8gb.io/exposed-ip-addresses";
 const annotate = (name: string, annotations: object): Promise<void> =>
-  world.patch(ingressType, name, { metadata: { annotations } });
+  fixture.patch(ingressType, name, { metadata: { annotations } });
 
 test("the Gslb of a canary Ingress yields to a younger one", async () => {
   const hosts = { [hostOf("main")]: "up" };
@@ -27,30 +27,30 @@ test("the Gslb of a canary Ingress yields to a younger one", async () => {
     "nginx.ingress.kubernetes.io/canary": "true",
     "nginx.ingress.kubernetes.io/canary-weight": "5",
   };
-  await world.ingress("canary", { [hostOf("main")]: "down" }, { annotations: canary });
-  await world.settle();
-  await world.ingress("main", hosts, { annotations: strategy });
-  await assertOutcome(world, "main", [served]);
-  assert.equal(await world.condition("canary", "Accepted"), "False HostConflict");
+  await fixture.ingress("canary", { [hostOf("main")]: "down" }, { annotations: canary });
+  await fixture.settle();
+  await fixture.ingress("main", hosts, { annotations: strategy });
+  await assertOutcome(fixture, "main", [served]);
+  assert.equal(await fixture.condition("canary", "Accepted"), "False HostConflict");
 });
 
 test("a restored Gslb follows its annotated Ingress again, also when an annotation is removed", async () => {
   const annotations = { [addresses]: "192.0.2.10" };
-  await world.gslb("restored", refTo(ingressType, "restored"), { annotations });
-  await world.ingress(
+  await fixture.gslb("restored", refTo(ingressType, "restored"), { annotations });
+  await fixture.ingress(
     "restored",
     { [hostOf("restored")]: "up" },
     { annotations: { ...strategy, ...annotations } },
   );
-  await assertOutcome(world, "restored", ["data 192.0.2.10"]);
+  await assertOutcome(fixture, "restored", ["data 192.0.2.10"]);
   await annotate("restored", { [addresses]: null });
-  await assertOutcome(world, "restored", [served]);
+  await assertOutcome(fixture, "restored", [served]);
   await annotate("restored", { [addresses]: "192.0.2.11" });
-  await assertOutcome(world, "restored", ["data 192.0.2.11"]);
+  await assertOutcome(fixture, "restored", ["data 192.0.2.11"]);
   // A user may have written the Gslb, so it outlives the annotation.
   await annotate("restored", { "k8gb.io/strategy": null });
-  await assertOutcome(world, "restored", ["data 192.0.2.11"]);
-  assert.deepEqual((await world.find(gslbType, "restored"))?.metadata.ownerReferences ?? [], []);
+  await assertOutcome(fixture, "restored", ["data 192.0.2.11"]);
+  assert.deepEqual((await fixture.find(gslbType, "restored"))?.metadata.ownerReferences ?? [], []);
 });
 
 for (const [name, target, type, labels] of [
@@ -59,30 +59,30 @@ for (const [name, target, type, labels] of [
   ["helm", "helm", "roundRobin", { "app.kubernetes.io/managed-by": "Helm" }],
 ] as const)
   test(`a user's Gslb is not adopted: ${name}`, async () => {
-    await world.gslb(name, refTo(ingressType, target), { labels, spec: { strategy: { type } } });
-    await world.ingress(name, { [hostOf(name)]: "up" }, { annotations: strategy });
-    await world.settle();
-    assert.equal((await world.find(gslbType, name))?.metadata.ownerReferences, undefined);
+    await fixture.gslb(name, refTo(ingressType, target), { labels, spec: { strategy: { type } } });
+    await fixture.ingress(name, { [hostOf(name)]: "up" }, { annotations: strategy });
+    await fixture.settle();
+    assert.equal((await fixture.find(gslbType, name))?.metadata.ownerReferences, undefined);
   });
 
 test("an embedded Gslb is served through an unowned Ingress of its name, which is not changed", async () => {
   const hosts = { [hostOf("embedded")]: "up" };
-  await world.ingress("embedded", hosts);
-  await world.gslb("embedded", {}, { spec: { ingress: { rules: ingressRules(hosts) } } });
-  await assertOutcome(world, "embedded", [served]);
+  await fixture.ingress("embedded", hosts);
+  await fixture.gslb("embedded", {}, { spec: { ingress: { rules: ingressRules(hosts) } } });
+  await assertOutcome(fixture, "embedded", [served]);
 
-  await world.patch(ingressType, "embedded", {
+  await fixture.patch(ingressType, "embedded", {
     spec: { rules: ingressRules({ ...hosts, [hostOf("private")]: "up" }) },
   });
-  const stored = await world.find(ingressType, "embedded");
-  await assertOutcome(world, "embedded", [served, "NotOwned"]);
-  assert.equal(await world.dig(hostOf("private")), "nxdomain");
-  assert.deepEqual(await world.find(ingressType, "embedded"), stored);
+  const stored = await fixture.find(ingressType, "embedded");
+  await assertOutcome(fixture, "embedded", [served, "NotOwned"]);
+  assert.equal(await fixture.dig(hostOf("private")), "nxdomain");
+  assert.deepEqual(await fixture.find(ingressType, "embedded"), stored);
 
-  await world.patch(ingressType, "embedded", {
+  await fixture.patch(ingressType, "embedded", {
     spec: { rules: ingressRules({ [hostOf("embedded")]: "down" }) },
   });
-  await assertOutcome(world, "embedded", ["nodata", "NotOwned"]);
+  await assertOutcome(fixture, "embedded", ["nodata", "NotOwned"]);
 });
 
 for (const [recordType, target, owner] of [
@@ -93,20 +93,20 @@ for (const [recordType, target, owner] of [
   test(`an older ${recordType} record that hides a host is named by Programmed until it is deleted`, async () => {
     const name = `app.${recordType.toLowerCase()}`;
     const endpoints = [{ dnsName: hostOf(owner), recordType, targets: [target] }];
-    await world.create(dnsEndpointType, "manual", {
+    await fixture.create(dnsEndpointType, "manual", {
       labels: { "k8gb.io/dnstype": "local" },
       spec: { endpoints },
     });
-    await world.settle();
-    await world.ingress(name, { [hostOf(name)]: "up" }, { annotations: strategy });
-    await world.settle();
-    const status = await world.status(name);
-    assert.equal(await world.condition(name, "Programmed"), "False RecordRefused");
+    await fixture.settle();
+    await fixture.ingress(name, { [hostOf(name)]: "up" }, { annotations: strategy });
+    await fixture.settle();
+    const status = await fixture.status(name);
+    assert.equal(await fixture.condition(name, "Programmed"), "False RecordRefused");
     assert.match(findCondition(status?.conditions, "Programmed")!.message, /default\/manual/);
     assert.deepEqual(status?.healthyRecords, {});
-    await world.remove(dnsEndpointType, "manual");
-    await assertOutcome(world, name, [served]);
-    assert.equal(await world.condition(name, "Programmed"), "True Programmed");
+    await fixture.remove(dnsEndpointType, "manual");
+    await assertOutcome(fixture, name, [served]);
+    assert.equal(await fixture.condition(name, "Programmed"), "True Programmed");
   });
 
 for (const [name, ineffective, reason] of [
@@ -115,28 +115,28 @@ for (const [name, ineffective, reason] of [
   ["zero-weights", { type: "roundRobin", weight: { eu: 0 } }, "NoWeights"],
 ] as const)
   test(`an ineffective strategy has a False condition: ${name}`, async () => {
-    await world.ingress(name, { [hostOf(name)]: "up" });
-    await world.gslb(name, refTo(ingressType, name), { spec: { strategy: ineffective } });
-    await assertOutcome(world, name, [served]);
-    assert.equal(await world.condition(name, "StrategyEffective"), `False ${reason}`);
-    await world.patch(gslbType, name, {
+    await fixture.ingress(name, { [hostOf(name)]: "up" });
+    await fixture.gslb(name, refTo(ingressType, name), { spec: { strategy: ineffective } });
+    await assertOutcome(fixture, name, [served]);
+    assert.equal(await fixture.condition(name, "StrategyEffective"), `False ${reason}`);
+    await fixture.patch(gslbType, name, {
       spec: { strategy: { type: "failover", primaryGeoTag: "eu", weight: null } },
     });
-    await world.settle();
-    assert.equal(await world.condition(name, "StrategyEffective"), "True StrategyEffective");
+    await fixture.settle();
+    assert.equal(await fixture.condition(name, "StrategyEffective"), "True StrategyEffective");
   });
 
 test("geoip is not ready while the cluster's own address has no location", async () => {
   const map = (networks: string): Record<string, string> => ({ "geo.yaml": `networks: { ${networks} }` });
-  const geoMap = await world.create(configMapType, "meridian-geo-map", {
+  const geoMap = await fixture.create(configMapType, "meridian-geo-map", {
     namespace: "k8gb",
     data: map("10.0.0.0/8: eu"),
   });
-  await world.ingress("geo", { [hostOf("geo")]: "up" }, { annotations: { "k8gb.io/strategy": "geoip" } });
-  await world.settle();
-  assert.equal(await world.condition("geo", "GeoReady"), "False TargetsNotLocated");
+  await fixture.ingress("geo", { [hostOf("geo")]: "up" }, { annotations: { "k8gb.io/strategy": "geoip" } });
+  await fixture.settle();
+  assert.equal(await fixture.condition("geo", "GeoReady"), "False TargetsNotLocated");
   const located = { ...geoMap, data: map("10.0.0.0/8: eu, 192.0.2.0/24: eu") };
-  await world.simulation.complete(world.cluster.client.update(configMapType, located));
-  await world.settle();
-  assert.equal(await world.condition("geo", "GeoReady"), "True GeoReady");
+  await fixture.simulation.complete(fixture.cluster.client.update(configMapType, located));
+  await fixture.settle();
+  assert.equal(await fixture.condition("geo", "GeoReady"), "True GeoReady");
 });

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { gslbType } from "@meridian/gslb";
 import { endpointSliceType, ingressType, namespaceType, serviceType } from "@meridian/kube";
-import { ReferenceWorld } from "./cluster-fixture.ts";
+import { ClusterFixture } from "./cluster-fixture.ts";
 import {
   assertOutcome,
   assumeHealthy,
@@ -20,12 +20,12 @@ import {
 
 // Tests when the host of an Ingress or a Service counts as served, in a complete cluster.
 
-let world: ReferenceWorld;
+let fixture: ClusterFixture;
 
 before(async () => {
-  world = await ReferenceWorld.open();
-  await createBackends(world);
-  await world.create(namespaceType, "other");
+  fixture = await ClusterFixture.open();
+  await createBackends(fixture);
+  await fixture.create(namespaceType, "other");
   const aliases = {
     "to-up": "up.default.svc.cluster.local.",
     "to-down": "down.default.svc",
@@ -35,9 +35,9 @@ before(async () => {
     "to-outside": "example.net",
   };
   for (const [name, externalName] of Object.entries(aliases))
-    await world.create(serviceType, name, { spec: { type: "ExternalName", externalName } });
+    await fixture.create(serviceType, name, { spec: { type: "ExternalName", externalName } });
 });
-after(() => world.close());
+after(() => fixture.close());
 
 const backend = (name: string, port: object = { number: 80 }): object => ({ service: { name, port } });
 const path = (to: object, at = "/"): object => ({
@@ -71,13 +71,13 @@ async function create(name: string, given: Given): Promise<void> {
     addresses = [{ ip: "192.0.2.1" }],
   } = given;
   const rules = [{ host: hostOf(name), http: paths && { paths } }];
-  await world.create(ingressType, name, { annotations, spec: { rules, defaultBackend } });
+  await fixture.create(ingressType, name, { annotations, spec: { rules, defaultBackend } });
   await setAddresses(name, addresses);
-  await world.gslb(name, refTo(ingressType, name), { annotations: gslbAnnotations });
+  await fixture.gslb(name, refTo(ingressType, name), { annotations: gslbAnnotations });
 }
 
 const setAddresses = (name: string, ingress: readonly object[]): Promise<void> =>
-  world.patchStatus(ingressType, name, { loadBalancer: { ingress } });
+  fixture.patchStatus(ingressType, name, { loadBalancer: { ingress } });
 
 const up = [path(backend("up"))];
 const cases: Record<string, readonly [Given, Outcome]> = {
@@ -205,38 +205,38 @@ const cases: Record<string, readonly [Given, Outcome]> = {
 for (const [index, [name, [given, outcome]]] of Object.entries(cases).entries())
   test(`Ingress: ${name}`, async () => {
     await create(`case${index}`, given);
-    await world.settle();
-    await assertOutcome(world, `case${index}`, outcome);
+    await fixture.settle();
+    await assertOutcome(fixture, `case${index}`, outcome);
   });
 
 test("changes of an ALB action, an ExternalName and its target are followed", async () => {
-  await world.serve("target");
-  await world.create(serviceType, "alias", {
+  await fixture.serve("target");
+  await fixture.create(serviceType, "alias", {
     spec: { type: "ExternalName", externalName: "down.default.svc" },
   });
   await create("followed", { paths: [action("a")], annotations: forward({ serviceName: "up" }) });
-  await assertOutcome(world, "followed", [served]);
-  await world.patch(ingressType, "followed", {
+  await assertOutcome(fixture, "followed", [served]);
+  await fixture.patch(ingressType, "followed", {
     metadata: { annotations: forward({ serviceName: "alias" }) },
   });
-  await assertOutcome(world, "followed", ["nodata"]);
-  await world.patch(serviceType, "alias", { spec: { externalName: "target.default.svc" } });
-  await assertOutcome(world, "followed", [served]);
-  await world.setReady("target", false);
-  await assertOutcome(world, "followed", ["nodata"]);
+  await assertOutcome(fixture, "followed", ["nodata"]);
+  await fixture.patch(serviceType, "alias", { spec: { externalName: "target.default.svc" } });
+  await assertOutcome(fixture, "followed", [served]);
+  await fixture.setReady("target", false);
+  await assertOutcome(fixture, "followed", ["nodata"]);
 });
 
 test("a host is withdrawn while the ingress controller has no ready endpoint", async () => {
   const ip = "192.0.2.7";
-  await createProxy(world, "controller", { ip });
-  await createProxy(world, "database", { ip, port: 5432 });
+  await createProxy(fixture, "controller", { ip });
+  await createProxy(fixture, "database", { ip, port: 5432 });
   await create("proxied", { paths: up, addresses: [{ ip }] });
-  await world.setReady("database", false);
-  await assertOutcome(world, "proxied", [`data ${ip}`]);
-  await world.patch(endpointSliceType, "controller", { endpoints: [] });
-  await assertOutcome(world, "proxied", dataPlaneDown);
-  await world.patch(gslbType, "proxied", { metadata: { annotations: ignoreDataPlane } });
-  await assertOutcome(world, "proxied", [`data ${ip}`]);
+  await fixture.setReady("database", false);
+  await assertOutcome(fixture, "proxied", [`data ${ip}`]);
+  await fixture.patch(endpointSliceType, "controller", { endpoints: [] });
+  await assertOutcome(fixture, "proxied", dataPlaneDown);
+  await fixture.patch(gslbType, "proxied", { metadata: { annotations: ignoreDataPlane } });
+  await assertOutcome(fixture, "proxied", [`data ${ip}`]);
 });
 
 for (const [name, gslbAnnotations, answer] of [
@@ -246,39 +246,39 @@ for (const [name, gslbAnnotations, answer] of [
   test(`an ingress controller that cleared the status when it stopped stays withdrawn: ${name}`, async () => {
     const addresses = [{ ip: name === "shown" ? "192.0.2.8" : "10.9.0.8" }];
     const [proxy, key] = [`stopping-${name}`, `cleared-${name}`];
-    await createProxy(world, proxy, addresses[0]!);
+    await createProxy(fixture, proxy, addresses[0]!);
     await create(key, { paths: up, addresses, gslbAnnotations });
-    await assertOutcome(world, key, [answer]);
+    await assertOutcome(fixture, key, [answer]);
     await setAddresses(key, []);
-    await world.settle();
-    assert.equal(await world.dig(hostOf(key)), answer);
-    await world.setReady(proxy, false);
-    await assertOutcome(world, key, dataPlaneDown);
-    await world.restart();
-    await world.settle(10_000);
-    await assertOutcome(world, key, dataPlaneDown);
-    await world.setReady(proxy, true);
+    await fixture.settle();
+    assert.equal(await fixture.dig(hostOf(key)), answer);
+    await fixture.setReady(proxy, false);
+    await assertOutcome(fixture, key, dataPlaneDown);
+    await fixture.restart();
+    await fixture.settle(10_000);
+    await assertOutcome(fixture, key, dataPlaneDown);
+    await fixture.setReady(proxy, true);
     await setAddresses(key, addresses);
-    await assertOutcome(world, key, [answer]);
+    await assertOutcome(fixture, key, [answer]);
   });
 
 test("a host with a stopped proxy stays withdrawn when its reference becomes ambiguous", async () => {
-  await createProxy(world, "dead", { ip: "192.0.2.12" });
-  await world.setReady("dead", false);
-  await world.ingress("first", { [hostOf("selected")]: "up" }, { labels: { app: "selected" } });
+  await createProxy(fixture, "dead", { ip: "192.0.2.12" });
+  await fixture.setReady("dead", false);
+  await fixture.ingress("first", { [hostOf("selected")]: "up" }, { labels: { app: "selected" } });
   await setAddresses("first", [{ ip: "192.0.2.12" }]);
-  await world.gslb("selected", { ...refTo(ingressType, ""), matchLabels: { app: "selected" } });
-  await assertOutcome(world, "selected", dataPlaneDown);
-  await world.ingress("second", { [hostOf("second")]: "up" }, { labels: { app: "selected" } });
-  await assertOutcome(world, "selected", ["nodata", "NotExactlyOne"]);
+  await fixture.gslb("selected", { ...refTo(ingressType, ""), matchLabels: { app: "selected" } });
+  await assertOutcome(fixture, "selected", dataPlaneDown);
+  await fixture.ingress("second", { [hostOf("second")]: "up" }, { labels: { app: "selected" } });
+  await assertOutcome(fixture, "selected", ["nodata", "NotExactlyOne"]);
 });
 
 test("a host without paths is served by a rule for every host", async () => {
   await create("bare", {});
-  await world.patch(ingressType, "bare", {
+  await fixture.patch(ingressType, "bare", {
     spec: { rules: [{ host: hostOf("bare") }, { http: { paths: up } }] },
   });
-  await assertOutcome(world, "bare", [served]);
+  await assertOutcome(fixture, "bare", [served]);
 });
 
 for (const [name, annotations] of Object.entries({ shown: {}, listed: listedAddress }))
@@ -288,22 +288,22 @@ for (const [name, annotations] of Object.entries({ shown: {}, listed: listedAddr
       const gslbAnnotations = { ...annotations, "k8gb.io/hostname": hostOf(key) };
       if (type === ingressType) await create(key, { paths: up, gslbAnnotations });
       else {
-        await world.serve(key, { type: "LoadBalancer" });
-        await world.patchStatus(type, key, { loadBalancer: { ingress: [{ ip: "192.0.2.1" }] } });
-        await world.gslb(key, refTo(type, key), { annotations: gslbAnnotations });
+        await fixture.serve(key, { type: "LoadBalancer" });
+        await fixture.patchStatus(type, key, { loadBalancer: { ingress: [{ ip: "192.0.2.1" }] } });
+        await fixture.gslb(key, refTo(type, key), { annotations: gslbAnnotations });
       }
-      await world.patch(type, key, { metadata: { finalizers: ["example.com/load-balancer"] } });
-      await world.remove(type, key);
-      await assertOutcome(world, key, [served]);
-      await world.patchStatus(type, key, { loadBalancer: { ingress: [] } });
-      await assertOutcome(world, key, dataPlaneDown);
+      await fixture.patch(type, key, { metadata: { finalizers: ["example.com/load-balancer"] } });
+      await fixture.remove(type, key);
+      await assertOutcome(fixture, key, [served]);
+      await fixture.patchStatus(type, key, { loadBalancer: { ingress: [] } });
+      await assertOutcome(fixture, key, dataPlaneDown);
     });
 
 test("a Service is reached at its externalIPs", async () => {
-  await world.serve("external");
-  await world.patch(serviceType, "external", { spec: { externalIPs: ["192.0.2.9"] } });
-  await world.gslb("external", refTo(serviceType, "external"), {
+  await fixture.serve("external");
+  await fixture.patch(serviceType, "external", { spec: { externalIPs: ["192.0.2.9"] } });
+  await fixture.gslb("external", refTo(serviceType, "external"), {
     annotations: { "k8gb.io/hostname": hostOf("external") },
   });
-  await assertOutcome(world, "external", ["data 192.0.2.9"]);
+  await assertOutcome(fixture, "external", ["data 192.0.2.9"]);
 });

@@ -1,6 +1,6 @@
 import { after, before, test } from "node:test";
 import { namespaceType, serviceType } from "@meridian/kube";
-import { foreignType, ReferenceWorld, zone } from "./cluster-fixture.ts";
+import { foreignType, ClusterFixture, zone } from "./cluster-fixture.ts";
 import {
   assertOutcome,
   assumeHealthy,
@@ -20,7 +20,7 @@ import {
 const gateways = foreignType("networking.istio.io", "v1", "Gateway");
 const virtualServices = foreignType("networking.istio.io", "v1", "VirtualService");
 
-let world: ReferenceWorld;
+let fixture: ClusterFixture;
 
 const to = (host: string, more: object = {}): object => ({ route: [{ destination: { host } }], ...more });
 const when = (match: object, host: string): object => to(host, { match: [match] });
@@ -30,24 +30,24 @@ const server = (host: string, protocol = "HTTP"): object => ({
 });
 
 before(async () => {
-  world = await ReferenceWorld.open();
-  for (const type of [gateways, virtualServices]) await world.define(type);
-  await createBackends(world);
-  await createProxy(world, "ingressgateway", { ip: "192.0.2.1" });
-  await world.create(namespaceType, "team");
-  await world.create(virtualServices, "delegate-up", { spec: { http: [to("up")] } });
+  fixture = await ClusterFixture.open();
+  for (const type of [gateways, virtualServices]) await fixture.define(type);
+  await createBackends(fixture);
+  await createProxy(fixture, "ingressgateway", { ip: "192.0.2.1" });
+  await fixture.create(namespaceType, "team");
+  await fixture.create(virtualServices, "delegate-up", { spec: { http: [to("up")] } });
   // A short name resolves in the delegate's namespace, which has no such Service.
-  await world.create(virtualServices, "delegate-up", { namespace: "team", spec: { http: [to("up")] } });
-  await world.create(virtualServices, "hidden", {
+  await fixture.create(virtualServices, "delegate-up", { namespace: "team", spec: { http: [to("up")] } });
+  await fixture.create(virtualServices, "hidden", {
     namespace: "team",
     spec: { exportTo: ["."], http: [to("up.default")] },
   });
-  await world.create(serviceType, "bare-metal", {
+  await fixture.create(serviceType, "bare-metal", {
     labels: { proxy: "bare-metal" },
     spec: { externalIPs: ["192.0.2.5"], ports: [{ port: 80 }] },
   });
 });
-after(() => world.close());
+after(() => fixture.close());
 
 interface Given {
   readonly http?: readonly object[];
@@ -60,11 +60,11 @@ interface Given {
 /** Creates a Gateway, a VirtualService and a Gslb with the same name. */
 async function create(name: string, given: Given = {}): Promise<void> {
   const { http = [to("up")], servers = [server("*")], proxy = "ingressgateway", annotations = {} } = given;
-  await world.create(gateways, name, { spec: { selector: { proxy }, servers } });
-  await world.create(virtualServices, name, {
+  await fixture.create(gateways, name, { spec: { selector: { proxy }, servers } });
+  await fixture.create(virtualServices, name, {
     spec: { hosts: [hostOf(name)], gateways: [name, "mesh"], http, ...given.spec },
   });
-  await world.gslb(name, refTo(virtualServices, name), { annotations });
+  await fixture.gslb(name, refTo(virtualServices, name), { annotations });
 }
 
 const unmatched: Outcome = ["nodata", "NoMatchingListenerHostname"];
@@ -166,46 +166,46 @@ const cases: Record<string, readonly [Given, Outcome]> = {
 for (const [index, [name, [given, outcome]]] of Object.entries(cases).entries())
   test(`VirtualService: ${name}`, async () => {
     await create(`case${index}`, given);
-    await assertOutcome(world, `case${index}`, outcome);
+    await assertOutcome(fixture, `case${index}`, outcome);
   });
 
 test("a wildcard VirtualService uses the hosts of its Gateway", async () => {
   await create("any", { spec: { hosts: ["*"] }, servers: [server(hostOf("any"))] });
-  await assertOutcome(world, "any", [served]);
+  await assertOutcome(fixture, "any", [served]);
 });
 
 test("a Gateway that does not accept the host gives no address", async () => {
-  await world.create(gateways, "office", {
+  await fixture.create(gateways, "office", {
     spec: { selector: { proxy: "bare-metal" }, servers: [server("*.example.org")] },
   });
   await create("both", { spec: { gateways: ["both", "office"] } });
-  await assertOutcome(world, "both", [served]);
+  await assertOutcome(fixture, "both", [served]);
 });
 
 test("a change of a delegate is followed", async () => {
-  await world.create(virtualServices, "changing", { spec: { http: [to("up")] } });
+  await fixture.create(virtualServices, "changing", { spec: { http: [to("up")] } });
   await create("root", { http: [{ delegate: { name: "changing" } }] });
-  await assertOutcome(world, "root", [served]);
-  await world.patch(virtualServices, "changing", { spec: { http: [to("down")] } });
-  await assertOutcome(world, "root", ["nodata"]);
+  await assertOutcome(fixture, "root", [served]);
+  await fixture.patch(virtualServices, "changing", { spec: { http: [to("down")] } });
+  await assertOutcome(fixture, "root", ["nodata"]);
 });
 
 test("the Gateway's Service is followed: it appears, and loses its endpoints", async () => {
   await create("late", { proxy: "late-proxy" });
-  await assertOutcome(world, "late", ["nodata", "ExposedAddressesUnresolved"]);
-  await createProxy(world, "late-proxy", { ip: "192.0.2.6" });
-  await assertOutcome(world, "late", ["data 192.0.2.6"]);
-  await world.setReady("late-proxy", false);
-  await assertOutcome(world, "late", dataPlaneDown);
+  await assertOutcome(fixture, "late", ["nodata", "ExposedAddressesUnresolved"]);
+  await createProxy(fixture, "late-proxy", { ip: "192.0.2.6" });
+  await assertOutcome(fixture, "late", ["data 192.0.2.6"]);
+  await fixture.setReady("late-proxy", false);
+  await assertOutcome(fixture, "late", dataPlaneDown);
 });
 
 test("a second Service of the Gateway keeps the known address, until both are down", async () => {
-  await createProxy(world, "twin", { ip: "192.0.2.7" });
+  await createProxy(fixture, "twin", { ip: "192.0.2.7" });
   await create("twins", { proxy: "twin" });
-  await assertOutcome(world, "twins", ["data 192.0.2.7"]);
-  await createProxy(world, "twin-internal", { ip: "192.0.2.8" });
-  await world.patch(serviceType, "twin-internal", { spec: { selector: { proxy: "twin" } } });
-  await assertOutcome(world, "twins", ["data 192.0.2.7", "ExposedAddressesUnresolved", /twin-internal/]);
-  for (const name of ["twin", "twin-internal"]) await world.setReady(name, false);
-  await assertOutcome(world, "twins", ["nodata", "ExposedAddressesUnresolved", /no ready endpoint/]);
+  await assertOutcome(fixture, "twins", ["data 192.0.2.7"]);
+  await createProxy(fixture, "twin-internal", { ip: "192.0.2.8" });
+  await fixture.patch(serviceType, "twin-internal", { spec: { selector: { proxy: "twin" } } });
+  await assertOutcome(fixture, "twins", ["data 192.0.2.7", "ExposedAddressesUnresolved", /twin-internal/]);
+  for (const name of ["twin", "twin-internal"]) await fixture.setReady(name, false);
+  await assertOutcome(fixture, "twins", ["nodata", "ExposedAddressesUnresolved", /no ready endpoint/]);
 });

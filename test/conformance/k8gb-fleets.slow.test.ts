@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { addressesOf, host, name, ReferenceFleet, tags, variants } from "./fleet-fixture.ts";
+import { addressesOf, host, name, FleetFixture, tags, variants } from "./fleet-fixture.ts";
 
 // A port of k8gb's older end-to-end suite. Applications stop and start in fleets of 2 to 8 clusters, and every cluster
 // is queried.
 
 /** Stops the application in one cluster after another, and starts it again. */
-async function shrinkAndGrow(fleet: ReferenceFleet): Promise<void> {
+async function shrinkAndGrow(fleet: FleetFixture): Promise<void> {
   const all = fleet.tags;
   await fleet.answers(...all);
   for (const [index, tag] of all.entries()) {
@@ -21,7 +21,7 @@ async function shrinkAndGrow(fleet: ReferenceFleet): Promise<void> {
 
 for (let count = 2; count <= tags.length; count += 1)
   test(`roundRobin on ${count} clusters: all answer the union, which shrinks and grows everywhere`, async () => {
-    const fleet = await ReferenceFleet.open(count);
+    const fleet = await FleetFixture.open(count);
     await fleet.deploy("referenced", () => ({ type: "roundRobin" }));
     await shrinkAndGrow(fleet);
     await fleet.close();
@@ -29,14 +29,14 @@ for (let count = 2; count <= tags.length; count += 1)
 
 for (const variant of variants) {
   test(`${variant}: roundRobin on 2 clusters shrinks and grows`, async () => {
-    const fleet = await ReferenceFleet.open(2);
+    const fleet = await FleetFixture.open(2);
     await fleet.deploy(variant, () => ({ type: "roundRobin" }));
     await shrinkAndGrow(fleet);
     await fleet.close();
   });
 
   test(`${variant}: failover with eu as primary, through each state of both`, async () => {
-    const fleet = await ReferenceFleet.open(2);
+    const fleet = await FleetFixture.open(2);
     await fleet.deploy(variant, () => ({ type: "failover", primaryGeoTag: "eu" }));
     await fleet.answers("eu");
     for (const [tag, ready, answered] of [
@@ -52,7 +52,7 @@ for (const variant of variants) {
   });
 
   test(`${variant}: weights 5 and 5 appear as labels on both clusters' DNSEndpoints`, async () => {
-    const fleet = await ReferenceFleet.open(2);
+    const fleet = await FleetFixture.open(2);
     await fleet.deploy(variant, () => ({ type: "roundRobin", weight: { eu: 5, us: 5 } }));
     const [eu, us] = ["eu", "us"].map(addressesOf);
     const expected = {
@@ -63,9 +63,9 @@ for (const variant of variants) {
       "weight-us-1-5": us![1],
     };
     for (const tag of fleet.tags) {
-      const world = fleet.at(tag);
-      await world.settle(35_000);
-      const entry = (await world.endpoint(name))?.spec?.endpoints?.find(({ dnsName }) => dnsName === host);
+      const fixture = fleet.at(tag);
+      await fixture.settle(35_000);
+      const entry = (await fixture.endpoint(name))?.spec?.endpoints?.find(({ dnsName }) => dnsName === host);
       assert.deepEqual(entry?.labels, expected);
       assert.deepEqual(entry?.targets?.toSorted(), [...eu!, ...us!].toSorted());
     }
@@ -74,7 +74,7 @@ for (const variant of variants) {
 }
 
 test("split failover: each cluster is its own primary, and answers with the other while its application is down", async () => {
-  const fleet = await ReferenceFleet.open(2);
+  const fleet = await FleetFixture.open(2);
   await fleet.deploy("referenced", (tag) => ({ type: "failover", primaryGeoTag: tag }));
   const eachItself = async (): Promise<void> => {
     for (const tag of fleet.tags) await fleet.answersAt(tag, tag);
@@ -88,7 +88,7 @@ test("split failover: each cluster is its own primary, and answers with the othe
 });
 
 test("packet loss removes no cluster from any answer", async () => {
-  const fleet = await ReferenceFleet.open(2);
+  const fleet = await FleetFixture.open(2);
   await fleet.deploy("referenced", () => ({ type: "failover", primaryGeoTag: "eu" }));
   await fleet.answers("eu");
   const { simulation } = fleet.at("us");

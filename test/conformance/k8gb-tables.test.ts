@@ -268,7 +268,10 @@ for (const [number, { name, strategy }] of refused.entries()) {
         readonly conditions: readonly { readonly status: string; readonly message: string }[];
       };
     };
-    const told = status.conditions.filter((condition) => condition.status === "False");
-    assert.ok(told.length > 0 && told.every(({ message }) => message !== ""), JSON.stringify(status));
+    const falseConditions = status.conditions.filter((condition) => condition.status === "False");
+    assert.ok(
+      falseConditions.length > 0 && falseConditions.every(({ message }) => message !== ""),
+      JSON.stringify(status),
+    );
   });
 }

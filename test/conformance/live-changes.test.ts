@@ -6,22 +6,22 @@ import { gslbType } from "@meridian/gslb";
 import { endpointSliceType, serviceType, type KubeObject, type ResourceType } from "@meridian/kube";
 import { startCluster, type Cluster } from "@meridian/meridian";
 import { Simulation } from "@meridian/runtime/sim";
-import { ingressRules, ReferenceWorld, zone } from "./cluster-fixture.ts";
+import { ingressRules, ClusterFixture, zone } from "./cluster-fixture.ts";
 
 // Changes the configuration and adds clusters under live traffic. No answer may ever be empty.
 
 const host = `app.${zone}`;
 
 test("every field of a live Gslb can be changed in place, and back, without an empty answer", async () => {
-  const world = await ReferenceWorld.open();
+  const fixture = await ClusterFixture.open();
   for (const name of ["app", "other"]) {
-    await world.serve(name);
-    await world.ingress(name, { [host]: name }, { labels: { app: name } });
+    await fixture.serve(name);
+    await fixture.ingress(name, { [host]: name }, { labels: { app: name } });
   }
   const refTo = (name: string): object => ({ apiVersion: "networking.k8s.io/v1", kind: "Ingress", name });
   const first = { strategy: { type: "roundRobin", dnsTtlSeconds: 30 }, resourceRef: refTo("app") };
-  await world.create(gslbType, "live", { spec: first });
-  await world.settle();
+  await fixture.create(gslbType, "live", { spec: first });
+  await fixture.settle();
   const strategy = (fields: object): object => ({ strategy: { ...first.strategy, ...fields } });
   const changes: readonly object[] = [
     strategy({ dnsTtlSeconds: 5 }),
@@ -45,13 +45,13 @@ test("every field of a live Gslb can be changed in place, and back, without an e
   };
   for (const change of changes)
     for (const spec of [change, back]) {
-      await world.patch(gslbType, "live", { spec });
+      await fixture.patch(gslbType, "live", { spec });
       for (let step = 0; step < 20; step += 1) {
-        assert.equal(await world.dig(host), "data 192.0.2.1", JSON.stringify(spec));
-        await world.settle(25);
+        assert.equal(await fixture.dig(host), "data 192.0.2.1", JSON.stringify(spec));
+        await fixture.settle(25);
       }
     }
-  await world.close();
+  await fixture.close();
 });
 
 /**

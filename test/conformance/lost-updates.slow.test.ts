@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { isConflict, type ConfigMap } from "@meridian/kube";
-import { ApiWorld, configMaps } from "./api-fixture.ts";
+import { ApiFixture, configMaps } from "./api-fixture.ts";
 
 const seeds = Number(process.env["MERIDIAN_SEEDS"] ?? 6);
 const firstSeed = Number(process.env["MERIDIAN_SEED"] ?? 1);
@@ -15,7 +15,7 @@ interface Count {
 
 /** Repeatedly reads the counter and writes it back incremented, conditional on the resource version. */
 async function increment(
-  { client, sleep }: { readonly client: ApiWorld["client"]; readonly sleep: () => Promise<void> },
+  { client, sleep }: { readonly client: ApiFixture["client"]; readonly sleep: () => Promise<void> },
   stopped: () => boolean,
   count: Count,
 ): Promise<void> {
@@ -36,9 +36,9 @@ async function increment(
 
 test(`four writers lose no update despite server crashes and network faults (${seeds} seeds)`, async () => {
   for (let seed = firstSeed; seed < firstSeed + seeds; seed++) {
-    const world = await ApiWorld.start({ seed });
-    const random = world.simulation.random("faults");
-    const { client, simulation } = world;
+    const fixture = await ApiFixture.start({ seed });
+    const random = fixture.simulation.random("faults");
+    const { client, simulation } = fixture;
     await simulation.complete(
       client.create<ConfigMap>(configMaps, {
         apiVersion: "v1",
@@ -49,17 +49,17 @@ test(`four writers lose no update despite server crashes and network faults (${s
     );
     const count: Count = { acknowledged: 0, unknown: 0 };
     let stopped = false;
-    const writer = { client, sleep: () => world.sleep(random.uint32() % 150) };
+    const writer = { client, sleep: () => fixture.sleep(random.uint32() % 150) };
     const writers = Promise.all(Array.from({ length: 4 }, () => increment(writer, () => stopped, count)));
     for (let fault = 0; fault < 4; fault++) {
-      await world.pass(random.uint32() % 4_000);
+      await fixture.pass(random.uint32() % 4_000);
       if (random.uint32() % 2 === 0) simulation.partition("client", "server");
-      else world.crashServer(random.uint32() % 2 === 0 ? "power" : "process");
-      await world.pass(random.uint32() % 5_000);
+      else fixture.crashServer(random.uint32() % 2 === 0 ? "power" : "process");
+      await fixture.pass(random.uint32() % 5_000);
       simulation.heal();
-      await world.startServer();
+      await fixture.startServer();
     }
-    await world.pass(15_000);
+    await fixture.pass(15_000);
     stopped = true;
     await simulation.complete(writers);
     const { data } = await simulation.complete(
@@ -72,6 +72,6 @@ test(`four writers lose no update despite server crashes and network faults (${s
       `seed ${seed}: the counter is ${value} after ${acknowledged} acknowledged and ${unknown} unknown increments`,
     );
     assert.ok(acknowledged > 20, `seed ${seed}: only ${acknowledged} increments got through`);
-    await world.stop();
+    await fixture.stop();
   }
 });

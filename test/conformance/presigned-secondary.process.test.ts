@@ -7,7 +7,7 @@ import { SecondaryZone } from "@meridian/dns";
 import { output, run } from "../../e2e/harness/command.ts";
 import { ChildServer, freePort } from "./child-server.ts";
 import { datapaths, type Datapath } from "./datapath.ts";
-import { openTransferWorld, pollUntil, toLines, type TransferWorld } from "./transfer-fixture.ts";
+import { openTransferFixture, pollUntil, toLines, type TransferFixture } from "./transfer-fixture.ts";
 
 // BIND signs a changing zone (dnssec-policy, inline signing), Meridian follows it by AXFR and IXFR, and delv validates
 // Meridian's answers: while the zone grows, during a switch from NSEC to NSEC3, and after loading it from disk.
@@ -31,15 +31,15 @@ ${Array.from({ length: names }, (_, index) => `n${index} A 198.51.100.${index}`)
 const tools = ["named", "nsupdate", "delv", "dnssec-dsfromkey"];
 const lacking = tools.filter((tool) => spawnSync("sh", ["-c", `command -v ${tool}`]).status !== 0);
 const skip = lacking.length === 0 ? false : `not installed: ${lacking.join(", ")}`;
-const worlds = new Map<Datapath, TransferWorld>();
+const fixtures = new Map<Datapath, TransferFixture>();
 
 before(async () => {
   assert.ok(skip === false || process.env["CI"] !== "true", String(skip));
   if (skip !== false) return;
-  for (const datapath of datapaths) worlds.set(datapath, await openTransferWorld(datapath));
+  for (const datapath of datapaths) fixtures.set(datapath, await openTransferFixture(datapath));
 });
 after(async () => {
-  for (const each of worlds.values()) await each[Symbol.asyncDispose]();
+  for (const each of fixtures.values()) await each[Symbol.asyncDispose]();
 });
 
 /** A BIND primary that signs the zone with one of two policies. */
@@ -50,10 +50,10 @@ interface SigningPrimary {
   readonly usePolicy: (policy: "nsec" | "nsec3") => Promise<void>;
 }
 
-async function startPrimary(world: TransferWorld): Promise<SigningPrimary> {
-  const folder = path.join(world.folder, "primary");
+async function startPrimary(fixture: TransferFixture): Promise<SigningPrimary> {
+  const folder = path.join(fixture.folder, "primary");
   await mkdir(folder);
-  const port = await freePort(world.runtime);
+  const port = await freePort(fixture.runtime);
   const config = (policy: string): string => `options {
   directory "${folder}"; pid-file none; session-keyfile none; managed-keys-directory "${folder}";
   listen-on port ${port} { 127.0.0.1; }; listen-on-v6 { none; };
@@ -67,7 +67,7 @@ dnssec-policy "nsec3" {
 };
 zone "${origin}" {
   type primary; file "zone"; dnssec-policy "${policy}"; inline-signing yes;
-  allow-update { 127.0.0.1; }; allow-transfer { 127.0.0.1; }; also-notify { 127.0.0.1 port ${world.port}; };
+  allow-update { 127.0.0.1; }; allow-transfer { 127.0.0.1; }; also-notify { 127.0.0.1 port ${fixture.port}; };
 };
 `;
   const file = path.join(folder, "named.conf");
@@ -95,9 +95,9 @@ for (const datapath of datapaths)
     `Meridian follows a zone that BIND signs, and delv validates its answers (${datapath})`,
     { skip },
     async () => {
-      const world = worlds.get(datapath)!;
-      const { runtime, client, transfers, authority } = world;
-      const primary = await startPrimary(world);
+      const fixture = fixtures.get(datapath)!;
+      const { runtime, client, transfers, authority } = fixture;
+      const primary = await startPrimary(fixture);
       await using _bind = primary.server;
       const options = {
         origin,
@@ -150,14 +150,14 @@ for (const datapath of datapaths)
           .trim()
           .replace(/^.*\sDS\s+/, "")
           .split(" ");
-        const anchor = path.join(world.folder, "anchor");
+        const anchor = path.join(fixture.folder, "anchor");
         const trusted = `static-ds ${tag} ${algorithm} ${type} "${digest.join("")}"`;
         await writeFile(anchor, `trust-anchors { ${origin}. ${trusted}; };\n`);
         const validates = async (
           questions: readonly (readonly [name: string, type: string])[],
         ): Promise<void> => {
           for (const [name, asked] of questions) {
-            const to = ["@127.0.0.1", "-p", `${world.port}`, "-a", anchor, `+root=${origin}`];
+            const to = ["@127.0.0.1", "-p", `${fixture.port}`, "-a", anchor, `+root=${origin}`];
             const { stdout, stderr } = await run("delv", [...to, `${name}.${origin}`, asked], {
               timeoutMs: 20_000,
             });
@@ -187,7 +187,7 @@ for (const datapath of datapaths)
             [`n${index}`, "A"],
           ]);
         }
-        assert.ok(transfers.counters.incremental - before >= 5, "the changes came as whole zones");
+        assert.ok(transfers.counters.incremental - before >= 5, "the changes came as full transfers");
         await validates(questions);
 
         await primary.usePolicy("nsec3");
@@ -196,7 +196,7 @@ for (const datapath of datapaths)
         await update(primary.port, [`update add hashed.${origin} 60 A 192.0.2.9`]);
         await follow(() => typesAt(`hashed.${origin}`).includes("RRSIG"));
         await validates([...questions, ["hashed", "A"], ["nothing.at.all", "A"]]);
-        assert.deepEqual(await contentAt(world.port), await contentAt(primary.port));
+        assert.deepEqual(await contentAt(fixture.port), await contentAt(primary.port));
 
         await primary.server[Symbol.asyncDispose]();
         await secondary[Symbol.asyncDispose]();

@@ -13,7 +13,7 @@ import { randomZone } from "./differential-zones.ts";
 import { datapaths } from "./datapath.ts";
 import type { DnsExchange } from "./dns-exchange.ts";
 import { missingReferenceServers } from "./reference-servers.ts";
-import { ServedBeside } from "./compared-servers.ts";
+import { ComparedServers } from "./compared-servers.ts";
 import { missingSigners, signZone, zoneToSign, type SignedZone, type Signing } from "./signed-zones.ts";
 
 // `meridian dns`, BIND, NSD and Knot serve the same zone files, signed by third-party tools. Where BIND and NSD agree
@@ -47,7 +47,7 @@ const missing = missingReferenceServers() ?? missingSigners();
 const skip = missing ?? false;
 const zones: SignedZone[] = [];
 let folder: string;
-let served: ServedBeside;
+let served: ComparedServers;
 
 before(async () => {
   if (missing !== undefined) return;
@@ -57,7 +57,7 @@ before(async () => {
   const random = new Simulation({ seed }).random("zones");
   for (const [index, origin] of randomZones.entries())
     zones.push(await signZone(randomZone(origin, random), randomSignings[index % 3]!, folder));
-  served = await ServedBeside.start(runtime, { folder, zones });
+  served = await ComparedServers.start(runtime, { folder, zones });
 });
 
 after(async () => {
@@ -206,8 +206,7 @@ const listed: readonly {
       question.type === "NSEC" && mine === nsd && mine === knot,
   },
   {
-    reason:
-      "a wildcard that is there only since something is below it: NSD and ours prove it, BIND and Knot do not",
+    reason: "a wildcard that is an empty non-terminal: NSD and ours prove it, BIND and Knot do not",
     applies: ({ mine, theirs: [bind = "", nsd, knot] }) =>
       mine === nsd &&
       bind === knot &&

@@ -22,7 +22,7 @@ interface ReferenceKind {
   readonly configFile: string;
   readonly config: (placement: Placement) => string;
   readonly command: (configPath: string) => readonly string[];
-  readonly says: RegExp;
+  readonly readyPattern: RegExp;
 }
 
 /** A running reference server. */
@@ -47,7 +47,7 @@ controls { };
 ${zones.map(({ origin }) => `zone "${origin}" { type primary; file "../${origin}"; check-names ignore; };`).join("\n")}
 `,
   command: (configPath) => ["named", "-g", "-n", "1", "-c", configPath],
-  says: / running\n/,
+  readyPattern: / running\n/,
 };
 
 const nsd: ReferenceKind = {
@@ -75,7 +75,7 @@ remote-control:
 ${zones.map(({ origin }) => `zone:\n  name: "${origin}"\n  zonefile: "${origin}"`).join("\n")}
 `,
   command: (configPath) => ["nsd", "-d", "-c", configPath],
-  says: /nsd started/,
+  readyPattern: /nsd started/,
 };
 
 const knot: ReferenceKind = {
@@ -105,7 +105,7 @@ zone:
 ${zones.map(({ origin }) => `  - domain: "${origin}"\n    file: "${origin}"`).join("\n")}
 `,
   command: (configPath) => ["knotd", "-c", configPath],
-  says: /server started/,
+  readyPattern: /server started/,
 };
 
 const kinds: readonly ReferenceKind[] = [bind, nsd, knot];
@@ -133,7 +133,7 @@ export async function startReferenceServers(
     const port = await freePort(runtime);
     const configPath = path.join(own, kind.configFile);
     await writeFile(configPath, kind.config({ folder: own, zones, port }));
-    const child = await ChildServer.start(kind.command(configPath), kind.says);
+    const child = await ChildServer.start(kind.command(configPath), kind.readyPattern);
     const exchange = new DnsExchange(runtime, { address: "127.0.0.1", port });
     servers.push({
       name: kind.name,

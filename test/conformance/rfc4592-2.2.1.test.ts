@@ -25,73 +25,73 @@ const negative = "The following responses would not be synthesized from any of t
 const cases: readonly {
   readonly name: string;
   readonly type: string;
-  readonly said: string;
+  readonly sentence: string;
   readonly answer: string;
 }[] = [
   {
     name: "host3.example",
     type: "MX",
-    said: `${positive}: the answer will be a "host3.example. IN MX ..."`,
+    sentence: `${positive}: the answer will be a "host3.example. IN MX ..."`,
     answer: "NOERROR aa | host3.example MX 10 host1.example. |  | host1.example A 192.0.2.1",
   },
   {
     name: "host3.example",
     type: "A",
-    said: `${positive}: the answer will reflect "no error, but no data" because there is no A RR set at '*.example.'`,
+    sentence: `${positive}: the answer will reflect "no error, but no data" because there is no A RR set at '*.example.'`,
     answer: "NOERROR aa |  | example SOA | ",
   },
   {
     name: "foo.bar.example",
     type: "TXT",
-    said: `${positive}: the answer will be "foo.bar.example. IN TXT ..." because bar.example. does not exist, but the wildcard does.`,
+    sentence: `${positive}: the answer will be "foo.bar.example. IN TXT ..." because bar.example. does not exist, but the wildcard does.`,
     answer: 'NOERROR aa | foo.bar.example TXT "this is a wildcard" |  | ',
   },
   {
     name: "host1.example",
     type: "MX",
-    said: `${negative}: because host1.example. exists`,
+    sentence: `${negative}: because host1.example. exists`,
     answer: "NOERROR aa |  | example SOA | ",
   },
   {
     name: "sub.*.example",
     type: "MX",
-    said: `${negative}: because sub.*.example. exists`,
+    sentence: `${negative}: because sub.*.example. exists`,
     answer: "NOERROR aa |  | example SOA | ",
   },
   {
     name: "_telnet._tcp.host1.example",
     type: "SRV",
-    said: `${negative}: because _tcp.host1.example. exists (without data)`,
+    sentence: `${negative}: because _tcp.host1.example. exists (without data)`,
     answer: "NXDOMAIN aa |  | example SOA | ",
   },
   {
     name: "host.subdel.example",
     type: "A",
-    said: `${negative}: because subdel.example. exists (and is a zone cut)`,
+    sentence: `${negative}: because subdel.example. exists (and is a zone cut)`,
     answer: "NOERROR |  | subdel.example NS ns.example.com., subdel.example NS ns.example.net. | ",
   },
   {
     name: "ghost.*.example",
     type: "MX",
-    said: `${negative}: because *.example. exists`,
+    sentence: `${negative}: because *.example. exists`,
     answer: "NXDOMAIN aa |  | example SOA | ",
   },
   {
     name: "_tcp.host2.example",
     type: "SRV",
-    said: "(§2.2.2) empty non-terminals exist: the answer is no name error and comes from no wildcard",
+    sentence: "(§2.2.2) empty non-terminals exist: the answer is no name error and comes from no wildcard",
     answer: "NOERROR aa |  | example SOA | ",
   },
   {
     name: "*.example",
     type: "TXT",
-    said: "(§2.1.3, §2.3) a query for the wildcard itself finds its node: no synthesis",
+    sentence: "(§2.1.3, §2.3) a query for the wildcard itself finds its node: no synthesis",
     answer: 'NOERROR aa | *.example TXT "this is a wildcard" |  | ',
   },
 ];
 
-for (const { name, type, said, answer } of cases) {
-  test(`${name} ${type}: ${said}`, () => {
+for (const { name, type, sentence, answer } of cases) {
+  test(`${name} ${type}: ${sentence}`, () => {
     assert.equal(zone.answer(name, type), answer);
   });
 }

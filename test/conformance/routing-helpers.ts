@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { findCondition, endpointSliceType, serviceType, type ResourceType } from "@meridian/kube";
-import { zone, type ReferenceWorld } from "./cluster-fixture.ts";
+import { zone, type ClusterFixture } from "./cluster-fixture.ts";
 
 // Helpers for the tests of when a host counts as served.
 
@@ -18,23 +18,23 @@ export function refTo({ group, version, kind }: ResourceType, name: string): obj
 }
 
 /** Creates the Services `up`, with a ready endpoint, and `down`, without one. Both have port 80, named `http`. */
-export async function createBackends(world: ReferenceWorld): Promise<void> {
-  await world.serve("up");
-  await world.patch(serviceType, "up", { spec: { ports: [{ name: "http", port: 80, targetPort: 8080 }] } });
-  await world.serve("down", { ready: false });
+export async function createBackends(fixture: ClusterFixture): Promise<void> {
+  await fixture.serve("up");
+  await fixture.patch(serviceType, "up", { spec: { ports: [{ name: "http", port: 80, targetPort: 8080 }] } });
+  await fixture.serve("down", { ready: false });
 }
 
 /** Creates the LoadBalancer Service of a proxy, with one ready endpoint. */
 export async function createProxy(
-  world: ReferenceWorld,
+  fixture: ClusterFixture,
   name: string,
   { ip, port = 80 }: { readonly ip: string; readonly port?: number },
 ): Promise<void> {
-  await world.create(serviceType, name, {
+  await fixture.create(serviceType, name, {
     spec: { type: "LoadBalancer", selector: { proxy: name }, ports: [{ port }] },
   });
-  await world.patchStatus(serviceType, name, { loadBalancer: { ingress: [{ ip }] } });
-  await world.create(endpointSliceType, name, {
+  await fixture.patchStatus(serviceType, name, { loadBalancer: { ingress: [{ ip }] } });
+  await fixture.create(endpointSliceType, name, {
     labels: { "kubernetes.io/service-name": name },
     addressType: "IPv4",
     endpoints: [{ addresses: ["10.244.0.9"] }],
@@ -43,13 +43,17 @@ export async function createProxy(
 
 /** Checks the answer for the host of a Gslb's name, and the reason and message of its `ResolvedRefs` condition. */
 export async function assertOutcome(
-  world: ReferenceWorld,
+  fixture: ClusterFixture,
   name: string,
   [answer, reason = "ResolvedRefs", message = /./]: Outcome,
 ): Promise<void> {
-  await world.settle();
-  const condition = findCondition((await world.status(name))?.conditions, "ResolvedRefs");
-  assert.deepEqual([await world.dig(hostOf(name)), condition?.reason], [answer, reason], condition?.message);
+  await fixture.settle();
+  const condition = findCondition((await fixture.status(name))?.conditions, "ResolvedRefs");
+  assert.deepEqual(
+    [await fixture.dig(hostOf(name)), condition?.reason],
+    [answer, reason],
+    condition?.message,
+  );
   assert.match(condition?.message ?? "", message);
 }
 

@@ -3,7 +3,7 @@ import { spawnSync } from "node:child_process";
 import { mkdir, readFile, writeFile } from "node:fs/promises";
 import path from "node:path";
 import { output } from "../../e2e/harness/command.ts";
-import { handWritten, type DifferentialZone } from "./differential-zones.ts";
+import { fixedZone, type DifferentialZone } from "./differential-zones.ts";
 
 /** How a third-party tool signs a zone. */
 export interface Signing {
@@ -41,12 +41,12 @@ x.y.deep TXT "deep"
 export function zoneToSign(origin: string): DifferentialZone {
   const added = delegations.trim().split("\n");
   const owners = [...new Set(added.map((line) => `${line.split(" ")[0]!}.${origin}`))];
-  const names = handWritten.names.map((name) =>
-    name.toLowerCase().endsWith(handWritten.origin)
-      ? `${name.slice(0, -handWritten.origin.length)}${origin}`
+  const names = fixedZone.names.map((name) =>
+    name.toLowerCase().endsWith(fixedZone.origin)
+      ? `${name.slice(0, -fixedZone.origin.length)}${origin}`
       : name,
   );
-  const text = handWritten.text.replace(`$ORIGIN ${handWritten.origin}.`, `$ORIGIN ${origin}.`) + delegations;
+  const text = fixedZone.text.replace(`$ORIGIN ${fixedZone.origin}.`, `$ORIGIN ${origin}.`) + delegations;
   return {
     origin,
     text,

@@ -23,7 +23,7 @@ const prefix = "/registry/core/configmaps/default/";
  * Records every change to the ConfigMaps in `default`, across API server restarts. It runs in the server's process, so
  * it sees each change before any network client does.
  */
-export class TruthRecorder {
+export class StoreRecorder {
   readonly changes: RecordedChange[] = [];
   #progress: number | undefined;
 

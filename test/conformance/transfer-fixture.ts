@@ -23,7 +23,7 @@ import { servedBy, type Datapath } from "./datapath.ts";
 import { transferKey } from "./transfer-peers.ts";
 
 /** Meridian's DNS server with zone transfer support and its clients, on a free loopback port. */
-export interface TransferWorld extends AsyncDisposable {
+export interface TransferFixture extends AsyncDisposable {
   readonly runtime: Runtime;
   readonly folder: string;
   readonly key: TsigKey;
@@ -42,7 +42,7 @@ const policy = [
   { zone: "open.test", allow: [{ clients: "127.0.0.0/8" }] },
 ];
 
-export async function openTransferWorld(datapath: Datapath): Promise<TransferWorld> {
+export async function openTransferFixture(datapath: Datapath): Promise<TransferFixture> {
   const folder = await mkdtemp(path.join(tmpdir(), "meridian-transfers-"));
   const runtime = nodeRuntime({ dataFolder: folder, log: silentLogger });
   const key = parseTsigKey(transferKey);

@@ -30,7 +30,7 @@ interface PeerKind {
   readonly probe: readonly string[];
   readonly config: (placement: Placement) => string;
   readonly command: (configPath: string) => readonly string[];
-  readonly says: RegExp;
+  readonly readyPattern: RegExp;
 }
 
 /** A running third-party name server. */
@@ -63,7 +63,7 @@ zone "${origin}" { ${
   allow-transfer { 127.0.0.1; }; };
 `,
   command: (configPath) => ["named", "-g", "-n", "1", "-c", configPath],
-  says: / running\n/,
+  readyPattern: / running\n/,
 };
 
 const nsd: PeerKind = {
@@ -101,7 +101,7 @@ ${
 }
 `,
   command: (configPath) => ["nsd", "-d", "-c", configPath],
-  says: /nsd started/,
+  readyPattern: /nsd started/,
 };
 
 const knot: PeerKind = {
@@ -145,7 +145,7 @@ zone:
     ${role.kind === "secondary" ? "master: ours" : "notify: ours"}
 `,
   command: (configPath) => ["knotd", "-c", configPath],
-  says: /server started/,
+  readyPattern: /server started/,
 };
 
 /** In the order of the tests. */
@@ -172,6 +172,6 @@ export async function startPeer(
   const port = await freePort(runtime);
   const configPath = path.join(folder, "config");
   await writeFile(configPath, kind.config({ folder, port, origin, role }));
-  const child = await ChildServer.start(kind.command(configPath), kind.says);
+  const child = await ChildServer.start(kind.command(configPath), kind.readyPattern);
   return { name: kind.name, port, zoneFile, [Symbol.asyncDispose]: () => child[Symbol.asyncDispose]() };
 }

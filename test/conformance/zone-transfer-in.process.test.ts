@@ -6,7 +6,7 @@ import { after, before, test } from "node:test";
 import { SecondaryZone, type Verdict } from "@meridian/dns";
 import { missingPeer, peerKinds, startPeer, transferKey, type TransferPeer } from "./transfer-peers.ts";
 import { datapaths, type Datapath } from "./datapath.ts";
-import { openTransferWorld, pollUntil, type TransferWorld } from "./transfer-fixture.ts";
+import { openTransferFixture, pollUntil, type TransferFixture } from "./transfer-fixture.ts";
 
 const names = 900;
 const zoneText = (origin: string, serial = 4294967294): string => `
@@ -28,15 +28,15 @@ t666    TYPE666 \\# 3 010203
 ${Array.from({ length: names }, (_, index) => `n${index} A 198.51.${index >> 8}.${index & 255}`).join("\n")}
 `;
 
-const worlds = new Map<Datapath, TransferWorld>();
+const fixtures = new Map<Datapath, TransferFixture>();
 /** The fixture of the running test. */
-let world: TransferWorld;
+let fixture: TransferFixture;
 
 before(async () => {
-  for (const datapath of datapaths) worlds.set(datapath, await openTransferWorld(datapath));
+  for (const datapath of datapaths) fixtures.set(datapath, await openTransferFixture(datapath));
 });
 after(async () => {
-  for (const each of worlds.values()) await each[Symbol.asyncDispose]();
+  for (const each of fixtures.values()) await each[Symbol.asyncDispose]();
 });
 
 /** One change of the zone on its primary: added and removed records. */
@@ -101,10 +101,10 @@ for (const [kind, datapath] of peerKinds.flatMap((each) => datapaths.map((way) =
       timeout: 120_000,
     },
     async () => {
-      world = worlds.get(datapath)!;
-      const { runtime, client, transfers, authority, key } = world;
-      const role = { kind: "primary", ours: world.port, text: zoneText(origin) } as const;
-      let peer = await startPeer(runtime, kind, { folder: world.folder, origin, role });
+      fixture = fixtures.get(datapath)!;
+      const { runtime, client, transfers, authority, key } = fixture;
+      const role = { kind: "primary", ours: fixture.port, text: zoneText(origin) } as const;
+      let peer = await startPeer(runtime, kind, { folder: fixture.folder, origin, role });
       try {
         const options = {
           origin,
@@ -120,8 +120,8 @@ for (const [kind, datapath] of peerKinds.flatMap((each) => datapaths.map((way) =
         const same = async (): Promise<void> => {
           await pollUntil(
             async () => {
-              const theirs = await world.content(peer.port, origin);
-              const ours = await world.content(world.port, origin);
+              const theirs = await fixture.content(peer.port, origin);
+              const ours = await fixture.content(fixture.port, origin);
               const state = secondary.state;
               if (theirs === undefined || ours === undefined) return { missing: [!theirs, !ours], state };
               const onlyOurs = ours.filter((line) => !theirs.includes(line));
@@ -137,7 +137,7 @@ for (const [kind, datapath] of peerKinds.flatMap((each) => datapaths.map((way) =
         for (const each of changes) {
           await change(peer, origin, each);
           await pollUntil(
-            () => world.content(peer.port, origin),
+            () => fixture.content(peer.port, origin),
             (lines) => lines !== undefined && contains(lines, each, origin),
           );
           // The refresh interval is ten minutes, so only a NOTIFY can deliver the change in time.
@@ -159,11 +159,11 @@ for (const [kind, datapath] of peerKinds.flatMap((each) => datapaths.map((way) =
           "the stored zone is served immediately, without a primary",
         );
         await pollUntil(
-          () => ask(world.port, `www.${origin}`, "A"),
+          () => ask(fixture.port, `www.${origin}`, "A"),
           (verdict) => verdict.state === "refused" && verdict.rcode === "SERVFAIL",
         );
         assert.equal(secondary.state.at, "expired");
-        peer = await startPeer(runtime, kind, { folder: world.folder, origin, role });
+        peer = await startPeer(runtime, kind, { folder: fixture.folder, origin, role });
         await secondary[Symbol.asyncDispose]();
         authority.removeZone(origin);
         // A rebuilt primary may have an older serial. A secondary whose zone has expired accepts it.
@@ -196,7 +196,7 @@ function contains(lines: readonly string[], { add, remove }: Change, origin: str
 }
 
 const ask = (port: number, name: string, type: string): Promise<Verdict> =>
-  world.client.query({ name, type, servers: [{ address: "127.0.0.1", port }], deadlineMs: 3_000 });
+  fixture.client.query({ name, type, servers: [{ address: "127.0.0.1", port }], deadlineMs: 3_000 });
 
 /** Asserts that both servers give the same answers for existing and missing names. */
 async function sameAnswers(theirPort: number, origin: string): Promise<void> {
@@ -217,7 +217,7 @@ async function sameAnswers(theirPort: number, origin: string): Promise<void> {
   for (const [name, type] of questions) {
     const [theirs, ours] = await Promise.all([
       ask(theirPort, `${name}.${origin}`, type),
-      ask(world.port, `${name}.${origin}`, type),
+      ask(fixture.port, `${name}.${origin}`, type),
     ]);
     assert.deepEqual(plain(ours), plain(theirs), name);
   }

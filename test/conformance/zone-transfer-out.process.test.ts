@@ -6,7 +6,7 @@ import { after, before, test } from "node:test";
 import { parseZoneFile, ZoneNotifier, type RecordSet, type Zone } from "@meridian/dns";
 import { missingPeer, peerKinds, startPeer, transferKey } from "./transfer-peers.ts";
 import { datapaths, type Datapath } from "./datapath.ts";
-import { openTransferWorld, pollUntil, type TransferWorld } from "./transfer-fixture.ts";
+import { openTransferFixture, pollUntil, type TransferFixture } from "./transfer-fixture.ts";
 
 const zoneText = (origin: string): string => `
 $ORIGIN ${origin}.
@@ -33,21 +33,21 @@ t666    TYPE666 \\# 3 010203
 ${Array.from({ length: 900 }, (_, index) => `n${index} A 198.51.${index >> 8}.${index & 255}`).join("\n")}
 `;
 
-const worlds = new Map<Datapath, TransferWorld>();
+const fixtures = new Map<Datapath, TransferFixture>();
 /** The fixture of the running test. */
-let world: TransferWorld;
+let fixture: TransferFixture;
 
 before(async () => {
-  for (const datapath of datapaths) worlds.set(datapath, await openTransferWorld(datapath));
+  for (const datapath of datapaths) fixtures.set(datapath, await openTransferFixture(datapath));
 });
 after(async () => {
-  for (const each of worlds.values()) await each[Symbol.asyncDispose]();
+  for (const each of fixtures.values()) await each[Symbol.asyncDispose]();
 });
 
 function serve(origin: string): Zone {
   const { zone, problems } = parseZoneFile(zoneText(origin));
   assert.ok(zone !== undefined, JSON.stringify(problems));
-  world.authority.setZone(zone);
+  fixture.authority.setZone(zone);
   return zone;
 }
 
@@ -71,26 +71,26 @@ for (const [kind, datapath] of peerKinds.flatMap((each) => datapaths.map((way) =
       timeout: 120_000,
     },
     async () => {
-      world = worlds.get(datapath)!;
+      fixture = fixtures.get(datapath)!;
       const zone = serve(origin);
-      const { runtime, client } = world;
+      const { runtime, client } = fixture;
       await using peer = await startPeer(runtime, kind, {
-        folder: world.folder,
+        folder: fixture.folder,
         origin,
-        role: { kind: "secondary", ours: world.port },
+        role: { kind: "secondary", ours: fixture.port },
       });
       const same = async (): Promise<void> => {
-        const ours = await world.content(world.port, origin);
+        const ours = await fixture.content(fixture.port, origin);
         assert.ok(ours !== undefined && ours.length > 10);
         await pollUntil(
-          () => world.content(peer.port, origin),
+          () => fixture.content(peer.port, origin),
           (theirs) => JSON.stringify(theirs) === JSON.stringify(ours),
         );
       };
       await same();
       await using notifier = new ZoneNotifier(runtime, { client });
       notifier.follow(zone, [{ address: "127.0.0.1", port: peer.port }]);
-      const incrementalBefore = world.server.counters.incremental;
+      const incrementalBefore = fixture.server.counters.incremental;
       for (const changes of changesOf(origin)) {
         zone.replace(changes);
         await same();
@@ -99,8 +99,8 @@ for (const [kind, datapath] of peerKinds.flatMap((each) => datapaths.map((way) =
       zone.setSoa({ serial: 3, minimum: 15 });
       zone.setNameServers([`ns1.${origin}`, "ns3.example"]);
       await same();
-      assert.ok(world.server.counters.incremental - incrementalBefore >= 3, "differences were sent");
-      assert.equal(world.server.counters.broken, 0);
+      assert.ok(fixture.server.counters.incremental - incrementalBefore >= 3, "differences were sent");
+      assert.equal(fixture.server.counters.broken, 0);
       assert.ok(notifier.counters.acknowledged > 0);
     },
   );
@@ -113,7 +113,7 @@ function output(tool: string, ...words: string[]): Promise<string> {
   });
 }
 const dig = (...words: string[]): Promise<string> =>
-  output("dig", "@127.0.0.1", "-p", String(world.port), ...words);
+  output("dig", "@127.0.0.1", "-p", String(fixture.port), ...words);
 const missingDig = spawnSync("dig", ["-v"]).error === undefined ? false : "not installed: dnsutils";
 const signed = ["-y", `${transferKey.algorithm}:${transferKey.name}:${transferKey.secret}`];
 
@@ -128,13 +128,13 @@ for (const datapath of datapaths) {
       skip: missingDig,
     },
     async () => {
-      world = worlds.get(datapath)!;
+      fixture = fixtures.get(datapath)!;
       const zone = serve("dig.test");
       const text = await dig(...signed, "dig.test", "AXFR", "+onesoa", "+nostats", "+nocmd");
       assert.doesNotMatch(text, /Transfer failed|; <<>>.*failed|Couldn't verify/);
       const records = text.split("\n").filter((line) => /\sIN\s/.test(line));
       assert.equal(records.length, countRecords(zone));
-      const file = path.join(world.folder, "dig.test");
+      const file = path.join(fixture.folder, "dig.test");
       await writeFile(file, `${records.join("\n")}\n`);
       const check = await output("named-checkzone", "-i", "local", "dig.test", file);
       assert.match(check, /loaded serial 4294967290[^]*^OK$/m);
@@ -147,7 +147,7 @@ for (const datapath of datapaths) {
       skip: missingDig,
     },
     async () => {
-      world = worlds.get(datapath)!;
+      fixture = fixtures.get(datapath)!;
       serve("closed.test");
       serve("a.open.test");
       const refused = await dig("closed.test", "AXFR", "+edns");
@@ -162,7 +162,7 @@ for (const datapath of datapaths) {
     `dig's IXFR is answered with one SOA, differences, or the whole zone (${datapath})`,
     { skip: missingDig },
     async () => {
-      world = worlds.get(datapath)!;
+      fixture = fixtures.get(datapath)!;
       const zone = serve("ixfr.open.test");
       const first = zone.serial;
       const size = (text: string): number => Number(/XFR size: (\d+) records/.exec(text)?.[1]);
@@ -176,7 +176,7 @@ for (const datapath of datapaths) {
       assert.equal(size(await dig("ixfr.open.test", `IXFR=${(zone.serial + 5) >>> 0}`)), 1);
       const datagram = await dig("+notcp", "ixfr.open.test", `IXFR=${(first - 100) >>> 0}`);
       assert.match(datagram, /\(UDP\)/);
-      assert.equal(datagram.match(/\sIN\s/g)?.length, 1, "the SOA alone: come over TCP");
+      assert.equal(datagram.match(/\sIN\s/g)?.length, 1, "a lone SOA tells the client to retry over TCP");
       const fitting = await dig("+notcp", "ixfr.open.test", `IXFR=${first}`);
       assert.equal(fitting.match(/\sIN\s/g)?.length, 5);
     },

@@ -1,7 +1,7 @@
 import { apiSamples, otherPaths } from "./api-samples.ts";
 import { pick, type Integers } from "./fuzz-seed.ts";
 import { hostileNames, mutatedJsonText, mutateJson } from "./json-mutator.ts";
-import { mutateOctets } from "./byte-mutator.ts";
+import { mutateBytes } from "./byte-mutator.ts";
 
 /** A request for the server's handler, without its client and signal. */
 export interface FuzzRequest {
@@ -229,7 +229,7 @@ function bodyOf(sample: object, contentType: string, integer: Integers): Uint8Ar
   }
   if (contentType.includes("protobuf") || integer(15) === 0) {
     const magic = Uint8Array.of(0x6b, 0x38, 0x73, 0, 0x0a, 4, 0x0a, 2, 0x76, 0x31, 0x12, 9);
-    return mutateOctets([magic, encode(text.slice(0, 10_000))], integer);
+    return mutateBytes([magic, encode(text.slice(0, 10_000))], integer);
   }
   return encode(text);
 }

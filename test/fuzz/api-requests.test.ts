@@ -10,7 +10,7 @@ import { fuzzRuns, fuzzSeed, pick, seededIntegers } from "./fuzz-seed.ts";
 
 const requests = 20_000 * fuzzRuns;
 /** The timeout of every request, in virtual time. A list may wait several seconds for a resource version. */
-const patienceMs = 30_000;
+const timeoutMs = 30_000;
 const definitionsPath = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions";
 
 /** A response with its whole body. For a watch, the body is what arrived before it was stopped. */
@@ -69,7 +69,7 @@ class FuzzedServer {
       client: { address: "10.0.0.9", port: 40_000 },
       signal: stopping.signal,
     });
-    const untilMs = this.simulation.nowMs + patienceMs;
+    const untilMs = this.simulation.nowMs + timeoutMs;
     const response = await this.simulation.complete(asked, { untilMs });
     if (response.body instanceof Uint8Array) {
       return { ...response, text: new TextDecoder().decode(response.body) };
@@ -138,7 +138,7 @@ function checkAnswer(answer: Answer): void {
   assert.ok(typeof status["message"] === "string" && status["message"] !== "");
 }
 
-function told(request: FuzzRequest): string {
+function describeRequest(request: FuzzRequest): string {
   const body = Buffer.from(request.body.subarray(0, 2_000)).toString();
   return `${request.method} ${request.target.slice(0, 500)} ${JSON.stringify(request.headers).slice(0, 500)} ${body}`;
 }
@@ -155,7 +155,7 @@ test(`${requests} hostile requests: never a 500, a hang or a poisoned collection
       assert.deepEqual(fuzzed.errors, []);
       checkAnswer(answer);
     } catch (cause) {
-      throw new Error(`request ${index} of seed ${fuzzSeed}: ${told(request)}`, { cause });
+      throw new Error(`request ${index} of seed ${fuzzSeed}: ${describeRequest(request)}`, { cause });
     }
     if (index % 1_000 === 999) await fuzzed.checkHealth();
   }
@@ -199,7 +199,9 @@ test("requests without an authorized token change nothing and reveal nothing", a
       assert.equal(fuzzed.storage.revision(), before);
       assert.deepEqual(fuzzed.errors, []);
     } catch (cause) {
-      throw new Error(`request ${index} of seed ${fuzzSeed} as ${token}: ${told(request)}`, { cause });
+      throw new Error(`request ${index} of seed ${fuzzSeed} as ${token}: ${describeRequest(request)}`, {
+        cause,
+      });
     }
   }
 });

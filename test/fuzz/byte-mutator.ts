@@ -1,56 +1,56 @@
 import { pick, type Integers } from "./fuzz-seed.ts";
 
-const telling = [0, 1, 10, 13, 0x22, 0x3f, 0x40, 0x5c, 0x7b, 0x7f, 0x80, 0xbf, 0xc0, 0xc1, 0xff];
+const interestingBytes = [0, 1, 10, 13, 0x22, 0x3f, 0x40, 0x5c, 0x7b, 0x7f, 0x80, 0xbf, 0xc0, 0xc1, 0xff];
 
 /** Mutates one sample with a few random bit flips, byte changes, cuts, splices, repetitions and pointers. */
-export function mutateOctets(samples: readonly Uint8Array[], integer: Integers): Uint8Array {
-  let octets: Uint8Array = pick(samples, integer).slice();
+export function mutateBytes(samples: readonly Uint8Array[], integer: Integers): Uint8Array {
+  let bytes: Uint8Array = pick(samples, integer).slice();
   for (let change = integer(6); change >= 0; change--) {
-    const at = integer(octets.length + 1);
+    const at = integer(bytes.length + 1);
     switch (integer(8)) {
       case 0:
-        if (at < octets.length) octets[at]! ^= 1 << integer(8);
+        if (at < bytes.length) bytes[at]! ^= 1 << integer(8);
         break;
       case 1:
-        if (at < octets.length) octets[at] = pick(telling, integer);
+        if (at < bytes.length) bytes[at] = pick(interestingBytes, integer);
         break;
       case 2:
-        if (at < octets.length) octets[at] = integer(256);
+        if (at < bytes.length) bytes[at] = integer(256);
         break;
       case 3:
-        octets = octets.slice(0, at);
+        bytes = bytes.slice(0, at);
         break;
       case 4:
-        octets = joined(
-          octets,
+        bytes = joined(
+          bytes,
           Uint8Array.from({ length: integer(40) }, () => integer(256)),
         );
         break;
       case 5: {
         const other = pick(samples, integer);
-        octets = joined(octets.subarray(0, at), other.subarray(integer(other.length)));
+        bytes = joined(bytes.subarray(0, at), other.subarray(integer(other.length)));
         break;
       }
       case 6: {
         const end = at + integer(30);
-        octets = joined(octets.subarray(0, end), octets.subarray(at));
+        bytes = joined(bytes.subarray(0, end), bytes.subarray(at));
         break;
       }
       default:
         // A DNS compression pointer. For other formats it is just two bytes.
-        if (at + 1 < octets.length) {
-          octets[at] = 0xc0 | integer(2);
-          octets[at + 1] = integer(256);
+        if (at + 1 < bytes.length) {
+          bytes[at] = 0xc0 | integer(2);
+          bytes[at + 1] = integer(256);
         }
     }
   }
-  return octets;
+  return bytes;
 }
 
 /** Mutates text in the same way. Invalid UTF-8 becomes U+FFFD. */
 export function mutateText(samples: readonly string[], integer: Integers): string {
-  const octets = samples.map((sample) => new TextEncoder().encode(sample));
-  return new TextDecoder().decode(mutateOctets(octets, integer));
+  const bytes = samples.map((sample) => new TextEncoder().encode(sample));
+  return new TextDecoder().decode(mutateBytes(bytes, integer));
 }
 
 function joined(...parts: readonly Uint8Array[]): Uint8Array {

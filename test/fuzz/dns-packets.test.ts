@@ -10,10 +10,10 @@ import {
 } from "@meridian/dns";
 import { ReusedClient } from "@meridian/runtime";
 import { Simulation } from "@meridian/runtime/sim";
-import { handWritten } from "../conformance/differential-zones.ts";
+import { fixedZone } from "../conformance/differential-zones.ts";
 import { dnsSamples } from "./dns-samples.ts";
 import { fuzzRuns, fuzzSeed, seededIntegers } from "./fuzz-seed.ts";
-import { mutateOctets } from "./byte-mutator.ts";
+import { mutateBytes } from "./byte-mutator.ts";
 
 const packets = 200_000 * fuzzRuns;
 const margin = 32;
@@ -27,7 +27,7 @@ function authorityOfZone(): Authority {
     serverId: "id",
     rateLimit: false,
   });
-  const { zone, problems } = parseZoneFile(handWritten.text);
+  const { zone, problems } = parseZoneFile(fixedZone.text);
   assert.ok(zone !== undefined, JSON.stringify(problems));
   authority.setZone(zone);
   return authority;
@@ -42,34 +42,34 @@ test(`${packets} mutated packets: each response is well-formed, within the size 
   const client = new ReusedClient("udp", { address: "192.0.2.200", port: 40_000 });
   for (let index = 0; index < packets; index++) {
     const isProbe = index % 1_000 === 999;
-    const packet = isProbe ? probe : mutateOctets(dnsSamples, integer);
+    const packet = isProbe ? probe : mutateBytes(dnsSamples, integer);
     client.transport = integer(4) === 0 && !isProbe ? "tcp" : "udp";
     input.fill(0xee, 0, packet.length + 2 * margin);
     input.set(packet, margin);
     const length = authority.answer(input, margin, packet.length, client, output);
-    const told = (): string =>
+    const details = (): string =>
       `packet ${index} over ${client.transport}: ${Buffer.from(packet).toString("hex")}`;
     if (length === 0) {
-      assert.ok(packet.length < 12 || (packet[2]! & 0x80) !== 0, `silence for ${told()}`);
+      assert.ok(packet.length < 12 || (packet[2]! & 0x80) !== 0, `no response to ${details()}`);
       continue;
     }
-    assert.ok(length >= 12 && (client.transport === "tcp" || length <= 1_232), told());
-    const reply = parsed(output.subarray(0, length), told);
-    assert.ok(reply.response && !reply.recursionAvailable && !reply.authenticData, told());
-    assert.equal(reply.id, (packet[0]! << 8) | packet[1]!, told());
-    assert.notEqual(reply.rcode, 2, `SERVFAIL for ${told()}`);
-    assert.ok(reply.questions.length <= 1, told());
-    if (isProbe) assert.equal(reply.answers.length, 2, told());
+    assert.ok(length >= 12 && (client.transport === "tcp" || length <= 1_232), details());
+    const reply = parsed(output.subarray(0, length), details);
+    assert.ok(reply.response && !reply.recursionAvailable && !reply.authenticData, details());
+    assert.equal(reply.id, (packet[0]! << 8) | packet[1]!, details());
+    assert.notEqual(reply.rcode, 2, `SERVFAIL for ${details()}`);
+    assert.ok(reply.questions.length <= 1, details());
+    if (isProbe) assert.equal(reply.answers.length, 2, details());
     const untouched = input.subarray(margin, margin + packet.length);
-    assert.ok(Buffer.from(untouched).equals(packet), `the input was changed: ${told()}`);
+    assert.ok(Buffer.from(untouched).equals(packet), `the input was changed: ${details()}`);
   }
 });
 
 test("messages parsed from mutated packets survive an encode and decode round trip", () => {
   const integer = seededIntegers("parser");
-  let sound = 0;
+  let valid = 0;
   for (let index = 0; index < packets / 4; index++) {
-    const packet = mutateOctets(dnsSamples, integer);
+    const packet = mutateBytes(dnsSamples, integer);
     let message: Message;
     try {
       message = parseMessage(packet);
@@ -77,20 +77,22 @@ test("messages parsed from mutated packets survive an encode and decode round tr
       if (error instanceof DnsError) continue;
       throw new Error(`packet ${index}: ${Buffer.from(packet).toString("hex")}`, { cause: error });
     }
-    sound++;
+    valid++;
     try {
       assert.deepEqual(parseMessage(composeMessage(message)), message);
     } catch (error) {
       throw new Error(`packet ${index} changed: ${Buffer.from(packet).toString("hex")}`, { cause: error });
     }
   }
-  assert.ok(sound > packets / 40, `only ${sound} packets could be read: the mutations are too wild`);
+  assert.ok(valid > packets / 40, `only ${valid} packets could be read: the mutations are too wild`);
 });
 
-function parsed(octets: Uint8Array, told: () => string): Message {
+function parsed(octets: Uint8Array, details: () => string): Message {
   try {
     return parseMessage(octets);
   } catch (error) {
-    throw new Error(`malformed answer ${Buffer.from(octets).toString("hex")} to ${told()}`, { cause: error });
+    throw new Error(`malformed answer ${Buffer.from(octets).toString("hex")} to ${details()}`, {
+      cause: error,
+    });
   }
 }

@@ -7,11 +7,11 @@ import { composeMessage, parseMessage, type Edns, type Question } from "@meridia
 import { silentLogger, type Endpoint } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
 import { ChildServer, freePort, meridianCommand } from "../conformance/child-server.ts";
-import { handWritten } from "../conformance/differential-zones.ts";
+import { fixedZone } from "../conformance/differential-zones.ts";
 import { DnsExchange } from "../conformance/dns-exchange.ts";
 import { dnsSamples } from "./dns-samples.ts";
 import { fuzzRuns, fuzzSeed, pick, seededIntegers, type Integers } from "./fuzz-seed.ts";
-import { mutateOctets } from "./byte-mutator.ts";
+import { mutateBytes } from "./byte-mutator.ts";
 import { openPacketSender } from "./packet-sender.ts";
 
 /** Datagrams sent to each datapath. */
@@ -41,7 +41,7 @@ interface Target {
 before(async () => {
   folder = await mkdtemp(path.join(tmpdir(), "meridian-fuzz-"));
   const zoneFile = path.join(folder, "zone");
-  await writeFile(zoneFile, handWritten.text);
+  await writeFile(zoneFile, fixedZone.text);
   for (const datapath of datapaths) {
     for (const limit of limits) {
       const local = { address: "127.0.0.1", port: await freePort(runtime) };
@@ -69,10 +69,10 @@ after(async () => {
   await rm(folder, { recursive: true, force: true });
 });
 
-async function answersStill({ probe, server }: Target, told: string): Promise<void> {
+async function assertResponsive({ probe, server }: Target, details: string): Promise<void> {
   const answer = await probe.overUdp({ questions: [{ name: "www.p.test", type: "A", class: 1 }] });
-  assert.equal(answer.answers.length, 2, told);
-  assert.ok(server.running, told);
+  assert.equal(answer.answers.length, 2, details);
+  assert.ok(server.running, details);
 }
 
 /**
@@ -86,7 +86,7 @@ async function attack(
   let warm = Infinity;
   for (let index = 0; index < rounds; index++) {
     await round(index);
-    await answersStill(target, `after round ${index} of seed ${fuzzSeed}`);
+    await assertResponsive(target, `after round ${index} of seed ${fuzzSeed}`);
     if (index === Math.floor(rounds / 3)) warm = await target.server.residentBytes();
   }
   const grown = (await target.server.residentBytes()) - warm;
@@ -100,7 +100,7 @@ for (const datapath of datapaths) {
     using sender = await openPacketSender(target.local);
     let answers = 0;
     await attack(target, datagrams / 1_000, async () => {
-      for (let sent = 0; sent < 1_000; sent++) sender.send(mutateOctets(dnsSamples, integer));
+      for (let sent = 0; sent < 1_000; sent++) sender.send(mutateBytes(dnsSamples, integer));
       sender.drain((octets, at, length) => {
         answers++;
         assert.ok(length >= 12 && length <= 1_232 && (octets[at + 2]! & 0x80) !== 0, `${length} octets`);
@@ -136,11 +136,11 @@ for (const datapath of datapaths) {
       sender.drain(note);
     }
     const seconds = (runtime.clock.monotonicMs() - startMs) / 1_000;
-    const told = `${JSON.stringify(seen)} of ${limitedDatagrams} in ${seconds} s`;
+    const details = `${JSON.stringify(seen)} of ${limitedDatagrams} in ${seconds} s`;
     // Two threads that update one bucket concurrently may fail to charge for a response.
-    assert.ok(seen.whole <= 1.05 * (seconds + 1) * rateLimit.perSecond, told);
-    assert.ok(seen.whole >= wholeMin && seen.empty > 0, told);
-    assert.ok(seen.whole + seen.empty < limitedDatagrams, told);
+    assert.ok(seen.whole <= 1.05 * (seconds + 1) * rateLimit.perSecond, details);
+    assert.ok(seen.whole >= wholeMin && seen.empty > 0, details);
+    assert.ok(seen.whole + seen.empty < limitedDatagrams, details);
   });
 
   test(`responses to mutated datagrams stay within the rate limit (${datapath})`, async () => {
@@ -150,7 +150,7 @@ for (const datapath of datapaths) {
     let whole = 0;
     const startMs = runtime.clock.monotonicMs();
     for (let round = 0; round < limitedDatagrams / 1_000; round++) {
-      for (let sent = 0; sent < 1_000; sent++) sender.send(mutateOctets(dnsSamples, integer));
+      for (let sent = 0; sent < 1_000; sent++) sender.send(mutateBytes(dnsSamples, integer));
       await runtime.clock.sleep(0);
       sender.drain((octets, at) => {
         const isEmpty = (octets[at + 2]! & 2) !== 0;
@@ -185,7 +185,7 @@ test(`${connections} TCP connections with mutated, fragmented frames: the server
   const integer = seededIntegers("connections");
   const target = targets.get("auto exempt")!;
   await attack(target, connections / 20, async () => {
-    await Promise.all(Array.from({ length: 20 }, () => dribble(target.local, integer)));
+    await Promise.all(Array.from({ length: 20 }, () => sendFragmented(target.local, integer)));
   });
 });
 
@@ -193,14 +193,14 @@ test(`${connections} TCP connections with mutated, fragmented frames: the server
  * Sends valid, mislabelled and truncated frames on one connection, split at random. Some connections are abandoned
  * mid-frame.
  */
-async function dribble(local: Endpoint, integer: Integers): Promise<void> {
+async function sendFragmented(local: Endpoint, integer: Integers): Promise<void> {
   const connection = await runtime.network.connectTcp({ to: local });
   const reading = (async () => {
     for await (const octets of connection.received) if (octets.length === 0) break;
   })().catch(() => {});
   try {
     for (let frames = integer(6); frames >= 0; frames--) {
-      const message = integer(3) === 0 ? pick(dnsSamples, integer) : mutateOctets(dnsSamples, integer);
+      const message = integer(3) === 0 ? pick(dnsSamples, integer) : mutateBytes(dnsSamples, integer);
       const length = integer(8) === 0 ? integer(65_536) : message.length;
       const framed = Uint8Array.of(length >> 8, length & 255, ...message);
       for (let at = 0; at < framed.length;) {

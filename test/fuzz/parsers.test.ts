@@ -26,11 +26,11 @@ import {
 import type { Runtime } from "@meridian/runtime";
 import { nodeLocalSystem } from "@meridian/runtime/node";
 import { Simulation } from "@meridian/runtime/sim";
-import { handWritten } from "../conformance/differential-zones.ts";
+import { fixedZone } from "../conformance/differential-zones.ts";
 import { apiSamples, widgetDefinition } from "./api-samples.ts";
 import { fuzzRuns, fuzzSeed, pick, seededIntegers } from "./fuzz-seed.ts";
 import { mutateJson } from "./json-mutator.ts";
-import { mutateOctets, mutateText } from "./byte-mutator.ts";
+import { mutateBytes, mutateText } from "./byte-mutator.ts";
 
 const samples = apiSamples.map(({ object }) => object as unknown as Json);
 
@@ -39,7 +39,7 @@ interface Parser {
   readonly name: string;
   readonly runs: number;
   /** How many of the inputs must still be valid, which guards against overly destructive mutations. */
-  readonly soundMin: number;
+  readonly validMin: number;
   /** Parses one mutated input, and returns true if it was valid. */
   readonly parse: (integer: (limit: number) => number) => boolean | Promise<boolean>;
   readonly isOwnError: (error: unknown) => boolean;
@@ -118,9 +118,9 @@ const parsers: readonly Parser[] = [
   {
     name: "zone files",
     runs: 2_000,
-    soundMin: 20,
+    validMin: 20,
     parse(integer) {
-      const lines = handWritten.text.split("\n");
+      const lines = fixedZone.text.split("\n");
       const at = integer(lines.length);
       lines[at] = mutateText([lines[at]!, pick(lines, integer)], integer);
       const { zone, problems } = parseZoneFile(lines.join("\n"));
@@ -135,7 +135,7 @@ const parsers: readonly Parser[] = [
   {
     name: "kubeconfigs",
     runs: 2_000,
-    soundMin: 50,
+    validMin: 50,
     parse(integer) {
       const { runtime } = new Simulation({ seed: 1 }).node({ name: "client", addresses: ["10.0.0.2"] });
       const connection = connectionFromKubeconfig(runtime, mutateText(kubeconfigs, integer), {
@@ -151,7 +151,7 @@ const parsers: readonly Parser[] = [
   {
     name: "label selectors",
     runs: 20_000,
-    soundMin: 500,
+    validMin: 500,
     parse(integer) {
       const selector = parseLabelSelector(mutateText(labelSelectors, integer));
       const text = formatLabelSelector(selector);
@@ -163,7 +163,7 @@ const parsers: readonly Parser[] = [
   {
     name: "field selectors",
     runs: 20_000,
-    soundMin: 500,
+    validMin: 500,
     parse(integer) {
       const selector = parseFieldSelector(mutateText(fieldSelectors, integer));
       assert.deepEqual(parseFieldSelector(formatFieldSelector(selector)), selector);
@@ -174,7 +174,7 @@ const parsers: readonly Parser[] = [
   {
     name: "JSON paths",
     runs: 20_000,
-    soundMin: 500,
+    validMin: 500,
     parse(integer) {
       const path = compileJsonPath(mutateText(jsonPaths, integer));
       return path !== undefined;
@@ -184,7 +184,7 @@ const parsers: readonly Parser[] = [
   {
     name: "quantities and times",
     runs: 20_000,
-    soundMin: 500,
+    validMin: 500,
     parse(integer) {
       const text = mutateText(["100m", "1.5Gi", "1e3", "2026-11-30T10:00:00.123456Z"], integer);
       const quantity = parseQuantity(text);
@@ -197,7 +197,7 @@ const parsers: readonly Parser[] = [
   {
     name: "JSON patches",
     runs: 10_000,
-    soundMin: 100,
+    validMin: 100,
     parse(integer) {
       const target = pick(samples, integer);
       const before = JSON.stringify(target);
@@ -218,7 +218,7 @@ const parsers: readonly Parser[] = [
   {
     name: "merge patches",
     runs: 10_000,
-    soundMin: 5_000,
+    validMin: 5_000,
     parse(integer) {
       const from = pick(samples, integer);
       // A merge patch cannot express null, so the target document must not contain one.
@@ -232,7 +232,7 @@ const parsers: readonly Parser[] = [
   {
     name: "strategic merge patches",
     runs: 10_000,
-    soundMin: 1_000,
+    validMin: 1_000,
     parse(integer) {
       const target = pick(samples, integer);
       const before = JSON.stringify(target);
@@ -248,7 +248,7 @@ const parsers: readonly Parser[] = [
   {
     name: "schemas of definitions",
     runs: 3_000,
-    soundMin: 20,
+    validMin: 20,
     parse(integer) {
       const schema = mutateJson(openApiSchema, integer) as StructuralSchema;
       if (validateStructuralSchema(schema, "schema").length > 0) return false;
@@ -266,20 +266,20 @@ const parsers: readonly Parser[] = [
   },
 ];
 
-for (const { name, runs, soundMin, parse, isOwnError } of parsers) {
+for (const { name, runs, validMin, parse, isOwnError } of parsers) {
   const total = runs * fuzzRuns;
   test(`${total} mutated ${name} are parsed or rejected with a descriptive error (seed ${fuzzSeed})`, async () => {
     const integer = seededIntegers(name);
-    let sound = 0;
+    let valid = 0;
     for (let index = 0; index < total; index++) {
       try {
-        if (await parse(integer)) sound++;
+        if (await parse(integer)) valid++;
       } catch (error) {
         if (isOwnError(error)) continue;
         throw new Error(`input ${index} of seed ${fuzzSeed}`, { cause: error });
       }
     }
-    assert.ok(sound >= soundMin, `only ${sound} of ${total} inputs were sound`);
+    assert.ok(valid >= validMin, `only ${valid} of ${total} inputs were valid`);
   });
 }
 
@@ -328,18 +328,18 @@ test(`the client parses a broken server's responses or rejects them with a descr
   let events = 0;
   for (let index = 0; index < 5_000 * fuzzRuns; index++) {
     const octets = (): Uint8Array =>
-      integer(3) === 0 ? pick(streams, integer) : mutateOctets(streams, integer);
+      integer(3) === 0 ? pick(streams, integer) : mutateBytes(streams, integer);
     const client = new KubeClient(answering(runtime, octets, integer), {
       origin: "http://10.0.0.1:80",
       deadlineMs: 60_000,
     });
-    const told: unknown[] = [];
+    const received: unknown[] = [];
     const calls = [
       async () => {
-        for await (const event of await client.watch(configMaps, { namespace: "n" })) told.push(event);
+        for await (const event of await client.watch(configMaps, { namespace: "n" })) received.push(event);
       },
-      async () => void told.push(await client.list(configMaps, { namespace: "n" })),
-      async () => void told.push(await client.get(configMaps, { namespace: "n", name: "a" })),
+      async () => void received.push(await client.list(configMaps, { namespace: "n" })),
+      async () => void received.push(await client.get(configMaps, { namespace: "n", name: "a" })),
     ];
     try {
       await simulation.complete(pick(calls, integer)());
@@ -348,7 +348,7 @@ test(`the client parses a broken server's responses or rejects them with a descr
         throw new Error(`input ${index} of seed ${fuzzSeed}`, { cause: error });
       }
     }
-    events += told.length;
+    events += received.length;
   }
   assert.ok(events > 500, `only ${events} answers could be read`);
 });

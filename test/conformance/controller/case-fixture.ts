@@ -6,7 +6,7 @@ import type { InformerOptions, KubeClientOptions } from "@meridian/controller";
 import { namespaceType, type ConfigMap, type KubeObject } from "@meridian/kube";
 import { silentLogger, type Runtime } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
-import { FollowedCopy } from "./checked-informer.ts";
+import { CheckedInformer } from "./checked-informer.ts";
 import type { Credential, ServerUnderTest, ServerUser } from "./server-under-test.ts";
 
 /** The identity and route of a test client. */
@@ -20,13 +20,13 @@ export interface CaseClientOptions extends Partial<
   readonly url?: string;
 }
 
-const waitMsMax = 90_000;
+const pollTimeoutMs = 90_000;
 
 /**
  * The fixture of one case: a server, a fresh namespace, an administrator's client and factories for more. Everything
  * created through it is disposed of when the case ends, newest first.
  */
-export class CaseWorld implements AsyncDisposable {
+export class CaseFixture implements AsyncDisposable {
   readonly server: ServerUnderTest;
   readonly runtime: Runtime = nodeRuntime({ dataFolder: tmpdir(), log: silentLogger });
   /** Aborts when the case ends. */
@@ -47,11 +47,11 @@ export class CaseWorld implements AsyncDisposable {
     this.#closing.push(() => client[Symbol.asyncDispose]());
   }
 
-  static async open(server: ServerUnderTest): Promise<CaseWorld> {
+  static async open(server: ServerUnderTest): Promise<CaseFixture> {
     const runtime = nodeRuntime({ dataFolder: tmpdir(), log: silentLogger });
-    const world = new CaseWorld(server, clientFromKubeconfig(runtime, server.kubeconfig("admin")));
-    await world.makeNamespace(world.namespace);
-    return world;
+    const fixture = new CaseFixture(server, clientFromKubeconfig(runtime, server.kubeconfig("admin")));
+    await fixture.makeNamespace(fixture.namespace);
+    return fixture;
   }
 
   async makeNamespace(name: string): Promise<void> {
@@ -89,8 +89,8 @@ export class CaseWorld implements AsyncDisposable {
   }
 
   /** Starts an informer on this namespace's ConfigMaps that can be checked against the server. */
-  follow(options: Partial<InformerOptions<ConfigMap>> = {}): FollowedCopy {
-    return new FollowedCopy(this, options);
+  follow(options: Partial<InformerOptions<ConfigMap>> = {}): CheckedInformer {
+    return new CheckedInformer(this, options);
   }
 
   /** Runs a task until the case ends. The task must resolve when its signal aborts. */
@@ -107,7 +107,7 @@ export class CaseWorld implements AsyncDisposable {
   /** Retries `check` until it stops throwing or the case ends. The timeout only guards against hangs. */
   async eventually<R>(what: string, check: () => Promise<R> | R): Promise<R> {
     const { clock } = this.runtime;
-    const endsAtMs = clock.monotonicMs() + waitMsMax;
+    const endsAtMs = clock.monotonicMs() + pollTimeoutMs;
     for (;;) {
       try {
         return await check();

@@ -14,21 +14,21 @@ interface InformerHost {
 }
 
 /** A ConfigMap informer whose cache and handler notifications can be checked against the server. */
-export class FollowedCopy {
+export class CheckedInformer {
   readonly informer: Informer<ConfigMap>;
   readonly #history = new HandlerHistory<ConfigMap>();
-  readonly #world: InformerHost;
+  readonly #fixture: InformerHost;
   readonly #selection: Pick<InformerOptions<ConfigMap>, "namespace" | "labelSelector" | "fieldSelector">;
 
-  constructor(world: InformerHost, options: Partial<InformerOptions<ConfigMap>>) {
-    this.#world = world;
-    const { labelSelector, fieldSelector, namespace = world.namespace } = options;
+  constructor(fixture: InformerHost, options: Partial<InformerOptions<ConfigMap>>) {
+    this.#fixture = fixture;
+    const { labelSelector, fieldSelector, namespace = fixture.namespace } = options;
     this.#selection = {
       namespace,
       ...(labelSelector === undefined ? {} : { labelSelector }),
       ...(fieldSelector === undefined ? {} : { fieldSelector }),
     };
-    this.informer = world.inform({ ...options, namespace, type: configMapType });
+    this.informer = fixture.inform({ ...options, namespace, type: configMapType });
     this.informer.addHandler(this.#history.handler);
   }
 
@@ -37,9 +37,9 @@ export class FollowedCopy {
    * no concurrent writes.
    */
   async catchUp(): Promise<void> {
-    const { items } = await this.#world.client.list<ConfigMap>(configMapType, this.#selection);
+    const { items } = await this.#fixture.client.list<ConfigMap>(configMapType, this.#selection);
     const expected = statesOf(items);
-    await this.#world.eventually("the cache matches the server", () => {
+    await this.#fixture.eventually("the cache matches the server", () => {
       assert.deepEqual(statesOf(this.informer.lister.list()), expected);
       // Handlers are notified after the cache changes, so this check is retried too.
       this.#history.check(this.informer.lister.list());
@@ -50,7 +50,7 @@ export class FollowedCopy {
   /** Checks that the cache matches the server's state at the informer's current resource version. */
   async checkAtItsVersion(): Promise<void> {
     const [resourceVersion, held] = [this.informer.version, statesOf(this.informer.lister.list())];
-    const { items } = await this.#world.client.list<ConfigMap>(configMapType, {
+    const { items } = await this.#fixture.client.list<ConfigMap>(configMapType, {
       ...this.#selection,
       resourceVersion,
       resourceVersionMatch: "Exact",

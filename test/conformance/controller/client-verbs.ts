@@ -73,10 +73,10 @@ export const clientVerbs: ConformanceGroup = {
       );
     },
 
-    "a list without a namespace covers all namespaces": async (world) => {
-      const { client, namespace } = world;
+    "a list without a namespace covers all namespaces": async (fixture) => {
+      const { client, namespace } = fixture;
       const other = `${namespace}-b`;
-      await world.makeNamespace(other);
+      await fixture.makeNamespace(other);
       for (const home of [namespace, other]) {
         await client.create(
           configMapType,
@@ -172,10 +172,10 @@ export const clientVerbs: ConformanceGroup = {
       assert.ok(!("colour" in created));
     },
 
-    "server warnings are reported": async (world) => {
-      const { namespace } = world;
+    "server warnings are reported": async (fixture) => {
+      const { namespace } = fixture;
       const warnings: string[] = [];
-      const client = await world.newClient({ onWarning: (text) => void warnings.push(text) });
+      const client = await fixture.newClient({ onWarning: (text) => void warnings.push(text) });
       const body = { ...configMap({ namespace, name: "one" }), colour: "blue" };
       await client.create(configMapType, body);
       assert.deepEqual(warnings, ['unknown field "colour"']);

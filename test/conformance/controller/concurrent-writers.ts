@@ -84,8 +84,8 @@ export const concurrentWriters: ConformanceGroup = {
       assert.equal(new Set(results.map(({ object }) => object.metadata.uid)).size, 1);
     },
 
-    "createOrUpdate does not rewrite an object that the server has defaulted": async (world) => {
-      const { client, namespace } = world;
+    "createOrUpdate does not rewrite an object that the server has defaulted": async (fixture) => {
+      const { client, namespace } = fixture;
       const desired: Service = {
         apiVersion: "v1",
         kind: "Service",
@@ -104,7 +104,7 @@ export const concurrentWriters: ConformanceGroup = {
       assert.equal(updated, "updated");
       assert.deepEqual(await outcomeOf(other), ["unchanged", newer]);
       // A new client does not know about the defaults. It writes once, and the server treats the write as a no-op.
-      const { object } = await createOrUpdate(await world.newClient(), serviceType, { desired: other });
+      const { object } = await createOrUpdate(await fixture.newClient(), serviceType, { desired: other });
       assert.equal(object.metadata.resourceVersion, newer);
     },
 
@@ -142,7 +142,7 @@ export const concurrentWriters: ConformanceGroup = {
       const own = await removeFinalizer(client, configMapType, { object: ensured, finalizer });
       assert.deepEqual(own?.metadata.finalizers, ["example.com/other"]);
       const refused = await ensureFinalizer(client, configMapType, { object: own, finalizer });
-      assert.equal(refused, own, "none is put on an object that is being deleted");
+      assert.equal(refused, own, "no finalizer is added to an object that is being deleted");
       const last = { object: late, finalizer: "example.com/other" };
       await removeFinalizer(client, configMapType, last);
       assert.equal(await removeFinalizer(client, configMapType, last), undefined, "it is gone");

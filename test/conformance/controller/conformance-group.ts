@@ -1,10 +1,10 @@
 import { after, before, describe, it } from "node:test";
 import assert from "node:assert/strict";
-import { CaseWorld } from "./case-fixture.ts";
+import { CaseFixture } from "./case-fixture.ts";
 import type { ServerUnderTest } from "./server-under-test.ts";
 
 /** A check that must pass on every server. It throws on failure. */
-export type ConformanceCase = (world: CaseWorld) => Promise<void>;
+export type ConformanceCase = (fixture: CaseFixture) => Promise<void>;
 
 /** The cases of one subject, keyed by title. */
 export interface ConformanceGroup {
@@ -22,7 +22,7 @@ export interface ConformanceRun {
   readonly absence?: string | undefined;
 }
 
-const caseMsMax = 180_000;
+const caseTimeoutMs = 180_000;
 
 /** Registers all cases of all groups as tests against one server. */
 export function describeConformance(run: ConformanceRun, groups: readonly ConformanceGroup[]): void {
@@ -42,7 +42,7 @@ export function describeConformance(run: ConformanceRun, groups: readonly Confor
         const name = `${subject}: ${sentence}`;
         unused.delete(name);
         const reason = run.skips[name];
-        if (reason === undefined) it(name, () => play(server, body));
+        if (reason === undefined) it(name, () => runCase(server, body));
         else it(`${name} (not yet: ${reason})`, () => mustFail(server, { name, body }));
       }
     }
@@ -55,22 +55,24 @@ async function mustFail(
   server: ServerUnderTest,
   { name, body }: { readonly name: string; readonly body: ConformanceCase },
 ): Promise<void> {
-  const passed = await play(server, body).then(
+  const passed = await runCase(server, body).then(
     () => true,
     () => false,
   );
   assert.ok(!passed, `${name}: it passes; remove it from the list of skips`);
 }
 
-async function play(server: ServerUnderTest, body: ConformanceCase): Promise<void> {
-  await using world = await CaseWorld.open(server);
-  const { clock } = world.runtime;
+async function runCase(server: ServerUnderTest, body: ConformanceCase): Promise<void> {
+  await using fixture = await CaseFixture.open(server);
+  const { clock } = fixture.runtime;
   let cancel = (): void => {};
   const deadline = new Promise<never>((_, reject) => {
-    cancel = clock.after(caseMsMax, () => reject(new Error(`the case did not end within ${caseMsMax} ms`)));
+    cancel = clock.after(caseTimeoutMs, () =>
+      reject(new Error(`the case did not end within ${caseTimeoutMs} ms`)),
+    );
   });
   try {
-    await Promise.race([body(world), deadline]);
+    await Promise.race([body(fixture), deadline]);
   } finally {
     cancel();
   }

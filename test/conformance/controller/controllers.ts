@@ -46,10 +46,10 @@ export const controllers: ConformanceGroup = {
       await assert.rejects(client.update<Secret>(secretType, withDesired(object, ofSecond)), { code: 422 });
     },
 
-    "a controller creates the desired state and reverts outside changes": async (world) => {
-      const { client, namespace, runtime } = world;
-      const sources = world.inform<ConfigMap>({ type: configMapType, namespace });
-      const made = world.inform<Secret>({ type: secretType, namespace });
+    "a controller creates the desired state and reverts outside changes": async (fixture) => {
+      const { client, namespace, runtime } = fixture;
+      const sources = fixture.inform<ConfigMap>({ type: configMapType, namespace });
+      const made = fixture.inform<Secret>({ type: secretType, namespace });
       const controller = new Controller(runtime, {
         name: "copy",
         concurrency: 2,
@@ -70,10 +70,10 @@ export const controllers: ConformanceGroup = {
       sources.addHandler(enqueueKeys(controller, ({ metadata }) => [objectKey(metadata)]));
       made.addHandler(enqueueKeys(controller, ({ metadata }) => [objectKey(metadata)]));
       await Promise.all([sources.synced, made.synced]);
-      world.run((signal) => controller.run(signal));
+      fixture.run((signal) => controller.run(signal));
 
       const isMade = (name: string, value: string): Promise<void> =>
-        world.eventually(`${name} is made of ${value}`, async () => {
+        fixture.eventually(`${name} is made of ${value}`, async () => {
           const secret = await client.get<Secret>(secretType, { namespace, name });
           assert.equal(secret.data?.["value"], btoa(value));
         });
@@ -94,7 +94,7 @@ export const controllers: ConformanceGroup = {
       await isMade("a", "1");
       await isMade("b", "1");
       await isMade("c", "2");
-      await world.server.restart("killed");
+      await fixture.server.restart("killed");
       await client.patch(
         configMapType,
         { namespace, name: "a" },
@@ -104,12 +104,12 @@ export const controllers: ConformanceGroup = {
     },
 
     "a controller program takes the lead, reconciles owners, reports failures and releases its lease": async (
-      world,
+      fixture,
     ) => {
-      const { client, namespace, runtime } = world;
-      const copy = { client, namespace, ...world.server.copies };
-      const sources = new Informer<ConfigMap>(runtime, { ...copy, type: configMapType });
-      const made = new Informer<Secret>(runtime, { ...copy, type: secretType });
+      const { client, namespace, runtime } = fixture;
+      const cache = { client, namespace, ...fixture.server.copies };
+      const sources = new Informer<ConfigMap>(runtime, { ...cache, type: configMapType });
+      const made = new Informer<Secret>(runtime, { ...cache, type: secretType });
       const events = new EventRecorder(runtime, { client, component: "conformance" });
       const controller = new Controller(runtime, {
         name: "program",
@@ -138,7 +138,7 @@ export const controllers: ConformanceGroup = {
         { controllers: [controller], events, election },
         stopping.signal,
       );
-      world.run(async (signal) => {
+      fixture.run(async (signal) => {
         signal.addEventListener("abort", () => stopping.abort(signal.reason));
         await running;
       });
@@ -146,20 +146,20 @@ export const controllers: ConformanceGroup = {
       await client.create(configMapType, configMap({ namespace, name: "case-a" }, { value: "1" }));
       const bad = await client.create(configMapType, configMap({ namespace, name: "case-bad" }));
       const isMade = (): Promise<void> =>
-        world.eventually("the secret is there", async () => {
+        fixture.eventually("the secret is there", async () => {
           const secret = await client.get<Secret>(secretType, { namespace, name: "case-a" });
           assert.equal(secret.data?.["value"], btoa("1"));
         });
       await isMade();
       await client.delete(secretType, { namespace, name: "case-a" });
       await isMade();
-      await world.eventually("the failure is told", async () => {
+      await fixture.eventually("the failure is reported", async () => {
         const { items } = await client.list<Event>(eventType, {
           namespace,
           fieldSelector: `involvedObject.uid=${bad.metadata.uid}`,
         });
-        const told = items.map(({ type, reason, message }) => [type, reason, message]);
-        assert.deepEqual(told, [["Warning", "ReconcileFailed", "program: there is no value"]]);
+        const reported = items.map(({ type, reason, message }) => [type, reason, message]);
+        assert.deepEqual(reported, [["Warning", "ReconcileFailed", "program: there is no value"]]);
       });
       const lease = (): Promise<Lease> => client.get<Lease>(leaseType, { namespace, name: "program" });
       assert.equal((await lease()).spec?.holderIdentity, election.identity);

@@ -54,8 +54,8 @@ export const discovery: ConformanceGroup = {
       }
     },
 
-    "a newly installed CRD is discovered, and its objects can be scaled": async (world) => {
-      const { client, runtime, namespace } = world;
+    "a newly installed CRD is discovered, and its objects can be scaled": async (fixture) => {
+      const { client, runtime, namespace } = fixture;
       const mapper = new RestMapper(runtime, client);
       const group = `${namespace}.example.com`;
       const gadget: UntypedObject = {
@@ -73,8 +73,8 @@ export const discovery: ConformanceGroup = {
         name: definition.metadata.name ?? "",
         until: (made) => isConditionTrue(made?.status?.conditions as readonly Condition[], "Established"),
       });
-      const type = await world.eventually("the kind in discovery", () => mapper.typeOf(gadget));
-      await world.eventually("the kind served", () => client.create(type, gadget));
+      const type = await fixture.eventually("the kind in discovery", () => mapper.typeOf(gadget));
+      await fixture.eventually("the kind served", () => client.create(type, gadget));
       const scaled = await scaleTo(client, type, { namespace, name: "one", replicas: 5 });
       assert.equal(scaled.spec?.replicas, 5);
       assert.equal((await readScale(client, type, { namespace, name: "one" })).spec?.replicas, 5);
@@ -98,19 +98,19 @@ export const discovery: ConformanceGroup = {
       );
     },
 
-    "server warnings are passed to the caller": async (world) => {
-      const { client, namespace } = world;
+    "server warnings are passed to the caller": async (fixture) => {
+      const { client, namespace } = fixture;
       const warned: string[] = [];
-      const warning = await world.newClient({ onWarning: (text) => warned.push(text) });
+      const warning = await fixture.newClient({ onWarning: (text) => warned.push(text) });
       const body = { ...configMap({ namespace, name: "one" }), colour: "blue" };
       await warning.create(configMapType, body, { fieldValidation: "Warn", dryRun: true });
       assert.deepEqual(warned, ['unknown field "colour"']);
       await client.create(configMapType, configMap({ namespace, name: "one" }));
     },
 
-    "an impersonating client is treated as the impersonated user": async (world) => {
-      const { namespace } = world;
-      const other = await world.newClient({ impersonate: { user: "restricted", groups: ["one", "two"] } });
+    "an impersonating client is treated as the impersonated user": async (fixture) => {
+      const { namespace } = fixture;
+      const other = await fixture.newClient({ impersonate: { user: "restricted", groups: ["one", "two"] } });
       await refusal(other.list(configMapType, { namespace }), {
         code: 403,
         reason: "Forbidden",

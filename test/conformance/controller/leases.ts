@@ -56,20 +56,20 @@ export const leases: ConformanceGroup = {
       await refusal(Promise.reject(lost?.reason as Error), { code: 409, reason: "Conflict" });
     },
 
-    "one of three candidates leads, and another takes over immediately when it stops": async (world) => {
-      const { client, namespace, runtime } = world;
+    "one of three candidates leads, and another takes over immediately when it stops": async (fixture) => {
+      const { client, namespace, runtime } = fixture;
       const options = { client, namespace, name: "role", ...quick };
       const electors = ["a", "b", "c"].map(
         (candidate) => new LeaderElector(runtime, { ...options, candidate }),
       );
       const stops = new Map(electors.map((elector) => [elector, new AbortController()]));
       for (const elector of electors) {
-        world.run((ending) =>
+        fixture.run((ending) =>
           elector.run(AbortSignal.any([ending, stops.get(elector)?.signal ?? ending]), idle),
         );
       }
       const leader = (): Promise<LeaderElector> =>
-        world.eventually("one leads", () => {
+        fixture.eventually("one leads", () => {
           const leading = electors.filter(({ status }) => status.leading);
           assert.ok(leading.length <= 1);
           return leading[0] ?? assert.fail("no candidate leads");
@@ -77,13 +77,13 @@ export const leases: ConformanceGroup = {
       const first = await leader();
       const read = (): Promise<Lease> => client.get<Lease>(leaseType, { namespace, name: "role" });
       const taken = (await read()).spec;
-      await world.eventually("it is renewed", async () => {
+      await fixture.eventually("it is renewed", async () => {
         const { holderIdentity, acquireTime, renewTime } = (await read()).spec ?? {};
         assert.deepEqual([holderIdentity, acquireTime], [first.identity, taken?.acquireTime]);
         assert.notEqual(renewTime, taken?.renewTime);
       });
       stops.get(first)?.abort(new Error("stopped"));
-      const second = await world.eventually("another leads", async () => {
+      const second = await fixture.eventually("another leads", async () => {
         const next = await leader();
         assert.notEqual(next, first);
         return next;
@@ -93,8 +93,8 @@ export const leases: ConformanceGroup = {
       assert.equal(second.status.slowPaths, 0, "the newest version was known each time");
     },
 
-    "an unrenewed lease is taken over, and its previous holder cannot reclaim it": async (world) => {
-      const { client, namespace, runtime } = world;
+    "an unrenewed lease is taken over, and its previous holder cannot reclaim it": async (fixture) => {
+      const { client, namespace, runtime } = fixture;
       const renewTime = formatMicroTime(runtime.clock.now() + 3_600_000);
       const spec = { holderIdentity: "gone", leaseDurationSeconds: 2, renewTime, leaseTransitions: 4 };
       const held = await client.create(leaseType, lease({ namespace, name: "role" }, spec));
@@ -105,8 +105,8 @@ export const leases: ConformanceGroup = {
         candidate: "next",
         ...quick,
       });
-      world.run((signal) => elector.run(signal, idle));
-      await world.eventually("it leads, although the lease promises an hour", () =>
+      fixture.run((signal) => elector.run(signal, idle));
+      await fixture.eventually("the candidate leads although renewTime is an hour ahead", () =>
         assert.ok(elector.status.leading),
       );
       assert.equal(elector.status.transitions, 5);

@@ -60,15 +60,15 @@ export const paging: ConformanceGroup = {
       assert.deepEqual(namesOf(found), ["item-0", "item-2", "item-4", "item-6", "item-8"]);
     },
 
-    "a continue token is rejected as expired after compaction": async (world) => {
-      const { client, namespace, server } = world;
+    "a continue token is rejected as expired after compaction": async (fixture) => {
+      const { client, namespace, server } = fixture;
       await createMany(client, namespace, 4);
       const first = await client.list<ConfigMap>(configMapType, { namespace, limit: 2 });
       await client.create(configMapType, configMap({ namespace, name: "later" }));
       await server.forgetHistory();
       const continueToken = first.metadata.continue!;
       // A server may take a moment to notice.
-      await world.eventually("the token has expired", () =>
+      await fixture.eventually("the token has expired", () =>
         refusal(client.list(configMapType, { namespace, limit: 2, continueToken }), {
           code: 410,
           reason: "Expired",
@@ -76,11 +76,11 @@ export const paging: ConformanceGroup = {
       );
     },
 
-    "an informer that lists in pages caches every object": async (world) => {
-      await createMany(world.client, world.namespace, 11);
-      const copy = world.follow({ pageSize: 3 });
-      await copy.informer.synced;
-      await copy.catchUp();
+    "an informer that lists in pages caches every object": async (fixture) => {
+      await createMany(fixture.client, fixture.namespace, 11);
+      const cache = fixture.follow({ pageSize: 3 });
+      await cache.informer.synced;
+      await cache.catchUp();
     },
   },
 };

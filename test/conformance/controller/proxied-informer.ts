@@ -1,19 +1,19 @@
 import assert from "node:assert/strict";
 import type { TcpProxy } from "../tcp-proxy.ts";
-import type { CaseWorld } from "./case-fixture.ts";
-import type { FollowedCopy } from "./checked-informer.ts";
+import type { CaseFixture } from "./case-fixture.ts";
+import type { CheckedInformer } from "./checked-informer.ts";
 
 /** An informer that connects through its own proxy. */
-export interface ProxiedCopy {
+export interface ProxiedInformer {
   readonly proxy: TcpProxy;
-  readonly copy: FollowedCopy;
+  readonly cache: CheckedInformer;
 }
 
 /** Starts an informer on this case's ConfigMaps through a proxy. Resolves when it has synced and its watch is open. */
-export async function followThroughProxy(world: CaseWorld): Promise<ProxiedCopy> {
-  const proxy = await world.server.proxy();
-  const copy = world.follow({ client: await world.newClient({ url: proxy.url }) });
-  await copy.informer.synced;
-  await world.eventually("the watch is open", () => assert.ok(copy.informer.connected));
-  return { proxy, copy };
+export async function followThroughProxy(fixture: CaseFixture): Promise<ProxiedInformer> {
+  const proxy = await fixture.server.proxy();
+  const cache = fixture.follow({ client: await fixture.newClient({ url: proxy.url }) });
+  await cache.informer.synced;
+  await fixture.eventually("the watch is open", () => assert.ok(cache.informer.connected));
+  return { proxy, cache };
 }

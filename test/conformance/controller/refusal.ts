@@ -18,8 +18,7 @@ export async function refusal(request: Promise<unknown>, expected: ExpectedRefus
     (answer) => ({ answer }),
     (error: unknown) => ({ error }),
   );
-  if (!("error" in outcome))
-    assert.fail(`it was not refused, but answered ${JSON.stringify(outcome.answer)}`);
+  if (!("error" in outcome)) assert.fail(`expected an error, but got ${JSON.stringify(outcome.answer)}`);
   const { error } = outcome;
   if (!isStatusError(error)) throw error;
   const { code, reason } = expected;

@@ -65,16 +65,16 @@ export const selectors: ConformanceGroup = {
     },
 
     "an object that stops matching the selector leaves the cache and is reported as deleted": async (
-      world,
+      fixture,
     ) => {
-      const { client, namespace } = world;
-      const copy = world.follow({ labelSelector: "shown=yes" });
-      const told: string[] = [];
-      copy.informer.addHandler({
-        onAdd: ({ metadata }) => void told.push(`add ${metadata.name}`),
-        onDelete: ({ metadata }) => void told.push(`delete ${metadata.name}`),
+      const { client, namespace } = fixture;
+      const cache = fixture.follow({ labelSelector: "shown=yes" });
+      const notifications: string[] = [];
+      cache.informer.addHandler({
+        onAdd: ({ metadata }) => void notifications.push(`add ${metadata.name}`),
+        onDelete: ({ metadata }) => void notifications.push(`delete ${metadata.name}`),
       });
-      await copy.informer.synced;
+      await cache.informer.synced;
       const relabel = (shown: string): Promise<ConfigMap> =>
         client.patch<ConfigMap>(
           configMapType,
@@ -84,13 +84,13 @@ export const selectors: ConformanceGroup = {
       await client.create(configMapType, configMap({ namespace, name: "one", labels: { shown: "no" } }));
       await client.create(configMapType, configMap({ namespace, name: "two", labels: { shown: "yes" } }));
       await relabel("yes");
-      await copy.catchUp();
+      await cache.catchUp();
       await relabel("no");
-      await copy.catchUp();
+      await cache.catchUp();
       await relabel("yes");
-      await copy.catchUp();
-      await world.eventually("all steps are told", () => assert.equal(told.length, 4));
-      assert.deepEqual(told, ["add two", "add one", "delete one", "add one"]);
+      await cache.catchUp();
+      await fixture.eventually("every change is reported", () => assert.equal(notifications.length, 4));
+      assert.deepEqual(notifications, ["add two", "add one", "delete one", "add one"]);
     },
   },
 };

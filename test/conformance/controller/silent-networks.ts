@@ -7,21 +7,21 @@ import { writeSome } from "./write-some.ts";
 export const silentNetworks: ConformanceGroup = {
   subject: "silent networks",
   cases: {
-    "a stalled connection is detected, and no event is lost": async (world) => {
-      const { proxy, copy } = await followThroughProxy(world);
+    "a stalled connection is detected, and no event is lost": async (fixture) => {
+      const { proxy, cache } = await followThroughProxy(fixture);
       proxy.stall();
-      await writeSome(world.client, world.namespace, 0);
-      await copy.catchUp();
+      await writeSome(fixture.client, fixture.namespace, 0);
+      await cache.catchUp();
     },
 
-    "an informer recovers after the network drops all traffic, and no event is lost": async (world) => {
-      const { proxy, copy } = await followThroughProxy(world);
+    "an informer recovers after the network drops all traffic, and no event is lost": async (fixture) => {
+      const { proxy, cache } = await followThroughProxy(fixture);
       proxy.blackHole();
-      await writeSome(world.client, world.namespace, 0);
-      await world.eventually("the informer is disconnected", () => assert.ok(!copy.informer.connected));
-      await world.eventually("it has tried a new connection", () => assert.ok(proxy.accepted > 1));
+      await writeSome(fixture.client, fixture.namespace, 0);
+      await fixture.eventually("the informer is disconnected", () => assert.ok(!cache.informer.connected));
+      await fixture.eventually("it has tried a new connection", () => assert.ok(proxy.accepted > 1));
       proxy.restore();
-      await copy.catchUp();
+      await cache.catchUp();
     },
   },
 };

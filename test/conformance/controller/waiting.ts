@@ -36,12 +36,12 @@ export const waiting: ConformanceGroup = {
       assert.equal(await going, undefined);
     },
 
-    "waitFor survives broken connections": async (world) => {
-      const { runtime, namespace } = world;
+    "waitFor survives broken connections": async (fixture) => {
+      const { runtime, namespace } = fixture;
       const ref = { namespace, name: "one" };
-      await world.client.create(configMapType, configMap(ref, { a: "1" }));
-      const proxy = await world.server.proxy();
-      const client = await world.newClient({ url: proxy.url });
+      await fixture.client.create(configMapType, configMap(ref, { a: "1" }));
+      const proxy = await fixture.server.proxy();
+      const client = await fixture.newClient({ url: proxy.url });
       let seen: string | undefined;
       const waited = waitFor<ConfigMap>(runtime, client, {
         ...ref,
@@ -54,15 +54,15 @@ export const waiting: ConformanceGroup = {
         ["2", "5"],
         ["5", "9"],
       ] as const) {
-        await world.eventually(`${before} is seen`, () => assert.equal(seen, before));
+        await fixture.eventually(`${before} is seen`, () => assert.equal(seen, before));
         proxy.cut();
-        await world.client.patch(configMapType, ref, { type: "merge", body: { data: { a } } });
+        await fixture.client.patch(configMapType, ref, { type: "merge", body: { data: { a } } });
       }
       assert.equal((await waited)?.data?.["a"], "9");
     },
 
-    "waitFor rejects on its deadline, on abort, and if the condition throws": async (world) => {
-      const { client, runtime, namespace } = world;
+    "waitFor rejects on its deadline, on abort, and if the condition throws": async (fixture) => {
+      const { client, runtime, namespace } = fixture;
       const options = { type: configMapType, namespace, name: "none" };
       const never = (): boolean => false;
       await assert.rejects(waitFor(runtime, client, { ...options, until: never, deadlineMs: 300 }), {
@@ -80,10 +80,10 @@ export const waiting: ConformanceGroup = {
       await assert.rejects(waitFor(runtime, client, { ...options, until }), (error) => error === thrown);
     },
 
-    "waitFor rejects with Forbidden if the user may not read the object": async (world) => {
-      const client = await world.newClient({ user: "restricted" });
-      const options = { type: configMapType, namespace: world.namespace, name: "one", until: () => false };
-      await assert.rejects(waitFor(world.runtime, client, options), { code: 403, reason: "Forbidden" });
+    "waitFor rejects with Forbidden if the user may not read the object": async (fixture) => {
+      const client = await fixture.newClient({ user: "restricted" });
+      const options = { type: configMapType, namespace: fixture.namespace, name: "one", until: () => false };
+      await assert.rejects(waitFor(fixture.runtime, client, options), { code: 403, reason: "Forbidden" });
     },
   },
 };

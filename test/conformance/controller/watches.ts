@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import type { WatchEvent, WatchOptions, WatchStream } from "@meridian/controller";
 import { configMapType, isExpired, StatusError, type ConfigMap } from "@meridian/kube";
-import type { CaseWorld } from "./case-fixture.ts";
+import type { CaseFixture } from "./case-fixture.ts";
 import type { ConformanceGroup } from "./conformance-group.ts";
 import { configMap } from "./objects.ts";
 
@@ -9,8 +9,8 @@ const textOf = ({ type, object }: WatchEvent<ConfigMap>): string =>
   type === "BOOKMARK" || type === "ERROR" ? type : `${type} ${object.metadata.name}`;
 
 /** Opens a watch of this case's ConfigMaps. */
-function watch(world: CaseWorld, options: WatchOptions): Promise<WatchStream<ConfigMap>> {
-  const { client, namespace, signal } = world;
+function watch(fixture: CaseFixture, options: WatchOptions): Promise<WatchStream<ConfigMap>> {
+  const { client, namespace, signal } = fixture;
   return client.watch<ConfigMap>(configMapType, { namespace, signal, ...options });
 }
 
@@ -30,7 +30,7 @@ async function readTo(
 const isNamed = (name: string) => (event: WatchEvent<ConfigMap>) =>
   event.type === "ADDED" && event.object.metadata.name === name;
 
-async function currentVersion({ client, namespace }: CaseWorld): Promise<string> {
+async function currentVersion({ client, namespace }: CaseFixture): Promise<string> {
   const { metadata } = await client.list(configMapType, { namespace });
   return metadata.resourceVersion!;
 }
@@ -39,14 +39,14 @@ async function currentVersion({ client, namespace }: CaseWorld): Promise<string>
 export const watches: ConformanceGroup = {
   subject: "watches",
   cases: {
-    "a watch delivers every event after its resource version, in order": async (world) => {
-      const { client, namespace } = world;
+    "a watch delivers every event after its resource version, in order": async (fixture) => {
+      const { client, namespace } = fixture;
       const before = await client.create(configMapType, configMap({ namespace, name: "before" }));
       const one = await client.create(configMapType, configMap({ namespace, name: "one" }));
       await client.update(configMapType, { ...one, data: { a: "1" } });
       await client.delete(configMapType, { namespace, name: "one" });
       await client.create(configMapType, configMap({ namespace, name: "last" }));
-      const stream = await watch(world, { resourceVersion: before.metadata.resourceVersion! });
+      const stream = await watch(fixture, { resourceVersion: before.metadata.resourceVersion! });
       const events = await readTo(stream, isNamed("last"));
       const changes = events.filter(({ type }) => type !== "BOOKMARK");
       assert.deepEqual(changes.map(textOf), ["ADDED one", "MODIFIED one", "DELETED one", "ADDED last"]);
@@ -58,9 +58,9 @@ export const watches: ConformanceGroup = {
       );
     },
 
-    "an open watch delivers new events": async (world) => {
-      const { client, namespace } = world;
-      const stream = await watch(world, { resourceVersion: await currentVersion(world) });
+    "an open watch delivers new events": async (fixture) => {
+      const { client, namespace } = fixture;
+      const stream = await watch(fixture, { resourceVersion: await currentVersion(fixture) });
       const reading = readTo(stream, isNamed("last"));
       for (const name of ["a", "b", "last"])
         await client.create(configMapType, configMap({ namespace, name }));
@@ -72,23 +72,23 @@ export const watches: ConformanceGroup = {
       ]);
     },
 
-    "a watch on one name delivers events for that object only": async (world) => {
-      const { client, namespace } = world;
-      const resourceVersion = await currentVersion(world);
+    "a watch on one name delivers events for that object only": async (fixture) => {
+      const { client, namespace } = fixture;
+      const resourceVersion = await currentVersion(fixture);
       for (const name of ["a", "b", "c"]) await client.create(configMapType, configMap({ namespace, name }));
-      const stream = await watch(world, { resourceVersion, fieldSelector: "metadata.name=b" });
+      const stream = await watch(fixture, { resourceVersion, fieldSelector: "metadata.name=b" });
       const events = await readTo(stream, isNamed("b"));
       assert.deepEqual(events.filter(({ type }) => type !== "BOOKMARK").map(textOf), ["ADDED b"]);
     },
 
     "a watch whose time is over ends with a bookmark, from which the next one misses nothing": async (
-      world,
+      fixture,
     ) => {
-      const { client, namespace } = world;
+      const { client, namespace } = fixture;
       const elsewhere = `${namespace}-b`;
-      await world.makeNamespace(elsewhere);
-      const resourceVersion = await currentVersion(world);
-      const stream = await watch(world, { resourceVersion, timeoutSeconds: 6 });
+      await fixture.makeNamespace(elsewhere);
+      const resourceVersion = await currentVersion(fixture);
+      const stream = await watch(fixture, { resourceVersion, timeoutSeconds: 6 });
       const one = await client.create(configMapType, configMap({ namespace, name: "one" }));
       // Advances the resource version without an event on this watch.
       const unseen = await client.create(configMapType, configMap({ namespace: elsewhere, name: "unseen" }));
@@ -102,19 +102,19 @@ export const watches: ConformanceGroup = {
 
       await client.update(configMapType, { ...one, data: { a: "1" } });
       await client.create(configMapType, configMap({ namespace, name: "last" }));
-      const next = await watch(world, { resourceVersion: metadata.resourceVersion! });
+      const next = await watch(fixture, { resourceVersion: metadata.resourceVersion! });
       const changes = (await readTo(next, isNamed("last"))).filter(({ type }) => type !== "BOOKMARK");
       assert.deepEqual(changes.map(textOf), ["MODIFIED one", "ADDED last"]);
     },
 
-    "a watch from a compacted version fails as expired": async (world) => {
-      const { client, namespace, server } = world;
-      const resourceVersion = await currentVersion(world);
+    "a watch from a compacted version fails as expired": async (fixture) => {
+      const { client, namespace, server } = fixture;
+      const resourceVersion = await currentVersion(fixture);
       await client.create(configMapType, configMap({ namespace, name: "one" }));
       await client.create(configMapType, configMap({ namespace, name: "two" }));
       await server.forgetHistory();
       // The error arrives either as the HTTP status or as an event in a 200 response.
-      const outcome = await watch(world, { resourceVersion }).then(
+      const outcome = await watch(fixture, { resourceVersion }).then(
         (stream) => readTo(stream, () => true),
         (error: unknown) => error,
       );
@@ -124,10 +124,10 @@ export const watches: ConformanceGroup = {
       assert.ok(isExpired(new StatusError(event.object)), JSON.stringify(event.object));
     },
 
-    "a streaming list tells the whole state, says where it ends, and goes on": async (world) => {
-      const { client, namespace } = world;
+    "a streaming list tells the whole state, says where it ends, and goes on": async (fixture) => {
+      const { client, namespace } = fixture;
       for (const name of ["a", "b", "c"]) await client.create(configMapType, configMap({ namespace, name }));
-      const stream = await watch(world, {
+      const stream = await watch(fixture, {
         sendInitialEvents: true,
         resourceVersionMatch: "NotOlderThan",
         allowWatchBookmarks: true,
@@ -146,8 +146,8 @@ export const watches: ConformanceGroup = {
       assert.equal(textOf(events.at(-1)!), "ADDED last");
     },
 
-    "a watch closed by its reader ends without an error": async (world) => {
-      const stream = await watch(world, { resourceVersion: await currentVersion(world) });
+    "a watch closed by its reader ends without an error": async (fixture) => {
+      const stream = await watch(fixture, { resourceVersion: await currentVersion(fixture) });
       const reading = (async () => {
         for await (const { type } of stream) assert.equal(type, "BOOKMARK");
       })();
@@ -155,22 +155,24 @@ export const watches: ConformanceGroup = {
       await reading;
     },
 
-    "watches beyond one connection's stream limit all open, and do not block requests": async (world) => {
-      const { client, namespace } = world;
-      const resourceVersion = await currentVersion(world);
-      const streams = await Promise.all(Array.from({ length: 60 }, () => watch(world, { resourceVersion })));
+    "watches beyond one connection's stream limit all open, and do not block requests": async (fixture) => {
+      const { client, namespace } = fixture;
+      const resourceVersion = await currentVersion(fixture);
+      const streams = await Promise.all(
+        Array.from({ length: 60 }, () => watch(fixture, { resourceVersion })),
+      );
       await client.create(configMapType, configMap({ namespace, name: "last" }));
       for (const stream of streams) await readTo(stream, isNamed("last"));
     },
 
-    "many watches share a connection and do not disturb each other": async (world) => {
-      const { client, namespace } = world;
-      const proxy = await world.server.proxy();
-      const shared = await world.newClient({ url: proxy.url });
-      const resourceVersion = await currentVersion(world);
+    "many watches share a connection and do not disturb each other": async (fixture) => {
+      const { client, namespace } = fixture;
+      const proxy = await fixture.server.proxy();
+      const shared = await fixture.newClient({ url: proxy.url });
+      const resourceVersion = await currentVersion(fixture);
       const streams = await Promise.all(
         Array.from({ length: 40 }, () =>
-          shared.watch<ConfigMap>(configMapType, { namespace, resourceVersion, signal: world.signal }),
+          shared.watch<ConfigMap>(configMapType, { namespace, resourceVersion, signal: fixture.signal }),
         ),
       );
       assert.equal(proxy.accepted, 1);

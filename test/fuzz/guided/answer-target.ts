@@ -2,11 +2,11 @@ import assert from "node:assert/strict";
 import { Authority, parseMessage, parseZoneFile } from "@meridian/dns";
 import { ReusedClient } from "@meridian/runtime";
 import { Simulation } from "@meridian/runtime/sim";
-import { handWritten } from "../../conformance/differential-zones.ts";
+import { fixedZone } from "../../conformance/differential-zones.ts";
 
 const { runtime } = new Simulation({ seed: 1 }).node({ name: "dns", addresses: ["192.0.2.53"] });
 const authority = new Authority({ ...runtime, version: "1", serverId: "id", rateLimit: false });
-const { zone } = parseZoneFile(handWritten.text);
+const { zone } = parseZoneFile(fixedZone.text);
 assert.ok(zone !== undefined);
 authority.setZone(zone);
 const output = new Uint8Array(65_535);

@@ -5,7 +5,7 @@ import { answeringConnection, fuzzRuntime } from "./fuzz-runtime.ts";
 import { fuzzKey } from "./request-signing.ts";
 
 /** A limit on event loop iterations, more than all replies need. */
-const turnsMax = 100;
+const iterationsMax = 100;
 let replies: readonly Uint8Array[] = [];
 let next = 0;
 
@@ -57,7 +57,7 @@ export async function fuzz(given: Uint8Array): Promise<void> {
   let turns = 0;
   // The clock is frozen, so the query would never time out by itself.
   const wait = (): void => {
-    if (++turns > turnsMax) stop.abort(new Error("no more replies"));
+    if (++turns > iterationsMax) stop.abort(new Error("no more replies"));
     else setImmediate(wait);
   };
   setImmediate(wait);
@@ -72,10 +72,10 @@ export async function fuzz(given: Uint8Array): Promise<void> {
       signal: stop.signal,
       ...((how & 4) === 0 ? {} : { key: fuzzKey }),
     });
-    assert.ok((how & 4) === 0 || verdict.state !== "answered", "an unsigned reply was believed");
+    assert.ok((how & 4) === 0 || verdict.state !== "answered", "an unsigned reply was accepted");
   } catch (error) {
     assert.equal(error, stop.signal.reason);
   } finally {
-    turns = turnsMax;
+    turns = iterationsMax;
   }
 }

@@ -6,7 +6,7 @@ import { root } from "./fuzzer.ts";
 const folder = path.join(root, "test/fuzz/corpus");
 
 /** Reads a target's corpus, which is one file with one base64 input per line. */
-export async function keptInputs(target: string): Promise<readonly Uint8Array[]> {
+export async function readCorpus(target: string): Promise<readonly Uint8Array[]> {
   const text = await readFile(path.join(folder, `${target}.txt`), "utf8");
   return text
     .split("\n")
@@ -15,7 +15,7 @@ export async function keptInputs(target: string): Promise<readonly Uint8Array[]>
 }
 
 /** Replaces a target's corpus. */
-export async function keepInputs(target: string, inputs: readonly Uint8Array[]): Promise<void> {
+export async function writeCorpus(target: string, inputs: readonly Uint8Array[]): Promise<void> {
   const lines = inputs.map((input) => Buffer.from(input).toString("base64")).toSorted();
   await mkdir(folder, { recursive: true });
   await writeFile(path.join(folder, `${target}.txt`), lines.map((line) => `${line}\n`).join(""));

@@ -10,10 +10,10 @@ import type {
 } from "@meridian/runtime";
 import { Simulation } from "@meridian/runtime/sim";
 import { Zone, parseZoneFile } from "@meridian/dns";
-import { handWritten } from "../../conformance/differential-zones.ts";
+import { fixedZone } from "../../conformance/differential-zones.ts";
 
 /** Builds a small zone with every kind of answer. */
-export function fuzzZone(text: string = handWritten.text): Zone {
+export function fuzzZone(text: string = fixedZone.text): Zone {
   const { zone, problems } = parseZoneFile(text, { origin: "p.test" });
   assert.ok(zone !== undefined, JSON.stringify(problems));
   return zone;
@@ -87,7 +87,7 @@ export class MemoryDisk implements Disk {
 }
 
 /** An accepted connection that holds the server's output buffers, uncopied, until they are read. */
-export class HeldConnection implements StreamConnection {
+export class BufferedConnection implements StreamConnection {
   readonly local: Endpoint = { address: "192.0.2.53", port: 53 };
   readonly remote: Endpoint;
   congested = false;

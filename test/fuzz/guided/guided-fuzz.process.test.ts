@@ -3,7 +3,7 @@ import { mkdir, mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import path from "node:path";
 import { describe, test } from "node:test";
-import { keptInputs, writeInputs } from "./corpus.ts";
+import { readCorpus, writeInputs } from "./corpus.ts";
 import { fuzzerCommand, fuzzTargets, root, runFuzzer } from "./fuzzer.ts";
 
 // Coverage-guided fuzzing: the fuzzer keeps each input that reaches new code. The committed corpus is in
@@ -24,14 +24,14 @@ describe("coverage-guided fuzzing of untrusted input", { concurrency: 2 }, () =>
       const kept = await mkdtemp(path.join(tmpdir(), `meridian-corpus-${target}-`));
       t.after(() => rm(kept, { recursive: true, force: true }));
       await mkdir(found, { recursive: true });
-      const inputs = await keptInputs(target);
+      const inputs = await readCorpus(target);
       await writeInputs(kept, inputs);
       const { output, code } = await runFuzzer(command, target, {
         folders: [found, kept],
         options: [`-max_total_time=${secondsEach}`, `-artifact_prefix=${found}-`],
       });
       const runs = Number(/Done (\d+) runs/.exec(output)?.[1] ?? 0);
-      assert.equal(code, 0, `something fell over after ${runs} runs:\n${output.slice(-4_000)}`);
+      assert.equal(code, 0, `the target crashed after ${runs} runs:\n${output.slice(-4_000)}`);
       assert.ok(runs >= inputs.length, `only ${runs} runs:\n${output.slice(-4_000)}`);
       t.diagnostic(`${runs} runs, ${inputs.length} inputs kept, ${/cov: \d+/.exec(output)?.[0] ?? ""}`);
     });

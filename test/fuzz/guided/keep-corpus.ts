@@ -1,7 +1,7 @@
 import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import path from "node:path";
-import { keepInputs, keptInputs } from "./corpus.ts";
+import { writeCorpus, readCorpus } from "./corpus.ts";
 import { fuzzerCommand, fuzzTargets, root, runFuzzer } from "./fuzzer.ts";
 
 // Merges the inputs in `.cache/corpus` into the committed corpus, keeping the shortest inputs that preserve the
@@ -17,12 +17,12 @@ for (const target of asked.length > 0 ? asked : Object.keys(fuzzTargets)) {
   await mkdir(found, { recursive: true });
   const names = await readdir(found);
   const inputs = await Promise.all(names.map((name) => readFile(path.join(found, name))));
-  inputs.push(...(await keptInputs(target).catch(() => [])).map((input) => Buffer.from(input)));
+  inputs.push(...(await readCorpus(target).catch(() => [])).map((input) => Buffer.from(input)));
   const chosen = await chooseInputs(
     target,
     inputs.toSorted((a, b) => a.length - b.length),
   );
-  await keepInputs(target, chosen);
+  await writeCorpus(target, chosen);
   console.log(`${target}: ${chosen.length} of ${inputs.length} inputs`);
 }
 
@@ -36,11 +36,11 @@ async function chooseInputs(target: string, inputs: readonly Buffer[]): Promise<
   await writeFile(control, [inputs.length, 0, ...files, ""].join("\n"));
   const options = ["-merge_inner=1", `-merge_control_file=${control}`];
   const { output } = await runFuzzer(command!, target, { folders: [], options });
-  const told = await readFile(control, "utf8");
+  const report = await readFile(control, "utf8");
   await rm(folder, { recursive: true });
-  if (!told.includes(`STARTED ${inputs.length - 1} `))
+  if (!report.includes(`STARTED ${inputs.length - 1} `))
     throw new Error(`not all inputs ran:\n${output.slice(-4_000)}`);
   // Each input has a line with `FT`, its index, and the features that it is the first to reach.
-  const telling = [...told.matchAll(/^FT (\d+) \d/gm)].map(([, index]) => inputs[Number(index)]!);
-  return telling.slice(0, inputsMax);
+  const useful = [...report.matchAll(/^FT (\d+) \d/gm)].map(([, index]) => inputs[Number(index)]!);
+  return useful.slice(0, inputsMax);
 }

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { Authority, parseMessage, serveDns } from "@meridian/dns";
 import type { StreamServer, StreamServerOptions, UdpServerOptions } from "@meridian/runtime";
-import { framesOf, fuzzRuntime, fuzzZone, HeldConnection, inPieces } from "./fuzz-runtime.ts";
+import { framesOf, fuzzRuntime, fuzzZone, BufferedConnection, inPieces } from "./fuzz-runtime.ts";
 
 let accept: StreamServerOptions["onConnection"] | undefined;
 const runtime = fuzzRuntime({
@@ -51,8 +51,8 @@ export function fuzz(given: Uint8Array): void {
 function converse(
   pieces: readonly Uint8Array[],
   { address, isSlow }: { readonly address: string; readonly isSlow: boolean },
-): { readonly frames: readonly Uint8Array[]; readonly ended: HeldConnection["ended"] } {
-  const connection = new HeldConnection({ address, port: 4_000 });
+): { readonly frames: readonly Uint8Array[]; readonly ended: BufferedConnection["ended"] } {
+  const connection = new BufferedConnection({ address, port: 4_000 });
   const sink = accept!(connection);
   for (const piece of pieces) {
     if (connection.ended !== "open") break;
@@ -65,7 +65,7 @@ function converse(
     }
   }
   if (connection.ended === "open") sink.onEnd();
-  assert.notEqual(connection.ended, "open", "the server keeps what the client has ended");
+  assert.notEqual(connection.ended, "open", "the server keeps a connection that the client closed");
   sink.onClose();
   return { frames: framesOf(connection.sent), ended: connection.ended };
 }
