@@ -7,7 +7,7 @@ import { ApiFixture, everything } from "./api-fixture.ts";
 /** A common watch failure, played between Meridian's API server and informer. */
 interface Scenario {
   readonly name: string;
-  readonly tell: (fixture: ApiFixture, cache: Informer<ConfigMap>) => Promise<void>;
+  readonly play: (fixture: ApiFixture, cache: Informer<ConfigMap>) => Promise<void>;
   /** Expected number of relists. */
   readonly resyncs: number;
   /** Expected number of expired resource versions. */
@@ -17,7 +17,7 @@ interface Scenario {
 const scenarios: readonly Scenario[] = [
   {
     name: "a watch that the network cuts resumes without a relist",
-    async tell(fixture) {
+    async play(fixture) {
       fixture.box.cutWatches("broken");
       fixture.write("b");
       await fixture.pass(5_000);
@@ -30,7 +30,7 @@ const scenarios: readonly Scenario[] = [
   },
   {
     name: "truncated JSON is discarded, and no event is lost",
-    async tell(fixture) {
+    async play(fixture) {
       await fixture.pass(2_000);
       fixture.write("b");
       fixture.box.cutWatches("inside");
@@ -42,7 +42,7 @@ const scenarios: readonly Scenario[] = [
   },
   {
     name: "compaction while the client is disconnected causes a 410 and one relist",
-    async tell(fixture) {
+    async play(fixture) {
       fixture.simulation.partition("client", "server");
       for (let at = 0; at < 5; at++) fixture.write("a");
       fixture.remove("a");
@@ -60,7 +60,7 @@ const scenarios: readonly Scenario[] = [
   },
   {
     name: "duplicate events change nothing",
-    async tell(fixture) {
+    async play(fixture) {
       fixture.write("a");
       fixture.write("b");
       await fixture.pass(100);
@@ -72,7 +72,7 @@ const scenarios: readonly Scenario[] = [
   },
   {
     name: "delayed events arrive in order",
-    async tell(fixture) {
+    async play(fixture) {
       fixture.box.hold(10_000);
       for (const name of ["b", "c", "b", "d"]) fixture.write(name);
       fixture.remove("c");
@@ -85,7 +85,7 @@ const scenarios: readonly Scenario[] = [
   },
   {
     name: "the watch resumes after the API server is killed and restarted from disk",
-    async tell(fixture) {
+    async play(fixture) {
       fixture.write("b");
       await fixture.pass(1_000);
       fixture.crashServer("power");
@@ -99,7 +99,7 @@ const scenarios: readonly Scenario[] = [
   },
   {
     name: "compaction after an API server restart causes a relist",
-    async tell(fixture) {
+    async play(fixture) {
       fixture.simulation.partition("client", "server");
       fixture.crashServer("process");
       await fixture.startServer();
@@ -125,7 +125,7 @@ for (const scenario of scenarios) {
     await fixture.simulation.run({ until: () => cache.connected });
     // A watch that ends within its first second counts as failed, so wait longer than that.
     await fixture.pass(2_000);
-    await scenario.tell(fixture, cache);
+    await scenario.play(fixture, cache);
     await fixture.settle(new Map([[cache, everything]]));
     assert.deepEqual(
       { resyncs: cache.resyncs, expired: cache.status.expired },

@@ -7,7 +7,11 @@ export interface ApiSample {
 
 const core = "/api/v1/namespaces/default";
 
-function sample(path: string, apiVersion: string, fields: { readonly kind: string }): ApiSample {
+function sample(
+  path: string,
+  apiVersion: string,
+  fields: { readonly kind: string; readonly [field: string]: unknown },
+): ApiSample {
   const { kind, ...rest } = fields;
   const metadata = { name: "sample", labels: { app: "a" }, annotations: { note: "b" } };
   return { path, object: { apiVersion, kind, metadata, ...rest } as ApiSample["object"] };

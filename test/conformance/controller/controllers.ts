@@ -107,9 +107,9 @@ export const controllers: ConformanceGroup = {
       fixture,
     ) => {
       const { client, namespace, runtime } = fixture;
-      const cache = { client, namespace, ...fixture.server.copies };
-      const sources = new Informer<ConfigMap>(runtime, { ...cache, type: configMapType });
-      const made = new Informer<Secret>(runtime, { ...cache, type: secretType });
+      const informerOptions = { client, namespace, ...fixture.server.copies };
+      const sources = new Informer<ConfigMap>(runtime, { ...informerOptions, type: configMapType });
+      const made = new Informer<Secret>(runtime, { ...informerOptions, type: secretType });
       const events = new EventRecorder(runtime, { client, component: "conformance" });
       const controller = new Controller(runtime, {
         name: "program",
