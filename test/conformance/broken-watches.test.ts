@@ -165,6 +165,6 @@ for (const { fault, plant } of planted) {
     await assert.rejects(async () => {
       plant(fixture);
       await fixture.pass(1_000);
-    }, /the copy is not the truth at/);
+    }, /the cache differs from the store at/);
   });
 }
