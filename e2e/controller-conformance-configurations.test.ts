@@ -28,9 +28,9 @@ describeConformance(
       RealServer.start({ apiserverArgs: ["--watch-cache=false", "--feature-gates=WatchList=false"] }),
     skips: whole
       ? {
-          "watches: a streaming list tells the whole state, says where it ends, and goes on":
+          "watches: a streaming list sends the initial state, marks its end, and continues as a watch":
             "streaming lists are turned off",
-          "watches: a watch whose time is over ends with a bookmark, from which the next one misses nothing":
+          "watches: a watch that times out ends with a bookmark from which the next watch resumes":
             "bookmarks come from the watch cache",
         }
       : {},
@@ -78,7 +78,7 @@ describeConformance(
 describeConformance(
   {
     name: "kube-apiserver with protobuf responses",
-    open: () => RealServer.start({ copies: { wireFormat: protobuf } }),
+    open: () => RealServer.start({ informerOptions: { wireFormat: protobuf } }),
     skips: {},
     absence,
   },

@@ -4,7 +4,7 @@ import { silentLogger } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
 import type {
   AllowedAccess,
-  CopyForm,
+  WireFormatOptions,
   Credential,
   ServerUnderTest,
   ServerUser,
@@ -30,25 +30,25 @@ interface RoleBinding extends KubeObject {
 export class RealServer implements ServerUnderTest {
   readonly name = "kube-apiserver";
   readonly plane: RealControlPlane;
-  readonly copies: CopyForm;
+  readonly informerOptions: WireFormatOptions;
   readonly #client: KubeClient;
   #roles = 0;
 
-  private constructor(plane: RealControlPlane, client: KubeClient, copies: CopyForm) {
-    this.copies = copies;
+  private constructor(plane: RealControlPlane, client: KubeClient, informerOptions: WireFormatOptions) {
+    this.informerOptions = informerOptions;
     this.plane = plane;
     this.#client = client;
   }
 
   static async start(
-    options: RealControlPlaneOptions & { readonly copies?: CopyForm } = {},
+    options: RealControlPlaneOptions & { readonly informerOptions?: WireFormatOptions } = {},
   ): Promise<RealServer> {
     const plane = await startRealControlPlane(options);
     const runtime = nodeRuntime({ dataFolder: plane.folder, log: silentLogger });
     return new RealServer(
       plane,
       clientFromKubeconfig(runtime, plane.kubeconfig("admin")),
-      options.copies ?? {},
+      options.informerOptions ?? {},
     );
   }
 
@@ -77,7 +77,7 @@ export class RealServer implements ServerUnderTest {
     });
   }
 
-  async forgetHistory(): Promise<void> {
+  async compactHistory(): Promise<void> {
     await this.plane.compact();
     // Otherwise the watch cache would keep serving old versions.
     await this.plane.restart("killed");

@@ -81,7 +81,7 @@ export class CaseFixture implements AsyncDisposable {
   ): Informer<T> {
     const informer = new Informer<T>(this.runtime, {
       client: this.client,
-      ...this.server.copies,
+      ...this.server.informerOptions,
       ...options,
     });
     this.run((signal) => informer.run(signal));

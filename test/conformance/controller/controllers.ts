@@ -107,7 +107,7 @@ export const controllers: ConformanceGroup = {
       fixture,
     ) => {
       const { client, namespace, runtime } = fixture;
-      const informerOptions = { client, namespace, ...fixture.server.copies };
+      const informerOptions = { client, namespace, ...fixture.server.informerOptions };
       const sources = new Informer<ConfigMap>(runtime, { ...informerOptions, type: configMapType });
       const made = new Informer<Secret>(runtime, { ...informerOptions, type: secretType });
       const events = new EventRecorder(runtime, { client, component: "conformance" });

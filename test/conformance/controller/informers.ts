@@ -118,7 +118,7 @@ export const informers: ConformanceGroup = {
         { type: "merge", body: { data: { a: "1" } } },
       );
       await client.create(configMapType, configMap({ namespace, name: "comes" }));
-      await server.forgetHistory();
+      await server.compactHistory();
       proxy.restore();
       await cache.catchUp();
       await fixture.eventually("the difference is reported", () => assert.equal(notifications.length, 3));
@@ -185,7 +185,7 @@ export const informers: ConformanceGroup = {
       const acts: readonly (() => Promise<void> | void)[] = [
         () => proxy.cut(),
         () => proxy.reset(),
-        () => server.forgetHistory(),
+        () => server.compactHistory(),
         async () => {
           proxy.refuse();
           await fixture.runtime.clock.sleep(300);

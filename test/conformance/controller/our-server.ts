@@ -10,7 +10,7 @@ import { TestAuthority, type IssuedIdentity } from "../../../e2e/harness/test-au
 import { TcpProxy } from "../tcp-proxy.ts";
 import type {
   AllowedAccess,
-  CopyForm,
+  WireFormatOptions,
   Credential,
   ServerUnderTest,
   ServerUser,
@@ -34,7 +34,7 @@ interface Identities {
 /** Meridian's API server in the test process, with real sockets and data on disk. */
 export class OurServer implements ServerUnderTest {
   readonly name = "our API server";
-  readonly copies: CopyForm;
+  readonly informerOptions: WireFormatOptions;
   readonly #folder: string;
   readonly #runtime: Runtime;
   readonly #identities: Identities;
@@ -44,14 +44,14 @@ export class OurServer implements ServerUnderTest {
   #running: Running | undefined;
   #port = 0;
 
-  private constructor(folder: string, identities: Identities, copies: CopyForm) {
-    this.copies = copies;
+  private constructor(folder: string, identities: Identities, informerOptions: WireFormatOptions) {
+    this.informerOptions = informerOptions;
     this.#folder = folder;
     this.#identities = identities;
     this.#runtime = nodeRuntime({ dataFolder: folder, log: silentLogger });
   }
 
-  static async start(copies: CopyForm = {}): Promise<OurServer> {
+  static async start(informerOptions: WireFormatOptions = {}): Promise<OurServer> {
     const folder = await mkdtemp(`${tmpdir()}/meridian-conformance-`);
     const authority = await TestAuthority.create(folder);
     const { certificatePem, privateKeyPem } = await authority.issueServer("apiserver", [address]);
@@ -63,7 +63,7 @@ export class OurServer implements ServerUnderTest {
         restricted: await authority.issueClient("restricted", []),
       },
     };
-    const server = new OurServer(folder, identities, copies);
+    const server = new OurServer(folder, identities, informerOptions);
     await server.#start();
     return server;
   }
@@ -88,7 +88,7 @@ export class OurServer implements ServerUnderTest {
     this.#allowed.push(access);
   }
 
-  async forgetHistory(): Promise<void> {
+  async compactHistory(): Promise<void> {
     const storage = this.#running?.storage;
     await storage?.compact(storage.revision());
   }

@@ -65,7 +65,7 @@ export const paging: ConformanceGroup = {
       await createMany(client, namespace, 4);
       const first = await client.list<ConfigMap>(configMapType, { namespace, limit: 2 });
       await client.create(configMapType, configMap({ namespace, name: "later" }));
-      await server.forgetHistory();
+      await server.compactHistory();
       const continueToken = first.metadata.continue!;
       // A server may take a moment to notice.
       await fixture.eventually("the token has expired", () =>

@@ -81,9 +81,7 @@ export const watches: ConformanceGroup = {
       assert.deepEqual(events.filter(({ type }) => type !== "BOOKMARK").map(textOf), ["ADDED b"]);
     },
 
-    "a watch whose time is over ends with a bookmark, from which the next one misses nothing": async (
-      fixture,
-    ) => {
+    "a watch that times out ends with a bookmark from which the next watch resumes": async (fixture) => {
       const { client, namespace } = fixture;
       const elsewhere = `${namespace}-b`;
       await fixture.makeNamespace(elsewhere);
@@ -112,7 +110,7 @@ export const watches: ConformanceGroup = {
       const resourceVersion = await currentVersion(fixture);
       await client.create(configMapType, configMap({ namespace, name: "one" }));
       await client.create(configMapType, configMap({ namespace, name: "two" }));
-      await server.forgetHistory();
+      await server.compactHistory();
       // The error arrives either as the HTTP status or as an event in a 200 response.
       const outcome = await watch(fixture, { resourceVersion }).then(
         (stream) => readTo(stream, () => true),
@@ -124,7 +122,7 @@ export const watches: ConformanceGroup = {
       assert.ok(isExpired(new StatusError(event.object)), JSON.stringify(event.object));
     },
 
-    "a streaming list tells the whole state, says where it ends, and goes on": async (fixture) => {
+    "a streaming list sends the initial state, marks its end, and continues as a watch": async (fixture) => {
       const { client, namespace } = fixture;
       for (const name of ["a", "b", "c"]) await client.create(configMapType, configMap({ namespace, name }));
       const stream = await watch(fixture, {
