@@ -1,10 +1,8 @@
 import type { HttpHandler, HttpRequest, HttpResponse, Runtime } from "@meridian/runtime";
-import { parseLabCommand } from "../lab-commands.ts";
-import type { LabCommandAnswer, LabRefusalCode } from "../lab-commands.ts";
+import { parseLabCommand, type LabCommandAnswer, type LabRefusalCode } from "../lab-commands.ts";
 import { Lab } from "../lab/lab.ts";
 import type { LabApiServer } from "../lab/lab-copy.ts";
-import { servePageFile } from "./page-files.ts";
-import type { PageFiles } from "./page-files.ts";
+import { servePageFile, type PageFiles } from "./page-files.ts";
 import { checkCommand, checkHost, checkSameOrigin } from "./request-checks.ts";
 import { respondJson, respondText } from "./respond-text.ts";
 import { StateStreams } from "./state-stream.ts";

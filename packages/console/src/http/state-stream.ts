@@ -1,5 +1,4 @@
-import { Wakeup } from "@meridian/runtime";
-import type { Clock, HttpResponse } from "@meridian/runtime";
+import { Wakeup, type Clock, type HttpResponse } from "@meridian/runtime";
 import type { LabState } from "../lab-state.ts";
 import { respondText } from "./respond-text.ts";
 

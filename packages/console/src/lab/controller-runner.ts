@@ -3,8 +3,7 @@ import type { Runtime } from "@meridian/runtime";
 import type { SmallControllerState } from "../lab-state.ts";
 import type { LabCopy } from "./lab-copy.ts";
 import type { LabView } from "./lab-view.ts";
-import { SmallController } from "./small-controller.ts";
-import type { ControllerAct } from "./small-controller.ts";
+import { SmallController, type ControllerAct } from "./small-controller.ts";
 
 /** The small controller's default number of Pods. */
 export const desiredDefault = 3;

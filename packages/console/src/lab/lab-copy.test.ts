@@ -1,8 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { testApi } from "@meridian/controller/testing";
-import { podType } from "@meridian/kube";
-import type { Pod } from "@meridian/kube";
+import { podType, type Pod } from "@meridian/kube";
 import { noCounters } from "./compose-state.ts";
 import { LabCopy } from "./lab-copy.ts";
 import { newPod } from "./lab-pods.ts";

@@ -1,13 +1,9 @@
 import { Informer, KubeClient } from "@meridian/controller";
-import { FaultyHttp } from "@meridian/controller/faults";
-import type { EventFault } from "@meridian/controller/faults";
-import { podType } from "@meridian/kube";
-import type { Pod } from "@meridian/kube";
-import { silentLogger } from "@meridian/runtime";
-import type { Runtime } from "@meridian/runtime";
+import { FaultyHttp, type EventFault } from "@meridian/controller/faults";
+import { podType, type Pod } from "@meridian/kube";
+import { silentLogger, type Runtime } from "@meridian/runtime";
 import type { ArmedFault, CopyCounters, LabEvent, ServerCounters } from "../lab-state.ts";
-import { eventFault, wireIncident } from "../wire/wire-incident.ts";
-import type { WireIncident } from "../wire/wire-incident.ts";
+import { eventFault, wireIncident, type WireIncident } from "../wire/wire-incident.ts";
 import { labNamespace } from "./lab-pods.ts";
 import type { VersionLine } from "./version-line.ts";
 

@@ -1,6 +1,5 @@
 import type { Clock } from "@meridian/runtime";
-import { labLimits } from "../lab-state.ts";
-import type { LabEvent, LabLogEntry } from "../lab-state.ts";
+import { labLimits, type LabEvent, type LabLogEntry } from "../lab-state.ts";
 
 /** The most recent log entries of the lab. */
 export class LabLog {

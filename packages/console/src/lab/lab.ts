@@ -1,11 +1,8 @@
 import { Informer, KubeClient } from "@meridian/controller";
-import { podType } from "@meridian/kube";
-import type { Pod } from "@meridian/kube";
-import { silentLogger } from "@meridian/runtime";
-import type { Runtime } from "@meridian/runtime";
+import { podType, type Pod } from "@meridian/kube";
+import { silentLogger, type Runtime } from "@meridian/runtime";
 import type { LabCommand, LabCommandAnswer, LabRefusal } from "../lab-commands.ts";
-import { labLimits } from "../lab-state.ts";
-import type { LabState } from "../lab-state.ts";
+import { labLimits, type LabState } from "../lab-state.ts";
 import { sumOfCounters } from "./compose-state.ts";
 import { ControllerRunner, desiredDefault } from "./controller-runner.ts";
 import { CopyManager } from "./copy-manager.ts";

@@ -1,6 +1,5 @@
 import type { KubeClient } from "@meridian/controller";
-import { isStatusError, podType } from "@meridian/kube";
-import type { Pod } from "@meridian/kube";
+import { isStatusError, podType, type Pod } from "@meridian/kube";
 import type { LabCopy } from "./lab-copy.ts";
 import { labNamespace, newPod, withNextValue } from "./lab-pods.ts";
 import { pageUser } from "./lab-users.ts";

@@ -1,8 +1,6 @@
-import { Controller, watchMapped } from "@meridian/controller";
-import type { KubeClient } from "@meridian/controller";
+import { Controller, watchMapped, type KubeClient } from "@meridian/controller";
 import { isStatusError, podType } from "@meridian/kube";
-import { silentLogger } from "@meridian/runtime";
-import type { Clock, Runtime } from "@meridian/runtime";
+import { silentLogger, type Clock, type Runtime } from "@meridian/runtime";
 import type { LabCopy } from "./lab-copy.ts";
 import { labNamespace, lowestFreeName, newPod, podPrefix } from "./lab-pods.ts";
 import { controllerUser } from "./lab-users.ts";

@@ -1,6 +1,5 @@
 import { KubeClient } from "@meridian/controller";
-import { podType } from "@meridian/kube";
-import type { Pod } from "@meridian/kube";
+import { podType, type Pod } from "@meridian/kube";
 import type { Clock, HttpClient } from "@meridian/runtime";
 import type { ServerCounters } from "../lab-state.ts";
 import { labNamespace } from "./lab-pods.ts";

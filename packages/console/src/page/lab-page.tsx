@@ -1,5 +1,4 @@
-import { useEffect, useLayoutEffect, useRef } from "react";
-import type { ReactNode } from "react";
+import { useEffect, useLayoutEffect, useRef, type ReactNode } from "react";
 import type { LabState } from "../lab-state.ts";
 import { About } from "./panels/about.tsx";
 import { Announcer } from "./panels/announcer.tsx";
@@ -13,14 +12,12 @@ import { Truth } from "./panels/truth.tsx";
 import { VersionScore } from "./panels/version-score.tsx";
 import { CommandSenderProvider } from "./stream/command-sender.tsx";
 import { useLabStream } from "./stream/use-lab-stream.ts";
-import { preferredLanguage } from "./text/language.ts";
-import type { Language } from "./text/language.ts";
+import { preferredLanguage, type Language } from "./text/language.ts";
 import { MessagesContext, messagesOf } from "./text/messages-context.ts";
 import { useChoice } from "./browser/use-choice.ts";
 import { useStoryPlace } from "./browser/use-story-place.ts";
 import { keepFocus } from "./browser/keep-focus.ts";
-import { applyTheme, themes } from "./browser/theme.ts";
-import type { Theme } from "./browser/theme.ts";
+import { applyTheme, themes, type Theme } from "./browser/theme.ts";
 
 /** The whole page. */
 export function LabPage(): ReactNode {

@@ -1,7 +1,6 @@
 import type { BefallenEvent, EventFault } from "@meridian/controller/faults";
 import type { ArmedFault, LabEvent } from "../lab-state.ts";
-import { parseEventLine } from "./event-line.ts";
-import type { EventLine } from "./event-line.ts";
+import { parseEventLine, type EventLine } from "./event-line.ts";
 
 /** A fault that was injected into a watch event, with its log code. */
 export interface WireIncident {

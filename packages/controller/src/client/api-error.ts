@@ -1,6 +1,5 @@
 import type { Status, StatusDetails, StatusReason } from "@meridian/kube";
-import { describeSubject } from "./request-subject.ts";
-import type { RequestSubject } from "./request-subject.ts";
+import { describeSubject, type RequestSubject } from "./request-subject.ts";
 
 /** Why a request failed when the server returned no `Status`. */
 export type ClientFailureReason =

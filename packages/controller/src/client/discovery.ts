@@ -1,7 +1,5 @@
-import type { ResourceType } from "@meridian/kube";
-import { parseApiVersion } from "@meridian/kube";
-import type { ApiError } from "./api-error.ts";
-import { isApiError } from "./api-error.ts";
+import { parseApiVersion, type ResourceType } from "@meridian/kube";
+import { isApiError, type ApiError } from "./api-error.ts";
 import type { KubeClient } from "./kube-client.ts";
 import type { RequestOptions } from "./requests.ts";
 

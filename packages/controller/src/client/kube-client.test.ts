@@ -1,10 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { configMapType, secretType } from "@meridian/kube";
-import type { ConfigMap, ResourceType, Secret } from "@meridian/kube";
+import { configMapType, secretType, type ConfigMap, type ResourceType, type Secret } from "@meridian/kube";
 import { NetworkError } from "@meridian/runtime";
-import { json, scriptedHarness } from "../testdata/scripted-http.ts";
-import type { Script, ScriptedHarness } from "../testdata/scripted-http.ts";
+import { json, scriptedHarness, type Script, type ScriptedHarness } from "../testdata/scripted-http.ts";
 import { KubeClient } from "./kube-client.ts";
 import { scaleTo } from "./scale.ts";
 import type { KubeClientOptions } from "./client-options.ts";

@@ -3,14 +3,12 @@ import type { Runtime } from "@meridian/runtime";
 import { deadlineSignal } from "../deadline-signal.ts";
 import type { ApiConnections } from "./api-connections.ts";
 import { ApiError } from "./api-error.ts";
-import { clientTransport } from "./client-options.ts";
-import type { KubeClientOptions } from "./client-options.ts";
+import { clientTransport, type KubeClientOptions } from "./client-options.ts";
 import type { CredentialSource } from "./credential.ts";
 import { completeList } from "./list-response.ts";
 import type { ObjectReading } from "./object-reading.ts";
 import { checkNamespace, checkReference, checkNoUnknownFields } from "./request-checks.ts";
-import { subjectOf } from "./request-subject.ts";
-import type { RequestSubject } from "./request-subject.ts";
+import { subjectOf, type RequestSubject } from "./request-subject.ts";
 import type {
   ApplyOptions,
   DeleteCollectionOptions,
@@ -25,13 +23,10 @@ import type {
   WatchStream,
   WriteOptions,
 } from "./requests.ts";
-import { collectionPath, objectPath, refOf, withQuery } from "./resource-path.ts";
-import type { ObjectRef } from "./resource-path.ts";
-import { deadlineExceeded } from "./transport.ts";
-import type { Exchange, Transport } from "./transport.ts";
+import { collectionPath, objectPath, refOf, withQuery, type ObjectRef } from "./resource-path.ts";
+import { deadlineExceeded, type Exchange, type Transport } from "./transport.ts";
 import { readRawList } from "./raw-list.ts";
-import { openRawWatch, openWatchStream } from "./watch-stream.ts";
-import type { RawWatch, WatchBody } from "./watch-stream.ts";
+import { openRawWatch, openWatchStream, type RawWatch, type WatchBody } from "./watch-stream.ts";
 import { responseFormat } from "./wire-format.ts";
 
 /** Grace period after `timeoutSeconds` before the client closes a watch that the server left open. */

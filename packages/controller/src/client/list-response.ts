@@ -1,5 +1,4 @@
-import { apiVersionOf } from "@meridian/kube";
-import type { KubeList, KubeObject, ResourceType } from "@meridian/kube";
+import { apiVersionOf, type KubeList, type KubeObject, type ResourceType } from "@meridian/kube";
 
 /**
  * Normalizes a list response: built-in lists omit `apiVersion` and `kind` from items, and some servers send `items:

@@ -1,6 +1,5 @@
 import type { ListMeta } from "@meridian/kube";
-import { readBody } from "@meridian/runtime";
-import type { HttpBody } from "@meridian/runtime";
+import { readBody, type HttpBody } from "@meridian/runtime";
 import { ControllerError } from "../controller-error.ts";
 import { ContainerScanner } from "./container-scanner.ts";
 import { isWhiteSpace } from "./json-scan.ts";

@@ -1,5 +1,4 @@
-import { objectKey } from "@meridian/kube";
-import type { KubeObject } from "@meridian/kube";
+import { objectKey, type KubeObject } from "@meridian/kube";
 import { ControllerError } from "../controller-error.ts";
 
 /** A resource version, stored as a number if it is a safe decimal integer to save memory. `""` means no version. */

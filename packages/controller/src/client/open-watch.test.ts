@@ -2,8 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { configMapType } from "@meridian/kube";
 import { NetworkError } from "@meridian/runtime";
-import { json, scriptedHarness } from "../testdata/scripted-http.ts";
-import type { Script, ScriptedHarness } from "../testdata/scripted-http.ts";
+import { json, scriptedHarness, type Script, type ScriptedHarness } from "../testdata/scripted-http.ts";
 import type { KubeClientOptions } from "./client-options.ts";
 import { KubeClient } from "./kube-client.ts";
 

@@ -1,6 +1,5 @@
 import type { ListMeta, ResourceType } from "@meridian/kube";
-import { readBody } from "@meridian/runtime";
-import type { Clock } from "@meridian/runtime";
+import { readBody, type Clock } from "@meridian/runtime";
 import { ControllerError } from "../controller-error.ts";
 import { deadlineSignal } from "../deadline-signal.ts";
 import { ApiError, isApiError } from "./api-error.ts";
@@ -8,8 +7,7 @@ import { readListStream } from "./list-stream.ts";
 import { ObjectReader } from "./object-reader.ts";
 import type { JsonSpan, ObjectReading } from "./object-reading.ts";
 import { idleTimeout } from "./idle-timeout.ts";
-import { deadlineExceeded } from "./transport.ts";
-import type { Exchange, Transport } from "./transport.ts";
+import { deadlineExceeded, type Exchange, type Transport } from "./transport.ts";
 import { responseFormat } from "./wire-format.ts";
 
 export interface RawListReader {

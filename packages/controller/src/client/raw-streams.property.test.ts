@@ -1,14 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { objectKey } from "@meridian/kube";
-import type { KubeObject } from "@meridian/kube";
+import { objectKey, type KubeObject } from "@meridian/kube";
 import fc from "fast-check";
 import { ContainerScanner } from "./container-scanner.ts";
 import { documentStart } from "./json-stream.ts";
 import { readListStream } from "./list-stream.ts";
 import { ObjectReader } from "./object-reader.ts";
-import { compactVersion, jsonFormat } from "./object-reading.ts";
-import type { ObjectReading } from "./object-reading.ts";
+import { compactVersion, jsonFormat, type ObjectReading } from "./object-reading.ts";
 import { WatchEventReader } from "./watch-event-reader.ts";
 
 const numRuns = Number(process.env["MERIDIAN_RUNS"] ?? 300);

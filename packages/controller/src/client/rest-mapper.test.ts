@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { json, scriptedHarness } from "../testdata/scripted-http.ts";
-import type { Script, ScriptedHarness } from "../testdata/scripted-http.ts";
+import { json, scriptedHarness, type Script, type ScriptedHarness } from "../testdata/scripted-http.ts";
 import { discover } from "./discovery.ts";
 import { KubeClient } from "./kube-client.ts";
 import { RestMapper } from "./rest-mapper.ts";

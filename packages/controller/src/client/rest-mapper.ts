@@ -1,8 +1,7 @@
 import { parseApiVersion } from "@meridian/kube";
 import type { Clock } from "@meridian/runtime";
 import { ControllerError } from "../controller-error.ts";
-import { discover } from "./discovery.ts";
-import type { ApiDiscovery, ApiResource } from "./discovery.ts";
+import { discover, type ApiDiscovery, type ApiResource } from "./discovery.ts";
 import type { KubeClient } from "./kube-client.ts";
 import type { RequestOptions } from "./requests.ts";
 

@@ -1,8 +1,7 @@
 import type { KubeObject, ResourceType } from "@meridian/kube";
 import type { KubeClient } from "./kube-client.ts";
 import type { WriteOptions } from "./requests.ts";
-import type { ObjectRef } from "./resource-path.ts";
-import { refOf } from "./resource-path.ts";
+import { refOf, type ObjectRef } from "./resource-path.ts";
 
 /** The `scale` subresource (autoscaling/v1): the desired and observed number of replicas. */
 export interface Scale extends KubeObject {

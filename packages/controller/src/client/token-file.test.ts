@@ -1,10 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { configMapType } from "@meridian/kube";
-import { fakeSystem } from "../testdata/fake-system.ts";
-import type { FakeSystem } from "../testdata/fake-system.ts";
-import { json, scriptedHarness } from "../testdata/scripted-http.ts";
-import type { ScriptedHarness } from "../testdata/scripted-http.ts";
+import { fakeSystem, type FakeSystem } from "../testdata/fake-system.ts";
+import { json, scriptedHarness, type ScriptedHarness } from "../testdata/scripted-http.ts";
 import { KubeClient } from "./kube-client.ts";
 import { TokenFile } from "./token-file.ts";
 

@@ -1,7 +1,6 @@
 import type { Clock, LocalSystem } from "@meridian/runtime";
 import { ControllerError } from "../controller-error.ts";
-import { sameCredential } from "./credential.ts";
-import type { Credential, CredentialSource } from "./credential.ts";
+import { sameCredential, type Credential, type CredentialSource } from "./credential.ts";
 import { RotatedFiles } from "./rotated-files.ts";
 
 /** A bearer token in a file that is rotated, such as a projected service account token. */

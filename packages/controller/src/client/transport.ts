@@ -1,8 +1,7 @@
 import type { Clock, HttpClientResponse, NetworkErrorCode } from "@meridian/runtime";
 import { deadlineSignal } from "../deadline-signal.ts";
 import type { ApiConnections } from "./api-connections.ts";
-import { ApiError, isApiError } from "./api-error.ts";
-import type { ClientFailureReason } from "./api-error.ts";
+import { ApiError, isApiError, type ClientFailureReason } from "./api-error.ts";
 import type { Credential, CredentialSource } from "./credential.ts";
 import { concatBytes } from "./json-stream.ts";
 import type { RateLimiter } from "./rate-limiter.ts";
@@ -11,8 +10,7 @@ import { apiErrorOf } from "./response-status.ts";
 import { retryDelayMs } from "./retry-policy.ts";
 import type { TlsSettings, TlsSource } from "./tls-source.ts";
 import { warningsOf } from "./warning-header.ts";
-import { acceptOf, responseFormat } from "./wire-format.ts";
-import type { WireFormatOfKind } from "./wire-format.ts";
+import { acceptOf, responseFormat, type WireFormatOfKind } from "./wire-format.ts";
 
 /** Size limit for a buffered response, which must fit in one V8 string. */
 const bodyBytesMax = 256 * 1024 * 1024;

@@ -4,8 +4,7 @@ import type { ContainerSpan } from "./container-scanner.ts";
 import { endOfPlainText, isText, isWhiteSpace, noKey, skipToKey, skipToValue, unsure } from "./json-scan.ts";
 import { parseDocument } from "./json-stream.ts";
 import { ObjectReader } from "./object-reader.ts";
-import { readingOf } from "./object-reading.ts";
-import type { JsonSpan } from "./object-reading.ts";
+import { readingOf, type JsonSpan } from "./object-reading.ts";
 import type { WatchEvent } from "./requests.ts";
 import type { RawWatchEvent } from "./wire-format.ts";
 

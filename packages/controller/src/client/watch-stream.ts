@@ -1,6 +1,5 @@
 import type { KubeObject } from "@meridian/kube";
-import { readBody } from "@meridian/runtime";
-import type { HttpBody } from "@meridian/runtime";
+import { readBody, type HttpBody } from "@meridian/runtime";
 import { ControllerError } from "../controller-error.ts";
 import type { DeadlineSignal } from "../deadline-signal.ts";
 import { ApiError, isApiError } from "./api-error.ts";

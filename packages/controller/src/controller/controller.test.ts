@@ -1,12 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Runtime } from "@meridian/runtime";
-import { Simulation } from "@meridian/runtime/sim";
-import type { SimLogLine } from "@meridian/runtime/sim";
+import { Simulation, type SimLogLine } from "@meridian/runtime/sim";
 import { Registry } from "prom-client";
 import { ControllerMetrics } from "../metrics/controller-metrics.ts";
-import { Controller } from "./controller.ts";
-import type { ControllerOptions, ReconcileResult } from "./controller.ts";
+import { Controller, type ControllerOptions, type ReconcileResult } from "./controller.ts";
 import { terminalError } from "./reconcile-error.ts";
 
 interface Fixture {

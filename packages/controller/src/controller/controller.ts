@@ -1,15 +1,12 @@
-import type { Clock, Logger } from "@meridian/runtime";
-import { untilAborted } from "@meridian/runtime";
+import { untilAborted, type Clock, type Logger } from "@meridian/runtime";
 import { ControllerError } from "../controller-error.ts";
 import { deadlineSignal } from "../deadline-signal.ts";
 import type { EventRecorder } from "../events/event-recorder.ts";
 import type { HandlerRegistration } from "../informer/informer-handler.ts";
 import type { RetryOptions } from "../queue/retry-delays.ts";
-import { WorkQueue } from "../queue/work-queue.ts";
-import type { AddOptions, TakenKey, WorkQueueMeter } from "../queue/work-queue.ts";
+import { WorkQueue, type AddOptions, type TakenKey, type WorkQueueMeter } from "../queue/work-queue.ts";
 import { errorText, isTerminal } from "./reconcile-error.ts";
-import { RunningReconciles } from "./running-reconciles.ts";
-import type { RunningReconcile } from "./running-reconciles.ts";
+import { RunningReconciles, type RunningReconcile } from "./running-reconciles.ts";
 import type { Source } from "./source.ts";
 
 /** The result of a reconcile: nothing, or `requeueAfterMs` to reconcile the key again after that delay. */

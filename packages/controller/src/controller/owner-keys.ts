@@ -1,5 +1,4 @@
-import { parseApiVersion } from "@meridian/kube";
-import type { KubeObject, ResourceType } from "@meridian/kube";
+import { parseApiVersion, type KubeObject, type ResourceType } from "@meridian/kube";
 
 /** Selects which owner references to follow. */
 export interface OwnerOptions {

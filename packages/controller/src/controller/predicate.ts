@@ -1,5 +1,4 @@
-import { deepEqual } from "@meridian/kube";
-import type { KubeObject } from "@meridian/kube";
+import { deepEqual, type KubeObject } from "@meridian/kube";
 
 /** Filters events before their keys are enqueued. An omitted method accepts all events of its type. */
 export interface Predicate<T = KubeObject> {

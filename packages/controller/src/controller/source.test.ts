@@ -1,12 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ConfigMap, KubeObject } from "@meridian/kube";
-import { configMaps, informerHarness } from "../testdata/informer-harness.ts";
-import type { InformerHarness } from "../testdata/informer-harness.ts";
-import { Controller } from "./controller.ts";
-import type { ControllerOptions } from "./controller.ts";
-import { watchMapped, watchObjects, watchOwned } from "./source.ts";
-import type { Source } from "./source.ts";
+import { configMaps, informerHarness, type InformerHarness } from "../testdata/informer-harness.ts";
+import { Controller, type ControllerOptions } from "./controller.ts";
+import { watchMapped, watchObjects, watchOwned, type Source } from "./source.ts";
 
 /** Runs a controller on an informer and records its reconciles. */
 async function setup(

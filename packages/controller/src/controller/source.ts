@@ -1,10 +1,8 @@
-import { objectKey } from "@meridian/kube";
-import type { KubeObject } from "@meridian/kube";
+import { objectKey, type KubeObject } from "@meridian/kube";
 import type { Informer } from "../informer/informer.ts";
 import { enqueueKeys } from "../informer/informer-handler.ts";
 import type { HandlerRegistration, InformerHandler, KeyQueue } from "../informer/informer-handler.ts";
-import { ownerKeys } from "./owner-keys.ts";
-import type { OwnerOptions } from "./owner-keys.ts";
+import { ownerKeys, type OwnerOptions } from "./owner-keys.ts";
 import type { Predicate } from "./predicate.ts";
 
 /** Enqueues keys for an informer's events. Create one with `watchObjects`, `watchOwned` or `watchMapped`. */

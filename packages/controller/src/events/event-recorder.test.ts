@@ -2,12 +2,10 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { alreadyExists, forbidden, notFound, serviceUnavailable } from "@meridian/kube";
 import type { KubeObject, SeriesEvent } from "@meridian/kube";
-import { Simulation } from "@meridian/runtime/sim";
-import type { SimLogLine } from "@meridian/runtime/sim";
+import { Simulation, type SimLogLine } from "@meridian/runtime/sim";
 import type { KubeClient } from "../client/kube-client.ts";
 import type { ObjectRef } from "../client/resource-path.ts";
-import { EventCorrelator } from "./event-correlation.ts";
-import type { TimedNote } from "./event-correlation.ts";
+import { EventCorrelator, type TimedNote } from "./event-correlation.ts";
 import { EventRecorder } from "./event-recorder.ts";
 
 const events = { group: "events.k8s.io", plural: "events" };

@@ -1,6 +1,5 @@
 import type { Clock } from "@meridian/runtime";
-import { callsOf, knownAfter, mergeChange } from "./delivery.ts";
-import type { Call, Change, Pending } from "./delivery.ts";
+import { callsOf, knownAfter, mergeChange, type Call, type Change, type Pending } from "./delivery.ts";
 import type { HandlerRegistration, InformerHandler } from "./informer-handler.ts";
 import type { RawObject } from "./raw-object.ts";
 

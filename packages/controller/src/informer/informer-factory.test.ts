@@ -3,11 +3,9 @@ import { test } from "node:test";
 import type { ConfigMap, ResourceType } from "@meridian/kube";
 import { KubeClient } from "../client/kube-client.ts";
 import { configMaps } from "../testdata/informer-harness.ts";
-import { json, scriptedHarness } from "../testdata/scripted-http.ts";
-import type { ScriptedHarness } from "../testdata/scripted-http.ts";
+import { json, scriptedHarness, type ScriptedHarness } from "../testdata/scripted-http.ts";
 import { dropManagedFields } from "./managed-fields.ts";
-import { InformerFactory } from "./informer-factory.ts";
-import type { InformerFactoryOptions } from "./informer-factory.ts";
+import { InformerFactory, type InformerFactoryOptions } from "./informer-factory.ts";
 
 const secrets: ResourceType = { ...configMaps, plural: "secrets", kind: "Secret" };
 

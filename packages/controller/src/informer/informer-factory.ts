@@ -3,8 +3,7 @@ import type { KubeObject, ResourceType } from "@meridian/kube";
 import { untilAborted } from "@meridian/runtime";
 import { deadlineSignal } from "../deadline-signal.ts";
 import type { CollectionClient } from "../reflector/reflector-options.ts";
-import { Informer } from "./informer.ts";
-import type { InformerOptions, InformerRuntime, InformerSelection } from "./informer.ts";
+import { Informer, type InformerOptions, type InformerRuntime, type InformerSelection } from "./informer.ts";
 
 /** Options shared by all informers of a factory. */
 export interface InformerFactoryOptions extends Pick<

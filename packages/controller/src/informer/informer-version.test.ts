@@ -3,8 +3,7 @@ import { test } from "node:test";
 import type { ConfigMap } from "@meridian/kube";
 import { KubeClient } from "../client/kube-client.ts";
 import { configMaps, informerHarness } from "../testdata/informer-harness.ts";
-import { json, scriptedHarness } from "../testdata/scripted-http.ts";
-import type { BodyStep } from "../testdata/scripted-http.ts";
+import { json, scriptedHarness, type BodyStep } from "../testdata/scripted-http.ts";
 import { Informer } from "./informer.ts";
 
 const never = (): AbortSignal => new AbortController().signal;

@@ -1,11 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { conflict, objectKey } from "@meridian/kube";
-import type { ConfigMap } from "@meridian/kube";
+import { conflict, objectKey, type ConfigMap } from "@meridian/kube";
 import { informerHarness } from "../testdata/informer-harness.ts";
 import { refusals } from "../testdata/config-map-server.ts";
-import { enqueueKeys } from "./informer-handler.ts";
-import type { InformerHandler } from "./informer-handler.ts";
+import { enqueueKeys, type InformerHandler } from "./informer-handler.ts";
 
 /** A handler that records its calls. */
 function recorder(): {

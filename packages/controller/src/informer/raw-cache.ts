@@ -1,10 +1,7 @@
-import { apiVersionOf, freeze, objectKey } from "@meridian/kube";
-import type { KubeObject, ResourceType } from "@meridian/kube";
-import { compactVersion, readingOf } from "../client/object-reading.ts";
-import type { ObjectReading } from "../client/object-reading.ts";
+import { apiVersionOf, freeze, objectKey, type KubeObject, type ResourceType } from "@meridian/kube";
+import { compactVersion, readingOf, type ObjectReading } from "../client/object-reading.ts";
 import { JsonManagedFieldsRemover, dropManagedFields } from "./managed-fields.ts";
-import { ObjectStore } from "./object-store.ts";
-import type { OnIndexError } from "./object-store.ts";
+import { ObjectStore, type OnIndexError } from "./object-store.ts";
 import { SlabArena } from "./slab-arena.ts";
 import type { CompleteObject, RawObject } from "./raw-object.ts";
 

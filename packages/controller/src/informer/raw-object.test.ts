@@ -3,8 +3,7 @@ import { test } from "node:test";
 import type { KubeObject } from "@meridian/kube";
 import { ObjectReader } from "../client/object-reader.ts";
 import { SlabArena } from "./slab-arena.ts";
-import type { RawObject } from "./raw-object.ts";
-import { freezeTree } from "./raw-object.ts";
+import { freezeTree, type RawObject } from "./raw-object.ts";
 
 function rawObject(text: string): RawObject<KubeObject> {
   const octets = Buffer.from(text);

@@ -1,5 +1,4 @@
-import { objectKey } from "@meridian/kube";
-import type { ObjectMeta } from "@meridian/kube";
+import { objectKey, type ObjectMeta } from "@meridian/kube";
 import { ControllerError } from "../controller-error.ts";
 import type { CompactVersion, ObjectFormat, ObjectReading } from "../client/object-reading.ts";
 

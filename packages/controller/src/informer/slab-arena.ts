@@ -1,6 +1,5 @@
 import type { ObjectReading } from "../client/object-reading.ts";
-import { RawObject } from "./raw-object.ts";
-import type { CompleteObject, Slab } from "./raw-object.ts";
+import { RawObject, type CompleteObject, type Slab } from "./raw-object.ts";
 
 const firstSlabBytes = 8 * 1024;
 const slabBytesMax = 256 * 1024;

@@ -3,8 +3,7 @@ import { test } from "node:test";
 import type { Runtime } from "@meridian/runtime";
 import type { SimNode } from "@meridian/runtime/sim";
 import fc from "fast-check";
-import { ElectionHarness } from "../testdata/election-harness.ts";
-import type { Runner } from "../testdata/election-harness.ts";
+import { ElectionHarness, type Runner } from "../testdata/election-harness.ts";
 
 const runs = Number(process.env["MERIDIAN_RUNS"] ?? 60);
 const seed = Number(process.env["MERIDIAN_SEED"] ?? 20_261_130);

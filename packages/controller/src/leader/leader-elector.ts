@@ -1,12 +1,10 @@
-import { isConflict, isNotFound, leaseType } from "@meridian/kube";
-import type { Lease } from "@meridian/kube";
+import { isConflict, isNotFound, leaseType, type Lease } from "@meridian/kube";
 import type { Clock, Logger, Random } from "@meridian/runtime";
 import { absentIfNotFound } from "../client/absent-if-not-found.ts";
 import { ControllerError } from "../controller-error.ts";
 import { electionTimes, retryJitter } from "./election-options.ts";
 import type { ElectionTimes, LeaderElectionOptions } from "./election-options.ts";
-import { RenewableTerm, sinceMs } from "./leader-term.ts";
-import type { LeaderTerm } from "./leader-term.ts";
+import { RenewableTerm, sinceMs, type LeaderTerm } from "./leader-term.ts";
 import { nextStep, emptyLeaseView, released, viewAfter } from "./lease-record.ts";
 import type { Candidate, LeaseView, Moment } from "./lease-record.ts";
 

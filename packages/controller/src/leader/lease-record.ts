@@ -1,5 +1,4 @@
-import { deepEqual, formatMicroTime, leaseType } from "@meridian/kube";
-import type { Lease } from "@meridian/kube";
+import { deepEqual, formatMicroTime, leaseType, type Lease } from "@meridian/kube";
 
 export type LeaseRecord = NonNullable<Lease["spec"]>;
 

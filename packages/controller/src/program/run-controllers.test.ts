@@ -8,10 +8,8 @@ import { Informer } from "../informer/informer.ts";
 import { InformerFactory } from "../informer/informer-factory.ts";
 import { ControllerMetrics } from "../metrics/controller-metrics.ts";
 import { registerInformerMetrics } from "../metrics/informer-metrics.ts";
-import { configMaps, informerHarness } from "../testdata/informer-harness.ts";
-import type { InformerHarness } from "../testdata/informer-harness.ts";
-import { runControllers } from "./run-controllers.ts";
-import type { ControllerProgram } from "./run-controllers.ts";
+import { configMaps, informerHarness, type InformerHarness } from "../testdata/informer-harness.ts";
+import { runControllers, type ControllerProgram } from "./run-controllers.ts";
 
 interface Fixture extends InformerHarness {
   readonly runs: string[];

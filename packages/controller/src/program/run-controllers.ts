@@ -7,8 +7,7 @@ import { deadlineSignal } from "../deadline-signal.ts";
 import type { EventRecorder } from "../events/event-recorder.ts";
 import type { InformerFactory } from "../informer/informer-factory.ts";
 import type { LeaderElector } from "../leader/leader-elector.ts";
-import { freshness, liveness } from "./health.ts";
-import type { StalenessOptions } from "./health.ts";
+import { freshness, liveness, type StalenessOptions } from "./health.ts";
 
 /** The components that `runControllers` runs. Only `controllers` is required. */
 export interface ControllerProgram {

@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { configMapType } from "@meridian/kube";
-import type { ResourceType } from "@meridian/kube";
+import { configMapType, type ResourceType } from "@meridian/kube";
 import fc from "fast-check";
 import type { ObjectReading } from "../client/object-reading.ts";
 import type { WireReader } from "../client/wire-format.ts";

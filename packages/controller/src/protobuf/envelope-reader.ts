@@ -1,6 +1,5 @@
 import { magic, readTypeMeta, refuseEncoding, typeTags, unknownTags } from "./unknown-envelope.ts";
-import { hasBytes } from "./wire-cursor.ts";
-import type { WireCursor } from "./wire-cursor.ts";
+import { hasBytes, type WireCursor } from "./wire-cursor.ts";
 
 export interface ExpectedKind {
   readonly apiVersion: string;

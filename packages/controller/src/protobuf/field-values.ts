@@ -1,5 +1,4 @@
-import type { WireCursor } from "./wire-cursor.ts";
-import { wireTypes } from "./wire-cursor.ts";
+import { wireTypes, type WireCursor } from "./wire-cursor.ts";
 
 /** Reads the value after a tag and returns its JSON representation. @throws ControllerError `MalformedResponse` */
 export type ValueReader = (cursor: WireCursor) => unknown;

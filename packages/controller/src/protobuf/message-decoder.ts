@@ -1,6 +1,5 @@
 import type { FieldSchema, MessageSchema } from "./message-schema.ts";
-import type { WireCursor } from "./wire-cursor.ts";
-import { wireTypes } from "./wire-cursor.ts";
+import { wireTypes, type WireCursor } from "./wire-cursor.ts";
 
 type Value = Record<string, unknown>;
 

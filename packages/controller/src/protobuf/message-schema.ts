@@ -1,6 +1,5 @@
 import { ControllerError } from "../controller-error.ts";
-import { scalarReaders } from "./field-values.ts";
-import type { ValueReader } from "./field-values.ts";
+import { scalarReaders, type ValueReader } from "./field-values.ts";
 import { wireTypes } from "./wire-cursor.ts";
 
 /**

@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { configMapType } from "@meridian/kube";
-import type { ConfigMap, KubeObject } from "@meridian/kube";
+import { configMapType, type ConfigMap, type KubeObject } from "@meridian/kube";
 import { KubeClient } from "../client/kube-client.ts";
 import { unknownFields, unknownFieldsOf } from "../client/unknown-fields.ts";
 import { recordedResponses } from "../testdata/recorded-responses.ts";

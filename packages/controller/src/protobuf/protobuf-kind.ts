@@ -1,5 +1,4 @@
-import type { KubeObject, ListMeta, ResourceType, Status } from "@meridian/kube";
-import { apiVersionOf } from "@meridian/kube";
+import { apiVersionOf, type KubeObject, type ListMeta, type ResourceType, type Status } from "@meridian/kube";
 import type { ObjectFormat, ObjectReading } from "../client/object-reading.ts";
 import { unknownFields } from "../client/unknown-fields.ts";
 import type { RawWatchEvent, WireFormatOfKind, WireReader } from "../client/wire-format.ts";

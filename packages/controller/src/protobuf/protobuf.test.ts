@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { configMapType, leaseType } from "@meridian/kube";
-import type { KubeObject, ResourceType } from "@meridian/kube";
+import { configMapType, leaseType, type KubeObject, type ResourceType } from "@meridian/kube";
 import type { ObjectReading } from "../client/object-reading.ts";
 import type { RawWatchEvent, WireFormatOfKind } from "../client/wire-format.ts";
 import { dropManagedFields } from "../informer/managed-fields.ts";

@@ -1,5 +1,4 @@
-import type { ResourceType } from "@meridian/kube";
-import { apiVersionOf } from "@meridian/kube";
+import { apiVersionOf, type ResourceType } from "@meridian/kube";
 import type { WireFormat, WireFormatOfKind } from "../client/wire-format.ts";
 import { SchemaSet } from "./message-schema.ts";
 import { ProtobufKind } from "./protobuf-kind.ts";

@@ -1,5 +1,4 @@
-import { LinkedList } from "./linked-list.ts";
-import type { Link } from "./linked-list.ts";
+import { LinkedList, type Link } from "./linked-list.ts";
 
 /** The keys of one priority. `turns` is the round-robin order of its namespaces. */
 interface Level {

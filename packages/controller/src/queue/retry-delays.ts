@@ -1,6 +1,5 @@
 import type { Clock } from "@meridian/runtime";
-import { RateLimiter } from "../client/rate-limiter.ts";
-import type { RateLimit } from "../client/rate-limiter.ts";
+import { RateLimiter, type RateLimit } from "../client/rate-limiter.ts";
 
 /** Retry backoff. A failed key waits for the longer of its own exponential backoff and the overall rate limit. */
 export interface RetryOptions {

@@ -1,11 +1,9 @@
 import type { Clock } from "@meridian/runtime";
 import { DelayedKeys } from "./delayed-keys.ts";
 import { Fifo } from "./fifo.ts";
-import { mergeAdds } from "./pending-add.ts";
-import type { PendingAdd } from "./pending-add.ts";
+import { mergeAdds, type PendingAdd } from "./pending-add.ts";
 import { ReadyKeys } from "./ready-keys.ts";
-import { RetryDelays } from "./retry-delays.ts";
-import type { RetryOptions } from "./retry-delays.ts";
+import { RetryDelays, type RetryOptions } from "./retry-delays.ts";
 
 /** Options for a `WorkQueue`. As in client-go, `retryRate` defaults to 10 per second with a burst of 100. */
 export interface WorkQueueOptions extends RetryOptions {

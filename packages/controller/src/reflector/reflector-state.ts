@@ -1,5 +1,4 @@
-import { afterFailure, noFailures } from "./backoff.ts";
-import type { Backoff } from "./backoff.ts";
+import { afterFailure, noFailures, type Backoff } from "./backoff.ts";
 import { compareVersions } from "./compare-versions.ts";
 import type { Failure } from "./failure.ts";
 

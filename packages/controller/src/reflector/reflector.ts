@@ -1,11 +1,9 @@
-import { StatusError } from "@meridian/kube";
-import type { KubeObject } from "@meridian/kube";
+import { StatusError, type KubeObject } from "@meridian/kube";
 import type { Clock, Logger, Random } from "@meridian/runtime";
 import type { ObjectReading } from "../client/object-reading.ts";
 import type { SelectionOptions } from "../client/requests.ts";
 import { describeTarget } from "../client/resource-path.ts";
-import { idleTimeout } from "../client/idle-timeout.ts";
-import type { IdleTimeout } from "../client/idle-timeout.ts";
+import { idleTimeout, type IdleTimeout } from "../client/idle-timeout.ts";
 import type { RawWatch } from "../client/watch-stream.ts";
 import { ControllerError } from "../controller-error.ts";
 import { deadlineSignal } from "../deadline-signal.ts";

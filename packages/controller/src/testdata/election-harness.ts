@@ -1,9 +1,6 @@
-import { leaseType } from "@meridian/kube";
-import type { KubeObject, Lease } from "@meridian/kube";
-import type { HttpHandler } from "@meridian/runtime";
-import { untilAborted } from "@meridian/runtime";
-import { Simulation } from "@meridian/runtime/sim";
-import type { SimLogLine, SimNode } from "@meridian/runtime/sim";
+import { leaseType, type KubeObject, type Lease } from "@meridian/kube";
+import { untilAborted, type HttpHandler } from "@meridian/runtime";
+import { Simulation, type SimLogLine, type SimNode } from "@meridian/runtime/sim";
 import { KubeClient } from "../client/kube-client.ts";
 import type { EventNote } from "../events/event-correlation.ts";
 import type { LeaderElectionOptions } from "../leader/election-options.ts";

@@ -1,11 +1,8 @@
-import { configMapType as configMaps } from "@meridian/kube";
-import type { ConfigMap } from "@meridian/kube";
+import { configMapType as configMaps, type ConfigMap } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
-import { Simulation } from "@meridian/runtime/sim";
-import type { SimLogLine } from "@meridian/runtime/sim";
+import { Simulation, type SimLogLine } from "@meridian/runtime/sim";
 import { KubeClient } from "../client/kube-client.ts";
-import { Informer } from "../informer/informer.ts";
-import type { InformerOptions } from "../informer/informer.ts";
+import { Informer, type InformerOptions } from "../informer/informer.ts";
 import { ConfigMapServer } from "./config-map-server.ts";
 
 export { configMaps };

@@ -1,7 +1,6 @@
 import type { ConfigMap } from "@meridian/kube";
 import { KubeClient } from "../client/kube-client.ts";
-import { Informer } from "../informer/informer.ts";
-import type { InformerOptions } from "../informer/informer.ts";
+import { Informer, type InformerOptions } from "../informer/informer.ts";
 import { configMaps } from "./informer-harness.ts";
 import { json, scriptedHarness } from "./scripted-http.ts";
 import type { BodyStep, ScriptedResponse, ScriptedHarness } from "./scripted-http.ts";

@@ -4,8 +4,7 @@ import type { KubeClientOptions } from "../client/client-options.ts";
 import { FaultyHttp } from "./faults/faulty-http.ts";
 import { httpTo } from "./faults/http-to.ts";
 import { withHttpClient } from "./faults/with-http-client.ts";
-import { testRuntime } from "./test-runtime.ts";
-import type { TestRuntime, TestRuntimeOptions } from "./test-runtime.ts";
+import { testRuntime, type TestRuntime, type TestRuntimeOptions } from "./test-runtime.ts";
 import { ApiTruth } from "./truth/api-truth.ts";
 
 /** Options for `testApi`. */

@@ -1,6 +1,5 @@
 import type { Clock, Runtime } from "@meridian/runtime";
-import { Simulation } from "@meridian/runtime/sim";
-import type { SimLogLine, SimNode } from "@meridian/runtime/sim";
+import { Simulation, type SimLogLine, type SimNode } from "@meridian/runtime/sim";
 
 /** Options for `testRuntime`. */
 export interface TestRuntimeOptions {

@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { configMapType } from "@meridian/kube";
-import type { ConfigMap } from "@meridian/kube";
+import { configMapType, type ConfigMap } from "@meridian/kube";
 import { KubeClient } from "../client/kube-client.ts";
 import { json, scriptedHarness } from "../testdata/scripted-http.ts";
 import type { BodyStep, ScriptedResponse, ScriptedHarness } from "../testdata/scripted-http.ts";

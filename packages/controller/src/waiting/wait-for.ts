@@ -1,12 +1,10 @@
-import { objectKey } from "@meridian/kube";
-import type { KubeObject, ResourceType } from "@meridian/kube";
+import { objectKey, type KubeObject, type ResourceType } from "@meridian/kube";
 import { absentIfNotFound } from "../client/absent-if-not-found.ts";
 import type { KubeClient } from "../client/kube-client.ts";
 import { describeTarget, refOf } from "../client/resource-path.ts";
 import { ControllerError } from "../controller-error.ts";
 import { deadlineSignal } from "../deadline-signal.ts";
-import { Informer } from "../informer/informer.ts";
-import type { InformerRuntime } from "../informer/informer.ts";
+import { Informer, type InformerRuntime } from "../informer/informer.ts";
 
 /** Options for `waitFor`. */
 export interface WaitForOptions<T extends KubeObject> {

@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { alreadyExists, conflict, freeze, notFound } from "@meridian/kube";
-import type { ConfigMap, KubeObject } from "@meridian/kube";
+import { alreadyExists, conflict, freeze, notFound, type ConfigMap, type KubeObject } from "@meridian/kube";
 import { Simulation } from "@meridian/runtime/sim";
 import type { KubeClient } from "../client/kube-client.ts";
 import { configMaps } from "../testdata/informer-harness.ts";

@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { conflict, deepEqual, freeze, notFound } from "@meridian/kube";
-import type { KubeObject } from "@meridian/kube";
+import { conflict, deepEqual, freeze, notFound, type KubeObject } from "@meridian/kube";
 import type { KubeClient } from "../client/kube-client.ts";
 import { configMaps } from "../testdata/informer-harness.ts";
 import { createOrUpdate } from "./create-or-update.ts";

@@ -1,5 +1,4 @@
-import { deepEqual, objectKey } from "@meridian/kube";
-import type { KubeObject, ObjectMeta, ResourceType } from "@meridian/kube";
+import { deepEqual, objectKey, type KubeObject, type ObjectMeta, type ResourceType } from "@meridian/kube";
 
 /** The desired and the stored state of an object after a write. */
 interface CachedWrite {

@@ -1,5 +1,4 @@
-import { isConflict, isNotFound } from "@meridian/kube";
-import type { KubeObject, ResourceType } from "@meridian/kube";
+import { isConflict, isNotFound, type KubeObject, type ResourceType } from "@meridian/kube";
 import { absentIfNotFound } from "../client/absent-if-not-found.ts";
 import { refOf } from "../client/resource-path.ts";
 import { isFullyDecoded } from "../client/unknown-fields.ts";

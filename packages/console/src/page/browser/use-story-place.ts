@@ -1,6 +1,5 @@
 import { useEffect, useState } from "react";
-import { storySteps } from "../view/story-steps.ts";
-import type { StoryPlace } from "../view/story-steps.ts";
+import { storySteps, type StoryPlace } from "../view/story-steps.ts";
 
 const key = "informer-lab.story";
 

@@ -1,5 +1,4 @@
-import { useEffect, useRef, useState } from "react";
-import type { ReactNode } from "react";
+import { useEffect, useRef, useState, type ReactNode } from "react";
 import type { LabState } from "../../lab-state.ts";
 import { useMessages } from "../text/messages-context.ts";
 import { announcement } from "../view/announcement.ts";

@@ -1,10 +1,8 @@
-import { useMemo } from "react";
-import type { ReactNode } from "react";
+import { useMemo, type ReactNode } from "react";
 import type { LabLogEntry } from "../../lab-state.ts";
 import { useMessages } from "../text/messages-context.ts";
 import { timeOfDay } from "../text/time-of-day.ts";
-import { logKind } from "../view/log-kind.ts";
-import type { LogKind } from "../view/log-kind.ts";
+import { logKind, type LogKind } from "../view/log-kind.ts";
 
 /** The log, newest entry first. It is not a live region, because `Announcer` reads out a short summary instead. */
 export function Log({ entries }: { readonly entries: readonly LabLogEntry[] }): ReactNode {

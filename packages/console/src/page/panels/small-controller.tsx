@@ -1,7 +1,5 @@
-import { useId, useState } from "react";
-import type { ReactNode } from "react";
-import { labLimits } from "../../lab-state.ts";
-import type { LabState } from "../../lab-state.ts";
+import { useId, useState, type ReactNode } from "react";
+import { labLimits, type LabState } from "../../lab-state.ts";
 import { ActionButton } from "../parts/action-button.tsx";
 import { CounterList } from "../parts/counter-list.tsx";
 import { NumberField } from "../parts/number-field.tsx";

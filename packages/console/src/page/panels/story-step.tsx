@@ -1,5 +1,4 @@
-import { useEffect, useRef } from "react";
-import type { ReactNode } from "react";
+import { useEffect, useRef, type ReactNode } from "react";
 import type { LabState } from "../../lab-state.ts";
 import { ActionButton } from "../parts/action-button.tsx";
 import { useMessages } from "../text/messages-context.ts";

@@ -2,8 +2,7 @@ import type { ReactNode } from "react";
 import type { LabState } from "../../lab-state.ts";
 import { ActionButton } from "../parts/action-button.tsx";
 import { useMessages } from "../text/messages-context.ts";
-import { stepSeen, storySteps } from "../view/story-steps.ts";
-import type { StoryPlace } from "../view/story-steps.ts";
+import { stepSeen, storySteps, type StoryPlace } from "../view/story-steps.ts";
 import { StoryStep } from "./story-step.tsx";
 
 export interface StoryProps {

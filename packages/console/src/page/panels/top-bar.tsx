@@ -1,10 +1,8 @@
 import type { ReactNode } from "react";
 import { ChoiceGroup } from "../parts/choice-group.tsx";
-import { languageNames } from "../text/language.ts";
-import type { Language } from "../text/language.ts";
+import { languageNames, type Language } from "../text/language.ts";
 import { useMessages } from "../text/messages-context.ts";
-import { themes } from "../browser/theme.ts";
-import type { Theme } from "../browser/theme.ts";
+import { themes, type Theme } from "../browser/theme.ts";
 
 /** The current language is not a prop, because it comes from `MessagesContext`. */
 export interface TopBarProps {

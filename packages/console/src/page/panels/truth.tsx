@@ -1,6 +1,5 @@
 import type { ReactNode } from "react";
-import { labLimits } from "../../lab-state.ts";
-import type { TruthState } from "../../lab-state.ts";
+import { labLimits, type TruthState } from "../../lab-state.ts";
 import { ActionButton } from "../parts/action-button.tsx";
 import { CounterList } from "../parts/counter-list.tsx";
 import { NumberField } from "../parts/number-field.tsx";

@@ -3,8 +3,7 @@ import type { LabState } from "../../lab-state.ts";
 import { ActionButton } from "../parts/action-button.tsx";
 import { StaleSign } from "../parts/stale-sign.tsx";
 import { useMessages } from "../text/messages-context.ts";
-import { versionScore } from "../view/version-score.ts";
-import type { ScoreMark } from "../view/version-score.ts";
+import { versionScore, type ScoreMark } from "../view/version-score.ts";
 
 /** A timeline of the latest versions, with one row for the truth and one per copy. */
 export function VersionScore({ state }: { readonly state: LabState }): ReactNode {

@@ -1,5 +1,4 @@
-import { useState } from "react";
-import type { ReactNode } from "react";
+import { useState, type ReactNode } from "react";
 import type { LabCommand } from "../../lab-commands.ts";
 import { useCommandSender } from "../stream/command-sender.tsx";
 

@@ -1,5 +1,4 @@
-import { useId } from "react";
-import type { ReactNode } from "react";
+import { useId, type ReactNode } from "react";
 
 export interface ChoiceGroupProps<T extends string> {
   readonly label: string;

@@ -1,5 +1,4 @@
-import { useEffect, useId, useState } from "react";
-import type { ReactNode } from "react";
+import { useEffect, useId, useState, type ReactNode } from "react";
 import { useMessages } from "../text/messages-context.ts";
 
 /** The debounce delay after the last keystroke. */

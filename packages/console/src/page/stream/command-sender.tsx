@@ -1,5 +1,4 @@
-import { createContext, useCallback, useContext, useMemo, useState } from "react";
-import type { ReactNode } from "react";
+import { createContext, useCallback, useContext, useMemo, useState, type ReactNode } from "react";
 import type { LabCommand, LabRefusal } from "../../lab-commands.ts";
 import { sendCommand } from "./send-command.ts";
 

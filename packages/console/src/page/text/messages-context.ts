@@ -1,5 +1,4 @@
-import { createContext, useContext } from "react";
-import type { Context } from "react";
+import { createContext, useContext, type Context } from "react";
 import { english } from "./english.ts";
 import { japanese } from "./japanese.ts";
 import type { Language } from "./language.ts";

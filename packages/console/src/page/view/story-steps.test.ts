@@ -2,8 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { LabCommand } from "../../lab-commands.ts";
 import type { LabEventCode, LabLogEntry, LabState } from "../../lab-state.ts";
-import { isMoveDue, stepSeen, storySteps } from "./story-steps.ts";
-import type { StoryMoveId } from "./story-steps.ts";
+import { isMoveDue, stepSeen, storySteps, type StoryMoveId } from "./story-steps.ts";
 
 const logOf = (...codes: readonly LabEventCode[]): LabLogEntry[] =>
   codes.map((code, number) => ({ number, atMs: 0, event: { code } as LabLogEntry["event"] }));

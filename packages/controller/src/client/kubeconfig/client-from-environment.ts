@@ -1,7 +1,6 @@
 import type { LocalSystem, Runtime } from "@meridian/runtime";
 import { KubeClient } from "../kube-client.ts";
-import { clientFromKubeconfig } from "./connection-from-kubeconfig.ts";
-import type { KubeconfigOptions } from "./connection-from-kubeconfig.ts";
+import { clientFromKubeconfig, type KubeconfigOptions } from "./connection-from-kubeconfig.ts";
 import { inClusterConnection, isInCluster } from "./in-cluster.ts";
 import { loadKubeconfig } from "./load-kubeconfig.ts";
 

@@ -3,14 +3,12 @@ import { ControllerError } from "../../controller-error.ts";
 import type { Impersonation, KubeClientOptions } from "../client-options.ts";
 import { fixedCredential, type CredentialSource } from "../credential.ts";
 import { KubeClient } from "../kube-client.ts";
-import { TlsFiles } from "../tls-source.ts";
-import type { TlsSettings, TlsSource } from "../tls-source.ts";
+import { TlsFiles, type TlsSettings, type TlsSource } from "../tls-source.ts";
 import { TokenFile } from "../token-file.ts";
 import { environmentProxy } from "./environment-proxy.ts";
 import { execCredentialsOf } from "./exec-plugin-entry.ts";
 import { invalidKubeconfig } from "./invalid-kubeconfig.ts";
-import { parseKubeconfig } from "./kubeconfig.ts";
-import type { Kubeconfig } from "./kubeconfig.ts";
+import { parseKubeconfig, type Kubeconfig } from "./kubeconfig.ts";
 import type { KubeconfigEntry } from "./kubeconfig-entry.ts";
 import { oidcCredentialsOf } from "./oidc-credentials.ts";
 

@@ -1,10 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { configMapType } from "@meridian/kube";
-import { fakeSystem, missing } from "../../testdata/fake-system.ts";
-import type { FakeSystem, FakeSystemOptions } from "../../testdata/fake-system.ts";
-import { json, scriptedHarness } from "../../testdata/scripted-http.ts";
-import type { Script, ScriptedHarness } from "../../testdata/scripted-http.ts";
+import { fakeSystem, missing, type FakeSystem, type FakeSystemOptions } from "../../testdata/fake-system.ts";
+import { json, scriptedHarness, type Script, type ScriptedHarness } from "../../testdata/scripted-http.ts";
 import type { KubeClient } from "../kube-client.ts";
 import { clientFromKubeconfig } from "./connection-from-kubeconfig.ts";
 import { parseKubeconfig } from "./kubeconfig.ts";

@@ -1,8 +1,6 @@
-import { whileWaiting } from "@meridian/runtime";
-import type { Clock, CommandResult, LocalSystem } from "@meridian/runtime";
+import { whileWaiting, type Clock, type CommandResult, type LocalSystem } from "@meridian/runtime";
 import { ControllerError } from "../../controller-error.ts";
-import type { Credential, CredentialSource } from "../credential.ts";
-import { sameCredential } from "../credential.ts";
+import { sameCredential, type Credential, type CredentialSource } from "../credential.ts";
 
 /** The configuration of an exec credential plugin. */
 export interface ExecPlugin {

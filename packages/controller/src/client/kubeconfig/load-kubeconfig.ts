@@ -1,7 +1,6 @@
 import { decodeText, splitList, type LocalSystem } from "@meridian/runtime";
 import { invalidKubeconfig } from "./invalid-kubeconfig.ts";
-import { mergeKubeconfigs, parseKubeconfig } from "./kubeconfig.ts";
-import type { Kubeconfig } from "./kubeconfig.ts";
+import { mergeKubeconfigs, parseKubeconfig, type Kubeconfig } from "./kubeconfig.ts";
 import { resolvePath } from "./kubeconfig-path.ts";
 
 /**

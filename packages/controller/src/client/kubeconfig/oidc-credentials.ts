@@ -1,15 +1,11 @@
-import { whileWaiting } from "@meridian/runtime";
-import type { LocalSystem, Runtime } from "@meridian/runtime";
-import { decodeText } from "@meridian/runtime";
+import { whileWaiting, decodeText, type LocalSystem, type Runtime } from "@meridian/runtime";
 import { readYaml, updateYaml, yamlToJson } from "@meridian/runtime/yaml";
 import { ControllerError } from "../../controller-error.ts";
-import type { Credential, CredentialSource } from "../credential.ts";
-import { sameCredential } from "../credential.ts";
+import { sameCredential, type Credential, type CredentialSource } from "../credential.ts";
 import { environmentProxy } from "./environment-proxy.ts";
 import { invalidKubeconfig } from "./invalid-kubeconfig.ts";
 import type { KubeconfigEntry } from "./kubeconfig-entry.ts";
-import { refreshIdToken } from "./oidc-refresh.ts";
-import type { OidcIssuer, OidcTokens } from "./oidc-refresh.ts";
+import { refreshIdToken, type OidcIssuer, type OidcTokens } from "./oidc-refresh.ts";
 
 /** As in client-go, a token this close to expiry counts as expired. */
 const expirySlackMs = 10_000;

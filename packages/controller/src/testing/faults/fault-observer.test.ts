@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { configMapType } from "@meridian/kube";
-import type { ConfigMap } from "@meridian/kube";
+import { configMapType, type ConfigMap } from "@meridian/kube";
 import { testRuntime } from "../test-runtime.ts";
 import { ApiTruth } from "../truth/api-truth.ts";
 import type { EventFault } from "./fault.ts";

@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { configMapType } from "@meridian/kube";
-import type { ConfigMap } from "@meridian/kube";
+import { configMapType, type ConfigMap } from "@meridian/kube";
 import type { KubeClient } from "../../client/kube-client.ts";
 import { testApi } from "../test-api.ts";
 import type { FakeClock } from "../test-runtime.ts";

@@ -10,8 +10,7 @@ import type {
 import { isWatch, statusOfRefusal } from "./fault.ts";
 import type { CutKind, EventFault, Refusal, RequestFault } from "./fault.ts";
 import type { FaultObserver } from "./fault-observer.ts";
-import { FaultyExchange } from "./faulty-exchange.ts";
-import type { Piece } from "./faulty-exchange.ts";
+import { FaultyExchange, type Piece } from "./faulty-exchange.ts";
 import { gate } from "./gate.ts";
 import { LineSplitter } from "./line-splitter.ts";
 import { randomChunks } from "./random-chunks.ts";

@@ -1,5 +1,4 @@
-import { NetworkError } from "@meridian/runtime";
-import type { HttpClient, HttpHandler } from "@meridian/runtime";
+import { NetworkError, type HttpClient, type HttpHandler } from "@meridian/runtime";
 
 /** An HTTP client that calls a handler directly, without a network or any delay. */
 export function httpTo(handler: HttpHandler): HttpClient {

@@ -1,10 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { leaseType, objectKey } from "@meridian/kube";
-import type { KubeObject } from "@meridian/kube";
+import { leaseType, objectKey, type KubeObject } from "@meridian/kube";
 import { checkCopies } from "./check-copies.ts";
-import { playProgram } from "./play-program.ts";
-import type { ModelOptions } from "./play-program.ts";
+import { playProgram, type ModelOptions } from "./play-program.ts";
 import type { Act } from "./program.ts";
 
 const runs = Number(process.env["MERIDIAN_RUNS"] ?? 150);

@@ -1,9 +1,7 @@
 import type { KubeObject } from "@meridian/kube";
 import { Simulation } from "@meridian/runtime/sim";
-import { playProgram } from "./play-program.ts";
-import type { ModelOptions } from "./play-program.ts";
-import { randomProgram } from "./program.ts";
-import type { Act, Program } from "./program.ts";
+import { playProgram, type ModelOptions } from "./play-program.ts";
+import { randomProgram, type Act, type Program } from "./program.ts";
 
 /** Options for `checkCopies`. */
 export interface CheckOptions<T extends KubeObject = KubeObject> extends ModelOptions<T> {

@@ -1,5 +1,4 @@
-import { objectKey } from "@meridian/kube";
-import type { KubeObject } from "@meridian/kube";
+import { objectKey, type KubeObject } from "@meridian/kube";
 import type { InformerHandler } from "../../informer/informer-handler.ts";
 
 /**

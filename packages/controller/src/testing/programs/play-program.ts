@@ -1,10 +1,8 @@
-import { apiVersionOf, configMapType } from "@meridian/kube";
-import type { KubeObject, ResourceType } from "@meridian/kube";
+import { apiVersionOf, configMapType, type KubeObject, type ResourceType } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
 import { Simulation } from "@meridian/runtime/sim";
 import { KubeClient } from "../../client/kube-client.ts";
-import { Informer } from "../../informer/informer.ts";
-import type { InformerOptions } from "../../informer/informer.ts";
+import { Informer, type InformerOptions } from "../../informer/informer.ts";
 import type { HandlerRegistration, InformerHandler } from "../../informer/informer-handler.ts";
 import { refusals } from "../faults/fault.ts";
 import { FaultyHttp } from "../faults/faulty-http.ts";

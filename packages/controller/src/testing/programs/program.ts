@@ -1,6 +1,5 @@
 import type { Random } from "@meridian/runtime";
-import type { CutKind, EventFault, RequestFault } from "../faults/fault.ts";
-import { refusals } from "../faults/fault.ts";
+import { refusals, type CutKind, type EventFault, type RequestFault } from "../faults/fault.ts";
 
 /** One step of a test program, acting on the server, the network or the informers. */
 export type Act =

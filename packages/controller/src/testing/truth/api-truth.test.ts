@@ -4,8 +4,7 @@ import { configMapType, leaseType, namespaceType, seriesEventType, serviceType }
 import type { ConfigMap, KubeObject, Lease, ResourceType } from "@meridian/kube";
 import { Informer } from "../../informer/informer.ts";
 import { HandlerHistory } from "../programs/handler-history.ts";
-import { testApi } from "../test-api.ts";
-import type { TestApi } from "../test-api.ts";
+import { testApi, type TestApi } from "../test-api.ts";
 
 const types = [configMapType, leaseType, serviceType];
 const ref = { namespace: "n", name: "a" };

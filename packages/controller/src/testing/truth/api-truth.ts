@@ -20,12 +20,9 @@ import {
 import type { KubeObject, ResourceType } from "@meridian/kube";
 import type { Clock, HttpHandler, HttpResponse } from "@meridian/runtime";
 import { refOf } from "../../client/resource-path.ts";
-import { TruthHistory } from "./truth-history.ts";
-import type { TruthChange } from "./truth-history.ts";
-import { jsonBody, parseTruthRequest } from "./truth-request.ts";
-import type { TruthRequest } from "./truth-request.ts";
-import { watchResponse } from "./truth-watch.ts";
-import type { OpenWatch, Selects } from "./truth-watch.ts";
+import { TruthHistory, type TruthChange } from "./truth-history.ts";
+import { jsonBody, parseTruthRequest, type TruthRequest } from "./truth-request.ts";
+import { watchResponse, type OpenWatch, type Selects } from "./truth-watch.ts";
 import { createdObject, patchedObject, updatedObject } from "./truth-writes.ts";
 
 /** Options for `ApiTruth`. */

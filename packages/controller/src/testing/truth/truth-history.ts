@@ -1,5 +1,4 @@
-import { objectKey } from "@meridian/kube";
-import type { KubeObject, ResourceType } from "@meridian/kube";
+import { objectKey, type KubeObject, type ResourceType } from "@meridian/kube";
 
 /** One write to the fake API server. */
 export interface TruthChange {

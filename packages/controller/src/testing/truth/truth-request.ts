@@ -1,5 +1,4 @@
-import type { ResourceType } from "@meridian/kube";
-import { badRequest, unknownPath } from "@meridian/kube";
+import { badRequest, unknownPath, type ResourceType } from "@meridian/kube";
 import type { HttpRequest } from "@meridian/runtime";
 
 /** A parsed API request. */

@@ -1,8 +1,7 @@
 import { apiVersionOf, tooLargeResourceVersion, tooOldResourceVersion } from "@meridian/kube";
 import type { KubeObject, ResourceType } from "@meridian/kube";
 import type { Clock, HttpResponse } from "@meridian/runtime";
-import { isSameCollection, withVersion } from "./truth-history.ts";
-import type { TruthChange, TruthHistory } from "./truth-history.ts";
+import { isSameCollection, withVersion, type TruthChange, type TruthHistory } from "./truth-history.ts";
 import type { TruthRequest } from "./truth-request.ts";
 
 /** Whether an object matches a request's namespace and selectors. */

@@ -12,8 +12,7 @@ import {
   unsupportedMediaType,
 } from "@meridian/kube";
 import type { Json, KubeObject } from "@meridian/kube";
-import { jsonBody } from "./truth-request.ts";
-import type { TruthRequest } from "./truth-request.ts";
+import { jsonBody, type TruthRequest } from "./truth-request.ts";
 
 interface WritableObject extends KubeObject {
   readonly spec?: unknown;
