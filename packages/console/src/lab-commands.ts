@@ -43,15 +43,15 @@ export interface LabRefusal {
   readonly about: string;
 }
 
-/** The kinds of refusals, for programs; `LabRefusal.about` says what one is about. */
+/** Machine-readable refusal codes. `LabRefusal.about` names the cause. */
 export type LabRefusalCode =
-  /** Not JSON, no such command, or a field that is missing or not right (`about`). */
+  /** The body is not JSON, the command is unknown, or the field named in `about` is missing or invalid. */
   | "BadCommand"
   | "NoSuchCopy"
   | "NoSuchPod"
   /** One of `labLimits` is reached. */
   | "TooMany"
-  /** The server could not be asked, or too many commands wait (`busy`). */
+  /** A request to the API server failed, or too many commands are queued (`busy`). */
   | "Unavailable";
 
 /** The response to a command: status 200 with `counter`, or 400, 404, 409 or 503 with `refusal`. */

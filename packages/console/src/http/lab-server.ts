@@ -44,7 +44,7 @@ export interface LabServer extends AsyncDisposable {
  *   show the effect. A write that the API server rejects appears in the lab's log and is not a command error.
  */
 export async function startLabServer(runtime: Runtime, options: LabServerOptions): Promise<LabServer> {
-  const lab = await Lab.open(runtime, options);
+  const lab = await Lab.open(runtime, options.apiServer);
   const streams = new StateStreams(runtime.clock, lab);
   const context: ServerContext = { lab, streams, page: options.page, hostNames: options.hostNames ?? [] };
   return {

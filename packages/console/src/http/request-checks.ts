@@ -1,6 +1,5 @@
 import type { HttpRequest } from "@meridian/runtime";
 
-/** Why a request is rejected. */
 export interface Refused {
   readonly status: 400 | 403 | 405 | 415;
   readonly message: string;

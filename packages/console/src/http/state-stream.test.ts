@@ -37,8 +37,8 @@ function fixture() {
 function read(response: HttpResponse): string[] {
   const seen: string[] = [];
   const run = async (): Promise<void> => {
-    for await (const octets of response.body as AsyncIterable<Uint8Array>) {
-      const text = new TextDecoder().decode(octets);
+    for await (const chunk of response.body as AsyncIterable<Uint8Array>) {
+      const text = new TextDecoder().decode(chunk);
       const event = /^event: state\nid: (\d+)\ndata: \{"counter":\1\}\n\n$/.exec(text);
       seen.push(event?.[1] ?? text);
     }

@@ -2,7 +2,6 @@ import { Wakeup, type Clock, type HttpResponse } from "@meridian/runtime";
 import type { LabState } from "../lab-state.ts";
 import { respondText } from "./respond-text.ts";
 
-/** Publishes snapshots of the lab. */
 export interface StateSource {
   readonly state: LabState;
   subscribe(listener: (state: LabState) => void): () => void;

@@ -15,7 +15,6 @@ import { setupManager, controllerUser, pageUser } from "./lab-users.ts";
 import type { TruthChange, TruthReading } from "./truth.ts";
 import type { VersionLine } from "./version-line.ts";
 
-/** The inputs of a snapshot. */
 export interface StateParts {
   readonly instance: string;
   readonly line: VersionLine;

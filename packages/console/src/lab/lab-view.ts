@@ -81,7 +81,6 @@ export class LabView {
     return this.#countedBefore;
   }
 
-  /** The newest state. */
   get state(): LabState {
     if (this.#state === undefined) throw new Error("the lab state has not been loaded yet");
     return this.#state;

@@ -21,11 +21,7 @@ const delayMsDefault = 5_000;
 /** The limit on queued commands: far more than users can click, but few enough to run quickly. */
 const waitingMax = 64;
 
-export interface LabOptions {
-  readonly apiServer: LabApiServer;
-}
-
-type RefusalOrNothing = LabRefusal | undefined;
+type RefusalOrNothing = LabRefusal | void;
 
 /**
  * The informer lab: an API server, informer copies of its Pods, and the commands that act on them. Commands run one at
@@ -51,8 +47,8 @@ export class Lab implements AsyncDisposable {
   #historyMax = historyMaxDefault;
 
   /** Deletes all Pods in the `default` namespace and starts the lab. Rejects if an API request fails. */
-  static async open(runtime: Runtime, options: LabOptions): Promise<Lab> {
-    const lab = new Lab(runtime, options);
+  static async open(runtime: Runtime, apiServer: LabApiServer): Promise<Lab> {
+    const lab = new Lab(runtime, apiServer);
     try {
       await lab.#queue.run(async () => {
         await lab.#reset();
@@ -66,8 +62,7 @@ export class Lab implements AsyncDisposable {
     }
   }
 
-  private constructor(runtime: Runtime, options: LabOptions) {
-    const { apiServer } = options;
+  private constructor(runtime: Runtime, apiServer: LabApiServer) {
     const { origin } = apiServer;
     this.#runtime = runtime;
     const clientOf = (user: string): KubeClient =>
@@ -112,7 +107,6 @@ export class Lab implements AsyncDisposable {
     this.#following = follower.run(this.#closing.signal);
   }
 
-  /** The newest state. */
   get state(): LabState {
     return this.#view.state;
   }
@@ -173,23 +167,18 @@ export class Lab implements AsyncDisposable {
       case "create":
         return this.#createPod(command.name);
       case "change":
-        await this.#writer.change(command.name);
-        return undefined;
+        return this.#writer.change(command.name);
       case "delete":
-        await this.#writer.delete(command.name);
-        return undefined;
+        return this.#writer.delete(command.name);
       case "compact":
-        await this.#compact(command.keep ?? 0);
-        return undefined;
+        return this.#compact(command.keep ?? 0);
       case "setHistory":
         this.#historyMax = command.records;
-        this.#view.log({ code: "historyMaxSet", historyMax: command.records });
-        return undefined;
+        return this.#view.log({ code: "historyMaxSet", historyMax: command.records });
       case "addCopy":
         return this.#copies.add();
       case "stopController":
-        await this.#controller.stop();
-        return undefined;
+        return this.#controller.stop();
       case "reset":
         return this.#reset();
       case "cut":
@@ -214,35 +203,26 @@ export class Lab implements AsyncDisposable {
   ): Promise<RefusalOrNothing> {
     switch (command.do) {
       case "cut":
-        if (command.how === "silence") this.#copies.silence(copy);
-        else await this.#copies.cut(copy);
-        return undefined;
+        return command.how === "silence" ? this.#copies.silence(copy) : this.#copies.cut(copy);
       case "connect":
-        await this.#copies.connect(copy);
-        return undefined;
+        return this.#copies.connect(copy);
       case "removeCopy":
         await this.#controller.stop(copy);
-        await this.#copies.remove(copy);
-        return undefined;
+        return this.#copies.remove(copy);
       case "readCopy":
-        await this.#copies.read(copy, command.times ?? readsDefault);
-        return undefined;
+        return this.#copies.read(copy, command.times ?? readsDefault);
       case "staleWrite":
         return (await this.#writer.changeAsSeenBy(copy, command.name))
           ? undefined
           : { code: "NoSuchPod", about: command.name };
       case "loseEvent":
-        this.#copies.arm(copy, { fault: command.silently === true ? "loseSilently" : "lose", ms: 0 });
-        return undefined;
+        return this.#copies.arm(copy, { fault: command.silently === true ? "loseSilently" : "lose", ms: 0 });
       case "doubleEvent":
-        this.#copies.arm(copy, { fault: "double", ms: 0 });
-        return undefined;
+        return this.#copies.arm(copy, { fault: "double", ms: 0 });
       case "delayEvent":
-        this.#copies.arm(copy, { fault: "delay", ms: command.ms ?? delayMsDefault });
-        return undefined;
+        return this.#copies.arm(copy, { fault: "delay", ms: command.ms ?? delayMsDefault });
       case "startController":
-        await this.#controller.start(copy, command.desired ?? desiredDefault);
-        return undefined;
+        return this.#controller.start(copy, command.desired ?? desiredDefault);
     }
   }
 
@@ -250,8 +230,7 @@ export class Lab implements AsyncDisposable {
     const pods = this.#view.reading?.pods ?? [];
     if (pods.length >= labLimits.pods) return { code: "TooMany", about: "pods" };
     const all = [...pods, ...this.#copies.copies.flatMap((copy) => copy.read())];
-    await this.#writer.create(given ?? nextName(all.map(({ metadata }) => metadata.name ?? "")));
-    return undefined;
+    return this.#writer.create(given ?? nextName(all.map(({ metadata }) => metadata.name ?? "")));
   }
 
   async #compact(keep: number): Promise<void> {

@@ -40,7 +40,6 @@ export interface SmallControllerOptions {
  */
 export class SmallController implements AsyncDisposable {
   readonly copy: LabCopy;
-  readonly desired: number;
   readonly #clock: Clock;
   readonly #options: SmallControllerOptions;
   readonly #stopping = new AbortController();
@@ -48,7 +47,6 @@ export class SmallController implements AsyncDisposable {
 
   constructor(runtime: Runtime, options: SmallControllerOptions) {
     this.copy = options.copy;
-    this.desired = options.desired;
     this.#clock = runtime.clock;
     this.#options = options;
     const controller = new Controller(
@@ -101,14 +99,7 @@ export class SmallController implements AsyncDisposable {
         await client.delete(
           podType,
           { name: act.name, namespace: labNamespace },
-          {
-            gracePeriodSeconds: 0,
-            preconditions: {
-              ...(uid !== undefined && { uid }),
-              ...(resourceVersion !== undefined && { resourceVersion }),
-            },
-            signal,
-          },
+          { gracePeriodSeconds: 0, preconditions: { uid, resourceVersion }, signal },
         );
       }
       onAct(act);

@@ -1,8 +1,7 @@
-import { readBody } from "@meridian/runtime";
+import { type HttpClientOptions, readBody } from "@meridian/runtime";
 import type { HttpBody, HttpClient, HttpClientRequest, HttpClientResponse, Runtime } from "@meridian/runtime";
 import type { TlsSettings } from "./tls-source.ts";
 
-/** An HTTP client and its number of in-flight requests. */
 interface Pool {
   readonly tls: TlsSettings | undefined;
   readonly http: HttpClient;
@@ -17,11 +16,11 @@ interface Pool {
  */
 export class ApiConnections implements AsyncDisposable {
   readonly #network: Runtime["network"];
-  readonly #options: { readonly origin: string; readonly proxyUrl?: string };
+  readonly #options: Pick<HttpClientOptions, "origin" | "proxyUrl">;
   readonly #pools = new Set<Pool>();
   #current: Pool | undefined;
 
-  constructor(network: Runtime["network"], options: { readonly origin: string; readonly proxyUrl?: string }) {
+  constructor(network: Runtime["network"], options: Pick<HttpClientOptions, "origin" | "proxyUrl">) {
     this.#network = network;
     this.#options = options;
   }
@@ -58,7 +57,7 @@ export class ApiConnections implements AsyncDisposable {
   #poolFor(tls: TlsSettings | undefined): Pool {
     const before = this.#current;
     if (before !== undefined && isSame(before.tls, tls)) return before;
-    const http = this.#network.httpClient({ ...this.#options, ...(tls === undefined ? {} : { tls }) });
+    const http = this.#network.httpClient({ ...this.#options, tls });
     const pool: Pool = { tls, http, exchanges: 0 };
     this.#current = pool;
     this.#pools.add(pool);

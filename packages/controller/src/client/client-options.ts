@@ -56,10 +56,7 @@ export function clientTransport(
 ): ClientTransport {
   const { origin, basePath } = splitOrigin(options.origin);
   const { tls, token, proxyUrl, rateLimit } = options;
-  const connections = new ApiConnections(runtime.network, {
-    origin,
-    ...(proxyUrl === undefined ? {} : { proxyUrl }),
-  });
+  const connections = new ApiConnections(runtime.network, { origin, proxyUrl });
   const transport = new Transport(runtime.clock, {
     connections,
     basePath,

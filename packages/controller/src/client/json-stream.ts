@@ -65,16 +65,3 @@ export function parseDocument(octets: Uint8Array): unknown {
     });
   }
 }
-
-/** Concatenates the parts. A single part is returned without copying. */
-export function concatBytes(parts: readonly Uint8Array[], length: number): Uint8Array {
-  const [first] = parts;
-  if (first !== undefined && parts.length === 1) return first;
-  const whole = new Uint8Array(length);
-  let offset = 0;
-  for (const part of parts) {
-    whole.set(part, offset);
-    offset += part.length;
-  }
-  return whole;
-}

@@ -11,7 +11,6 @@ export interface ObjectSpan {
   readonly end: number;
 }
 
-/** The byte range of a JSON object. */
 export interface JsonSpan extends ObjectSpan {
   /** Whether all its bytes are ASCII. */
   readonly ascii: boolean;

@@ -1,5 +1,5 @@
 import type { ListMeta, ResourceType } from "@meridian/kube";
-import { readBody, type Clock } from "@meridian/runtime";
+import { messageOf, readBody, type Clock } from "@meridian/runtime";
 import { ControllerError } from "../controller-error.ts";
 import { deadlineSignal } from "../deadline-signal.ts";
 import { ApiError, isApiError } from "./api-error.ts";
@@ -54,8 +54,7 @@ export async function readRawList(reader: RawListReader, request: RawListRequest
   } catch (cause) {
     if (signal.aborted) throw signal.reason;
     if (isApiError(cause)) throw cause;
-    const message = cause instanceof Error ? cause.message : String(cause);
     const reason = cause instanceof ControllerError ? cause.code : "Unreachable";
-    throw new ApiError({ subject, reason, message, cause });
+    throw new ApiError({ subject, reason, message: messageOf(cause), cause });
   }
 }

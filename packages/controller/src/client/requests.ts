@@ -87,7 +87,10 @@ export interface DeleteOptions extends RequestOptions {
   readonly gracePeriodSeconds?: number;
   readonly dryRun?: boolean;
   /** Deletes the object only if these values match. */
-  readonly preconditions?: { readonly uid?: string; readonly resourceVersion?: string };
+  readonly preconditions?: {
+    readonly uid?: string | undefined;
+    readonly resourceVersion?: string | undefined;
+  };
 }
 
 /** Options for `deleteCollection`. */

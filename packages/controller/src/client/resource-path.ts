@@ -1,4 +1,5 @@
 import type { ResourceType } from "@meridian/kube";
+import { resourceName } from "./request-subject.ts";
 
 /** An object's namespace and name. `namespace` is absent for cluster-scoped types. */
 export interface ObjectRef {
@@ -46,7 +47,7 @@ export function describeTarget(
   type: ResourceType,
   ref?: { readonly namespace?: string | undefined; readonly name?: string },
 ): string {
-  const collection = type.group === "" ? type.plural : `${type.plural}.${type.group}`;
+  const collection = resourceName(type);
   const name = [ref?.namespace, ref?.name].filter((part) => part !== undefined && part !== "").join("/");
   return name === "" ? collection : `${collection} ${name}`;
 }

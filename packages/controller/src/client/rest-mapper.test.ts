@@ -127,9 +127,9 @@ for (const [name, script, requests] of [
 test("maps objects, kinds and kubectl-style names to resources", async () => {
   const { mapper, requests } = setup(modern);
   const path = async (
-    asked: Promise<{ group: string; version: string; plural: string }>,
+    requested: Promise<{ group: string; version: string; plural: string }>,
   ): Promise<string> => {
-    const { group, version, plural } = await asked;
+    const { group, version, plural } = await requested;
     return `${group}/${version}/${plural}`;
   };
   const gslb = { apiVersion: "k8gb.io/v1alpha1", kind: "Gslb" };

@@ -14,7 +14,6 @@ export interface TlsSource {
   expire(): void;
 }
 
-/** Settings that never change. */
 export function fixedTls(settings: TlsSettings): TlsSource {
   return { current: () => Promise.resolve(settings), expire() {} };
 }

@@ -1,9 +1,8 @@
-import type { Clock, HttpClientResponse, NetworkErrorCode } from "@meridian/runtime";
+import { messageOf, type Clock, type HttpClientResponse, type NetworkErrorCode } from "@meridian/runtime";
 import { deadlineSignal } from "../deadline-signal.ts";
 import type { ApiConnections } from "./api-connections.ts";
-import { ApiError, isApiError, type ClientFailureReason } from "./api-error.ts";
+import { ApiError, isApiError } from "./api-error.ts";
 import type { Credential, CredentialSource } from "./credential.ts";
-import { concatBytes } from "./json-stream.ts";
 import type { RateLimiter } from "./rate-limiter.ts";
 import type { RequestSubject } from "./request-subject.ts";
 import { apiErrorOf } from "./response-status.ts";
@@ -207,11 +206,7 @@ export class Transport {
 }
 
 export function deadlineExceeded(subject: RequestSubject, ms: number): ApiError {
-  return new ApiError({
-    subject,
-    reason: "DeadlineExceeded",
-    message: `request timed out after ${ms} ms`,
-  });
+  return new ApiError({ subject, reason: "DeadlineExceeded", message: `request timed out after ${ms} ms` });
 }
 
 function credentialUnavailable(cause: unknown, subject: RequestSubject, signal?: AbortSignal): unknown {
@@ -223,13 +218,11 @@ function credentialUnavailable(cause: unknown, subject: RequestSubject, signal?:
 function unreachable(cause: unknown, subject: RequestSubject, signal: AbortSignal): unknown {
   if (signal.aborted) return signal.reason;
   if (isApiError(cause)) return cause;
-  const reason: ClientFailureReason = "Unreachable";
-  return new ApiError({ subject, reason, message: messageOf(cause), cause });
+  return new ApiError({ subject, reason: "Unreachable", message: messageOf(cause), cause });
 }
 
 const encoder = new TextEncoder();
 const isSuccess = (code: number): boolean => code >= 200 && code < 300;
-const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
 
 function networkCode(error: unknown): NetworkErrorCode | undefined {
   return (error as { readonly code?: NetworkErrorCode } | undefined)?.code;
@@ -260,5 +253,5 @@ async function readWholeBody(
   } catch (error) {
     throw unreachable(error, subject, signal);
   }
-  return concatBytes(parts, bytes);
+  return Buffer.concat(parts, bytes);
 }

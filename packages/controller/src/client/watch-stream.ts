@@ -1,5 +1,5 @@
 import type { KubeObject } from "@meridian/kube";
-import { readBody, type HttpBody } from "@meridian/runtime";
+import { messageOf, readBody, type HttpBody } from "@meridian/runtime";
 import { ControllerError } from "../controller-error.ts";
 import type { DeadlineSignal } from "../deadline-signal.ts";
 import { ApiError, isApiError } from "./api-error.ts";
@@ -10,7 +10,6 @@ import type { WatchEvent, WatchStream } from "./requests.ts";
 import { WatchEventReader, parseWatchEvent } from "./watch-event-reader.ts";
 import type { RawWatchEvent, WireFormatOfKind, WireReader } from "./wire-format.ts";
 
-/** An open watch response. */
 export interface WatchBody {
   readonly body: HttpBody;
   /** Aborts the request. The stream takes ownership of it. */
@@ -113,7 +112,6 @@ function endOf({ deadline, subject }: WatchBody): { readonly closed: boolean; re
 function streamError(error: unknown, { deadline, subject }: WatchBody): unknown {
   if (deadline.signal.aborted) return deadline.signal.reason;
   if (isApiError(error)) return error;
-  const message = error instanceof Error ? error.message : String(error);
   const reason = error instanceof ControllerError ? error.code : "TruncatedResponse";
-  return new ApiError({ subject, reason, message, cause: error });
+  return new ApiError({ subject, reason, message: messageOf(error), cause: error });
 }

@@ -10,7 +10,6 @@ import { RunningReconciles, type RunningReconcile } from "./running-reconciles.t
 import type { Source } from "./source.ts";
 
 /** The result of a reconcile: nothing, or `requeueAfterMs` to reconcile the key again after that delay. */
-// oxlint-disable-next-line typescript/no-invalid-void-type -- a reconcile without a `return` is the usual one
 export type ReconcileResult = void | { readonly requeueAfterMs?: number };
 
 /**

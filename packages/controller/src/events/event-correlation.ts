@@ -118,7 +118,6 @@ export class EventCorrelator {
     return true;
   }
 
-  /** The number of Events waiting to be written. */
   get waiting(): number {
     return this.#dirty.size;
   }
@@ -254,14 +253,10 @@ function cut(text: string): string {
 }
 
 /** Inserts an entry into an LRU map, and evicts the oldest one if the map is full. */
-function remember<V>(memory: Map<string, V>, key: string, value: V): void {
-  memory.delete(key);
-  memory.set(key, value);
-  if (memory.size <= cacheSizeMax) return;
-  for (const oldest of memory.keys()) {
-    memory.delete(oldest);
-    return;
-  }
+function remember<V>(cache: Map<string, V>, key: string, value: V): void {
+  cache.delete(key);
+  cache.set(key, value);
+  if (cache.size > cacheSizeMax) cache.delete(cache.keys().next().value as string);
 }
 
 const keyOf = (parts: readonly (string | undefined)[]): string => JSON.stringify(parts);

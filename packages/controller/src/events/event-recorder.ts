@@ -1,6 +1,6 @@
 import { isAlreadyExists, isNotFound, isStatusError, seriesEventType } from "@meridian/kube";
 import type { KubeObject, SeriesEvent } from "@meridian/kube";
-import type { Clock, Logger, Random } from "@meridian/runtime";
+import { Wakeup, type Clock, type Logger, type Random } from "@meridian/runtime";
 import type { KubeClient } from "../client/kube-client.ts";
 import { deadlineSignal } from "../deadline-signal.ts";
 import { EventCorrelator, referenceTo } from "./event-correlation.ts";
@@ -36,7 +36,7 @@ export class EventRecorder {
   readonly #log: Logger;
   readonly #client: EventRecorderOptions["client"];
   readonly #correlator: EventCorrelator;
-  #wake: (() => void) | undefined;
+  readonly #wakeup = new Wakeup();
   #dropped = 0;
 
   constructor(
@@ -52,7 +52,9 @@ export class EventRecorder {
     this.#log = runtime.log.child({ recorder: options.component });
     this.#client = options.client;
     const { component, instance = component } = options;
-    this.#correlator = new EventCorrelator({ component, instance }, () => hex(runtime.random.bytes(8)));
+    this.#correlator = new EventCorrelator({ component, instance }, () =>
+      Buffer.from(runtime.random.bytes(8)).toString("hex"),
+    );
   }
 
   /** The number of events dropped because they were invalid, rate-limited, over the queue limit, or failed to write. */
@@ -70,7 +72,7 @@ export class EventRecorder {
     }
     const timed = { ...note, about: referenceTo(about), atMs: this.#clock.now() };
     const isTaken = this.#correlator.add(timed, this.#clock.monotonicMs());
-    if (isTaken) this.#wake?.();
+    if (isTaken) this.#wakeup.wake();
     else this.#dropped++;
   }
 
@@ -87,15 +89,11 @@ export class EventRecorder {
   /** Resolves when a write may be due, or the signal has aborted. */
   async #untilDue(signal: AbortSignal): Promise<void> {
     const { dueAtMs } = this.#correlator;
-    let cancel = (): void => {};
-    await new Promise<void>((resolve) => {
-      this.#wake = resolve;
-      signal.addEventListener("abort", this.#wake, { once: true });
-      if (dueAtMs !== undefined) cancel = this.#clock.after(dueAtMs - this.#clock.monotonicMs(), resolve);
-    });
-    cancel();
-    if (this.#wake !== undefined) signal.removeEventListener("abort", this.#wake);
-    this.#wake = undefined;
+    const wake = (): void => this.#wakeup.wake();
+    const cancel =
+      dueAtMs === undefined ? undefined : this.#clock.after(dueAtMs - this.#clock.monotonicMs(), wake);
+    await this.#wakeup.wait(signal);
+    cancel?.();
   }
 
   /** Retries until the write succeeds, fails permanently or runs out of attempts. Never throws. */
@@ -157,6 +155,3 @@ export class EventRecorder {
 function isPermanent(error: unknown): boolean {
   return isStatusError(error) && error.code >= 400 && error.code < 500 && error.code !== 429;
 }
-
-const hex = (bytes: Uint8Array): string =>
-  Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join("");

@@ -61,7 +61,7 @@ test("k8s#140890: a streaming list without an end marker falls back to a list, e
     { watchList: true },
   );
   await pass(59_000);
-  assert.deepEqual(observed, [], "nothing of a state that is not complete is told");
+  assert.deepEqual(observed, [], "handlers are not notified of an incomplete list");
   await pass(11_000);
   assert.deepEqual(requested(), ['watch ""', "list 0", "watch 80"]);
   assert.deepEqual(cache(), ["a@5"]);
@@ -136,7 +136,7 @@ test("client-go#1312: a resync reaches exactly the handlers that are due, from t
   assert.deepEqual(counts, { often: 1, seldom: 0, never: 0 });
   await pass(41_000);
   assert.deepEqual(counts, { often: 5, seldom: 2, never: 0 });
-  assert.equal(truth.lists, 1, "the server is not asked");
+  assert.equal(truth.lists, 1, "no further list request is sent");
 });
 
 test("client-go#1330: a hung handler costs one entry per object, which is freed on removal", async () => {

@@ -148,13 +148,13 @@ test("js#2893: reconnecting watches reuse one HTTP client", async () => {
 
 test("js#680: recovers from a one-hour outage without unhandled rejections", async () => {
   const refused = new NetworkError("Refused", "connection refused");
-  const heard: unknown[] = [];
+  const failures: unknown[] = [];
   const { pass, cache, informer } = scriptedInformer(
     [...Array.from({ length: 100 }, () => refused), listOf("5", ["a@5"])],
-    { onFailure: (error) => void heard.push(error) },
+    { onFailure: (error) => void failures.push(error) },
   );
   await pass(3_600_000);
-  assert.ok(heard.slice(0, 100).every((error) => (error as ApiError).reason === "Unreachable"));
+  assert.ok(failures.slice(0, 100).every((error) => (error as ApiError).reason === "Unreachable"));
   assert.deepEqual([cache(), informer.connected], [["a@5"], true]);
 });
 
@@ -189,16 +189,16 @@ for (const [name, status] of Object.entries({
 
 for (const code of [401, 403, 429, 500, 503]) {
   test(`js R22: a watch that fails with ${code} is reported and retried`, async () => {
-    const heard: string[] = [];
+    const failures: string[] = [];
     const refusal = json(failureStatus(code, "SomeReason"), code);
     const { pass, informer, cache } = scriptedInformer(
       [listOf("5", ["a@5"]), refusal, ...(code === 429 ? [] : [listOf("6", ["a@5"])]), { open: true }],
-      { onFailure: (error) => void heard.push((error as Error).message) },
+      { onFailure: (error) => void failures.push((error as Error).message) },
     );
     await pass(60_000);
     assert.ok(informer.connected);
     assert.deepEqual(cache(), ["a@5"]);
-    assert.match(heard.join(), new RegExp(`^cannot watch configmaps.*${code}`));
+    assert.match(failures.join(), new RegExp(`^cannot watch configmaps.*${code}`));
   });
 }
 

@@ -22,7 +22,6 @@ export interface Pending<T> {
   readonly resync: boolean;
 }
 
-/** One call of a handler. */
 export type Call<T> =
   | { readonly event: "add"; readonly object: RawObject<T>; readonly initial: boolean }
   | {

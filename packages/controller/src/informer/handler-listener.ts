@@ -33,7 +33,6 @@ const syncMark = Symbol("synced");
 /** A notification that is waiting for a retry. */
 interface Failed<T> {
   pending: Pending<T>;
-  readonly failures: number;
   readonly cancel: () => void;
 }
 
@@ -230,7 +229,7 @@ export class HandlerListener<T> implements HandlerRegistration {
       this.#requeue(key);
       this.#drain();
     });
-    this.#failed.set(key, { pending: rest, failures, cancel });
+    this.#failed.set(key, { pending: rest, cancel });
   }
 
   #requeue(key: string): void {

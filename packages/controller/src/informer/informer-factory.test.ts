@@ -62,7 +62,7 @@ test("equal selections share one informer and one list", async () => {
 
   const late = informers.informer(configMaps, { namespace: "late" });
   await pass(1000);
-  assert.ok(late.hasSynced, "an informer that is asked for later is started");
+  assert.ok(late.hasSynced, "an informer that is requested later is started");
   stopping.abort(new Error("stopped"));
   await harness.simulation.complete(running);
   assert.ok(informers.informers.every(({ connected }) => !connected));
@@ -98,11 +98,11 @@ test("the factory's namespace is the default", async () => {
 });
 
 test("a stop from onFailure stops all informers and rejects with the error", async () => {
-  const heard: string[] = [];
+  const failures: string[] = [];
   const { informers, pass, harness } = factory({
     onFailure: (_, { kind, next }) => {
-      heard.push(`${kind} ${next}`);
-      return heard.length === 2 ? "stop" : undefined;
+      failures.push(`${kind} ${next}`);
+      return failures.length === 2 ? "stop" : undefined;
     },
   });
   const configs = informers.informer(configMaps);
@@ -111,7 +111,7 @@ test("a stop from onFailure stops all informers and rejects with the error", asy
   const ended = assert.rejects(running, { name: "ApiError", reason: "Forbidden" });
   await pass(10_000);
   await harness.simulation.complete(ended);
-  assert.deepEqual(heard, ["other list", "other list"]);
+  assert.deepEqual(failures, ["other list", "other list"]);
   assert.ok(configs.hasSynced && !configs.connected && !refused.hasSynced);
   assert.match(refused.status.lastFailure?.message ?? "", /cannot list secrets.*403 Forbidden/);
 });

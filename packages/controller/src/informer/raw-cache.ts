@@ -27,7 +27,6 @@ export class RawCache<T extends KubeObject> {
     this.store = new ObjectStore<T>(options.onIndexError);
   }
 
-  /** Bytes allocated for the encoded objects. */
   get bytes(): number {
     return this.#arena.bytes;
   }

@@ -184,7 +184,7 @@ async function play(acts: readonly Act[], scenario: Scenario): Promise<{ readonl
     runner?.stop();
     if (runner !== undefined) await simulation.complete(runner.ended);
   }
-  assert.equal(harness.holder, "", "whoever stops in order leaves the lease to the next");
+  assert.equal(harness.holder, "", "a graceful shutdown releases the lease");
   return { terms };
 }
 

@@ -26,7 +26,6 @@ export interface Moment {
   readonly wallMs: number;
 }
 
-/** The next action on the Lease. */
 export type LeaseStep =
   /** An update carries the observed resource version, so it conflicts if the Lease has changed. */
   | { readonly do: "create" | "update"; readonly lease: Lease }

@@ -1,4 +1,5 @@
 import { Counter, Gauge, type Registry } from "prom-client";
+import { resourceName } from "../client/request-subject.ts";
 import type { SourceInformer } from "../controller/source.ts";
 import type { InformerStatus } from "../informer/informer.ts";
 
@@ -84,7 +85,7 @@ interface ReadMetric {
 function namesOf(informers: readonly SourceInformer[]): readonly string[] {
   const counts = new Map<string, number>();
   return informers.map(({ type }) => {
-    const name = type.group === "" ? type.plural : `${type.plural}.${type.group}`;
+    const name = resourceName(type);
     const count = (counts.get(name) ?? 0) + 1;
     counts.set(name, count);
     return count === 1 ? name : `${name}#${count}`;

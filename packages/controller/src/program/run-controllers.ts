@@ -104,7 +104,6 @@ async function listen(
   });
 }
 
-/** A group of running components. */
 interface Running {
   stop(): Promise<void>;
 }

@@ -57,7 +57,6 @@ export class ReadyKeys {
     lane.level.size++;
   }
 
-  /** Removes and returns the next key. */
   take(): { readonly key: string; readonly priority: number } | undefined {
     const lane = this.#levels[0]?.turns.first;
     const key = lane?.keys.first;

@@ -115,7 +115,7 @@ test("no key is processed concurrently and no add is lost", async () => {
         } else if (what === "take" && queue.length > 0) {
           const taken = (await queue.take())?.key as string;
           assert.ok(!held.has(taken), "two workers have one key");
-          assert.ok(owed.delete(taken), "a key came that nobody had added since it was last taken");
+          assert.ok(owed.delete(taken), "a key was delivered again without a new add");
           held.add(taken);
         }
       }

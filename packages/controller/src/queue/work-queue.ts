@@ -42,7 +42,6 @@ export interface TakenKey {
   readonly priority: number;
 }
 
-/** The state of one key. */
 interface Entry {
   pending: PendingAdd | undefined;
   /** When the key became ready, for the queue duration metric. */

@@ -12,7 +12,6 @@ const baseWaitMsMax = 15_000;
 /** The backoff resets after this long without a failure. */
 const resetAfterMs = 120_000;
 
-/** Counts a failure at a monotonic time. */
 export function afterFailure(backoff: Backoff, atMs: number): Backoff {
   const quiet = atMs - backoff.lastFailureMs > resetAfterMs;
   return { failures: quiet ? 1 : backoff.failures + 1, lastFailureMs: atMs };

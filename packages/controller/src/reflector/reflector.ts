@@ -1,5 +1,5 @@
 import { StatusError, type KubeObject } from "@meridian/kube";
-import type { Clock, Logger, Random } from "@meridian/runtime";
+import { messageOf, type Clock, type Logger, type Random } from "@meridian/runtime";
 import type { ObjectReading } from "../client/object-reading.ts";
 import type { SelectionOptions } from "../client/requests.ts";
 import { describeTarget } from "../client/resource-path.ts";
@@ -130,11 +130,7 @@ export class Reflector {
       this.#step({ seen: "page", version, continueToken, atMs: this.#clock.monotonicMs() });
     } catch (error) {
       if (signal.aborted) throw error;
-      this.#failed("list failed", error, {
-        seen: "failure",
-        failure: failureOf(error),
-        atMs: this.#clock.monotonicMs(),
-      });
+      this.#requestFailed("list failed", error);
     }
   }
 
@@ -159,12 +155,7 @@ export class Reflector {
       });
     } catch (error) {
       if (signal.aborted) throw error;
-      this.#failed("watch failed", error, {
-        seen: "failure",
-        failure: failureOf(error),
-        atMs: this.#clock.monotonicMs(),
-      });
-      return;
+      return this.#requestFailed("watch failed", error);
     }
 
     const openedAtMs = this.#touch();
@@ -293,6 +284,11 @@ export class Reflector {
     return effect;
   }
 
+  #requestFailed(message: string, error: unknown): void {
+    const atMs = this.#clock.monotonicMs();
+    this.#failed(message, error, { seen: "failure", failure: failureOf(error), atMs });
+  }
+
   #failed(
     message: string,
     error: unknown,
@@ -310,8 +306,7 @@ export class Reflector {
       next: place.at === "watching" ? "watch" : "list",
       failures: pause?.failures ?? 0,
     };
-    const text = error instanceof Error ? error.message : String(error);
-    this.#lastFailure = { ...notice, message: text, atMs: input.atMs };
+    this.#lastFailure = { ...notice, message: messageOf(error), atMs: input.atMs };
     if (this.#verdict(error, notice) === "stop") throw error;
   }
 

@@ -22,7 +22,7 @@ export function testRuntime(options: TestRuntimeOptions = {}): TestRuntime {
   const logged: SimLogLine[] = [];
   const simulation = new Simulation({
     seed: options.seed ?? 1,
-    ...(options.startTimeMs === undefined ? {} : { startTimeMs: options.startTimeMs }),
+    startTimeMs: options.startTimeMs,
     onLog: (line) => logged.push(line),
   });
   const node = simulation.node({ name: "test", addresses: ["10.0.0.1"] });

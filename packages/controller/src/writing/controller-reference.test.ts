@@ -34,7 +34,7 @@ const cases: readonly {
   readonly before: readonly OwnerReference[];
   readonly after: unknown;
 }[] = [
-  { name: "nobody owns", before: [], after: [owner("Service", "web")] },
+  { name: "no owner", before: [], after: [owner("Service", "web")] },
   {
     name: "it has other, non-controlling owners",
     before: [notController],

@@ -41,11 +41,7 @@ export class WriteCache {
     this.#kept.delete(key);
     if (deepEqual(wanted, stored)) return;
     this.#kept.set(key, { wanted, stored });
-    if (this.#kept.size <= writesMax) return;
-    for (const oldest of this.#kept.keys()) {
-      this.#kept.delete(oldest);
-      return;
-    }
+    if (this.#kept.size > writesMax) this.#kept.delete(this.#kept.keys().next().value as string);
   }
 }
 

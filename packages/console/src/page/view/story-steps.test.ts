@@ -73,14 +73,14 @@ test("the catch-up move uses existing missed writes, or creates one", () => {
   const state = lab(["web-1"], [["web-1"]]);
   const missed = { ...state.copies[0]!, wire: "cut", stale: true, behind: 1, version: 3 } as const;
   const cut: LabState = { ...state, truth: { ...state.truth, oldestResumable: 2 }, copies: [missed] };
-  const asked = (from: LabState): string =>
+  const commandsFor = (from: LabState): string =>
     connect
       .commands(from)
       .map((command) => command.do)
       .join(" ");
-  assert.equal(asked(state), "connect cut change connect");
-  assert.equal(asked(cut), "connect");
-  assert.equal(asked({ ...cut, copies: [{ ...missed, version: 1 }] }), "connect cut change connect");
+  assert.equal(commandsFor(state), "connect cut change connect");
+  assert.equal(commandsFor(cut), "connect");
+  assert.equal(commandsFor({ ...cut, copies: [{ ...missed, version: 1 }] }), "connect cut change connect");
 });
 
 test("the overflow move writes more records than the history holds", () => {

@@ -1,8 +1,7 @@
-import { whileWaiting, type Clock, type CommandResult, type LocalSystem } from "@meridian/runtime";
+import { messageOf, whileWaiting, type Clock, type CommandResult, type LocalSystem } from "@meridian/runtime";
 import { ControllerError } from "../../controller-error.ts";
 import { sameCredential, type Credential, type CredentialSource } from "../credential.ts";
 
-/** The configuration of an exec credential plugin. */
 export interface ExecPlugin {
   /** `user "admin"`, for messages. */
   readonly label: string;
@@ -215,5 +214,3 @@ interface ExecCredentialOutput {
     readonly expirationTimestamp?: unknown;
   };
 }
-
-const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));

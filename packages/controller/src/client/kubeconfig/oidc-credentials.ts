@@ -1,4 +1,4 @@
-import { whileWaiting, decodeText, type LocalSystem, type Runtime } from "@meridian/runtime";
+import { messageOf, whileWaiting, decodeText, type LocalSystem, type Runtime } from "@meridian/runtime";
 import { readYaml, updateYaml, yamlToJson } from "@meridian/runtime/yaml";
 import { ControllerError } from "../../controller-error.ts";
 import { sameCredential, type Credential, type CredentialSource } from "../credential.ts";
@@ -150,7 +150,7 @@ class OidcCredentials implements CredentialSource {
       return fresh;
     } catch (cause) {
       if (cause instanceof ControllerError) throw cause;
-      throw this.#failed(cause instanceof Error ? cause.message : String(cause), cause);
+      throw this.#failed(messageOf(cause), cause);
     } finally {
       await unlock();
     }

@@ -71,8 +71,8 @@ async function requestJson(
   const { origin, pathname, search } = new URL(server.url);
   await using http = runtime.network.httpClient({
     origin,
-    ...(server.proxyUrl === undefined ? {} : { proxyUrl: server.proxyUrl }),
-    ...(server.caPem === undefined ? {} : { tls: { caPem: server.caPem } }),
+    proxyUrl: server.proxyUrl,
+    tls: server.caPem === undefined ? undefined : { caPem: server.caPem },
   });
   const response = await http.request({ method: "GET", target: pathname + search, ...request });
   let text = "";

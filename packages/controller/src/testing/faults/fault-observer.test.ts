@@ -106,7 +106,7 @@ test("a delayed event holds back the events after it", async () => {
   await fixture.pass(1_000);
   assert.equal(fixture.box.heldEvents, 0);
   assert.deepEqual(fixture.received, ["a", "b"]);
-  assert.equal(fixture.held.at(-1), 0, "the observer is told of that");
+  assert.equal(fixture.held.at(-1), 0, "the observer is notified");
 });
 
 test("silence holds events and the end of the stream until connect, and counts them", async () => {

@@ -18,7 +18,6 @@ import { changedBookmark, lineKind } from "./watch-line.ts";
 import { WatchHistory } from "./watch-history.ts";
 import { withHttpClient } from "./with-http-client.ts";
 
-/** A queued fault and the requests that it applies to. */
 interface WaitingFault {
   readonly fault: RequestFault;
   readonly meant: (request: HttpClientRequest) => boolean;

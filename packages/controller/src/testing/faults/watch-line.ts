@@ -7,7 +7,6 @@ export function lineKind(line: Uint8Array): LineKind {
   return ["ADDED", "MODIFIED", "DELETED"].includes(type) ? "event" : "other";
 }
 
-/** The bookmark faults to apply. */
 export interface BookmarkChanges {
   readonly suppressBookmarks: boolean;
   readonly stripInitialEventsEnd: boolean;

@@ -2,7 +2,7 @@ import { apiVersionOf, configMapType, type KubeObject, type ResourceType } from 
 import type { Runtime } from "@meridian/runtime";
 import { Simulation } from "@meridian/runtime/sim";
 import { KubeClient } from "../../client/kube-client.ts";
-import { Informer, type InformerOptions } from "../../informer/informer.ts";
+import { type InformerSelection, Informer, type InformerOptions } from "../../informer/informer.ts";
 import type { HandlerRegistration, InformerHandler } from "../../informer/informer-handler.ts";
 import { refusals } from "../faults/fault.ts";
 import { FaultyHttp } from "../faults/faulty-http.ts";
@@ -65,16 +65,11 @@ const parts: readonly Part[] = [
 ];
 
 interface Part {
-  readonly selection: {
-    labelSelector?: string;
-    namespace?: string;
-    namespaces?: readonly [string, ...string[]];
-  };
+  readonly selection: InformerSelection;
   readonly selects: (object: KubeObject) => boolean;
   readonly ofSeveralVersions?: true;
 }
 
-/** An informer with its selection and handlers. */
 interface Followed<T extends KubeObject> {
   readonly informer: Informer<T>;
   readonly part: Part;

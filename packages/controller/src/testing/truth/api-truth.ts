@@ -230,8 +230,8 @@ export class ApiTruth {
     const { query, type } = request;
     const token = query.get("continue");
     const [version, start] = token === null ? [this.version, ""] : parseToken(token);
-    const asked = query.get("resourceVersion") ?? "";
-    if (Number(asked) > this.version) throw tooLargeResourceVersion(asked, String(this.version));
+    const requested = query.get("resourceVersion") ?? "";
+    if (Number(requested) > this.version) throw tooLargeResourceVersion(requested, String(this.version));
     if (version < this.#history.compactedAt) throw expired("the continue token is too old; list again");
     const selects = selection(request);
     const found = [...this.#history.stateAt(type, version)].filter(

@@ -48,8 +48,8 @@ export class TruthHistory {
   }
 
   /** Advances the version without changing any object. */
-  tick(): number {
-    return ++this.#version;
+  tick(): void {
+    this.#version++;
   }
 
   /** Stores an object at the next version, notifies observers, and returns the stored object. */
@@ -59,12 +59,8 @@ export class TruthHistory {
     return stored;
   }
 
-  /** Deletes an object; returns its last state with the version of the deletion. */
-  remove(type: ResourceType, key: string): KubeObject | undefined {
-    const before = this.get(type, key);
-    if (before === undefined) return undefined;
-    this.#commit(type, key, undefined);
-    return withVersion(before, this.#version);
+  remove(type: ResourceType, key: string): void {
+    if (this.get(type, key) !== undefined) this.#commit(type, key, undefined);
   }
 
   get(type: ResourceType, key: string): KubeObject | undefined {

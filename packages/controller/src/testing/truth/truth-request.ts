@@ -1,7 +1,6 @@
 import { badRequest, unknownPath, type ResourceType } from "@meridian/kube";
 import type { HttpRequest } from "@meridian/runtime";
 
-/** A parsed API request. */
 export interface TruthRequest {
   readonly method: string;
   readonly type: ResourceType;
@@ -34,8 +33,8 @@ export function parseTruthRequest(
   if (type === undefined && plural !== undefined && (core || segments[0] === "apis")) {
     const [first, , behind] = rest;
     const ofNamespace = core && (behind === undefined || namespaceSubresources.has(behind));
-    const asked = first === "namespaces" && !ofNamespace ? behind : first;
-    return { unserved: kindText(request, `${asked} in ${core ? version : `${group}/${version}`}`) };
+    const requested = first === "namespaces" && !ofNamespace ? behind : first;
+    return { unserved: kindText(request, `${requested} in ${core ? version : `${group}/${version}`}`) };
   }
   if (type === undefined || (name !== undefined && type.namespaced !== namespaced)) throw unknownPath();
   return {

@@ -8,7 +8,6 @@ import type { TruthRequest } from "./truth-request.ts";
 export type Selects = (object: KubeObject) => boolean;
 
 export interface OpenWatch {
-  readonly type: ResourceType;
   /** Sends a bookmark at the server's current version. */
   readonly bookmark: () => void;
   readonly end: () => void;
@@ -27,12 +26,12 @@ export function watchResponse(request: TruthRequest, source: WatchSource): HttpR
   const { history, selects } = source;
   const { query, type } = request;
   const streams = query.get("sendInitialEvents") === "true";
-  const asked = query.get("resourceVersion") ?? "";
+  const requested = query.get("resourceVersion") ?? "";
   // A watch without a version, or from 0, starts with the existing objects.
-  const initial = streams || asked === "" || asked === "0";
-  const from = initial ? history.version : Number(asked);
-  if (from > history.version) throw tooLargeResourceVersion(asked, String(history.version));
-  if (from < history.compactedAt) throw tooOldResourceVersion(asked, String(history.compactedAt));
+  const initial = streams || requested === "" || requested === "0";
+  const from = initial ? history.version : Number(requested);
+  if (from > history.version) throw tooLargeResourceVersion(requested, String(history.version));
+  if (from < history.compactedAt) throw tooOldResourceVersion(requested, String(history.compactedAt));
 
   const lines: string[] = [];
   if (initial) {
@@ -70,7 +69,7 @@ function watchBody(
     onEnd(watch);
     wake();
   };
-  const watch: OpenWatch = { type, bookmark: () => send(bookmarkLine(type, history.version)), end };
+  const watch: OpenWatch = { bookmark: () => send(bookmarkLine(type, history.version)), end };
   const stopObserving = history.observe((change) => {
     if (isSameCollection(change.type, type)) send(...changeLines(change, selects));
   });
@@ -112,9 +111,6 @@ function bookmarkLine(
   version: number,
   annotations?: Readonly<Record<string, string>>,
 ): string {
-  const metadata = {
-    resourceVersion: String(version),
-    annotations,
-  };
+  const metadata = { resourceVersion: String(version), annotations };
   return lineOf("BOOKMARK", { apiVersion: apiVersionOf(type), kind: type.kind, metadata });
 }
