@@ -145,8 +145,8 @@ test("the resource type determines the object type at compile time", async () =>
   assert.equal(data?.["a"], "1");
   const secret: Secret = { apiVersion: "v1", kind: "Secret", metadata: web, stringData: {} };
   await kube.update(secretType, secret);
-  const made = await kube.create(configMapType, { apiVersion: "v1", kind: "ConfigMap", metadata: web });
-  assert.equal(made.data?.["a"], "1", "what is written yields what the type says, not what was sent");
+  const created = await kube.create(configMapType, { apiVersion: "v1", kind: "ConfigMap", metadata: web });
+  assert.equal(created.data?.["a"], "1", "the result has the resource type's type, not the argument's");
   // @ts-expect-error -- a Service is not a ConfigMap
   await kube.update(configMapType, { apiVersion: "v1", kind: "Service", metadata: web, data: 7 });
 });

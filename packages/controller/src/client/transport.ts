@@ -149,7 +149,7 @@ export class Transport {
       throw new ApiError({ subject, reason: "RateLimited", message });
     }
     signal.throwIfAborted();
-    const body = exchange.body === undefined ? {} : { body: encoder.encode(JSON.stringify(exchange.body)) };
+    const body = exchange.body === undefined ? undefined : encoder.encode(JSON.stringify(exchange.body));
     try {
       const response = await connections.request(
         {
@@ -158,7 +158,7 @@ export class Transport {
           headers: this.#headers(exchange, credential),
           compressed: exchange.compressed ?? false,
           signal,
-          ...body,
+          body,
         },
         tls,
       );

@@ -17,7 +17,7 @@ const verdicts = (predicate: Predicate, old: ObjectMeta, now: ObjectMeta): reado
 const old: ObjectMeta = { generation: 1, resourceVersion: "1", labels: { a: "1" } };
 const cases: readonly (readonly [string, Predicate, ObjectMeta, readonly boolean[]])[] = [
   [
-    "a status update changes no generation",
+    "a status update keeps the generation",
     generationChanged(),
     { ...old, resourceVersion: "2" },
     [true, false, true],

@@ -106,9 +106,9 @@ test("two controllers on one informer have independent queues", async () => {
   const own = runs.filter((_, index) => index % 2 === 0);
   assert.ok(
     own.every((each) => each === "+n/a"),
-    "a run began before the one before had ended",
+    "a run began before the previous one had ended",
   );
-  assert.ok(own.length > 2 && first.runs.length > own.length, "the slow one merges what the fast one sees");
+  assert.ok(own.length > 2 && first.runs.length > own.length, "changes are merged for the slow controller");
   await first.stop();
 });
 

@@ -118,10 +118,6 @@ export class EventCorrelator {
     return true;
   }
 
-  get waiting(): number {
-    return this.#dirty.size;
-  }
-
   /** When the next write is due; undefined if there is none. */
   get dueAtMs(): number | undefined {
     let first: number | undefined;

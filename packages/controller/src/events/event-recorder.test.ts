@@ -168,7 +168,7 @@ test("repeats form a series that is written immediately and then at growing inte
   assert.deepEqual(countsOf(server), [596], "the last count is written, too");
   recorder.record(gslb, note);
   await simulation.run({ untilMs: 1_001_000 });
-  assert.deepEqual(countsOf(server), [596, 1], "after six minutes of silence it begins anew");
+  assert.deepEqual(countsOf(server), [596, 1], "a new series starts after six idle minutes");
   await stop();
   assert.equal(simulation.pendingTimers, 0);
 });
@@ -266,10 +266,10 @@ test("more than ten different messages of one reason become one Event", () => {
 
 test("each object gets a burst of 25 new Events, then one per five minutes", () => {
   const { next } = correlator();
-  const said = Array.from({ length: 30 }, (_, at) => next("m", { reason: `R${at}` }));
-  assert.equal(said.filter((line) => line !== "nothing").length, 25);
+  const writes = Array.from({ length: 30 }, (_, at) => next("m", { reason: `R${at}` }));
+  assert.equal(writes.filter((line) => line !== "nothing").length, 25);
   assert.match(next("m", { about: { kind: "Gslb", name: "other", namespace: "n" } }), /^create other\./);
-  assert.match(next("m", { reason: "R3" }), /^patch/, "what it has said already may be said again");
+  assert.match(next("m", { reason: "R3" }), /^patch/, "an existing series is not rate-limited");
   assert.equal(next("m", { reason: "S1", atMs: 299_999 }), "nothing");
   assert.match(next("m", { reason: "S2", atMs: 300_000 }), /^create/);
   assert.equal(next("m", { reason: "S3", atMs: 300_001 }), "nothing");

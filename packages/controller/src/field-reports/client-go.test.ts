@@ -72,7 +72,7 @@ test("k8s#129408: changes between the list and the watch are delivered", async (
   for (const name of ["a", "b"]) truth.put(name, { v: "1" });
   start();
   await simulation.run({ until: () => informer.hasSynced });
-  assert.equal(truth.watchesOpened, 0, "the watch is still on its way");
+  assert.equal(truth.watchesOpened, 0, "the watch is not open yet");
   truth.remove("a");
   truth.put("c", { v: "1" });
   await pass(5_000);

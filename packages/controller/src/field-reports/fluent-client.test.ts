@@ -83,7 +83,7 @@ test("kfc#1105: a failed handler call is retried without blocking other objects"
   });
   start();
   await pass(500);
-  assert.ok(registration.hasSynced, "one object that fails does not hold up the start");
+  assert.ok(registration.hasSynced, "one failing object does not block the initial sync");
   assert.deepEqual(observed.splice(0), ["add bad=1", "add good=1"]);
   truth.put("bad", { v: "2" });
   truth.put("good", { v: "2" });

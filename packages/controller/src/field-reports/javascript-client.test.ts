@@ -39,7 +39,10 @@ test("js#596: a stalled connection is detected within 30 s, and each change is d
   truth.remove("a");
   await simulation.run({ until: () => !informer.connected, untilMs: cutAtMs + 60_000 });
   assert.ok(simulation.nowMs - cutAtMs <= 30_000, `noticed after ${simulation.nowMs - cutAtMs} ms`);
-  assert.ok(informer.lagMs() >= simulation.nowMs - cutAtMs, "the lag grows while the copy is cut off");
+  assert.ok(
+    informer.lagMs() >= simulation.nowMs - cutAtMs,
+    "the lag grows while the informer is disconnected",
+  );
   simulation.heal();
   await pass(60_000);
   assert.deepEqual(observed, ["add a=1", "update a=2", "add b=1", "delete a"]);

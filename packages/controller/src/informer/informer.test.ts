@@ -125,7 +125,7 @@ test("an unchanged relist calls no handler", async () => {
   await pass(60_000);
   assert.equal(informer.resyncs, 1);
   assert.deepEqual(take(), []);
-  assert.equal(informer.lister.get("n/a"), before, "even the object is the same");
+  assert.equal(informer.lister.get("n/a"), before, "the cached object is reused");
 });
 
 test("bookmarks let an idle watch resume after a compaction", async () => {

@@ -42,7 +42,11 @@ test("removing managedFields from JSON bytes matches removing them after decodin
         const reading = new ObjectReader({ namespaced: true }).read(span) as ObjectReading;
         const cut = remover.cut(reading);
         if (cut === undefined) {
-          assert.match(octets.toString(), /\\|[^\x20-\x7e]/, "only what is not plain is left to others");
+          assert.match(
+            octets.toString(),
+            /\\|[^\x20-\x7e]/,
+            "only escapes and non-ASCII text need a full decode",
+          );
           return;
         }
         assert.deepEqual(

@@ -176,7 +176,7 @@ async function play(acts: readonly Act[], scenario: Scenario): Promise<{ readonl
   for (const place of places.values()) place.start();
   await harness.pass(60_000);
   const leading = machines.filter((name) => at(name).runner?.elector.status.leading === true);
-  assert.equal(leading.length, 1, "in the end one leads");
+  assert.equal(leading.length, 1, "exactly one leader remains");
   assert.equal(harness.holder, at(leading[0] as Machine).runner?.elector.identity);
   terms = harness.lease?.spec?.leaseTransitions ?? 0;
 

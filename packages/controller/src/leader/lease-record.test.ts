@@ -124,7 +124,7 @@ test("expiry counts from the last spec change, not from the last read or a metad
   let view = viewAfter(emptyLeaseView, lease(held), 1_000);
   view = viewAfter(view, lease(held, "8"), 9_000);
   assert.equal(view.unchangedSinceMs, 1_000);
-  assert.equal(view.lease?.metadata.resourceVersion, "8", "a write names the newest version all the same");
+  assert.equal(view.lease?.metadata.resourceVersion, "8", "writes still use the latest resource version");
   view = viewAfter(view, lease({ ...held, renewTime: nowText }, "9"), 10_000);
   assert.equal(view.unchangedSinceMs, 10_000);
 });

@@ -115,7 +115,7 @@ test("readiness fails while a cache is stale, and recovers with the server", asy
     await pass(60_000);
     truth.bookmark();
   }
-  assert.equal(await ask("/readyz"), "200 ok", "bookmarks are word enough");
+  assert.equal(await ask("/readyz"), "200 ok", "bookmarks keep the cache fresh");
 });
 
 test("a stuck reconcile fails the liveness check", async () => {

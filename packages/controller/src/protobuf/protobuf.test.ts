@@ -84,7 +84,11 @@ test("only managedFields is removed from the encoded bytes", () => {
       assert.ok(cut.end - cut.start <= item.end - item.start);
       items.push(decoded(cut));
       identities.push(identity(cut));
-      assert.equal(cut.format.withoutManagedFields?.(cut), cut, "where there are none it stays as it is");
+      assert.equal(
+        cut.format.withoutManagedFields?.(cut),
+        cut,
+        "an object without managedFields is unchanged",
+      );
     });
     reader.push(protobuf);
     const expected = json.items.map((item) => dropManagedFields(item as unknown as KubeObject));

@@ -53,7 +53,7 @@ export interface FailureNotice {
 /** `stop` makes `run` reject with the error. Any other value lets it retry. */
 export type FailureVerdict = "stop" | void;
 
-export interface LastFailure extends FailureNotice {
+export interface LastFailure {
   readonly message: string;
   /** In monotonic milliseconds. */
   readonly atMs: number;

@@ -204,7 +204,7 @@ for (const [name, { answers, requested }] of Object.entries(faults)) {
     await followed.pass(120_000);
     assert.deepEqual(followed.requested(), ["list 0", "watch 5", ...requested]);
     assert.equal(followed.reflector.connected, true);
-    assert.equal(followed.openBodies(), 1, "what was left is closed");
+    assert.equal(followed.openBodies(), 1, "the abandoned watch is closed");
     assert.equal(followed.reflector.version, requested.at(-1)?.split(" ")[1]);
   });
 }

@@ -306,7 +306,7 @@ export class Reflector {
       next: place.at === "watching" ? "watch" : "list",
       failures: pause?.failures ?? 0,
     };
-    this.#lastFailure = { ...notice, message: messageOf(error), atMs: input.atMs };
+    this.#lastFailure = { message: messageOf(error), atMs: input.atMs };
     if (this.#verdict(error, notice) === "stop") throw error;
   }
 

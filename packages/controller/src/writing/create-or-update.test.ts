@@ -73,7 +73,7 @@ test("sends no request if the cached object is up to date", async () => {
     desired: desired({ v: "3" }),
     current,
   });
-  assert.deepEqual(server.sent, ["update", "get", "update"], "a stale copy costs one round more");
+  assert.deepEqual(server.sent, ["update", "get", "update"], "a stale cache costs one more attempt");
   assert.deepEqual(object.data, { v: "3" });
 });
 

@@ -101,13 +101,13 @@ test("server-side defaults do not cause repeated updates", async () => {
   assert.equal(await outcome({ size: 1 }), "created");
   assert.equal(await outcome({ size: 1 }), "unchanged");
   server.put({ ...server.stored!, status: { ready: true } });
-  assert.equal(await outcome({ size: 1 }), "unchanged", "a new status is no new content");
+  assert.equal(await outcome({ size: 1 }), "unchanged", "a status change needs no update");
   assert.equal(await outcome({ size: 2 }), "updated");
   assert.equal(await outcome({ size: 2 }), "unchanged");
   server.put({ ...server.stored!, spec: { size: 2, port: 81 } });
-  assert.equal(await outcome({ size: 2 }), "updated", "somebody has changed what was defaulted");
+  assert.equal(await outcome({ size: 2 }), "updated", "another writer changed a defaulted field");
   assert.deepEqual(server.stored?.spec, { port: 80, size: 2 });
-  assert.equal(await outcome({}), "updated", "a field that is no longer wanted goes");
+  assert.equal(await outcome({}), "updated", "a field that is no longer desired is removed");
   assert.deepEqual(server.stored?.spec, { port: 80 });
   server.stored = undefined;
   assert.equal(await outcome({}), "created");

@@ -118,7 +118,7 @@ test("silence holds events and the end of the stream until connect, and counts t
   await fixture.write("b");
   fixture.box.cutWatches("clean");
   await fixture.pass();
-  assert.deepEqual([fixture.held, fixture.received], [[1, 2], []], "a bookmark is no event");
+  assert.deepEqual([fixture.held, fixture.received], [[1, 2], []], "bookmarks do not count as events");
   fixture.box.connect();
   await fixture.pass();
   assert.deepEqual(fixture.received, ["a", "", "b", "end"]);

@@ -199,7 +199,7 @@ test("a delayed response is overtaken by later ones", async () => {
   await fixture.clock.advance(1);
   fixture.write("a");
   assert.equal(await fixture.clock.outcome(fixture.list), 1);
-  assert.equal(await fixture.clock.outcome(first), 0, "the older answer comes later");
+  assert.equal(await fixture.clock.outcome(first), 0, "the earlier response arrives last");
 });
 
 test("requests hang after cut and continue after connect", async () => {
