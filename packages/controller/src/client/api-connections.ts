@@ -1,7 +1,8 @@
-import { type HttpClientOptions, readBody } from "@meridian/runtime";
+import { readBody } from "@meridian/runtime";
 import type { HttpBody, HttpClient, HttpClientRequest, HttpClientResponse, Runtime } from "@meridian/runtime";
 import type { TlsSettings } from "./tls-source.ts";
 
+/** An HTTP client and its number of in-flight requests. */
 interface Pool {
   readonly tls: TlsSettings | undefined;
   readonly http: HttpClient;
@@ -16,11 +17,11 @@ interface Pool {
  */
 export class ApiConnections implements AsyncDisposable {
   readonly #network: Runtime["network"];
-  readonly #options: Pick<HttpClientOptions, "origin" | "proxyUrl">;
+  readonly #options: { readonly origin: string; readonly proxyUrl?: string };
   readonly #pools = new Set<Pool>();
   #current: Pool | undefined;
 
-  constructor(network: Runtime["network"], options: Pick<HttpClientOptions, "origin" | "proxyUrl">) {
+  constructor(network: Runtime["network"], options: { readonly origin: string; readonly proxyUrl?: string }) {
     this.#network = network;
     this.#options = options;
   }
@@ -57,7 +58,7 @@ export class ApiConnections implements AsyncDisposable {
   #poolFor(tls: TlsSettings | undefined): Pool {
     const before = this.#current;
     if (before !== undefined && isSame(before.tls, tls)) return before;
-    const http = this.#network.httpClient({ ...this.#options, tls });
+    const http = this.#network.httpClient({ ...this.#options, ...(tls === undefined ? {} : { tls }) });
     const pool: Pool = { tls, http, exchanges: 0 };
     this.#current = pool;
     this.#pools.add(pool);

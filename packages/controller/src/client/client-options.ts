@@ -2,10 +2,13 @@ import type { Runtime } from "@meridian/runtime";
 import { ControllerError } from "../controller-error.ts";
 import { ApiConnections } from "./api-connections.ts";
 import type { ApiError } from "./api-error.ts";
-import { bearerToken, type CredentialSource } from "./credential.ts";
-import { RateLimiter, type RateLimit } from "./rate-limiter.ts";
+import { bearerToken } from "./credential.ts";
+import type { CredentialSource } from "./credential.ts";
+import { RateLimiter } from "./rate-limiter.ts";
+import type { RateLimit } from "./rate-limiter.ts";
 import type { RequestSubject } from "./request-subject.ts";
-import { fixedTls, type TlsSettings, type TlsSource } from "./tls-source.ts";
+import { fixedTls } from "./tls-source.ts";
+import type { TlsSettings, TlsSource } from "./tls-source.ts";
 import { Transport } from "./transport.ts";
 
 /** The identity to impersonate. The authenticated user needs the `impersonate` RBAC permission. */
@@ -56,7 +59,10 @@ export function clientTransport(
 ): ClientTransport {
   const { origin, basePath } = splitOrigin(options.origin);
   const { tls, token, proxyUrl, rateLimit } = options;
-  const connections = new ApiConnections(runtime.network, { origin, proxyUrl });
+  const connections = new ApiConnections(runtime.network, {
+    origin,
+    ...(proxyUrl === undefined ? {} : { proxyUrl }),
+  });
   const transport = new Transport(runtime.clock, {
     connections,
     basePath,
