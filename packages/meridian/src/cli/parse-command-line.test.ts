@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Command } from "./command.ts";
+import { loadCommands } from "./load-commands.ts";
 import { parseCommandLine } from "./parse-command-line.ts";
 
 const commands: readonly Command[] = [
@@ -39,7 +40,8 @@ const mistakes: readonly { readonly argv: string; readonly says: RegExp }[] = [
   { argv: "demo", says: /unknown command "demo"\nAvailable commands: demo failover$/ },
   { argv: "demo fallover", says: /unknown command "demo fallover"\nAvailable commands: demo failover$/ },
   { argv: "up --prot 3", says: /^meridian up: unknown option --prot\nRun "meridian up --help" for usage\.$/ },
-  { argv: "up --port", says: /--port.*argument missing/ },
+  { argv: "up --port", says: /^meridian up: --port requires a value\n/ },
+  { argv: "up --port --ephemeral", says: /^meridian up: --port requires a value; write --port=VALUE if/ },
   { argv: "up --ephemeral=3", says: /--ephemeral.*does not take an argument/ },
   { argv: "up here", says: /unexpected argument "here"/ },
   { argv: "demo failover", says: /missing argument HOST/ },
@@ -52,6 +54,15 @@ for (const { argv, says } of mistakes) {
     assert.match(line.kind === "invalid" ? line.message : "", says);
   });
 }
+
+test("a misspelled subcommand is reported with the available ones, before its options are parsed", async () => {
+  const line = parseCommandLine(["dns", "chek", "--zone", "example.com"], await loadCommands("dns"));
+  assert(line.kind === "invalid");
+  assert.match(
+    line.message,
+    /^meridian dns: unknown subcommand "chek"\nAvailable subcommands: check, keygen\n/,
+  );
+});
 
 test("repeated options keep their order", () => {
   const line = parseCommandLine(["up", "--port", "1", "--ephemeral", "--port=2"], commands);

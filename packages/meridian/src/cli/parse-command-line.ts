@@ -35,7 +35,15 @@ export function parseCommandLine(argv: readonly string[], commands: readonly Com
       : { kind: "invalid", message: unknownCommand(words, commands) };
   }
   if (helpAsked) return { kind: "help", text: commandHelp(command, commands) };
-  return parseOptions(command, argv.slice(command.words.length), commands);
+  const rest = argv.slice(command.words.length);
+  const subcommands = commands
+    .filter((other) => other.words[0] === first)
+    .flatMap((other) => other.words[command.words.length] ?? []);
+  if (subcommands.length > 0 && rest[0]?.startsWith("-") === false) {
+    const problem = `unknown subcommand "${rest[0]}"\nAvailable subcommands: ${subcommands.join(", ")}`;
+    return { kind: "invalid", message: usageError(command, problem) };
+  }
+  return parseOptions(command, rest, commands);
 }
 
 function unknownCommand(words: readonly string[], commands: readonly Command[]): string {
@@ -58,7 +66,7 @@ function parseOptions(command: Command, rest: readonly string[], commands: reado
   try {
     parsed = parseArgs({ args: [...rest], options, allowPositionals: true, strict: true });
   } catch (error) {
-    return { kind: "invalid", message: optionError(command, error) };
+    return { kind: "invalid", message: usageError(command, optionProblem(messageOf(error))) };
   }
   if (parsed.values["help"] === true) return { kind: "help", text: commandHelp(command, commands) };
   const text = new Map<string, readonly string[]>();
@@ -74,13 +82,16 @@ function parseOptions(command: Command, rest: readonly string[], commands: reado
   return { kind: "run", command, invocation: { text, switches, positionals: parsed.positionals } };
 }
 
-function optionError(command: Command, error: unknown): string {
-  const message = messageOf(error);
-  const unknown = /^Unknown option '([^']+)'/.exec(message)?.[1];
-  return usageError(
-    command,
-    unknown === undefined ? message.replaceAll("\n", " ") : `unknown option ${unknown}`,
-  );
+/** Rewords an error message of Node's `parseArgs`. */
+function optionProblem(message: string): string {
+  return message
+    .replaceAll("\n", " ")
+    .replace(/^Unknown option '([^']+)'.*/, "unknown option $1")
+    .replace(/^Option '(\S+) <value>' argument missing.*/, "$1 requires a value")
+    .replace(
+      /^Option '(\S+)' argument is ambiguous.*/,
+      "$1 requires a value; write $1=VALUE if it starts with a dash",
+    );
 }
 
 function positionalError(command: Command, given: readonly string[]): string | undefined {

@@ -51,8 +51,8 @@ test("all configuration errors are reported at once with their sources, and noth
     .split("\n")
     .map((line) => JSON.parse(line) as { msg: string; problem: string });
   assert.ok(lines.every(({ msg }) => msg === "Can't resolve environment variables"));
-  const told = lines.map(({ problem }) => problem.replace(/( is |: unknown setting).*/, ""));
-  assert.deepEqual(told, [
+  const sources = lines.map(({ problem }) => problem.replace(/( is |: unknown setting).*/, ""));
+  assert.deepEqual(sources, [
     `${file}:2 nsRecordTtlSeconds`,
     `${file}:1 clusterGeoTag`,
     "EDGE_DNS_SERVERS",
@@ -72,6 +72,11 @@ for (const { name, args, says } of [
     says: /ERROR server failed code=InvalidKubeconfig problem="cannot use the kubeconfig \S+: file not found"$/,
   },
   {
+    name: "no kubeconfig at all",
+    args: [],
+    says: /code=InvalidKubeconfig problem="no kubeconfig found: .* --kubeconfig or KUBECONFIG"$/,
+  },
+  {
     name: "a metrics address without an address",
     args: ["--metrics-address", "none.invalid:8080", "--kubeconfig", join(root, "some")],
     says: /ERROR server failed code=StartFailed problem="METRICS_ADDRESS: cannot resolve none\.invalid; /,
@@ -81,7 +86,7 @@ for (const { name, args, says } of [
     await writeFile(join(root, "some"), kubeconfigText);
     const { status, stderr } = spawnSync(process.execPath, [main, "operator", ...settings, ...args], {
       encoding: "utf8",
-      env: { PATH: process.env["PATH"] },
+      env: { PATH: process.env["PATH"], HOME: root },
     });
     assert.equal(status, 1);
     const lines = stderr.trim().split("\n");

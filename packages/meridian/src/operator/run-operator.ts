@@ -1,14 +1,25 @@
+import { existsSync } from "node:fs";
 import { readFile } from "node:fs/promises";
+import { join } from "node:path";
 import {
   clientFromEnvironment,
+  ControllerError,
   environmentProxy,
+  isInCluster,
   meterRequests,
   type KubeClient,
 } from "@meridian/controller";
 import { everyAddress, expandWildcards, watchedFile, openDatapath } from "@meridian/dns/service/node";
 import type { OperatorConfig } from "@meridian/gslb";
 import { customResourceDefinitionType } from "@meridian/kube";
-import { formatEndpoint, messageOf, untilAborted, type ClosingStack, type Logger } from "@meridian/runtime";
+import {
+  formatEndpoint,
+  messageOf,
+  untilAborted,
+  type ClosingStack,
+  type LocalSystem,
+  type Logger,
+} from "@meridian/runtime";
 import { nodeLocalSystem, nodeRuntime } from "@meridian/runtime/node";
 import { collectDefaultMetrics, Registry } from "prom-client";
 import { logFailure } from "../cli/log-failure.ts";
@@ -69,11 +80,13 @@ async function serve(
   const registry = new Registry();
   collectDefaultMetrics({ register: registry });
   const permissions = new MissingPermissions(runtime);
+  const system = nodeLocalSystem();
+  if (options.kubeconfig === undefined) requireDefaultKubeconfig(system);
   const client = closing.use(
     await clientFromEnvironment(
       { clock: runtime.clock, network: meterRequests(runtime, registry) },
       {
-        system: nodeLocalSystem(),
+        system,
         userAgent: "meridian-operator",
         onResponse: (subject, error) => permissions.observe(subject, error),
         ...(options.kubeconfig === undefined ? {} : { kubeconfig: options.kubeconfig }),
@@ -119,6 +132,16 @@ async function serve(
   await reloader.idle;
   log.info("Gracefully finished, bye!");
   return 0;
+}
+
+/** The client treats a missing `~/.kube/config` as empty, and would only report that it has no current context. */
+function requireDefaultKubeconfig(system: LocalSystem): void {
+  const path = join(system.homeFolder, ".kube/config");
+  if (system.environment["KUBECONFIG"]?.trim() || isInCluster(system) || existsSync(path)) return;
+  throw new ControllerError(
+    "InvalidKubeconfig",
+    `no kubeconfig found: ${path} does not exist; specify one with --kubeconfig or KUBECONFIG`,
+  );
 }
 
 /** Names the missing CRDs. Otherwise the log would only show failing list requests. */

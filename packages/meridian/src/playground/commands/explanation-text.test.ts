@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import type { Explanation } from "@meridian/gslb";
 import { explanationText, unknownHostText, type ClusterExplanation } from "./explanation-text.ts";
 
 const now = Date.UTC(2026, 10, 30, 12, 0, 10);
@@ -86,7 +87,7 @@ cluster us
   health    Healthy (policy Any: demo/failover healthy, 2 ready)
   local     198.51.100.1 from Ingress demo/failover, published to peers
   peer eu   fresh: 192.0.2.1 (1 A record from 127.0.10.1:5300; answered 1.2 s ago)
-  peer ap   unreachable: no addresses (A, no reply in time; never answered, unreachable since 9.0 s ago; queried at 127.0.10.4:5300)
+  peer ap   unreachable: no addresses (A, no reply in time; never answered, unreachable for 9 s; queried at 127.0.10.4:5300)
 
 cluster za
   answer    A no answer (no reply in 2000 ms)
@@ -107,7 +108,8 @@ test("with weights, the output explains why one client does not see them, and re
       line.startsWith("  weights"),
     );
   };
-  const text = "  weights   apply across many resolvers; each resolver and client caches its answer for";
+  const text =
+    "  weights     are shares of DNS answers, not of requests; each resolver and client caches its answer for";
   assert.deepEqual(linesFor(30, { eu: 80, us: 20 }), [`${text} 30 s`]);
   assert.deepEqual(linesFor(300, { eu: 80, us: 20 }), [
     `${text} 300 s; a TTL of 30 s or less evens out traffic sooner`,
@@ -115,8 +117,58 @@ test("with weights, the output explains why one client does not see them, and re
   assert.deepEqual(linesFor(300), []);
 });
 
+const withExplanation = (changes: Partial<Explanation>): ClusterExplanation => ({
+  ...us,
+  explanation: { ...us.explanation!, ...changes },
+});
+const textOf = (...clusters: ClusterExplanation[]): string =>
+  explanationText("x.example", clusters, now).join("\n");
+const roundRobin = { type: "roundRobin", dnsTtlSeconds: 5, splitBrainThresholdSeconds: 0 };
+const weighted = (weight: Record<string, number>) => withExplanation({ strategy: { ...roundRobin, weight } });
+
+test("weighted and geoip hosts have candidates instead of a decision", () => {
+  assert.match(
+    textOf(weighted({ eu: 3, us: 1 })),
+    /^ {2}candidates {2}eu: .*roundRobin, weights eu=3 us=1, TTL/ms,
+  );
+  assert.match(
+    textOf(withExplanation({ strategy: { ...roundRobin, type: "geoip" } })),
+    /^ {2}candidates {2}eu: /m,
+  );
+  assert.match(textOf(withExplanation({ strategy: roundRobin })), /^ {2}decision {2}eu: /m);
+});
+
+test("a cluster with weight 0 is a fallback, unless all weights are 0", () => {
+  assert.match(textOf(weighted({ eu: 0, us: 1 })), /eu has weight 0, so it is a fallback/);
+  assert.doesNotMatch(textOf(weighted({ eu: 1, us: 0 })), /fallback/);
+  assert.doesNotMatch(textOf(weighted({ eu: 0, us: 0 })), /fallback|candidates/);
+});
+
+test("a warning is printed if the strategies of the reachable clusters differ", () => {
+  const warning = /^warning: the strategy differs between clusters$/m;
+  assert.match(textOf(za, weighted({ eu: 3, us: 1 }), weighted({ eu: 1, us: 1 })), warning);
+  assert.doesNotMatch(textOf(za, weighted({ eu: 3, us: 1 }), weighted({ us: 1, eu: 3 })), warning);
+});
+
+test("a host without a healthy cluster shows NXDOMAIN, and names each peer's record type once", () => {
+  const view = {
+    family: "A",
+    state: "empty",
+    targets: [],
+    asOf: at(1),
+    verdict: "0 A records from 127.0.10.1:5300",
+  } as const;
+  const cluster = withExplanation({
+    decision: { picked: [], targets: { A: [], AAAA: [] }, reasons: [], held: false, at: at(1) },
+    peers: [{ geoTag: "eu", servers: [], views: [view] }],
+  });
+  const text = textOf({ ...cluster, answers: [{ type: "A", said: "no such name", addresses: [] }] });
+  assert.match(text, /answer +A NXDOMAIN\n +decision +no healthy cluster \(1\.0 s ago\)/);
+  assert.match(text, /peer eu +empty: no addresses \(0 A records from /);
+});
+
 test("a host that no reachable cluster knows is reported with the known hosts", () => {
-  const told = (knownHosts?: readonly string[]): ClusterExplanation => ({
+  const knowing = (knownHosts?: readonly string[]): ClusterExplanation => ({
     name: "eu",
     geoTag: "eu",
     answers: [],
@@ -129,15 +181,15 @@ test("a host that no reachable cluster knows is reported with the known hosts", 
       ...(knownHosts === undefined ? {} : { knownHosts }),
     },
   });
-  const silent: ClusterExplanation = { name: "us", geoTag: "us", answers: [], unreachable: "no answer" };
-  assert.equal(unknownHostText("x.example", [silent]), undefined);
-  assert.equal(unknownHostText("x.example", [told(["a.example"]), told()]), undefined);
+  const unreachable: ClusterExplanation = { name: "us", geoTag: "us", answers: [], unreachable: "no answer" };
+  assert.equal(unknownHostText("x.example", [unreachable]), undefined);
+  assert.equal(unknownHostText("x.example", [knowing(["a.example"]), knowing()]), undefined);
   assert.equal(
-    unknownHostText("x.example", [told(["b.example", "a.example"]), silent, told(["a.example"])]),
+    unknownHostText("x.example", [knowing(["b.example", "a.example"]), unreachable, knowing(["a.example"])]),
     "host x.example not found in any cluster; known hosts: a.example, b.example",
   );
   assert.equal(
-    unknownHostText("x.example", [told([])]),
+    unknownHostText("x.example", [knowing([])]),
     "host x.example not found in any cluster; no Gslb has a host yet",
   );
 });

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from "node:util";
 import type { ExplainedPeer, Explanation } from "@meridian/gslb";
 import { textTable } from "../../cli/text-table.ts";
 
@@ -26,7 +27,10 @@ export function explanationText(
   clusters: readonly ClusterExplanation[],
   now: number,
 ): readonly string[] {
-  return [host, ...clusters.flatMap((cluster) => ["", ...clusterText(cluster, now)])];
+  const strategies = clusters.flatMap(({ explanation }) => explanation?.strategy ?? []);
+  const agree = strategies.every((strategy) => isDeepStrictEqual(strategy, strategies[0]));
+  const warnings = agree ? [] : ["warning: the strategy differs between clusters"];
+  return [host, ...warnings, ...clusters.flatMap((cluster) => ["", ...clusterText(cluster, now)])];
 }
 
 /** An error message that lists the known hosts, if at least one cluster is reachable and none of those knows `host`. */
@@ -47,26 +51,36 @@ function clusterText(cluster: ClusterExplanation, now: number): readonly string[
     explanation === undefined
       ? [["operator", `unreachable: ${cluster.unreachable ?? "unknown"}`]]
       : explanationRows(explanation, now);
-  const asked = (client: string | undefined): string => (client === undefined ? "answer" : `for ${client}`);
+  const label = (client: string | undefined): string => (client === undefined ? "answer" : `for ${client}`);
   const answers = cluster.answers.map((answer, at) => [
-    at === 0 ? asked(answer.client) : "",
+    at === 0 ? label(answer.client) : "",
     answerText(answer),
   ]);
   return [`cluster ${cluster.name}`, ...textTable([...answers, ...rows], "  ")];
 }
 
 function explanationRows(explanation: Explanation, now: number): readonly string[][] {
+  const { strategy } = explanation;
+  const weights = strategy?.weight ?? {};
+  const isWeighted = Object.values(weights).some((weight) => weight > 0);
   const rows: string[][] = [];
   if (explanation.problem !== undefined) rows.push(["problem", explanation.problem]);
   if (explanation.decision !== undefined) {
     const { picked, targets, held, at } = explanation.decision;
     const addresses = addressesText([...targets.A, ...targets.AAAA]);
+    const result = picked.length === 0 ? "no healthy cluster" : `${picked.join(", ")}: ${addresses}`;
     const waiting = held ? ", held until every peer has been queried" : "";
-    rows.push([
-      "decision",
-      `${picked.join(", ") || "no cluster"}: ${addresses} (${agoText(at, now)}${waiting})`,
-    ]);
-    for (const reason of explanation.decision.reasons) rows.push(["", reason.text]);
+    // With weights or geoip, the DNS server selects among the picked clusters for each query.
+    const label = isWeighted || strategy?.type === "geoip" ? "candidates" : "decision";
+    rows.push([label, `${result} (${agoText(at, now)}${waiting})`]);
+    for (const reason of explanation.decision.reasons) {
+      rows.push(["", reason.text]);
+      if (isWeighted && reason.picked && weights[reason.geoTag] === 0)
+        rows.push([
+          "",
+          `${reason.geoTag} has weight 0, so it is a fallback for when no cluster with a positive weight is healthy`,
+        ]);
+    }
   }
   for (const warning of explanation.warnings) rows.push(["warning", warning]);
   if (explanation.gslb !== undefined) {
@@ -75,9 +89,7 @@ function explanationRows(explanation: Explanation, now: number): readonly string
       `${explanation.gslb.namespace}/${explanation.gslb.name}, ${strategyText(explanation)}`,
     ]);
   }
-  const { strategy } = explanation;
-  if (strategy !== undefined && Object.keys(strategy.weight ?? {}).length > 0)
-    rows.push(["weights", weightsText(strategy.dnsTtlSeconds)]);
+  if (strategy !== undefined && isWeighted) rows.push(["weights", weightsText(strategy.dnsTtlSeconds)]);
   if (explanation.health !== undefined) {
     const services = explanation.health.services.map(
       (service) => `${service.namespace}/${service.name} ${service.state}, ${service.readyEndpoints} ready`,
@@ -106,7 +118,8 @@ function strategyText(explanation: Explanation): string {
   if (strategy === undefined) return "invalid strategy";
   const parts = [strategy.type];
   if (strategy.primaryGeoTag !== undefined) parts.push(`primary ${strategy.primaryGeoTag}`);
-  for (const [tag, weight] of Object.entries(strategy.weight ?? {})) parts.push(`${tag} ${weight}`);
+  const weights = Object.entries(strategy.weight ?? {}).map(([tag, weight]) => `${tag}=${weight}`);
+  if (weights.length > 0) parts.push(`weights ${weights.join(" ")}`);
   parts.push(`TTL ${strategy.dnsTtlSeconds} s`);
   if (strategy.splitBrainThresholdSeconds > 0)
     parts.push(`split-brain threshold ${strategy.splitBrainThresholdSeconds} s`);
@@ -116,7 +129,7 @@ function strategyText(explanation: Explanation): string {
 /** Explains why repeated requests from one client do not reflect the weights. */
 function weightsText(ttlSeconds: number): string {
   const hint = ttlSeconds > 30 ? "; a TTL of 30 s or less evens out traffic sooner" : "";
-  return `apply across many resolvers; each resolver and client caches its answer for ${ttlSeconds} s${hint}`;
+  return `are shares of DNS answers, not of requests; each resolver and client caches its answer for ${ttlSeconds} s${hint}`;
 }
 
 /** One line per address family. AAAA is omitted if the peer has no IPv6 targets. */
@@ -125,22 +138,32 @@ function peerTexts(peer: ExplainedPeer, now: number): readonly string[] {
   return interesting.map((view) => {
     const when = view.asOf === undefined ? "never answered" : `answered ${agoText(view.asOf, now)}`;
     const since =
-      view.unreachableSince === undefined ? "" : `, unreachable since ${agoText(view.unreachableSince, now)}`;
-    const asked = peer.servers.length === 0 ? "no known server" : `queried at ${peer.servers.join(", ")}`;
+      view.unreachableSince === undefined
+        ? ""
+        : `, unreachable for ${elapsedText(view.unreachableSince, now)}`;
+    const servers = peer.servers.length === 0 ? "no known server" : `queried at ${peer.servers.join(", ")}`;
     // For these states, the verdict already names the server.
-    const where = view.state === "fresh" || view.state === "empty" ? "" : `; ${asked}`;
-    // The verdict of a fresh view names the record type.
-    const family = view.state === "fresh" ? "" : `${view.family}, `;
+    const where = view.state === "fresh" || view.state === "empty" ? "" : `; ${servers}`;
+    const isFamilyEvident = view.state === "fresh" || view.verdict.includes(` ${view.family} record`);
+    const family = isFamilyEvident ? "" : `${view.family}, `;
     return `${view.state}: ${addressesText(view.targets)} (${family}${view.verdict}; ${when}${since}${where})`;
   });
 }
 
 function answerText(answer: ServedAnswer): string {
-  return `${answer.type} ${answer.addresses.length > 0 ? answer.addresses.join(" ") : answer.said}`;
+  // `said` is part of the JSON output, so it keeps its wording.
+  const outcome = answer.said === "no such name" ? "NXDOMAIN" : answer.said;
+  return `${answer.type} ${answer.addresses.length > 0 ? answer.addresses.join(" ") : outcome}`;
 }
 
 function addressesText(addresses: readonly string[]): string {
   return addresses.length === 0 ? "no addresses" : addresses.join(" ");
+}
+
+function elapsedText(since: string, now: number): string {
+  const seconds = Math.max(0, Math.round((now - Date.parse(since)) / 1000));
+  if (seconds < 60) return `${seconds} s`;
+  return seconds < 7200 ? `${Math.round(seconds / 60)} min` : `${Math.round(seconds / 3600)} h`;
 }
 
 function agoText(time: string, now: number): string {
