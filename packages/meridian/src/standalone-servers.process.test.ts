@@ -118,10 +118,13 @@ test("the namespace controller can be switched off: a deleted namespace then sta
   assert.equal(await server.stop(), 0);
 
   const unknown = spawn(process.execPath, [main, "apiserver", "--ephemeral", "--disable-controller", "gc"]);
-  let said = "";
-  unknown.stderr.on("data", (chunk: Buffer) => (said += chunk.toString()));
+  let output = "";
+  unknown.stderr.on("data", (chunk: Buffer) => (output += chunk.toString()));
   assert.equal(await new Promise((resolve) => unknown.on("close", resolve)), 2);
-  assert.match(said, /--disable-controller gc: must be one of garbage-collection, namespaces, event-expiry/);
+  assert.match(
+    output,
+    /--disable-controller gc: must be one of garbage-collection, namespaces, event-expiry/,
+  );
 });
 
 test("explain rejects a URL as the host", () => {

@@ -42,7 +42,6 @@ export interface LocalSystem {
   replaceFile(path: string, content: Uint8Array): Promise<void>;
   /** Creates a file exclusively, for use as a lock between processes. Returns false if it already exists. */
   createFile(path: string): Promise<boolean>;
-  /** Removes a file if it exists. */
   removeFile(path: string): Promise<void>;
   /**
    * Resolves when the command has exited and its output has been read. Does not wait for background processes that keep

@@ -183,7 +183,7 @@ export class DnsService implements AsyncDisposable {
       datapath: settings.datapath,
       workers: settings.workers,
       proxies,
-      ...(log === undefined ? {} : { queryLog: log }),
+      queryLog: log,
     });
     await this.#openZones(workers);
     const prepared = await this.#prepare(settings);
@@ -201,12 +201,10 @@ export class DnsService implements AsyncDisposable {
         listen: settings.listen,
         tcp: settings.tcp,
         proxies,
-        ...(identity === undefined || tls === undefined ? {} : { tls: { listen: tlsListen, identity } }),
-        ...(identity === undefined || https === undefined
-          ? {}
-          : { https: { ...https, listen: httpsListen, identity } }),
-        ...(log === undefined ? {} : { answer: log.noting(this.#authority.answer) }),
-        ...(workers === undefined ? {} : { serveUdp: workers.serveUdp }),
+        tls: identity && tls && { listen: tlsListen, identity },
+        https: identity && https && { ...https, listen: httpsListen, identity },
+        answer: log?.noting(this.#authority.answer),
+        serveUdp: workers?.serveUdp,
       }),
       acceptsUpdates ? warmUpUpdates(this.#runtime, stopping) : undefined,
     ]);
@@ -248,7 +246,6 @@ export class DnsService implements AsyncDisposable {
         },
       }),
     );
-    const { rateLimit } = authority;
     authority.requests = createRequestPipeline({
       clock,
       log,
@@ -256,7 +253,7 @@ export class DnsService implements AsyncDisposable {
       keyring: this.#keyring,
       update: updates.handle,
       transfer: transfers.answer,
-      ...(rateLimit === undefined ? {} : { rateLimit }),
+      rateLimit: authority.rateLimit,
     });
   }
 
@@ -308,7 +305,6 @@ export class DnsService implements AsyncDisposable {
   async #serveMetrics(workers: UdpWorkers | undefined, queryLog: QueryLog | undefined): Promise<void> {
     const { metrics: listen } = this.#settings;
     const authority = this.#authority;
-    const { rateLimit } = authority;
     const registry = new Registry();
     collectDefaultMetrics({ register: registry });
     registerDnsMetrics(registry, {
@@ -316,9 +312,9 @@ export class DnsService implements AsyncDisposable {
       server: this.#server,
       geo: () => this.#geo.status,
       parts: this.#parts,
-      ...(rateLimit === undefined ? {} : { rateLimit }),
-      ...(queryLog === undefined ? {} : { queryLog }),
-      ...(workers === undefined ? {} : { threads: () => workers.counters }),
+      rateLimit: authority.rateLimit,
+      queryLog,
+      threads: workers && (() => workers.counters),
     });
     const ready = (): true | string => {
       const waiting = authority.zones.filter((zone) => !zone.ready).map(({ origin }) => origin);

@@ -86,7 +86,6 @@ async function readNamed(file: NamedFile, problems: string[]): Promise<string | 
   }
 }
 
-/** The error message for an unreadable file. */
 export function unreadable({ path, at }: NamedFile, error: unknown): string {
   return `${at}: cannot read ${path} (${systemCodeOf(error)}); check that it exists and is readable`;
 }

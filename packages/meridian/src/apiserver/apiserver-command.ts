@@ -3,7 +3,6 @@ import { commandGroups, type Command } from "../cli/command.ts";
 import { backgroundControllers, parseApiserverOptions } from "./apiserver-options.ts";
 import { storageOption } from "./storage-option.ts";
 
-/** `meridian apiserver`: runs the standalone Kubernetes-compatible API server. */
 export const apiserverCommand: Command = {
   words: ["apiserver"],
   positionals: [],

@@ -5,7 +5,6 @@ import type { Runtime } from "@meridian/runtime";
 /** A storage backend. `ephemeral` is `memory` without the log on disk. */
 export type StorageKind = "lmdb" | "memory" | "ephemeral";
 
-/** Opens the store of a data folder. */
 export async function openStorage(
   runtime: Runtime,
   wanted: { readonly kind: StorageKind; readonly folder: string },

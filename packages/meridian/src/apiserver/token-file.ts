@@ -3,7 +3,6 @@ import { splitList } from "@meridian/runtime";
 import { readTextIfPresent } from "../data-folder/private-file.ts";
 import { MeridianError } from "../meridian-error.ts";
 
-/** The superuser group. */
 export const mastersGroup = "system:masters";
 
 const tokenPattern = /^[\x21-\x7e]+$/;

@@ -1,6 +1,5 @@
 import type { Terminal } from "./terminal.ts";
 
-/** One `--name` of a command. */
 export interface OptionDefinition {
   readonly name: string;
   /** The value's placeholder in the help. Absent for a boolean flag. */
@@ -16,7 +15,6 @@ export interface OptionDefinition {
   readonly variable?: string;
 }
 
-/** An example in the help. */
 export interface CommandExample {
   readonly description: string;
   /** A shell command. It is not wrapped, so break a long one with a backslash and a newline. */
@@ -37,7 +35,6 @@ export interface Invocation {
   readonly positionals: readonly string[];
 }
 
-/** A subcommand of `meridian`. */
 export interface Command {
   /** The words that name it: `["demo", "failover"]`. */
   readonly words: readonly string[];

@@ -5,7 +5,6 @@ export const helpWidth = 100;
 
 const helpOption: OptionDefinition = { name: "help", help: "Show this help" };
 
-/** The examples in `meridian --help`. */
 export const overviewExamples: readonly CommandExample[] = [
   { description: "Start three local clusters with example hosts", command: "meridian up" },
   { description: "In another terminal, watch a failover", command: "meridian demo failover" },

@@ -35,23 +35,26 @@ const commands: readonly Command[] = [
   },
 ];
 
-const mistakes: readonly { readonly argv: string; readonly says: RegExp }[] = [
-  { argv: "upp", says: /unknown command "upp"\nAvailable commands: up, demo failover$/ },
-  { argv: "demo", says: /unknown command "demo"\nAvailable commands: demo failover$/ },
-  { argv: "demo fallover", says: /unknown command "demo fallover"\nAvailable commands: demo failover$/ },
-  { argv: "up --prot 3", says: /^meridian up: unknown option --prot\nRun "meridian up --help" for usage\.$/ },
-  { argv: "up --port", says: /^meridian up: --port requires a value\n/ },
-  { argv: "up --port --ephemeral", says: /^meridian up: --port requires a value; write --port=VALUE if/ },
-  { argv: "up --ephemeral=3", says: /--ephemeral.*does not take an argument/ },
-  { argv: "up here", says: /unexpected argument "here"/ },
-  { argv: "demo failover", says: /missing argument HOST/ },
+const mistakes: readonly { readonly argv: string; readonly expected: RegExp }[] = [
+  { argv: "upp", expected: /unknown command "upp"\nAvailable commands: up, demo failover$/ },
+  { argv: "demo", expected: /unknown command "demo"\nAvailable commands: demo failover$/ },
+  { argv: "demo fallover", expected: /unknown command "demo fallover"\nAvailable commands: demo failover$/ },
+  {
+    argv: "up --prot 3",
+    expected: /^meridian up: unknown option --prot\nRun "meridian up --help" for usage\.$/,
+  },
+  { argv: "up --port", expected: /^meridian up: --port requires a value\n/ },
+  { argv: "up --port --ephemeral", expected: /^meridian up: --port requires a value; write --port=VALUE if/ },
+  { argv: "up --ephemeral=3", expected: /--ephemeral.*does not take an argument/ },
+  { argv: "up here", expected: /unexpected argument "here"/ },
+  { argv: "demo failover", expected: /missing argument HOST/ },
 ];
 
-for (const { argv, says } of mistakes) {
+for (const { argv, expected } of mistakes) {
   test(`"meridian ${argv}" is a usage error`, () => {
     const line = parseCommandLine(argv.split(" "), commands);
     assert.equal(line.kind, "invalid");
-    assert.match(line.kind === "invalid" ? line.message : "", says);
+    assert.match(line.kind === "invalid" ? line.message : "", expected);
   });
 }
 

@@ -3,7 +3,6 @@ import { messageOf } from "@meridian/runtime";
 import type { Command, Invocation } from "./command.ts";
 import { commandHelp, commandName, overviewHelp, prefixHelp } from "./help-text.ts";
 
-/** The result of parsing a command line. */
 export type CommandLine =
   | { readonly kind: "run"; readonly command: Command; readonly invocation: Invocation }
   | { readonly kind: "help"; readonly text: string }
@@ -49,9 +48,9 @@ export function parseCommandLine(argv: readonly string[], commands: readonly Com
 function unknownCommand(words: readonly string[], commands: readonly Command[]): string {
   const known = commands.filter((command) => command.internal !== true);
   const deeper = known.filter((command) => command.words.length > 1 && command.words[0] === words[0]);
-  const asked = words.slice(0, deeper.length > 0 ? 2 : 1).join(" ");
+  const given = words.slice(0, deeper.length > 0 ? 2 : 1).join(" ");
   const available = (deeper.length > 0 ? deeper : known).map(commandName).join(", ");
-  return `meridian: unknown command "${asked}"\nAvailable commands: ${available}`;
+  return `meridian: unknown command "${given}"\nAvailable commands: ${available}`;
 }
 
 function parseOptions(command: Command, rest: readonly string[], commands: readonly Command[]): CommandLine {

@@ -65,7 +65,6 @@ async function reportFailure(
 
 /** The message of an expected error, or the stack of an unexpected one, which is a bug. */
 function describeFailure(error: unknown): string {
-  if (error instanceof MeridianError) return `meridian: ${error.message}`;
   if (error instanceof Error && "code" in error) return `meridian: ${error.message}`;
   return error instanceof Error ? (error.stack ?? error.message) : String(error);
 }

@@ -13,7 +13,6 @@ import { makePrivateFolder } from "./make-folder.ts";
 import { peerKeyFileName } from "./peer-key.ts";
 import { readTextIfPresent, replacePrivateFile } from "./private-file.ts";
 
-/** The credentials in a cluster's folder. */
 export interface ClusterIdentity {
   readonly token: string;
   readonly server: Identity;

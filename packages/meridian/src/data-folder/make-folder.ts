@@ -1,5 +1,6 @@
 import { mkdir, stat } from "node:fs/promises";
 import { dirname, resolve } from "node:path";
+import { systemCodeOf } from "@meridian/runtime";
 
 /**
  * Creates a folder and its missing parents with mode 0700. It avoids Node's recursive `mkdir`, which loops forever if
@@ -24,7 +25,7 @@ async function isFolder(path: string): Promise<boolean> {
   try {
     return (await stat(path)).isDirectory();
   } catch (error) {
-    if (error instanceof Error && "code" in error && error.code === "ENOENT") return false;
+    if (systemCodeOf(error) === "ENOENT") return false;
     throw error;
   }
 }

@@ -1,7 +1,6 @@
 import { open, readFile, rename, rm } from "node:fs/promises";
 import { dirname } from "node:path";
-import { decodeText } from "@meridian/runtime";
-import { systemCodeOf } from "@meridian/runtime";
+import { decodeText, systemCodeOf } from "@meridian/runtime";
 import { MeridianError } from "../meridian-error.ts";
 
 /** The error codes of a missing file. Files in `/proc` give ESRCH if the process is gone. */
@@ -58,7 +57,6 @@ async function replace(path: string, text: string | Uint8Array): Promise<void> {
   }
 }
 
-/** Removes a file if it exists. */
 export async function removeFile(path: string): Promise<void> {
   await rm(path, { force: true });
 }

@@ -4,7 +4,6 @@ import { commandGroups, type Command } from "../cli/command.ts";
 import { dnsRuntime } from "./dns-command.ts";
 import { parseDnsOptions, zoneOptions } from "./dns-options.ts";
 
-/** `meridian dns check`: reports whether a start or reload would succeed. */
 export const dnsCheckCommand: Command = {
   words: ["dns", "check"],
   positionals: [],

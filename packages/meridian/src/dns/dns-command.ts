@@ -7,7 +7,6 @@ import type { Terminal } from "../cli/terminal.ts";
 import { pinoLogger } from "../pino-logger.ts";
 import { parseDnsOptions, servingOptions, zoneOptions, type ReadDnsSettings } from "./dns-options.ts";
 
-/** `meridian dns`: runs the standalone authoritative DNS server. */
 export const dnsCommand: Command = {
   words: ["dns"],
   positionals: [],

@@ -12,7 +12,6 @@ import { parseEndpoint } from "../cli/endpoint-option.ts";
 import { OptionReader } from "../cli/option-values.ts";
 import { MeridianError } from "../meridian-error.ts";
 
-/** The options that select the zones. */
 export const zoneOptions: readonly OptionDefinition[] = [
   {
     name: "config",

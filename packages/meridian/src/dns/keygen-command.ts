@@ -11,7 +11,6 @@ import { dnsRuntime } from "./dns-command.ts";
 
 const algorithms = Object.keys(tsigSecretBytes) as TsigKeyAlgorithm[];
 
-/** `meridian dns keygen`: generates DNSSEC and TSIG keys. */
 export const dnsKeygenCommand: Command = {
   words: ["dns", "keygen"],
   positionals: [],

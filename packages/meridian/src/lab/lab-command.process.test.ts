@@ -136,7 +136,7 @@ class Viewer implements AsyncDisposable {
 }
 
 const fresh = (state: LabState): boolean => state.copies.every(({ stale }) => !stale);
-const told = (state: LabState): readonly string[] => state.log.map(({ event }) => event.code);
+const eventCodes = (state: LabState): readonly string[] => state.log.map(({ event }) => event.code);
 const names = (state: LabState): string => state.truth.pods.map(({ name }) => name).join(" ");
 const create: LabCommand = { do: "create" };
 const cut: LabCommand = { do: "cut", copy: "copy-1" };
@@ -167,14 +167,14 @@ test("the lab works end to end over HTTP", { timeout: 5 * withinMs }, async (t) 
     assert.deepEqual(behind.copies[0]?.missing, ["web-4"]);
     await viewer.do(connect);
     const state = await viewer.until(fresh);
-    assert.ok(told(state).includes("caughtUp"));
+    assert.ok(eventCodes(state).includes("caughtUp"));
     assert.equal(state.truth.counters.fullReads, 1);
   });
 
   await t.test("after missing more than the history holds, the copy relists", async () => {
     await viewer.do(cut, create, create, create, create, create, connect);
     const state = await viewer.until((now) => fresh(now) && now.truth.counters.fullReads === 2);
-    assert.ok(told(state).includes("tooOld"));
+    assert.ok(eventCodes(state).includes("tooOld"));
     assert.equal(state.copies[0]?.counters.resyncs, 1);
   });
 

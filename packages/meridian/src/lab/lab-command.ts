@@ -8,7 +8,6 @@ import { labEndpoint } from "./lab-listen.ts";
 
 const listenDefault = formatEndpoint(labEndpoint);
 
-/** `meridian lab`: serves the informer lab without a playground. */
 export const labCommand: Command = {
   words: ["lab"],
   positionals: [],

@@ -3,5 +3,4 @@ import type { Endpoint } from "@meridian/runtime";
 /** Where the playground serves the lab. `default` is `labEndpoint`, or a free port if that one is in use. */
 export type LabListen = Endpoint | "default" | "off";
 
-/** The default address of the lab. */
 export const labEndpoint: Endpoint = { address: "127.0.0.1", port: 8090 };

@@ -280,11 +280,11 @@ test("on a stalled connection a copy appears connected, and only its lag shows t
   await using lab = await SimulatedLab.start();
   await lab.do({ do: "cut", copy: "copy-1", how: "silence" }, create, create);
   await lab.pass(20_000);
-  const silent = copy(await lab.state());
-  assert.equal(silent.connected, true);
-  assert.equal(silent.behind, 2);
-  assert.equal(silent.heldBack, 2);
-  assert.ok((silent.lagSeconds ?? 0) >= 20, String(silent.lagSeconds));
+  const stalled = copy(await lab.state());
+  assert.equal(stalled.connected, true);
+  assert.equal(stalled.behind, 2);
+  assert.equal(stalled.heldBack, 2);
+  assert.ok((stalled.lagSeconds ?? 0) >= 20, String(stalled.lagSeconds));
 
   await lab.do(connect);
   const state = await lab.until(fresh);

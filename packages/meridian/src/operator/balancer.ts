@@ -106,7 +106,7 @@ export async function startBalancer(
     log: runtime.log,
     keyring,
     authority,
-    ...(authority.rateLimit === undefined ? {} : { rateLimit: authority.rateLimit }),
+    rateLimit: authority.rateLimit,
     transfer: viewTransferServer({ clock: runtime.clock, authority }).answer,
   });
   const threads = options.openThreads?.(authority);
@@ -116,14 +116,13 @@ export async function startBalancer(
       listen: options.dns,
       tcp,
       proxies,
-      ...(threads === undefined ? {} : { serveUdp: threads.serveUdp }),
+      serveUdp: threads?.serveUdp,
     }),
   );
-  const source = from === undefined ? {} : { from };
-  const dnsClient = options.dnsClient ?? closing.use(new DnsClient(runtime, source));
+  const dnsClient = options.dnsClient ?? closing.use(new DnsClient(runtime, { from }));
 
   // A peer that stalls during a transfer gets the same timeout as one that does not answer a query.
-  const transfers = new ZoneTransferClient(runtime, { ...source, idleMs: config.peerDeadlineMs });
+  const transfers = new ZoneTransferClient(runtime, { from, idleMs: config.peerDeadlineMs });
   const start = (settings: OperatorConfig, before?: Operator): OperatorReplica =>
     startOperator(runtime, {
       client,
@@ -134,7 +133,7 @@ export async function startBalancer(
       meter: new ControllerMetrics(registry),
       signing: {
         answers: new AnswerSigner({ clock: runtime.clock }),
-        ...(threads === undefined ? {} : { onSigning: forwardSigning(threads) }),
+        onSigning: threads && forwardSigning(threads),
       },
       onKeys: ({ tsig, cookies }) => {
         keyring.replace(tsig);
@@ -144,8 +143,8 @@ export async function startBalancer(
       lastGoodGeo: before?.lastGoodGeo(),
       tracer: options.tracer,
       openFile: options.openFile,
-      ...(options.proxyFor === undefined ? {} : { proxyFor: options.proxyFor }),
-      ...(options.resolveHost === undefined ? {} : { resolveHost: options.resolveHost }),
+      proxyFor: options.proxyFor,
+      resolveHost: options.resolveHost,
     });
   const registered = new OperatorMetrics(registry);
   let operator: OperatorReplica;
@@ -187,8 +186,8 @@ export async function startBalancer(
       const { geoTag, peers } = operator.readings;
       return [geoTag, ...peers.map((peer) => peer.geoTag)];
     },
-    ...(authority.rateLimit === undefined ? {} : { rateLimit: authority.rateLimit }),
-    ...(threads === undefined ? {} : { threads: () => threads.counters }),
+    rateLimit: authority.rateLimit,
+    threads: threads && (() => threads.counters),
   });
   // Readiness decides whether the Service routes queries here, so it must not depend on the API server after start-up, nor
   // on any one zone: all replicas would leave the Service together.

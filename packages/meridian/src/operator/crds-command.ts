@@ -3,7 +3,6 @@ import { stringify } from "yaml";
 import { commandGroups, type Command } from "../cli/command.ts";
 import { defaultCrds } from "./default-crds.ts";
 
-/** `meridian crds`: prints the operator's CRDs for kubectl. */
 export const crdsCommand: Command = {
   words: ["crds"],
   positionals: [],

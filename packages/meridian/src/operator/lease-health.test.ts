@@ -30,7 +30,7 @@ test("/healthz reports why the operator is stalled, the DNS lease expires, and b
     await readBody(body, (chunk) => (text += new TextDecoder().decode(chunk)));
     return text.trim();
   };
-  const asked = async (name: string): Promise<string> => {
+  const query = async (name: string): Promise<string> => {
     const verdict = await dnsClient.query({ name, type: "A", servers: [place!.dns], deadlineMs: 2_000 });
     if (verdict.state === "refused") return verdict.rcode;
     return verdict.state === "answered" ? verdict.outcome : verdict.state;
@@ -57,7 +57,7 @@ test("/healthz reports why the operator is stalled, the DNS lease expires, and b
 
   await pass(200_000);
   assert.deepEqual(
-    [await complete(health()), await complete(asked(`localtargets-${host}`))],
+    [await complete(health()), await complete(query(`localtargets-${host}`))],
     ["200 ok", "nxdomain"],
     "answers do not wait for API writes",
   );
@@ -67,7 +67,7 @@ test("/healthz reports why the operator is stalled, the DNS lease expires, and b
     /^503 not alive: no reconcile has finished for \d+ s although work is queued$/,
   );
   assert.deepEqual(
-    [await complete(asked(`localtargets-${host}`)), await complete(asked(host))],
+    [await complete(query(`localtargets-${host}`)), await complete(query(host))],
     ["SERVFAIL", "data"],
     "its answers for hosts are unchanged",
   );
@@ -75,7 +75,7 @@ test("/healthz reports why the operator is stalled, the DNS lease expires, and b
   goOn();
   await pass(20_000);
   assert.deepEqual(
-    [await complete(health()), await complete(asked(`localtargets-${host}`))],
+    [await complete(health()), await complete(query(`localtargets-${host}`))],
     ["200 ok", "nxdomain"],
     "the operator recovers and withdraws the host",
   );

@@ -5,7 +5,6 @@ import { lastText, type Invocation, type OptionDefinition } from "../cli/command
 import { parseEndpoint } from "../cli/endpoint-option.ts";
 import { OptionReader } from "../cli/option-values.ts";
 
-/** The parsed command line of `meridian operator`. */
 export interface OperatorOptions {
   readonly configPath: string | undefined;
   readonly kubeconfig: string | undefined;

@@ -2,7 +2,6 @@ import { ClosingStack } from "@meridian/runtime";
 import { commandGroups, type Command } from "../cli/command.ts";
 import { operatorOptions, parseOperatorOptions } from "./operator-command-options.ts";
 
-/** `meridian operator`: runs the operator and DNS server against an existing cluster. */
 export const operatorCommand: Command = {
   words: ["operator"],
   positionals: [],

@@ -324,10 +324,10 @@ test("meridian operator serves DNS, metrics and traces, reloads without dropping
   operator.signalReload();
   const unready: string[] = [];
   await until("the other address", async () => {
-    const said = await ask();
-    if (!said.includes("192.0.2.1")) unready.push(said);
+    const output = await ask();
+    if (!output.includes("192.0.2.1")) unready.push(output);
     if ((await get("/readyz")) === undefined) unready.push("not ready");
-    return said.includes("192.0.2.3") ? said : undefined;
+    return output.includes("192.0.2.3") ? output : undefined;
   });
   assert.deepEqual(unready, []);
   await until("taken up", async () => /configuration reloaded/.exec(operator.streams.output) ?? undefined);
@@ -348,7 +348,7 @@ test("meridian operator serves DNS, metrics and traces, reloads without dropping
     .trim()
     .split("\n")
     .map((line) => JSON.parse(line) as Record<string, unknown>);
-  const said = lines.map(({ msg }) => msg);
+  const output = lines.map(({ msg }) => msg);
   for (const phrase of [
     "k8gb info",
     "Starting k8gb",
@@ -356,8 +356,8 @@ test("meridian operator serves DNS, metrics and traces, reloads without dropping
     "Resolved strategy",
     "Final target list",
   ])
-    assert.ok(said.includes(phrase), phrase);
-  assert.equal(said.at(-1), "Gracefully finished, bye!");
+    assert.ok(output.includes(phrase), phrase);
+  assert.equal(output.at(-1), "Gracefully finished, bye!");
   assert.ok(lines.every(({ time, level }) => typeof time === "string" && typeof level === "string"));
   const shown = lines.find(({ msg }) => msg === "configuration");
   assert.equal(shown?.["infobloxWapiPassword"], "[hidden]");

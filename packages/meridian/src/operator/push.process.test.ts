@@ -48,12 +48,12 @@ test("changes are pushed to all clusters, and one without the Gslb gives the sam
   await everywhere("192.0.2.1 192.0.2.2");
 
   for (const tag of ["eu", "us"]) {
-    const told = await fleet.until(
+    const reported = await fleet.until(
       () => condition(fleet.clusters.get(tag)!, "PeersCarry"),
       (each) => each?.status === "False" && each.message.startsWith("za "),
     );
-    assert.equal(told?.reason, "HostNotCarried");
-    assert.match(told?.message ?? "", /^za has no Gslb for app\.cloud\.example\.com; /);
+    assert.equal(reported?.reason, "HostNotCarried");
+    assert.match(reported?.message ?? "", /^za has no Gslb for app\.cloud\.example\.com; /);
   }
   const za = fleet.clusters.get("za")!;
   const notes = await fleet.until(
@@ -103,16 +103,16 @@ test("a key that is added to one cluster after another takes effect immediately"
   for (const tag of ["eu", "us", "za"]) await fleet.start(tag, slow);
   await fleet.apply("eu", { name: "app", strategy, targets: ["192.0.2.1"] });
   await fleet.shareKey(["eu"]);
-  const told = (pattern: RegExp): Promise<unknown> =>
+  const reported = (pattern: RegExp): Promise<unknown> =>
     fleet.until(
       () => condition(fleet.clusters.get("eu")!, "PeersCarry"),
       (each) => pattern.test(each?.message ?? ""),
     );
   // Only a peer that shares the key reports its declared hosts.
   await fleet.shareKey(["us"]);
-  await told(/^us has no Gslb for app\.cloud\.example\.com; a cluster without/);
+  await reported(/^us has no Gslb for app\.cloud\.example\.com; a cluster without/);
   await fleet.shareKey(["za"]);
-  await told(/^us has no Gslb for app\.cloud\.example\.com; za has no Gslb/);
+  await reported(/^us has no Gslb for app\.cloud\.example\.com; za has no Gslb/);
 });
 
 test("a host that no cluster declares any more returns NXDOMAIN again", async () => {

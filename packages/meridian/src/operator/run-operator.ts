@@ -16,6 +16,7 @@ import {
   formatEndpoint,
   messageOf,
   untilAborted,
+  type Clock,
   type ClosingStack,
   type LocalSystem,
   type Logger,
@@ -35,7 +36,6 @@ import type { OperatorOptions } from "./operator-command-options.ts";
 import { settingsNeedingRestart, operatorSettings, type OperatorSettings } from "./operator-settings.ts";
 import { resolveHost } from "./resolve-host.ts";
 
-/** How often the configuration file is checked for changes. */
 const filePollMs = 5_000;
 const defaultDns = { address: everyAddress, port: 5353 };
 
@@ -89,8 +89,8 @@ async function serve(
         system,
         userAgent: "meridian-operator",
         onResponse: (subject, error) => permissions.observe(subject, error),
-        ...(options.kubeconfig === undefined ? {} : { kubeconfig: options.kubeconfig }),
-        ...(options.context === undefined ? {} : { context: options.context }),
+        kubeconfig: options.kubeconfig,
+        context: options.context,
       },
     ),
   );
@@ -122,7 +122,7 @@ async function serve(
   const reloader = new ConfigReloader(log, { balancer, config, read: () => read(terminal, options) });
   terminal.onReloadSignal(() => void reloader.now());
   const { configPath } = options;
-  if (configPath !== undefined) closing.use(watchFile(runtime, configPath, () => void reloader.now()));
+  if (configPath !== undefined) closing.use(watchFile(runtime.clock, configPath, () => void reloader.now()));
   await untilAborted(terminal.stopping);
   reloader.end();
   // Only Kubernetes and service managers send SIGTERM. Ctrl-C stops at once.
@@ -187,12 +187,7 @@ function operatorLogger({ log }: OperatorConfig): Logger {
   return pinoLogger({ format: "json", level, fd: 1 });
 }
 
-/** Polls a file, and calls `onChange` when it changes. */
-function watchFile(
-  { clock }: Pick<ReturnType<typeof nodeRuntime>, "clock">,
-  path: string,
-  onChange: () => void,
-): AsyncDisposable {
+function watchFile(clock: Clock, path: string, onChange: () => void): AsyncDisposable {
   const ending = new AbortController();
   const file = watchedFile(path);
   const follow = async (): Promise<void> => {

@@ -4,6 +4,7 @@ import type { Terminal } from "../cli/terminal.ts";
 import { MeridianError } from "../meridian-error.ts";
 import { createMissing } from "./create-missing.ts";
 import type { ExampleObjects } from "./example-objects.ts";
+import type { FleetFileCluster } from "./fleet-file.ts";
 import { playgroundZone } from "./fleet-layout.ts";
 import type { Fleet } from "./fleet.ts";
 import { clusterClient } from "./open-fleet.ts";
@@ -21,19 +22,16 @@ export interface BringUp {
 /** Starts the processes, applies the examples and waits until all servers are ready. @throws MeridianError */
 export async function bringUp(runtime: Runtime, up: BringUp): Promise<void> {
   await up.fleet.start();
-  if (up.examples !== undefined) await applyExamples(runtime, { ...up, examples: up.examples });
+  if (up.examples !== undefined) await applyExamples(runtime, up, up.examples);
   await waitForAnswers(runtime, up);
 }
 
-async function applyExamples(
-  runtime: Runtime,
-  up: BringUp & { readonly examples: ExampleObjects },
-): Promise<void> {
+async function applyExamples(runtime: Runtime, up: BringUp, examples: ExampleObjects): Promise<void> {
   const { stopping: signal } = up.terminal;
   const created = await Promise.all(
     up.fleet.describe().clusters.map(async (cluster) => {
       await using client = await clusterClient(runtime, cluster);
-      const outcomes = await createMissing(client, up.examples.byCluster.get(cluster.name) ?? [], { signal });
+      const outcomes = await createMissing(client, examples.byCluster.get(cluster.name) ?? [], { signal });
       return outcomes.filter((outcome) => outcome === "created").length;
     }),
   );
@@ -93,10 +91,7 @@ function hostChecks(dnsClient: DnsClient, examples: ExampleObjects, fleet: Fleet
   }));
 }
 
-async function checkApiServer(
-  runtime: Runtime,
-  cluster: Parameters<typeof clusterClient>[1],
-): Promise<ProbeResult> {
+async function checkApiServer(runtime: Runtime, cluster: FleetFileCluster): Promise<ProbeResult> {
   await using client = await clusterClient(runtime, cluster);
   return await probeApiServer(client);
 }

@@ -10,7 +10,6 @@ import {
   type ManifestFile,
 } from "./manifests.ts";
 
-/** The examples of a fleet. */
 export interface ExampleObjects {
   /** The objects of each cluster, by cluster name. */
   readonly byCluster: ReadonlyMap<string, readonly Manifest[]>;

@@ -20,7 +20,6 @@ export interface FleetOptions {
   readonly storage: StorageKind;
   /** Assigned to the clusters in rotation. */
   readonly datapaths: readonly Datapath[];
-  /** Whether to restart processes that exit. */
   readonly restart: boolean;
   /** The command's environment, from which operator settings are inherited. */
   readonly environment: Readonly<Record<string, string | undefined>>;
@@ -75,7 +74,7 @@ export class Fleet {
       [...this.#children.values()].map(async (child) => {
         const since = this.#runtime.clock.monotonicMs();
         await child.start();
-        this.#recordPid(child);
+        if (child.pid !== undefined) this.#pids.set(child.label, child.pid);
         const seconds = ((this.#runtime.clock.monotonicMs() - since) / 1000).toFixed(1);
         this.#options.progress(`  ${child.label.padEnd(7)} ready after ${seconds} s`);
       }),
@@ -179,10 +178,6 @@ export class Fleet {
         return;
       }
     }
-  }
-
-  #recordPid(child: SupervisedChild): void {
-    if (child.pid !== undefined) this.#pids.set(child.label, child.pid);
   }
 
   #write(): Promise<void> {

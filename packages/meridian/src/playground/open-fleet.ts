@@ -21,7 +21,6 @@ export async function openFleet(folder: string): Promise<FleetFile> {
   );
 }
 
-/** A client of a cluster's API server. */
 export async function clusterClient(runtime: Runtime, cluster: FleetFileCluster): Promise<KubeClient> {
   return clientFromKubeconfig(runtime, decodeText(await readFile(cluster.kubeconfig)));
 }
@@ -36,9 +35,6 @@ export async function operatorClient(
     decodeText(await readFile(cluster.kubeconfig)),
   );
   const settings = tls !== undefined && "current" in tls ? await tls.current() : tls;
-  const http = runtime.network.httpClient({
-    origin: cluster.operator,
-    ...(settings === undefined ? {} : { tls: settings }),
-  });
+  const http = runtime.network.httpClient({ origin: cluster.operator, tls: settings });
   return { http, token };
 }

@@ -54,7 +54,7 @@ export async function queryAddresses(
     type,
     servers: [server],
     deadlineMs: query.deadlineMs ?? deadlineMs,
-    ...(clientAddress === undefined ? {} : { clientAddress }),
+    clientAddress,
   });
   const records = verdict.state === "answered" ? verdict.records : [];
   return {
@@ -66,15 +66,11 @@ export async function queryAddresses(
   };
 }
 
-/** A short description of a query result. */
 export function describeVerdict(verdict: Verdict): string {
   switch (verdict.state) {
     case "answered":
-      return verdict.outcome === "nxdomain"
-        ? "no such name"
-        : verdict.outcome === "nodata"
-          ? "no records"
-          : verdict.outcome;
+      if (verdict.outcome === "nxdomain") return "no such name";
+      return verdict.outcome === "nodata" ? "no records" : verdict.outcome;
     case "refused":
       return verdict.rcode;
     case "unreachable":

@@ -11,7 +11,6 @@ export interface SupervisedChildOptions {
   readonly role: ChildRole;
   /** Receives standard output and standard error. It is rotated at each start if it exceeds 10 MiB. */
   readonly logPath: string;
-  /** Whether to restart the process when it exits. */
   readonly restart: boolean;
   readonly onChange: (change: ChildChange) => void;
 }

@@ -3,8 +3,7 @@ import { randomBytes } from "node:crypto";
 import { test } from "node:test";
 import { gzipSync } from "node:zlib";
 
-import { readBody } from "../network.ts";
-import type { HttpBody, HttpClientResponse } from "../network.ts";
+import { readBody, type HttpBody, type HttpClientResponse } from "../network.ts";
 import { gunzipped } from "./gunzipped-body.ts";
 
 const text: Buffer = Buffer.concat([Buffer.from("again and ".repeat(100_000)), randomBytes(200_000)]);

@@ -1,6 +1,5 @@
 import { once } from "node:events";
-import { createGunzip } from "node:zlib";
-import type { Gunzip } from "node:zlib";
+import { createGunzip, type Gunzip } from "node:zlib";
 
 import type { HttpBody, HttpClientResponse } from "../network.ts";
 import { networkFailure } from "./network-failure.ts";

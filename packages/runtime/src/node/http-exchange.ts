@@ -1,13 +1,11 @@
 import type { OutgoingHttpHeaders, ServerResponse } from "node:http";
-import type { Http2ServerResponse } from "node:http2";
-import { constants } from "node:http2";
+import { constants, type Http2ServerResponse } from "node:http2";
 
 import type { Logger } from "../logger.ts";
 import type { Endpoint } from "../endpoint.ts";
 import type { HttpHandler, HttpHeaders, HttpRequest, HttpResponse } from "../network.ts";
 import { NetworkError } from "../network.ts";
-import type { NodeRequest } from "./request-body.ts";
-import { readRequestBody } from "./request-body.ts";
+import { readRequestBody, type NodeRequest } from "./request-body.ts";
 
 export type NodeResponse = ServerResponse | Http2ServerResponse;
 

@@ -8,8 +8,7 @@ import type { HttpClientOptions, HttpClientRequest, HttpClientResponse, HttpHead
 import { NetworkError } from "../network.ts";
 import { networkFailure } from "./network-failure.ts";
 import { plainBytes } from "./bytes.ts";
-import type { HttpTransport } from "./http-transport.ts";
-import { isSafeMethod } from "./http-transport.ts";
+import { isSafeMethod, type HttpTransport } from "./http-transport.ts";
 import { connectTls, connectTunnel, hostAndPort, tlsOptions } from "./tls-dialing.ts";
 
 const connectTimeoutMs = 10_000;

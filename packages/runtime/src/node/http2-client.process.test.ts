@@ -8,8 +8,7 @@ import type {
   Settings,
 } from "node:http2";
 import { constants, createSecureServer } from "node:http2";
-import type { AddressInfo, Socket } from "node:net";
-import { connect, createServer } from "node:net";
+import { connect, createServer, type AddressInfo, type Socket } from "node:net";
 import { after, describe, it } from "node:test";
 
 import { collect, toText } from "../testdata/contracts/contract-subject.ts";

@@ -11,10 +11,8 @@ import type { HttpClientRequest, HttpClientResponse, HttpHeaders } from "../netw
 import { NetworkError } from "../network.ts";
 import { networkFailure } from "./network-failure.ts";
 import { plainBytes } from "./bytes.ts";
-import type { HttpTransport } from "./http-transport.ts";
-import { isSafeMethod } from "./http-transport.ts";
-import type { PingTimes } from "./session-ping.ts";
-import { watchSession } from "./session-ping.ts";
+import { isSafeMethod, type HttpTransport } from "./http-transport.ts";
+import { watchSession, type PingTimes } from "./session-ping.ts";
 
 /** Flow control windows, per stream and per connection. */
 const streamWindowBytes = 1024 * 1024;
@@ -32,7 +30,6 @@ const connectionHeaders: ReadonlySet<string> = new Set([
   "upgrade",
 ]);
 
-/** One HTTP/2 connection. */
 export class Http2Connection implements HttpTransport {
   /**
    * Resolves when the server's SETTINGS arrive, which is its first frame (RFC 9113 §3.4), and rejects if the connection

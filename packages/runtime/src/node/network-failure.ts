@@ -1,5 +1,4 @@
-import type { NetworkErrorCode } from "../network.ts";
-import { NetworkError } from "../network.ts";
+import { NetworkError, type NetworkErrorCode } from "../network.ts";
 
 interface Diagnosis {
   readonly code: NetworkErrorCode;

@@ -6,8 +6,7 @@ import { gunzipped } from "./gunzipped-body.ts";
 import { Http1Connections } from "./http1-client.ts";
 import { Http2Connection } from "./http2-client.ts";
 import { networkFailure } from "./network-failure.ts";
-import type { PingTimes } from "./session-ping.ts";
-import { defaultPingTimes } from "./session-ping.ts";
+import { defaultPingTimes, type PingTimes } from "./session-ping.ts";
 import { connectTls } from "./tls-dialing.ts";
 
 /** Total attempts for a request that is safe to retry on another connection. */

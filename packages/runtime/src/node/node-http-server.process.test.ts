@@ -11,8 +11,7 @@ import type { TlsServerIdentity } from "../tls-options.ts";
 import type { HttpClientOptions, HttpHandler, HttpServer, HttpServerOptions } from "../network.ts";
 import { NodeHttpClient } from "./node-http-client.ts";
 import { serveNodeHttp } from "./node-http-server.ts";
-import type { PemIdentity } from "./testdata/test-certificates.ts";
-import { createTestCertificates } from "./testdata/test-certificates.ts";
+import { createTestCertificates, type PemIdentity } from "./testdata/test-certificates.ts";
 
 const certificates = await createTestCertificates();
 

@@ -1,17 +1,14 @@
 import { createServer, type ServerOptions } from "node:http";
-import type { ServerHttp2Session } from "node:http2";
-import { createSecureServer } from "node:http2";
+import { createSecureServer, type ServerHttp2Session } from "node:http2";
 import type { Server, Socket } from "node:net";
 import { type SecureContextOptions, Server as TlsServer, TLSSocket } from "node:tls";
 
 import type { Logger } from "../logger.ts";
 import type { TlsServerIdentity } from "../tls-options.ts";
-import type { HttpRequest, HttpServer, HttpServerOptions } from "../network.ts";
-import { NetworkError } from "../network.ts";
+import { NetworkError, type HttpRequest, type HttpServer, type HttpServerOptions } from "../network.ts";
 import { clientCertificateOf } from "./client-certificate.ts";
-import type { NodeResponse } from "./http-exchange.ts";
+import { HttpExchange, type NodeResponse } from "./http-exchange.ts";
 import { HttpConnections } from "./http-connections.ts";
-import { HttpExchange } from "./http-exchange.ts";
 import { listenOn } from "./listening.ts";
 import { networkFailure } from "./network-failure.ts";
 import type { NodeRequest } from "./request-body.ts";
@@ -55,7 +52,6 @@ export async function serveNodeHttp(options: HttpServerOptions, log: Logger): Pr
   };
 }
 
-/** A server with its connections and open exchanges. */
 class NodeHttpServer {
   readonly server: Server;
   readonly #options: HttpServerOptions;

@@ -99,7 +99,6 @@ class NodeStreamConnection implements StreamConnection {
     raw.once("close", () => this.#close());
   }
 
-  /** Starts reading. */
   attach(sink: StreamSink): void {
     this.#sink = sink;
     if (this.#socket === this.#raw) this.#listen();

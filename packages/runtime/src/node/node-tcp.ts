@@ -4,8 +4,7 @@ import { connect as connectTls, TLSSocket, type ConnectionOptions } from "node:t
 import type { Logger } from "../logger.ts";
 import { formatEndpoint, type Endpoint } from "../endpoint.ts";
 import type { TlsClientOptions } from "../tls-options.ts";
-import type { TcpConnection, TcpListener } from "../network.ts";
-import { NetworkError } from "../network.ts";
+import { NetworkError, type TcpConnection, type TcpListener } from "../network.ts";
 import { listenOn } from "./listening.ts";
 import { networkFailure } from "./network-failure.ts";
 import { copyBytes, plainBytes } from "./bytes.ts";
@@ -15,7 +14,6 @@ const keepAliveMs = 30_000;
 /** Limit on the bytes buffered ahead of the reader. */
 const readAheadBytes = 64 * 1024;
 
-/** Accepts connections on a bound port. */
 export async function listenNodeTcp(options: {
   readonly address: string;
   readonly port: number;
@@ -47,7 +45,6 @@ export async function listenNodeTcp(options: {
   };
 }
 
-/** Connects to an address, with TLS if `tls` is set. */
 export async function connectNodeTcp(options: {
   readonly to: Endpoint;
   readonly from?: string | undefined;

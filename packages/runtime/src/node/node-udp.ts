@@ -14,7 +14,6 @@ const receiveBufferBytes = 4 * 1024 * 1024;
 const sendQueueBytesMax = 4 * 1024 * 1024;
 const datagramBytesMax = 65_535;
 
-/** Answers each datagram with one function. */
 export async function serveNodeUdp(options: UdpServerOptions, log: Logger): Promise<UdpServer> {
   const { answer, defer, onLost } = options;
   const socket = await bindSocket(options, log);
@@ -60,7 +59,6 @@ export async function serveNodeUdp(options: UdpServerOptions, log: Logger): Prom
   };
 }
 
-/** Binds a client socket. */
 export async function bindNodeUdp(options: {
   readonly address: string;
   readonly port: number;

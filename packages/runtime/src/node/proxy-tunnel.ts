@@ -1,7 +1,6 @@
 import { request as requestPlain } from "node:http";
 import { request as requestTls } from "node:https";
-import type { Socket } from "node:net";
-import { connect, isIP } from "node:net";
+import { connect, isIP, type Socket } from "node:net";
 import type { ConnectionOptions } from "node:tls";
 
 import { ipv4FromText, ipv6FromText } from "../ip-address.ts";

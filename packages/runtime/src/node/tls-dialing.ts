@@ -1,9 +1,7 @@
 import type { Socket } from "node:net";
-import type { ConnectionOptions, TLSSocket } from "node:tls";
-import { connect } from "node:tls";
+import { connect, type ConnectionOptions, type TLSSocket } from "node:tls";
 
-import type { HttpClientOptions } from "../network.ts";
-import { NetworkError } from "../network.ts";
+import { NetworkError, type HttpClientOptions } from "../network.ts";
 import { openTunnel } from "./proxy-tunnel.ts";
 import { tlsClientOptions } from "./tls-client-options.ts";
 

@@ -1,10 +1,8 @@
 import { formatEndpoint, type Endpoint } from "../endpoint.ts";
 import { NetworkError } from "../network.ts";
-import type { Boot } from "./boot.ts";
-import { never } from "./boot.ts";
+import { never, type Boot } from "./boot.ts";
 import type { Fabric } from "./fabric.ts";
-import type { Host } from "./host.ts";
-import { isLoopback } from "./host.ts";
+import { isLoopback, type Host } from "./host.ts";
 import { drawDelayMs } from "./links.ts";
 import { WireEnd } from "./wire.ts";
 

@@ -1,8 +1,6 @@
 import { formatEndpoint, type Endpoint } from "../endpoint.ts";
-import type { Host } from "./host.ts";
-import { isLoopback } from "./host.ts";
-import type { Links } from "./links.ts";
-import { drawDelayMs } from "./links.ts";
+import { isLoopback, type Host } from "./host.ts";
+import { drawDelayMs, type Links } from "./links.ts";
 import type { World } from "./world.ts";
 
 /** Timing of simulated TCP connections. The defaults match Linux. */

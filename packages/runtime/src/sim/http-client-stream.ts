@@ -1,8 +1,6 @@
-import type { HttpClientResponse } from "../network.ts";
-import { NetworkError } from "../network.ts";
+import { NetworkError, type HttpClientResponse } from "../network.ts";
 import type { Boot } from "./boot.ts";
-import type { StreamFrame } from "./http-frames.ts";
-import { streamWindowBytes } from "./http-frames.ts";
+import { streamWindowBytes, type StreamFrame } from "./http-frames.ts";
 
 interface StreamOptions {
   readonly signal: AbortSignal | undefined;

@@ -1,12 +1,10 @@
 import type { HttpClient, HttpClientOptions, HttpClientRequest, HttpClientResponse } from "../network.ts";
 import { NetworkError } from "../network.ts";
-import type { Boot } from "./boot.ts";
-import { never } from "./boot.ts";
+import { never, type Boot } from "./boot.ts";
 import { dial } from "./dialing.ts";
 import type { Fabric } from "./fabric.ts";
 import type { ConnectionEnd, Host } from "./host.ts";
-import type { ClientFrame, ServerFrame } from "./http-frames.ts";
-import { lowerCased } from "./http-frames.ts";
+import { lowerCased, type ClientFrame, type ServerFrame } from "./http-frames.ts";
 import { ClientStream } from "./http-client-stream.ts";
 
 const connectTimeoutMs = 10_000;

@@ -1,14 +1,11 @@
 import type { HttpHandler, HttpRequest, HttpResponse, HttpServer, HttpServerOptions } from "../network.ts";
 import { NetworkError } from "../network.ts";
 import type { Logger } from "../logger.ts";
-import type { Boot } from "./boot.ts";
-import { never } from "./boot.ts";
+import { never, type Boot } from "./boot.ts";
 import type { ConnectionEnd, ConnectionSink, Host } from "./host.ts";
 import { formatEndpoint } from "../endpoint.ts";
-import type { ClientFrame, ServerFrame } from "./http-frames.ts";
-import { lowerCased, streamWindowBytes } from "./http-frames.ts";
-import type { World } from "./world.ts";
-import { scheduleAfter } from "./world.ts";
+import { lowerCased, streamWindowBytes, type ClientFrame, type ServerFrame } from "./http-frames.ts";
+import { scheduleAfter, type World } from "./world.ts";
 
 /** Grace period for open exchanges during shutdown. */
 const closeGraceMs = 2_000;

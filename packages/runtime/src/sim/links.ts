@@ -60,7 +60,6 @@ export class Links {
   }
 }
 
-/** Draws the delay of one packet. */
 export function drawDelayMs(random: Prng, conditions: LinkConditions): number {
   return random.between(conditions.delayMs.min, conditions.delayMs.max);
 }

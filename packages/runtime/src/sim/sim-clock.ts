@@ -1,6 +1,5 @@
 import type { Clock } from "../clock.ts";
-import type { Boot } from "./boot.ts";
-import { never } from "./boot.ts";
+import { never, type Boot } from "./boot.ts";
 import type { World } from "./world.ts";
 
 /** How a node's clock deviates from simulation time. */

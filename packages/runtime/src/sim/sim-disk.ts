@@ -1,9 +1,7 @@
 import type { Disk, DiskLog, DiskLogOptions } from "../disk.ts";
-import type { Boot } from "./boot.ts";
-import { never } from "./boot.ts";
+import { never, type Boot } from "./boot.ts";
 import type { Platter } from "./platter.ts";
-import type { World } from "./world.ts";
-import { scheduleAfter } from "./world.ts";
+import { scheduleAfter, type World } from "./world.ts";
 
 /** The disk of one boot. Every operation takes virtual time, and operations on the same file are applied in order. */
 export class SimDisk implements Disk {

@@ -5,8 +5,7 @@ import { collect, toBytes, toText } from "../testdata/contracts/contract-subject
 import type { TcpConnection } from "../network.ts";
 import type { LinkConditions } from "./links.ts";
 import type { SimNode } from "./sim-node.ts";
-import type { SimulationOptions } from "./simulation.ts";
-import { Simulation } from "./simulation.ts";
+import { Simulation, type SimulationOptions } from "./simulation.ts";
 
 const serverEndpoint = { address: "10.0.0.1", port: 80 };
 

@@ -11,8 +11,7 @@ import type {
   UdpSocket,
 } from "../network.ts";
 import type { StreamServer, StreamServerOptions } from "../stream-server.ts";
-import type { Boot } from "./boot.ts";
-import { never } from "./boot.ts";
+import { never, type Boot } from "./boot.ts";
 import { dial } from "./dialing.ts";
 import type { Fabric } from "./fabric.ts";
 import type { Host } from "./host.ts";
@@ -22,7 +21,6 @@ import { serveSimStreams } from "./streams.ts";
 import { SimTcpConnection, listenSimTcp } from "./tcp.ts";
 import { bindSimUdp, serveSimUdp } from "./udp.ts";
 
-/** The network of one boot. */
 export class SimNetwork implements Network {
   readonly #fabric: Fabric;
   readonly #host: Host;

@@ -1,12 +1,9 @@
 import type { LogFields, Logger } from "../logger.ts";
 import type { Random } from "../random.ts";
-import type { TcpConditions } from "./fabric.ts";
-import { Fabric, defaultTcpConditions } from "./fabric.ts";
+import { Fabric, defaultTcpConditions, type TcpConditions } from "./fabric.ts";
 import { Host } from "./host.ts";
-import type { LinkConditions } from "./links.ts";
-import { Links, defaultLinkConditions } from "./links.ts";
-import type { DiskConditions } from "./platter.ts";
-import { Platter } from "./platter.ts";
+import { Links, defaultLinkConditions, type LinkConditions } from "./links.ts";
+import { Platter, type DiskConditions } from "./platter.ts";
 import { Prng } from "./prng.ts";
 import { SimNode } from "./sim-node.ts";
 import { TimerQueue } from "./timer-queue.ts";

@@ -1,13 +1,11 @@
 import { formatEndpoint, type Endpoint } from "../endpoint.ts";
-import type { NetworkErrorCode, TcpConnection, TcpListener } from "../network.ts";
-import { NetworkError } from "../network.ts";
+import { NetworkError, type NetworkErrorCode, type TcpConnection, type TcpListener } from "../network.ts";
 import type { ConnectionEnd, ConnectionSink, Host } from "./host.ts";
 import type { WireMessage } from "./wire-message.ts";
 
 /** How many bytes may be in flight or unread before `write` blocks. */
 const windowBytes = 256 * 1024;
 
-/** Accepts connections on a bound port. */
 export function listenSimTcp(
   host: Host,
   requested: Endpoint,

@@ -3,8 +3,7 @@ import { deferred, type UdpServer, type UdpServerOptions, type UdpSocket } from 
 import { ReusedClient } from "../reused-client.ts";
 import type { Boot } from "./boot.ts";
 import type { Fabric } from "./fabric.ts";
-import type { DatagramSink, Host } from "./host.ts";
-import { isWildcard } from "./host.ts";
+import { isWildcard, type DatagramSink, type Host } from "./host.ts";
 
 interface UdpContext {
   readonly fabric: Fabric;

@@ -1,5 +1,4 @@
-import { isAlias, isMap, isNode, isPair, isScalar, isSeq } from "yaml";
-import type { Document, Pair, Scalar } from "yaml";
+import { isAlias, isMap, isNode, isPair, isScalar, isSeq, type Document, type Pair, type Scalar } from "yaml";
 import { depthMax } from "./yaml-depth.ts";
 import { nonBreakingSpaceError, YamlError } from "./yaml-error.ts";
 import type { YamlEntry, YamlNode, YamlScalar } from "./yaml-node.ts";

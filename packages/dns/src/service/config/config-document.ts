@@ -62,7 +62,6 @@ export class ConfigValue {
     return this.#source.place(this.#path, this.#node.line);
   }
 
-  /** Reports an error at this value. */
   problem(message: string): undefined {
     this.#source.report(this.at, message);
     return undefined;

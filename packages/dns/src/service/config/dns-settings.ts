@@ -70,7 +70,6 @@ export interface KeyReference {
   readonly at: string;
 }
 
-/** A remote server, and the TSIG key to use with it. */
 export interface ServerSettings extends Endpoint {
   readonly key?: KeyReference | undefined;
 }
@@ -113,7 +112,6 @@ export interface SecondaryZoneSettings extends CommonZoneSettings {
 
 export type ZoneSettings = FileZoneSettings | SecondaryZoneSettings;
 
-/** How to verify a primary's TLS certificate. */
 export interface PrimaryTlsSettings {
   /** The name expected in the certificate. Default: the primary's address. */
   readonly serverName?: string | undefined;

@@ -65,7 +65,6 @@ function readGroup(value: ConfigValue, by: "weight" | "tag"): Group {
   };
 }
 
-/** The distinct records of all groups. */
 function allOf(groups: readonly Group[]): readonly string[] {
   return [...new Set(groups.flatMap(({ data }) => data))];
 }

@@ -16,7 +16,6 @@ const fileZoneKeys = ["file", "choices", "updates", "journal", "signing"] as con
 const secondaryZoneKeys = ["primaries", "copyFolder"] as const;
 type Fields = ReadonlyMap<string, ConfigValue>;
 
-/** The zones of a configuration file. */
 export function readZones(value: ConfigValue): readonly ZoneSettings[] {
   const items = value.items();
   if (items.length === 0) value.problem("is empty; list at least one zone");

@@ -24,7 +24,6 @@ export interface PreparedFileZone {
   readonly notify: readonly NotifyTarget[];
 }
 
-/** The validated settings of a secondary zone. */
 export interface PreparedSecondary {
   readonly settings: SecondaryZoneSettings;
   /** In lower case, without the trailing dot. */
@@ -48,11 +47,7 @@ export function prepareSecondary(
   const primaries = settings.primaries.map(({ tls, ...server }): Primary => {
     if (tls === undefined) return withKey(server, credentials);
     const caPem = tls.ca && credentials.cas.get(tls.ca.path);
-    const { serverName } = tls;
-    return {
-      ...withKey(server, credentials),
-      tls: { ...(serverName === undefined ? {} : { serverName }), ...(caPem === undefined ? {} : { caPem }) },
-    };
+    return { ...withKey(server, credentials), tls: { serverName: tls.serverName, caPem } };
   });
   try {
     const origin = foldNameText(settings.origin);
@@ -63,7 +58,6 @@ export function prepareSecondary(
   }
 }
 
-/** Resolves the TSIG key of each server. */
 export function serversOf(
   servers: readonly ServerSettings[],
   credentials: DnsCredentials,
@@ -76,10 +70,7 @@ export function transferPolicyOf(prepared: readonly PreparedZone[]): TransferPol
   return new TransferPolicy(
     prepared.map((zone): AccessRule => ({
       zone: originOf(zone),
-      allow: zone.settings.transfers.map(({ key, clients }) => ({
-        ...(key === undefined ? {} : { key: key.name }),
-        ...(clients === undefined ? {} : { clients }),
-      })),
+      allow: zone.settings.transfers.map(({ key, clients }) => ({ key: key?.name, clients })),
     })),
   );
 }
@@ -89,6 +80,5 @@ export function updateRulesOf({ updates }: FileZoneSettings): readonly UpdateRul
 }
 
 function withKey({ address, port, key }: ServerSettings, { keys }: DnsCredentials): NotifyTarget {
-  const found = key && keys.get(foldNameText(key.name));
-  return { address, port, ...(found === undefined ? {} : { key: found }) };
+  return { address, port, key: key && keys.get(foldNameText(key.name)) };
 }

@@ -1,4 +1,3 @@
-import { stat } from "node:fs/promises";
 import { messageOf, type Runtime } from "@meridian/runtime";
 import {
   foldNameText,
@@ -12,6 +11,7 @@ import {
   type ZoneFileResult,
 } from "../../index.ts";
 import type { FileZoneSettings } from "../config/dns-settings.ts";
+import { watchedFile } from "../node/watched-file.ts";
 import { unreadable } from "../read-credentials.ts";
 import { ZoneFiles } from "./zone-files.ts";
 
@@ -22,13 +22,10 @@ export interface ReadZone {
 }
 
 /** A string that changes whenever the file may have changed; `undefined` if the file cannot be accessed. */
-export async function stampOf(path: string): Promise<string | undefined> {
-  try {
-    const { ino, size, mtimeMs, ctimeMs } = await stat(path);
-    return [ino, size, mtimeMs, ctimeMs].join(" ");
-  } catch {
-    return undefined;
-  }
+export function stampOf(path: string): Promise<string | undefined> {
+  return watchedFile(path)
+    .stamp()
+    .catch(() => undefined);
 }
 
 /** Reads a zone file in chunks, so that the whole text is never in memory. */
@@ -39,10 +36,7 @@ export async function readZoneFile(
   problems: string[],
 ): Promise<ReadZone | undefined> {
   const { file, origin, choices, hashSeed } = settings;
-  const reader = new ZoneFileReader({
-    ...(origin === undefined ? {} : { origin }),
-    ...(hashSeed === undefined ? {} : { hashSeed }),
-  });
+  const reader = new ZoneFileReader({ origin, hashSeed });
   const files = new ZoneFiles({ clock, log }, file.path);
   // Take the stamp first, so that a file that changes while it is read is read again at the next reload.
   const stamp = (await stampOf(file.path)) ?? "";

@@ -325,7 +325,7 @@ export class ServedZones implements AsyncDisposable {
       client,
       transfers,
       hashSeed: authority.hashSeed,
-      ...(copyFolder === undefined ? {} : { copyFolder: diskPath(copyFolder) }),
+      copyFolder: copyFolder === undefined ? undefined : diskPath(copyFolder),
     });
     const served: ServedZone = { prepared, zone: secondary.zone, secondary };
     authority.setZone(secondary.zone);
@@ -357,7 +357,6 @@ export class ServedZones implements AsyncDisposable {
   }
 }
 
-/** The journals of the newly read zones. */
 function* journalsOf(prepared: readonly PreparedZone[]): Generator<{
   readonly zone: Zone;
   readonly settings: FileZoneSettings;

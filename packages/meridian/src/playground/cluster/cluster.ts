@@ -6,6 +6,7 @@ import {
   ClosingStack,
   formatEndpoint,
   type Endpoint,
+  type HttpHandler,
   type HttpServer,
   type Runtime,
   type TlsServerIdentity,
@@ -110,14 +111,14 @@ function serve(
   options: ClusterOptions,
   served: {
     readonly at: Endpoint;
-    readonly handler: Parameters<Runtime["network"]["serveHttp"]>[0]["handler"];
+    readonly handler: HttpHandler;
   },
 ): Promise<HttpServer> {
   return runtime.network.serveHttp({
     ...served.at,
     handler: served.handler,
     bodyBytesMax: requestBodyBytesMax,
-    ...(options.tls === undefined ? {} : { tls: options.tls.server }),
+    tls: options.tls?.server,
   });
 }
 

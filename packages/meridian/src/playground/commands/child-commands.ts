@@ -5,7 +5,6 @@ import type { ChildRole } from "../child-protocol.ts";
 
 const child = { details: [], options: [], internal: true, run: (): Promise<number> => runChild(startRole) };
 
-/** A child process of `meridian up` that runs one cluster. */
 export const clusterCommand: Command = {
   ...child,
   words: ["cluster"],

@@ -16,7 +16,6 @@ const pollMs = 2;
 const pauseMs = 2_000;
 const application = { namespace: "demo", name: "failover" };
 
-/** `meridian demo failover`: fails an application in the primary cluster, restores it, and times each DNS server. */
 export const demoFailoverCommand: Command = {
   words: ["demo", "failover"],
   positionals: [],

@@ -8,7 +8,6 @@ import { dataArgument, dataFolder, dataOption } from "./data-option.ts";
 const timeoutMs = 20_000;
 const pollMs = 50;
 
-/** `meridian down`: stops the playground from another terminal. */
 export const downCommand: Command = {
   words: ["down"],
   positionals: [],

@@ -21,7 +21,6 @@ const deadlineMs = 3_000;
 
 type AddressType = ServedAnswer["type"];
 
-/** `meridian explain`: how each cluster answers for a host, and why, from live data. */
 export const explainCommand: Command = {
   words: ["explain"],
   positionals: ["HOST"],
@@ -109,14 +108,9 @@ async function explainCluster(
   const [fromOperator, ...answers] = await Promise.all([
     fetchExplanation(runtime, cluster, query.host),
     ...types.map(async (type): Promise<ServedAnswer> => {
-      const about = { server: cluster.dns, name: query.host, type, clientAddress: client };
-      const { verdict, addresses } = await queryAddresses(query.dnsClient, about);
-      return {
-        type,
-        said: describeVerdict(verdict),
-        addresses,
-        client,
-      };
+      const question = { server: cluster.dns, name: query.host, type, clientAddress: client };
+      const { verdict, addresses } = await queryAddresses(query.dnsClient, question);
+      return { type, said: describeVerdict(verdict), addresses, client };
     }),
   ]);
   return { name: cluster.name, geoTag: cluster.geoTag, ...fromOperator, answers };

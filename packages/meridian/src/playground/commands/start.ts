@@ -2,7 +2,6 @@ import { commandGroups, type Command } from "../../cli/command.ts";
 import { openFleet } from "../open-fleet.ts";
 import { dataFolder, dataOption } from "./data-option.ts";
 
-/** `meridian start`: restarts the processes that exited under `up --no-restart`. */
 export const startCommand: Command = {
   words: ["start"],
   positionals: [],

@@ -18,7 +18,6 @@ interface ServerStatus {
   readonly apiServer?: ProbeResult & { readonly at: string };
 }
 
-/** `meridian status`: reports whether each playground server is ready. */
 export const statusCommand: Command = {
   words: ["status"],
   positionals: [],

@@ -56,10 +56,10 @@ async function nextCommands(terminal: Terminal, report: UpReport): Promise<reado
   const [dig, kubectl] = await Promise.all(
     ["dig", "kubectl"].map((program) => findProgram(program, terminal.environment["PATH"])),
   );
-  const asked = report.examples ? `${host} +short` : `${playgroundZone.name} SOA`;
+  const query = report.examples ? `${host} +short` : `${playgroundZone.name} SOA`;
   const kubeconfig = shortPath(first.kubeconfigPath);
   const candidates = [
-    ...(dig === true ? [`dig @${first.dns.address} -p ${first.dns.port} ${asked}`] : []),
+    ...(dig === true ? [`dig @${first.dns.address} -p ${first.dns.port} ${query}`] : []),
     ...(kubectl === true
       ? [`kubectl --kubeconfig ${kubeconfig} get gslb,dnsendpoints,zonedelegations -A`]
       : []),

@@ -17,7 +17,6 @@ import { dataOption } from "./data-option.ts";
 import { parseUpOptions, type UpOptions } from "./up-options.ts";
 import { upReport } from "./up-report.ts";
 
-/** `meridian up`: starts the playground and supervises it until stopped. */
 export const upCommand: Command = {
   words: ["up"],
   positionals: [],

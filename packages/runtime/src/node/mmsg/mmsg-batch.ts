@@ -1,5 +1,4 @@
-import type { AnswerDatagram, DatagramClient } from "../../network.ts";
-import { deferred } from "../../network.ts";
+import { deferred, type AnswerDatagram, type DatagramClient } from "../../network.ts";
 import { ReusedClient } from "../../reused-client.ts";
 import { BatchMemory } from "./batch-memory.ts";
 import { libcError, loadLibc, type Libc } from "./libc.ts";

@@ -1,8 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
-import type { ContractSubject } from "./contract-subject.ts";
-import { Latch } from "./contract-subject.ts";
+import { Latch, type ContractSubject } from "./contract-subject.ts";
 
 /** Contract tests for every `Clock`. */
 export function describeClock(subject: ContractSubject): void {

@@ -1,8 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
-import type { ContractSubject } from "./contract-subject.ts";
-import { pattern, toBytes, toText } from "./contract-subject.ts";
+import { pattern, toBytes, toText, type ContractSubject } from "./contract-subject.ts";
 
 /** Contract tests for every `Disk`, without crashes. */
 export function describeDisk(subject: ContractSubject): void {

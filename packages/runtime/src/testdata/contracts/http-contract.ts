@@ -166,7 +166,7 @@ export function describeHttp(subject: ContractSubject, variant: HttpVariant): vo
             take: (text: string) => void,
             signal?: AbortSignal,
           ): Promise<void> => {
-            const response = await client.request({ method: "GET", target, ...(signal && { signal }) });
+            const response = await client.request({ method: "GET", target, signal });
             await readBody(response.body, (chunk) => take(toText(chunk)));
           };
           let text = "";
@@ -257,9 +257,9 @@ export function describeHttp(subject: ContractSubject, variant: HttpVariant): vo
       return withServer(handler, async ({ client }) => {
         const abort = new AbortController();
         const reason = new Error("too slow");
-        const asked = client.request({ method: "GET", target: "/", signal: abort.signal });
+        const requested = client.request({ method: "GET", target: "/", signal: abort.signal });
         void came.opened.then(() => abort.abort(reason));
-        await assert.rejects(asked, reason);
+        await assert.rejects(requested, reason);
         await gone.opened;
         await assert.rejects(
           client.request({ method: "GET", target: "/", signal: AbortSignal.abort(reason) }),
@@ -438,7 +438,7 @@ function openClient({ client }: ContractNodes, variant: HttpVariant, { local }: 
   const tls = variant.clientTls;
   return client.network.httpClient({
     origin: `${scheme}://${local.address}:${local.port}`,
-    ...(tls === undefined ? {} : { tls }),
+    tls,
   });
 }
 

@@ -4,8 +4,7 @@ import { describe, it } from "node:test";
 import type { Endpoint } from "../../endpoint.ts";
 import { deferred, type AnswerDatagram } from "../../network.ts";
 import type { Runtime } from "../../runtime.ts";
-import type { ContractSubject } from "./contract-subject.ts";
-import { Latch, roundTrip, pattern, toBytes, toText } from "./contract-subject.ts";
+import { Latch, roundTrip, pattern, toBytes, toText, type ContractSubject } from "./contract-subject.ts";
 
 // oxlint-disable-next-line max-params -- AnswerDatagram has five, so that a datagram costs no object
 const echo: AnswerDatagram = (input, offset, length, _client, output) => {
@@ -20,14 +19,14 @@ export function describeUdp(subject: ContractSubject): void {
   describe(`UDP on ${subject.name}`, () => {
     it("answers a datagram from the address that it was sent to", () =>
       on(async ({ server, client, serverAddress, clientAddress }) => {
-        const asked: Endpoint[] = [];
+        const requested: Endpoint[] = [];
         await using udp = await server.network.serveUdp({
           address: serverAddress,
           port: 0,
           answer(...args) {
             const { address, port, transport } = args[3];
             assert.equal(transport, "udp");
-            asked.push({ address, port });
+            requested.push({ address, port });
             return echo(...args);
           },
         });
@@ -40,12 +39,12 @@ export function describeUdp(subject: ContractSubject): void {
         });
         assert.equal(datagram, "hello");
         assert.deepEqual(from, udp.local);
-        assert.deepEqual(asked, [local]);
+        assert.deepEqual(requested, [local]);
       }));
 
     it("passes deferred messages to the defer handler and sends its late reply", () =>
       on(async ({ server, client, serverAddress, clientAddress }) => {
-        const asked: Endpoint[] = [];
+        const requested: Endpoint[] = [];
         await using udp = await server.network.serveUdp({
           address: serverAddress,
           port: 0,
@@ -53,7 +52,7 @@ export function describeUdp(subject: ContractSubject): void {
           defer(message, from, reply) {
             const octets = [...from.octets.subarray(0, from.octetCount)];
             void server.clock.sleep(20).then(() => {
-              asked.push({ address: from.address, port: from.port });
+              requested.push({ address: from.address, port: from.port });
               assert.equal(octets.join("."), clientAddress);
               const octetsOfReply = toBytes(`${toText(message)}, later`);
               reply(octetsOfReply);
@@ -68,7 +67,7 @@ export function describeUdp(subject: ContractSubject): void {
         });
         assert.equal(datagram, "hello, later");
         assert.deepEqual(from, udp.local);
-        assert.deepEqual(asked, [local]);
+        assert.deepEqual(requested, [local]);
       }));
 
     it("sends nothing if the response is empty", () =>
@@ -132,8 +131,8 @@ export function describeUdp(subject: ContractSubject): void {
 
     it("rejects an address that the node does not have", () =>
       on(async ({ server }) => {
-        const asked = { address: "192.0.2.250", port: 0 };
-        await assert.rejects(server.network.serveUdp({ ...asked, answer: echo }), {
+        const requested = { address: "192.0.2.250", port: 0 };
+        await assert.rejects(server.network.serveUdp({ ...requested, answer: echo }), {
           name: "NetworkError",
           code: "AddressNotAvailable",
         });
