@@ -4,7 +4,6 @@ import type { Gslb } from "../resources/gslb.ts";
 import { isMigrated } from "../resources/legacy-gslb.ts";
 import type { OptionalInformer } from "./optional-informer.ts";
 
-/** The informers for both API groups. */
 export interface GslbGroups {
   readonly canonical: Pick<Informer<Gslb>, "lister" | "addHandler">;
   readonly legacy: Pick<OptionalInformer<Gslb>, "get" | "list" | "addHandler" | "state">;

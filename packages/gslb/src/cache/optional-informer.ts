@@ -21,7 +21,6 @@ import type { TaskScope } from "../tasks/task-scope.ts";
 export interface OptionalInformerOptions {
   readonly client: CollectionClient;
   readonly tasks: TaskScope;
-  /** Called when `state` changes. */
   readonly onState: () => void;
 }
 
@@ -66,7 +65,6 @@ export class OptionalInformer<T extends KubeObject = KubeObject> {
     return this.#current?.informer.lister.get(key);
   }
 
-  /** All objects, or those of one namespace. */
   list(namespace?: string): readonly T[] {
     return this.#current?.informer.lister.list(namespace) ?? [];
   }

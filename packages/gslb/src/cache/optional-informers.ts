@@ -29,14 +29,6 @@ export interface ObjectPair {
 /**
  * Informers for kinds whose CRD may be installed or removed while the operator runs, and for core kinds that few Gslbs
  * need. An informer starts when it is first requested, and watches the most preferred version that is served.
- *
- *     const informers = new OptionalInformers(runtime, { client, tasks });
- *     const routes = informers.of(httpRouteObjects);
- *     routes.addHandler({ onDelete: (route) => enqueue(route) });
- *     informers.onState((kind) => enqueueAllOf(kind));
- *     informers.start();
- *     await informers.settled();
- *     routes.state; // { is: "absent" } until the Gateway API is installed
  */
 export class OptionalInformers {
   readonly #runtime: InformerRuntime;
@@ -110,7 +102,6 @@ export class OptionalInformers {
     return informer;
   }
 
-  /** Calls the listener whenever a kind's informer changes state. */
   onState(listener: (kind: ObjectKind) => void): void {
     this.#listeners.push(listener);
   }
@@ -120,7 +111,6 @@ export class OptionalInformers {
     this.#watchers.push(watcher);
   }
 
-  /** Starts watching CRDs. */
   start(): void {
     this.#options.tasks.start("informer for customresourcedefinitions", (signal) => this.#crds.run(signal));
     void this.#crds.synced.then(() => {

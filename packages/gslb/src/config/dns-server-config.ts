@@ -21,7 +21,6 @@ export interface DnsServerConfig {
   readonly shutdownDelaySeconds: number;
 }
 
-/** Reads the variables that configure the DNS server. */
 export function parseDnsServerConfig(reader: EnvironmentReader): DnsServerConfig {
   // YAML 1.1 parsers, Helm's among them, turn an unquoted `off` into `false`.
   const isUnlimited = parseChoice(reader.text("MERIDIAN_RATE_LIMIT"), ["off", "false", "no"]) !== undefined;

@@ -15,7 +15,6 @@ export interface GeoConfig {
   readonly trusted: readonly GeoNetwork[] | undefined;
 }
 
-/** Reads the `MERIDIAN_GEOIP_` variables. */
 export function parseGeoConfig(reader: EnvironmentReader): GeoConfig {
   const fields = reader.list("MERIDIAN_GEOIP_FIELDS", "country.iso_code,continent.code");
   for (const field of fields.filter((each) => !/^[^.\s]+(\.[^.\s]+)*$/.test(each)))

@@ -32,10 +32,7 @@ export function isUnconnectable(address: string): boolean {
   return isIpv6(address) && /^(::$|ff[0-9a-f]{2}:)/.test(canonicalIpv6(address));
 }
 
-/**
- * Whether a known address must be kept: the lookup of its family failed, and it is not among the `reported` (reported)
- * addresses.
- */
+/** Whether a known address must be kept: the lookup of its family failed, and it is not in `reported`. */
 export function isAddressUnconfirmed(
   address: string,
   {

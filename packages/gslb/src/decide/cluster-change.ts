@@ -10,13 +10,10 @@ export interface ClusterChange {
   readonly from: readonly string[];
   readonly to: readonly string[];
   readonly cause: ChangeCause;
-  /** A human-readable explanation. */
   readonly why: string;
 }
 
-/**
- * Lists the hosts whose answers come from different clusters than before. New, undecided and held hosts are skipped.
- */
+/** The hosts that are now answered from different clusters. New, undecided and held hosts are skipped. */
 export function clusterChanges(before: GslbPlan | undefined, after: GslbPlan): readonly ClusterChange[] {
   const changes: ClusterChange[] = [];
   const previous = new Map(before?.hosts.map((host) => [host.host, host]));

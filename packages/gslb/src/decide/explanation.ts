@@ -44,9 +44,7 @@ export interface Explanation {
     readonly picked: readonly string[];
     readonly targets: FamilyTargets;
     readonly reasons: readonly Reason[];
-    /**
-     * True while the stored answer is served instead of the decision: from startup until every peer has been queried.
-     */
+    /** True while the stored answer is served instead: from startup until every peer has been queried. */
     readonly held: boolean;
     /** When the decision was made. */
     readonly at: string;

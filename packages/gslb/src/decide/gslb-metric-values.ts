@@ -23,7 +23,6 @@ export interface GslbMetricValues {
   readonly endpoints: ReadonlyMap<string, number>;
 }
 
-/** Computes a Gslb's metric values from its latest plan. */
 export function gslbMetricValues(
   plan: Pick<GslbPlan, "status" | "hosts" | "policy" | "records">,
   self: string,

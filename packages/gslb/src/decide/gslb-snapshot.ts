@@ -147,9 +147,7 @@ export interface GslbSnapshot {
   readonly backend: (service: ServiceRef) => BackendState;
   /** Returns this cluster's view of each peer's targets for a host, for both families. */
   readonly views: (host: string) => readonly PeerView[];
-  /**
-   * The records of the Gslb's DNSEndpoint as last planned, or as stored after a restart. `undefined` if it has none.
-   */
+  /** The DNSEndpoint's records as last planned, or as stored after a restart. `undefined` if there is none. */
   readonly stored: readonly DnsEndpointRecord[] | undefined;
   /** Set if the DNSEndpoint cannot be written because another owner controls it. */
   readonly endpointProblem?: EndpointProblem;

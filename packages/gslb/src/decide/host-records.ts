@@ -137,7 +137,6 @@ function withoutTargets(
   });
 }
 
-/** Whether any of the records has a target. */
 export function haveTargets(records: readonly DnsEndpointRecord[]): boolean {
   return records.some((record) => (record.targets ?? []).length > 0);
 }

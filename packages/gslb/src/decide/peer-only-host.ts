@@ -10,7 +10,6 @@ export interface PeerOnlyHostSnapshot {
   readonly host: string;
   /** The policy that peers publish for the host, if any. */
   readonly policy: PublishedPolicy | undefined;
-  /** This cluster's geo tag. */
   readonly geoTag: string;
   /** This cluster's view of each peer's targets, for both families. */
   readonly views: readonly PeerView[];

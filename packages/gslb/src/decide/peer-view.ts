@@ -27,10 +27,7 @@ export interface PeerView {
   readonly unreachableSince?: number;
   /** Whether the peer has a Gslb for the host. Absent if the peer does not report this, like k8gb. */
   readonly carried?: boolean;
-  /**
-   * The last result in human-readable form: `2 addresses`, `NXDOMAIN`, `SERVFAIL from 192.0.2.1:53`, `no reply in 2000
-   * ms`.
-   */
+  /** The last result in human-readable form, such as `NXDOMAIN` or `SERVFAIL from 192.0.2.1:53`. */
   readonly verdict: string;
 }
 
@@ -105,9 +102,7 @@ export function usableTargets(view: PeerView): readonly string[] {
   }
 }
 
-/**
- * When an unreachable peer's targets expire, in wall-clock milliseconds, or `undefined` if there are none to expire.
- */
+/** When an unreachable peer's targets expire, in wall-clock milliseconds. `undefined` if none will. */
 export function expiresAt(view: PeerView, thresholdSeconds: number): number | undefined {
   if (view.state !== "unreachable" || view.targets.length === 0) return undefined;
   return (view.unreachableSince ?? 0) + thresholdSeconds * 1000;

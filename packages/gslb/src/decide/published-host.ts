@@ -89,9 +89,7 @@ export function publishedPolicyText(policy: PublishedPolicy | undefined): string
   return parts.map((part) => `"${part}"`).join(" ");
 }
 
-/**
- * Parses the output of `publishedPolicyText`. Returns `undefined` if the version or the strategy is missing or unknown.
- */
+/** The inverse of `publishedPolicyText`. `undefined` if the version or strategy is missing or unknown. */
 export function parsePublishedPolicy(data: string, ttlSeconds: number): PublishedPolicy | undefined {
   const parts = stringsOf(data);
   const values = (key: string): readonly string[] =>

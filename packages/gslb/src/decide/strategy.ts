@@ -100,7 +100,6 @@ export function answeredTargets(decision: Decision): FamilyTargets {
 
 interface Candidate {
   readonly geoTag: string;
-  /** Whether the cluster is eligible to be picked. */
   readonly serves: boolean;
   readonly targets: FamilyTargets;
   readonly rule: ReasonRule;

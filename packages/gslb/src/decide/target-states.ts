@@ -24,7 +24,6 @@ export const targetStates: readonly TargetState[] = [
   "unknown",
 ];
 
-/** One cluster's state for one host and address family. */
 export interface ClusterTargets {
   readonly geoTag: string;
   readonly family: AddressFamily;

@@ -18,7 +18,6 @@ export const configuredZoneAnnotation = "meridian/configured-zone";
 export interface ConfiguredZonesOptions {
   readonly client: Pick<KubeClient, "create" | "update">;
   readonly zones: readonly ConfiguredZone[];
-  /** Lists the existing ZoneDelegations. */
   readonly present: () => readonly ZoneDelegation[];
   readonly log: Logger;
   readonly signal: AbortSignal;

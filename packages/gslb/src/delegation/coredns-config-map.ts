@@ -9,7 +9,6 @@ import type { TaskScope } from "../tasks/task-scope.ts";
 export interface CoreDnsConfigMapOptions {
   readonly client: CollectionClient & Pick<KubeClient, "get" | "create" | "update">;
   readonly namespace: string;
-  /** The zones that are currently served. */
   readonly zones: () => readonly string[];
 }
 

@@ -27,7 +27,6 @@ export function delegatedText(pairs: readonly ZonePair[]): string | undefined {
   return texts.length === 0 ? undefined : [...new Set(texts)].join(";");
 }
 
-/** Whether two pairs name the same zone and parent. */
 export function samePair(a: ZonePair, b: ZonePair): boolean {
   return delegatedText([a]) === delegatedText([b]);
 }

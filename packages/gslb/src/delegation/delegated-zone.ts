@@ -22,9 +22,7 @@ export interface DelegatedZoneFacts extends FoundFleet {
   readonly isNameServerShared: boolean;
 }
 
-/**
- * Builds the delegation for a provider to write or withdraw: this cluster's server and every peer that has an address.
- */
+/** The delegation to write or withdraw: this cluster's server and every peer that has an address. */
 export function delegatedZone(pair: ZonePair, facts: DelegatedZoneFacts): DelegatedZone {
   const { config, own, entries, peerGeoTags, isNameServerShared } = facts;
   const nameOf = (tag: string): string => canonicalName(nameServerName(pair, tag, config.nameServerPrefix));

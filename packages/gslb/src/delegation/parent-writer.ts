@@ -38,10 +38,7 @@ export class ParentWriter {
   readonly #options: ParentWriterOptions;
   readonly #withdrawal: ZoneWithdrawal | undefined;
   readonly #clock: Pick<Clock, "monotonicMs">;
-  /**
-   * A read that starts before this time cannot confirm a write. Shared by all zones, which costs at most one extra
-   * read.
-   */
+  /** A read that starts before this time cannot confirm a write. Shared by all zones, which costs at most one read. */
   #settledAtMs = -Infinity;
 
   constructor(clock: Pick<Clock, "monotonicMs">, options: ParentWriterOptions) {

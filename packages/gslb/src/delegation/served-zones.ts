@@ -23,7 +23,6 @@ interface Served {
 interface ServedZonesEvents {
   /** A zone was added, or its settings may have changed. */
   serve: [zone: ServedZone];
-  /** A zone is no longer served. */
   remove: [zone: string];
   /** A zone's NS set may have changed. */
   nameServers: [zone: string, names: readonly string[]];

@@ -94,7 +94,6 @@ export class ZoneDelegationController {
     return this.#options.served.zones;
   }
 
-  /** Enqueues every ZoneDelegation. */
   enqueueAll(): void {
     for (const zone of this.#options.cache.zones.lister.list())
       this.controller.enqueue(objectKey(zone.metadata));
@@ -122,10 +121,7 @@ export class ZoneDelegationController {
     return undefined;
   }
 
-  /**
-   * Keeps serving the earlier zones of an object that became invalid, even after a restart, since they are still
-   * delegated.
-   */
+  /** Keeps serving an invalid object's earlier zones, even after a restart, since they are still delegated. */
   #serveDelegated(zone: ZoneDelegation): void {
     const { served } = this.#options;
     const { name = "" } = zone.metadata;

@@ -111,7 +111,6 @@ export class ZoneDelegationWriter {
     return true;
   }
 
-  /** Drops the cached status of a deleted object. */
   forget(name: string): void {
     this.#written.forget(name);
   }

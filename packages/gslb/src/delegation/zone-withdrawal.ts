@@ -5,7 +5,6 @@ import type { DelegatedZone, DelegationProvider } from "./providers/delegation-p
 import type { FleetLookup } from "./discovery/fleet-lookup.ts";
 import type { ParentDelegation } from "./discovery/parent-delegation.ts";
 
-/** The state of a withdrawal. */
 export type WithdrawalStep =
   | { readonly state: "done" }
   /** Retry after `afterMs`, and keep serving the zone until then. */
@@ -91,7 +90,7 @@ export class ZoneWithdrawal {
   }
 
   /**
-   * Resets a zone that is delegated again. Completed withdrawals are kept for a while, as finalizer removal may be
+   * Resets a zone that is delegated again. Finished withdrawals are otherwise kept, as finalizer removal may be
    * retried.
    */
   forget(zone: ZonePair): void {
@@ -106,10 +105,7 @@ export class ZoneWithdrawal {
   }
 }
 
-/**
- * A status message if the parent still delegates here or may do so; `undefined` if not, or if it was unreachable too
- * long.
- */
+/** A status message if the parent may still delegate here; `undefined` if not, or if it was unreachable too long. */
 function stillDelegatesMessage(
   seen: ParentDelegation,
   ownNameServer: string,

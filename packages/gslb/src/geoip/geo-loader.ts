@@ -18,7 +18,6 @@ import type { GeoAvailability } from "../decide/geo-availability.ts";
 export interface GeoLoaderOptions {
   readonly config: GeoConfig;
   readonly client: CollectionClient;
-  /** The namespace of the geo map ConfigMap. */
   readonly namespace: string;
   readonly authority: Pick<Authority, "setGeo">;
   readonly openFile?: ((path: string) => WatchedFile) | undefined;
@@ -26,7 +25,6 @@ export interface GeoLoaderOptions {
   readonly lastGood?: LastGoodGeo | undefined;
 }
 
-/** The ConfigMap key that holds the geo map. */
 const mapKey = "geo.yaml";
 /** How long the initial load waits for the ConfigMap informer to sync. */
 const syncTimeoutMs = 5000;
@@ -109,7 +107,6 @@ export class GeoLoader extends EventEmitter<GeoLoaderEvents> {
     return typeof network !== "string" && this.#selector.isLocated({ ...network, at: 0 });
   }
 
-  /** The state of the sources, for metrics and diagnostics. */
   get status(): GeoStatus {
     return this.#source.status;
   }
@@ -119,7 +116,6 @@ export class GeoLoader extends EventEmitter<GeoLoaderEvents> {
     return this.#source.lastGood;
   }
 
-  /** Watches the sources until the signal aborts. */
   async run(signal: AbortSignal): Promise<void> {
     const informing = this.#configMaps?.run(signal);
     // If the API server denies the request or does not respond, load the other sources without the ConfigMap.

@@ -20,7 +20,6 @@ import { gslbType } from "../resources/resource-types.ts";
 /** The same default as in k8gb. */
 const defaultTtlSeconds = 30;
 
-/** The result of parsing an Ingress's annotations. */
 export type AnnotatedIngress =
   | { readonly result: "nothing" }
   /** Has only the fields that come from annotations. All other fields of the Gslb belong to the user. */

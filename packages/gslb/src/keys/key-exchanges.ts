@@ -44,12 +44,10 @@ export class KeyExchanges {
     };
   }
 
-  /** Selects the peer key from all configured TSIG keys. */
   setKeys(keys: readonly TsigKey[]): void {
     this.#key = peerKey(keys);
   }
 
-  /** Runs a round every polling interval until the signal aborts. */
   async run(signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
       await this.round(signal);

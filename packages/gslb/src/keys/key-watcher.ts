@@ -63,7 +63,6 @@ export class KeyWatcher extends EventEmitter<KeyWatcherEvents> {
     this.synced = synced;
   }
 
-  /** Watches the Secrets until the signal aborts. */
   async run(signal: AbortSignal): Promise<void> {
     await this.#secrets.run(signal);
   }

@@ -43,13 +43,11 @@ export class SignedZones {
     this.#reconcile(origin);
   }
 
-  /** Replaces the signing keys of all zones. */
   setKeys(keys: ReadonlyMap<string, readonly SigningKey[]>): void {
     this.#keys = keys;
     for (const origin of [...this.#zones.keys()]) this.#reconcile(origin);
   }
 
-  /** The zones that are signed now. */
   get signed(): ReadonlyMap<string, ZoneKeys> {
     return this.#signed;
   }
@@ -59,7 +57,6 @@ export class SignedZones {
     return this.#keys.get(origin) ?? [];
   }
 
-  /** Stops signing. */
   close(): void {
     for (const origin of [...this.#zones.keys()]) this.removeZone(origin);
   }

@@ -13,7 +13,6 @@ export interface Signing {
   readonly keyExchanges?: KeyExchanges;
 }
 
-/** Builds the DNSSEC parts and subscribes them to the keys. */
 export function assembleSigning(
   runtime: Runtime,
   {

@@ -1,6 +1,5 @@
 import type { EventNote } from "@meridian/controller";
 
-/** The input of `decideMigration`. */
 export interface MigrationFacts {
   /** `namespace/name` */
   readonly key: string;

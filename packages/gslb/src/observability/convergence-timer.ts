@@ -22,7 +22,6 @@ export class ConvergenceTimer {
     this.#clock = clock;
   }
 
-  /** Receives each measurement. */
   set listener(listener: (cause: ConvergenceCause, seconds: number) => void) {
     this.#listener = listener;
   }

@@ -2,7 +2,6 @@ import type { Logger } from "@meridian/runtime";
 import { canonicalName } from "../decide/dns-name.ts";
 import type { DelegationProvider } from "../delegation/providers/delegation-provider.ts";
 
-/** Counters for the delegation of one zone. */
 export interface DelegationCounts {
   readonly zone: string;
   readonly provider: string;

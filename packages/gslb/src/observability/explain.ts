@@ -11,7 +11,6 @@ import { answeredTargets } from "../decide/strategy.ts";
 import type { LatestPlan } from "../reconcile/gslb-controller.ts";
 import type { PeerSession } from "../peers/peer-session.ts";
 
-/** The operator state from which an explanation is built. */
 export interface ExplainFacts {
   readonly host: string;
   readonly geoTag: string;
@@ -140,10 +139,7 @@ function hostPart(plan: HostPlan, latest: LatestPlan): Pick<Explanation, "health
   };
 }
 
-/**
- * Checks the planned records, which can lack the local targets if the spec is invalid or the DNSEndpoint has another
- * owner.
- */
+/** The planned records can lack the local targets if the spec is invalid or the DNSEndpoint has another owner. */
 function isPublished(
   { host, zone }: HostPlan,
   { plan: { records = [], recordRefusals } }: LatestPlan,

@@ -4,10 +4,7 @@ import { clusterChanges } from "../decide/cluster-change.ts";
 import type { GslbPlan } from "../decide/plan-gslb.ts";
 import { answeredTargets } from "../decide/strategy.ts";
 
-/**
- * Logs Gslb decisions with k8gb's messages, which users search for. Only changes are logged, so a stable system logs
- * nothing.
- */
+/** Logs Gslb decisions with k8gb's messages, which users search for. Only changes are logged. */
 export class GslbLog {
   readonly #log: Logger;
   readonly #geoTag: string;

@@ -22,7 +22,6 @@ export interface GslbCounts {
   readonly changes: Map<ClusterChange["cause"], number>;
 }
 
-/** Counts the reconciles, errors and cluster changes of each existing Gslb. */
 export class GslbCounters implements GslbObserver {
   readonly #counts = new Map<string, GslbCounts>();
 

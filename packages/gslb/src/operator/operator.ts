@@ -33,9 +33,7 @@ export interface Operator {
   lastGoodGeo(): LastGoodGeo;
   /** Why the operator is unhealthy and should be restarted, or `undefined` if it is healthy. */
   readonly problem: string | undefined;
-  /**
-   * Flushes pending writes, for two seconds at most, and resolves when all tasks have stopped. Published zones remain.
-   */
+  /** Flushes pending writes for up to two seconds, then stops all tasks. Published zones remain. */
   stop(): Promise<void>;
 }
 

@@ -233,9 +233,7 @@ function ignoreForbidden(error: unknown): void {
   if (!isForbidden(error)) throw error;
 }
 
-/**
- * Retries with exponential backoff until the attempt succeeds or the signal aborts. The API server may still be down.
- */
+/** Retries with exponential backoff until success or abort, because the API server may still be down. */
 async function retry(runtime: Runtime, signal: AbortSignal, attempt: () => Promise<void>): Promise<void> {
   for (let failures = 0; ; failures += 1) {
     try {

@@ -30,7 +30,6 @@ interface Round {
   readonly abort: ChildAbort;
 }
 
-/** The A and AAAA queries for one host. */
 interface HostQuery {
   /** Whether the peer is responsive, judged by the A query alone because some peers never answer AAAA. */
   readonly isResponsive: Promise<boolean>;
@@ -58,7 +57,6 @@ export interface HostPollerOptions extends PeerTimeouts {
   readonly onRecovered: () => void;
 }
 
-/** The outcome of the query for one host and address family. */
 export interface HostAnswer {
   readonly host: string;
   readonly family: AddressFamily;
@@ -146,7 +144,6 @@ export class HostPoller {
     });
   }
 
-  /** Cancels the current round. */
   stop(): void {
     this.#round?.abort.end();
     this.#round = undefined;

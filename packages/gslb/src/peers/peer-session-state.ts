@@ -88,7 +88,6 @@ export const noAddressReason = "the address of its DNS server is unknown";
 
 const undecided: FetchState = { mode: "undecided", areHostsFailed: false };
 
-/** The state of a new session. */
 export const initialPeerSessionState: PeerSessionState = {
   reachability: unknownReachability,
   fetch: undecided,
@@ -100,7 +99,6 @@ export const initialPeerSessionState: PeerSessionState = {
   polledSerial: undefined,
 };
 
-/** Returns the next state and the effects to perform. Pure. */
 export function peerSessionStep(state: PeerSessionState, input: PeerSessionInput): PeerSessionStep {
   switch (input.seen) {
     case "servers":

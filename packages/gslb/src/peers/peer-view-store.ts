@@ -9,7 +9,6 @@ import { zoneObjectName } from "../decide/zone-names.ts";
 /** Persists the peers' last known targets across operator restarts. */
 export interface PeerViewStore {
   get(key: StoreKey): PeerMemoryEntry | undefined;
-  /** Deletes the entries of every host for which `isKept` returns false. */
   retain(isKept: (host: string) => boolean): void;
   /** Sets an entry, or deletes it if `undefined`. Changes are written asynchronously. */
   set(key: StoreKey, entry: PeerMemoryEntry | undefined): void;

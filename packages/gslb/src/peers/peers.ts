@@ -17,7 +17,6 @@ export interface PeersOptions extends PeerTimeouts {
   readonly requiresAuthentication?: boolean;
   readonly views: PeerViews;
   readonly tasks: TaskScope;
-  /** This cluster's geo tag. */
   readonly geoTag: string;
   readonly peerGeoTags: readonly string[];
   readonly nameServerPrefix: string;

@@ -9,16 +9,13 @@ export type Reachability =
   | { readonly status: "reachable"; readonly sinceMs: number; readonly lastResponseMs: number }
   | { readonly status: "unreachable"; readonly sinceMs: number; readonly lastResponseMs: number | undefined };
 
-/** The outcome of an attempt to contact the peer. */
 export interface ReachabilityInput {
   readonly seen: "response" | "failure";
   readonly atMs: number;
 }
 
-/** The reachability of a peer that has not been queried yet. */
 export const unknownReachability: Reachability = { status: "unknown" };
 
-/** Returns the next reachability. Pure. */
 export function reachabilityStep(current: Reachability, { seen, atMs }: ReachabilityInput): Reachability {
   switch (seen) {
     case "response": {

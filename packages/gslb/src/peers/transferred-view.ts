@@ -8,7 +8,6 @@ import {
   type PublishedPolicy,
 } from "../decide/published-host.ts";
 
-/** A peer's records for one host. */
 interface HostRecords {
   readonly A: readonly string[];
   readonly AAAA: readonly string[];
@@ -17,7 +16,6 @@ interface HostRecords {
   readonly ttl?: number;
 }
 
-/** What a transfer changed in the view. */
 export interface ViewChange {
   /** The hosts whose records changed. */
   readonly hosts: ReadonlySet<string>;
@@ -60,7 +58,6 @@ export class TransferredView {
     return this.#hosts.get(host)?.[family] ?? [];
   }
 
-  /** The peer's declared hosts. */
   hosts(): IterableIterator<string> {
     return this.#hosts.keys();
   }

@@ -26,7 +26,6 @@ export interface ViewTransferOptions extends PeerTimeouts {
   readonly onFailureChange: (failure: string | undefined) => void;
 }
 
-/** The result of a serial check. */
 export type ViewCheck =
   /** The peer authenticated with TSIG and the transferred view is usable. */
   | {
@@ -46,7 +45,6 @@ export type ViewCheck =
       readonly isAuthenticated: boolean;
       readonly server: Endpoint | undefined;
     }
-  /** The peer did not respond. */
   | { readonly kind: "unreachable"; readonly verdict: string };
 
 /** The servers to send the SOA query to, in order of preference. */

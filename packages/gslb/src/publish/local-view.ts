@@ -69,14 +69,11 @@ export class LocalView {
     this.#digest.set(owner, sets);
   }
 
-  /** Publishes the pending changes. */
   touch(): void {
     this.#changed.wake();
   }
 
-  /**
-   * Sends a peer a NOTIFY with the current serial. Does nothing before the first publication, which notifies all peers.
-   */
+  /** Sends a peer a NOTIFY. Does nothing before the first publication, which notifies all peers. */
   notifyPeer({ servers, key }: NotifiedPeer): void {
     const soa = this.#zone?.soa;
     if (soa === undefined || servers.length === 0) return;

@@ -12,9 +12,7 @@ export interface MergedRecords {
   readonly labels: Readonly<Record<string, string>>;
 }
 
-/**
- * Converts records to a DNS record set. Targets that are invalid for the type are left out and returned as `refused`.
- */
+/** Builds a DNS record set. Targets that are invalid for the type are returned as `refused` instead. */
 export function toRecordSet(
   input: MergedRecords,
   modes: AnswerModes,

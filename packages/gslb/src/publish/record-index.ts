@@ -284,9 +284,7 @@ function claimProblem(claim: Claim, winners: ReadonlyMap<string, Claim>): string
     : `${claim.name} ${claim.type} conflicts with the ${cname.type} record in the older DNSEndpoint ${cname.key}: a CNAME cannot coexist with other records; remove one of them`;
 }
 
-/**
- * Finds another object's addresses of the other family, if either object is a Gslb's. A host is balanced as a whole.
- */
+/** Another object's addresses of the other family, if either is a Gslb's. A host is balanced as a whole. */
 function otherAddresses(claim: Claim, winners: ReadonlyMap<string, Claim>): Claim | undefined {
   if (claim.type !== "A" && claim.type !== "AAAA") return undefined;
   const other = winners.get(claim.type === "A" ? "AAAA" : "A");

@@ -14,7 +14,6 @@ export class RecordProblems extends EventEmitter<RecordProblemsEvents> {
   /** The keys that have an entry for each name. */
   readonly #byName = new Map<string, readonly string[]>();
 
-  /** Replaces the problems of one name. */
   set(name: string, problems: readonly EndpointProblem[]): void {
     const messages = new Map(problems.map(({ key, message }) => [key, message]));
     const changed = [...new Set([...(this.#byName.get(name) ?? []), ...messages.keys()])].filter(

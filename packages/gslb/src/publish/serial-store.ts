@@ -9,7 +9,6 @@ export interface StoredSerial {
   readonly digest: string;
 }
 
-/** The result of claiming a serial for some content. */
 export type ClaimedSerial =
   | (StoredSerial & { readonly kind: "claimed" })
   /** Another replica has stored newer content than this replica has. */

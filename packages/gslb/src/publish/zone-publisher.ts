@@ -58,13 +58,11 @@ interface PublishedZone {
   readonly policies: Map<string, RecordSet>;
 }
 
-/** The new record sets of a name. */
 interface NameChange {
   readonly sets: readonly RecordSet[];
   readonly declared?: { readonly policyText: string; readonly ttl: number } | undefined;
 }
 
-/** A zone to serve, with its parent and its negative TTL. */
 export interface ServedZone extends ZonePair {
   readonly negativeTtlSeconds: number;
 }
@@ -118,7 +116,6 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
     if (this.#isOpen) this.#openZone(published);
   }
 
-  /** Replaces a zone's apex NS records. */
   setNameServers(loadBalancedZone: string, names: readonly string[]): void {
     this.#zones.get(canonicalName(loadBalancedZone))?.zone.setNameServers(names);
   }
@@ -173,12 +170,10 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
     for (const { view } of this.#zones.values()) view.withhold(isWithheld);
   }
 
-  /** Sends a NOTIFY for the local view to one peer. */
   notifyPeer({ zone, notifyServers: servers, notifyKey: key }: PeerSession): void {
     if (this.#options.notify) this.#zones.get(zone)?.view.notifyPeer({ servers, key });
   }
 
-  /** The zone that a host is in. */
   zoneOf(host: string): Zone | undefined {
     const origin = zoneOf(host, this.#zones.keys());
     return origin === undefined ? undefined : this.#zones.get(origin)?.zone;

@@ -111,12 +111,10 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
     });
   }
 
-  /** Runs the controller and its writers until the signal aborts. */
   async run(signal: AbortSignal): Promise<void> {
     await Promise.all([this, this.#writer, this.#ingresses].map(({ controller }) => controller.run(signal)));
   }
 
-  /** The latest plan of each existing Gslb. */
   get plans(): ReadonlyMap<string, LatestPlan> {
     return this.#plans;
   }

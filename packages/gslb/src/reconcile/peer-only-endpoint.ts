@@ -15,7 +15,6 @@ export interface StoredPeerOnlyHost {
   readonly records: readonly DnsEndpointRecord[];
 }
 
-/** Builds a DNSEndpoint for peer-only hosts of one zone. */
 export function peerOnlyEndpoint(
   ref: { readonly namespace?: string; readonly name: string },
   zone: string,

@@ -100,7 +100,6 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
     });
   }
 
-  /** Enqueues every shard's DNSEndpoint. */
   enqueueAll(): void {
     for (const key of this.#shards.keys()) this.controller.enqueue(key);
   }
@@ -174,10 +173,7 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
     for (const zone of new Set([...zones, ...this.#options.zones()])) this.touchZone(zone);
   }
 
-  /**
-   * Called when a peer's view of a host changes. Planning is deferred to a microtask, so several changes share one
-   * plan.
-   */
+  /** Called when a peer's view of a host changes. Changes are planned together in a microtask. */
   touchHost(host: string): void {
     if (!this.#hosts.has(host)) return;
     this.#dirtyHosts.add(host);
@@ -203,10 +199,7 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
       for (const { dnsName = "" } of records) this.#handOver(canonicalName(dnsName));
   }
 
-  /**
-   * The planned records of a peer-only DNSEndpoint, stored or not: `none` if it is empty, `undefined` for other
-   * objects.
-   */
+  /** The planned records of a peer-only DNSEndpoint, stored or not: `none` if empty, `undefined` for other objects. */
   read(key: string): IndexedEndpoint | "none" | undefined {
     const stored = this.#options.endpoints.get(key);
     if (!isPeerOnlyEndpoint(stored) && !this.#shards.has(key)) return undefined;

@@ -45,9 +45,7 @@ export class ReferenceIndex {
   readonly #byService = new Map<string, Set<string>>();
   readonly #byObject = new Map<string, Set<string>>();
   readonly #byKind = new Map<string, Set<string>>();
-  /**
-   * Keyed by kind and namespace (empty for all namespaces), then by selector text, since many Gslbs share a selector.
-   */
+  /** By kind and namespace (empty for all), then by selector text, since many Gslbs share a selector. */
   readonly #bySelection = new Map<string, Map<string, SelectorUsers>>();
 
   set(key: string, reads: RecordedReads, services: readonly ServiceRef[]): void {

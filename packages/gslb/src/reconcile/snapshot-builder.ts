@@ -34,7 +34,6 @@ export interface SnapshotSources {
   readonly geo?: () => GeoAvailability | undefined;
 }
 
-/** A Gslb and the result of resolving its reference. */
 export interface ResolvedGslb {
   readonly gslb: Gslb;
   readonly resolved: ResolvedReference;

@@ -17,7 +17,6 @@ import type { ObjectPair } from "../cache/optional-informers.ts";
 import { sameRelevantFields } from "./relevant-fields.ts";
 import type { ZoneDelegationController } from "../delegation/zone-delegation-controller.ts";
 
-/** The components that informer events are routed to. */
 export interface TriggerTargets {
   readonly tasks: TaskScope;
   readonly cache: ClusterCache;

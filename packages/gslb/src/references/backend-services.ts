@@ -27,23 +27,19 @@ export class BackendServices {
   /** Many hosts can share one backend object. */
   readonly #checked = new Map<Backend, CheckedBackend>();
 
-  /** @param assumesHealthy whether unverifiable backends count as healthy */
   constructor(reads: RecordedReads, { assumesHealthy }: { readonly assumesHealthy: boolean }) {
     this.#reads = reads;
     this.#assumesHealthy = assumesHealthy;
   }
 
-  /** The problems of all backends seen so far. */
   get problems(): readonly ReferenceProblem[] {
     return [...this.#missingPorts].map((message) => ({ reason: "PortNotFound", message }));
   }
 
-  /** The notes on all backends seen so far. */
   get notes(): readonly string[] {
     return [...this.#notes];
   }
 
-  /** Resolves the backends of one host. */
   of(backends: readonly Backend[]): HostBackends {
     const services = new Map<string, ServiceRef>();
     const unverifiable = new Set<string>();

@@ -23,7 +23,6 @@ export interface ServiceBackend extends ServiceRef {
   readonly otherwise?: string | undefined;
 }
 
-/** A redirect by the proxy itself. */
 export const redirect: readonly Backend[] = [{ is: "response" }];
 /** A rule whose requests all fail. */
 export const failure: readonly Backend[] = [{ is: "failure" }];
@@ -34,9 +33,7 @@ export function fixedResponse(status: number): readonly Backend[] {
   return status < 400 ? [{ is: "response" }] : [];
 }
 
-/**
- * Whether a path or path pattern is for ACME HTTP-01 challenges. A solver is ready even while the application is down.
- */
+/** Whether a path or pattern is for ACME HTTP-01 challenges. A solver is ready even if the application is down. */
 export function isAcmeChallenge(path: string | undefined): boolean {
   return /^\^?\/\\?\.well-known\/acme-challenge(?![\w-])/.test(path ?? "");
 }

@@ -35,7 +35,6 @@ export function servicesWithAnyLabel(
   return reads.exposedServices(labelKeys(labels));
 }
 
-/** The addresses and ports of the proxy behind an Ingress or a Gateway. */
 export interface ProxyAddresses {
   readonly gateway?: string;
   readonly addresses: readonly LoadBalancerIngress[];

@@ -3,10 +3,8 @@ import type { ReferenceFailure } from "../decide/gslb-snapshot.ts";
 import { kindName, type ObjectKind } from "../resources/object-kind.ts";
 import type { CacheState, RecordedReads } from "./reference-source.ts";
 
-/** The result of looking up an object. */
 export type Found<T> = { readonly is: "found"; readonly object: T } | NotFound;
 
-/** Why an object was not found. */
 export type NotFound =
   /** The informer cache for the kind has not synced yet. */
   { readonly is: "pending" } | { readonly is: "missing"; readonly why: ReferenceFailure };

@@ -27,7 +27,6 @@ export interface ReferenceSource {
   slicesOf(serviceKey: string): readonly EndpointSlice[];
   /** The Services that have this key among their `exposedServiceKeys`. */
   exposedServices(indexKey: string): readonly Service[];
-  /** All objects, or those of one namespace. */
   list<T extends KubeObject>(kind: ObjectKind<T>, namespace?: string): readonly T[];
 }
 
@@ -36,17 +35,13 @@ export function objectDependency(kind: ObjectKind, key: string): string {
   return `${kindName(kind)} ${key}`;
 }
 
-/**
- * What a reader depends on in a Service's EndpointSlices: the nodes of ready endpoints, or only whether there are any.
- */
+/** What a reader needs of EndpointSlices: the nodes of ready endpoints, or only whether there are any. */
 export type SlicePart = "nodes" | "readiness";
 
-/** The dependency key for a Service's EndpointSlices. */
 export function slicesDependency(serviceKey: string, part: SlicePart): string {
   return `slices ${serviceKey} ${part}`;
 }
 
-/** The dependency key for an entry in the index of exposed Services. */
 export function exposedServicesDependency(indexKey: string): string {
   return `exposed ${indexKey}`;
 }
@@ -81,7 +76,6 @@ export class RecordedReads {
     return this.#selections;
   }
 
-  /** The names of all kinds that were read. */
   get kinds(): Iterable<string> {
     return this.#kinds.keys();
   }

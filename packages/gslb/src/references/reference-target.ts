@@ -5,7 +5,6 @@ import { ingressKind } from "./kinds/ingress/ingress-kind.ts";
 import type { ReferenceKind } from "./kinds/reference-kind.ts";
 import { referenceKindOf, supportedText } from "./kinds/reference-kinds.ts";
 
-/** Which object a Gslb refers to. */
 export type ReferenceTarget =
   /** The Ingress created from `spec.ingress`, which has the Gslb's name. */
   | { readonly by: "embedded"; readonly kind: ReferenceKind; readonly key: string }

@@ -1,7 +1,6 @@
 import type { PublicationLease } from "@meridian/dns";
 import type { Clock, Logger } from "@meridian/runtime";
 
-/** The progress of the operator's work queue. */
 export interface WorkProgress {
   /** How many reconciles have finished, including failed ones. */
   readonly ended: number;
@@ -55,9 +54,7 @@ export class OperatorLease {
     this.#options = options;
   }
 
-  /**
-   * Wraps a task that the operator depends on. If it exits before its signal aborts, the lease is no longer renewed.
-   */
+  /** Wraps an essential task. If it exits before its signal aborts, the lease is no longer renewed. */
   vital(name: string, task: (signal: AbortSignal) => Promise<void>): (signal: AbortSignal) => Promise<void> {
     return async (signal) => {
       try {

@@ -5,17 +5,14 @@ export const generatorAnnotation: Readonly<Record<string, string>> = {
   "controller-gen.kubebuilder.io/version": "v0.21.0",
 };
 
-/** A string field. */
 export function text(description: string): StructuralSchema {
   return { type: "string", description };
 }
 
-/** A list of strings. */
 export function texts(description: string): StructuralSchema {
   return { type: "array", description, items: { type: "string" } };
 }
 
-/** A map from string to string. */
 export function textMap(description: string): StructuralSchema {
   return { type: "object", description, additionalProperties: { type: "string" } };
 }
@@ -27,7 +24,6 @@ export const objectFields: Readonly<Record<string, StructuralSchema>> = {
   metadata: { type: "object" },
 };
 
-/** `status.observedGeneration` */
 export const observedGeneration: StructuralSchema = {
   type: "integer",
   format: "int64",

@@ -21,7 +21,6 @@ export interface GslbWriterOptions extends GslbClientOptions, WritingObservers {
   readonly onRejectionChange: (key: string) => void;
 }
 
-/** A plan, the Gslb that it was made from, and the span of that reconcile. */
 export interface PlannedGslb {
   readonly gslb: Gslb;
   readonly plan: GslbPlan;

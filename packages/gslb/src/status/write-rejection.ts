@@ -3,9 +3,7 @@ import { isStatusError, type StatusFailure } from "@meridian/kube";
 /** Status codes that a retry does not fix: bad request, forbidden, too large and invalid. */
 const rejectionCodes: readonly number[] = [400, 403, 413, 422];
 
-/**
- * Retry interval for a rejected write. Someone has to fix the cause first, possibly in an object that is not watched.
- */
+/** Retry interval for a rejected write. The cause must be fixed first, possibly in an unwatched object. */
 export const rejectedRetryMs = 60_000;
 
 /** Whether the API server rejected a write in a way that an immediate retry will not fix. */

@@ -14,9 +14,7 @@ interface PrunedStatus<S> {
 export class WrittenStatuses<S> {
   readonly #pruned = new Map<string, PrunedStatus<S>>();
 
-  /**
-   * Returns the full status that was last written if the object still has its pruned form, and otherwise the object's.
-   */
+  /** The full status last written if the object still has its pruned form, and otherwise the object's. */
   of(key: string, { metadata, status }: KubeObject & { readonly status?: S }): S | undefined {
     const pruned = this.#pruned.get(key);
     const isCurrent = pruned !== undefined && pruned.uid === metadata.uid && deepEqual(pruned.stored, status);

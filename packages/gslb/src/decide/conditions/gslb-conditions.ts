@@ -10,7 +10,6 @@ import type { HostPlan, RefusedHost } from "../host-plan.ts";
 /** Messages are truncated: a list of thousands of hosts is unreadable, and Events have a size limit. */
 const messageLengthMax = 900;
 
-/** The inputs from which a Gslb's conditions are derived. */
 export interface ConditionFacts {
   readonly snapshot: GslbSnapshot;
   readonly policy: ParsedPolicy;
@@ -210,10 +209,7 @@ export function missingGslbGraceEnd({
   return isMissing && isYoung ? untilMs : undefined;
 }
 
-/**
- * A peer without the Gslb still answers for its hosts, with other clusters' targets. That may be intended, but is
- * reported.
- */
+/** A peer without the Gslb answers with other clusters' targets. That may be intended, but is reported. */
 function peersCarry(facts: ConditionFacts): ConditionOutcome | undefined {
   const { hosts } = facts;
   const reported = hosts.flatMap(({ host, views }) =>

@@ -6,7 +6,6 @@ export type DelegationOutcome =
   /** `isUnsettled`: another cluster may still overwrite the delegation. */
   | { readonly kind: "delegated"; readonly message: string; readonly isUnsettled: boolean }
   | { readonly kind: "ownAddressUnknown" | "withdrawing"; readonly message: string }
-  /** The provider failed. */
   | { readonly kind: "failed"; readonly message: string }
   /** The delegation is maintained manually. `isDelegated`: the parent zone lists this cluster's name server. */
   | {
@@ -15,7 +14,6 @@ export type DelegationOutcome =
       readonly zone: ZonePair & { readonly ownNameServer: string };
     };
 
-/** The inputs from which an accepted ZoneDelegation's conditions are derived. */
 export interface ZoneFacts {
   readonly delegation: DelegationOutcome;
   /** Names of peer name servers that have no known address. */

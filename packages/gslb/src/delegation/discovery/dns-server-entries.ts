@@ -2,7 +2,6 @@ import { isAddressUnconfirmed, type AddressFamily } from "../../decide/address-f
 import { canonicalName } from "../../decide/dns-name.ts";
 import type { DnsServerEntry } from "../../resources/zone-delegation.ts";
 
-/** The result of looking up one cluster's DNS server. */
 export type ServerLookup =
   /** The lookup succeeded. `addresses` is empty if the name has no address records. */
   | {
@@ -44,7 +43,6 @@ export function sameEntries(a: readonly DnsServerEntry[], b: readonly DnsServerE
   return a.length === b.length && texts(a) === texts(b);
 }
 
-/** The addresses of one name server. */
 export function addressesOf(name: string, entries: readonly DnsServerEntry[]): readonly string[] {
   return entries
     .filter((entry) => canonicalName(entry.name) === canonicalName(name))

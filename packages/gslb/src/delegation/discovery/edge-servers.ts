@@ -49,7 +49,6 @@ export class EdgeServers {
     await Promise.all(this.#names.map((name) => this.#lookUp(name, signal)));
   }
 
-  /** Resolves the names periodically until the signal aborts. */
   async run(signal: AbortSignal): Promise<void> {
     if (this.#names.length === 0 || this.#options.resolveHost === undefined) return;
     while (!signal.aborted) {

@@ -44,7 +44,6 @@ export class FleetLookup {
     return nameServerName(zone, geoTag, this.#options.config.nameServerPrefix);
   }
 
-  /** Queries the parent zone for the current delegation. */
   delegation(zone: ZonePair, signal: AbortSignal): Promise<ParentDelegation> {
     const { dnsClient, edgeServers, config } = this.#options;
     return lookUpDelegation(zone, {

@@ -6,13 +6,11 @@ import { knownAddresses, type AddressLookupState } from "../../references/addres
 /** The `AddressCache` key for this cluster's DNS server. It has no slash, so it cannot collide with a Gslb's key. */
 export const ownAddressKey = "own DNS server";
 
-/** The settings that determine the external addresses of this cluster's DNS server. */
 export type OwnAddressConfig = Pick<
   OperatorConfig,
   "dnsAddresses" | "exposedAddresses" | "dnsServiceType" | "podNamespace"
 >;
 
-/** The cluster objects from which those addresses can be derived. */
 export interface OwnAddressSources {
   readonly services: (namespace: string) => readonly Service[];
   readonly ingresses: () => readonly Ingress[];

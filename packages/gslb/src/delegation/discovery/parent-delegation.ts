@@ -5,13 +5,11 @@ import { canonicalName } from "../../decide/dns-name.ts";
 import type { ZonePair } from "../../decide/zone-names.ts";
 import { lookUpAddresses } from "../../references/addresses/address-cache.ts";
 
-/** The delegation in the parent zone, or the reason why the lookup failed. */
 export type ParentDelegation =
   | {
       readonly state: "known";
       /** Canonical and sorted; empty if the zone is not delegated. */
       readonly nameServers: readonly string[];
-      /** The TTL of the NS records. */
       readonly ttlSeconds: number;
       /** The glue records in the response, by name. */
       readonly glue: ReadonlyMap<string, FamilyTargets>;

@@ -8,7 +8,6 @@ export interface UnknownPeersOptions {
   readonly members: Pick<ZoneMembers, "addReported" | "candidates" | "of">;
   /** Returns the zone and its parent, if the zone is served. */
   readonly pair: (zone: string) => ZonePair | undefined;
-  /** Starts peer discovery for a zone. */
   readonly discover: (zone: string) => void;
 }
 

@@ -15,9 +15,7 @@ export interface ZoneMembersOptions {
 const maxReported = 16;
 /** A reported cluster is dropped after this many unsuccessful lookups. A real one announces itself again. */
 const maxLookups = 3;
-/**
- * Reported clusters may join only while a zone has fewer peers than this. Those in the parent's delegation always may.
- */
+/** Reported clusters may join only while a zone has fewer peers than this. Delegated ones always may. */
 const maxPeers = 32;
 
 interface ZoneMembersEvents {
@@ -80,7 +78,6 @@ export class ZoneMembers extends EventEmitter<ZoneMembersEvents> {
     return Math.max(0, maxPeers - this.of(zone).length);
   }
 
-  /** Sets the name servers in the parent's delegation. */
   setDelegated(zone: ZonePair, nameServers: Iterable<string>): void {
     if (this.areDynamic)
       this.#delegated.set(canonicalName(zone.loadBalancedZone), new Set(this.#tagsOf(zone, nameServers)));

@@ -10,7 +10,6 @@ import { Rfc2136Provider } from "./rfc2136/rfc2136-provider.ts";
 import type { UpdateKeys } from "./rfc2136/update-keys.ts";
 import { WapiClient, type WapiCall, type WapiClientOptions } from "./infoblox/wapi-client.ts";
 
-/** The dependencies of all providers. */
 export interface ProviderParts {
   readonly config: Pick<
     OperatorConfig,
@@ -23,9 +22,7 @@ export interface ProviderParts {
   readonly runtime: Pick<Runtime, "clock" | "network" | "log">;
   readonly openFile?: ((path: string) => WatchedFile) | undefined;
   readonly proxyFor?: WapiClientOptions["proxyFor"] | undefined;
-  /** Called after each request to an Infoblox grid. */
   readonly onWapiCall?: (call: WapiCall) => void;
-  /** The TSIG keys for updates of parent zones. */
   readonly updateKeys: UpdateKeys;
 }
 

@@ -64,7 +64,6 @@ export class AddressCache extends EventEmitter<AddressCacheEvents> {
     return result;
   }
 
-  /** Removes all subscriptions of a key. */
   forget(key: string): void {
     this.#release(key, new Set());
   }
@@ -128,9 +127,7 @@ export async function lookUpAddresses(
   return merged({ state: "pending" }, await queryAddresses(name, options));
 }
 
-/**
- * Merges new answers with the previous state. A family whose query failed keeps its addresses and never becomes empty.
- */
+/** Merges new answers into the previous state. A family whose query failed keeps its addresses. */
 function merged(
   before: AddressLookupState,
   { A, AAAA }: AddressAnswers,

@@ -11,7 +11,6 @@ export interface AddressLookupOptions {
   readonly signal: AbortSignal;
 }
 
-/** The results of a name's A and AAAA queries. */
 export interface AddressAnswers {
   readonly A: FamilyAnswer;
   readonly AAAA: FamilyAnswer;
@@ -19,7 +18,6 @@ export interface AddressAnswers {
   readonly ttlSeconds: number;
 }
 
-/** The addresses of one family, or why the query failed. */
 export type FamilyAnswer = { readonly addresses: readonly string[] } | { readonly verdict: string };
 
 /** Queries the edge DNS servers for a name's A and AAAA records, following CNAMEs. An empty answer is not a failure. */

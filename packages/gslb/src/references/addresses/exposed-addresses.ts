@@ -14,7 +14,6 @@ import { exposedAddressesAnnotation, exposedHostnamesAnnotation } from "../../re
 import type { Gslb } from "../../resources/gslb.ts";
 import type { ObjectAddresses } from "../kinds/reference-kind.ts";
 
-/** The state of a host name's address lookup. */
 export type AddressLookupState =
   | { readonly state: "pending" }
   /** The last good answer of each family, even if later lookups failed. */
@@ -114,7 +113,6 @@ function givenAddresses(gslb: Gslb, sources: ExposedSources): ExposedOutcome {
   return fromObject(sources);
 }
 
-/** The `source` of addresses that come from the referenced object. */
 export const objectSource = "the referenced object";
 
 function fromObject(sources: ExposedSources): ExposedOutcome {

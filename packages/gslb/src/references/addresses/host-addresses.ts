@@ -5,7 +5,6 @@ import { keepAddresses, type AddressGrace } from "./address-grace.ts";
 import { exposedAddresses, hasConfiguredAddresses, type ExposedSources } from "./exposed-addresses.ts";
 import type { ResolvedReference } from "../resolve-reference.ts";
 
-/** What the addresses of a Gslb's hosts depend on, besides its reference. */
 export interface HostAddressSources
   extends Omit<ExposedSources, "objectAddresses">, Pick<AddressGrace, "before" | "graceMs" | "clock"> {
   /** The local targets that were last published for a host. */

@@ -26,7 +26,6 @@ export interface HostRouting {
   readonly frontend?: Frontend;
 }
 
-/** The hosts that an object routes. */
 export interface RoutedHosts {
   readonly is: "routed";
   readonly hosts: readonly HostRouting[];
@@ -38,7 +37,6 @@ export interface RoutedHosts {
 /** The hosts that an object routes, or why they are unknown. */
 export type Routing = RoutedHosts | NotFound;
 
-/** The external addresses of an object. */
 export interface ObjectAddresses {
   readonly entries: readonly LoadBalancerIngress[];
   /** True if a source of addresses cannot be read, in which case the last known addresses are used. */
@@ -49,7 +47,6 @@ export interface ObjectAddresses {
   readonly lacking?: string | undefined;
 }
 
-/** Which of an object's addresses are wanted. */
 export interface AddressQuery {
   readonly reads: RecordedReads;
   /** Values of `Frontend.gateway`. Default: all Gateways. */
@@ -100,12 +97,10 @@ export function absenceOf(found: NotFound): string | undefined {
   return found.is === "missing" && found.why.reason === "NotFound" ? found.why.message : undefined;
 }
 
-/** Wraps the addresses from an object's status. */
 export function addressesFrom(entries: readonly LoadBalancerIngress[] | undefined): ObjectAddresses {
   return { entries: entries ?? [], isUnknown: false, problems: [] };
 }
 
-/** No addresses, because of the given problem. */
 export function addressProblem(problem: string): ObjectAddresses {
   return { entries: [], isUnknown: false, problems: [problem] };
 }

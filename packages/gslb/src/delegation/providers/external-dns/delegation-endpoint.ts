@@ -45,9 +45,7 @@ export function delegationRecords(
   ];
 }
 
-/**
- * Returns the object with exactly these records, keeping other metadata. Returns `stored` itself if nothing changes.
- */
+/** Replaces the records and keeps other metadata. Returns `stored` itself if nothing changes. */
 export function withDelegation(
   stored: DnsEndpoint,
   records: readonly DnsEndpointRecord[],

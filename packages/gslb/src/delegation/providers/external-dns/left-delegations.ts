@@ -34,7 +34,6 @@ export class LeftDelegations {
     this.#options = options;
   }
 
-  /** Runs a round every period until the signal aborts. */
   async run(signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
       await this.#runtime.clock.sleep(this.#options.periodMs, signal).catch(() => {});

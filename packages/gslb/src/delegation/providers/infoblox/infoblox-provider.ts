@@ -56,9 +56,7 @@ const maxAttempts = 4;
 export class InfobloxProvider implements DelegationProvider {
   readonly name: string = "Infoblox";
   readonly #options: InfobloxProviderOptions;
-  /**
-   * Zones whose TTL has been set. Each cluster sets the shared TTL once per start, so differing settings do not fight.
-   */
+  /** Zones whose shared TTL has been set. It is set once per start, so that differing settings do not fight. */
   readonly #ttlEnsured = new Set<string>();
 
   constructor(options: InfobloxProviderOptions) {

@@ -43,7 +43,6 @@ export interface WapiRequest {
   readonly body?: unknown;
 }
 
-/** Sends requests within one session. */
 export type WapiSession = (request: WapiRequest) => Promise<unknown>;
 
 /** The grid rejected a request, timed out, or returned an invalid response. */

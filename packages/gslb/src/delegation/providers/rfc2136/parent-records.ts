@@ -5,7 +5,6 @@ import { canonicalName, isInZone } from "../../../decide/dns-name.ts";
 import type { ZonePair } from "../../../decide/zone-names.ts";
 import type { ParentRecords, ParentSet } from "./parent-update.ts";
 
-/** The parameters of queries to a parent zone. */
 export interface ParentQuery {
   readonly dnsClient: Pick<DnsClient, "query">;
   /** The parent zone's servers, in order of preference. */

@@ -46,10 +46,7 @@ export function ensureUpdate(zone: DelegatedZone, present: ParentRecords): Paren
   };
 }
 
-/**
- * The update that removes this cluster from the parent, or `undefined` if none is needed. Glue that another zone shares
- * is kept.
- */
+/** The update that removes this cluster, or `undefined` if none is needed. Glue that another zone shares is kept. */
 export function withdrawUpdate(zone: DelegatedZone, present: ParentRecords): ParentUpdate | undefined {
   const { zone: child, own } = namesOf(zone);
   const changes: UpdateChange[] = [];

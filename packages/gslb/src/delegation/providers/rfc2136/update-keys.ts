@@ -28,7 +28,6 @@ export class UpdateKeys {
     this.#file = keyFile === undefined ? undefined : options.openFile?.(keyFile);
   }
 
-  /** Replaces the keys that come from Secrets. */
   setSecretKeys(keys: readonly TsigKey[]): void {
     this.#secretKeys = keys;
   }

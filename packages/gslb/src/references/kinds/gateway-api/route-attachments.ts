@@ -7,7 +7,6 @@ import { absenceOf, type Frontend } from "../reference-kind.ts";
 import type { RecordedReads } from "../../reference-source.ts";
 import { acceptanceOf, gatewayOf, listenerOwnerOf, parentName, refusalOf } from "./route-parents.ts";
 
-/** How a route attaches to one of its parents. */
 export interface Attachment {
   readonly name: string;
   /** Why the parent does not serve the route at all. */

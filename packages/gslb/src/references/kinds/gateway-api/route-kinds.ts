@@ -37,7 +37,6 @@ function routeKind(objects: ObjectKind, { namesHosts }: { readonly namesHosts: b
   };
 }
 
-/** A host at one listener. */
 interface ListenerHost {
   readonly host: string;
   readonly frontend?: Frontend;

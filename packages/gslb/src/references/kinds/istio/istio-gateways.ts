@@ -36,7 +36,6 @@ export function boundGateways({ metadata, spec }: VirtualService): readonly stri
   return gatewayKeys(spec?.gateways ?? [], metadata.namespace ?? "").filter((key) => key !== meshGateway);
 }
 
-/** Looks up a Gateway of a VirtualService. */
 export function findGateway(
   key: string,
   { metadata }: VirtualService,
@@ -99,7 +98,6 @@ export function serverOutage(
   return outages.length === 0 || outages.includes(undefined) ? undefined : outages.join("; ");
 }
 
-/** Whether `labels` has every label of `part`. */
 export function containsLabels(labels: Labels, part: Labels): boolean {
   return Object.entries(part).every(([name, value]) => labels[name] === value);
 }

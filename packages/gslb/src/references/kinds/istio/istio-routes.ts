@@ -24,7 +24,6 @@ export interface Traffic {
   };
 }
 
-/** Finds the VirtualService that a route delegates to. */
 export type FindDelegate = (delegate: NonNullable<IstioRoute["delegate"]>) => VirtualService | undefined;
 
 /** Finds the backends that a VirtualService sends traffic to. */
