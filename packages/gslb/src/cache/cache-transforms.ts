@@ -1,7 +1,7 @@
 import type { EndpointSlice, ObjectMeta, Service } from "@meridian/kube";
 import { isExposed } from "../references/exposed-services.ts";
+import { omitUndefined } from "../resources/omit-undefined.ts";
 
-/** The label that names the Service of an EndpointSlice. */
 export const serviceNameLabel = "kubernetes.io/service-name";
 
 /** Drops the Service fields that are never read, since clusters have many Services. Never write the result back. */
@@ -35,14 +35,8 @@ export function trimService({ apiVersion, kind, metadata, spec, status }: Servic
 }
 
 /** Keeps only the readiness, first address and node of each endpoint, and the ports. */
-export function trimEndpointSlice({
-  apiVersion,
-  kind,
-  metadata,
-  addressType,
-  endpoints,
-  ports,
-}: EndpointSlice): EndpointSlice {
+export function trimEndpointSlice(slice: EndpointSlice): EndpointSlice {
+  const { apiVersion, kind, metadata, addressType, endpoints, ports } = slice;
   const service = metadata.labels?.[serviceNameLabel];
   const labels = service === undefined ? undefined : { [serviceNameLabel]: service };
   return {
@@ -62,9 +56,4 @@ export function trimEndpointSlice({
 
 function identity({ name, namespace, uid, resourceVersion, generation }: ObjectMeta): ObjectMeta {
   return omitUndefined({ name, namespace, uid, resourceVersion, generation });
-}
-
-function omitUndefined<T extends object>(fields: T): { [K in keyof T]?: Exclude<T[K], undefined> } {
-  const entries = Object.entries(fields).filter(([, value]) => value !== undefined);
-  return Object.fromEntries(entries) as { [K in keyof T]?: Exclude<T[K], undefined> };
 }

@@ -6,6 +6,7 @@ import {
   type EndpointSlice,
   type Ingress,
   type KubeObject,
+  type ResourceType,
   type Service,
 } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
@@ -47,34 +48,18 @@ export class ClusterCache implements ReferenceSource {
     { client, tasks }: { readonly client: KubeClient; readonly tasks: TaskScope },
   ) {
     this.optional = new OptionalInformers(runtime, { client, tasks });
-    this.canonicalGslbs = new Informer<Gslb>(runtime, {
-      client,
-      type: gslbType,
-      transform: dropManagedFields,
-    });
+    const informer = <T extends KubeObject>(
+      type: ResourceType<T>,
+      transform: (object: T) => T,
+    ): Informer<T> => new Informer<T>(runtime, { client, type, transform });
+    this.canonicalGslbs = informer<Gslb>(gslbType, dropManagedFields);
     this.legacyGslbs = this.optional.of(legacyGslbs);
     this.gslbs = new EffectiveGslbs({ canonical: this.canonicalGslbs, legacy: this.legacyGslbs });
     this.zones = new Informer<ZoneDelegation>(runtime, { client, type: zoneDelegationType });
-    this.endpoints = new Informer<DnsEndpoint>(runtime, {
-      client,
-      type: dnsEndpointType,
-      transform: dropManagedFields,
-    });
-    this.ingresses = new Informer<Ingress>(runtime, {
-      client,
-      type: ingressType,
-      transform: dropManagedFields,
-    });
-    this.services = new Informer<Service>(runtime, {
-      client,
-      type: serviceType,
-      transform: trimService,
-    });
-    this.slices = new Informer<EndpointSlice>(runtime, {
-      client,
-      type: endpointSliceType,
-      transform: trimEndpointSlice,
-    });
+    this.endpoints = informer<DnsEndpoint>(dnsEndpointType, dropManagedFields);
+    this.ingresses = informer<Ingress>(ingressType, dropManagedFields);
+    this.services = informer(serviceType, trimService);
+    this.slices = informer(endpointSliceType, trimEndpointSlice);
     this.services.addIndex(byExposure, exposedServiceKeys);
     this.slices.addIndex(byService, (slice) => serviceKeyOf(slice) ?? []);
   }

@@ -22,8 +22,8 @@ export interface OptionalInformersOptions {
 
 /** An object before and after a change. `old` is absent for an addition and `now` for a deletion. */
 export interface ObjectPair {
-  readonly old?: KubeObject;
-  readonly now?: KubeObject;
+  readonly old?: KubeObject | undefined;
+  readonly now?: KubeObject | undefined;
 }
 
 /**
@@ -39,7 +39,7 @@ export class OptionalInformers {
   readonly #watchers: ((kind: ObjectKind, change: ObjectPair) => void)[] = [];
   /** True once the API server has denied a request for the CRDs. */
   #isDenied = false;
-  #waiting: (() => void)[] = [];
+  readonly #waiting: (() => void)[] = [];
 
   constructor(runtime: InformerRuntime, options: OptionalInformersOptions) {
     this.#runtime = runtime;
@@ -59,11 +59,7 @@ export class OptionalInformers {
       const informer = this.#informers.get(name);
       if (informer !== undefined) this.#selectVersion(informer);
     };
-    this.#crds.addHandler({
-      onAdd: changed,
-      onUpdate: (_old, crd) => changed(crd),
-      onDelete: changed,
-    });
+    this.#crds.addHandler({ onAdd: changed, onUpdate: (_old, crd) => changed(crd), onDelete: changed });
   }
 
   /** The active informers, for metrics. */
@@ -71,7 +67,6 @@ export class OptionalInformers {
     return [this.#crds, ...[...this.#informers.values()].flatMap((each) => each.informer ?? [])];
   }
 
-  /** How many kinds have been requested. */
   get kindCount(): number {
     return this.#informers.size;
   }
@@ -86,7 +81,7 @@ export class OptionalInformers {
       tasks: this.#options.tasks,
       onState: () => {
         for (const listener of this.#listeners) listener(kind);
-        this.#notifyWaiters();
+        for (const resolve of this.#waiting.splice(0)) resolve();
       },
     });
     const changed = (change: ObjectPair): void => {
@@ -141,7 +136,8 @@ export class OptionalInformers {
     const rejection = rejectionOf(crd);
     if (rejection !== undefined) return informer.unreadable(rejection);
     // A new CRD becomes established shortly, which triggers another update.
-    if (!hasCondition(crd, "Established", "True")) return;
+    if (!crd.status?.conditions?.some(({ type, status }) => type === "Established" && status === "True"))
+      return;
     const served = crd.spec.versions.flatMap((version) => (version.served ? [version.name] : []));
     const version = kind.versions.find((each) => served.includes(each));
     if (version !== undefined) return informer.serve(version);
@@ -164,12 +160,6 @@ export class OptionalInformers {
     }
     informer.serve(undefined);
   }
-
-  #notifyWaiters(): void {
-    const waiting = this.#waiting;
-    this.#waiting = [];
-    for (const resolve of waiting) resolve();
-  }
 }
 
 /** Why the API server will not serve a CRD, if it has rejected its names. */
@@ -178,10 +168,6 @@ function rejectionOf(crd: CustomResourceDefinition): string | undefined {
     ({ type, status }) => type === "NamesAccepted" && status === "False",
   );
   return rejected && `the CustomResourceDefinition ${crd.metadata.name} is not served: ${rejected.message}`;
-}
-
-function hasCondition(crd: CustomResourceDefinition, type: string, status: string): boolean {
-  return (crd.status?.conditions ?? []).some((each) => each.type === type && each.status === status);
 }
 
 /** Schemas make up most of a CRD's size and are not needed here. */

@@ -23,15 +23,13 @@ export function parseGeoConfig(reader: EnvironmentReader): GeoConfig {
       "be a comma-separated list of dotted field paths, for example country.iso_code,continent.code",
       field,
     );
-  const databasePath = reader.text("MERIDIAN_GEOIP_DATABASE");
-  const mapPath = reader.text("MERIDIAN_GEOIP_MAP");
   const configMapName = reader.text("MERIDIAN_GEOIP_CONFIG_MAP", "meridian-geo-map");
   if (!/^[a-z0-9]([-.a-z0-9]{0,251}[a-z0-9])?$/.test(configMapName))
     reader.refuse("MERIDIAN_GEOIP_CONFIG_MAP", "be the name of a ConfigMap, for example meridian-geo-map");
   return {
-    databasePath: databasePath === "" ? undefined : databasePath,
+    databasePath: reader.text("MERIDIAN_GEOIP_DATABASE") || undefined,
     fields: fields.length === 0 ? ["datacenter"] : fields,
-    mapPath: mapPath === "" ? undefined : mapPath,
+    mapPath: reader.text("MERIDIAN_GEOIP_MAP") || undefined,
     configMapName,
     trusted: parseResolvers(reader),
   };

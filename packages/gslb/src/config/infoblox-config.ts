@@ -35,7 +35,7 @@ export function parseInfobloxConfig(reader: EnvironmentReader): InfobloxConfig {
     version: reader.text("INFOBLOX_WAPI_VERSION", "v2"),
     requestTimeoutSeconds: reader.integer("INFOBLOX_HTTP_REQUEST_TIMEOUT", { fallback: 20, min: 1 }),
     dnsView: reader.text("INFOBLOX_DNS_VIEW", "default"),
-    caFile: reader.isSet("MERIDIAN_INFOBLOX_CA_FILE") ? reader.text("MERIDIAN_INFOBLOX_CA_FILE") : undefined,
+    caFile: reader.text("MERIDIAN_INFOBLOX_CA_FILE") || undefined,
     ...parseVerification(reader),
     ...(reader.flag("MERIDIAN_INFOBLOX_IGNORE_OTHER_VIEWS", false) ? { ignoreOtherViews: true } : {}),
   };

@@ -277,8 +277,7 @@ function parseGeoTagMode(
   const canDiscoverPeers = provider.kind !== "none" && provider.kind !== "externalDns";
   const fallback = canDiscoverPeers && peerGeoTags.length === 0 ? "dynamic" : "static";
   const isDynamic = reader.choice("MERIDIAN_GEO_TAGS", ["static", "dynamic"], fallback) === "dynamic";
-  // Discovered tags are lower case, so another spelling in a Gslb's primary or weights would not match in other
-  // clusters.
+  // Discovered tags are lower case, so another spelling in a Gslb's primary or weights would not match in peers.
   for (const tag of isDynamic ? [geoTag, ...peerGeoTags] : [])
     if (tag !== tag.toLowerCase())
       reader.refuse(

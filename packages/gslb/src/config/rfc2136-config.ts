@@ -13,21 +13,20 @@ export interface Rfc2136Config {
   readonly unsigned: boolean;
 }
 
-const variables = [
-  "MERIDIAN_RFC2136_SERVERS",
+const dependentVariables = [
   "MERIDIAN_RFC2136_KEY_FILE",
   "MERIDIAN_RFC2136_KEYS",
   "MERIDIAN_RFC2136_UNSIGNED",
-] as const;
+];
 
 /** The value of `MERIDIAN_RFC2136_SERVERS` that selects the primary named in the parent zone's SOA record. */
 const soaKeyword = "soa";
 
 /** Reads the `MERIDIAN_RFC2136_` variables. Returns `undefined` if no server is configured. */
 export function parseRfc2136Config(reader: EnvironmentReader): Rfc2136Config | undefined {
-  const [servers, ...others] = variables;
+  const servers = "MERIDIAN_RFC2136_SERVERS";
   if (!reader.isSet(servers)) {
-    for (const variable of others.filter((each) => reader.isSet(each)))
+    for (const variable of dependentVariables.filter((each) => reader.isSet(each)))
       reader.refuse(variable, `be used with ${servers}; set that to the parent zone's primary server`);
     return undefined;
   }
@@ -39,12 +38,7 @@ export function parseRfc2136Config(reader: EnvironmentReader): Rfc2136Config | u
       "MERIDIAN_RFC2136_UNSIGNED",
       "be false when MERIDIAN_RFC2136_KEY_FILE or MERIDIAN_RFC2136_KEYS is set",
     );
-  return {
-    servers: parseServers(reader),
-    keyFile: keyFile === "" ? undefined : keyFile,
-    keyNames,
-    unsigned,
-  };
+  return { servers: parseServers(reader), keyFile: keyFile || undefined, keyNames, unsigned };
 }
 
 function parseServers(reader: EnvironmentReader): readonly ServerAddress[] {

@@ -35,10 +35,8 @@ export function isUnconnectable(address: string): boolean {
 /** Whether a known address must be kept: the lookup of its family failed, and it is not in `reported`. */
 export function isAddressUnconfirmed(
   address: string,
-  {
-    unknownFamily,
-    reported,
-  }: { readonly unknownFamily: AddressFamily | undefined; readonly reported: readonly string[] },
+  unknownFamily: AddressFamily | undefined,
+  reported: readonly string[],
 ): boolean {
   return unknownFamily !== undefined && familyOf(address) === unknownFamily && !reported.includes(address);
 }

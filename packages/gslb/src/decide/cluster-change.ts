@@ -3,7 +3,6 @@ import type { GslbPlan } from "./plan-gslb.ts";
 /** Why the set of clusters in a host's answer changed. Used as a metric label, so the set of values is closed. */
 export type ChangeCause = "failover" | "failback" | "emptied" | "revived" | "joined" | "left" | "moved";
 
-/** A change in the set of clusters in a host's answer. */
 export interface ClusterChange {
   readonly host: string;
   /** Geo tags, sorted. */

@@ -2,7 +2,8 @@ import type { Gslb } from "../resources/gslb.ts";
 import type { ServiceHealthPolicy } from "./health.ts";
 import type { Strategy } from "./strategy.ts";
 
-const defaultTtlSeconds = 30;
+/** The TTL of a Gslb that sets none, as in k8gb. */
+export const defaultTtlSeconds = 30;
 /** The maximum TTL (RFC 2181 §8). */
 export const ttlSecondsMax = 2_147_483_647;
 const weightMax = 1000;
@@ -128,7 +129,8 @@ export function ineffectiveStrategy(
   };
 }
 
-function strategyOf(
+/** The strategy of this type, or `undefined` if the type is unknown. */
+export function strategyOf(
   type: string,
   primaryGeoTag: string,
   weights: readonly (readonly [string, number])[],

@@ -1,7 +1,6 @@
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import type { Gslb, GslbProxy } from "../resources/gslb.ts";
 import type { AddressFamily, FamilyTargets } from "./address-family.ts";
-import type { GeoAvailability } from "./geo-availability.ts";
 import type { BackendHealth } from "./health.ts";
 import type { PeerView } from "./peer-view.ts";
 
@@ -150,12 +149,22 @@ export interface GslbSnapshot {
   /** The DNSEndpoint's records as last planned, or as stored after a restart. `undefined` if there is none. */
   readonly stored: readonly DnsEndpointRecord[] | undefined;
   /** Set if the DNSEndpoint cannot be written because another owner controls it. */
-  readonly endpointProblem?: EndpointProblem;
+  readonly endpointProblem?: EndpointProblem | undefined;
   /** The API server's error if it rejected the DNSEndpoint. The records are still served. */
   readonly endpointRefusal?: string | undefined;
   readonly recordRefusals?: readonly RecordRefusal[] | undefined;
   /** Absent if the state of the location data is unknown. */
-  readonly geo?: GeoAvailability;
+  readonly geo?: GeoAvailability | undefined;
   /** Wall-clock milliseconds. */
   readonly now: number;
+}
+
+/** The state of the DNS server's location data. */
+export interface GeoAvailability {
+  /** True if neither a GeoIP database nor a non-empty geo map is loaded. */
+  readonly isEmpty: boolean;
+  /** Whether an address has a location. Default: every address has. */
+  readonly isLocated?: (address: string) => boolean;
+  /** An error in the database or the geo map, if any. */
+  readonly problem?: { readonly reason: string; readonly message: string };
 }

@@ -13,7 +13,6 @@ export interface PeerOnlyHostSnapshot {
   readonly geoTag: string;
   /** This cluster's view of each peer's targets, for both families. */
   readonly views: readonly PeerView[];
-  /** The previously served records. */
   readonly stored: readonly DnsEndpointRecord[];
   /** Wall-clock milliseconds. */
   readonly now: number;

@@ -115,8 +115,8 @@ export function planGslb(snapshot: GslbSnapshot): GslbPlan {
   const expiries = [
     ...hosts.flatMap((host) => expiryOf(host, policy.policy)),
     ...exposed.map(({ kept }) => kept && now + kept.forMs),
-    missingGslbGraceEnd({ snapshot, hosts }),
-    nextUnreachableReportAt({ snapshot, hosts }),
+    missingGslbGraceEnd(hosts, snapshot),
+    nextUnreachableReportAt(hosts, now),
   ].filter((at) => at !== undefined);
   const refusals = (snapshot.recordRefusals ?? []).map(({ name, message }) => [name, message] as const);
   return {

@@ -1,7 +1,6 @@
 import { createHash } from "node:crypto";
 import { canonicalName, isInZone, nameLengthMax } from "./dns-name.ts";
-import type { GslbPolicy } from "./gslb-policy.ts";
-import type { Strategy } from "./strategy.ts";
+import { strategyOf, type GslbPolicy } from "./gslb-policy.ts";
 import { localTargetsZone } from "./zone-names.ts";
 
 /** The part of a Gslb's policy that a cluster publishes, so that peers without the Gslb can answer the same way. */
@@ -95,7 +94,11 @@ export function parsePublishedPolicy(data: string, ttlSeconds: number): Publishe
   const values = (key: string): readonly string[] =>
     parts.flatMap((part) => (part.startsWith(`${key}=`) ? part.slice(key.length + 1) : []));
   const [strategyName = ""] = values("strategy");
-  const strategy = strategyOf(strategyName, values);
+  const weights = values("weight").flatMap((text): [string, number][] => {
+    const [tag = "", weight = ""] = text.split(":");
+    return /^\d{1,4}$/.test(weight) ? [[decoded(tag), Number(weight)]] : [];
+  });
+  const strategy = strategyOf(strategyName, decoded(values("primary")[0] ?? ""), weights);
   if (!parts.includes(version) || strategy === undefined) return undefined;
   const threshold = Number(values("threshold")[0] ?? 0);
   return {
@@ -104,26 +107,6 @@ export function parsePublishedPolicy(data: string, ttlSeconds: number): Publishe
     ttlSeconds,
     splitBrainThresholdSeconds: Number.isSafeInteger(threshold) && threshold > 0 ? threshold : 0,
   };
-}
-
-function strategyOf(name: string, values: (key: string) => readonly string[]): Strategy | undefined {
-  switch (name) {
-    case "geoip":
-      return { type: "geoip" };
-    case "failover":
-      return { type: "failover", primaryGeoTag: decoded(values("primary")[0] ?? "") };
-    case "roundRobin": {
-      const weights = values("weight").flatMap((text): [string, number][] => {
-        const [tag = "", weight = ""] = text.split(":");
-        return /^\d{1,4}$/.test(weight) ? [[decoded(tag), Number(weight)]] : [];
-      });
-      return weights.length === 0
-        ? { type: "roundRobin" }
-        : { type: "roundRobin", weight: Object.fromEntries(weights) };
-    }
-    default:
-      return undefined;
-  }
 }
 
 function byTag([a]: readonly [string, number], [b]: readonly [string, number]): number {

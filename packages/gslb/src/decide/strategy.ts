@@ -70,8 +70,7 @@ export function decide(input: DecideInput): Decision {
   const candidates = candidatesOf(input);
   const primary = input.strategy.type === "failover" ? input.strategy.primaryGeoTag : undefined;
   const isPrimaryKnown = candidates.some((candidate) => candidate.geoTag === primary);
-  const primaryServes =
-    primary !== undefined && candidates.some((candidate) => candidate.geoTag === primary && candidate.serves);
+  const primaryServes = candidates.some((candidate) => candidate.geoTag === primary && candidate.serves);
 
   const targets = new Map<string, FamilyTargets>();
   const reasons: Reason[] = [];
@@ -124,13 +123,12 @@ function localCandidate(geoTag: string, local: LocalTargets): Candidate {
   if (!local.healthy) {
     const state =
       local.cause === undefined ? "has no healthy backend" : `is unhealthy because ${local.cause}`;
-    const text = `${geoTag} (this cluster) ${state}`;
-    return { geoTag, serves: false, targets: noTargets, rule: "LocalUnhealthy", text };
+    return excluded(geoTag, "LocalUnhealthy", `${geoTag} (this cluster) ${state}`);
   }
   // Peers see no targets for this cluster and skip it. It must skip itself too, so that all clusters pick the same.
   if (!hasTargets(local.targets)) {
     const text = `${geoTag} (this cluster) is healthy but has no address to publish`;
-    return { geoTag, serves: false, targets: noTargets, rule: "LocalWithoutAddress", text };
+    return excluded(geoTag, "LocalWithoutAddress", text);
   }
   const text = `${geoTag} (this cluster) is healthy`;
   return { geoTag, serves: true, targets: local.targets, rule: "LocalHealthy", text };
@@ -146,35 +144,18 @@ function peerCandidate(geoTag: string, views: readonly PeerView[]): Candidate {
       : `${geoTag} reports healthy targets`;
     return { geoTag, serves: true, targets, rule: held ? "PeerHeld" : "PeerFresh", text };
   }
-  const rules: readonly { state: PeerView["state"]; rule: ReasonRule; text: (view: PeerView) => string }[] = [
-    {
-      state: "empty",
-      rule: "PeerEmpty",
-      text: (view) => `${geoTag} reports no healthy targets (${view.verdict})`,
-    },
-    { state: "unknown", rule: "PeerUnknown", text: () => `${geoTag} has not been queried yet` },
-    {
-      state: "expired",
-      rule: "PeerUnreachable",
-      text: (view) => `${geoTag} is unreachable (${view.verdict})`,
-    },
-    {
-      state: "unreachable",
-      rule: "PeerUnreachable",
-      text: (view) => `${geoTag} is unreachable (${view.verdict})`,
-    },
-  ];
-  for (const { state, rule, text } of rules) {
-    const view = views.find((candidate) => candidate.state === state);
-    if (view !== undefined) return { geoTag, serves: false, targets: noTargets, rule, text: text(view) };
-  }
-  return {
-    geoTag,
-    serves: false,
-    targets: noTargets,
-    rule: "PeerUnknown",
-    text: `${geoTag} has not been queried yet`,
-  };
+  const viewIn = (state: PeerView["state"]) => views.find((view) => view.state === state);
+  const empty = viewIn("empty");
+  if (empty !== undefined)
+    return excluded(geoTag, "PeerEmpty", `${geoTag} reports no healthy targets (${empty.verdict})`);
+  const failed = viewIn("expired") ?? viewIn("unreachable");
+  if (failed === undefined || viewIn("unknown") !== undefined)
+    return excluded(geoTag, "PeerUnknown", `${geoTag} has not been queried yet`);
+  return excluded(geoTag, "PeerUnreachable", `${geoTag} is unreachable (${failed.verdict})`);
+}
+
+function excluded(geoTag: string, rule: ReasonRule, text: string): Candidate {
+  return { geoTag, serves: false, targets: noTargets, rule, text };
 }
 
 function familiesOf(views: readonly PeerView[]): FamilyTargets {
@@ -194,15 +175,12 @@ function reasonOf(
   const { primary, primaryServes } = failover;
   if (primary === undefined || !candidate.serves) return { rule: candidate.rule, text: candidate.text };
   if (candidate.geoTag === primary) return { rule: "Primary", text: `${candidate.text} and is the primary` };
-  return primaryServes
-    ? {
-        rule: "NotPrimary",
-        text: `${candidate.text} and is on standby while the primary ${primary} is available`,
-      }
-    : {
-        rule: "PrimaryUnavailable",
-        text: `${candidate.text} and is used because ${whyNoPrimary(primary, failover.isPrimaryKnown)}`,
-      };
+  if (primaryServes) {
+    const text = `${candidate.text} and is on standby while the primary ${primary} is available`;
+    return { rule: "NotPrimary", text };
+  }
+  const text = `${candidate.text} and is used because ${whyNoPrimary(primary, failover.isPrimaryKnown)}`;
+  return { rule: "PrimaryUnavailable", text };
 }
 
 function whyNoPrimary(primary: string, isKnown: boolean): string {

@@ -15,15 +15,6 @@ import type { Reason } from "./strategy.ts";
  */
 export type TargetState = "serving" | "standby" | "drained" | "unhealthy" | "unreachable" | "unknown";
 
-export const targetStates: readonly TargetState[] = [
-  "serving",
-  "standby",
-  "drained",
-  "unhealthy",
-  "unreachable",
-  "unknown",
-];
-
 export interface ClusterTargets {
   readonly geoTag: string;
   readonly family: AddressFamily;

@@ -1,3 +1,4 @@
+import { createHash } from "node:crypto";
 import { canonicalName, hostNameProblem, isInZone } from "./dns-name.ts";
 
 /** A load-balanced zone and the zone that delegates it. */
@@ -102,4 +103,13 @@ function zonePart(zone: ZonePair): string {
   const parent = canonicalName(zone.parentZone);
   const part = child.endsWith(`.${parent}`) ? child.slice(0, -(parent.length + 1)) : child;
   return part.replaceAll(".", "-");
+}
+
+/**
+ * An object name with a hash suffix, for a zone whose `zoneObjectName` collides with another's, as those of
+ * `a.b.example.com` and `a-b.example.com` do.
+ */
+export function hashedZoneObjectName(zone: string): string {
+  const digest = createHash("sha256").update(canonicalName(zone)).digest("hex");
+  return `${zoneObjectName(zone)}-${digest.slice(0, 8)}`;
 }

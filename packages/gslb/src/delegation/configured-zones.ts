@@ -1,13 +1,13 @@
 import type { KubeClient } from "@meridian/controller";
-import { isAlreadyExists, isConflict, isNotFound } from "@meridian/kube";
+import { isAlreadyExists } from "@meridian/kube";
 import type { Logger } from "@meridian/runtime";
 import type { ConfiguredZone } from "../config/dns-zones.ts";
 import { canonicalName } from "../decide/dns-name.ts";
 import { ttlSecondsMax } from "../decide/gslb-policy.ts";
-import { zoneObjectName } from "../decide/zone-names.ts";
-import { hashedZoneObjectName } from "./hashed-zone-object-name.ts";
+import { hashedZoneObjectName, zoneObjectName } from "../decide/zone-names.ts";
 import { zoneDelegationType } from "../resources/resource-types.ts";
 import type { ZoneDelegation, ZoneDelegationSpec } from "../resources/zone-delegation.ts";
+import { isStaleWrite } from "../status/api-errors.ts";
 
 /**
  * The annotation that records the `DNS_ZONES` entry last applied to a ZoneDelegation. It allows a three-way merge:
@@ -29,17 +29,13 @@ export interface ConfiguredZonesOptions {
  */
 export async function applyConfiguredZones(options: ConfiguredZonesOptions): Promise<void> {
   for (const zone of options.zones) {
-    const present = options
-      .present()
-      .find(
-        ({ spec }) => canonicalName(spec?.loadBalancedZone ?? "") === canonicalName(zone.loadBalancedZone),
-      );
+    const present = options.present().find((object) => isDelegationOf(object, zone));
     try {
       if (present === undefined) await create(zone, options);
       else await update(present, zone, options);
     } catch (error) {
       // Another writer was faster. The next call sees its result.
-      if (!isAlreadyExists(error) && !isConflict(error) && !isNotFound(error)) throw error;
+      if (!isAlreadyExists(error) && !isStaleWrite(error)) throw error;
     }
   }
 }
@@ -59,12 +55,11 @@ export function zoneWarning(zone: ZoneDelegation, zones: readonly ConfiguredZone
 
 /** Describes how a ZoneDelegation differs from its `DNS_ZONES` entry; `undefined` if it matches or has no entry. */
 export function configurationDifference(
-  { spec }: ZoneDelegation,
+  object: ZoneDelegation,
   zones: readonly ConfiguredZone[],
 ): string | undefined {
-  const zone = zones.find(
-    ({ loadBalancedZone }) => canonicalName(loadBalancedZone) === canonicalName(spec?.loadBalancedZone ?? ""),
-  );
+  const { spec } = object;
+  const zone = zones.find((each) => isDelegationOf(object, each));
   if (zone === undefined || spec === undefined) return undefined;
   const wanted = entryOf(specOf(zone));
   return sameEntry(spec, specOf(zone))
@@ -113,6 +108,11 @@ async function update(
   const object: ZoneDelegation = { ...present, metadata: { ...metadata, annotations }, spec: next };
   await client.update<ZoneDelegation>(zoneDelegationType, object, { signal });
   log.info("ZoneDelegation saved", { zone: zone.loadBalancedZone });
+}
+
+/** Whether a ZoneDelegation is the one for a configured zone. */
+export function isDelegationOf({ spec }: ZoneDelegation, zone: ConfiguredZone): boolean {
+  return canonicalName(spec?.loadBalancedZone ?? "") === canonicalName(zone.loadBalancedZone);
 }
 
 function specOf(zone: ConfiguredZone): ZoneDelegationSpec {

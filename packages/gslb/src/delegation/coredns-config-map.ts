@@ -2,8 +2,7 @@ import { createOrUpdate, Informer, type CollectionClient, type KubeClient } from
 import { configMapType, deepEqual, type ConfigMap } from "@meridian/kube";
 import { Wakeup, type Runtime } from "@meridian/runtime";
 import { canonicalName } from "../decide/dns-name.ts";
-import { zoneObjectName } from "../decide/zone-names.ts";
-import { hashedZoneObjectName } from "./hashed-zone-object-name.ts";
+import { hashedZoneObjectName, zoneObjectName } from "../decide/zone-names.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 
 export interface CoreDnsConfigMapOptions {

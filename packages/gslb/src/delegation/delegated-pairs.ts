@@ -21,12 +21,13 @@ export function delegatedPairs(zone: ZoneDelegation): readonly ZonePair[] {
 
 /** Formats the annotation's value, or returns `undefined` for an empty list. */
 export function delegatedText(pairs: readonly ZonePair[]): string | undefined {
-  const texts = pairs.map(
-    (pair) => `${canonicalName(pair.parentZone)}:${canonicalName(pair.loadBalancedZone)}`,
-  );
-  return texts.length === 0 ? undefined : [...new Set(texts)].join(";");
+  return pairs.length === 0 ? undefined : [...new Set(pairs.map(pairKey))].join(";");
 }
 
 export function samePair(a: ZonePair, b: ZonePair): boolean {
-  return delegatedText([a]) === delegatedText([b]);
+  return pairKey(a) === pairKey(b);
+}
+
+export function pairKey({ parentZone, loadBalancedZone }: ZonePair): string {
+  return `${canonicalName(parentZone)}:${canonicalName(loadBalancedZone)}`;
 }

@@ -21,7 +21,6 @@ export interface ParentWriterOptions {
   readonly config: Pick<OperatorConfig, "geoTag" | "nameServerPrefix" | "nameServerTtlSeconds">;
 }
 
-/** A delegation whose withdrawal is still in progress. */
 export interface WaitingWithdrawal {
   readonly pair: ZonePair;
   readonly afterMs: number;

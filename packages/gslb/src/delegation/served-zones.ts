@@ -141,7 +141,6 @@ export class ServedZones extends EventEmitter<ServedZonesEvents> {
     this.#options.members.forget(loadBalancedZone);
   }
 
-  /** The zone and its parent, if the zone is served. */
   pair(loadBalancedZone: string): ZonePair | undefined {
     const zone = canonicalName(loadBalancedZone);
     const all = [...this.#byName.values()].flatMap(({ spec, leaving }) => [spec, ...leaving]);

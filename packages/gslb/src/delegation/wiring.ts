@@ -71,7 +71,6 @@ export function assembleDelegation(runtime: Runtime, options: Options, inputs: I
   let isAnswering = false;
   const zones = new ZoneDelegationController(runtime, {
     client,
-    dnsClient,
     cache,
     peers,
     served: servedZones,

@@ -11,12 +11,12 @@ function controlled(...given: readonly ZoneDelegation[]): ReturnType<typeof open
 }
 
 test("a conflicting ZoneDelegation is served once the other is deleted", async () => {
-  const { controller, objects, settle } = controlled(
+  const { controller, served, objects, settle } = controlled(
     zoneDelegation("first", "a.x"),
     zoneDelegation("second", "A.x"),
   );
   await settle();
-  assert.deepEqual(controller.zones, ["a.x"]);
+  assert.deepEqual(served.zones, ["a.x"]);
   assert.match(
     objects.get("second")!.status!.conditions![0]!.message,
     /already served by ZoneDelegation first/,
@@ -25,7 +25,7 @@ test("a conflicting ZoneDelegation is served once the other is deleted", async (
   objects.delete("first");
   controller.controller.enqueue("first");
   await settle();
-  assert.deepEqual(controller.zones, ["A.x"]);
+  assert.deepEqual(served.zones, ["A.x"]);
   assert.equal(objects.get("second")!.status!.conditions![0]!.status, "True");
 });
 
@@ -42,20 +42,20 @@ test("a served ZoneDelegation gets the finalizer and this cluster's address", as
 });
 
 test("the localtargets zone cannot be delegated", async () => {
-  const { controller, objects, settle } = controlled(zoneDelegation("view", "_localtargets.a.x"));
+  const { served, objects, settle } = controlled(zoneDelegation("view", "_localtargets.a.x"));
   await settle();
-  assert.deepEqual(controller.zones, []);
+  assert.deepEqual(served.zones, []);
   assert.match(objects.get("view")!.status!.conditions![0]!.message, /reserved for the peer protocol/);
 });
 
 test("ZD status: a zone whose name server name would be too long is rejected with the reason", async () => {
   const label = "a".repeat(54);
-  const { controller, objects, settle } = openZoneHarness({
+  const { served, objects, settle } = openZoneHarness({
     zones: [zoneDelegation("long", `${label}.x`), zoneDelegation("short", "b.x")],
     settings: withPeers,
   });
   await settle();
-  assert.deepEqual(controller.zones, ["b.x"]);
+  assert.deepEqual(served.zones, ["b.x"]);
   assert.match(conditionOf(objects.get("long"), "Accepted"), /^False \w+: .*gslb-ns-eu-a{54}\.x.*63/);
 });
 
@@ -261,12 +261,12 @@ test("without a provider, the condition lists the records that the parent lacks"
 
 test("M-02: a cluster is not delegated to before it answers", async () => {
   const provider = new FakeProvider();
-  const { own, controller, objects, settle } = openZoneHarness({ provider });
+  const { own, controller, served, objects, settle } = openZoneHarness({ provider });
   own.isAnswering = false;
   objects.set("a-x", zoneDelegation("a-x", "a.x"));
   controller.enqueueAll();
   await settle();
-  assert.deepEqual(controller.zones, ["a.x"]);
+  assert.deepEqual(served.zones, ["a.x"]);
   assert.equal(provider.delegated.size, 0);
   own.isAnswering = true;
   controller.enqueueAll();

@@ -14,9 +14,8 @@ import {
   type DelegationOutcome,
 } from "../decide/conditions/zone-conditions.ts";
 import { zonePairProblem, type ZonePair } from "../decide/zone-names.ts";
-import { delegatedAnnotation, delegatedPairs, delegatedText, samePair } from "./delegated-pairs.ts";
+import { delegatedPairs, samePair } from "./delegated-pairs.ts";
 import type { DelegationProvider } from "./providers/delegation-provider.ts";
-import type { FleetLookup } from "./discovery/fleet-lookup.ts";
 import {
   zoneDelegationFinalizer,
   type ZoneDelegation,
@@ -37,7 +36,6 @@ export interface ZoneDelegationControllerOptions extends PeerDiscoveryOptions {
   readonly events: Pick<EventRecorder, "record">;
   readonly meter?: ControllerMeter | undefined;
   readonly config: OperatorConfig;
-  readonly fleet: PeerDiscoveryOptions["fleet"] & Pick<FleetLookup, "delegation">;
   /** `undefined` if delegations are managed manually. */
   readonly provider: DelegationProvider | undefined;
   /** Whether this cluster's DNS server is serving its zones yet. Call `enqueueAll` when that becomes true. */
@@ -77,7 +75,7 @@ export class ZoneDelegationController {
       name: "zone-delegation",
       concurrency: 4,
       retryMsMax: options.config.zoneRetrySeconds * 1000,
-      ...(options.meter === undefined ? {} : { meter: options.meter }),
+      meter: options.meter,
       reconcile: async (zone, signal) => {
         runtime.log.debug("Reconciling ZoneDelegation", { zone });
         const requeue = await this.#reconcile(zone, signal);
@@ -87,11 +85,6 @@ export class ZoneDelegationController {
         return requeue;
       },
     });
-  }
-
-  /** The load-balanced zones, as spelled in their objects. */
-  get zones(): readonly string[] {
-    return this.#options.served.zones;
   }
 
   enqueueAll(): void {
@@ -166,7 +159,7 @@ export class ZoneDelegationController {
     // Record the delegation before writing it, so that it can be withdrawn even if the spec changes during a restart.
     const isRecorded = this.#options.provider !== undefined;
     const pairs = isRecorded ? [...before.filter((pair) => !samePair(pair, spec)), spec] : before;
-    if (await this.#objects.writeMetadata(zone, metadataFor(pairs), signal)) return "lagging";
+    if (await this.#objects.writeMetadata(zone, { hasFinalizer: true, pairs }, signal)) return "lagging";
 
     const found = await this.#discovery.find(spec, zone.status?.dnsServers ?? [], signal);
     this.#options.served.setMembers(spec.loadBalancedZone, { withOwn: true });
@@ -179,17 +172,16 @@ export class ZoneDelegationController {
     const left = await this.#withdrawFormer(zone, found, signal);
     const { unknown, unreachable, failedTransfers, hasNewPeers, isListedByAll } = reports;
     const peerCount = this.#options.members.of(spec.loadBalancedZone).length;
-    const status = {
-      dnsServers: found.entries,
-      conditions: zoneConditions({
-        delegation,
-        unknown,
-        unreachable,
-        failedTransfers,
-        peerCount,
-        warning: zoneWarning(zone, this.#options.config.zones),
-      }),
-    };
+    const warning = zoneWarning(zone, this.#options.config.zones);
+    const conditions = zoneConditions({
+      delegation,
+      unknown,
+      unreachable,
+      failedTransfers,
+      peerCount,
+      warning,
+    });
+    const status = { dnsServers: found.entries, conditions };
     if (!(await this.#objects.writeStatus(zone, status, signal)) || left === "changed") return "lagging";
     const isIncomplete =
       [...found.lookups.values()].some((lookup) => "failed" in lookup) ||
@@ -198,8 +190,14 @@ export class ZoneDelegationController {
       delegation.kind === "failed" ||
       delegation.kind === "ownAddressUnknown" ||
       !isListedByAll;
-    const isUnsettled = delegation.kind === "delegated" && delegation.isUnsettled;
-    return this.#requeue({ isIncomplete, isUnsettled, hasNewPeers, leftMs: left });
+    const { zonePeriodSeconds, periodSeconds, zoneRetrySeconds } = this.#options.config;
+    const waits = left === undefined ? [] : [left];
+    if (hasNewPeers) waits.push(newPeerDelayMs);
+    if (delegation.kind === "delegated" && delegation.isUnsettled) waits.push(settleMs);
+    if (isIncomplete) waits.push(retryMsMax, zoneRetrySeconds * 1000);
+    if (isIncomplete && periodSeconds !== 0) waits.push(periodSeconds * 1000);
+    if (zonePeriodSeconds !== 0) waits.push(zonePeriodSeconds * 1000);
+    return waits.length === 0 ? undefined : { requeueAfterMs: Math.min(...waits) };
   }
 
   /** Withdraws this cluster from the parent zone, then stops serving the zone and removes the finalizer. */
@@ -228,10 +226,8 @@ export class ZoneDelegationController {
     const message = waiting.map((each) => each.message).join("; ");
     const peerCount = this.#options.members.of(pair.loadBalancedZone).length;
     const delegation: DelegationOutcome = { kind: "withdrawing", message };
-    const status = {
-      dnsServers: found.entries,
-      conditions: zoneConditions({ delegation, unknown: [], unreachable: [], peerCount }),
-    };
+    const conditions = zoneConditions({ delegation, unknown: [], unreachable: [], peerCount });
+    const status = { dnsServers: found.entries, conditions };
     if (!(await this.#objects.writeStatus(zone, status, signal))) return "lagging";
     return { requeueAfterMs: Math.min(...waiting.map(({ afterMs }) => afterMs)) };
   }
@@ -239,7 +235,7 @@ export class ZoneDelegationController {
   /** Stops serving the zone and removes the finalizer, once nothing is delegated any more. */
   async #removeFinalizer(zone: ZoneDelegation, signal: AbortSignal): Promise<Requeue | undefined> {
     this.#stopServing(zone.metadata.name ?? "");
-    const metadata = { ...metadataFor([]), hasFinalizer: false };
+    const metadata = { hasFinalizer: false, pairs: [] };
     return (await this.#objects.writeMetadata(zone, metadata, signal)) ? "lagging" : undefined;
   }
 
@@ -258,28 +254,9 @@ export class ZoneDelegationController {
     const waiting = await this.#parent.withdraw(zone, left, { found, signal });
     if (waiting.length === left.length) return Math.min(...waiting.map(({ afterMs }) => afterMs));
     const pairs = waiting.map(({ pair }) => pair);
-    const metadata = metadataFor(zone.spec === undefined ? pairs : [...pairs, zone.spec]);
-    await this.#objects.writeMetadata(zone, metadata, signal);
+    if (zone.spec !== undefined) pairs.push(zone.spec);
+    await this.#objects.writeMetadata(zone, { hasFinalizer: true, pairs }, signal);
     return "changed";
-  }
-
-  #requeue(of: {
-    readonly isIncomplete: boolean;
-    readonly isUnsettled: boolean;
-    readonly hasNewPeers: boolean;
-    readonly leftMs: number | undefined;
-  }): Requeue | undefined {
-    const { zonePeriodSeconds, periodSeconds, zoneRetrySeconds } = this.#options.config;
-    const limits = [zoneRetrySeconds, ...(periodSeconds === 0 ? [] : [periodSeconds])];
-    const retryMs = Math.min(retryMsMax, ...limits.map((seconds) => seconds * 1000));
-    const waits = [
-      ...(of.hasNewPeers ? [newPeerDelayMs] : []),
-      ...(of.isUnsettled ? [settleMs] : []),
-      ...(of.isIncomplete ? [retryMs] : []),
-      ...(of.leftMs === undefined ? [] : [of.leftMs]),
-      ...(zonePeriodSeconds === 0 ? [] : [zonePeriodSeconds * 1000]),
-    ];
-    return waits.length === 0 ? undefined : { requeueAfterMs: Math.min(...waits) };
   }
 
   #problemOf(zone: ZoneDelegation): string | undefined {
@@ -316,11 +293,4 @@ export class ZoneDelegationController {
       if (metadata.name !== undefined && !this.#options.served.has(metadata.name))
         this.controller.enqueue(metadata.name);
   }
-}
-
-function metadataFor(pairs: readonly ZonePair[]): {
-  readonly hasFinalizer: true;
-  readonly annotation: readonly [string, string | undefined];
-} {
-  return { hasFinalizer: true, annotation: [delegatedAnnotation, delegatedText(pairs)] };
 }

@@ -1,7 +1,10 @@
 import type { EventRecorder, KubeClient } from "@meridian/controller";
-import { deepEqual, isConflict, isNotFound } from "@meridian/kube";
+import { deepEqual } from "@meridian/kube";
 import type { Clock } from "@meridian/runtime";
 import { withConditions, type ConditionOutcome } from "../decide/conditions/condition-types.ts";
+import type { ZonePair } from "../decide/zone-names.ts";
+import { isStaleWrite } from "../status/api-errors.ts";
+import { delegatedAnnotation, delegatedText } from "./delegated-pairs.ts";
 import { sameEntries } from "./discovery/dns-server-entries.ts";
 import { zoneDelegationType } from "../resources/resource-types.ts";
 import {
@@ -33,38 +36,32 @@ export class ZoneDelegationWriter {
   }
 
   /**
-   * Adds or removes the finalizer and sets an annotation. An `undefined` value removes the annotation.
+   * Adds or removes the finalizer and, if `pairs` is given, records them in the `meridian/delegated` annotation.
    *
    * @returns true after a write or a conflict, in which case the caller's object is stale
    */
   async writeMetadata(
     zone: ZoneDelegation,
-    wanted: { readonly hasFinalizer: boolean; readonly annotation?: readonly [string, string | undefined] },
+    wanted: { readonly hasFinalizer: boolean; readonly pairs?: readonly ZonePair[] },
     signal: AbortSignal,
   ): Promise<boolean> {
     const others = (zone.metadata.finalizers ?? []).filter((each) => each !== zoneDelegationFinalizer);
     const isKept = (zone.metadata.finalizers ?? []).includes(zoneDelegationFinalizer) === wanted.hasFinalizer;
     const finalizers = wanted.hasFinalizer ? [...others, zoneDelegationFinalizer] : others;
-    const [name, value] = wanted.annotation ?? [];
-    const isAnnotated = name === undefined || zone.metadata.annotations?.[name] === value;
-    if (isKept && isAnnotated) return false;
     const { annotations: present, ...rest } = zone.metadata;
-    const annotations = Object.fromEntries(
-      Object.entries({ ...present, ...(name === undefined ? {} : { [name]: value }) }).filter(
-        (entry): entry is [string, string] => entry[1] !== undefined,
-      ),
-    );
+    const recorded = present?.[delegatedAnnotation];
+    const value = wanted.pairs === undefined ? recorded : delegatedText(wanted.pairs);
+    if (isKept && value === recorded) return false;
+    const annotations: Record<string, string> = { ...present };
+    if (value === undefined) delete annotations[delegatedAnnotation];
+    else annotations[delegatedAnnotation] = value;
     const metadata = {
       ...rest,
       ...(Object.keys(annotations).length === 0 ? {} : { annotations }),
       ...(isKept ? {} : { finalizers }),
     };
     try {
-      await this.#options.client.update<ZoneDelegation>(
-        zoneDelegationType,
-        { ...zone, metadata },
-        { signal },
-      );
+      await this.#options.client.update(zoneDelegationType, { ...zone, metadata }, { signal });
     } catch (error) {
       if (!isStaleWrite(error)) throw error;
     }
@@ -114,8 +111,4 @@ export class ZoneDelegationWriter {
   forget(name: string): void {
     this.#written.forget(name);
   }
-}
-
-function isStaleWrite(error: unknown): boolean {
-  return isConflict(error) || isNotFound(error);
 }

@@ -1,6 +1,6 @@
 import type { Clock } from "@meridian/runtime";
-import { canonicalName } from "../decide/dns-name.ts";
 import type { ZonePair } from "../decide/zone-names.ts";
+import { pairKey } from "./delegated-pairs.ts";
 import type { DelegatedZone, DelegationProvider } from "./providers/delegation-provider.ts";
 import type { FleetLookup } from "./discovery/fleet-lookup.ts";
 import type { ParentDelegation } from "./discovery/parent-delegation.ts";
@@ -21,7 +21,6 @@ interface Progress {
   readonly startedMs: number;
   /** When the parent last answered; initially `startedMs`. */
   readonly lastAnswerMs: number;
-  /** The longest TTL that was seen. */
   readonly seenTtlMs: number;
   /** When resolver caches will have expired. Absent while the parent may still delegate. */
   readonly expiresMs?: number;
@@ -51,7 +50,7 @@ export class ZoneWithdrawal {
 
   /** Advances the withdrawal as far as is possible now. */
   async step(zone: DelegatedZone, signal: AbortSignal): Promise<WithdrawalStep> {
-    const key = keyOf(zone);
+    const key = pairKey(zone);
     this.#expireOld();
     if ((await this.#provider.withdraw(zone, signal)) === "waiting")
       return {
@@ -68,11 +67,7 @@ export class ZoneWithdrawal {
         seen.state === "failed"
           ? before
           : { ...before, lastAnswerMs: now, seenTtlMs: Math.max(before.seenTtlMs, seen.ttlSeconds * 1000) };
-      const description = `${zone.parentZone} still delegates ${zone.loadBalancedZone} to ${zone.ownNameServer}`;
-      const message = stillDelegatesMessage(seen, zone.ownNameServer, {
-        description,
-        unreachableMs: now - progress.lastAnswerMs,
-      });
+      const message = stillDelegatesMessage(zone, seen, now - progress.lastAnswerMs);
       if (message !== undefined && now - progress.startedMs < maxWaitMs) {
         this.#progress.set(key, progress);
         return { state: "waiting", afterMs: pollMs, message };
@@ -94,7 +89,7 @@ export class ZoneWithdrawal {
    * retried.
    */
   forget(zone: ZonePair): void {
-    this.#progress.delete(keyOf(zone));
+    this.#progress.delete(pairKey(zone));
   }
 
   /** Expires old entries, because nothing reports when a zone's object is gone. */
@@ -107,16 +102,13 @@ export class ZoneWithdrawal {
 
 /** A status message if the parent may still delegate here; `undefined` if not, or if it was unreachable too long. */
 function stillDelegatesMessage(
+  { parentZone, loadBalancedZone, ownNameServer }: DelegatedZone,
   seen: ParentDelegation,
-  ownNameServer: string,
-  { description, unreachableMs }: { readonly description: string; readonly unreachableMs: number },
+  unreachableMs: number,
 ): string | undefined {
+  const description = `${parentZone} still delegates ${loadBalancedZone} to ${ownNameServer}`;
   if (seen.state === "known") return seen.nameServers.includes(ownNameServer) ? description : undefined;
   return unreachableMs < maxUnreachableMs
     ? `failed to check whether ${description}: ${seen.verdict}`
     : undefined;
-}
-
-function keyOf({ parentZone, loadBalancedZone }: ZonePair): string {
-  return `${canonicalName(parentZone)}:${canonicalName(loadBalancedZone)}`;
 }

@@ -13,7 +13,7 @@ import {
 import { configMapType, deepEqual, isForbidden, type ConfigMap } from "@meridian/kube";
 import { Wakeup, type Runtime } from "@meridian/runtime";
 import type { GeoConfig } from "../config/geo-config.ts";
-import type { GeoAvailability } from "../decide/geo-availability.ts";
+import type { GeoAvailability } from "../decide/gslb-snapshot.ts";
 
 export interface GeoLoaderOptions {
   readonly config: GeoConfig;
@@ -74,8 +74,8 @@ export class GeoLoader extends EventEmitter<GeoLoaderEvents> {
       fields: config.fields,
       lastGood,
       map: config.mapPath === undefined ? this.#configMapFile() : open(config.mapPath),
-      ...(config.databasePath === undefined ? {} : { database: open(config.databasePath) }),
-      ...(config.trusted === undefined ? {} : { trusted: config.trusted }),
+      database: config.databasePath === undefined ? undefined : open(config.databasePath),
+      trusted: config.trusted,
       onState: (state) => {
         authority.setGeo(state);
         this.#selector.update(state);
@@ -101,7 +101,6 @@ export class GeoLoader extends EventEmitter<GeoLoaderEvents> {
     return this.#availability;
   }
 
-  /** Whether the database or the map gives an address a location. */
   isLocated(address: string): boolean {
     const network = networkFromText(address);
     return typeof network !== "string" && this.#selector.isLocated({ ...network, at: 0 });

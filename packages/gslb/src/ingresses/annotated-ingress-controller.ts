@@ -4,8 +4,9 @@ import {
   type ControllerMeter,
   type EventRecorder,
   type KubeClient,
+  type ReconcileResult,
 } from "@meridian/controller";
-import { controllerOf, isNotFound, objectKey, parseObjectKey, type Ingress } from "@meridian/kube";
+import { controllerOf, objectKey, parseObjectKey, type Ingress } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
 import {
   annotatedIngress,
@@ -18,7 +19,7 @@ import { adoptedAnnotation, ingressAnnotations, strategyAnnotation } from "../re
 import type { Gslb } from "../resources/gslb.ts";
 import { gslbType } from "../resources/resource-types.ts";
 import type { ClusterCache } from "../cache/cluster-cache.ts";
-import { isWriteRejected, rejectedRetryMs } from "../status/write-rejection.ts";
+import { absentIfNotFound, isWriteRejected, rejectedRetryMs } from "../status/api-errors.ts";
 
 export interface AnnotatedIngressOptions {
   readonly client: Pick<KubeClient, "get" | "apply" | "patch" | "delete">;
@@ -26,8 +27,6 @@ export interface AnnotatedIngressOptions {
   readonly events: Pick<EventRecorder, "record">;
   readonly meter?: ControllerMeter | undefined;
 }
-
-type Requeue = { readonly requeueAfterMs: number } | undefined;
 
 /** The server-side apply manager of the Gslb fields that come from annotations. */
 const fieldManager = "meridian-annotated-ingress";
@@ -51,7 +50,7 @@ export class AnnotatedIngressController {
     this.controller = new Controller(runtime, {
       name: "annotated-ingress",
       retryMsMax: 30_000,
-      ...(meter === undefined ? {} : { meter }),
+      meter,
       sources: [
         watchMapped(cache.ingresses, {
           keysOf: (ingress) => (isAnnotated(ingress) ? [objectKey(ingress.metadata)] : []),
@@ -70,37 +69,29 @@ export class AnnotatedIngressController {
     });
   }
 
-  async #reconcile(key: string, signal: AbortSignal): Promise<Requeue> {
+  async #reconcile(key: string, signal: AbortSignal): Promise<ReconcileResult> {
     const { cache, events } = this.#options;
     const ingress = cache.ingresses.lister.get(key);
-    const gslb = cache.canonicalGslbs.lister.get(key);
     // Do not recreate a Gslb that was garbage collected because its Ingress is deleted or terminating.
     if (ingress === undefined || ingress.metadata.deletionTimestamp !== undefined) return undefined;
     const parsed = annotatedIngress(ingress);
     switch (parsed.result) {
       case "nothing":
-        await this.#removeGslb(ingress, gslb, signal);
+        await this.#removeGslb(ingress, cache.canonicalGslbs.lister.get(key), signal);
         return undefined;
       case "refused":
         events.record(ingress, { type: "Warning", reason: "AnnotationRefused", message: parsed.problem });
         return undefined;
       case "gslb":
-        return this.#ensureGslb(ingress, { desired: parsed.gslb, gslb, signal });
+        return this.#ensureGslb(ingress, parsed.gslb, signal);
     }
   }
 
-  async #ensureGslb(
-    ingress: Ingress,
-    {
-      desired,
-      gslb,
-      signal,
-    }: { readonly desired: Gslb; readonly gslb: Gslb | undefined; readonly signal: AbortSignal },
-  ): Promise<Requeue> {
-    const { client, events } = this.#options;
+  async #ensureGslb(ingress: Ingress, desired: Gslb, signal: AbortSignal): Promise<ReconcileResult> {
+    const { client, cache, events } = this.#options;
     const key = objectKey(ingress.metadata);
     // Check the API server on a cache miss, so that a stale cache cannot cause a user's Gslb to be overwritten.
-    const current = gslb ?? (await this.#fetchGslb(ingress, signal));
+    const current = cache.canonicalGslbs.lister.get(key) ?? (await this.#fetchGslb(ingress, signal));
     if (
       current !== undefined &&
       controllerOf(current)?.uid !== ingress.metadata.uid &&
@@ -166,22 +157,13 @@ export class AnnotatedIngressController {
 
   /** Patches the Gslb that has an object's name. */
   async #patch({ metadata }: Gslb | Ingress, body: object, signal: AbortSignal): Promise<void> {
-    await this.#options.client.patch(gslbType, parseObjectKey(objectKey(metadata)), {
-      type: "merge",
-      body,
-      signal,
-    });
+    const ref = parseObjectKey(objectKey(metadata));
+    await this.#options.client.patch(gslbType, ref, { type: "merge", body, signal });
   }
 
-  async #fetchGslb(ingress: Ingress, signal: AbortSignal): Promise<Gslb | undefined> {
-    try {
-      return await this.#options.client.get<Gslb>(gslbType, parseObjectKey(objectKey(ingress.metadata)), {
-        signal,
-      });
-    } catch (error) {
-      if (isNotFound(error)) return undefined;
-      throw error;
-    }
+  #fetchGslb({ metadata }: Ingress, signal: AbortSignal): Promise<Gslb | undefined> {
+    const ref = parseObjectKey(objectKey(metadata));
+    return absentIfNotFound(this.#options.client.get<Gslb>(gslbType, ref, { signal }));
   }
 }
 

@@ -6,6 +6,7 @@ import {
   ownerReferenceTo,
   type Ingress,
 } from "@meridian/kube";
+import { defaultTtlSeconds } from "../decide/gslb-policy.ts";
 import {
   copiedAnnotations,
   primaryAnnotation,
@@ -16,9 +17,6 @@ import type { Gslb } from "../resources/gslb.ts";
 import { referenceTarget } from "../references/reference-target.ts";
 import { isGslbReference } from "../resources/owner.ts";
 import { gslbType } from "../resources/resource-types.ts";
-
-/** The same default as in k8gb. */
-const defaultTtlSeconds = 30;
 
 export type AnnotatedIngress =
   | { readonly result: "nothing" }

@@ -3,7 +3,7 @@ import type { Runtime } from "@meridian/runtime";
 import type { ReferenceOutcome } from "../decide/gslb-snapshot.ts";
 import { writeEmbeddedIngress, type IngressCache } from "./embedded-ingress-writer.ts";
 import type { Gslb } from "../resources/gslb.ts";
-import { rejectedRetryMs } from "../status/write-rejection.ts";
+import { rejectedRetryMs } from "../status/api-errors.ts";
 import { writingController, type WritingObservers } from "../status/writing-controller.ts";
 
 export interface EmbeddedIngressOptions extends WritingObservers {

@@ -6,7 +6,7 @@ import { embeddedIngress, isEmbeddedBy, withEmbeddedSpec } from "./embedded-ingr
 import { referenceTarget } from "../references/reference-target.ts";
 import type { Gslb } from "../resources/gslb.ts";
 import { isDeletingOrMigrating } from "../resources/legacy-gslb.ts";
-import { isWriteRejected } from "../status/write-rejection.ts";
+import { isWriteRejected } from "../status/api-errors.ts";
 
 export interface IngressCache {
   readonly ingresses: { readonly lister: Pick<Lister<Ingress>, "get"> };

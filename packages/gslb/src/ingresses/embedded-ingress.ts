@@ -1,13 +1,14 @@
-import { controllerOf, deepEqual, ownerReferenceTo, type Ingress, type IngressRule } from "@meridian/kube";
+import { controllerOf, deepEqual, ownerReferenceTo, type Ingress } from "@meridian/kube";
 import { managedByLabel } from "../resources/gslb-annotations.ts";
 import type { Gslb } from "../resources/gslb.ts";
 import { typeOfGslb } from "../resources/legacy-gslb.ts";
+import { omitUndefined } from "../resources/omit-undefined.ts";
 import { isPredecessor } from "../resources/owner.ts";
 
 /** The Ingress that a Gslb's embedded spec asks for. No annotations are copied. */
 export function embeddedIngress(gslb: Gslb): Ingress {
   const { name = "", namespace = "" } = gslb.metadata;
-  const given = gslb.spec?.ingress ?? {};
+  const { ingressClassName, backend, rules, tls } = gslb.spec?.ingress ?? {};
   return {
     apiVersion: "networking.k8s.io/v1",
     kind: "Ingress",
@@ -17,12 +18,7 @@ export function embeddedIngress(gslb: Gslb): Ingress {
       labels: { [managedByLabel]: "gslb" },
       ownerReferences: [ownerReferenceTo(gslb, typeOfGslb(gslb))],
     },
-    spec: {
-      ...(given.ingressClassName === undefined ? {} : { ingressClassName: given.ingressClassName }),
-      ...(given.backend === undefined ? {} : { defaultBackend: given.backend }),
-      ...(given.rules === undefined ? {} : { rules: given.rules satisfies readonly IngressRule[] }),
-      ...(given.tls === undefined ? {} : { tls: given.tls }),
-    },
+    spec: omitUndefined({ ingressClassName, defaultBackend: backend, rules, tls }),
   };
 }
 
@@ -37,7 +33,6 @@ export function withEmbeddedSpec(stored: Ingress, desired: Ingress): Ingress {
   return { ...stored, metadata: { ...stored.metadata, labels }, spec: mergedSpec(stored, desired) };
 }
 
-/** Whether the stored Ingress already has the embedded spec. */
 export function hasEmbeddedSpec(stored: Ingress, desired: Ingress): boolean {
   return deepEqual(stored.spec ?? {}, mergedSpec(stored, desired));
 }

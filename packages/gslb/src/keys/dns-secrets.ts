@@ -68,20 +68,17 @@ export function readDnsSecret(secret: Secret): DnsKeys | string {
 }
 
 /** Merges the keys of several Secrets. If several have cookie secrets, the first wins. */
-export function mergeDnsKeys(all: Iterable<DnsKeys>): DnsKeys {
-  const tsig: TsigKey[] = [];
-  const parent: TsigKey[] = [];
+export function mergeDnsKeys(all: readonly DnsKeys[]): DnsKeys {
   const signing = new Map<string, readonly SigningKey[]>();
-  const unsigned: string[] = [];
-  let cookies: CookieSecretOctets | undefined;
-  for (const keys of all) {
-    tsig.push(...keys.tsig);
-    parent.push(...keys.parent);
-    unsigned.push(...keys.unsigned);
-    cookies ??= keys.cookies;
-    for (const [zone, own] of keys.signing) signing.set(zone, [...(signing.get(zone) ?? []), ...own]);
-  }
-  return { tsig, parent, cookies, signing, unsigned };
+  for (const [zone, own] of all.flatMap((keys) => [...keys.signing]))
+    signing.set(zone, [...(signing.get(zone) ?? []), ...own]);
+  return {
+    tsig: all.flatMap((keys) => keys.tsig),
+    parent: all.flatMap((keys) => keys.parent),
+    cookies: all.find((keys) => keys.cookies !== undefined)?.cookies,
+    signing,
+    unsigned: all.flatMap((keys) => keys.unsigned),
+  };
 }
 
 function readTsigKeys([name, text]: readonly [string, string]): readonly TsigKey[] {

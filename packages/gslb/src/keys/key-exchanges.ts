@@ -88,8 +88,8 @@ export class KeyExchanges {
       ownKeysLabel,
       delays: this.#delays,
       peers: () => {
-        const key = this.#key === undefined ? {} : { key: this.#key };
-        const query = (servers: readonly Endpoint[]) => ({ servers, deadlineMs, signal, ...key });
+        const key = this.#key;
+        const query = (servers: readonly Endpoint[]) => ({ servers, deadlineMs, signal, key });
         return new Map([...peers(zone)].map(([geoTag, servers]) => [geoTag, query(servers)]));
       },
       parent: () => ({ servers: edgeServers(), deadlineMs, signal, recursionDesired: true }),

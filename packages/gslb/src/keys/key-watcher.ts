@@ -32,7 +32,6 @@ export class KeyWatcher extends EventEmitter<KeyWatcherEvents> {
   readonly #secrets: Informer<Secret>;
   readonly #log: Runtime["log"];
   readonly #keysBySecret = new Map<string, DnsKeys>();
-  /** The latest signing keys of each zone. */
   readonly #signing = new Map<string, readonly SigningKey[]>();
   /** Zones that are still signed with keys that were removed from the Secrets. */
   readonly #kept = new Set<string>();

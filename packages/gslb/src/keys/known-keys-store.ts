@@ -1,8 +1,9 @@
 import { createOrUpdate, type KubeClient } from "@meridian/controller";
 import { dnskeyOf, type ForeignKey, type KeyTimes, type SigningKey, type SigningKeys } from "@meridian/dns";
-import { isNotFound, secretType, type Secret } from "@meridian/kube";
+import { secretType, type Secret } from "@meridian/kube";
 import type { Logger } from "@meridian/runtime";
 import { canonicalName } from "../decide/dns-name.ts";
+import { absentIfNotFound } from "../status/api-errors.ts";
 
 /** The stored state of one zone. It is not confidential, but write access to it would allow signing for the zone. */
 interface StoredKeys {
@@ -35,10 +36,7 @@ export class KnownKeysStore {
   /** Loads the persisted state. Call it before the first `restore`. An invalid entry is logged and skipped. */
   async load(signal: AbortSignal): Promise<void> {
     const ref = { namespace: this.#namespace, name: secretName };
-    const secret = await this.#client.get<Secret>(secretType, ref, { signal }).catch((error: unknown) => {
-      if (isNotFound(error)) return undefined;
-      throw error;
-    });
+    const secret = await absentIfNotFound(this.#client.get<Secret>(secretType, ref, { signal }));
     for (const [zone, text] of Object.entries(secret?.data ?? {})) {
       const stored = decode(text);
       if (stored === undefined) this.#log.error("ignoring invalid persisted DNSSEC key state", { zone });

@@ -52,7 +52,7 @@ test("a zone is signed whether it or its keys arrive first, until either is remo
   assert.equal(zone.signing, undefined);
   signed.addZone(zone);
   assert.notEqual(zone.signing, undefined);
-  signed.close();
+  signed.removeZone(origin);
   assert.equal(zone.signing, undefined);
   assert.deepEqual(
     reported,

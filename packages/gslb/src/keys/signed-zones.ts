@@ -13,7 +13,6 @@ export interface SignedZonesOptions {
 /** The label below a zone's apex at which each cluster publishes only its own keys, for its peers to fetch. */
 export const ownKeysLabel = "_meridian-keys";
 
-/** TTL of the key sets. */
 export const keyTtlSeconds = 3_600;
 
 /** Signs every served zone that has keys, whether the zone or its keys arrive first. */
@@ -57,10 +56,6 @@ export class SignedZones {
     return this.#keys.get(origin) ?? [];
   }
 
-  close(): void {
-    for (const origin of [...this.#zones.keys()]) this.removeZone(origin);
-  }
-
   #reconcile(origin: string): void {
     const zone = this.#zones.get(origin);
     const own = zone === undefined ? [] : this.given(origin);
@@ -82,11 +77,8 @@ export class SignedZones {
     }
     const { answers, onSigning } = this.#options;
     const { clock, log } = this.#runtime;
-    const listener =
-      onSigning === undefined ? {} : { onSigning: (signing: ZoneSigning) => onSigning(origin, signing) };
-    this.#signed.set(
-      origin,
-      new ZoneKeys(zone, { keys, ownKeysLabel, keyTtl: keyTtlSeconds }, { clock, log, answers, ...listener }),
-    );
+    const listener = onSigning && ((signing: ZoneSigning) => onSigning(origin, signing));
+    const settings = { keys, ownKeysLabel, keyTtl: keyTtlSeconds };
+    this.#signed.set(origin, new ZoneKeys(zone, settings, { clock, log, answers, onSigning: listener }));
   }
 }

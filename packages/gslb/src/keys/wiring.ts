@@ -15,14 +15,10 @@ export interface Signing {
 
 export function assembleSigning(
   runtime: Runtime,
-  {
-    client,
-    config,
-    dnsClient,
-    signing,
-  }: Pick<OperatorOptions, "client" | "config" | "dnsClient" | "signing">,
+  options: Pick<OperatorOptions, "client" | "config" | "dnsClient" | "signing">,
   { keys, peers, members, edgeServers }: Pick<Sources, "keys" | "peers" | "members" | "edgeServers">,
 ): Signing {
+  const { client, config, dnsClient, signing } = options;
   const knownKeys = new KnownKeysStore(runtime.log, { client, namespace: config.podNamespace });
   if (signing === undefined) return { knownKeys };
 

@@ -1,9 +1,9 @@
 import { apiVersionOf, deepEqual, ingressType } from "@meridian/kube";
+import { defaultTtlSeconds } from "../decide/gslb-policy.ts";
 import type { Gslb, GslbSpec } from "../resources/gslb.ts";
+import { omitUndefined } from "../resources/omit-undefined.ts";
 import { gslbType } from "../resources/resource-types.ts";
 import { referenceTarget } from "../references/reference-target.ts";
-
-const ttlSecondsDefault = 30;
 
 /**
  * Converts a legacy Gslb to its `k8gb.io` successor. The spec and annotations are copied, but not the labels, which
@@ -23,11 +23,8 @@ function canonicalSpec(legacy: Gslb, { strategy, resourceRef, ingress }: GslbSpe
   const { name = "", namespace = "" } = legacy.metadata;
   const reference = isEmbedding(legacy)
     ? { resourceRef: { apiVersion: apiVersionOf(ingressType), kind: ingressType.kind, name, namespace } }
-    : {
-        ...(resourceRef === undefined ? {} : { resourceRef }),
-        ...(ingress === undefined ? {} : { ingress }),
-      };
-  return { ...(strategy === undefined ? {} : { strategy }), ...reference };
+    : omitUndefined({ resourceRef, ingress });
+  return { ...omitUndefined({ strategy }), ...reference };
 }
 
 /** Whether the Gslb generates an Ingress from `spec.ingress`. */
@@ -49,7 +46,7 @@ function comparable(spec: GslbSpec = {}): Readonly<Record<string, unknown>> {
   const { strategy = {}, serviceHealthPolicy = "Any", resourceRef = {}, ingress = {} } = spec;
   const ttl = strategy.dnsTtlSeconds ?? 0;
   return {
-    strategy: { ...strategy, dnsTtlSeconds: ttl === 0 ? ttlSecondsDefault : ttl },
+    strategy: { ...strategy, dnsTtlSeconds: ttl === 0 ? defaultTtlSeconds : ttl },
     serviceHealthPolicy,
     resourceRef,
     ingress,

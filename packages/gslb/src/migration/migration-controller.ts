@@ -6,12 +6,12 @@ import {
   type EventNote,
   type EventRecorder,
   type KubeClient,
+  type ReconcileResult,
 } from "@meridian/controller";
 import {
   findCondition,
   ingressType,
   isAlreadyExists,
-  isNotFound,
   objectKey,
   parseObjectKey,
   type Ingress,
@@ -33,7 +33,7 @@ import {
 import { kindName } from "../resources/object-kind.ts";
 import { gslbType, legacyGslbType } from "../resources/resource-types.ts";
 import type { ClusterCache } from "../cache/cluster-cache.ts";
-import { isWriteRejected, rejectedRetryMs } from "../status/write-rejection.ts";
+import { absentIfNotFound, isWriteRejected, rejectedRetryMs } from "../status/api-errors.ts";
 
 export interface LegacyMigrationOptions {
   readonly client: Pick<KubeClient, "get" | "create" | "patch" | "updateStatus">;
@@ -68,7 +68,7 @@ export class LegacyMigrationController {
     this.controller = new Controller(runtime, {
       name: "legacy-migration",
       retryMsMax: 30_000,
-      ...(options.meter === undefined ? {} : { meter: options.meter }),
+      meter: options.meter,
       reconcile: (key, signal) => this.#reconcile(key, signal),
     });
   }
@@ -98,10 +98,7 @@ export class LegacyMigrationController {
       this.controller.enqueue(objectKey(metadata));
   }
 
-  async #reconcile(
-    key: string,
-    signal: AbortSignal,
-  ): Promise<{ readonly requeueAfterMs?: number } | undefined> {
+  async #reconcile(key: string, signal: AbortSignal): Promise<ReconcileResult> {
     const { client, cache, isLeader } = this.#options;
     const legacy = cache.legacyGslbs.get(key);
     if (legacy === undefined) {
@@ -201,30 +198,21 @@ export class LegacyMigrationController {
     if (ingress === undefined || !isOwnedBy(ingress, legacy)) return;
     const { resourceVersion, ownerReferences = [] } = ingress.metadata;
     const others = ownerReferences.filter(({ uid }) => uid !== legacy.metadata.uid);
-    await this.#patch(ingressType, ingress, {
-      body: { metadata: { resourceVersion, ownerReferences: others } },
-      signal,
-    });
+    const body = { metadata: { resourceVersion, ownerReferences: others } };
+    await this.#patch(ingressType, ingress, { body, signal });
   }
 
   /** Falls back to the API server, because an Ingress that was just created is not in the cache yet. */
   async #ingress(legacy: Gslb, signal: AbortSignal): Promise<Ingress | undefined> {
     const key = objectKey(legacy.metadata);
-    const cached = this.#options.cache.ingresses.lister.get(key);
-    if (cached !== undefined) return cached;
-    try {
-      return await this.#options.client.get<Ingress>(ingressType, parseObjectKey(key), { signal });
-    } catch (error) {
-      if (isNotFound(error)) return undefined;
-      throw error;
-    }
+    const { client, cache } = this.#options;
+    const cached = cache.ingresses.lister.get(key);
+    return cached ?? absentIfNotFound(client.get<Ingress>(ingressType, parseObjectKey(key), { signal }));
   }
 
   async #markMigrated(legacy: Gslb, signal: AbortSignal): Promise<void> {
-    await this.#patch(legacyGslbType, legacy, {
-      body: { metadata: { labels: { [migratedLabel]: "true" } } },
-      signal,
-    });
+    const body = { metadata: { labels: { [migratedLabel]: "true" } } };
+    await this.#patch(legacyGslbType, legacy, { body, signal });
     this.#log.info("migrated a legacy Gslb", { gslb: objectKey(legacy.metadata) });
   }
 
@@ -233,15 +221,8 @@ export class LegacyMigrationController {
     { metadata }: KubeObject,
     { body, signal }: { readonly body: object; readonly signal: AbortSignal },
   ): Promise<void> {
-    try {
-      await this.#options.client.patch(type, parseObjectKey(objectKey(metadata)), {
-        type: "merge",
-        body,
-        signal,
-      });
-    } catch (error) {
-      if (!isNotFound(error)) throw error;
-    }
+    const ref = parseObjectKey(objectKey(metadata));
+    await absentIfNotFound(this.#options.client.patch(type, ref, { type: "merge", body, signal }));
   }
 
   #recordOnce(
@@ -268,8 +249,7 @@ function isOwnedBy(object: KubeObject, { metadata }: Gslb): boolean {
 
 /** Whether an update leaves the fields that migration depends on unchanged, as a status write does. */
 function sameRelevantFields(old: Gslb | undefined, now: Gslb | undefined): boolean {
-  if (old === undefined || now === undefined) return false;
-  return relevantFields(old) === relevantFields(now);
+  return old !== undefined && now !== undefined && relevantFields(old) === relevantFields(now);
 }
 
 function relevantFields(legacy: Gslb): string {

@@ -11,7 +11,6 @@ export interface MigrationFacts {
   readonly successor?: { readonly differences: readonly string[] } | undefined;
 }
 
-/** The actions to take for a legacy Gslb, in order. */
 export interface MigrationStep {
   readonly finalizer: "keep" | "drop";
   /** Create the successor. The remaining steps run once it is in the cache. */

@@ -16,14 +16,10 @@ export class ConvergenceTimer {
     string,
     { readonly cause: ConvergenceCause; readonly atMs: number; isPlanned: boolean }
   >();
-  #listener: (cause: ConvergenceCause, seconds: number) => void = () => {};
+  listener: (cause: ConvergenceCause, seconds: number) => void = () => {};
 
   constructor(clock: Pick<Clock, "monotonicMs">) {
     this.#clock = clock;
-  }
-
-  set listener(listener: (cause: ConvergenceCause, seconds: number) => void) {
-    this.#listener = listener;
   }
 
   /** Called when one of a Gslb's inputs changes. */
@@ -45,7 +41,7 @@ export class ConvergenceTimer {
     const pending = this.#pending.get(key);
     if (pending === undefined || !pending.isPlanned) return;
     this.#pending.delete(key);
-    this.#listener(pending.cause, (this.#clock.monotonicMs() - pending.atMs) / 1000);
+    this.listener(pending.cause, (this.#clock.monotonicMs() - pending.atMs) / 1000);
   }
 
   forget(key: string): void {

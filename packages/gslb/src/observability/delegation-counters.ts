@@ -56,9 +56,7 @@ export class DelegationCounters {
           if (outcome === "withdrawn") this.#of(zone.loadBalancedZone, name).withdrawn += 1;
           return outcome;
         }),
-      ...(provider.members === undefined
-        ? {}
-        : { members: (zone, signal) => provider.members!(zone, signal) }),
+      ...(provider.members && { members: provider.members.bind(provider) }),
     };
   }
 

@@ -10,6 +10,7 @@ import { viewAt, type PeerView } from "../decide/peer-view.ts";
 import { answeredTargets } from "../decide/strategy.ts";
 import type { LatestPlan } from "../reconcile/gslb-controller.ts";
 import type { PeerSession } from "../peers/peer-session.ts";
+import { omitUndefined } from "../resources/omit-undefined.ts";
 
 export interface ExplainFacts {
   readonly host: string;
@@ -28,7 +29,6 @@ export interface ExplainFacts {
   /** The current peer views, which may be newer than those behind the latest plan. */
   readonly views: readonly PeerView[];
   readonly sessions: readonly Pick<PeerSession, "geoTag" | "servers">[];
-  /** The DNS server's zone that the host is in. */
   readonly zone: Zone | undefined;
   /** Wall-clock milliseconds. */
   readonly now: number;
@@ -46,8 +46,7 @@ export function explain(facts: ExplainFacts): Explanation {
   return {
     host,
     geoTag,
-    ...(zone === undefined ? {} : { zone: zone.origin }),
-    ...problem(facts, plan),
+    ...omitUndefined({ zone: zone?.origin, problem: problem(facts, plan) }),
     ...(isKnown(facts) ? {} : { knownHosts: facts.hosts.slice(0, knownHostsMax) }),
     ...(holder === undefined
       ? {}
@@ -66,29 +65,23 @@ function isKnown({ host, holder, wildcard, zone }: ExplainFacts): boolean {
   return holder !== undefined || wildcard !== undefined || (zone?.recordSetsOf(host).length ?? 0) > 0;
 }
 
-function problem(facts: ExplainFacts, plan: HostPlan | undefined): Pick<Explanation, "problem"> {
+function problem(facts: ExplainFacts, plan: HostPlan | undefined): string | undefined {
   if (facts.zone === undefined)
-    return {
-      problem: `${facts.host} is not in a zone that this cluster serves; check the name, or create a ZoneDelegation`,
-    };
+    return `${facts.host} is not in a zone that this cluster serves; check the name, or create a ZoneDelegation`;
   if (facts.holder === undefined) {
     const { wildcard } = facts;
     const isCovered = wildcard !== undefined && facts.zone.recordSetsOf(facts.host).length === 0;
     const cover = isCovered ? `; it matches the wildcard ${wildcard.host} of Gslb ${wildcard.holder}` : "";
     const fleet = facts.isPeerOnly ? "; it answers with the targets and strategy that its peers publish" : "";
-    return {
-      problem: `this cluster has no Gslb for ${facts.host}${cover}${fleet}${isCovered ? "" : unresolvedText(facts)}`,
-    };
+    return `this cluster has no Gslb for ${facts.host}${cover}${fleet}${isCovered ? "" : unresolvedText(facts)}`;
   }
-  if (facts.latest === undefined) return { problem: `Gslb ${facts.holder} has not been reconciled yet` };
+  if (facts.latest === undefined) return `Gslb ${facts.holder} has not been reconciled yet`;
   if (plan === undefined)
-    return {
-      problem: `host ${facts.host} of Gslb ${facts.holder} was not accepted; see the Gslb's conditions`,
-    };
+    return `host ${facts.host} of Gslb ${facts.holder} was not accepted; see the Gslb's conditions`;
   const refusal = facts.latest.plan.recordRefusals?.get(canonicalName(facts.host));
   return refusal === undefined
-    ? {}
-    : { problem: `the records of Gslb ${facts.holder} are not served for this host: ${refusal}` };
+    ? undefined
+    : `the records of Gslb ${facts.holder} are not served for this host: ${refusal}`;
 }
 
 /** A Gslb with a wrong reference has no hosts, so it may be the one that was meant for this host. */

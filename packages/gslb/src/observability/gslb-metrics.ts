@@ -15,7 +15,6 @@ export interface ProgramVersion {
 }
 
 const wapiBuckets = [0.2, 0.8, 3.2, 12.8, 51.2];
-const gslbLabels = ["namespace", "name"];
 
 /**
  * Registers the operator's metrics: k8gb's, with the same names, labels and meaning, and additional ones named
@@ -29,7 +28,6 @@ export function registerGslbMetrics(
   program: ProgramVersion,
 ): void {
   const registers = [registry];
-  const init = { namespace: readings.namespace, name: "init" };
   registerPerGslbMetrics(registry, readings);
   new Gauge({
     name: "k8gb_runtime_info",
@@ -57,18 +55,12 @@ export function registerGslbMetrics(
   readings.onWapiCall(({ request, success, seconds }) =>
     calls.observe({ request, success: String(success) }, seconds),
   );
-  registerInfobloxCounters({ registry, readings, init });
+  registerInfobloxCounters(registry, readings);
   registerFleetMetrics(registry, readings);
 }
 
-interface Registered {
-  readonly registry: Registry;
-  readonly readings: BalancerReadings;
-  readonly init: { readonly namespace: string; readonly name: string };
-}
-
 /** k8gb registers these counters but never increments them. Meridian does. */
-function registerInfobloxCounters({ registry, readings, init }: Registered): void {
+function registerInfobloxCounters(registry: Registry, readings: BalancerReadings): void {
   const rows = [
     [
       "zone_updates_total",
@@ -91,11 +83,11 @@ function registerInfobloxCounters({ registry, readings, init }: Registered): voi
     new Counter({
       name: `k8gb_infoblox_${name}`,
       help,
-      labelNames: gslbLabels,
+      labelNames: ["namespace", "name"],
       registers: [registry],
       collect() {
         this.reset();
-        this.inc(init, 0);
+        this.inc({ namespace: readings.namespace, name: "init" }, 0);
         for (const counts of readings.delegations)
           if (counts.provider === "Infoblox")
             this.inc({ namespace: readings.namespace, name: counts.zone }, counts[count]);

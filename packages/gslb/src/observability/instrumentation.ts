@@ -15,7 +15,6 @@ import type { Peers } from "../peers/peers.ts";
 import type { Leadership } from "../replicas/leadership.ts";
 import type { OperatorLease } from "../replicas/operator-lease.ts";
 
-/** What is read when metrics are scraped. */
 export interface ObservedParts {
   readonly config: Pick<OperatorConfig, "geoTag" | "podNamespace">;
   readonly gslbs: Pick<GslbController, "plans">;

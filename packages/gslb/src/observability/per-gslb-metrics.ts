@@ -111,6 +111,10 @@ class Lines {
   }
 }
 
+function labelsOf(namespace: string, name: string): Labels {
+  return Object.entries({ namespace, name });
+}
+
 function escaped(label: string): string {
   if (!/["\\\n]/.test(label)) return label;
   return label.replaceAll("\\", "\\\\").replaceAll("\n", "\\n").replaceAll('"', '\\"');
@@ -124,10 +128,7 @@ async function collect(readings: BalancerReadings): Promise<Lines> {
   const plans = [...readings.plans];
   let count = 0;
   for (const { namespace, name, passes, errors, changes } of counts) {
-    const gslbLabels = [
-      ["namespace", namespace],
-      ["name", name],
-    ] as const;
+    const gslbLabels = labelsOf(namespace, name);
     lines.add("k8gb_gslb_reconciliation_loops_total", gslbLabels, passes);
     lines.add("k8gb_gslb_errors_total", gslbLabels, errors);
     for (const cause of new Set([...zeroCauses, ...changes.keys()]))
@@ -138,8 +139,8 @@ async function collect(readings: BalancerReadings): Promise<Lines> {
       );
     if (++count % gslbsPerBatch === 0) await readings.pause();
   }
-  for (const [key, latest] of plans) {
-    addGslb(lines, key, { ...latest, geoTag: readings.geoTag });
+  for (const [key, { plan }] of plans) {
+    addGslb(lines, key, { plan, geoTag: readings.geoTag });
     if (++count % gslbsPerBatch === 0) await readings.pause();
   }
   return lines;
@@ -147,10 +148,7 @@ async function collect(readings: BalancerReadings): Promise<Lines> {
 
 /** As in k8gb, so that queries return a result before any Gslb exists. */
 function addZeros(lines: Lines, { namespace, geoTag }: BalancerReadings): void {
-  const init = [
-    ["namespace", namespace],
-    ["name", "init"],
-  ] as const;
+  const init = labelsOf(namespace, "init");
   for (const family of ["reconciliation_loops_total", "errors_total", "healthy_records"])
     lines.add(`k8gb_gslb_${family}`, init, 0);
   const byStatus = [
@@ -169,10 +167,7 @@ function addGslb(
   { plan, geoTag }: Pick<LatestPlan, "plan"> & { geoTag: string },
 ): void {
   const slash = key.indexOf("/");
-  const gslbLabels = [
-    ["namespace", key.slice(0, slash)],
-    ["name", key.slice(slash + 1)],
-  ] as const;
+  const gslbLabels = labelsOf(key.slice(0, slash), key.slice(slash + 1));
   const values = gslbMetricValues(plan, geoTag);
   for (const [status, count] of values.hosts)
     lines.add("k8gb_gslb_service_status_num", [...gslbLabels, ["status", status]], count);

@@ -106,7 +106,7 @@ function explainHost(
     isPeerOnly: peerOnlyHosts.has(host),
     wildcard: zone === undefined ? undefined : coveringWildcard(host, zone.origin, gslbs.claims),
     hosts: gslbs.claims.hosts,
-    latest: holder === undefined ? undefined : gslbs.latest(holder),
+    latest: holder === undefined ? undefined : gslbs.plans.get(holder),
     plans: gslbs.plans,
     views: views.of(host),
     sessions: zone === undefined ? [] : peers.sessions(zone.origin),

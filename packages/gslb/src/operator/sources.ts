@@ -36,13 +36,8 @@ export interface Sources {
 /** Creates the sources. None of them runs yet. */
 export function createSources(runtime: Runtime, options: OperatorOptions, tasks: TaskScope): Sources {
   const { client, config, authority, dnsClient } = options;
-  const {
-    geoTag,
-    peerGeoTags,
-    nameServerPrefix,
-    podNamespace: namespace,
-    peerDeadlineMs: deadlineMs,
-  } = config;
+  const { geoTag, peerGeoTags, nameServerPrefix, podNamespace: namespace } = config;
+  const deadlineMs = config.peerDeadlineMs;
   const periodMs = pollingIntervalMs(config);
 
   // This cluster.

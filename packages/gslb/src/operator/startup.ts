@@ -1,12 +1,11 @@
-import { isForbidden } from "@meridian/kube";
+import type { KubeClient } from "@meridian/controller";
+import { isAlreadyExists, isForbidden, isNotFound, namespaceType, type Namespace } from "@meridian/kube";
 import { whileWaiting, type Runtime } from "@meridian/runtime";
 import type { OperatorConfig } from "../config/operator-config.ts";
 import { watchCluster } from "../reconcile/triggers.ts";
 import { registerInitialClaims } from "../reconcile/initial-claims.ts";
-import { ensureNamespace } from "./own-namespace.ts";
 import { withStoredSpelling } from "../config/dns-zones.ts";
-import { applyConfiguredZones } from "../delegation/configured-zones.ts";
-import { canonicalName } from "../decide/dns-name.ts";
+import { applyConfiguredZones, isDelegationOf } from "../delegation/configured-zones.ts";
 import { waitAtMost } from "../tasks/wait-at-most.ts";
 import type { OperatorOptions } from "./options.ts";
 import type { OperatorParts } from "./wiring.ts";
@@ -50,7 +49,6 @@ export async function startUp(
   });
 }
 
-/** Syncs the informer caches and loads the persisted peer state. */
 async function syncCaches(
   runtime: Runtime,
   { tasks, cache, events, geo, viewStore }: OperatorParts,
@@ -223,10 +221,8 @@ async function pollUntil(
 }
 
 function configuredZonesExist(cache: OperatorParts["cache"], config: OperatorConfig): boolean {
-  const names = new Set(
-    cache.zones.lister.list().map((zone) => canonicalName(zone.spec?.loadBalancedZone ?? "")),
-  );
-  return config.zones.every(({ loadBalancedZone }) => names.has(canonicalName(loadBalancedZone)));
+  const present = cache.zones.lister.list();
+  return config.zones.every((zone) => present.some((object) => isDelegationOf(object, zone)));
 }
 
 function ignoreForbidden(error: unknown): void {
@@ -244,5 +240,28 @@ async function retry(runtime: Runtime, signal: AbortSignal, attempt: () => Promi
       const waitMsMax = isForbidden(error) ? forbiddenRetryMs : 5_000;
       await runtime.clock.sleep(Math.min(waitMsMax, 100 * 2 ** failures), signal);
     }
+  }
+}
+
+/**
+ * Creates the namespace for the operator's own objects if it is missing. In a real cluster the operator's Pod runs in
+ * it, so the operator needs no RBAC permission to read or create namespaces.
+ */
+async function ensureNamespace(client: KubeClient, name: string, signal: AbortSignal): Promise<void> {
+  try {
+    await client.get<Namespace>(namespaceType, { name }, { signal });
+    return;
+  } catch (error) {
+    if (isForbidden(error)) return;
+    if (!isNotFound(error)) throw error;
+  }
+  try {
+    await client.create<Namespace>(
+      namespaceType,
+      { apiVersion: "v1", kind: "Namespace", metadata: { name } },
+      { signal },
+    );
+  } catch (error) {
+    if (!isForbidden(error) && !isAlreadyExists(error)) throw error;
   }
 }

@@ -46,11 +46,9 @@ export interface HostPollerOptions extends PeerTimeouts {
   readonly tasks: TaskScope;
   /** The peer's DNS servers, in order of preference. */
   readonly servers: () => readonly Endpoint[];
-  /** Called with the server that answered a query. */
   readonly onServer: (server: Endpoint) => void;
   /** Queued queries are dropped when this returns false. */
   readonly isNeeded: () => boolean;
-  /** Returns the next query's sequence number. */
   readonly nextOrder: () => number;
   readonly onAnswer: (result: HostAnswer) => void;
   /** Called when an unresponsive peer answers again, so that the skipped hosts can be refreshed. */
@@ -61,7 +59,6 @@ export interface HostAnswer {
   readonly host: string;
   readonly family: AddressFamily;
   readonly answer: PeerAnswer;
-  /** The query's sequence number. */
   readonly order: number;
   /** The TSIG key that signed the query. Absent if the query was unsigned or skipped. */
   readonly key?: TsigKey | undefined;
@@ -233,7 +230,7 @@ export class HostPoller {
           deadlineMs,
           recursionDesired: true,
           signal: tasks.signal,
-          ...(key === undefined ? {} : { key }),
+          key,
         });
       const first = await query();
       const verdict = first.state === "unreachable" && wasResponsive ? await query() : first;

@@ -67,7 +67,6 @@ export type PeerSessionInput =
     }
   | { readonly seen: "all hosts polled"; readonly serial: number };
 
-/** What the session must do after a step. */
 export type PeerSessionEffect =
   | { readonly do: "poll now" }
   | { readonly do: "stop host polling" }

@@ -67,7 +67,7 @@ test("a peer that gets the key later is transferred after its first signed NOTIF
   harness.session.handleNotify({ isAuthenticated: true });
   await harness.advance(50);
   assert.deepEqual([harness.session.contact.mode, harness.authentications.count], ["copy", 1]);
-  assert.equal(harness.session.notifyKey?.name, "meridian-peers");
+  assert.equal(harness.session.sharedKey?.name, "meridian-peers");
   harness.session.handleNotify({ isAuthenticated: true });
   await harness.advance(2 * periodMs);
   assert.equal(harness.authentications.count, 1);
@@ -159,7 +159,7 @@ test("removing the key drops the transferred view and falls back to per-host pol
   harness.session.setKey(undefined);
   await harness.advance(1_000);
   assert.deepEqual(
-    [harness.session.transferredView.size, harness.declaredHostsChanges, harness.seen(app)],
+    [[...harness.session.transferredView.hosts()].length, harness.declaredHostsChanges, harness.seen(app)],
     [0, [true], "fresh 192.0.2.1"],
   );
 });

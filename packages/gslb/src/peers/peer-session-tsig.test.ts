@@ -45,7 +45,7 @@ for (const [what, act] of [
     harness.impersonate();
     harness.session.handleNotify();
     await harness.advance(deadlineMs + 500);
-    assert.equal(harness.session.notifyKey, undefined, "the retry is in flight");
+    assert.equal(harness.session.sharedKey, undefined, "the retry is in flight");
     act(harness);
     await harness.advance(deadlineMs);
     assert.deepEqual(harness.seenOfAll(), ["unreachable 192.0.2.1"]);

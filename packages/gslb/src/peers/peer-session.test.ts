@@ -9,7 +9,7 @@ import { PeerSession } from "./peer-session.ts";
 import { PeerViews } from "./peer-views.ts";
 
 const server: Endpoint = { address: "10.0.0.2", port: 53 };
-const noMemory: PeerViewStore = { get: () => undefined, set() {}, retain() {} };
+const noMemory: PeerViewStore = { get: () => undefined, set() {} };
 
 /** A fake peer DNS server with targets per host and a view serial. It can be made unreachable. */
 class FakePeer {

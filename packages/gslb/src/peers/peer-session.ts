@@ -21,9 +21,8 @@ import { firstPollDelayMs, pollDelayMs, type PeerTimeouts } from "./timeouts.ts"
 import type { TransferredView } from "./transferred-view.ts";
 import { ViewTransfer, type SerialQuery, type ViewCheck } from "./view-transfer.ts";
 
-export interface PeerSessionOptions extends PeerTimeouts {
-  readonly zone: string;
-  readonly geoTag: string;
+/** What all sessions share. */
+export interface SharedSessionOptions extends PeerTimeouts {
   readonly dnsClient: Pick<DnsClient, "query">;
   /** Transfers the view of a peer that shares the TSIG key. Without it, the peer is polled per host. */
   readonly transfers?: Pick<ZoneTransferClient, "fetchZone"> | undefined;
@@ -31,6 +30,11 @@ export interface PeerSessionOptions extends PeerTimeouts {
   readonly requiresAuthentication?: boolean | undefined;
   readonly views: PeerViews;
   readonly tasks: TaskScope;
+}
+
+export interface PeerSessionOptions extends SharedSessionOptions {
+  readonly zone: string;
+  readonly geoTag: string;
   /** Called when the peer's declared hosts or their policies change, first become known, or turn out to be unavailable. */
   readonly onDeclaredHostsChange?: () => void;
   /** Called when the peer starts to authenticate with TSIG. It may not know yet that this cluster has the key too. */
@@ -128,9 +132,9 @@ export class PeerSession {
     return this.servers.filter((server) => server.port === port);
   }
 
-  /** The TSIG key to sign NOTIFYs with, if the peer has authenticated with it. */
-  get notifyKey(): TsigKey | undefined {
-    return this.#sharedKey;
+  /** The TSIG key for NOTIFYs and per-host queries, if the peer has authenticated with it. */
+  get sharedKey(): TsigKey | undefined {
+    return this.#transfer.isAuthenticated ? this.#transfer.key : undefined;
   }
 
   /** The peer's view as last transferred. Its serial is `undefined` if there has been no transfer. */
@@ -236,14 +240,9 @@ export class PeerSession {
     return this.#options.requiresAuthentication === true && this.#canTransfer;
   }
 
-  /** The TSIG key, if the peer has authenticated with it. */
-  get #sharedKey(): TsigKey | undefined {
-    return this.#transfer.isAuthenticated ? this.#transfer.key : undefined;
-  }
-
   /** No host may be queried while this is true, which includes the retry of a serial check that timed out. */
   get #isAwaitingAuthentication(): boolean {
-    return this.#requiresAuthentication && this.#sharedKey === undefined;
+    return this.#requiresAuthentication && this.sharedKey === undefined;
   }
 
   async #runPollLoop(signal: AbortSignal): Promise<void> {
@@ -279,7 +278,7 @@ export class PeerSession {
     if (this.#isAwaitingAuthentication) return;
     await Promise.all([
       isReconfigured || !wasPolling ? this.#queryAllHosts() : undefined,
-      this.#poller.runRound(hosts, startMs, this.#sharedKey),
+      this.#poller.runRound(hosts, startMs, this.sharedKey),
     ]);
   }
 
@@ -291,7 +290,7 @@ export class PeerSession {
 
   /** @returns whether every query was answered */
   async #queryAllHosts(): Promise<boolean> {
-    return !this.#isAwaitingAuthentication && this.#poller.queryNow(this.#allHosts(), this.#sharedKey);
+    return !this.#isAwaitingAuthentication && this.#poller.queryNow(this.#allHosts(), this.sharedKey);
   }
 
   async #fetchNewHosts(): Promise<void> {
@@ -305,7 +304,7 @@ export class PeerSession {
     const needsCheck = this.#isAwaitingAuthentication || (this.#canTransfer && fetch.mode === "undecided");
     if (needsCheck && (await this.#checkSerial()).kind !== "not transferable") return;
     for (const host of hosts) this.#poller.addToRound(host);
-    await this.#poller.queryNow(hosts, this.#sharedKey);
+    await this.#poller.queryNow(hosts, this.sharedKey);
   }
 
   /** Checks the serial. If the view cannot be transferred and the serial is new, queries all hosts. */

@@ -2,9 +2,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Simulation } from "@meridian/runtime/sim";
 import { FakeObjects } from "../testdata/fake-objects.ts";
-import { ConfigMapPeerViewStore, type StoreKey } from "./peer-view-store.ts";
+import { ConfigMapPeerViewStore, type ViewKey } from "./peer-view-store.ts";
 
-const key = (host: string): StoreKey => ({ zone: "cloud.example.com", geoTag: "us", host, family: "A" });
+const key = (host: string): ViewKey => ({ zone: "cloud.example.com", geoTag: "us", host, family: "A" });
 
 function open(
   simulation: Simulation,

@@ -8,14 +8,13 @@ import { zoneObjectName } from "../decide/zone-names.ts";
 
 /** Persists the peers' last known targets across operator restarts. */
 export interface PeerViewStore {
-  get(key: StoreKey): PeerMemoryEntry | undefined;
-  retain(isKept: (host: string) => boolean): void;
+  get(key: ViewKey): PeerMemoryEntry | undefined;
   /** Sets an entry, or deletes it if `undefined`. Changes are written asynchronously. */
-  set(key: StoreKey, entry: PeerMemoryEntry | undefined): void;
+  set(key: ViewKey, entry: PeerMemoryEntry | undefined): void;
 }
 
 /** Identifies one peer's targets for one host and address family. */
-export interface StoreKey {
+export interface ViewKey {
   readonly zone: string;
   readonly geoTag: string;
   readonly host: string;
@@ -74,11 +73,11 @@ export class ConfigMapPeerViewStore implements PeerViewStore {
     }
   }
 
-  get(key: StoreKey): PeerMemoryEntry | undefined {
+  get(key: ViewKey): PeerMemoryEntry | undefined {
     return this.#shards.get(shardName(key))?.hosts.get(key.host)?.get(key.family);
   }
 
-  set(key: StoreKey, entry: PeerMemoryEntry | undefined): void {
+  set(key: ViewKey, entry: PeerMemoryEntry | undefined): void {
     if (sameEntry(this.get(key), entry)) return;
     const name = shardName(key);
     const shard = this.#shards.get(name) ?? { zone: key.zone, geoTag: key.geoTag, hosts: new Map() };
@@ -92,6 +91,7 @@ export class ConfigMapPeerViewStore implements PeerViewStore {
     this.#changed.wake();
   }
 
+  /** Deletes the entries of every host for which `isKept` returns false. */
   retain(isKept: (host: string) => boolean): void {
     for (const [name, shard] of this.#shards) {
       for (const host of shard.hosts.keys()) {
@@ -129,10 +129,7 @@ export class ConfigMapPeerViewStore implements PeerViewStore {
         if (signal.aborted) return;
         this.#dirty.add(name);
         failures += 1;
-        this.#runtime.log.warn("failed to persist peer state; retrying", {
-          configMap: name,
-          error,
-        });
+        this.#runtime.log.warn("failed to persist peer state; retrying", { configMap: name, error });
         await this.#runtime.clock.sleep(Math.min(maxRetryMs, 250 * 2 ** failures), signal).catch(() => {});
       }
     }
@@ -176,7 +173,7 @@ function sameEntry(a: PeerMemoryEntry | undefined, b: PeerMemoryEntry | undefine
   return a.unreachableSince === b.unreachableSince && a.targets.join(" ") === b.targets.join(" ");
 }
 
-function shardName({ zone, geoTag, host }: StoreKey): string {
+function shardName({ zone, geoTag, host }: ViewKey): string {
   return `meridian-peer-${geoTag.toLowerCase()}-${zoneObjectName(zone)}-${textHash(host) % shards}`;
 }
 

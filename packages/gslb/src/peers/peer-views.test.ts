@@ -1,23 +1,22 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { PeerMemoryEntry } from "../decide/peer-view.ts";
-import type { StoreKey, PeerViewStore } from "./peer-view-store.ts";
-import { PeerViews, type ViewKey } from "./peer-views.ts";
+import type { PeerViewStore, ViewKey } from "./peer-view-store.ts";
+import { PeerViews } from "./peer-views.ts";
 
 /** An in-memory store. */
 class MapStore implements PeerViewStore {
   readonly entries = new Map<string, PeerMemoryEntry>();
-  get(key: StoreKey): PeerMemoryEntry | undefined {
+  get(key: ViewKey): PeerMemoryEntry | undefined {
     return this.entries.get(text(key));
   }
-  set(key: StoreKey, entry: PeerMemoryEntry | undefined): void {
+  set(key: ViewKey, entry: PeerMemoryEntry | undefined): void {
     if (entry === undefined) this.entries.delete(text(key));
     else this.entries.set(text(key), entry);
   }
-  retain(): void {}
 }
 
-const text = ({ zone, geoTag, host, family }: StoreKey): string => `${zone} ${geoTag} ${host} ${family}`;
+const text = ({ zone, geoTag, host, family }: ViewKey): string => `${zone} ${geoTag} ${host} ${family}`;
 
 /** A manual clock. Passing time moves both clocks; a jump moves only the wall clock. */
 class ManualClock {

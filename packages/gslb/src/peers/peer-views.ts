@@ -10,15 +10,7 @@ import {
   type PeerAnswer,
   type PeerView,
 } from "../decide/peer-view.ts";
-import type { PeerViewStore } from "./peer-view-store.ts";
-
-/** Identifies one peer's view of one host and address family. */
-export interface ViewKey {
-  readonly zone: string;
-  readonly geoTag: string;
-  readonly host: string;
-  readonly family: AddressFamily;
-}
+import type { PeerViewStore, ViewKey } from "./peer-view-store.ts";
 
 interface HostViews {
   readonly zone: string;

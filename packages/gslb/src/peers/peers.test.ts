@@ -10,7 +10,7 @@ const zone = "cloud.example.com";
 
 test("declaredHostsChange is emitted when a peer leaves, but not when one joins", () => {
   const { runtime } = new Simulation({ seed: 1 }).node({ name: "eu", addresses: ["10.0.0.1"] });
-  const views = new PeerViews(runtime.clock, { get: () => undefined, set() {}, retain() {} });
+  const views = new PeerViews(runtime.clock, { get: () => undefined, set() {} });
   const reported: string[] = [];
   const peers: Peers = new Peers(runtime, {
     views,

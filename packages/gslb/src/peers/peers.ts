@@ -1,22 +1,13 @@
 import { EventEmitter } from "node:events";
-import { foldNameText, type DnsClient, type TsigKey, type ZoneTransferClient } from "@meridian/dns";
+import { foldNameText, type TsigKey } from "@meridian/dns";
 import type { Endpoint, Runtime } from "@meridian/runtime";
 import { canonicalName, zoneOf } from "../decide/dns-name.ts";
 import { geoTagOfNameServer, zoneOfLocalTargetsZone, type ZonePair } from "../decide/zone-names.ts";
-import type { TaskScope } from "../tasks/task-scope.ts";
 import { peerKey, peerKeyName } from "../keys/peer-key.ts";
-import { PeerSession } from "./peer-session.ts";
-import type { PeerViews } from "./peer-views.ts";
-import type { PeerTimeouts } from "./timeouts.ts";
+import { PeerSession, type SharedSessionOptions } from "./peer-session.ts";
 
-export interface PeersOptions extends PeerTimeouts {
-  readonly dnsClient: Pick<DnsClient, "query">;
-  /** Transfers the views of peers that share the TSIG key. Without it, every peer is polled per host. */
-  readonly transfers?: Pick<ZoneTransferClient, "fetchZone"> | undefined;
-  /** If a TSIG key is set, treat peers that do not authenticate as unreachable. */
-  readonly requiresAuthentication?: boolean;
-  readonly views: PeerViews;
-  readonly tasks: TaskScope;
+export interface PeersOptions extends SharedSessionOptions {
+  /** This cluster's geo tag. */
   readonly geoTag: string;
   readonly peerGeoTags: readonly string[];
   readonly nameServerPrefix: string;
@@ -33,7 +24,6 @@ interface PeersEvents {
   transferChange: [];
 }
 
-/** The sessions with all peers of all zones. */
 export class Peers extends EventEmitter<PeersEvents> {
   readonly #runtime: Pick<Runtime, "clock" | "random" | "log">;
   readonly #options: PeersOptions;
@@ -77,18 +67,11 @@ export class Peers extends EventEmitter<PeersEvents> {
   }
 
   #open(zone: string, geoTag: string): PeerSession {
-    const { dnsClient, transfers, requiresAuthentication } = this.#options;
-    const { views, tasks, deadlineMs, periodMs } = this.#options;
+    const { geoTag: _own, peerGeoTags: _peers, nameServerPrefix: _prefix, ...shared } = this.#options;
     const session = new PeerSession(this.#runtime, {
+      ...shared,
       zone,
       geoTag,
-      dnsClient,
-      transfers,
-      requiresAuthentication,
-      views,
-      tasks,
-      deadlineMs,
-      periodMs,
       onDeclaredHostsChange: () => this.emit("declaredHostsChange", zone),
       onAuthenticated: () => this.emit("authenticated", session),
       onTransferChange: () => this.emit("transferChange"),

@@ -61,7 +61,7 @@ test("an AXFR gives the peer's hosts, policies and targets", () => {
   );
   assert.deepEqual([...change!.hosts].sort(), [`*.x.${zone}`, app]);
   assert.equal(change!.declaredHostsChanged, true);
-  assert.deepEqual([copy.serial, copy.size], [7, 2]);
+  assert.deepEqual([copy.serial, [...copy.hosts()].length], [7, 2]);
   assert.deepEqual(
     [copy.targets(app, "A"), copy.targets(app, "AAAA")],
     [["192.0.2.1", "192.0.2.2"], ["2001:db8::1"]],
@@ -88,7 +88,10 @@ test("an IXFR changes only the hosts that it names, and reports whether the decl
     [false, true, []],
   );
   const gone = copy.apply(changes(10, [`app TXT 5 ${failover}`], []));
-  assert.deepEqual([gone!.declaredHostsChanged, copy.declares(app), copy.size], [true, false, 1]);
+  assert.deepEqual(
+    [gone!.declaredHostsChanged, copy.declares(app), [...copy.hosts()].length],
+    [true, false, 1],
+  );
   const later = copy.apply(changes(11, [`b TXT 5 ${failover}`], [`b TXT 6 ${failover}`]));
   assert.deepEqual([later!.declaredHostsChanged, copy.policy(`b.${zone}`)?.ttlSeconds], [true, 6]);
 });

@@ -12,12 +12,11 @@ interface HostRecords {
   readonly A: readonly string[];
   readonly AAAA: readonly string[];
   /** The TXT record's data and TTL. Absent if the peer publishes no policy for the host. */
-  readonly policyText?: string;
-  readonly ttl?: number;
+  readonly policyText?: string | undefined;
+  readonly ttl?: number | undefined;
 }
 
 export interface ViewChange {
-  /** The hosts whose records changed. */
   readonly hosts: ReadonlySet<string>;
   /** Whether a host was added or removed, or its policy changed. */
   readonly declaredHostsChanged: boolean;
@@ -45,10 +44,6 @@ export class TransferredView {
     return this.#serial;
   }
 
-  get size(): number {
-    return this.#hosts.size;
-  }
-
   /** Whether the peer has a Gslb for the host. */
   declares(host: string): boolean {
     return this.#hosts.has(host);
@@ -62,7 +57,6 @@ export class TransferredView {
     return this.#hosts.keys();
   }
 
-  /** The peer's policy for a host, if it publishes one. */
   policy(host: string): PublishedPolicy | undefined {
     const { policyText, ttl = 0 } = this.#hosts.get(host) ?? noRecords;
     return policyText === undefined ? undefined : parsePublishedPolicy(policyText, ttl);
@@ -165,8 +159,7 @@ function draft(records: HostRecords | undefined): Draft {
       if (policyText === undefined && A.length + AAAA.length === 0) return undefined;
       const shared = policyText === undefined ? undefined : (texts.get(policyText) ?? policyText);
       if (shared !== undefined) texts.set(shared, shared);
-      const policy = shared === undefined ? {} : { policyText: shared };
-      return { A, AAAA, ...policy, ...(ttl === undefined ? {} : { ttl }) };
+      return { A, AAAA, policyText: shared, ttl };
     },
   };
 }

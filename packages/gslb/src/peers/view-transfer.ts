@@ -108,8 +108,7 @@ export class ViewTransfer {
 
   /** Queries the serial and transfers the view if it is newer. Rejects only with the signal's reason. */
   async check(query: SerialQuery): Promise<ViewCheck> {
-    if (this.#key === undefined || this.#options.transfers === undefined)
-      return classifyResponses(await this.#querySerial(query, undefined));
+    if (this.#key === undefined || this.#options.transfers === undefined) return this.checkUnsigned(query);
     const verdict = this.#isAuthenticated
       ? await this.#querySerial(query, this.#key)
       : await this.#queryBothWays(query, this.#key);
@@ -141,7 +140,7 @@ export class ViewTransfer {
       deadlineMs,
       recursionDesired: true,
       signal,
-      ...(key === undefined ? {} : { key }),
+      key,
     });
     return key === undefined ? { unsigned: verdict } : { signed: verdict };
   }
@@ -195,14 +194,9 @@ export class ViewTransfer {
   ): Promise<ViewCheck> {
     if (this.#failure !== undefined)
       return { kind: "not transferable", serial, isAuthenticated: true, server };
-    const primaries = this.#primaries(server);
+    const primaries = [{ ...server, key: this.#key }];
     for (const haveSerial of fromSerial === undefined ? [undefined] : [fromSerial, undefined]) {
-      const transfer = await this.#fetchWithTimeout({
-        zone: this.#name,
-        primaries,
-        signal,
-        ...(haveSerial === undefined ? {} : { haveSerial }),
-      });
+      const transfer = await this.#fetchWithTimeout({ zone: this.#name, primaries, signal, haveSerial });
       switch (transfer.kind) {
         case "refused":
         case "unreachable":
@@ -234,20 +228,13 @@ export class ViewTransfer {
     this.#isRetrying = true;
     this.#options.tasks.start("peer transfer retry", async (signal) => {
       try {
-        const { kind } = await this.#fetchWithTimeout({
-          zone: this.#name,
-          primaries: this.#primaries(server),
-          signal,
-        });
+        const primaries = [{ ...server, key: this.#key }];
+        const { kind } = await this.#fetchWithTimeout({ zone: this.#name, primaries, signal });
         if (kind !== "refused" && kind !== "unreachable") this.#setFailure(undefined);
       } finally {
         this.#isRetrying = false;
       }
     });
-  }
-
-  #primaries(server: Endpoint): ZoneTransferQuestion["primaries"] {
-    return [this.#key === undefined ? server : { ...server, key: this.#key }];
   }
 
   #setFailure(failure: string | undefined): void {
@@ -309,7 +296,6 @@ function isSigned({ signed }: SerialResponses): boolean {
   return signed?.state === "answered" || signed?.state === "refused";
 }
 
-/** Whether the response shows that the peer serves no view. */
 function isWithoutView(unsigned: Verdict | undefined): boolean {
   if (unsigned?.state === "answered") return serialIn(unsigned) === undefined;
   return unsigned?.state === "refused";
@@ -319,7 +305,6 @@ function isSameKey(a: TsigKey, b: TsigKey): boolean {
   return a.algorithm === b.algorithm && Buffer.from(a.secret).equals(Buffer.from(b.secret));
 }
 
-/** The serial of the SOA in an answer. */
 export function serialIn(verdict: Verdict | undefined): number | undefined {
   if (verdict?.state !== "answered" || verdict.outcome !== "data") return undefined;
   const data = verdict.records.find((record) => record.type === "SOA")?.data;

@@ -78,8 +78,7 @@ export class LocalView {
     const soa = this.#zone?.soa;
     if (soa === undefined || servers.length === 0) return;
     this.#notifying?.start("notify", async (signal) => {
-      const signed = key === undefined ? {} : { key };
-      await this.#options.dnsClient.notify({ zone: this.#origin, soa, servers, signal, ...signed });
+      await this.#options.dnsClient.notify({ zone: this.#origin, soa, servers, signal, key });
     });
   }
 

@@ -3,7 +3,6 @@ import type { RecordRefusal } from "../decide/gslb-snapshot.ts";
 import type { EndpointProblem } from "./record-index.ts";
 
 interface RecordProblemsEvents {
-  /** The problems of this object have changed. */
   change: [key: string];
 }
 

@@ -14,7 +14,6 @@ export type ClaimedSerial =
   /** Another replica has stored newer content than this replica has. */
   | { readonly kind: "behind" };
 
-/** The digest of the content to serve, and what this replica served last. */
 export interface SerialClaim {
   readonly digest: string;
   readonly last: StoredSerial | undefined;

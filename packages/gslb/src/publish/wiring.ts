@@ -19,14 +19,10 @@ interface Inputs
 /** Builds the zone publisher and subscribes it to the zones and the plans. */
 export function assemblePublisher(
   runtime: Runtime,
-  {
-    client,
-    config,
-    authority,
-    dnsClient,
-  }: Pick<OperatorOptions, "client" | "config" | "authority" | "dnsClient">,
+  options: Pick<OperatorOptions, "client" | "config" | "authority" | "dnsClient">,
   inputs: Inputs,
 ): ZonePublisher {
+  const { client, config, authority, dnsClient } = options;
   const { cache, peers, servedZones, gslbs, peerOnlyHosts } = inputs;
   // Planned records take precedence over the stored DNSEndpoint, which is written later.
   const read = (key: string): IndexedEndpoint | undefined => {

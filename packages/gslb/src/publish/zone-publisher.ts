@@ -42,7 +42,6 @@ export interface ZonePublisherOptions {
   readonly answerModes?: AnswerModes | undefined;
   /** Notified when zones are added or removed. */
   readonly signed?: Pick<SignedZones, "addZone" | "removeZone"> | undefined;
-  /** Where records that cannot be served are reported. */
   readonly problems: RecordProblems;
   /** Returns an object's records, or `undefined` if it was deleted or is meant for another DNS server. */
   readonly read: (key: string) => IndexedEndpoint | undefined;
@@ -170,7 +169,7 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
     for (const { view } of this.#zones.values()) view.withhold(isWithheld);
   }
 
-  notifyPeer({ zone, notifyServers: servers, notifyKey: key }: PeerSession): void {
+  notifyPeer({ zone, notifyServers: servers, sharedKey: key }: PeerSession): void {
     if (this.#options.notify) this.#zones.get(zone)?.view.notifyPeer({ servers, key });
   }
 
@@ -217,7 +216,7 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
         this.#options.notify
           ? this.#options.peers
               .sessions(origin)
-              .map(({ notifyServers, notifyKey }) => ({ servers: notifyServers, key: notifyKey }))
+              .map(({ notifyServers, sharedKey }) => ({ servers: notifyServers, key: sharedKey }))
           : [],
     });
     view.withhold(this.#isWithheld);
@@ -275,7 +274,6 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
     this.#updateView(published, named);
   }
 
-  /** Updates the local view for the hosts whose names changed. */
   #updateView(published: PublishedZone, named: ReadonlyMap<string, NameChange>): void {
     const { zone, view, policies } = published;
     const hosts = new Set<string>();

@@ -250,7 +250,7 @@ test("nodes are watched only if a Service needs them, and are trimmed in the cac
   await fixture.clock.advance(5000);
   assert.equal(isWatched(), true);
   assert.deepEqual(fixture.cache.optional.of(nodeObjects).get("d")?.status, long.status);
-  assert.deepEqual(fixture.gslbs.latest("demo/wide")?.exposed.targets?.A.toSorted(), [
+  assert.deepEqual(fixture.gslbs.plans.get("demo/wide")?.exposed.targets?.A.toSorted(), [
     "10.0.0.1",
     "10.0.0.2",
     "10.0.0.4",
@@ -272,14 +272,14 @@ test("a backend without a ReferenceGrant is reported and counts as missing, whic
     metadata: { name: "t", namespace: "other", labels: { "kubernetes.io/service-name": "t" } },
   });
   const seen = (): readonly string[] => {
-    const { status } = fixture.gslbs.latest("demo/far")!.plan;
+    const { status } = fixture.gslbs.plans.get("demo/far")!.plan;
     const resolved = status.conditions?.find(({ type }) => type === "ResolvedRefs");
     return [status.serviceHealth[host("far")]!, resolved!.reason, resolved!.message.split(" allows ")[0]!];
   };
   await fixture.start();
   const notGranted = "no ReferenceGrant in the namespace of other/t";
   assert.deepEqual(seen(), ["Healthy", "RefNotPermitted", notGranted]);
-  const [server] = fixture.gslbs.latest("demo/far")!.plan.status.servers ?? [];
+  const [server] = fixture.gslbs.plans.get("demo/far")!.plan.status.servers ?? [];
   assert.deepEqual(server?.services, [{ name: "wide", namespace: "demo" }]);
   const stored = fixture.truth.get(gslbType, { name: "far", namespace: "demo" })! as KubeObject & {
     spec: object;

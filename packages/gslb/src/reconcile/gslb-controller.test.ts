@@ -137,7 +137,7 @@ for (const order of ["the watch event precedes the response", "the response prec
     cached = { ...cached, metadata: { ...cached.metadata, annotations, resourceVersion: String(version) } };
     gslbs.controller.enqueue("demo/app");
     await simulation.complete(runtime.clock.sleep(10));
-    assert.deepEqual(gslbs.latest("demo/app")?.exposed.targets?.A, ["192.0.2.9"]);
+    assert.deepEqual(gslbs.plans.get("demo/app")?.exposed.targets?.A, ["192.0.2.9"]);
     stop.abort();
     await simulation.complete(running);
   });

@@ -44,7 +44,6 @@ export interface GslbControllerOptions {
   readonly meter?: ControllerMeter | undefined;
 }
 
-/** The result of a Gslb's most recent reconcile. */
 export interface LatestPlan {
   readonly plan: GslbPlan;
   readonly exposed: ExposedOutcome;
@@ -106,7 +105,7 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
     this.controller = new Controller(runtime, {
       name: "gslb",
       retryMsMax: 30_000,
-      ...(meter === undefined ? {} : { meter }),
+      meter,
       reconcile: (key) => this.#scheduler.run(key, () => this.#reconcile(key)),
     });
   }
@@ -150,10 +149,6 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
   awaitsFirstReconcile(key: string): boolean {
     if (this.#scheduler.hasReconciled(key)) return false;
     return this.controller.counts.queued > 0 && this.#activeGslb(key) !== undefined;
-  }
-
-  latest(key: string): LatestPlan | undefined {
-    return this.#plans.get(key);
   }
 
   /** The planned records of a Gslb. `undefined` if there are none, in which case the stored DNSEndpoint is served. */

@@ -5,7 +5,6 @@ import { dnsEndpointType } from "../resources/resource-types.ts";
 
 /** Marks DNSEndpoints that hold peer-only hosts: hosts that peers declare and this cluster does not. */
 const peerOnlyLabel = "meridian/fleet-hosts";
-/** The zone of the hosts in the DNSEndpoint. */
 const zoneAnnotation = "meridian/zone";
 /** Set on a host's first record: the policy that peers publish for the host. */
 const policyProperty = "meridian/policy";

@@ -74,7 +74,7 @@ function open(server = new FakeObjects(), spelled = zone): Fixture {
   const thresholds = new Map<string, number>();
   const notes: string[] = [];
   const touched = new Set<string>();
-  const views = new PeerViews(runtime.clock, { get: () => undefined, set() {}, retain() {} });
+  const views = new PeerViews(runtime.clock, { get: () => undefined, set() {} });
   views.on("change", (host) => hosts.touchHost(host));
   views.setPeers(zone, ["eu", "us"]);
   const stored = (): readonly DnsEndpoint[] =>

@@ -7,7 +7,7 @@ import {
   type KubeClient,
   type Lister,
 } from "@meridian/controller";
-import { deepEqual, isNotFound, objectKey, parseObjectKey } from "@meridian/kube";
+import { deepEqual, objectKey, parseObjectKey } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
 import { canonicalName, zoneOf } from "../decide/dns-name.ts";
 import { planPeerOnlyHost } from "../decide/peer-only-host.ts";
@@ -19,6 +19,7 @@ import type { Peers } from "../peers/peers.ts";
 import type { DnsEndpoint, DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import { dnsEndpointType } from "../resources/resource-types.ts";
 import type { ZoneDelegation } from "../resources/zone-delegation.ts";
+import { absentIfNotFound } from "../status/api-errors.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 import type { IndexedEndpoint } from "../publish/indexed-endpoint.ts";
 import {
@@ -95,7 +96,7 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
     this.controller = new Controller(runtime, {
       name: "fleet-hosts",
       retryMsMax: 30_000,
-      ...(options.meter === undefined ? {} : { meter: options.meter }),
+      meter: options.meter,
       reconcile: (key, signal) => this.#reconcile(key, signal),
     });
   }
@@ -213,7 +214,7 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
 
   #syncZone(zone: string): void {
     const isServed = this.#options.zones().some((each) => canonicalName(each) === zone);
-    const declared = isServed ? this.#declaredHosts(zone) : new Map<string, DeclaredHost>();
+    const declared = isServed ? this.#declaredHosts(zone) : new Map<string, PublishedPolicy | undefined>();
     for (const [host, known] of [...this.#hosts]) {
       if (known.zone !== zone || declared.has(host) || this.#localHosts.has(host)) continue;
       // A peer that has not replied since startup may still declare it.
@@ -221,7 +222,7 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
       this.#drop(host);
       this.#options.peers.removeHost(host);
     }
-    for (const [host, { policy }] of declared) {
+    for (const [host, policy] of declared) {
       const known = this.#hosts.get(host);
       // Skip unchanged hosts: there may be thousands.
       const isSame = known?.zone === zone && deepEqual(policy ?? known.policy, known.policy);
@@ -231,15 +232,15 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
   }
 
   /** The hosts of a zone that peers declare, each with the policy of the first peer, by geo tag, that publishes one. */
-  #declaredHosts(zone: string): ReadonlyMap<string, DeclaredHost> {
-    const declared = new Map<string, DeclaredHost>();
+  #declaredHosts(zone: string): ReadonlyMap<string, PublishedPolicy | undefined> {
+    const declared = new Map<string, PublishedPolicy | undefined>();
     const zones = this.#options.zones();
     for (const { transferredView } of this.#sessions(zone)) {
       for (const host of transferredView.hosts()) {
-        if (declared.get(host)?.policy !== undefined || this.#localHosts.has(host)) continue;
+        if (declared.get(host) !== undefined || this.#localHosts.has(host)) continue;
         const isOfZone = canonicalName(zoneOf(host, zones) ?? "") === canonicalName(zone);
         if (!isOfZone || balancedHostProblem(host, zone) !== undefined) continue;
-        declared.set(host, { policy: transferredView.policy(host) });
+        declared.set(host, transferredView.policy(host));
       }
     }
     return declared;
@@ -255,10 +256,7 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
     return this.#options.peers.sessions(zone).every((session) => session.areDeclaredHostsKnown);
   }
 
-  #adopt(
-    host: string,
-    { zone, ...declared }: { readonly zone: string } & DeclaredHost & Partial<StoredPeerOnlyHost>,
-  ): void {
+  #adopt(host: string, { zone, ...declared }: { readonly zone: string } & Partial<StoredPeerOnlyHost>): void {
     const key = this.#keyOf(zone, host);
     const known = this.#hosts.get(host);
     const isMoved = known !== undefined && known.zone !== zone;
@@ -322,11 +320,7 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
     const records = this.#recordsOf(key);
     if (records.length === 0) {
       this.#shards.delete(key);
-      await this.#options.client
-        .delete(dnsEndpointType, parseObjectKey(key), { signal })
-        .catch((error: unknown) => {
-          if (!isNotFound(error)) throw error;
-        });
+      await absentIfNotFound(this.#options.client.delete(dnsEndpointType, parseObjectKey(key), { signal }));
       return;
     }
     await createOrUpdate<DnsEndpoint>(this.#options.client, dnsEndpointType, {
@@ -370,8 +364,4 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
     const message = `this cluster has no Gslb for ${shown}${more}; it answers with the targets and strategy that its peers publish`;
     this.#options.events.record(object, { type: "Normal", reason: "HostsWithoutGslb", message });
   }
-}
-
-interface DeclaredHost {
-  readonly policy: PublishedPolicy | undefined;
 }

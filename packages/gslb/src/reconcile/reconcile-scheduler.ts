@@ -20,7 +20,6 @@ export interface ReconcileSchedulerOptions {
   readonly enqueueAfter: (key: string, ms: number) => void;
   /** False for a deleted Gslb, which is never delayed. */
   readonly exists: (key: string) => boolean;
-  /** The number of hosts in the Gslb's latest plan. */
   readonly hostCount: (key: string) => number;
   /** Called for each Gslb in a batch when the batch ends. */
   readonly publish: (key: string) => void;

@@ -1,11 +1,5 @@
-import {
-  deepEqual,
-  formatLabelSelector,
-  matchesLabels,
-  objectKey,
-  type KubeObject,
-  type LabelSelector,
-} from "@meridian/kube";
+import { deepEqual, formatLabelSelector, matchesLabels, objectKey, type LabelSelector } from "@meridian/kube";
+import type { ObjectPair } from "../cache/optional-informers.ts";
 import type { ServiceRef } from "../decide/gslb-snapshot.ts";
 import { exposedServiceKeys } from "../references/exposed-services.ts";
 import {
@@ -16,8 +10,7 @@ import {
   type Selection,
   type SlicePart,
 } from "../references/reference-source.ts";
-import { kindName, type ObjectKind } from "../resources/object-kind.ts";
-import { serviceObjects } from "../resources/core-kinds.ts";
+import { kindName, serviceObjects, type ObjectKind } from "../resources/object-kind.ts";
 
 interface SelectorUsers {
   readonly selector: LabelSelector;
@@ -31,10 +24,7 @@ interface Entry {
   readonly selections: readonly Selection[];
 }
 
-/** An object before and after a change. `old` is absent for an addition and `now` for a deletion. */
-export interface ObjectChange {
-  readonly old?: KubeObject | undefined;
-  readonly now?: KubeObject | undefined;
+export interface ObjectChange extends ObjectPair {
   /** The fields that Gslbs read are unchanged. The labels may still differ. */
   readonly isSame: boolean;
 }

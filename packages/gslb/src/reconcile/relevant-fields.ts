@@ -6,7 +6,6 @@ import {
 } from "../references/kinds/gateway-api/gateway-status.ts";
 import { routingAnnotations } from "../references/kinds/ingress/ingress-annotations.ts";
 import { acceptanceOf, parentsOf } from "../references/kinds/gateway-api/route-parents.ts";
-import { ingressObjects, serviceObjects } from "../resources/core-kinds.ts";
 import {
   gatewayGroup,
   gatewayObjects,
@@ -17,7 +16,7 @@ import {
 } from "../resources/gateway-api.ts";
 import { managedByLabel } from "../resources/gslb-annotations.ts";
 import { excludedLabel, nodeObjects, type Node } from "../resources/node.ts";
-import { kindName, type ObjectKind } from "../resources/object-kind.ts";
+import { ingressObjects, kindName, serviceObjects, type ObjectKind } from "../resources/object-kind.ts";
 
 /**
  * Whether two versions of an object mean the same to a Gslb that reads it. Fields that controllers rewrite all the time, such

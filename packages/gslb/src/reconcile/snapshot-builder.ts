@@ -1,8 +1,12 @@
 import { objectKey } from "@meridian/kube";
 import type { Clock } from "@meridian/runtime";
 import type { ClusterCache } from "../cache/cluster-cache.ts";
-import type { GeoAvailability } from "../decide/geo-availability.ts";
-import type { ExposedOutcome, GslbSnapshot, RecordRefusal } from "../decide/gslb-snapshot.ts";
+import type {
+  ExposedOutcome,
+  GeoAvailability,
+  GslbSnapshot,
+  RecordRefusal,
+} from "../decide/gslb-snapshot.ts";
 import { storedHosts, type StoredHost } from "../decide/host-records.ts";
 import type { PeerViews } from "../peers/peer-views.ts";
 import type { EndpointCache } from "../publish/indexed-endpoint.ts";
@@ -61,7 +65,6 @@ export class SnapshotBuilder {
     const { claims } = state;
     const key = objectKey(gslb.metadata);
     const problem = endpointProblem(sources.cache.endpoints.lister.get(key), gslb);
-    const geo = sources.geo?.();
     return {
       gslb,
       geoTag: sources.geoTag,
@@ -74,12 +77,11 @@ export class SnapshotBuilder {
       backend: (service) => sources.cache.backend(service),
       views: (host) => sources.views.of(host),
       stored: state.stored,
-      ...(problem === undefined
-        ? {}
-        : { endpointProblem: { reason: "DNSEndpointNotOwned", message: problem } }),
+      endpointProblem:
+        problem === undefined ? undefined : { reason: "DNSEndpointNotOwned", message: problem },
       endpointRefusal: state.endpointRefusal,
       recordRefusals: sources.recordRefusals?.(key),
-      ...(geo === undefined ? {} : { geo }),
+      geo: sources.geo?.(),
       now: this.#clock.now(),
     };
   }

@@ -2,11 +2,10 @@ import type { InformerHandler } from "@meridian/controller";
 import { controllerOf, deepEqual, objectKey, type EndpointSlice, type KubeObject } from "@meridian/kube";
 import { readyEndpoints, readyNodes } from "../decide/health.ts";
 import type { SlicePart } from "../references/reference-source.ts";
-import { ingressObjects, serviceObjects } from "../resources/core-kinds.ts";
 import type { DnsEndpoint } from "../resources/dns-endpoint.ts";
 import type { GslbStatus } from "../resources/gslb.ts";
 import { reconciledAnnotations } from "../resources/gslb-annotations.ts";
-import type { ObjectKind } from "../resources/object-kind.ts";
+import { ingressObjects, serviceObjects, type ObjectKind } from "../resources/object-kind.ts";
 import { isGslbReference } from "../resources/owner.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 import type { ZonePublisher } from "../publish/zone-publisher.ts";
@@ -56,7 +55,7 @@ function watchGslbs({ cache, gslbs }: TriggerTargets): void {
         ) &&
         deepEqual(old.spec, gslb.spec);
       // Another replica or a user may have written the status.
-      const isForeignStatus = ![old.status, gslbs.latest(key)?.plan.status].some((known) =>
+      const isForeignStatus = ![old.status, gslbs.plans.get(key)?.plan.status].some((known) =>
         sameStatus(known, gslb.status),
       );
       if (!isSame || isForeignStatus) gslbs.controller.enqueue(key);
@@ -76,7 +75,7 @@ function watchEndpoints({ cache, gslbs, publisher }: TriggerTargets): void {
     const key = objectKey(object.metadata);
     publisher.touch(key);
     const gslb = cache.gslbs.lister.get(key);
-    if (gslb !== undefined && (isDeleted || !isUpToDate(object, gslb, gslbs.latest(key)?.plan.records)))
+    if (gslb !== undefined && (isDeleted || !isUpToDate(object, gslb, gslbs.plans.get(key)?.plan.records)))
       gslbs.controller.enqueue(key);
   };
   cache.endpoints.addHandler({

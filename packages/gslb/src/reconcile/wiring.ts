@@ -94,11 +94,11 @@ function subscribe({ gslbs, peerOnlyHosts }: Reconcilers, inputs: Inputs): void 
   });
   inputs.geo.on("change", () => gslbs.enqueueWhere((gslb) => gslb.spec?.strategy?.type === "geoip"));
   inputs.recordProblems.on("change", (key) => {
-    if (gslbs.latest(key) !== undefined) gslbs.controller.enqueue(key);
+    if (gslbs.plans.get(key) !== undefined) gslbs.controller.enqueue(key);
   });
   inputs.leadership.on("elected", () => {
     gslbs.enqueueAll();
     peerOnlyHosts.enqueueAll();
   });
-  gslbs.on("records", (key) => peerOnlyHosts.handOver(gslbs.latest(key)?.plan.records ?? []));
+  gslbs.on("records", (key) => peerOnlyHosts.handOver(gslbs.plans.get(key)?.plan.records ?? []));
 }

@@ -1,10 +1,9 @@
 import type { Service } from "@meridian/kube";
 import type { ReferenceProblem, Server, ServiceRef } from "../decide/gslb-snapshot.ts";
-import { serviceObjects } from "../resources/core-kinds.ts";
+import { serviceObjects } from "../resources/object-kind.ts";
 import { backendOfHost, type Backend, type ServiceBackend } from "./backend.ts";
 import type { RecordedReads } from "./reference-source.ts";
 
-/** The backends that determine a host's health. */
 export type HostBackends = Pick<Server, "services" | "unverifiable" | "isServedWithoutService">;
 
 /** A backend after ExternalName Services were followed and its port was checked. */
@@ -20,7 +19,6 @@ const aliasesMax = 8;
 export class BackendServices {
   readonly #reads: RecordedReads;
   readonly #assumesHealthy: boolean;
-  /** Messages about ports that a Service does not have. */
   readonly #missingPorts = new Set<string>();
   /** Messages about Services whose health check is coarser than their routing. */
   readonly #notes = new Set<string>();

@@ -13,7 +13,6 @@ export type Backend =
 /** A backend that is, or may be, a Service of this cluster. */
 export interface ServiceBackend extends ServiceRef {
   readonly is: "service";
-  /** A number or a name. */
   readonly port?: number | string | undefined;
   /** Whether `port` may be a target port, which ingress-nginx allows. */
   readonly acceptsTargetPort?: boolean;

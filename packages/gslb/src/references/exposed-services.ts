@@ -1,7 +1,7 @@
 import { objectKey, type LoadBalancerIngress, type Service } from "@meridian/kube";
 import { readyEndpoints } from "../decide/health.ts";
-import { serviceObjects } from "../resources/core-kinds.ts";
 import type { Gslb } from "../resources/gslb.ts";
+import { serviceObjects } from "../resources/object-kind.ts";
 import type { Frontend } from "./kinds/reference-kind.ts";
 import type { RecordedReads } from "./reference-source.ts";
 

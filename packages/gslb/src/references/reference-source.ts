@@ -61,7 +61,7 @@ export class RecordedReads {
   readonly #source: ReferenceSource;
   readonly #objects = new Set<string>();
   readonly #selections: Selection[] = [];
-  readonly #kinds = new Map<string, ObjectKind>();
+  readonly #kinds = new Set<string>();
 
   constructor(source: ReferenceSource) {
     this.#source = source;
@@ -77,7 +77,7 @@ export class RecordedReads {
   }
 
   get kinds(): Iterable<string> {
-    return this.#kinds.keys();
+    return this.#kinds;
   }
 
   /** The number of recorded dependencies. It never decreases. */
@@ -86,12 +86,12 @@ export class RecordedReads {
   }
 
   state(kind: ObjectKind): CacheState {
-    this.#kinds.set(kindName(kind), kind);
+    this.#kinds.add(kindName(kind));
     return this.#source.state(kind);
   }
 
   get<T extends KubeObject>(kind: ObjectKind<T>, key: string): T | undefined {
-    this.#kinds.set(kindName(kind), kind);
+    this.#kinds.add(kindName(kind));
     this.#objects.add(objectDependency(kind, key));
     return this.#source.get(kind, key);
   }
@@ -118,7 +118,7 @@ export class RecordedReads {
     selector: LabelSelector,
     namespace?: string,
   ): readonly T[] {
-    this.#kinds.set(kindName(kind), kind);
+    this.#kinds.add(kindName(kind));
     this.#selections.push({ kind, selector, namespace });
     return this.#source
       .list(kind, namespace)

@@ -45,7 +45,10 @@ export function resolveReference(gslb: Gslb, source: ReferenceSource): ResolvedR
           : target.kind.objectAddresses(stored, { reads, ignoresStatus }),
     };
   }
-  const found = target.by === "name" ? byName(target, reads) : bySelector(target, reads);
+  const found =
+    target.by === "name"
+      ? findObject(reads, target.kind.objects, { key: target.key, namedBy: "spec.resourceRef" })
+      : bySelector(target, reads);
   if (found.is === "pending")
     return { target, reads, outcome: { kind: "pending" }, objectAddresses: () => addressesOfMissing(found) };
   if (found.is === "missing") return failed({ target, reads }, found.why);
@@ -86,13 +89,6 @@ function outcomeOf(routing: Routing, gslb: Gslb, reads: RecordedReads): Resolved
     ...(notes.length > 0 && { notes }),
     ...(routing.isCanary === true && { isCanary: true }),
   };
-}
-
-function byName(
-  { kind, key }: Extract<ReferenceTarget, { by: "name" }>,
-  reads: RecordedReads,
-): Found<KubeObject> {
-  return findObject(reads, kind.objects, { key, namedBy: "spec.resourceRef" });
 }
 
 function bySelector(

@@ -12,7 +12,6 @@ import type { Backend } from "./backend.ts";
 import type { Frontend, HostRouting } from "./kinds/reference-kind.ts";
 import type { RecordedReads } from "./reference-source.ts";
 
-/** The hosts of a Gslb, and what is wrong with their backends. */
 export interface ServerList {
   readonly servers: readonly Server[];
   readonly problems: readonly ReferenceProblem[];

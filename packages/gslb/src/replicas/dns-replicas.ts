@@ -27,7 +27,6 @@ export function dnsReplicas(slices: readonly EndpointSlice[]): readonly Endpoint
   return [...found.values()];
 }
 
-/** The replicas behind the DNS Services in a namespace. */
 export function dnsReplicasIn(
   cache: Pick<ClusterCache, "services" | "slicesOf">,
   namespace: string,

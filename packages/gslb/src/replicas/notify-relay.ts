@@ -71,13 +71,7 @@ export class NotifyRelay {
     relay.sending?.abort(new Error("superseded by a newer NOTIFY"));
     relay.sending = tasks.child();
     relay.sending.start("relayed notify", async (signal) => {
-      await dnsClient.notify({
-        zone,
-        soa,
-        servers,
-        signal,
-        ...(signedBy === undefined ? {} : { key: signedBy }),
-      });
+      await dnsClient.notify({ zone, soa, servers, signal, key: signedBy });
     });
   }
 }

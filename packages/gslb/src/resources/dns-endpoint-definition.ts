@@ -1,6 +1,6 @@
 import type { CustomResourceDefinition, StructuralSchema } from "@meridian/kube";
 import { dnsEndpointType } from "./resource-types.ts";
-import { objectFields, observedGeneration, text, textMap, texts } from "./schema-parts.ts";
+import { definitionOf, observedGeneration, text, textMap, texts } from "./schema-parts.ts";
 
 const endpoint: StructuralSchema = {
   type: "object",
@@ -25,58 +25,27 @@ const endpoint: StructuralSchema = {
 };
 
 /** external-dns' `dnsendpoints.externaldns.k8s.io`, for clusters that do not have it. */
-export const dnsEndpointDefinition: CustomResourceDefinition = {
-  apiVersion: "apiextensions.k8s.io/v1",
-  kind: "CustomResourceDefinition",
-  metadata: {
-    name: `dnsendpoints.${dnsEndpointType.group}`,
-    annotations: {
-      "api-approved.kubernetes.io": "https://github.com/kubernetes-sigs/external-dns/pull/2007",
-      "controller-gen.kubebuilder.io/version": "v0.5.0",
-    },
+export const dnsEndpointDefinition: CustomResourceDefinition = definitionOf(dnsEndpointType, {
+  description:
+    "A DNSEndpoint holds DNS records. Meridian serves those labelled k8gb.io/dnstype=local, and writes one for each Gslb.",
+  annotations: {
+    "api-approved.kubernetes.io": "https://github.com/kubernetes-sigs/external-dns/pull/2007",
+    "controller-gen.kubebuilder.io/version": "v0.5.0",
   },
   spec: {
-    group: dnsEndpointType.group,
-    scope: "Namespaced",
-    names: {
-      plural: "dnsendpoints",
-      singular: "dnsendpoint",
-      kind: "DNSEndpoint",
-      listKind: "DNSEndpointList",
-    },
-    versions: [
-      {
-        name: "v1alpha1",
-        served: true,
-        storage: true,
-        subresources: { status: {} },
-        schema: {
-          openAPIV3Schema: {
-            type: "object",
-            description:
-              "A DNSEndpoint holds DNS records. Meridian serves those labelled k8gb.io/dnstype=local, and writes one for each Gslb.",
-            properties: {
-              ...objectFields,
-              spec: {
-                type: "object",
-                description: "The records to publish.",
-                properties: {
-                  endpoints: {
-                    type: "array",
-                    description: "The record sets, each with a name and a type.",
-                    items: endpoint,
-                  },
-                },
-              },
-              status: {
-                type: "object",
-                description: "The status that external-dns reports.",
-                properties: { observedGeneration },
-              },
-            },
-          },
-        },
+    type: "object",
+    description: "The records to publish.",
+    properties: {
+      endpoints: {
+        type: "array",
+        description: "The record sets, each with a name and a type.",
+        items: endpoint,
       },
-    ],
+    },
   },
-};
+  status: {
+    type: "object",
+    description: "The status that external-dns reports.",
+    properties: { observedGeneration },
+  },
+});

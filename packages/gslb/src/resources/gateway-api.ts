@@ -72,7 +72,6 @@ export interface ListenerOwner extends KubeObject {
   };
 }
 
-/** The fields of a Gateway that determine hosts and addresses. */
 export interface Gateway extends ListenerOwner {
   readonly status?: NonNullable<ListenerOwner["status"]> & {
     readonly addresses?: readonly { readonly type?: string; readonly value: string }[];
@@ -82,12 +81,7 @@ export interface Gateway extends ListenerOwner {
 /** Additional listeners for a Gateway. Routes may attach to it instead of the Gateway. */
 export interface ListenerSet extends ListenerOwner {
   readonly spec?: {
-    readonly parentRef?: {
-      readonly group?: string;
-      readonly kind?: string;
-      readonly namespace?: string;
-      readonly name: string;
-    };
+    readonly parentRef?: Omit<ParentReference, "sectionName" | "port">;
     readonly listeners?: readonly Listener[];
   };
 }

@@ -11,7 +11,6 @@ export const hostnameAnnotation = "k8gb.io/hostname";
 export const assumeHealthyAnnotation = "meridian/assume-healthy";
 /** Turns off the checks of the Gateway or ingress controller in front of the backends. */
 export const ignoreDataPlaneAnnotation = "meridian/ignore-data-plane-status";
-/** Annotations whose value is "true" or "false". */
 const booleanAnnotations = [assumeHealthyAnnotation, ignoreDataPlaneAnnotation];
 /** The Gslb annotations that affect a reconcile. */
 export const reconciledAnnotations: readonly string[] = [
@@ -41,12 +40,10 @@ export const ingressAnnotations: readonly string[] = [
   ...copiedAnnotations,
 ];
 
-/** Whether a boolean annotation is "true". */
 export function isAnnotationTrue(object: KubeObject, annotation: string): boolean {
   return booleanValue(object, annotation) === true;
 }
 
-/** A message for each boolean annotation whose value is not a boolean. */
 export function booleanAnnotationProblems(object: KubeObject): readonly string[] {
   return booleanAnnotations
     .filter((annotation) => booleanValue(object, annotation) === undefined)

@@ -1,14 +1,6 @@
-import type { CustomResourceDefinition, PrinterColumn, StructuralSchema } from "@meridian/kube";
+import type { CustomResourceDefinition, PrinterColumn, ResourceType, StructuralSchema } from "@meridian/kube";
 import type { GslbConditionType } from "../decide/conditions/condition-types.ts";
-import {
-  conditionsSchema,
-  generatorAnnotation,
-  objectFields,
-  observedGeneration,
-  text,
-  textMap,
-  texts,
-} from "./schema-parts.ts";
+import { conditionsSchema, definitionOf, observedGeneration, text, textMap, texts } from "./schema-parts.ts";
 import { gslbType, legacyGslbType } from "./resource-types.ts";
 
 const atomicList = { "x-kubernetes-list-type": "atomic" } as const;
@@ -230,52 +222,27 @@ const status: StructuralSchema = {
 };
 
 function definition(
-  { group, description }: { readonly group: string; readonly description: string },
+  { type, description }: { readonly type: ResourceType; readonly description: string },
   specProperties: Readonly<Record<string, StructuralSchema>>,
   moreColumns: readonly PrinterColumn[] = [],
 ): CustomResourceDefinition {
-  return {
-    apiVersion: "apiextensions.k8s.io/v1",
-    kind: "CustomResourceDefinition",
-    metadata: { name: `gslbs.${group}`, annotations: generatorAnnotation },
+  return definitionOf(type, {
+    description,
+    columns: [
+      { name: "strategy", type: "string", jsonPath: ".spec.strategy.type" },
+      { name: "geoTag", type: "string", jsonPath: ".status.geoTag" },
+      { name: "hosts", type: "string", jsonPath: ".status.hosts", priority: 1 },
+      ...moreColumns,
+      conditionColumn("Healthy"),
+    ],
     spec: {
-      group,
-      scope: "Namespaced",
-      names: { plural: "gslbs", singular: "gslb", kind: "Gslb", listKind: "GslbList" },
-      versions: [
-        {
-          name: "v1beta1",
-          served: true,
-          storage: true,
-          additionalPrinterColumns: [
-            { name: "strategy", type: "string", jsonPath: ".spec.strategy.type" },
-            { name: "geoTag", type: "string", jsonPath: ".status.geoTag" },
-            { name: "hosts", type: "string", jsonPath: ".status.hosts", priority: 1 },
-            ...moreColumns,
-            conditionColumn("Healthy"),
-          ],
-          subresources: { status: {} },
-          schema: {
-            openAPIV3Schema: {
-              type: "object",
-              description,
-              properties: {
-                ...objectFields,
-                spec: {
-                  type: "object",
-                  required: ["strategy"],
-                  description:
-                    "The hosts to balance, and the strategy for them. Set either resourceRef or ingress.",
-                  properties: specProperties,
-                },
-                status,
-              },
-            },
-          },
-        },
-      ],
+      type: "object",
+      required: ["strategy"],
+      description: "The hosts to balance, and the strategy for them. Set either resourceRef or ingress.",
+      properties: specProperties,
     },
-  };
+    status,
+  });
 }
 
 /** A column with a condition's status. Priority 1 shows it only with `-o wide`. */
@@ -291,7 +258,7 @@ function conditionColumn(type: GslbConditionType, options: { readonly priority?:
 /** k8gb's `gslbs.k8gb.io` with `status.conditions`, `status.observedGeneration` and columns of conditions added. */
 export const gslbDefinition: CustomResourceDefinition = definition(
   {
-    group: gslbType.group,
+    type: gslbType,
     description: "A Gslb balances the hosts of an Ingress, Service or route across clusters through DNS.",
   },
   { strategy, serviceHealthPolicy, resourceRef, ingress },
@@ -301,7 +268,7 @@ export const gslbDefinition: CustomResourceDefinition = definition(
 /** The legacy group's CRD, which has no `serviceHealthPolicy`. */
 export const legacyGslbDefinition: CustomResourceDefinition = definition(
   {
-    group: legacyGslbType.group,
+    type: legacyGslbType,
     description: "A Gslb of the deprecated k8gb.absa.oss API group. Use the k8gb.io group for new Gslbs.",
   },
   { strategy, resourceRef, ingress },

@@ -66,20 +66,13 @@ export interface IstioGateway extends KubeObject {
   };
 }
 
-const versions = ["v1", "v1beta1", "v1alpha3"];
+function istioKind<T extends KubeObject>(kind: string, plural: string): ObjectKind<T> {
+  const versions = ["v1", "v1beta1", "v1alpha3"];
+  return { group: "networking.istio.io", plural, kind, namespaced: true, versions };
+}
 
-export const virtualServiceObjects: ObjectKind<VirtualService> = {
-  group: "networking.istio.io",
-  plural: "virtualservices",
-  kind: "VirtualService",
-  namespaced: true,
-  versions,
-};
-
-export const istioGatewayObjects: ObjectKind<IstioGateway> = {
-  group: "networking.istio.io",
-  plural: "gateways",
-  kind: "Gateway",
-  namespaced: true,
-  versions,
-};
+export const virtualServiceObjects: ObjectKind<VirtualService> = istioKind(
+  "VirtualService",
+  "virtualservices",
+);
+export const istioGatewayObjects: ObjectKind<IstioGateway> = istioKind("Gateway", "gateways");

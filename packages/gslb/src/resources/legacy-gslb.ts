@@ -1,16 +1,10 @@
 import type { Gslb } from "./gslb.ts";
-import type { ObjectKind } from "./object-kind.ts";
+import { kindOf, type ObjectKind } from "./object-kind.ts";
 import { gslbType, legacyGslbType } from "./resource-types.ts";
 import type { ResourceType } from "@meridian/kube";
 
 /** Gslbs of the legacy API group. Their CRD is optional. */
-export const legacyGslbs: ObjectKind<Gslb> = {
-  group: legacyGslbType.group,
-  plural: legacyGslbType.plural,
-  kind: legacyGslbType.kind,
-  namespaced: legacyGslbType.namespaced,
-  versions: [legacyGslbType.version],
-};
+export const legacyGslbs: ObjectKind<Gslb> = kindOf<Gslb>(legacyGslbType);
 
 /** Set to `true` on a legacy Gslb to request its migration to the current API group. */
 export const migrationRequestedLabel = "k8gb.io/migration-requested";
@@ -19,7 +13,6 @@ export const migratedLabel = "k8gb.io/migrated-to-k8gb-io";
 /** Blocks deletion of a legacy Gslb until garbage collection would not remove anything that its successor needs. */
 export const migrationFinalizer = "k8gb.io/legacy-migration-protection";
 
-/** Whether a Gslb belongs to the legacy API group. */
 export function isLegacy(gslb: Pick<Gslb, "apiVersion">): boolean {
   return gslb.apiVersion?.startsWith(`${legacyGslbType.group}/`) ?? false;
 }

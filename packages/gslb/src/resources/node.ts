@@ -1,7 +1,6 @@
 import type { Condition, KubeObject } from "@meridian/kube";
 import type { ObjectKind } from "./object-kind.ts";
 
-/** The fields of a Node that determine its addresses. */
 export interface Node extends KubeObject {
   readonly status?: {
     readonly addresses?: readonly { readonly type: string; readonly address: string }[];

@@ -1,4 +1,11 @@
-import type { KubeObject } from "@meridian/kube";
+import {
+  ingressType,
+  serviceType,
+  type Ingress,
+  type KubeObject,
+  type ResourceType,
+  type Service,
+} from "@meridian/kube";
 
 /** Identifies a kind independently of the API version that a cluster serves. */
 export interface ObjectKind<T extends KubeObject = KubeObject> {
@@ -18,4 +25,12 @@ export interface ObjectKind<T extends KubeObject = KubeObject> {
 /** `plural.group`, which identifies a kind in a cluster and is also the name of its CRD. */
 export function kindName({ plural, group }: Pick<ObjectKind, "plural" | "group">): string {
   return `${plural}.${group}`;
+}
+
+export const ingressObjects: ObjectKind<Ingress> = kindOf(ingressType);
+export const serviceObjects: ObjectKind<Service> = kindOf(serviceType);
+
+export function kindOf<T extends KubeObject>(type: ResourceType<T>): ObjectKind<T> {
+  const { group, plural, kind, namespaced, version } = type;
+  return { group, plural, kind, namespaced, versions: [version] };
 }

@@ -1,7 +1,8 @@
-import type { StructuralSchema } from "@meridian/kube";
+import type { CustomResourceDefinition, PrinterColumn, ResourceType, StructuralSchema } from "@meridian/kube";
+import { omitUndefined } from "./omit-undefined.ts";
 
 /** k8gb's CRDs have this annotation, and tools compare it. */
-export const generatorAnnotation: Readonly<Record<string, string>> = {
+const generatorAnnotation: Readonly<Record<string, string>> = {
   "controller-gen.kubebuilder.io/version": "v0.21.0",
 };
 
@@ -18,7 +19,7 @@ export function textMap(description: string): StructuralSchema {
 }
 
 /** The fields that every object has. The API server does not allow a description on `metadata`. */
-export const objectFields: Readonly<Record<string, StructuralSchema>> = {
+const objectFields: Readonly<Record<string, StructuralSchema>> = {
   apiVersion: text("The API group and version of this object."),
   kind: text("The kind of this object."),
   metadata: { type: "object" },
@@ -54,3 +55,40 @@ export const conditionsSchema: StructuralSchema = {
   "x-kubernetes-list-type": "map",
   "x-kubernetes-list-map-keys": ["type"],
 };
+
+interface DefinitionParts {
+  readonly description: string;
+  readonly annotations?: Readonly<Record<string, string>>;
+  readonly shortNames?: readonly string[];
+  readonly columns?: readonly PrinterColumn[];
+  readonly spec: StructuralSchema;
+  readonly status: StructuralSchema;
+}
+
+/** A CRD with one version and a status subresource. */
+export function definitionOf(type: ResourceType, parts: DefinitionParts): CustomResourceDefinition {
+  const { group, version, plural, kind, namespaced } = type;
+  const { description, annotations = generatorAnnotation, shortNames, columns, spec, status } = parts;
+  const names = { plural, singular: kind.toLowerCase(), kind, listKind: `${kind}List` };
+  const properties = { ...objectFields, spec, status };
+  return {
+    apiVersion: "apiextensions.k8s.io/v1",
+    kind: "CustomResourceDefinition",
+    metadata: { name: `${plural}.${group}`, annotations },
+    spec: {
+      group,
+      scope: namespaced ? "Namespaced" : "Cluster",
+      names: { ...names, ...omitUndefined({ shortNames }) },
+      versions: [
+        {
+          name: version,
+          served: true,
+          storage: true,
+          ...omitUndefined({ additionalPrinterColumns: columns }),
+          subresources: { status: {} },
+          schema: { openAPIV3Schema: { type: "object", description, properties } },
+        },
+      ],
+    },
+  };
+}

@@ -5,11 +5,12 @@ import {
   type KubeClient,
   type Lister,
 } from "@meridian/controller";
-import { deepEqual, isConflict, isNotFound, objectKey } from "@meridian/kube";
+import { deepEqual, objectKey } from "@meridian/kube";
 import type { DnsEndpoint, DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import type { Gslb, GslbStatus } from "../resources/gslb.ts";
 import { typeOfGslb } from "../resources/legacy-gslb.ts";
 import { dnsEndpointType } from "../resources/resource-types.ts";
+import { isStaleWrite } from "./api-errors.ts";
 import { desiredEndpoint, withRecords } from "./endpoint-object.ts";
 import { conditionEvents } from "./gslb-events.ts";
 import { WrittenStatuses } from "./written-statuses.ts";
@@ -71,7 +72,7 @@ export class GslbClient {
       if (cached !== undefined) this.#written.set(key, { gslb: dropManagedFields(written), cached });
       this.#statuses.set(key, desired, written);
     } catch (error) {
-      if (!isConflict(error) && !isNotFound(error)) throw error;
+      if (!isStaleWrite(error)) throw error;
       this.#written.delete(key);
       return false;
     }

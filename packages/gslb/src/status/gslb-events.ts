@@ -56,11 +56,7 @@ function isServed(host: string, { records, recordRefusals }: GslbPlan): boolean 
 }
 
 /** Two events keep k8gb's reason and message format, because users search for them. */
-function wording(condition: {
-  readonly type: string;
-  readonly reason: string;
-  readonly message: string;
-}): Pick<EventNote, "reason" | "message"> {
+function wording(condition: Condition): Pick<EventNote, "reason" | "message"> {
   if (condition.type !== "ResolvedRefs" || condition.reason === "AddressesMissing")
     return { reason: condition.reason, message: condition.message };
   return condition.reason === "ExposedAddressesUnresolved"

@@ -8,7 +8,7 @@ import { CacheLag } from "../cache/cache-lag.ts";
 import { hasEndpoint } from "./endpoint-object.ts";
 import { clusterChangeEvents } from "./gslb-events.ts";
 import { GslbClient, type GslbClientOptions } from "./gslb-client.ts";
-import { isWriteRejected } from "./write-rejection.ts";
+import { isWriteRejected } from "./api-errors.ts";
 import { writingController, type WritingObservers } from "./writing-controller.ts";
 
 export interface GslbWriterOptions extends GslbClientOptions, WritingObservers {

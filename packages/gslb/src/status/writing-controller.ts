@@ -16,7 +16,7 @@ export function writingController(
   return new Controller(runtime, {
     ...work,
     retryMsMax: 30_000,
-    ...(meter === undefined ? {} : { meter }),
+    meter,
     reconcile: (key, signal) =>
       work.reconcile(key, signal).catch((error: unknown) => {
         if (!signal.aborted) onFailure(key);

@@ -1,6 +1,5 @@
 import { apiVersionOf, objectKey, type EndpointSlice, type KubeObject } from "@meridian/kube";
-import { kindName, type ObjectKind } from "../resources/object-kind.ts";
-import { serviceObjects } from "../resources/core-kinds.ts";
+import { kindName, serviceObjects, type ObjectKind } from "../resources/object-kind.ts";
 import { exposedServiceKeys } from "../references/exposed-services.ts";
 import type { CacheState, ReferenceSource } from "../references/reference-source.ts";
 

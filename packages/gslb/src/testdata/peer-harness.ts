@@ -146,7 +146,7 @@ export function openPeerHarness(
   const changed: string[] = [];
   const declaredHostsChanges: boolean[] = [];
   const authentications = { count: 0 };
-  const views = new PeerViews(runtime.clock, { get: () => undefined, set() {}, retain() {} });
+  const views = new PeerViews(runtime.clock, { get: () => undefined, set() {} });
   views.on("change", (host) =>
     changed.push(host));
   views.setPeers(zoneName, ["us"]);

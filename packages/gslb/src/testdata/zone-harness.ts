@@ -27,6 +27,7 @@ export interface ZoneHarnessOptions {
 /** A ZoneDelegation controller in simulated time, with in-memory dependencies. */
 export interface ZoneHarness {
   readonly controller: ZoneDelegationController;
+  readonly served: ServedZones;
   readonly members: ZoneMembers;
   readonly objects: Map<string, ZoneDelegation>;
   /** Every write, as `update name` or `status name`. */
@@ -107,7 +108,7 @@ export function openZoneHarness(options: ZoneHarnessOptions = {}): ZoneHarness {
     cache: { zones: { lister } },
     peers: { setServers() {}, sessions: () => [] },
     events: { record: (_about, note) => void notes.push(note) },
-    served, config, dnsClient, members, fleet, provider,
+    served, config, members, fleet, provider,
     ownAddresses: () => own.addresses,
     isAnswering: () => own.isAnswering,
     announce: (_zone: ZonePair, servers) => void announcedTo.push(...servers.map(({ address }) => address)),
@@ -124,7 +125,7 @@ export function openZoneHarness(options: ZoneHarnessOptions = {}): ZoneHarness {
     controller.controller.enqueue(name);
   };
   return {
-    controller, members, objects, writes, notes, answered, announcedTo, own, informer, change,
+    controller, served, members, objects, writes, notes, answered, announcedTo, own, informer, change,
     settle: (ms = 1000) => simulation.complete(runtime.clock.sleep(ms), { untilMs: simulation.nowMs + ms + 1000 }),
     remove: (name) =>
       change(name, (zone) => {

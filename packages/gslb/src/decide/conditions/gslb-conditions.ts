@@ -56,17 +56,14 @@ function accepted({ snapshot, policy, refused, hostCount }: ConditionFacts): Con
       message: "the referenced object has no hosts; add a host to its rules or hostnames",
     });
   const warnings = policyWarnings(policy.policy, snapshot.geoTags);
-  return outcome("Accepted", "True", {
-    reason: warnings.length === 0 ? "Accepted" : "AcceptedWithWarnings",
-    message:
-      warnings.length === 0 ? "the spec is valid and there are no host conflicts" : warnings.join("; "),
-  });
+  if (warnings.length === 0)
+    return satisfied("Accepted", "the spec is valid and there are no host conflicts");
+  return outcome("Accepted", "True", { reason: "AcceptedWithWarnings", message: warnings.join("; ") });
 }
 
 function resolvedRefs({ snapshot, exposed, hosts }: ConditionFacts): ConditionOutcome {
   const { reference } = snapshot;
-  if (reference.kind === "failed")
-    return outcome("ResolvedRefs", "False", { reason: reference.reason, message: reference.message });
+  if (reference.kind === "failed") return outcome("ResolvedRefs", "False", reference);
   const problems: { readonly reason: string; readonly message: string }[] = [...(reference.problems ?? [])];
   for (const { problem, kept } of exposed)
     if (problem !== undefined)
@@ -95,7 +92,7 @@ function resolvedRefs({ snapshot, exposed, hosts }: ConditionFacts): ConditionOu
     `all references are resolved; addresses come from ${snapshot.exposed.source}`,
     ...new Set(notes),
   ].join("; ");
-  return outcome("ResolvedRefs", "True", { reason: "ResolvedRefs", message });
+  return satisfied("ResolvedRefs", message);
 }
 
 function unverifiableText(backends: readonly string[]): string {
@@ -116,10 +113,7 @@ function healthy({ snapshot, exposed, hosts }: ConditionFacts): ConditionOutcome
   const defaultCause = `${snapshot.exposed.source} has no address in its status; check its ingress or load balancer controller, or annotate the Gslb with k8gb.io/exposed-ip-addresses`;
   if (unaddressed.length > 0) unaddressed.push(...(causes.length > 0 ? causes : [defaultCause]));
   if (unhealthy.length + unaddressed.length === 0)
-    return outcome("Healthy", "True", {
-      reason: "Healthy",
-      message: "all hosts are healthy in this cluster",
-    });
+    return satisfied("Healthy", "all hosts are healthy in this cluster");
   const reason =
     unhealthy.length === 0
       ? "NoAddress"
@@ -164,10 +158,7 @@ function unreachablePeers(
 }
 
 /** When the next unreachable peer's grace period ends, or `undefined` if none is running. */
-export function nextUnreachableReportAt({
-  snapshot: { now },
-  hosts,
-}: Pick<ConditionFacts, "snapshot" | "hosts">): number | undefined {
+export function nextUnreachableReportAt(hosts: readonly HostPlan[], now: number): number | undefined {
   const upcoming = unreachablePeers(hosts).flatMap(({ reportAt }) => (reportAt > now ? [reportAt] : []));
   return upcoming.length === 0 ? undefined : Math.min(...upcoming);
 }
@@ -198,10 +189,10 @@ function peersReachable({ snapshot, hosts }: ConditionFacts): ConditionOutcome |
 const missingGslbGraceMs = 5_000;
 
 /** When the grace period for peers without a matching Gslb ends. `undefined` if there are none, or it has ended. */
-export function missingGslbGraceEnd({
-  snapshot: { gslb, now },
-  hosts,
-}: Pick<ConditionFacts, "snapshot" | "hosts">): number | undefined {
+export function missingGslbGraceEnd(
+  hosts: readonly HostPlan[],
+  { gslb, now }: GslbSnapshot,
+): number | undefined {
   const untilMs = Date.parse(gslb.metadata.creationTimestamp ?? "") + missingGslbGraceMs;
   const isMissing = hosts.some(({ views }) => views.some(({ carried }) => carried === false));
   // The lower limit keeps a clock that is far behind the API server's from extending the grace period indefinitely.
@@ -210,8 +201,7 @@ export function missingGslbGraceEnd({
 }
 
 /** A peer without the Gslb answers with other clusters' targets. That may be intended, but is reported. */
-function peersCarry(facts: ConditionFacts): ConditionOutcome | undefined {
-  const { hosts } = facts;
+function peersCarry({ snapshot, hosts }: ConditionFacts): ConditionOutcome | undefined {
   const reported = hosts.flatMap(({ host, views }) =>
     views.flatMap(({ family, geoTag, carried }) =>
       family === "A" && carried !== undefined ? [{ host, geoTag, carried }] : [],
@@ -219,12 +209,8 @@ function peersCarry(facts: ConditionFacts): ConditionOutcome | undefined {
   );
   if (reported.length === 0) return undefined;
   const missing = reported.filter(({ carried }) => !carried);
-  if (missing.length === 0)
-    return outcome("PeersCarry", "True", {
-      reason: "PeersCarry",
-      message: "all reporting peers have a matching Gslb",
-    });
-  if (missingGslbGraceEnd(facts) !== undefined) return undefined;
+  if (missing.length === 0) return satisfied("PeersCarry", "all reporting peers have a matching Gslb");
+  if (missingGslbGraceEnd(hosts, snapshot) !== undefined) return undefined;
   const tags = [...new Set(missing.map(({ geoTag }) => geoTag))].sort();
   const parts = tags.map((tag) => {
     const names = missing.filter(({ geoTag }) => geoTag === tag).map(({ host }) => host);
@@ -255,24 +241,15 @@ function geoReady({ snapshot: { geo }, policy, hosts }: ConditionFacts): Conditi
       reason: "TargetsNotLocated",
       message: `no location is known for ${unlocated.join(", ")}, so no client is matched to these targets; add the clusters' networks to the geo map, or set MERIDIAN_GEOIP_FIELDS to fields that the database has`,
     });
-  return outcome("GeoReady", "True", {
-    reason: "GeoReady",
-    message: "answers depend on the client's location",
-  });
+  return satisfied("GeoReady", "answers depend on the client's location");
 }
 
 function strategyEffective({ snapshot, policy: { policy } }: ConditionFacts): ConditionOutcome | undefined {
   const problem = policy && ineffectiveStrategy(policy, snapshot.geoTags);
   if (problem !== undefined) return outcome("StrategyEffective", "False", problem);
-  if (
-    policy === undefined ||
-    findCondition(snapshot.gslb.status?.conditions, "StrategyEffective") === undefined
-  )
-    return undefined;
-  return outcome("StrategyEffective", "True", {
-    reason: "StrategyEffective",
-    message: "the strategy is in effect",
-  });
+  const previous = findCondition(snapshot.gslb.status?.conditions, "StrategyEffective");
+  if (policy === undefined || previous === undefined) return undefined;
+  return satisfied("StrategyEffective", "the strategy is in effect");
 }
 
 function programmed({ snapshot, records }: ConditionFacts): ConditionOutcome {
@@ -292,10 +269,11 @@ function programmed({ snapshot, records }: ConditionFacts): ConditionOutcome {
         reason: "NothingToPublish",
         message: "there are no records to publish; see the Accepted and ResolvedRefs conditions",
       })
-    : outcome("Programmed", "True", {
-        reason: "Programmed",
-        message: "the DNSEndpoint is up to date",
-      });
+    : satisfied("Programmed", "the DNSEndpoint is up to date");
+}
+
+function satisfied(type: GslbConditionType, message: string): ConditionOutcome {
+  return outcome(type, "True", { reason: type, message });
 }
 
 function outcome(

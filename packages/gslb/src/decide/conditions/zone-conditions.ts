@@ -1,7 +1,6 @@
 import type { ConditionOutcome } from "./condition-types.ts";
 import type { ZonePair } from "../zone-names.ts";
 
-/** The result of writing a zone's delegation to its parent zone. */
 export type DelegationOutcome =
   /** `isUnsettled`: another cluster may still overwrite the delegation. */
   | { readonly kind: "delegated"; readonly message: string; readonly isUnsettled: boolean }
@@ -40,7 +39,6 @@ export function rejectedZoneConditions(message: string): readonly ConditionOutco
   ];
 }
 
-/** The conditions of a ZoneDelegation that is served. */
 export function zoneConditions(facts: ZoneFacts): readonly ConditionOutcome[] {
   return [
     {
@@ -70,12 +68,8 @@ function programmed(delegation: DelegationOutcome): ConditionOutcome {
   }
 }
 
-function peersReachable({
-  unknown,
-  unreachable,
-  failedTransfers = [],
-  peerCount,
-}: ZoneFacts): ConditionOutcome {
+function peersReachable(facts: ZoneFacts): ConditionOutcome {
+  const { unknown, unreachable, failedTransfers = [], peerCount } = facts;
   const type = "PeersReachable";
   if (unknown.length + unreachable.length === 0) {
     if (failedTransfers.length > 0) {
@@ -86,24 +80,17 @@ function peersReachable({
       peerCount === 0 ? ["NoPeers", "this zone has no peers"] : ["PeersReachable", "all peers are reachable"];
     return { type, status: "True", reason, message };
   }
-  const parts = [
-    ...(unknown.length === 0
-      ? []
-      : [
-          `no address found for ${unknown.join(", ")}; check the glue records in the parent zone and EDGE_DNS_SERVERS`,
-        ]),
-    ...(unreachable.length === 0
-      ? []
-      : [
-          `DNS queries to ${unreachable.join(", ")} are failing; check that the operator there serves this zone and that its DNS server is reachable`,
-        ]),
-  ];
-  return {
-    type,
-    status: "False",
-    reason: unknown.length > 0 ? "ServersUnknown" : "PeerUnreachable",
-    message: parts.join("; "),
-  };
+  const parts: string[] = [];
+  if (unknown.length > 0)
+    parts.push(
+      `no address found for ${unknown.join(", ")}; check the glue records in the parent zone and EDGE_DNS_SERVERS`,
+    );
+  if (unreachable.length > 0)
+    parts.push(
+      `DNS queries to ${unreachable.join(", ")} are failing; check that the operator there serves this zone and that its DNS server is reachable`,
+    );
+  const reason = unknown.length > 0 ? "ServersUnknown" : "PeerUnreachable";
+  return { type, status: "False", reason, message: parts.join("; ") };
 }
 
 function manualDelegation({
@@ -111,17 +98,10 @@ function manualDelegation({
   zone: { loadBalancedZone, parentZone, ownNameServer },
 }: Extract<DelegationOutcome, { kind: "noProvider" }>): ConditionOutcome {
   const type = "Programmed";
-  return isDelegated
-    ? {
-        type,
-        status: "True",
-        reason: "DelegatedByHand",
-        message: `${parentZone} delegates to ${ownNameServer}`,
-      }
-    : {
-        type,
-        status: "Unknown",
-        reason: "NoProvider",
-        message: `no DNS provider is configured and no delegation to this cluster was found in ${parentZone}; add the record ${loadBalancedZone} NS ${ownNameServer} and its glue address records (the external addresses of this cluster's DNS Service), or configure a provider`,
-      };
+  if (isDelegated) {
+    const message = `${parentZone} delegates to ${ownNameServer}`;
+    return { type, status: "True", reason: "DelegatedByHand", message };
+  }
+  const message = `no DNS provider is configured and no delegation to this cluster was found in ${parentZone}; add the record ${loadBalancedZone} NS ${ownNameServer} and its glue address records (the external addresses of this cluster's DNS Service), or configure a provider`;
+  return { type, status: "Unknown", reason: "NoProvider", message };
 }

@@ -25,9 +25,7 @@ export function dnsServerEntries(
     const had = before.filter((entry) => canonicalName(entry.name) === canonicalName(lookup.name));
     if ("failed" in lookup) return had;
     const { name, addresses, unknownFamily } = lookup;
-    const kept = had.filter(({ address }) =>
-      isAddressUnconfirmed(address, { unknownFamily, reported: addresses }),
-    );
+    const kept = had.filter(({ address }) => isAddressUnconfirmed(address, unknownFamily, addresses));
     return [...addresses.map((address) => ({ name, address })), ...kept];
   });
   return entries.sort((a, b) => compare(a.name, b.name) || compare(a.address, b.address));

@@ -74,10 +74,7 @@ export class EdgeServers {
       if (found.length > 0) this.#addresses.set(name, found);
     } catch (error) {
       if (!signal.aborted)
-        this.#runtime.log.warn("failed to resolve an edge DNS server; retrying", {
-          host: name,
-          error,
-        });
+        this.#runtime.log.warn("failed to resolve an edge DNS server; retrying", { host: name, error });
     }
   }
 }

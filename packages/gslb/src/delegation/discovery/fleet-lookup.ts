@@ -1,4 +1,4 @@
-import type { DnsClient } from "@meridian/dns";
+import type { DnsClient, Verdict } from "@meridian/dns";
 import type { Endpoint } from "@meridian/runtime";
 import type { OperatorConfig } from "../../config/operator-config.ts";
 import { canonicalName } from "../../decide/dns-name.ts";
@@ -9,7 +9,7 @@ import { knownAddresses } from "../../references/addresses/exposed-addresses.ts"
 import type { DnsServerEntry } from "../../resources/zone-delegation.ts";
 import { ChildAbort } from "../../tasks/child-abort.ts";
 import type { DelegationProvider } from "../providers/delegation-provider.ts";
-import { addressesOf, type ServerLookup } from "./dns-server-entries.ts";
+import { addressesOf, dnsServerEntries, type ServerLookup } from "./dns-server-entries.ts";
 import { lookUpDelegation, type ParentDelegation } from "./parent-delegation.ts";
 import type { ZoneMembers } from "./zone-members.ts";
 
@@ -24,7 +24,6 @@ export interface FleetLookupOptions {
   readonly provider: DelegationProvider | undefined;
 }
 
-/** A peer's response to an NS query for the zone. */
 export interface PeerReport {
   readonly geoTag: string;
   readonly isReachable: boolean;
@@ -46,12 +45,8 @@ export class FleetLookup {
 
   delegation(zone: ZonePair, signal: AbortSignal): Promise<ParentDelegation> {
     const { dnsClient, edgeServers, config } = this.#options;
-    return lookUpDelegation(zone, {
-      dnsClient,
-      edgeServers: edgeServers(),
-      deadlineMs: config.peerDeadlineMs,
-      signal,
-    });
+    const deadlineMs = config.peerDeadlineMs;
+    return lookUpDelegation(zone, { dnsClient, edgeServers: edgeServers(), deadlineMs, signal });
   }
 
   /**
@@ -80,23 +75,14 @@ export class FleetLookup {
     entries: readonly DnsServerEntry[],
     signal: AbortSignal,
   ): Promise<readonly PeerReport[]> {
-    const { members, dnsClient, config } = this.#options;
-    const targets = members
+    const targets = this.#options.members
       .of(zone.loadBalancedZone)
       .map((geoTag) => ({ geoTag, servers: this.servers(zone, geoTag, entries) }))
       .filter(({ servers }) => servers.length > 0);
-    const name = canonicalName(zone.loadBalancedZone);
     using abort = new ChildAbort(signal);
     return await Promise.all(
       targets.map(async ({ geoTag, servers }) => {
-        const query = {
-          name,
-          type: "NS",
-          servers,
-          deadlineMs: config.peerDeadlineMs,
-          signal: abort.signal,
-        };
-        const verdict = await dnsClient.query(query);
+        const verdict = await this.#queryNs(zone, servers, abort.signal);
         const isReachable = verdict.state === "answered";
         const records = isReachable && verdict.outcome === "data" ? verdict.records : [];
         const nameServers = records
@@ -105,6 +91,37 @@ export class FleetLookup {
         return { geoTag, isReachable, nameServers };
       }),
     );
+  }
+
+  /**
+   * The geo tags of the clusters whose server is authoritative for the zone and lists itself in the NS set. The second
+   * test is needed because a wildcard in the parent may lead to another cluster's server, which is authoritative too.
+   */
+  async authoritativeClusters(
+    zone: ZonePair,
+    lookups: ReadonlyMap<string, ServerLookup>,
+    signal: AbortSignal,
+  ): Promise<readonly string[]> {
+    const entries = dnsServerEntries([...lookups.values()], []);
+    using abort = new ChildAbort(signal);
+    const found = await Promise.all(
+      [...lookups].map(async ([geoTag, { name }]) => {
+        const servers = this.servers(zone, geoTag, entries);
+        if (servers.length === 0) return [];
+        const verdict = await this.#queryNs(zone, servers, abort.signal);
+        const listsItself =
+          verdict.state === "answered" &&
+          verdict.authoritative &&
+          verdict.records.some(
+            (record) =>
+              record.type === "NS" &&
+              canonicalName(record.name) === canonicalName(zone.loadBalancedZone) &&
+              canonicalName(record.data) === canonicalName(name),
+          );
+        return listsItself ? [geoTag] : [];
+      }),
+    );
+    return found.flat();
   }
 
   /** A peer's endpoints: the configured ones if there are any, otherwise the addresses of its name server. */
@@ -117,6 +134,12 @@ export class FleetLookup {
         config.edgeDnsServers.map(({ port }) => port),
       )
     );
+  }
+
+  #queryNs(zone: ZonePair, servers: readonly Endpoint[], signal: AbortSignal): Promise<Verdict> {
+    const { dnsClient, config } = this.#options;
+    const name = canonicalName(zone.loadBalancedZone);
+    return dnsClient.query({ name, type: "NS", servers, deadlineMs: config.peerDeadlineMs, signal });
   }
 
   async #discover(zone: ZonePair, signal: AbortSignal): Promise<ReadonlyMap<string, readonly string[]>> {

@@ -1,9 +1,10 @@
-import type { DnsClient, Verdict } from "@meridian/dns";
+import type { Verdict } from "@meridian/dns";
 import type { Endpoint } from "@meridian/runtime";
 import { splitFamilies, type FamilyTargets } from "../../decide/address-family.ts";
 import { canonicalName } from "../../decide/dns-name.ts";
 import type { ZonePair } from "../../decide/zone-names.ts";
 import { lookUpAddresses } from "../../references/addresses/address-cache.ts";
+import type { AddressLookupOptions } from "../../references/addresses/address-lookup.ts";
 
 export type ParentDelegation =
   | {
@@ -16,11 +17,8 @@ export type ParentDelegation =
     }
   | { readonly state: "failed"; readonly verdict: string };
 
-export interface DelegationLookup {
-  readonly dnsClient: Pick<DnsClient, "query">;
+export interface DelegationLookup extends Omit<AddressLookupOptions, "servers"> {
   readonly edgeServers: readonly Endpoint[];
-  readonly deadlineMs: number;
-  readonly signal: AbortSignal;
 }
 
 type Answer = Extract<Verdict, { state: "answered" }>;

@@ -1,10 +1,9 @@
-import type { DnsClient } from "@meridian/dns";
 import type { Endpoint } from "@meridian/runtime";
 import type { OperatorConfig } from "../../config/operator-config.ts";
+import type { ZoneFacts } from "../../decide/conditions/zone-conditions.ts";
 import { geoTagsOfNameServers, type ZonePair } from "../../decide/zone-names.ts";
 import { addressesOf, dnsServerEntries, type ServerLookup } from "./dns-server-entries.ts";
 import type { FleetLookup, PeerReport } from "./fleet-lookup.ts";
-import { authoritativeClusters } from "./joining-clusters.ts";
 import type { OwnAddresses } from "./own-dns-addresses.ts";
 import type { ZoneMembers } from "./zone-members.ts";
 import type { Peers } from "../../peers/peers.ts";
@@ -12,24 +11,18 @@ import type { DnsServerEntry } from "../../resources/zone-delegation.ts";
 import { geoTagsWithAddress, type FoundFleet } from "../delegated-zone.ts";
 
 export interface PeerDiscoveryOptions {
-  readonly config: Pick<OperatorConfig, "geoTag" | "nameServerPrefix" | "peerDeadlineMs">;
-  readonly dnsClient: Pick<DnsClient, "query">;
+  readonly config: Pick<OperatorConfig, "geoTag" | "nameServerPrefix">;
   readonly members: ZoneMembers;
-  readonly fleet: Pick<FleetLookup, "nameServer" | "peers" | "queryNameServers" | "servers">;
+  readonly fleet: FleetLookup;
   readonly peers: Pick<Peers, "setServers" | "sessions">;
   readonly ownAddresses: () => OwnAddresses;
   /** Announces this cluster to a peer's servers. */
   readonly announce: (zone: ZonePair, servers: readonly Endpoint[]) => void;
 }
 
-/** A summary of the peers' responses to an NS query for the zone. */
-export interface PeerReports {
-  /** Names of peers' servers that have no known address. */
-  readonly unknown: readonly string[];
-  /** Geo tags of peers that have an address but did not answer. */
-  readonly unreachable: readonly string[];
-  /** Peers whose zone transfers fail, each as `geotag (reason)`. */
-  readonly failedTransfers: readonly string[];
+export interface PeerReports extends Required<
+  Pick<ZoneFacts, "unknown" | "unreachable" | "failedTransfers">
+> {
   /** A peer listed a previously unknown cluster. */
   readonly hasNewPeers: boolean;
   /** Every peer that lists clusters lists this one. */
@@ -74,23 +67,13 @@ export class PeerDiscovery {
     lookups: ReadonlyMap<string, ServerLookup>,
     signal: AbortSignal,
   ): Promise<ReadonlyMap<string, ServerLookup>> {
-    const { fleet, members, config, dnsClient } = this.#options;
-    const isConfirmed = (tag: string): boolean => members.isConfirmed(zone.loadBalancedZone, tag);
-    const unconfirmed = [...lookups].filter(([tag]) => !isConfirmed(tag));
-    const entries = dnsServerEntries(
-      unconfirmed.map(([, lookup]) => lookup),
-      [],
+    const { fleet, members } = this.#options;
+    const unconfirmed = new Map(
+      [...lookups].filter(([tag]) => !members.isConfirmed(zone.loadBalancedZone, tag)),
     );
-    const clusters = unconfirmed.map(([geoTag, { name }]) => ({
-      geoTag,
-      name,
-      servers: fleet.servers(zone, geoTag, entries),
-    }));
-    const queryOptions = { dnsClient, deadlineMs: config.peerDeadlineMs, signal };
-    const answering = await authoritativeClusters(zone.loadBalancedZone, clusters, queryOptions);
+    const answering = await fleet.authoritativeClusters(zone, unconfirmed, signal);
     const joining = answering.slice(0, members.remainingCapacity(zone.loadBalancedZone));
-    const refused = new Set(unconfirmed.map(([tag]) => tag).filter((tag) => !joining.includes(tag)));
-    return new Map([...lookups].filter(([tag]) => !refused.has(tag)));
+    return new Map([...lookups].filter(([tag]) => !unconfirmed.has(tag) || joining.includes(tag)));
   }
 
   /** Queries the peers for the zone's NS set, and announces this cluster to those that do not list it. */

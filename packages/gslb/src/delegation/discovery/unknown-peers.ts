@@ -6,7 +6,6 @@ import type { ZoneMembers } from "./zone-members.ts";
 
 export interface UnknownPeersOptions {
   readonly members: Pick<ZoneMembers, "addReported" | "candidates" | "of">;
-  /** Returns the zone and its parent, if the zone is served. */
   readonly pair: (zone: string) => ZonePair | undefined;
   readonly discover: (zone: string) => void;
 }

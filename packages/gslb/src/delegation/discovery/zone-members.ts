@@ -73,7 +73,6 @@ export class ZoneMembers extends EventEmitter<ZoneMembersEvents> {
     return this.of(zone).includes(geoTag) || this.#delegated.get(canonicalName(zone))?.has(geoTag) === true;
   }
 
-  /** How many more reported clusters may join. */
   remainingCapacity(zone: string): number {
     return Math.max(0, maxPeers - this.of(zone).length);
   }
@@ -124,7 +123,6 @@ export class ZoneMembers extends EventEmitter<ZoneMembersEvents> {
     if (this.of(key).join() !== before) this.emit("change", key);
   }
 
-  /** Drops the state of a zone that is no longer served. */
   forget(zone: string): void {
     for (const tags of [this.#found, this.#delegated, this.#reported]) tags.delete(canonicalName(zone));
   }

@@ -21,7 +21,6 @@ interface Entry {
   readonly name: string;
   readonly keys: Set<string>;
   state: AddressLookupState;
-  /** Whether the last lookup failed. */
   isFailing: boolean;
 }
 
@@ -77,12 +76,7 @@ export class AddressCache extends EventEmitter<AddressCacheEvents> {
 
   #lookUp(name: string, key: string): AddressLookupState {
     const present = this.#entries.get(name);
-    const entry: Entry = present ?? {
-      name,
-      keys: new Set(),
-      state: { state: "pending" },
-      isFailing: false,
-    };
+    const entry: Entry = present ?? { name, keys: new Set(), state: { state: "pending" }, isFailing: false };
     entry.keys.add(key);
     if (present === undefined) {
       this.#entries.set(name, entry);
@@ -93,11 +87,8 @@ export class AddressCache extends EventEmitter<AddressCacheEvents> {
 
   async #refreshLoop(entry: Entry, signal: AbortSignal): Promise<void> {
     while (entry.keys.size > 0) {
-      const found = await queryAddresses(entry.name, {
-        ...this.#options,
-        servers: this.#options.servers(),
-        signal,
-      });
+      const { dnsClient, servers, deadlineMs } = this.#options;
+      const found = await queryAddresses(entry.name, { dnsClient, servers: servers(), deadlineMs, signal });
       const state = merged(entry.state, found);
       this.#logFailure(entry, found, state);
       if (!deepEqual(state, entry.state)) {

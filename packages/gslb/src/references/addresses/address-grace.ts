@@ -5,7 +5,6 @@ import type { ExposedOutcome, KeptAddresses } from "../../decide/gslb-snapshot.t
 import type { GslbStatus } from "../../resources/gslb.ts";
 import { objectSource } from "./exposed-addresses.ts";
 
-/** The previous addresses of a Gslb, and how long to keep them. */
 export interface AddressGrace {
   /** The outcome of the previous reconcile in this process. */
   readonly before: ExposedOutcome | undefined;

@@ -12,6 +12,7 @@ import { hostNameProblem } from "../../decide/dns-name.ts";
 import type { ExposedOutcome } from "../../decide/gslb-snapshot.ts";
 import { exposedAddressesAnnotation, exposedHostnamesAnnotation } from "../../resources/gslb-annotations.ts";
 import type { Gslb } from "../../resources/gslb.ts";
+import { omitUndefined } from "../../resources/omit-undefined.ts";
 import type { ObjectAddresses } from "../kinds/reference-kind.ts";
 
 export type AddressLookupState =
@@ -26,17 +27,12 @@ export type AddressLookupState =
   | { readonly state: "failed"; readonly verdict: string };
 
 /** Flattens a successful lookup into one list, IPv4 first. */
-export function knownAddresses({
-  targets,
-  unknownFamily,
-}: Extract<AddressLookupState, { readonly state: "known" }>): {
+export function knownAddresses(lookup: Extract<AddressLookupState, { readonly state: "known" }>): {
   readonly addresses: readonly string[];
   readonly unknownFamily?: AddressFamily;
 } {
-  return {
-    addresses: [...targets.A, ...targets.AAAA],
-    ...(unknownFamily === undefined ? {} : { unknownFamily }),
-  };
+  const { targets, unknownFamily } = lookup;
+  return { addresses: [...targets.A, ...targets.AAAA], ...omitUndefined({ unknownFamily }) };
 }
 
 /** The sources of a Gslb's addresses other than its annotations. */

@@ -34,7 +34,6 @@ export interface RoutedHosts {
   readonly isCanary?: boolean;
 }
 
-/** The hosts that an object routes, or why they are unknown. */
 export type Routing = RoutedHosts | NotFound;
 
 export interface ObjectAddresses {

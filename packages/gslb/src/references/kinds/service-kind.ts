@@ -1,6 +1,6 @@
 import { objectKey, type Service } from "@meridian/kube";
-import { serviceObjects } from "../../resources/core-kinds.ts";
 import { exposedAddressesAnnotation } from "../../resources/gslb-annotations.ts";
+import { serviceObjects } from "../../resources/object-kind.ts";
 import { externalAddresses } from "../exposed-services.ts";
 import { nodeAddresses } from "../addresses/node-addresses.ts";
 import {

@@ -1,10 +1,10 @@
 import { createOrUpdate, type KubeClient, type Lister } from "@meridian/controller";
-import { deepEqual, isNotFound } from "@meridian/kube";
+import { deepEqual } from "@meridian/kube";
 import { canonicalName } from "../../../decide/dns-name.ts";
-import { zoneObjectName } from "../../../decide/zone-names.ts";
+import { hashedZoneObjectName, zoneObjectName } from "../../../decide/zone-names.ts";
 import type { DnsEndpoint } from "../../../resources/dns-endpoint.ts";
 import { dnsEndpointType } from "../../../resources/resource-types.ts";
-import { hashedZoneObjectName } from "../../hashed-zone-object-name.ts";
+import { absentIfNotFound } from "../../../status/api-errors.ts";
 import {
   delegatedZoneOf,
   delegationLabels,
@@ -18,7 +18,6 @@ export interface ExternalDnsProviderOptions {
   readonly client: Pick<KubeClient, "get" | "create" | "update" | "delete">;
   /** The DNSEndpoint informer cache. It may be stale; a write that conflicts reads the object again. */
   readonly endpoints: Pick<Lister<DnsEndpoint>, "get">;
-  /** The operator's namespace (`POD_NAMESPACE`). */
   readonly namespace: string;
 }
 
@@ -64,17 +63,15 @@ export class ExternalDnsProvider implements DelegationProvider {
   async withdraw(zone: DelegatedZone, signal: AbortSignal): Promise<"withdrawn"> {
     const { client, namespace } = this.#options;
     const { name } = this.#find(zone.loadBalancedZone);
-    const stored = await this.#read(name, signal);
+    const stored = await absentIfNotFound(
+      client.get<DnsEndpoint>(dnsEndpointType, { namespace, name }, { signal }),
+    );
     if (stored === undefined) return "withdrawn";
     const present = stored.spec?.endpoints ?? [];
     const records = zone.isLast ? [] : withoutNameServer(present, zone.ownNameServer);
     this.#zones.delete(name);
     if (records.length === 0) {
-      try {
-        await client.delete(dnsEndpointType, { namespace, name }, { signal });
-      } catch (error) {
-        if (!isNotFound(error)) throw error;
-      }
+      await absentIfNotFound(client.delete(dnsEndpointType, { namespace, name }, { signal }));
       return "withdrawn";
     }
     const next = withDelegation(stored, records, canonicalName(zone.parentZone));
@@ -95,15 +92,5 @@ export class ExternalDnsProvider implements DelegationProvider {
     return isTaken || atHashed !== undefined
       ? { name: hashed, stored: atHashed }
       : { name: plain, stored: atPlain };
-  }
-
-  async #read(name: string, signal: AbortSignal): Promise<DnsEndpoint | undefined> {
-    const { client, namespace } = this.#options;
-    try {
-      return await client.get<DnsEndpoint>(dnsEndpointType, { namespace, name }, { signal });
-    } catch (error) {
-      if (isNotFound(error)) return undefined;
-      throw error;
-    }
   }
 }

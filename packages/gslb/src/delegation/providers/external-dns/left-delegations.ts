@@ -1,10 +1,11 @@
 import type { KubeClient } from "@meridian/controller";
-import { deepEqual, isConflict, isNotFound } from "@meridian/kube";
+import { deepEqual } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
 import { canonicalName } from "../../../decide/dns-name.ts";
 import type { AddressLookupState } from "../../../references/addresses/exposed-addresses.ts";
 import type { DnsEndpoint } from "../../../resources/dns-endpoint.ts";
 import { dnsEndpointType } from "../../../resources/resource-types.ts";
+import { isStaleWrite } from "../../../status/api-errors.ts";
 import {
   delegatedZoneOf,
   leftDelegationAnnotation,
@@ -51,13 +52,10 @@ export class LeftDelegations {
         await this.#prune(endpoint, parent, signal);
       } catch (error) {
         if (signal.aborted) return;
-        if (!isConflict(error) && !isNotFound(error))
+        if (!isStaleWrite(error))
           this.#runtime.log.warn(
             "failed to update the NS records of a zone that this cluster has left; retrying",
-            {
-              endpoint: endpoint.metadata.name,
-              error,
-            },
+            { endpoint: endpoint.metadata.name, error },
           );
       }
     }

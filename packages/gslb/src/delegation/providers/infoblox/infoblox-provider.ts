@@ -37,7 +37,6 @@ interface OtherView {
   readonly delegateTo: readonly NameServer[];
 }
 
-/** The grid's delegations of one zone. */
 interface Delegations {
   /** The one in the configured view. */
   readonly stored: DelegatedObject | undefined;
@@ -261,7 +260,7 @@ function withOwn(zone: DelegatedZone, present: readonly NameServer[]): readonly 
   const own = ownEntries(zone);
   const reported = own.map(({ address }) => address);
   const kept = present.filter(
-    (entry) => !isOwn(zone, entry) || isAddressUnconfirmed(entry.address, { unknownFamily, reported }),
+    (entry) => !isOwn(zone, entry) || isAddressUnconfirmed(entry.address, unknownFamily, reported),
   );
   const all = [...own, ...kept];
   return all.sort((a, b) => (a.address < b.address ? -1 : a.address > b.address ? 1 : 0));

@@ -7,6 +7,7 @@ import {
   type Network,
 } from "@meridian/runtime";
 import type { InfobloxConfig } from "../../../config/infoblox-config.ts";
+import { omitUndefined } from "../../../resources/omit-undefined.ts";
 import { ChildAbort } from "../../../tasks/child-abort.ts";
 
 /** A completed request, named as in k8gb's metrics. */
@@ -77,15 +78,8 @@ export class WapiClient {
     const origin = `https://${config.host}:${config.port}`;
     const proxyUrl = proxyFor?.(origin);
     const caPem = await readCa();
-    await using client = network.httpClient({
-      origin,
-      ...(proxyUrl === undefined ? {} : { proxyUrl }),
-      tls: {
-        ...(caPem === undefined ? {} : { caPem }),
-        ...(serverName === undefined ? {} : { serverName }),
-        ...(pinnedSha256 === undefined ? {} : { pinnedSha256 }),
-      },
-    });
+    const tls = omitUndefined({ caPem, serverName, pinnedSha256 });
+    await using client = network.httpClient({ origin, proxyUrl, tls });
     let cookie: string | undefined;
     const send: WapiSession = async (request) => {
       const answer = await this.#timed(request, () => this.#exchange(client, request, { cookie, signal }));
@@ -128,10 +122,7 @@ export class WapiClient {
       limit.end(new WapiError(undefined, `${subject} timed out after ${config.requestTimeoutSeconds} s`)),
     );
     try {
-      const response = await client.request({
-        ...this.#message(request, cookie),
-        signal: limit.signal,
-      });
+      const response = await client.request({ ...this.#message(request, cookie), signal: limit.signal });
       const chunks: Uint8Array[] = [];
       let size = 0;
       await readBody(response.body, (chunk) => {
@@ -163,7 +154,7 @@ export class WapiClient {
         ...(body === undefined ? {} : { "content-type": "application/json" }),
         ...(cookie === undefined ? { authorization: `Basic ${login}` } : { cookie }),
       },
-      ...(body === undefined ? {} : { body: new TextEncoder().encode(JSON.stringify(body)) }),
+      body: body === undefined ? undefined : new TextEncoder().encode(JSON.stringify(body)),
     };
   }
 }
@@ -176,7 +167,6 @@ function withCertificateHint(error: unknown): unknown {
   return new NetworkError(error.code, `${error.message}; ${hint}`, { cause: error });
 }
 
-/** Parses a JSON response. A truncated body is an error. */
 function contentOf(subject: string, text: string): unknown {
   if (text === "") return undefined;
   try {

@@ -1,18 +1,14 @@
-import type { DnsClient, ResourceRecord, TsigKey } from "@meridian/dns";
-import type { Endpoint } from "@meridian/runtime";
+import type { ResourceRecord, TsigKey } from "@meridian/dns";
 import { splitFamilies } from "../../../decide/address-family.ts";
 import { canonicalName, isInZone } from "../../../decide/dns-name.ts";
 import type { ZonePair } from "../../../decide/zone-names.ts";
+import type { AddressLookupOptions } from "../../../references/addresses/address-lookup.ts";
 import type { ParentRecords, ParentSet } from "./parent-update.ts";
 
-export interface ParentQuery {
-  readonly dnsClient: Pick<DnsClient, "query">;
-  /** The parent zone's servers, in order of preference. */
-  readonly servers: readonly Endpoint[];
+/** `servers` are the parent zone's. */
+export interface ParentQuery extends AddressLookupOptions {
   /** Signs the queries. With a key, only signed responses are accepted. */
   readonly key: TsigKey | undefined;
-  readonly deadlineMs: number;
-  readonly signal: AbortSignal;
 }
 
 /**
@@ -47,14 +43,7 @@ async function querySet(request: SetName, query: ParentQuery): Promise<ParentSet
   const { dnsClient, servers, key, deadlineMs, signal } = query;
   const { parent, type } = request;
   const name = canonicalName(request.name);
-  const verdict = await dnsClient.query({
-    name,
-    type,
-    servers,
-    deadlineMs,
-    signal,
-    ...(key === undefined ? {} : { key }),
-  });
+  const verdict = await dnsClient.query({ name, type, servers, deadlineMs, signal, key });
   const what = `failed to query ${name} ${type} in parent zone ${parent}`;
   if (verdict.state === "unreachable") throw new Error(`${what}: ${verdict.reason}`);
   const at = `${verdict.server.address}:${verdict.server.port}`;

@@ -30,7 +30,7 @@ export interface ParentUpdate {
  * settings do not keep overwriting it.
  */
 export function ensureUpdate(zone: DelegatedZone, present: ParentRecords): ParentUpdate | undefined {
-  const { zone: child, own } = namesOf(zone);
+  const { loadBalancedZone: child, ownNameServer: own } = zone;
   const glue = addressFamilies.flatMap((family) => glueChanges(zone, family, present[family]));
   const servers = serverChanges(zone, present.NS);
   const changes = [...glue, ...servers.changes];
@@ -48,7 +48,7 @@ export function ensureUpdate(zone: DelegatedZone, present: ParentRecords): Paren
 
 /** The update that removes this cluster, or `undefined` if none is needed. Glue that another zone shares is kept. */
 export function withdrawUpdate(zone: DelegatedZone, present: ParentRecords): ParentUpdate | undefined {
-  const { zone: child, own } = namesOf(zone);
+  const { loadBalancedZone: child, ownNameServer: own } = zone;
   const changes: UpdateChange[] = [];
   if (present.NS === undefined || present.NS.data.includes(own))
     changes.push({ kind: "deleteRecord", name: child, type: "NS", data: `${own}.` });
@@ -80,7 +80,7 @@ function glueChanges(
 }
 
 function serverChanges(zone: DelegatedZone, present: ParentSet | undefined): ParentUpdate {
-  const { zone: child, own } = namesOf(zone);
+  const { loadBalancedZone: child, ownNameServer: own } = zone;
   const add = (name: string, ttl: number): UpdateChange => ({
     kind: "add",
     name: child,
@@ -100,8 +100,4 @@ function serverChanges(zone: DelegatedZone, present: ParentSet | undefined): Par
     ],
     changes: present.data.map((name) => add(name, zone.ttlSeconds)),
   };
-}
-
-function namesOf(zone: DelegatedZone): { readonly zone: string; readonly own: string } {
-  return { zone: zone.loadBalancedZone, own: zone.ownNameServer };
 }

@@ -40,11 +40,11 @@ export class Rfc2136Provider implements DelegationProvider {
   async ensure(zone: DelegatedZone, signal: AbortSignal): Promise<void> {
     // An NS record without glue would be a lame delegation. While the addresses are unknown, keep the existing records.
     if (!hasTargets(zone.ownAddresses)) return;
-    await this.#change(zone, { plan: ensureUpdate, signal });
+    await this.#change(zone, ensureUpdate, signal);
   }
 
   async withdraw(zone: DelegatedZone, signal: AbortSignal): Promise<"withdrawn" | "waiting"> {
-    await this.#change(zone, { plan: withdrawUpdate, signal });
+    await this.#change(zone, withdrawUpdate, signal);
     return "withdrawn";
   }
 
@@ -60,13 +60,8 @@ export class Rfc2136Provider implements DelegationProvider {
 
   async #change(
     zone: DelegatedZone,
-    {
-      plan,
-      signal,
-    }: {
-      readonly plan: (zone: DelegatedZone, present: ParentRecords) => ParentUpdate | undefined;
-      readonly signal: AbortSignal;
-    },
+    plan: (zone: DelegatedZone, present: ParentRecords) => ParentUpdate | undefined,
+    signal: AbortSignal,
   ): Promise<void> {
     const query = await this.#queryFor(zone.parentZone, signal);
     for (let round = 1; ; round++) {
@@ -76,7 +71,7 @@ export class Rfc2136Provider implements DelegationProvider {
         ...update,
         zone: zone.parentZone,
         primary: { servers: query.servers },
-        ...(query.key === undefined ? {} : { key: query.key }),
+        key: query.key,
         deadlineMs,
         signal,
       });

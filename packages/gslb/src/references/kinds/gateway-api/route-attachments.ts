@@ -31,7 +31,6 @@ const incompatibleProtocols: Readonly<Record<string, readonly string[]>> = {
   UDPRoute: ["HTTP", "HTTPS", "TLS", "TCP"],
 };
 
-/** Follows one parent reference of a route. */
 export function attachmentOf(
   parent: ParentReference,
   route: Route,

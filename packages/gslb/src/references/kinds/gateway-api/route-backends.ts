@@ -11,7 +11,6 @@ import { failure, isAcmeChallenge, redirect, type Backend } from "../../backend.
 import { unavailableKind, type Found } from "../../find-object.ts";
 import type { RecordedReads } from "../../reference-source.ts";
 
-/** Where a route sends requests, and which references it may not use. */
 export interface RouteBackends {
   readonly backends: readonly Backend[];
   readonly problems: readonly ReferenceProblem[];

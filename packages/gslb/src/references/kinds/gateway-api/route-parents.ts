@@ -56,13 +56,9 @@ export function gatewayOf(parent: ParentReference, route: Route, reads: Recorded
   if (set.is !== "found") return set;
   const { metadata, spec } = set.object;
   const { namespace = metadata.namespace ?? "", name = "" } = spec?.parentRef ?? {};
-  return findObject(reads, gatewayObjects, {
-    key: `${namespace}/${name}`,
-    namedBy: objectKey(metadata),
-  });
+  return findObject(reads, gatewayObjects, { key: `${namespace}/${name}`, namedBy: objectKey(metadata) });
 }
 
-/** The object that holds a parent's listeners. */
 export function listenerOwnerOf(
   parent: ParentReference,
   route: Route,

@@ -1,8 +1,8 @@
 import type { Ingress, IngressBackend } from "@meridian/kube";
 import { canonicalName } from "../../../decide/dns-name.ts";
 import type { ReferenceProblem } from "../../../decide/gslb-snapshot.ts";
-import { ingressObjects } from "../../../resources/core-kinds.ts";
 import type { Gslb } from "../../../resources/gslb.ts";
+import { ingressObjects } from "../../../resources/object-kind.ts";
 import { failure, isAcmeChallenge, redirect, type Backend } from "../../backend.ts";
 import { proxyState } from "../../exposed-services.ts";
 import {

@@ -1,5 +1,4 @@
 import { labelSelectorFromSpec, objectKey, type Service } from "@meridian/kube";
-import { serviceObjects } from "../../../resources/core-kinds.ts";
 import { exposedAddressesAnnotation } from "../../../resources/gslb-annotations.ts";
 import {
   istioGatewayObjects,
@@ -7,6 +6,7 @@ import {
   type IstioServer,
   type VirtualService,
 } from "../../../resources/istio.ts";
+import { serviceObjects } from "../../../resources/object-kind.ts";
 import { externalAddresses, serviceOutage, servicesWithAnyLabel } from "../../exposed-services.ts";
 import { findObject, type Found } from "../../find-object.ts";
 import { addressesFrom, addressProblem, teardownOf, type ObjectAddresses } from "../reference-kind.ts";
@@ -31,7 +31,6 @@ export function gatewayKeys(references: readonly string[], namespace: string): r
   return [...new Set(keys)];
 }
 
-/** The Gateways that a VirtualService is bound to, without `mesh`. */
 export function boundGateways({ metadata, spec }: VirtualService): readonly string[] {
   return gatewayKeys(spec?.gateways ?? [], metadata.namespace ?? "").filter((key) => key !== meshGateway);
 }

@@ -26,7 +26,6 @@ export interface Traffic {
 
 export type FindDelegate = (delegate: NonNullable<IstioRoute["delegate"]>) => VirtualService | undefined;
 
-/** Finds the backends that a VirtualService sends traffic to. */
 export class IstioRoutes {
   readonly #virtualService: VirtualService;
   readonly #findDelegate: FindDelegate;

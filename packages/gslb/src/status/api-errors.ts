@@ -1,0 +1,25 @@
+import { isConflict, isNotFound, isStatusError, type StatusFailure } from "@meridian/kube";
+
+/** Status codes that a retry does not fix: bad request, forbidden, too large and invalid. */
+const rejectionCodes: readonly number[] = [400, 403, 413, 422];
+
+/** Retry interval for a rejected write. The cause must be fixed first, possibly in an unwatched object. */
+export const rejectedRetryMs = 60_000;
+
+/** Whether the API server rejected a write in a way that an immediate retry will not fix. */
+export function isWriteRejected(error: unknown): error is StatusFailure {
+  return isStatusError(error) && rejectionCodes.includes(error.code);
+}
+
+/** Whether a write failed because the object was changed or deleted after it was read. */
+export function isStaleWrite(error: unknown): boolean {
+  return isConflict(error) || isNotFound(error);
+}
+
+/** Resolves with `undefined` if the request fails with 404 NotFound. */
+export function absentIfNotFound<T>(request: Promise<T>): Promise<T | undefined> {
+  return request.catch((error: unknown) => {
+    if (isNotFound(error)) return undefined;
+    throw error;
+  });
+}
