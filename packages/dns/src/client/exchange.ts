@@ -17,7 +17,6 @@ export interface ExchangeOptions {
   readonly signal: AbortSignal | undefined;
 }
 
-/** The result of sending a request to one server. */
 export type ExchangeResult =
   | {
       readonly kind: "replied";

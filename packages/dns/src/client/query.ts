@@ -63,7 +63,6 @@ const optionHeadOctets = 4;
 const firstTryMs = 400;
 const shortestTryMs = 20;
 
-/** Runs one query against a list of servers, with retries and TCP fallback. */
 export class Query {
   readonly #parts: ClientParts;
   readonly #question: DnsQuestion;

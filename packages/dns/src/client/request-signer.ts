@@ -2,7 +2,6 @@ import type { Clock } from "@meridian/runtime";
 import { SignedRequest, type SingleReplyVerdict } from "../tsig/signed-request.ts";
 import type { TsigKey } from "../tsig/tsig-key.ts";
 
-/** The result of TSIG verification for a response that matches its request. */
 export type CheckedReply = SingleReplyVerdict;
 
 /** A request ready to send, and the function that verifies its responses. */

@@ -20,13 +20,11 @@ interface PendingRequest {
 interface Stream {
   readonly connection: TcpConnection;
   readonly pending: Map<number, PendingRequest>;
-  /** Number of messages received on this connection. */
   replies: number;
   stopIdle: (() => void) | undefined;
   closed: boolean;
 }
 
-/** Options for one request over TCP or TLS. */
 export interface StreamRequest {
   readonly server: Endpoint;
   /** If set, the request uses DNS over TLS (RFC 7858). */
@@ -177,7 +175,6 @@ export class StreamExchanges implements AsyncDisposable {
     }
   }
 
-  /** Dispatches responses to pending requests until the connection closes. */
   async #read(stream: Stream): Promise<void> {
     const frames = new FrameReader({ octetsMin: headerOctets, octetsMax: 65_535 });
     try {
@@ -208,7 +205,6 @@ export class StreamExchanges implements AsyncDisposable {
     for (const { settle } of stream.pending.values()) settle("broken");
   }
 
-  /** Closes the oldest connection if the connection limit is reached. */
   #evictOldest(): void {
     if (this.#streams.size < streamsMax) return;
     const [key, opening] = this.#streams.entries().next().value!;

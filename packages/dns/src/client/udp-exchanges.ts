@@ -29,7 +29,6 @@ const socketAgeMsMax = 5_000;
 const messagesPerSocketMax = 1_000;
 /** Keeps most of the 16-bit ID space free, so that IDs stay hard to guess and quick to allocate. */
 const exchangesPerSocketMax = 8_192;
-/** Limit on requests in flight across all sockets. */
 const exchangesMax = 32_768;
 
 /**
@@ -67,7 +66,6 @@ export class UdpExchanges implements AsyncDisposable {
     server: Endpoint,
     options: {
       readonly questionLength: number;
-      /** Whether the response must preserve the case of the query name. */
       readonly exactCase?: boolean;
       readonly seal: RequestSigner;
       readonly onReply: (reply: CheckedReply) => void;

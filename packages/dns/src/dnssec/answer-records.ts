@@ -12,7 +12,6 @@ export interface SetInMessage {
   readonly records: readonly RecordInMessage[];
 }
 
-/** The offsets of a record's fields in a message. */
 export interface RecordInMessage {
   readonly at: number;
   /** Offset of the TYPE field, which follows the owner name. */
@@ -21,7 +20,6 @@ export interface RecordInMessage {
   readonly end: number;
 }
 
-/** The RRsets of one section and its end offset. */
 export interface SectionInMessage {
   readonly sets: readonly SetInMessage[];
   readonly end: number;
@@ -54,7 +52,6 @@ export function readSection(message: Uint8Array, from: number, count: number): S
 
 const nameBuffer = new Uint8Array(512);
 
-/** Reads the name at an offset, decompressed and in lower case. */
 export function readFoldedName(message: Uint8Array, at: number): Name {
   return nameBuffer.slice(0, writeFoldedName(message, at, { target: nameBuffer, to: 0 }));
 }

@@ -261,7 +261,6 @@ export class AnswerSigner {
   }
 }
 
-/** Record counts of the signed response, by section. */
 interface Counts {
   readonly answers: number;
   readonly authority: number;
@@ -294,7 +293,6 @@ function signerOf(owner: Name, type: number, context: SigningContext): OnlineSig
   return signer instanceof OnlineSigner ? signer : undefined;
 }
 
-/** Returns the signer of the zone that a negative response comes from. */
 function denialSignerOf(
   { outcome }: UnsignedAnswer,
   parts: Parts,

@@ -74,7 +74,6 @@ export function writeCanonicalRdata(
   return copy(message, { at: stop, end }, { target, to: written });
 }
 
-/** An output buffer and the offset to write at. */
 export interface Target {
   readonly target: Uint8Array;
   readonly to: number;

@@ -11,7 +11,6 @@ const classIn = 1;
  * Layout: owner, type, class and TTL, then RDLENGTH and RDATA for each record.
  */
 export class CanonicalSet {
-  /** Length of the owner name. */
   ownerOctets = 0;
   ttl = 0;
   type = 0;

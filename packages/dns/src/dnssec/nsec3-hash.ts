@@ -2,7 +2,6 @@ import { hash } from "node:crypto";
 import { octetsToBase32Hex } from "../message/nsec3-fields.ts";
 import type { Name } from "../name/name.ts";
 
-/** The hash parameters of an NSEC3 chain. */
 export interface Nsec3Parameters {
   /** Number of additional hash iterations. */
   readonly iterations: number;
@@ -19,7 +18,6 @@ export function readNsec3Parameters(rdata: Uint8Array): Nsec3Parameters | undefi
   return { iterations: (rdata[2]! << 8) | rdata[3]!, salt: rdata.subarray(5, 5 + rdata[4]!) };
 }
 
-/** Whether NSEC3 RDATA belongs to the chain with these parameters. */
 export function isOfChain(rdata: Uint8Array, { iterations, salt }: Nsec3Parameters): boolean {
   const found = readNsec3Parameters(rdata);
   return (

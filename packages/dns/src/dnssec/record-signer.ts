@@ -18,7 +18,6 @@ const backdateSeconds = 3_600;
 const hourSeconds = 3_600;
 const signatureOctets = 64;
 
-/** The validity period of signatures. */
 export interface SignatureLifetime {
   /** Seconds from signing to expiration, shortened by up to 10% to spread out expirations. Default 5 days. */
   readonly lifetimeSeconds?: number | undefined;
@@ -53,7 +52,6 @@ export class RecordSigner {
     this.#lifetimeSeconds = lifetimeSeconds;
   }
 
-  /** Whether cached signatures are valid at `now` and not yet due for renewal. */
   isFresh(signed: SignedSet, now: number): boolean {
     this.#choose(now);
     return signed.epoch === this.#epoch && now >= signed.inception && now < signed.renewAt;
@@ -147,7 +145,6 @@ export function chooseDataKeys(own: readonly SigningKey[], now: number): readonl
   return fallbackKeys(own, now);
 }
 
-/** Returns the keys that sign the DNSKEY, CDS and CDNSKEY RRsets. */
 export function chooseSetKeys(own: readonly SigningKey[], now: number): readonly SigningKey[] {
   const published = own.filter((key) => isPublished(key, now));
   const entryPoints = published.filter((key) => key.secureEntryPoint);

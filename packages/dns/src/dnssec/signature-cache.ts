@@ -1,6 +1,5 @@
 import type { CanonicalSet } from "./canonical-set.ts";
 
-/** The signatures of one RRset. */
 export interface SignedSet {
   /** RRSIG RDATA, one per signing key. */
   readonly signatures: readonly Uint8Array[];
@@ -19,7 +18,6 @@ interface Entry {
   readonly signed: SignedSet;
 }
 
-/** Estimated memory overhead per entry. */
 const entryOverheadBytes = 400;
 
 /**

@@ -27,7 +27,6 @@ export class StoredDenial {
     return isHidden ? 0 : node;
   }
 
-  /** Returns the closest encloser and the next closer name of a nonexistent name. */
   enclosureOf(name: Name): Enclosure | undefined {
     let closer = name;
     for (let at = parentName(name); at !== undefined; at = parentName(at)) {
@@ -151,7 +150,6 @@ export class StoredDenial {
     return nodes.filter((node, index) => node !== 0 && nodes.indexOf(node) === index);
   }
 
-  /** The record type of the proofs: NSEC or NSEC3. */
   get type(): number {
     return this.#hashed() === undefined ? typeNsec : typeNsec3;
   }

@@ -166,7 +166,6 @@ export class StoredSigner {
   }
 }
 
-/** The NSEC or NSEC3 RRset of one node. */
 interface Proof {
   readonly zone: PresignedSigner;
   readonly node: number;

@@ -1,6 +1,5 @@
 import type { GeoState } from "./geo-state.ts";
 
-/** The part of a query that holds its EDNS Client Subnet option. */
 export interface SubnetQuestion {
   readonly input: Uint8Array;
   /** Offset in `input` of the validated option data (RFC 7871 §6), or -1 if there is none. */

@@ -23,7 +23,6 @@ export interface GeoState {
   readonly locationCount: number;
 }
 
-/** The root references of a trie, by address family. */
 export interface GeoRoots {
   readonly v4: number;
   readonly v6: number;

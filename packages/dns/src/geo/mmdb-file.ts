@@ -15,7 +15,6 @@ const kind = {
 const metadataMarker = Uint8Array.from("\xab\xcd\xefMaxMind.com", (character) => character.charCodeAt(0));
 const metadataBytesMax = 128 * 1024;
 const separatorBytes = 16;
-/** The bias added to a pointer's value, by pointer size. */
 const pointerBases = [0, 2048, 526_336, 0] as const;
 
 /**

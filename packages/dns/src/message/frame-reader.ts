@@ -18,7 +18,6 @@ export class FrameReader {
     this.#octetsMax = octetsMax;
   }
 
-  /** Whether an incomplete frame is buffered. */
   get partial(): boolean {
     return this.#firstOctet >= 0 || this.#frame !== undefined;
   }

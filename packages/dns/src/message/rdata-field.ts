@@ -15,7 +15,6 @@ export interface RdataWords {
   readonly origin: Name | undefined;
 }
 
-/** Converts one field of rdata from presentation format to wire format. */
 export interface RdataParser {
   fromText(words: RdataWords, writer: OctetWriter): void;
 }
@@ -205,7 +204,6 @@ export function octetsFromHex(text: string): Uint8Array {
   );
 }
 
-/** Encodes in lowercase hexadecimal. */
 export function octetsToHex(octets: Uint8Array): string {
   let text = "";
   for (const octet of octets) text += octet.toString(16).padStart(2, "0");
@@ -263,7 +261,6 @@ function writeString(text: string, writer: OctetWriter): void {
   writer.octets(octets);
 }
 
-/** The error for a word that is not valid in its field. */
 export function badField(text: string, problem: string): DnsError {
   return new DnsError(
     "BadRecord",

@@ -106,7 +106,6 @@ export function rdataFromText(type: number, text: string, origin?: Name): Uint8A
   return rdataFromTokens(type, tokenizeRdata(text), origin);
 }
 
-/** Like `rdataFromText`, for text that is already tokenized. */
 export function rdataFromTokens(type: number, tokens: readonly TextToken[], origin?: Name): Uint8Array {
   const fields = parsersByType.get(type);
   if (tokens[0]?.text === "\\#" && !tokens[0].quoted) return genericRdata(type, tokens);

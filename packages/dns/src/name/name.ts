@@ -86,7 +86,6 @@ export function nameToText(name: Name): string {
   }
 }
 
-/** Like `nameToText`, but with the trailing dot, as in RDATA. */
 export function nameToAbsoluteText(name: Name): string {
   return name[0] === 0 ? "." : `${nameToText(name)}.`;
 }

@@ -13,7 +13,6 @@ const targetsMax = 8_192;
 /** Adds in-zone addresses of the names in a response's RDATA to the additional section. Does not allocate. */
 export class AdditionalAddresses {
   readonly #response: Response;
-  /** The name whose addresses are being added. */
   readonly #target: LookupName;
 
   constructor(response: Response, seed: number) {

@@ -14,7 +14,6 @@ export const chainNamesMax: number = chainStepsMax + 1;
  * repeats or after 16 steps.
  */
 export class AliasChain {
-  /** The name being looked up. */
   name: LookupName;
   /** Offset of `name` in the response. */
   nameAt: number = questionNameAt;
@@ -34,19 +33,16 @@ export class AliasChain {
     this.name = this.#chained;
   }
 
-  /** Starts a chain at the QNAME. */
   begin(name: LookupName): void {
     this.name = name;
     this.nameAt = questionNameAt;
     this.#visitedCount = 0;
   }
 
-  /** Whether no alias has been followed yet. */
   get isAtQuestion(): boolean {
     return this.nameAt === questionNameAt;
   }
 
-  /** The number of aliases followed so far. */
   get steps(): number {
     return this.#visitedCount;
   }

@@ -58,17 +58,14 @@ const typeIndexes = new Uint8Array(256).fill(counter.types);
 countedTypes.forEach(([type], index) => (typeIndexes[type] = counter.types + 1 + index));
 const rcodeCount = 32;
 
-/** Memory for the counters of all threads. */
 export function createCounters(): SharedArrayBuffer {
   return new SharedArrayBuffer(counterSlots * counterNumbers * 8);
 }
 
-/** The counters of one thread. */
 export function counterSlot(memory: SharedArrayBuffer, slot: number): Float64Array {
   return new Float64Array(memory, slot * counterNumbers * 8, counterNumbers);
 }
 
-/** Returns the counter index for a QTYPE. */
 export function typeCounter(type: number): number {
   return type < 256 ? typeIndexes[type]! : counter.types;
 }
@@ -98,7 +95,6 @@ export function sumTag(memory: SharedArrayBuffer, geoTag: string): number {
   return sum;
 }
 
-/** Adds up the counters of all threads. */
 export function sumCounters(memory: SharedArrayBuffer): AuthorityCounters {
   const all = new Float64Array(memory);
   const sum = new Float64Array(counterNumbers);

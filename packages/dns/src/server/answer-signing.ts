@@ -12,7 +12,6 @@ import { rateVerdict } from "./rate-limit.ts";
 import type { Response } from "./response.ts";
 import type { ZoneIndex } from "./zone-index.ts";
 
-/** The per-thread objects that signing uses. */
 export interface AnswerSigningParts {
   readonly query: Query;
   readonly response: Response;

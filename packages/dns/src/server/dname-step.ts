@@ -27,7 +27,6 @@ export class DnameStep {
     this.#chain = chain;
   }
 
-  /** Resets the state for a new response. */
   begin(): void {
     this.#writtenCount = 0;
     this.#steps = 0;
@@ -71,7 +70,6 @@ export class DnameStep {
     return chain.follow(synthesised, { start: 0, length: total, at: rdataAt });
   }
 
-  /** The number of CNAMEs followed so far that were not synthesized. */
   get #storedCnames(): number {
     return this.#chain.steps - this.#steps;
   }

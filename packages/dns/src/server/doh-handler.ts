@@ -24,7 +24,6 @@ export interface DohHandlerOptions {
   readonly requests: () => RequestPipeline | undefined;
   /** Such as `/dns-query`. */
   readonly path: string;
-  /** Called for each request that contains a DNS message. */
   readonly onQuestion: () => void;
 }
 
@@ -69,7 +68,6 @@ export function dohHandler({ answer, requests, path, onQuestion }: DohHandlerOpt
   };
 }
 
-/** Extracts the DNS message from a request, or returns an error response. */
 function messageOf(request: HttpRequest, path: string): Uint8Array | HttpResponse {
   const { method, target, headers, body } = request;
   const mark = target.indexOf("?");

@@ -48,7 +48,6 @@ const viewLabel = Uint8Array.from(viewLabelText, (character) => character.charCo
  * it is false.
  */
 export class Lookup {
-  /** The zones that the current response was read from. */
   readonly read: ZoneReadSet = new ZoneReadSet();
   readonly #zones: ZoneIndex;
   readonly #response: Response;
@@ -82,7 +81,6 @@ export class Lookup {
     this.#addresses = new AdditionalAddresses(response, seed);
   }
 
-  /** Resets the state for a new response. */
   begin(): void {
     this.read.begin();
     this.limitClass = responseClass.positive;

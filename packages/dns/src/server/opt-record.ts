@@ -9,7 +9,6 @@ import { cookieOctets, type ServerCookie } from "./server-cookie.ts";
 /** Responses are padded to a multiple of this size (RFC 8467 §4.1). */
 const paddingBlock = 468;
 
-/** The server's values for OPT records. */
 export interface OptSettings {
   readonly payloadSize: number;
   readonly serverId: Uint8Array | undefined;

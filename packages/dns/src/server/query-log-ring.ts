@@ -9,7 +9,6 @@ export interface SharedQueryLogRing {
   readonly every: number;
 }
 
-/** A recorded query and its result. */
 export interface QueryLogEntry {
   readonly timeMs: number;
   readonly transport: DatagramClient["transport"];
@@ -101,7 +100,6 @@ export class QueryLogRing {
     };
   }
 
-  /** Removes and returns the oldest entry. */
   take(): QueryLogEntry | undefined {
     const counters = this.#counters;
     const read = Atomics.load(counters, 1);

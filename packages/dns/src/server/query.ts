@@ -4,7 +4,6 @@ import { LookupName } from "../name/lookup-name.ts";
 
 export type QueryVerdict = "ok" | "malformed";
 
-/** The supported EDNS option codes. */
 export const optionCode = {
   nsid: 3,
   clientSubnet: 8,
@@ -38,7 +37,6 @@ export class Query {
   questionLength = 0;
   type = 0;
   class = 0;
-  /** Where the answer section starts. */
   answersAt = 0;
   answerCount = 0;
 
@@ -48,7 +46,6 @@ export class Query {
   dnssecOk = false;
   /** The CO flag: the client accepts NXDOMAIN with compact denial (RFC 9824 §5.1). */
   compactOk = false;
-  /** Whether OPT has any options. */
   hasOptions = false;
   wantsServerId = false;
   wantsKeepalive = false;
@@ -163,7 +160,6 @@ export class Query {
     return (this.input[at]! << 8) | this.input[at + 1]!;
   }
 
-  /** Reads the first question, if there is one. */
   readQuestion(): QueryVerdict {
     const { input, end } = this;
     const at = this.start + headerOctets;

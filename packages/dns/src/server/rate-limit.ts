@@ -31,13 +31,11 @@ export const responseClass = {
   error: 5,
 } as const;
 
-/** The class names, indexed by class number. */
 export const responseClassNames: readonly string[] = Object.keys(responseClass);
 
 /** Whether a response is sent, sent empty with TC, or dropped. */
 export const rateVerdict = { pass: 0, slip: 1, drop: 2 } as const;
 
-/** The part of a `DatagramClient` that `check` needs. */
 export interface LimitedClient {
   /** An IPv4 address is in the first 4 octets. */
   readonly octets: Uint8Array;

@@ -47,14 +47,12 @@ export class RecordOrder {
     this.#client.update(geo);
   }
 
-  /** Resets the state for a new response. */
   begin(query: Query, from: DatagramClient): void {
     this.#query = query;
     this.#from = from;
     this.scope = 0;
   }
 
-  /** Fills `indexes` for a set. */
   arrange(view: ZoneView, set: number): void {
     if ((view.words[set]! & setFlag.geo) !== 0) this.#selectByLocation(view, set);
     else this.#drawOrder(view.words, set);

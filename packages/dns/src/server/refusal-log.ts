@@ -5,7 +5,6 @@ export interface Refusal {
   readonly what: "signature" | "transfer" | "update";
   /** A constant string: a TSIG error name or a sentence. */
   readonly reason: string;
-  /** Address of the client. */
   readonly client: string;
   /** The key name that the request claims, which may be unverified. */
   readonly key: string | undefined;

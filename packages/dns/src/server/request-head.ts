@@ -108,7 +108,6 @@ export function datagramOctetsMax({ edns }: RequestHead): number {
     : Math.min(payloadSize, Math.max(plainOctetsMax, edns.payloadSize));
 }
 
-/** The fields of a response without records. */
 export interface EmptyAnswer {
   /** The 12-bit rcode. Its upper 8 bits need an OPT record. */
   readonly rcode: number;

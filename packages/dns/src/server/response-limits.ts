@@ -23,7 +23,6 @@ export class ResponseLimits {
   readonly #udpOctetsMax: number;
   readonly #noCookieOctetsMax: number;
   readonly #refusesBadCookies: boolean;
-  /** The cached rate limit verdict for the current message. */
   #verdict: 0 | 1 | 2 | undefined;
 
   constructor(
@@ -37,7 +36,6 @@ export class ResponseLimits {
     this.#refusesBadCookies = settings.badCookie === "refuse";
   }
 
-  /** Resets the state for a new message. */
   begin(client: DatagramClient): void {
     this.overTcp = client.transport !== "udp";
     this.#verdict = undefined;

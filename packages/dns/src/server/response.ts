@@ -22,7 +22,6 @@ export type Section = "answer" | "authority" | "additional";
  */
 export class Response implements UnsignedAnswer {
   output: Uint8Array = new Uint8Array();
-  /** The write offset. */
   at = 0;
   /** The size limit of the message, less the space reserved for the OPT record. */
   limit = 0;
@@ -61,7 +60,6 @@ export class Response implements UnsignedAnswer {
     this.#order = order;
   }
 
-  /** Resets the state for a new response, which has no question yet. */
   begin(output: Uint8Array): void {
     if (output !== this.output) {
       this.output = output;

@@ -22,7 +22,6 @@ const cacheEntryBytes = cookieOctets + 16 + 1;
 /** The result of validating a server cookie. `none` means that the query has no server cookie. */
 export type CookieVerdict = "none" | "valid" | "bad";
 
-/** The location of a COOKIE option's data, and the client that sent it. */
 export interface CookieSource {
   readonly input: Uint8Array;
   readonly at: number;
@@ -55,7 +54,6 @@ export class ServerCookie {
     if (options.secret !== undefined) this.#hashes = [new SipHash(options.secret)];
   }
 
-  /** Validates the COOKIE option of a query. */
   verify({ input, at, length = clientOctets, client }: CookieSource): CookieVerdict {
     this.#isFresh = false;
     if (length === clientOctets) return "none";

@@ -34,7 +34,6 @@ export class TcpOutput {
     return answered;
   }
 
-  /** Sends the batch in one write. */
   flush(connection: StreamConnection): void {
     if (this.#end === batchAt) return;
     const batch = this.#octets.subarray(batchAt, this.#end);

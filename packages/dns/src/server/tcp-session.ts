@@ -9,7 +9,6 @@ import type { TcpOutput } from "./tcp-output.ts";
 /** Limit on concurrent deferred requests per connection. Reading pauses at the limit. */
 const requestsMax = 8;
 
-/** What all sessions of a server share. */
 export interface TcpSessionHost {
   readonly answer: AnswerDatagram;
   /** Answers what `answer` defers. */

@@ -9,7 +9,6 @@ export class ZoneReadSet {
   readonly #views: ZoneView[] = [];
   #count = 0;
 
-  /** Resets the state for a new response. */
   begin(): void {
     this.#count = 0;
   }

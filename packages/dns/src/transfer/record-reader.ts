@@ -9,7 +9,6 @@ import type { Name } from "../name/name.ts";
 import type { WireRecord } from "../zone/wire-record.ts";
 import type { BytePool } from "./byte-pool.ts";
 
-/** The parts of a message that a zone transfer uses. */
 export interface TransferMessage {
   readonly rcode: number;
   readonly truncated: boolean;

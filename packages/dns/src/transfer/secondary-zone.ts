@@ -81,7 +81,6 @@ export class SecondaryZone implements AsyncDisposable {
   readonly #log: Logger;
   readonly #copy: ZoneSaver | undefined;
   readonly #stop = new AbortController();
-  /** Primaries with a pending NOTIFY. */
   readonly #notified = new Set<Primary>();
   /** When a NOTIFY from each primary last triggered a refresh, in monotonic milliseconds. */
   readonly #notifyHandledMs = new Map<Primary, number>();

@@ -23,7 +23,6 @@ export class SuffixTable {
   readonly #labelAt = new Uint8Array(128);
   readonly #hashes = new Uint32Array(128);
 
-  /** Resets the table for the next message. */
   clear(): void {
     this.#message++;
     this.#entries = 0;

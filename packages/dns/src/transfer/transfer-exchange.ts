@@ -27,7 +27,6 @@ export interface Primary extends Endpoint {
   readonly tls?: DnsTlsOptions | undefined;
 }
 
-/** Options for one transfer from one primary. */
 export interface TransferOptions {
   readonly zone: string;
   readonly primary: Primary;
@@ -38,7 +37,6 @@ export interface TransferOptions {
   readonly limits: TransferLimits & {
     /** Timeout without any data from the primary. */
     readonly idleMs: number;
-    /** Timeout for the whole transfer. */
     readonly totalMs: number;
   };
   readonly signal: AbortSignal | undefined;
@@ -195,7 +193,6 @@ function composeRequest({ zone, haveSerial }: TransferOptions, id: number): Uint
   });
 }
 
-/** Aborts a transfer on its idle timeout or its total timeout. */
 class Watchdog {
   readonly #clock: Clock;
   readonly #stop = new AbortController();

@@ -78,7 +78,6 @@ function addressOctets(text: string): Uint8Array | undefined {
   return mapped ? octets.subarray(12) : octets;
 }
 
-/** Whether two strings denote the same address. */
 export function sameAddress(left: string, right: string): boolean {
   const octets = addressOctets(left);
   const other = addressOctets(right);

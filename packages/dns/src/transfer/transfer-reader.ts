@@ -5,7 +5,6 @@ import { isNewerSerial } from "../zone/serial.ts";
 import type { WireRecord, ZoneDelta } from "../zone/wire-record.ts";
 import { soaSerial } from "./soa-record.ts";
 
-/** The content of a completed transfer. */
 export type TransferContent =
   /** The local serial is up to date. */
   | { readonly kind: "current"; readonly soa: WireRecord }

@@ -5,7 +5,6 @@ import { typeOpt } from "../message/type-numbers.ts";
 import { readName } from "../message/wire-name.ts";
 import { foldName, nameToText, type Name } from "../name/name.ts";
 
-/** A parsed AXFR or IXFR request. */
 export interface TransferRequest {
   readonly id: number;
   /** The zone name in its original case. */

@@ -6,7 +6,6 @@ import { foldName, nameToText } from "../name/name.ts";
 import type { RecordSet } from "../zone/record-set.ts";
 import type { WireRecord, ZoneDelta } from "../zone/wire-record.ts";
 
-/** The RRsets of one owner, by type. */
 type OwnerSets = Map<string, OpenSet>;
 
 interface OpenSet {
@@ -16,7 +15,6 @@ interface OpenSet {
   readonly data: Map<string, string>;
 }
 
-/** The view of a zone that `applyDeltas` needs. */
 export interface SetsByOwner {
   /** `owner` is in lower case, without the trailing dot. At the apex, the result may include the SOA. */
   recordSetsOf(owner: string): readonly RecordSet[];

@@ -98,7 +98,6 @@ export class ZoneCopy {
     await this.markChecked(checkedAtMs);
   }
 
-  /** Saves the time of the last successful refresh. */
   async markChecked(checkedAtMs: number): Promise<void> {
     await this.#disk.replace(`${this.#path}.checked`, new TextEncoder().encode(String(checkedAtMs)));
   }

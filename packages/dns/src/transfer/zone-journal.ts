@@ -2,7 +2,6 @@ import { typeSoa } from "../message/type-numbers.ts";
 import { foldName } from "../name/name.ts";
 import type { WireRecord, ZoneDelta } from "../zone/wire-record.ts";
 
-/** The part of a zone that a journal observes. */
 export interface JournaledZone {
   observe(listener: (delta: ZoneDelta) => void): Disposable;
 }
@@ -22,7 +21,6 @@ export class ZoneJournal implements Disposable {
     this.#observing = zone.observe((delta) => this.#append(delta));
   }
 
-  /** Total size of the stored records. */
   get octets(): number {
     return this.#octets;
   }

@@ -24,7 +24,6 @@ export class ZoneSaver {
     this.#copy = new ZoneCopy({ disk, clock, folder, origin });
   }
 
-  /** See `ZoneCopy.read`. */
   read(take: TakeRecord): Promise<number | undefined> {
     return this.#copy.read(take);
   }

@@ -2,7 +2,6 @@ import { createSecretKey, type KeyObject } from "node:crypto";
 import { nameFromText, type Name } from "../name/name.ts";
 import type { TsigKey } from "./tsig-key.ts";
 
-/** A TSIG key converted for use in messages and HMACs. */
 export interface PreparedKey {
   /** The hash name for `node:crypto`. */
   readonly hash: string;

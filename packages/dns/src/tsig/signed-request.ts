@@ -8,7 +8,6 @@ import { computeMac, isStartOfMac, withId } from "./tsig-mac.ts";
 import { appendTsig, findTsig, readUint48, stripTsig, type TsigRecord } from "./tsig-record.ts";
 import { tsigError, tsigErrorToText, tsigFudgeSeconds } from "./tsig-signer.ts";
 
-/** The result of verifying a response's TSIG. */
 export type SingleReplyVerdict =
   /** The MAC is valid. It also covers any preceding unsigned messages. */
   | { readonly kind: "verified"; readonly message: Uint8Array }
@@ -31,7 +30,6 @@ const noOctets = new Uint8Array();
  * order with `verifyNext`.
  */
 export class SignedRequest {
-  /** The signed request. */
   readonly message: Uint8Array;
   readonly #key: TsigKey;
   readonly #clock: Clock;

@@ -18,7 +18,6 @@ export interface TsigFields {
   readonly otherData: Uint8Array;
 }
 
-/** A TSIG record found in a message. */
 export interface TsigRecord extends TsigFields {
   /** Offset of the record, which is the length of the unsigned message. */
   readonly at: number;
@@ -90,7 +89,6 @@ export function appendTsig(message: Uint8Array, fields: TsigFields): Uint8Array 
   return signed;
 }
 
-/** Returns the size of a TSIG record. */
 export function tsigOctets(fields: {
   readonly keyName: Name;
   readonly algorithm: Name;

@@ -8,7 +8,6 @@ import { computeMac, isStartOfMac, withId } from "./tsig-mac.ts";
 import { appendTsig, findTsig, stripTsig, type TsigRecord } from "./tsig-record.ts";
 import { tsigError, TsigSigner } from "./tsig-signer.ts";
 
-/** The result of verifying a request's TSIG. */
 export type RequestVerdict =
   | { readonly kind: "unsigned" }
   /** Respond with FORMERR. */

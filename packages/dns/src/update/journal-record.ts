@@ -7,7 +7,6 @@ const checksumBytes = 8;
 /** Mark, length, checksum. */
 const headerBytes = mark.length + 4 + checksumBytes;
 
-/** Frames a payload with the mark, its length and its checksum. */
 export function composeJournalRecord(payload: Uint8Array): Uint8Array {
   const writer = new OctetWriter(headerBytes + payload.length);
   writer.octets(mark);

@@ -7,16 +7,13 @@ import { decodeEntry, type JournalEntry, type JournalHead } from "./journal-entr
 import { JournalRecords } from "./journal-record.ts";
 import type { UpdateOutcome } from "./replay-cache.ts";
 
-/** The journal to replay and the zone to apply it to. */
 export interface ReplayOptions {
   readonly path: string;
   /** The zone, freshly loaded from its file and not yet served. */
   readonly zone: Zone;
-  /** Aborts the replay. */
   readonly signal?: AbortSignal | undefined;
 }
 
-/** The result of replaying a journal. */
 export interface JournalContent {
   /** Total size of the intact records. */
   readonly wholeOctets: number;
@@ -30,7 +27,6 @@ export interface JournalContent {
 
 /** Owners applied per batch. A batch takes less than one work slice. */
 const ownersPerBatch = 50;
-/** Interval between progress logs. */
 const progressMs = 1_000;
 
 /**

@@ -15,7 +15,6 @@ const compactBytesMin = 1024 * 1024;
 const ownersPerRecord = 100;
 const durable = { durableAppends: true } as const;
 
-/** An opened journal and the update outcomes restored from it. */
 export interface OpenedJournal {
   readonly journal: UpdateJournal;
   readonly seen: readonly UpdateOutcome[];

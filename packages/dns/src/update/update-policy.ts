@@ -28,7 +28,6 @@ interface ParsedRule {
 
 const exceptByDefault: ReadonlySet<number> = new Set([typeSoa, typeNs, typeRrsig, typeNsec, typeNsec3]);
 
-/** Authorizes the dynamic updates of one zone. */
 export class UpdatePolicy {
   readonly #rules: readonly ParsedRule[];
 

@@ -65,7 +65,6 @@ interface SignedUpdate {
   readonly onRefused: NonNullable<VerifiedRequest["onRefused"]>;
 }
 
-/** Limit on queued updates per zone. */
 const waitingMax = 1_000;
 /** A larger NS RRset might not fit in a response. */
 const nameServersMax = 200;

@@ -8,10 +8,8 @@ import { rdataKey } from "../zone/wire-set.ts";
 import type { Zone, ZoneStep } from "../zone/zone.ts";
 import type { ZoneSoa } from "../zone/zone-apex.ts";
 
-/** The parts of a zone that a draft reads. */
 export type DraftedZone = Pick<Zone, "origin" | "soa" | "recordSetsOf" | "apexExtraTypes">;
 
-/** The changes to apply to a zone. */
 export interface ZoneChange {
   /** The complete new RRsets of each changed owner, excluding the apex's SOA, NS and DNSSEC key RRsets. */
   readonly owners: ReadonlyMap<string, readonly RecordSet[]>;
@@ -52,7 +50,6 @@ export class ZoneDraft {
     return equalNames(owner, this.#origin);
   }
 
-  /** Returns the types that have records at a name. */
   types(owner: Name): number[] {
     const { sets } = this.#owner(owner);
     return [...sets.values()].filter((set) => set.records.size > 0).map((set) => set.type);

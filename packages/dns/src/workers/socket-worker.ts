@@ -56,7 +56,6 @@ export class SocketWorker {
     this.#thread = this.#startThread(this.#index, false);
   }
 
-  /** Resolves when the thread is ready to answer. */
   get ready(): Promise<void> {
     return this.#thread.ready;
   }

@@ -60,7 +60,6 @@ export class UdpThread {
     this.#control.end(mode);
   }
 
-  /** Terminates the thread forcibly. */
   async terminate(): Promise<void> {
     await this.#worker.terminate();
   }

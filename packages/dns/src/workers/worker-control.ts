@@ -15,7 +15,6 @@ export interface WorkerCounters {
   readonly deferredLost: number;
 }
 
-/** The counters that `MmsgBatch` maintains. */
 type BatchCounters = Pick<WorkerCounters, "received" | "answered" | "unsendable" | "unanswerable">;
 
 const counterNames = [
@@ -61,7 +60,6 @@ export class WorkerControl {
     Atomics.add(this.#words, word.messages, 1);
   }
 
-  /** Whether any message was posted since the last call. */
   hasNewMessages(): boolean {
     const posted = Atomics.load(this.#words, word.messages);
     if (posted === this.#messagesSeen) return false;

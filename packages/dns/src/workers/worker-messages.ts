@@ -7,7 +7,6 @@ import type { SharedAuthority } from "../server/shared-authority.ts";
 /** The `workerData` of a worker thread. */
 export interface WorkerStart {
   readonly socket: MmsgDescriptor;
-  /** The memory of the `WorkerControl`. */
   readonly control: SharedArrayBuffer;
   readonly shared: SharedAuthority;
   readonly signings: readonly ZoneSigning[];
@@ -27,7 +26,6 @@ export type ToWorker =
   | { readonly kind: "sign"; readonly signing: ZoneSigning }
   | { readonly kind: "unsign"; readonly origin: Name };
 
-/** A message from a worker to the main thread. */
 export type FromWorker =
   | { readonly kind: "ready" }
   | {

@@ -68,7 +68,6 @@ export class ContentBuilder {
     return this.length;
   }
 
-  /** Returns a copy of the block. */
   take(): Int32Array {
     return this.words.slice(0, this.length);
   }

@@ -3,7 +3,6 @@ import type { AnswerPolicy } from "./record-set.ts";
 import { fixedPolicy, rotatePolicy, type WireSet } from "./wire-set.ts";
 import { content, set as setWord, setFlag } from "./zone-layout.ts";
 
-/** Views of the memory that holds RRsets. */
 export interface SetMemory {
   readonly words: Int32Array;
   readonly octets: Uint8Array;

@@ -35,7 +35,6 @@ export interface FileRecordSink {
   record(record: FileRecord): void;
 }
 
-/** An `$INCLUDE` directive. */
 export interface Include {
   readonly line: number;
   readonly name: string;

@@ -6,7 +6,6 @@ import { setFlag } from "./zone-layout.ts";
 
 const weightMax = 1_000_000;
 
-/** The part of `ContentBuilder` that appends to a set's tail. */
 export interface TailWriter {
   push(word: number): void;
   pushOctets(octets: Uint8Array): void;

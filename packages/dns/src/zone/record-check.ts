@@ -47,7 +47,6 @@ export interface OwnerContent {
 export const typesPerNameMax = 256;
 export const tooManyTypes: string = `a name can have at most ${typesPerNameMax} record types; use several names`;
 
-/** The zone that RRsets are built for. */
 export interface Destination {
   readonly origin: Name;
   readonly builder: ContentBuilder;

@@ -21,7 +21,6 @@ export function recordSetsOf(tree: ZoneTree, name: Name): readonly RecordSet[] {
   return node === 0 ? [] : recordSetsAt(tree, node);
 }
 
-/** Like `recordSetsOf`, in wire format. */
 export function wireSetsOf(tree: ZoneTree, name: Name): readonly WireSet[] {
   const node = tree.find(name);
   return node === 0 ? [] : wireSetsAt(tree, node);

@@ -18,7 +18,6 @@ export interface WireSet {
 
 const ttlMax = 0x7fff_ffff;
 
-/** The default policy. */
 export const fixedPolicy: AnswerPolicy = { kind: "fixed" };
 export const rotatePolicy: AnswerPolicy = { kind: "rotate" };
 

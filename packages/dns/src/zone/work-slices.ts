@@ -1,6 +1,5 @@
 import type { Clock } from "@meridian/runtime";
 
-/** How long a slice may block the event loop. */
 const sliceMs = 5;
 /** Reading the clock costs more than a typical step. */
 const stepsPerClockRead = 64;

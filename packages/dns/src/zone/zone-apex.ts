@@ -17,7 +17,6 @@ export interface ZoneSoa {
   readonly ttl: number;
 }
 
-/** The records at a zone's apex. */
 export interface ZoneApex {
   readonly soa: ZoneSoa;
   /** At least one. */
@@ -29,7 +28,6 @@ export interface ZoneApex {
   readonly given: readonly WireSet[];
 }
 
-/** A change to the SOA and the apex NS RRset. */
 export interface ApexChange {
   readonly soa?: Partial<Omit<ZoneSoa, "serial">>;
   /** Replaces the whole apex NS RRset. */

@@ -3,7 +3,6 @@ import { typeSoa } from "../message/type-numbers.ts";
 import type { WireRecord, ZoneDelta } from "./wire-record.ts";
 import { octetsKey, wireRecordsOf, type WireSet } from "./wire-set.ts";
 
-/** A committed change from one serial to the next. */
 interface CommittedChange {
   readonly origin: Name;
   readonly serials: readonly [from: number, to: number];

@@ -27,7 +27,6 @@ export class ZoneFileDecoder {
     return isUtf16 ? new Uint8Array() : this.flush();
   }
 
-  /** Returns what was held back. */
   flush(): Uint8Array {
     if (this.#held === undefined) return new Uint8Array();
     const bytes = toUtf8(concatenate(this.#held));

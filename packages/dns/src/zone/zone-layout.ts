@@ -24,7 +24,6 @@ export const header = {
   /** Number of nodes that are zone cuts, own a DNAME or are hidden. If it is 0, lookups need not check ancestors. */
   breaks: 7,
   names: 8,
-  /** Seed of the name hash. */
   seed: 9,
   originLabels: 10,
   originLength: 11,

@@ -33,7 +33,6 @@ import type { ZoneSoa } from "./zone-apex.ts";
 import { content as contentWord } from "./zone-layout.ts";
 import { ZoneTree } from "./zone-tree.ts";
 
-/** A load error, with the affected owner name if it is known. */
 export interface LoadProblem extends ZoneFileProblem {
   readonly owner?: Name;
 }

@@ -14,7 +14,6 @@ export interface OwnerChange {
   readonly words: Int32Array | undefined;
 }
 
-/** The authority that serves a tree. */
 export interface TreeServer {
   /** Called when the zone has switched to another tree. */
   treeReplaced(): void;
@@ -158,7 +157,6 @@ export class ZoneTree {
     return true;
   }
 
-  /** Yields all live nodes. */
   *nodes(): IterableIterator<number> {
     for (let at = this.#head; at !== 0; at = this.#arena.words[at + nodeWord.next]!)
       if ((this.#arena.words[at + nodeWord.info]! & nodeFlag.dead) === 0) yield at;

@@ -102,7 +102,6 @@ export class ZoneView implements SetMemory {
     return node === 0 ? undefined : this.recordsOf(node, type);
   }
 
-  /** Like `recordsAt`, for a node. */
   recordsOf(
     node: number,
     type: number,

@@ -51,7 +51,6 @@ export interface PreparedChanges {
 /** Readers wait about 1 µs per owner while a diff is applied. For larger diffs, the whole tree is swapped instead. */
 const diffOwnersMax = 4_000;
 
-/** A change that is ready to be committed. */
 interface Step {
   readonly contents: readonly OwnerChange[];
   readonly apex: ZoneApex;
