@@ -71,7 +71,7 @@ async function serveTcp(
 ): Promise<TcpCounts> {
   const counts = { opened: 0, ended: 0 };
   const serve = async (connection: TcpConnection): Promise<void> => {
-    const frames = new FrameReader({ octetsMin: 12, octetsMax: 65_535 });
+    const frames = new FrameReader();
     for await (const chunk of connection.received)
       for (const frame of frames.read(chunk)) {
         if (typeof frame === "string") continue;
@@ -323,7 +323,7 @@ test("pipelined responses may arrive in any order", async () => {
     onConnection: (connection) => void serve(connection),
   });
   async function serve(connection: TcpConnection): Promise<void> {
-    const frames = new FrameReader({ octetsMin: 12, octetsMax: 65_535 });
+    const frames = new FrameReader();
     for await (const chunk of connection.received)
       for (const frame of frames.read(chunk)) {
         if (typeof frame === "string") continue;

@@ -2,7 +2,7 @@ import type { Endpoint } from "@meridian/runtime";
 import type { TsigKey } from "../tsig/tsig-key.ts";
 import type { ClientParts } from "./client-parts.ts";
 import { Inbox } from "./inbox.ts";
-import { requestSignerFor, type CheckedReply, type RequestSigner } from "./request-signer.ts";
+import { requestSignerFor, type CheckedReply } from "./request-signer.ts";
 
 /** The destination and timeouts of a request other than a query, such as NOTIFY or UPDATE. */
 export interface ExchangeOptions {
@@ -94,11 +94,11 @@ class Exchange {
   }
 
   async #send(): Promise<void> {
-    const { server, questionLength } = this.#options;
+    const { server, key, questionLength } = this.#options;
     this.#sent++;
     const sending = this.#parts.udp.send(this.#message.slice(), server, {
       questionLength,
-      seal: this.#signer(),
+      seal: requestSignerFor(this.#parts, server, key),
       onReply: (reply) => this.#inbox.push(reply),
     });
     // Ignore a failure to open a socket: the next attempt may succeed.
@@ -106,13 +106,13 @@ class Exchange {
   }
 
   async #overStream(): Promise<ExchangeResult> {
-    const { server, questionLength, streamMs, signal } = this.#options;
+    const { server, key, questionLength, streamMs, signal } = this.#options;
     for (;;) {
       this.#sent++;
       const reply = await this.#parts.streams.ask(this.#message.slice(), {
         server,
         questionLength,
-        seal: this.#signer(),
+        seal: requestSignerFor(this.#parts, server, key),
         timeoutMs: streamMs,
         signal,
       });
@@ -142,11 +142,5 @@ class Exchange {
         this.#parts.memory.takeTime(this.#options.server, reply.serverSeconds);
         return "resync";
     }
-  }
-
-  #signer(): RequestSigner {
-    const { key, server } = this.#options;
-    const { runtime, memory } = this.#parts;
-    return requestSignerFor({ key, clock: runtime.clock, offsetSeconds: memory.offsetSeconds(server) });
   }
 }

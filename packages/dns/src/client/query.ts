@@ -1,18 +1,13 @@
-import { ipv4FromText, ipv6FromText, type Endpoint } from "@meridian/runtime";
+import { ipv4FromText, ipv6FromText, messageOf, type Endpoint } from "@meridian/runtime";
 import { rcodeToText } from "../message/codes.ts";
 import { headerOctets } from "../message/header.ts";
-import { composeMessage, parseMessage, type Edns, type Message } from "../message/message.ts";
+import { composeMessage, tryParseMessage, type Edns, type Message } from "../message/message.ts";
 import { nameFromText } from "../name/name.ts";
 import type { TsigKey } from "../tsig/tsig-key.ts";
 import type { ClientParts } from "./client-parts.ts";
 import { Inbox } from "./inbox.ts";
-import { classifyReply } from "./reply.ts";
-import {
-  requestSignerFor,
-  verificationErrorText,
-  type CheckedReply,
-  type RequestSigner,
-} from "./request-signer.ts";
+import { classifyReply, type QueryResult } from "./reply.ts";
+import { requestSignerFor, verificationErrorText, type CheckedReply } from "./request-signer.ts";
 import { cookieOption } from "./server-cache.ts";
 import type { DnsTlsOptions } from "./stream-exchanges.ts";
 import { endpointKey } from "./udp-exchanges.ts";
@@ -41,9 +36,6 @@ export interface DnsQuestion {
   readonly tls?: DnsTlsOptions | undefined;
   readonly signal?: AbortSignal | undefined;
 }
-
-/** A query result. `next` is the CNAME target to query if the response did not resolve the chain. */
-export type QueryResult = Verdict & { readonly next?: string };
 
 interface Reply {
   readonly server: Endpoint;
@@ -138,13 +130,13 @@ export class Query {
       const cancel = await this.#parts.udp.send(message, server, {
         questionLength,
         exactCase: this.#parts.randomCase,
-        seal: this.#signer(server),
+        seal: requestSignerFor(this.#parts, server, this.#question.key),
         onReply: (checked) => this.#inbox.push({ server, withEdns, checked }),
       });
       this.#cancels.push(cancel);
       return true;
     } catch (error) {
-      this.#reason = `failed to send the query: ${error instanceof Error ? error.message : String(error)}`;
+      this.#reason = `failed to send the query: ${messageOf(error)}`;
       return false;
     }
   }
@@ -158,7 +150,7 @@ export class Query {
       server,
       tls: transport === "tls" ? tls : undefined,
       questionLength,
-      seal: this.#signer(server),
+      seal: requestSignerFor(this.#parts, server, this.#question.key),
       // Leave half of the remaining time for the other servers, if any.
       timeoutMs: servers.length > 1 ? remainingMs / 2 : remainingMs,
       signal,
@@ -185,7 +177,7 @@ export class Query {
       this.#parts.memory.rememberPlain(server);
       return (await this.#send(server, false)) ? "resent" : "unusable";
     }
-    return message.truncated ? this.#retryOverStream(server) : this.#toResult(message, server);
+    return message.truncated ? this.#retryOverStream(server) : classifyReply(message, this.#question, server);
   }
 
   /** RFC 7873 §5.3: a UDP response without a cookie is not trusted if the server has sent one before. */
@@ -207,7 +199,7 @@ export class Query {
         this.#reason = "clock skew between this host and the server (TSIG BADTIME)";
         return "badTime";
       case "verified": {
-        const message = tryParse(checked.message);
+        const message = tryParseMessage(checked.message);
         const cookie = message === undefined ? undefined : cookieOf(message);
         const isSpoofed =
           withEdns && cookie !== undefined && !this.#parts.memory.takeCookie(server, cookie.octets);
@@ -232,12 +224,7 @@ export class Query {
       if (message !== "invalid") this.#reason = `${why}, and the retry over TCP failed`;
       return "unusable";
     }
-    return this.#toResult(message, server);
-  }
-
-  #toResult(message: Message, server: Endpoint): QueryResult {
-    const meaning = classifyReply(message, this.#question, server);
-    return meaning.kind === "follow" ? { ...meaning.verdict, next: meaning.name } : meaning.verdict;
+    return classifyReply(message, this.#question, server);
   }
 
   #compose(server: Endpoint, withEdns: boolean): { message: Uint8Array; questionLength: number } {
@@ -275,14 +262,6 @@ export class Query {
     }
   }
 
-  #signer(server: Endpoint): RequestSigner {
-    return requestSignerFor({
-      key: this.#question.key,
-      clock: this.#parts.runtime.clock,
-      offsetSeconds: this.#parts.memory.offsetSeconds(server),
-    });
-  }
-
   #now(): number {
     return this.#parts.runtime.clock.monotonicMs();
   }
@@ -306,12 +285,4 @@ function clientSubnet(address = ""): Edns["options"] {
 
 function cookieOf(message: Message): Edns["options"][number] | undefined {
   return message.edns?.options.find(({ code }) => code === cookieOption);
-}
-
-function tryParse(octets: Uint8Array): Message | undefined {
-  try {
-    return parseMessage(octets);
-  } catch {
-    return undefined;
-  }
 }

@@ -2,24 +2,21 @@ import type { Endpoint } from "@meridian/runtime";
 import { rcodeToText, typeFromText, typeToText } from "../message/codes.ts";
 import type { Message, MessageRecord } from "../message/message.ts";
 import { foldNameText } from "../name/name.ts";
-import type { Answered, Refused } from "./verdict.ts";
+import type { Answered, Verdict } from "./verdict.ts";
 
 const chainStepsMax = 16;
 
-/** The interpretation of a response. `follow` means that its CNAME chain ends at a name that needs another query. */
-export type ReplyClass =
-  | { readonly kind: "verdict"; readonly verdict: Answered | Refused }
-  | { readonly kind: "follow"; readonly name: string; readonly verdict: Answered };
+/** A query result. `next` is the CNAME target to query if the response did not resolve the chain. */
+export type QueryResult = Verdict & { readonly next?: string };
 
 /** Classifies a complete (not truncated) response. */
 export function classifyReply(
   reply: Message,
   question: { readonly name: string; readonly type: string },
   server: Endpoint,
-): ReplyClass {
+): QueryResult {
   const rcode = rcodeToText(reply.rcode);
-  if (rcode !== "NOERROR" && rcode !== "NXDOMAIN")
-    return { kind: "verdict", verdict: { state: "refused", rcode, server } };
+  if (rcode !== "NOERROR" && rcode !== "NXDOMAIN") return { state: "refused", rcode, server };
   const type = typeToText(typeFromText(question.type));
   const { name, complete } = followChain(reply.answers, foldNameText(question.name), type);
   const answered = (outcome: Answered["outcome"]): Answered => ({
@@ -31,13 +28,12 @@ export function classifyReply(
     additional: reply.additional,
     server,
   });
-  if (complete) return { kind: "verdict", verdict: answered("data") };
-  if (rcode === "NXDOMAIN") return { kind: "verdict", verdict: answered("nxdomain") };
-  if (reply.authority.some((record) => record.type === "SOA"))
-    return { kind: "verdict", verdict: answered("nodata") };
-  if (name !== foldNameText(question.name)) return { kind: "follow", name, verdict: answered("nodata") };
+  if (complete) return answered("data");
+  if (rcode === "NXDOMAIN") return answered("nxdomain");
+  if (reply.authority.some((record) => record.type === "SOA")) return answered("nodata");
+  if (name !== foldNameText(question.name)) return { ...answered("nodata"), next: name };
   const refers = !reply.authoritative && reply.authority.some((record) => record.type === "NS");
-  return { kind: "verdict", verdict: answered(refers ? "referral" : "nodata") };
+  return answered(refers ? "referral" : "nodata");
 }
 
 /** Follows the CNAME chain in an answer section, stopping at a loop. */

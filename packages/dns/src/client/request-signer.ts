@@ -1,4 +1,4 @@
-import type { Clock } from "@meridian/runtime";
+import type { Endpoint, Runtime } from "@meridian/runtime";
 import { SignedRequest, type SingleReplyVerdict } from "../tsig/signed-request.ts";
 import type { TsigKey } from "../tsig/tsig-key.ts";
 
@@ -20,16 +20,18 @@ const withoutTsig: RequestSigner = (message) => ({
 });
 
 /** Returns a function that signs requests with `key`, if there is one, and then accepts only signed responses. */
-export function requestSignerFor(options: {
-  readonly key: TsigKey | undefined;
-  readonly clock: Clock;
-  /** How far the server's clock is ahead of the local clock. */
-  readonly offsetSeconds: number;
-}): RequestSigner {
-  const { key, clock, offsetSeconds } = options;
+export function requestSignerFor(
+  {
+    runtime,
+    memory,
+  }: { readonly runtime: Runtime; readonly memory: { offsetSeconds(server: Endpoint): number } },
+  server: Endpoint,
+  key: TsigKey | undefined,
+): RequestSigner {
   if (key === undefined) return withoutTsig;
+  const options = { key, clock: runtime.clock, offsetSeconds: memory.offsetSeconds(server) };
   return (message) => {
-    const signed = new SignedRequest(message, { key, clock, offsetSeconds });
+    const signed = new SignedRequest(message, options);
     return { octets: signed.message, accept: (reply) => signed.verify(reply) };
   };
 }

@@ -149,17 +149,9 @@ export class StreamExchanges implements AsyncDisposable {
   async #connect(server: Endpoint, tls: DnsTlsOptions | undefined): Promise<Stream> {
     const stop = new AbortController();
     const cancel = this.#runtime.clock.after(connectMs, () => stop.abort(new Error("connection timed out")));
-    const sameFamily = this.#from !== undefined && this.#from.includes(":") === server.address.includes(":");
-    const options = {
-      to: server,
-      ...(sameFamily ? { from: this.#from } : {}),
-      signal: AbortSignal.any([stop.signal, this.#closing.signal]),
-    };
+    const signal = AbortSignal.any([stop.signal, this.#closing.signal]);
     try {
-      const { network } = this.#runtime;
-      const connection = await (tls === undefined
-        ? network.connectTcp(options)
-        : network.connectTls({ ...options, tls: { ...tls, protocols: ["dot"] } }));
+      const connection = await connectStream(this.#runtime, server, { from: this.#from, tls, signal });
       const stream: Stream = {
         connection,
         pending: new Map(),
@@ -176,7 +168,7 @@ export class StreamExchanges implements AsyncDisposable {
   }
 
   async #read(stream: Stream): Promise<void> {
-    const frames = new FrameReader({ octetsMin: headerOctets, octetsMax: 65_535 });
+    const frames = new FrameReader();
     try {
       for await (const chunk of stream.connection.received) {
         for (const frame of frames.read(chunk)) {
@@ -231,6 +223,19 @@ export class StreamExchanges implements AsyncDisposable {
       start(settle);
     });
   }
+}
+
+/** Connects over TCP, or over TLS if `tls` is set. `from` is ignored if its address family is not the server's. */
+export function connectStream(
+  { network }: Runtime,
+  { address, port }: Endpoint,
+  { from, tls, signal }: { from: string | undefined; tls: DnsTlsOptions | undefined; signal: AbortSignal },
+): Promise<TcpConnection> {
+  const sameFamily = from?.includes(":") === address.includes(":");
+  const options = { to: { address, port }, from: sameFamily ? from : undefined, signal };
+  return tls === undefined
+    ? network.connectTcp(options)
+    : network.connectTls({ ...options, tls: { ...tls, protocols: ["dot"] } });
 }
 
 function deliver(stream: Stream, frame: Uint8Array): void {

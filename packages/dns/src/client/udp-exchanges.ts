@@ -1,6 +1,12 @@
-import { NetworkError, type Endpoint, type Runtime, type UdpSocket } from "@meridian/runtime";
+import {
+  ipv4FromText,
+  ipv6FromText,
+  NetworkError,
+  type Endpoint,
+  type Runtime,
+  type UdpSocket,
+} from "@meridian/runtime";
 import { headerOctets } from "../message/header.ts";
-import { ipv4FromText, ipv6FromText } from "../name/address.ts";
 import type { CheckedReply, RequestSigner } from "./request-signer.ts";
 
 /** A request that is waiting for its response. */

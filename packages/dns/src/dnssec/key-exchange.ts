@@ -54,8 +54,7 @@ interface Sighting {
  * all peers publish them and the parent has their DS records. Run one round at a time, at any interval; observations
  * are kept between rounds. Peers find each other's keys at `ownKeysLabel`.
  *
- * Persist the peers' keys along with your own, or a restarted cluster would publish an incomplete DNSKEY set. A joining
- * cluster must publish its key and wait as in a rollover before it is added to the delegation.
+ * A joining cluster must publish its key and wait as in a rollover before it is added to the delegation.
  */
 export class KeyExchange {
   readonly #options: KeyExchangeOptions;

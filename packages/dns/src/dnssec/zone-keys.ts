@@ -3,7 +3,7 @@ import { DnsError } from "../dns-error.ts";
 import { nameFromText, nameToText } from "../name/name.ts";
 import { wallSeconds } from "../wall-seconds.ts";
 import type { Zone } from "../zone/zone.ts";
-import { apexKeySets, keySetProblem, ownKeySets } from "./apex-key-sets.ts";
+import { apexKeySets, keySetProblem, ownKeySets, type KeySetOptions } from "./apex-key-sets.ts";
 import type { AnswerSigner } from "./answer-signer.ts";
 import { nextKeyChange } from "./key-rollover.ts";
 import { OnlineSigner, type ZoneSigning } from "./online-signer.ts";
@@ -119,7 +119,7 @@ export class ZoneKeys implements Disposable {
     return wallSeconds(this.#context.clock);
   }
 
-  get #keySets(): Parameters<typeof apexKeySets>[0] {
+  get #keySets(): KeySetOptions {
     return { origin: nameFromText(this.#zone.origin), keys: this.#keys, ttl: this.#options.keyTtl ?? 3_600 };
   }
 

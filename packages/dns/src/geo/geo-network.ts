@@ -1,4 +1,4 @@
-import { ipv4FromText, ipv6FromText } from "../name/address.ts";
+import { ipv4FromText, ipv6FromText } from "@meridian/runtime";
 
 /** An IPv4 or IPv6 network prefix, used for geo maps and access control. */
 export interface GeoNetwork {

@@ -1,4 +1,4 @@
-import type { Clock } from "@meridian/runtime";
+import { messageOf, type Clock } from "@meridian/runtime";
 import { dnsErrorText } from "../dns-error.ts";
 import { compileGeo } from "./compile-geo.ts";
 import { parseGeoMap, type GeoMap } from "./geo-map.ts";
@@ -254,7 +254,7 @@ class ChangingFile {
       return bytes;
     } catch (error) {
       this.isMissing = true;
-      this.cause = `cannot be read (${error instanceof Error ? error.message : String(error)})`;
+      this.cause = `cannot be read (${messageOf(error)})`;
       return undefined;
     }
   }

@@ -1,32 +1,20 @@
-/** A length prefix outside the allowed range. The rest of the stream cannot be read. */
-export type FrameProblem = "short" | "long";
+import { headerOctets } from "./header.ts";
 
 /**
  * Splits a TCP stream into length-prefixed messages (RFC 1035 §4.2.2), regardless of chunk boundaries. Buffers at most
  * one incomplete frame.
  */
 export class FrameReader {
-  readonly #octetsMin: number;
-  readonly #octetsMax: number;
   /** First octet of the length prefix if a chunk ended in the middle of it, otherwise -1. */
   #firstOctet = -1;
   #frame: Uint8Array | undefined;
   #filled = 0;
 
-  constructor({ octetsMin, octetsMax }: { readonly octetsMin: number; readonly octetsMax: number }) {
-    this.#octetsMin = octetsMin;
-    this.#octetsMax = octetsMax;
-  }
-
-  get partial(): boolean {
-    return this.#firstOctet >= 0 || this.#frame !== undefined;
-  }
-
   /**
-   * Yields each frame that this chunk completes, then the problem if the stream is invalid. A frame is a view that is
-   * valid only until the next iteration.
+   * Yields each frame that this chunk completes, as a view that is valid only until the next iteration. Yields
+   * `short` and stops at a length prefix below the header size, after which the stream cannot be read.
    */
-  *read(chunk: Uint8Array): Generator<Uint8Array | FrameProblem, void, undefined> {
+  *read(chunk: Uint8Array): Generator<Uint8Array | "short", void, undefined> {
     let at = 0;
     while (at < chunk.length) {
       if (this.#frame === undefined) {
@@ -37,8 +25,7 @@ export class FrameReader {
         }
         this.#firstOctet = -1;
         const length = (first << 8) | chunk[at++]!;
-        if (length < this.#octetsMin) return yield "short";
-        if (length > this.#octetsMax) return yield "long";
+        if (length < headerOctets) return yield "short";
         if (at + length <= chunk.length) {
           yield chunk.subarray(at, at + length);
           at += length;

@@ -108,6 +108,14 @@ export function parseMessage(octets: Uint8Array): Message {
   };
 }
 
+export function tryParseMessage(octets: Uint8Array): Message | undefined {
+  try {
+    return parseMessage(octets);
+  } catch {
+    return undefined;
+  }
+}
+
 /** Encodes a message with name compression. Omitted fields are zero, false or empty. @throws DnsError */
 export function composeMessage(message: Partial<Message>): Uint8Array {
   const writer = new OctetWriter();

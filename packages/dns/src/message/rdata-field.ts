@@ -1,9 +1,15 @@
+import { ipv4FromText, ipv4ToText, ipv6FromText, ipv6ToText } from "@meridian/runtime";
 import { DnsError } from "../dns-error.ts";
-import { ipv4FromText, ipv4ToText, ipv6FromText, ipv6ToText } from "../name/address.ts";
 import { nameFromText, nameToAbsoluteText, type Name } from "../name/name.ts";
 import { typeFromText, typeToText } from "./codes.ts";
 import type { OctetReader, OctetWriter } from "./octets.ts";
-import { octetsFromText, octetsToQuotedText, octetsToText, type TextToken } from "./rdata-text.ts";
+import {
+  joinTokens,
+  octetsFromText,
+  octetsToQuotedText,
+  octetsToText,
+  type TextToken,
+} from "./rdata-text.ts";
 import { readName } from "./wire-name.ts";
 
 /** A cursor over the tokens of one record's RDATA, with the origin for relative names. */
@@ -101,34 +107,16 @@ const caaTagText = /^[0-9A-Za-z]{1,255}$/;
 
 /** The rest of the RDATA in hexadecimal, which may contain whitespace. */
 export const hexRest: RdataField = {
-  fromText(words, writer) {
-    const first = words.next("hexadecimal data").text;
-    const text =
-      first +
-      words
-        .rest()
-        .map((token) => token.text)
-        .join("");
-    writer.octets(octetsFromHex(text));
-  },
+  fromText: (words, writer) =>
+    writer.octets(octetsFromHex(joinTokens([words.next("hexadecimal data"), ...words.rest()]))),
   toText: (reader) => octetsToHex(reader.rest()),
   needsText: true,
 };
 
 /** The rest of the RDATA in base64, which may contain whitespace. */
 export const base64Rest: RdataField = {
-  fromText(words, writer) {
-    const first = words.next("base64 data").text;
-    writer.octets(
-      octetsFromBase64(
-        first +
-          words
-            .rest()
-            .map((token) => token.text)
-            .join(""),
-      ),
-    );
-  },
+  fromText: (words, writer) =>
+    writer.octets(octetsFromBase64(joinTokens([words.next("base64 data"), ...words.rest()]))),
   toText: (reader) => octetsToBase64(reader.rest()),
   needsText: true,
 };

@@ -33,6 +33,10 @@ export function tokenizeRdata(text: string): TextToken[] {
   return tokens;
 }
 
+export function joinTokens(tokens: readonly TextToken[]): string {
+  return tokens.map((token) => token.text).join("");
+}
+
 /** Decodes the escapes of a token. Non-ASCII characters are encoded as UTF-8. */
 export function octetsFromText(text: string): Uint8Array {
   const octets: number[] = [];

@@ -28,7 +28,7 @@ import {
   type RdataParser,
   type RdataWords,
 } from "./rdata-field.ts";
-import { tokenizeRdata, type TextToken } from "./rdata-text.ts";
+import { joinTokens, tokenizeRdata, type TextToken } from "./rdata-text.ts";
 import { svcParams } from "./svc-params.ts";
 import { uncommonRdata } from "./uncommon-rdata.ts";
 import { readName } from "./wire-name.ts";
@@ -212,12 +212,7 @@ function genericText(rdata: Uint8Array): string {
 
 function genericRdata(type: number, tokens: readonly TextToken[]): Uint8Array {
   const length = readInteger(tokens[1]?.text ?? "", 16);
-  const rdata = octetsFromHex(
-    tokens
-      .slice(2)
-      .map((token) => token.text)
-      .join(""),
-  );
+  const rdata = octetsFromHex(joinTokens(tokens.slice(2)));
   if (rdata.length !== length) {
     throw new DnsError(
       "BadRecord",

@@ -1,5 +1,5 @@
+import { ipv4FromText, ipv4ToText, ipv6FromText, ipv6ToText } from "@meridian/runtime";
 import { DnsError } from "../dns-error.ts";
-import { ipv4FromText, ipv4ToText, ipv6FromText, ipv6ToText } from "../name/address.ts";
 import { OctetReader, OctetWriter, equalOctets } from "./octets.ts";
 import { octetsFromBase64, octetsToBase64, readInteger, type RdataField } from "./rdata-field.ts";
 import {

@@ -1,4 +1,4 @@
-import { ipv4FromText, ipv6FromText } from "../name/address.ts";
+import { ipv4FromText, ipv6FromText } from "@meridian/runtime";
 import { foldName, nameFromText } from "../name/name.ts";
 import { typeFromText } from "./codes.ts";
 import { location } from "./loc-field.ts";

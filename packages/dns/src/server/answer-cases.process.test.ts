@@ -88,7 +88,7 @@ async function askTcp(
   { end }: { readonly end: boolean },
 ): Promise<Uint8Array[]> {
   const connection = await runtime.network.connectTcp({ to: servers.get("dgram")!.local });
-  const frames = new FrameReader({ octetsMin: 12, octetsMax: 65_535 });
+  const frames = new FrameReader();
   const messages: Uint8Array[] = [];
   for (const piece of pieces) await connection.write(piece);
   if (end) await connection.end();

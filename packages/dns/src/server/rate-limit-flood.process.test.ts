@@ -168,7 +168,7 @@ test("TCP responses are not rate limited", async () => {
   await sim.complete(serveDns(node.runtime, { authority, listen: [endpoint] }));
   const connection = await sim.complete(client.runtime.network.connectTcp({ to: endpoint }));
   const reading = (async () => {
-    const frames = new FrameReader({ octetsMin: 12, octetsMax: 65_535 });
+    const frames = new FrameReader();
     let count = 0;
     for await (const chunk of connection.received) {
       for (const frame of frames.read(chunk)) if (typeof frame !== "string" && (frame[2]! & 2) === 0) count++;

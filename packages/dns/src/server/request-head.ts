@@ -11,9 +11,8 @@ export interface RequestHead {
   readonly opcode: number;
   readonly recursionDesired: boolean;
   readonly questionCount: number;
-  /** QTYPE and QCLASS of the first question, or 0 if there is none. */
+  /** QTYPE of the first question, or 0 if there is none. */
   readonly type: number;
-  readonly class: number;
   /** The first question as received, to echo in the response. Empty if there is none. */
   readonly question: Uint8Array;
   readonly edns:
@@ -47,7 +46,6 @@ export function readRequestHead(message: Uint8Array): RequestHead {
     recursionDesired: (message[2]! & 1) !== 0,
     questionCount: (message[4]! << 8) | message[5]!,
     type: 0,
-    class: 0,
     question: new Uint8Array(),
     edns: undefined as RequestHead["edns"],
     malformed: false,
@@ -59,10 +57,9 @@ export function readRequestHead(message: Uint8Array): RequestHead {
     for (let index = 0; index < head.questionCount; index++) {
       readName(reader);
       const type = reader.uint16();
-      const recordClass = reader.uint16();
+      reader.uint16(); // QCLASS
       if (index > 0) continue;
       head.type = type;
-      head.class = recordClass;
       head.question = message.slice(headerOctets, reader.at);
     }
     for (let index = 0; index < total; index++) {

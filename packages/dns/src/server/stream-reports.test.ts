@@ -138,7 +138,7 @@ async function start(): Promise<Fixture> {
 }
 
 async function readAll(connection: TcpConnection): Promise<Message[]> {
-  const frames = new FrameReader({ octetsMin: 12, octetsMax: 65_535 });
+  const frames = new FrameReader();
   const messages: Message[] = [];
   for await (const chunk of connection.received) {
     for (const frame of frames.read(chunk)) if (typeof frame !== "string") messages.push(parseMessage(frame));

@@ -1,5 +1,12 @@
-import { deferred, ReusedClient, type DatagramClient, type Logger } from "@meridian/runtime";
-import type { AnswerDatagram, StreamConnection, StreamSink } from "@meridian/runtime";
+import {
+  deferred,
+  ReusedClient,
+  type AnswerDatagram,
+  type DatagramClient,
+  type Logger,
+  type StreamConnection,
+  type StreamSink,
+} from "@meridian/runtime";
 import { toFrame } from "../message/frame-reader.ts";
 import { headerOctets } from "../message/header.ts";
 import type { RequestPipeline } from "./dns-request.ts";

@@ -47,7 +47,7 @@ async function start(options: Partial<ServeDnsOptions> = {}): Promise<Fixture> {
 }
 
 async function read(peer: Peer, sim: Simulation): Promise<void> {
-  const frames = new FrameReader({ octetsMin: 12, octetsMax: 65_535 });
+  const frames = new FrameReader();
   try {
     for await (const chunk of peer.connection.received) {
       for (const frame of frames.read(chunk)) if (typeof frame !== "string") peer.frames.push(frame.slice());
@@ -180,7 +180,7 @@ test("a slow reader gets all responses in order", async () => {
   })();
   const ids: number[] = [];
   const reading = (async () => {
-    const frames = new FrameReader({ octetsMin: 12, octetsMax: 65_535 });
+    const frames = new FrameReader();
     for await (const chunk of connection.received) {
       for (const frame of frames.read(chunk)) {
         if (typeof frame !== "string") ids.push((frame[0]! << 8) | frame[1]!);

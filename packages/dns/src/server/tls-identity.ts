@@ -1,4 +1,4 @@
-import { decodeText, type Runtime, type TlsServerIdentity } from "@meridian/runtime";
+import { decodeText, messageOf, type Runtime, type TlsServerIdentity } from "@meridian/runtime";
 import type { WatchedFile } from "../geo/geo-source.ts";
 
 /** The certificate and key files to watch, and the callback for changes. */
@@ -64,7 +64,7 @@ export class TlsIdentityFiles implements AsyncDisposable {
       this.#lastError = undefined;
       this.#runtime.log.info("TLS certificate reloaded", { path: certificate.path });
     } catch (error) {
-      const reason = error instanceof Error ? error.message : String(error);
+      const reason = messageOf(error);
       if (reason === this.#lastError) return;
       this.#lastError = reason;
       this.#runtime.log.warn("failed to reload the TLS certificate; keeping the previous one", {

@@ -1,5 +1,4 @@
-import type { DatagramClient, DeferDatagram, Logger } from "@meridian/runtime";
-import { ReusedClient } from "@meridian/runtime";
+import { ReusedClient, type DatagramClient, type DeferDatagram, type Logger } from "@meridian/runtime";
 import type { RequestPipeline } from "./dns-request.ts";
 import { ProxyHeader } from "./proxy-header.ts";
 import type { ProxySources } from "./proxy-sources.ts";

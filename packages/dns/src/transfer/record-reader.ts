@@ -3,9 +3,9 @@ import { typeToText } from "../message/codes.ts";
 import { OctetReader } from "../message/octets.ts";
 import { rdataInMessageToWire } from "../message/rdata.ts";
 import { readRecordFields } from "../message/record-fields.ts";
-import { typeAny, typeMetaMin, typeOpt, typeTsig } from "../message/type-numbers.ts";
 import { readName } from "../message/wire-name.ts";
 import type { Name } from "../name/name.ts";
+import { isMetaType } from "../zone/record-check.ts";
 import type { WireRecord } from "../zone/wire-record.ts";
 import type { BytePool } from "./byte-pool.ts";
 
@@ -73,7 +73,7 @@ function readOwner(reader: OctetReader, { pool, byOffset }: KnownNames): Name {
 function readRecord(reader: OctetReader, names: KnownNames): WireRecord {
   const owner = readOwner(reader, names);
   const { type, class: recordClass, ttl, rdata } = readRecordFields(reader);
-  if (type === 0 || type === typeOpt || type === typeTsig || (type >= typeMetaMin && type <= typeAny))
+  if (isMetaType(type))
     throw new DnsError("BadMessage", `record type ${typeToText(type)} is not allowed in a zone transfer`);
   if (recordClass !== classIn)
     throw new DnsError("BadMessage", `unexpected record class ${recordClass} in a transfer of class IN`);

@@ -245,7 +245,7 @@ async function scriptedPrimary(sim: Simulation, octet: number, script: Script): 
     ...at(octet),
     onConnection: (connection) =>
       void (async () => {
-        const frames = new FrameReader({ octetsMin: 12, octetsMax: 65_535 });
+        const frames = new FrameReader();
         for await (const chunk of connection.received)
           for (const frame of frames.read(chunk))
             if (typeof frame !== "string") await script(connection, parseMessage(frame));

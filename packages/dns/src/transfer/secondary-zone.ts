@@ -1,5 +1,4 @@
-import type { Endpoint, Logger, Runtime } from "@meridian/runtime";
-import { formatEndpoint } from "@meridian/runtime";
+import { formatEndpoint, type Endpoint, type Logger, type Runtime } from "@meridian/runtime";
 import type { DnsClient } from "../client/dns-client.ts";
 import { DnsError } from "../dns-error.ts";
 import { foldNameText, nameFromText } from "../name/name.ts";

@@ -1,11 +1,10 @@
-import type { Clock, Endpoint, Runtime, TcpConnection } from "@meridian/runtime";
+import { messageOf, type Clock, type Endpoint, type Runtime, type TcpConnection } from "@meridian/runtime";
 import { dnsErrorText } from "../dns-error.ts";
 import { composeMessage } from "../message/message.ts";
 import { FrameReader, toFrame } from "../message/frame-reader.ts";
-import { headerOctets } from "../message/header.ts";
 import { rcodeToText } from "../message/codes.ts";
 import { nameFromText } from "../name/name.ts";
-import type { DnsTlsOptions } from "../client/stream-exchanges.ts";
+import { connectStream, type DnsTlsOptions } from "../client/stream-exchanges.ts";
 import { SignedRequest } from "../tsig/signed-request.ts";
 import { wallSeconds } from "../wall-seconds.ts";
 import type { TsigKey } from "../tsig/tsig-key.ts";
@@ -94,17 +93,12 @@ async function exchangeOnce(
   const watchdog = new Watchdog(runtime.clock, limits);
   const abort = (): void => watchdog.stop(signal?.reason);
   signal?.addEventListener("abort", abort, { once: true });
-  const sameFamily = from !== undefined && from.includes(":") === primary.address.includes(":");
   try {
-    const options = {
-      to: { address: primary.address, port: primary.port },
-      ...(sameFamily ? { from } : {}),
+    const connection = await connectStream(runtime, primary, {
+      from,
+      tls: primary.tls,
       signal: watchdog.signal,
-    };
-    const { network } = runtime;
-    const connection = await (primary.tls === undefined
-      ? network.connectTcp(options)
-      : network.connectTls({ ...options, tls: { ...primary.tls, protocols: ["dot"] } }));
+    });
     const onStop = (): void => connection.destroy();
     watchdog.signal.addEventListener("abort", onStop, { once: true });
     try {
@@ -117,7 +111,7 @@ async function exchangeOnce(
     }
   } catch (error) {
     const reason = watchdog.signal.aborted ? watchdog.signal.reason : error;
-    return { kind: "unreachable", reason: reason instanceof Error ? reason.message : String(reason) };
+    return { kind: "unreachable", reason: messageOf(reason) };
   } finally {
     watchdog.end();
     signal?.removeEventListener("abort", abort);
@@ -136,7 +130,7 @@ async function receive(
   },
 ): Promise<Attempt> {
   const { clock, transfer, message, signed, watchdog } = context;
-  const frames = new FrameReader({ octetsMin: headerOctets, octetsMax: 65_535 });
+  const frames = new FrameReader();
   const pool = new BytePool();
   const slices = new WorkSlices(clock);
   const reader = new TransferReader({

@@ -1,6 +1,7 @@
+import { ipv4FromText, ipv6FromText } from "@meridian/runtime";
 import { DnsError } from "../dns-error.ts";
 import { isInNetwork, networkFromText, type GeoNetwork } from "../geo/geo-network.ts";
-import { ipv4FromText, ipv6FromText } from "../name/address.ts";
+import { equalOctets } from "../message/octets.ts";
 import { countLabels, foldNameText, isAtOrBelow, nameFromText, type Name } from "../name/name.ts";
 
 /** Access control for a zone and the zones below it. Only the most specific rule applies to a zone. */
@@ -21,7 +22,6 @@ export interface AccessGrant {
 
 interface ParsedRule {
   readonly zone: Name;
-  readonly labels: number;
   readonly grants: readonly { readonly key: string | undefined; readonly clients: GeoNetwork | undefined }[];
 }
 
@@ -34,12 +34,12 @@ export class TransferPolicy {
 
   /** @throws DnsError `BadName` or `BadRecord` if a rule is invalid */
   constructor(rules: readonly AccessRule[]) {
-    const parsed = rules.map(({ zone, allow }) => {
-      const name = nameFromText(zone);
-      return { zone: name, labels: countLabels(name), grants: allow.map(parseGrant) };
-    });
+    const parsed = rules.map(({ zone, allow }) => ({
+      zone: nameFromText(zone),
+      grants: allow.map(parseGrant),
+    }));
     // Sort by label count, so that the most specific rule is found first.
-    this.#rules = parsed.sort((left, right) => right.labels - left.labels);
+    this.#rules = parsed.sort((left, right) => countLabels(right.zone) - countLabels(left.zone));
   }
 
   allows(zone: Name, by: { readonly key: string | undefined; readonly address: string }): boolean {
@@ -82,5 +82,5 @@ export function sameAddress(left: string, right: string): boolean {
   const octets = addressOctets(left);
   const other = addressOctets(right);
   if (octets === undefined || other === undefined) return left === right;
-  return octets.length === other.length && octets.every((octet, index) => octet === other[index]);
+  return equalOctets(octets, other);
 }

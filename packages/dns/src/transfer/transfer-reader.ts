@@ -23,13 +23,8 @@ export interface TransferLimits {
   readonly octetsMax: number;
 }
 
-type State =
-  | { readonly at: "start" }
-  /** After the first SOA. The next record shows whether the transfer is full or incremental. */
-  | { readonly at: "opened" }
-  | { readonly at: "whole" }
-  | { readonly at: "removing" | "adding" }
-  | { readonly at: "end" };
+/** `opened` follows the first SOA. The next record shows whether the transfer is full or incremental. */
+type State = "start" | "opened" | "whole" | "removing" | "adding" | "end";
 
 /**
  * A state machine that parses the records of an AXFR (RFC 5936 §2.2) or IXFR (RFC 1995 §4) as they arrive.
@@ -47,7 +42,7 @@ export class TransferReader {
   readonly #haveSerial: number | undefined;
   readonly #limits: TransferLimits;
   readonly #startWhole: (() => TakeRecord) | undefined;
-  #state: State = { at: "start" };
+  #state: State = "start";
   #soa: WireRecord | undefined;
   #records: WireRecord[] = [];
   #takeWhole: TakeRecord = (record) => void this.#records.push(record);
@@ -86,31 +81,29 @@ export class TransferReader {
     }
     if (records.length === 0) throw bad("a message has no records");
     for (const record of records) this.#take(record);
-    if (this.#state.at === "end") return this.#content();
+    if (this.#state === "end") return this.#content();
     const soa = this.#soa!;
     const serial = soaSerial(soa);
     const isCurrent =
-      this.#haveSerial !== undefined &&
-      this.#state.at === "opened" &&
-      !isNewerSerial(serial, this.#haveSerial);
+      this.#haveSerial !== undefined && this.#state === "opened" && !isNewerSerial(serial, this.#haveSerial);
     return isCurrent ? { kind: "current", soa } : undefined;
   }
 
   #take(record: WireRecord): void {
     if (!isAtOrBelow(record.owner, this.#origin)) {
-      if (this.#state.at === "start") throw bad("it does not begin with the zone's SOA");
-      if (this.#state.at === "end") throw bad("it has records after the final SOA");
+      if (this.#state === "start") throw bad("it does not begin with the zone's SOA");
+      if (this.#state === "end") throw bad("it has records after the final SOA");
       this.foreignRecords++;
       return;
     }
     const isSoa = record.type === typeSoa;
     if (isSoa && !equalNames(record.owner, this.#origin))
       throw bad("it has an SOA record below the zone apex");
-    switch (this.#state.at) {
+    switch (this.#state) {
       case "start":
         if (!isSoa) throw bad("it does not begin with the zone's SOA");
         this.#soa = record;
-        this.#state = { at: "opened" };
+        this.#state = "opened";
         break;
       case "opened":
         this.#open(record, isSoa);
@@ -136,7 +129,7 @@ export class TransferReader {
     const serial = soaSerial(record);
     if (isSoa && this.#haveSerial !== undefined && serial === this.#haveSerial && serial !== this.#serial()) {
       this.#removed = [record];
-      this.#state = { at: "removing" };
+      this.#state = "removing";
       return;
     }
     if (isSoa) {
@@ -147,7 +140,7 @@ export class TransferReader {
     if (this.#startWhole !== undefined) this.#takeWhole = this.#startWhole();
     this.#takeWhole(this.#soa!);
     this.#takeWhole(record);
-    this.#state = { at: "whole" };
+    this.#state = "whole";
   }
 
   #endWhole(record: WireRecord): void {
@@ -156,7 +149,7 @@ export class TransferReader {
       throw bad(
         `it begins with serial ${this.#serial()} but has another SOA with serial ${soaSerial(record)}`,
       );
-    this.#state = { at: "end" };
+    this.#state = "end";
   }
 
   #startAdding(record: WireRecord): void {
@@ -164,7 +157,7 @@ export class TransferReader {
     if (!isNewerSerial(soaSerial(record), from))
       throw bad(`an IXFR delta goes from serial ${from} to ${soaSerial(record)}, which is not newer`);
     this.#added = [record];
-    this.#state = { at: "adding" };
+    this.#state = "adding";
   }
 
   #endStep(record: WireRecord): void {
@@ -178,11 +171,11 @@ export class TransferReader {
     if (soaSerial(record) !== toSerial)
       throw bad(`an IXFR delta ends at serial ${toSerial} but the next begins at ${soaSerial(record)}`);
     if (toSerial === this.#serial()) {
-      this.#state = { at: "end" };
+      this.#state = "end";
       return;
     }
     this.#removed = [record];
-    this.#state = { at: "removing" };
+    this.#state = "removing";
   }
 
   #serial(): number {

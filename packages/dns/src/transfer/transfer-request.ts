@@ -1,5 +1,5 @@
 import { headerOctets, rcode } from "../message/header.ts";
-import { composeMessage, parseMessage, type Message } from "../message/message.ts";
+import { composeMessage, tryParseMessage } from "../message/message.ts";
 import { OctetReader } from "../message/octets.ts";
 import { typeOpt } from "../message/type-numbers.ts";
 import { readName } from "../message/wire-name.ts";
@@ -28,12 +28,8 @@ export interface TransferRefusal {
 
 /** Parses an AXFR or IXFR request. Returns a response code if it is invalid. */
 export function readTransferRequest(octets: Uint8Array): TransferRequest | number {
-  let message: Message;
-  try {
-    message = parseMessage(octets);
-  } catch {
-    return rcode.formErr;
-  }
+  const message = tryParseMessage(octets);
+  if (message === undefined) return rcode.formErr;
   const [query] = message.questions;
   if (query === undefined || message.questions.length !== 1 || message.opcode !== 0) return rcode.formErr;
   if (query.class !== 1) return rcode.refused;
@@ -63,12 +59,8 @@ export function composeRefusal(
   request: Uint8Array,
   { rcode: code, extendedError }: TransferRefusal,
 ): Uint8Array {
-  let query: Message | undefined;
-  try {
-    query = parseMessage(request);
-  } catch {
-    // The request is malformed, so respond with only a header.
-  }
+  // A malformed request gets only a header.
+  const query = tryParseMessage(request);
   const options =
     extendedError === undefined
       ? []

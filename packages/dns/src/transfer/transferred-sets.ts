@@ -107,16 +107,12 @@ function closeSets(sets: OwnerSets): RecordSet[] {
     type,
     ttl,
     data: [...data.values()],
-    ...(rotates(type) ? { policy: { kind: "rotate" as const } } : {}),
+    ...(rotating.has(type) ? { policy: { kind: "rotate" as const } } : {}),
   }));
 }
 
-const rotating: ReadonlySet<string> = new Set([typeToText(typeA), typeToText(typeAaaa)]);
-
 /** Address records rotate, as they do when loaded from a zone file. */
-function rotates(type: string): boolean {
-  return rotating.has(type);
-}
+const rotating: ReadonlySet<string> = new Set([typeToText(typeA), typeToText(typeAaaa)]);
 
 /** Types whose RDATA is compared case-insensitively, because a primary's name compression may change its case. */
 const namedTypes: ReadonlySet<string> = new Set(["NS", "CNAME", "DNAME", "PTR", "MX", "SRV"]);

@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto";
 import type { Clock, Disk } from "@meridian/runtime";
 import { FrameReader, toFrame } from "../message/frame-reader.ts";
-import { headerOctets } from "../message/header.ts";
+import { concatenate } from "../message/octets.ts";
 import { nameFromText } from "../name/name.ts";
 import type { ZoneSnapshot } from "../zone/wire-record.ts";
 import { WorkSlices } from "../zone/work-slices.ts";
@@ -56,7 +56,7 @@ export class ZoneCopy {
     const slices = new WorkSlices(this.#clock);
     const pool = new BytePool();
     try {
-      for (const frame of new FrameReader({ octetsMin: headerOctets, octetsMax: 65_535 }).read(octets)) {
+      for (const frame of new FrameReader().read(octets)) {
         if (typeof frame === "string") return undefined;
         const content = reader.read(readTransferMessage(frame, pool).records, frame.length);
         const pause = slices.pause();
@@ -88,13 +88,7 @@ export class ZoneCopy {
       if (pause !== undefined) await pause;
     }
     frames.push(toFrame(writer.finish()));
-    const whole = new Uint8Array(frames.reduce((sum, frame) => sum + frame.length, 0));
-    let at = 0;
-    for (const frame of frames) {
-      whole.set(frame, at);
-      at += frame.length;
-    }
-    await this.#disk.replace(`${this.#path}.axfr`, whole);
+    await this.#disk.replace(`${this.#path}.axfr`, concatenate(frames));
     await this.markChecked(checkedAtMs);
   }
 

@@ -10,15 +10,14 @@ export interface JournaledZone {
  * A zone's recent deltas, for IXFR (RFC 1995). The oldest deltas are dropped at the size limit, and a client with an
  * older serial then gets the full zone.
  */
-export class ZoneJournal implements Disposable {
+export class ZoneJournal {
   readonly #octetsMax: number;
-  readonly #observing: Disposable;
   #steps: { readonly delta: ZoneDelta; readonly octets: number }[] = [];
   #octets = 0;
 
   constructor(zone: JournaledZone, options: { readonly octetsMax: number }) {
     this.#octetsMax = options.octetsMax;
-    this.#observing = zone.observe((delta) => this.#append(delta));
+    zone.observe((delta) => this.#append(delta));
   }
 
   get octets(): number {
@@ -29,11 +28,6 @@ export class ZoneJournal implements Disposable {
   since(serial: number): readonly ZoneDelta[] | undefined {
     const first = this.#steps.findIndex(({ delta }) => delta.fromSerial === serial);
     return first < 0 ? undefined : this.#steps.slice(first).map(({ delta }) => delta);
-  }
-
-  [Symbol.dispose](): void {
-    this.#observing[Symbol.dispose]();
-    this.#forget();
   }
 
   #append(delta: ZoneDelta): void {
@@ -85,7 +79,7 @@ export function condenseDeltas(deltas: readonly ZoneDelta[]): ZoneDelta {
 }
 
 /** Returns a key that identifies a record, ignoring the case of its owner. */
-export function recordKey({ owner, type, ttl, rdata }: WireRecord): string {
+function recordKey({ owner, type, ttl, rdata }: WireRecord): string {
   return `${octetText(foldName(owner))}${type} ${ttl} ${octetText(rdata)}`;
 }
 

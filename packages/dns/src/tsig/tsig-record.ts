@@ -89,15 +89,6 @@ export function appendTsig(message: Uint8Array, fields: TsigFields): Uint8Array 
   return signed;
 }
 
-export function tsigOctets(fields: {
-  readonly keyName: Name;
-  readonly algorithm: Name;
-  readonly macOctets: number;
-  readonly otherOctets: number;
-}): number {
-  return fields.keyName.length + 10 + fields.algorithm.length + 16 + fields.macOctets + fields.otherOctets;
-}
-
 /** Writes the Time Signed (48 bits) and Fudge fields. */
 export function writeTimers(
   writer: OctetWriter,

@@ -5,7 +5,7 @@ import { wallSeconds } from "../wall-seconds.ts";
 import { macOctets, type TsigKey } from "./tsig-key.ts";
 import { preparedKey } from "./prepared-key.ts";
 import { computeMac } from "./tsig-mac.ts";
-import { appendTsig, tsigOctets, writeUint48, type TsigFields } from "./tsig-record.ts";
+import { appendTsig, writeUint48, type TsigFields } from "./tsig-record.ts";
 
 /** The allowed clock skew (RFC 8945 §10). */
 export const tsigFudgeSeconds = 300;
@@ -45,22 +45,12 @@ export class TsigSigner {
 
   /** Octets that signing adds to a message. */
   get octets(): number {
-    const { name: keyName, algorithm } = preparedKey(this.key);
-    return tsigOctets({
-      keyName,
-      algorithm,
-      macOctets: macOctets(this.key.algorithm),
-      otherOctets: 0,
-    });
+    return tsigOctets(this.key);
   }
 
   /** Returns the signed message. @throws DnsError `TooLarge` if it would exceed 65,535 octets */
-  sign(message: Uint8Array): Uint8Array {
-    return this.#append(message, {
-      timeSigned: wallSeconds(this.#clock),
-      error: tsigError.none,
-      otherData: noOctets,
-    });
+  sign(message: Uint8Array, error: number = tsigError.none): Uint8Array {
+    return this.#append(message, { timeSigned: wallSeconds(this.#clock), error, otherData: noOctets });
   }
 
   /**
@@ -73,15 +63,6 @@ export class TsigSigner {
       timeSigned: this.#requestTimeSigned,
       error: tsigError.badTime,
       otherData: writer.take(),
-    });
-  }
-
-  /** Signs a BADTRUNC response to a request whose MAC was too short (RFC 8945 §5.2.4). */
-  signBadTrunc(message: Uint8Array): Uint8Array {
-    return this.#append(message, {
-      timeSigned: wallSeconds(this.#clock),
-      error: tsigError.badTrunc,
-      otherData: noOctets,
     });
   }
 
@@ -112,4 +93,10 @@ export class TsigSigner {
 /** Returns the mnemonic of a TSIG error. 16 is BADSIG here, but BADVERS as a response code. */
 export function tsigErrorToText(error: number): string {
   return errorNames.get(error) ?? rcodeToText(error);
+}
+
+/** Returns the size of a TSIG record with a full MAC and no Other Data. */
+export function tsigOctets(key: TsigKey): number {
+  const { name, algorithm } = preparedKey(key);
+  return name.length + 10 + algorithm.length + 16 + macOctets(key.algorithm);
 }

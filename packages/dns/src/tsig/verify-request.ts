@@ -58,12 +58,13 @@ export function verifyRequest(
   const signer = new TsigSigner({ key, clock, request: record });
   if (Math.abs(wallSeconds(clock) - record.timeSigned) > record.fudge)
     return { kind: "failed", error: "BADTIME", key: key.name, seal: (answer) => signer.signBadTime(answer) };
+  // RFC 8945 §5.2.4: the MAC is valid, but shorter than the key allows.
   if (record.mac.length < (key.macOctetsMin ?? octetsMax))
     return {
       kind: "failed",
       error: "BADTRUNC",
       key: key.name,
-      seal: (answer) => signer.signBadTrunc(answer),
+      seal: (answer) => signer.sign(answer, tsigError.badTrunc),
     };
   const signature = { mac: whole, validUntilSeconds: record.timeSigned + record.fudge };
   return { kind: "verified", key: key.name, message: stripped, signer, signature };

@@ -1,8 +1,5 @@
-import { OctetReader } from "../message/octets.ts";
 import { typeAny, typeCname, typeDname, typeNs, typeSoa } from "../message/type-numbers.ts";
-import { readName } from "../message/wire-name.ts";
-import { nameToText } from "../name/name.ts";
-import type { ZoneSoa } from "../zone/zone-apex.ts";
+import { soaFromRecord } from "../transfer/soa-record.ts";
 import { updateClass, type UpdateRecord } from "./update-message.ts";
 import type { ZoneDraft } from "./zone-draft.ts";
 
@@ -20,10 +17,10 @@ export function applyUpdates(updates: readonly UpdateRecord[], draft: ZoneDraft)
 
 /** RFC 2136 §3.4.2.2. */
 function addRecord(update: UpdateRecord, draft: ZoneDraft): void {
-  const { owner, type, rdata, ttl } = update;
+  const { owner, type } = update;
   const types = draft.types(owner);
   if (type === typeSoa) {
-    if (draft.isApex(owner)) draft.setSoa(readSoa(rdata, ttl));
+    if (draft.isApex(owner)) draft.setSoa(soaFromRecord(update));
     return;
   }
   if (type === typeCname ? types.some((other) => other !== typeCname) : types.includes(typeCname)) return;
@@ -47,17 +44,4 @@ function removeRecord({ owner, type, rdata }: UpdateRecord, draft: ZoneDraft): v
   if (type === typeSoa) return;
   const isLastNs = type === typeNs && draft.isApex(owner) && draft.keys(owner, typeNs)?.size === 1;
   if (!isLastNs) draft.remove(owner, type, rdata);
-}
-
-function readSoa(rdata: Uint8Array, ttl: number): ZoneSoa {
-  const reader = new OctetReader(rdata);
-  const mname = nameToText(readName(reader));
-  const rname = nameToText(readName(reader));
-  const [serial, refresh, retry, expire] = [
-    reader.uint32(),
-    reader.uint32(),
-    reader.uint32(),
-    reader.uint32(),
-  ];
-  return { mname, rname, serial, refresh, retry, expire, minimum: reader.uint32(), ttl };
 }

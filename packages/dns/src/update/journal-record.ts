@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import { OctetReader, OctetWriter } from "../message/octets.ts";
+import { equalOctets, OctetReader, OctetWriter } from "../message/octets.ts";
 
 /** `MUJ1` in ASCII. It starts every record, so that intact records can be found after corruption. */
 const mark = Uint8Array.of(0x4d, 0x55, 0x4a, 0x31);
@@ -62,18 +62,14 @@ export class JournalRecords {
 function readRecordAt(bytes: Uint8Array, at: number): Uint8Array | undefined {
   if (at + headerBytes > bytes.length) return undefined;
   const reader = new OctetReader(bytes, at);
-  if (!equal(reader.take(mark.length), mark)) return undefined;
+  if (!equalOctets(reader.take(mark.length), mark)) return undefined;
   const length = reader.uint32();
   const checksum = reader.take(checksumBytes);
   if (length > reader.remaining) return undefined;
   const payload = reader.take(length);
-  return equal(checksum, checksumOf(payload)) ? payload : undefined;
+  return equalOctets(checksum, checksumOf(payload)) ? payload : undefined;
 }
 
 function checksumOf(payload: Uint8Array): Uint8Array {
   return new Uint8Array(createHash("sha256").update(payload).digest()).subarray(0, checksumBytes);
-}
-
-function equal(left: Uint8Array, right: Uint8Array): boolean {
-  return left.length === right.length && left.every((byte, index) => byte === right[index]);
 }

@@ -1,7 +1,7 @@
 import { rcode } from "../message/header.ts";
 import { isAtOrBelow, nameToText, foldName, type Name } from "../name/name.ts";
 import { typeAny } from "../message/type-numbers.ts";
-import { isMetaType } from "./prescan.ts";
+import { isMetaType } from "../zone/record-check.ts";
 import { updateClass, type UpdateRecord } from "./update-message.ts";
 import { rdataKey } from "../zone/wire-set.ts";
 import type { ZoneDraft } from "./zone-draft.ts";
@@ -18,21 +18,14 @@ export function checkPrerequisites(
     if (!isAtOrBelow(owner, zone)) return rcode.notZone;
     switch (meaning) {
       case updateClass.any:
-        if (rdata.length > 0 || (isMetaType(type) && type !== typeAny)) return rcode.formErr;
-        if (type === typeAny) {
-          if (draft.types(owner).length === 0) return rcode.nxDomain;
-        } else if (draft.keys(owner, type) === undefined) {
-          return rcode.nxRRset;
-        }
+      case updateClass.none: {
+        const isName = type === typeAny;
+        if (rdata.length > 0 || (isMetaType(type) && !isName)) return rcode.formErr;
+        const exists = isName ? draft.types(owner).length > 0 : draft.keys(owner, type) !== undefined;
+        if (meaning === updateClass.any && !exists) return isName ? rcode.nxDomain : rcode.nxRRset;
+        if (meaning === updateClass.none && exists) return isName ? rcode.yxDomain : rcode.yxRRset;
         break;
-      case updateClass.none:
-        if (rdata.length > 0 || (isMetaType(type) && type !== typeAny)) return rcode.formErr;
-        if (type === typeAny) {
-          if (draft.types(owner).length > 0) return rcode.yxDomain;
-        } else if (draft.keys(owner, type) !== undefined) {
-          return rcode.yxRRset;
-        }
-        break;
+      }
       case updateClass.in: {
         if (isMetaType(type)) return rcode.formErr;
         const key = `${nameToText(foldName(owner))} ${type}`;

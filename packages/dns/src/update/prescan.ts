@@ -1,6 +1,7 @@
 import { rcode } from "../message/header.ts";
-import { typeAny, typeMetaMin, typeOpt } from "../message/type-numbers.ts";
+import { typeAny } from "../message/type-numbers.ts";
 import { isAtOrBelow, type Name } from "../name/name.ts";
+import { isMetaType } from "../zone/record-check.ts";
 import { updateClass, type UpdateRecord } from "./update-message.ts";
 
 /** Validates all updates before any is applied (RFC 2136 §3.4.1). Returns the response code. */
@@ -16,9 +17,4 @@ export function prescan(updates: readonly UpdateRecord[], zone: Name): number {
     if (!fits) return rcode.formErr;
   }
   return rcode.noError;
-}
-
-/** Whether a type is reserved, a QTYPE or a meta-type, and so cannot be stored in a zone (RFC 6895 §3.1). */
-export function isMetaType(type: number): boolean {
-  return type === 0 || type === typeOpt || (type >= typeMetaMin && type <= typeAny);
 }

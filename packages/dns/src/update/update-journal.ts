@@ -75,17 +75,17 @@ export class UpdateJournal implements AsyncDisposable {
       baseSerial: zone.serial,
     } as const;
     const {
-      tornOctets: octets,
+      tornOctets,
+      wholeOctets,
       owners: touched,
       seen,
       hasChanges,
-      wholeOctets,
     } = await replayJournal(runtime, reading);
-    if (octets > 0) {
+    if (tornOctets > 0) {
       runtime.log.warn("removed an incomplete, unacknowledged record from the end of the update journal", {
         path,
         zone: zone.origin,
-        octets,
+        octets: tornOctets,
       });
     }
     if (!hasChanges) {

@@ -239,10 +239,9 @@ export class UpdateServer implements AsyncDisposable {
       return change;
     }
     const seen = signature && outcomeOf(signature, rcode.noError);
-    const { serial: wanted } = change.step;
     let serial: number;
     do {
-      serial = wanted !== undefined && isNewerSerial(wanted, zone.serial) ? wanted : nextSerial(zone.serial);
+      serial = nextSerial(zone.serial, change.step.serial);
       await journal.append(change, { serial, seen });
       // A DNSSEC key change may have incremented the serial during the write. If so, journal a newer serial.
     } while (!isNewerSerial(serial, zone.serial));

@@ -96,7 +96,7 @@ async function serve(
     onConnection: (connection) => void serve(connection),
   });
   async function serve(connection: TcpConnection): Promise<void> {
-    const frames = new FrameReader({ octetsMin: 12, octetsMax: 65_535 });
+    const frames = new FrameReader();
     for await (const chunk of connection.received)
       for (const frame of frames.read(chunk))
         if (typeof frame !== "string")

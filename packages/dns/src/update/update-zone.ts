@@ -3,8 +3,8 @@ import { exchange, type ExchangeResult } from "../client/exchange.ts";
 import type { DnsClient } from "../client/dns-client.ts";
 import { rcodeToText } from "../message/codes.ts";
 import { nameFromText } from "../name/name.ts";
-import { macOctets, type TsigKey } from "../tsig/tsig-key.ts";
-import { tsigOctets } from "../tsig/tsig-record.ts";
+import type { TsigKey } from "../tsig/tsig-key.ts";
+import { tsigOctets } from "../tsig/tsig-signer.ts";
 import { composeUpdate, type UpdateChange, type UpdatePrerequisite } from "./compose-update.ts";
 import { findPrimary } from "./find-primary.ts";
 
@@ -84,16 +84,7 @@ export async function updateZone(client: DnsClient, options: UpdateZoneOptions):
           signal,
         });
   if (found.servers === undefined) return { state: "unreachable", reason: found.reason };
-  const octets =
-    message.length +
-    (key === undefined
-      ? 0
-      : tsigOctets({
-          keyName: nameFromText(key.name),
-          algorithm: nameFromText(key.algorithm),
-          macOctets: macOctets(key.algorithm),
-          otherOctets: 0,
-        }));
+  const octets = message.length + (key === undefined ? 0 : tsigOctets(key));
   let verdict: UpdateVerdict = { state: "unreachable", reason: "no servers configured" };
   for (const [index, server] of found.servers.entries()) {
     const leftMs = (deadline - clock.monotonicMs()) / (found.servers.length - index);

@@ -4,6 +4,7 @@ import { typeA, typeAaaa, typeNs, typeSoa } from "../message/type-numbers.ts";
 import { equalNames, foldName, nameFromText, nameToText, type Name } from "../name/name.ts";
 import type { AnswerPolicy, RecordSet } from "../zone/record-set.ts";
 import { isNewerSerial } from "../zone/serial.ts";
+import type { WireRecord } from "../zone/wire-record.ts";
 import { rdataKey } from "../zone/wire-set.ts";
 import type { Zone, ZoneStep } from "../zone/zone.ts";
 import type { ZoneSoa } from "../zone/zone-apex.ts";
@@ -26,11 +27,6 @@ interface DraftSet {
   changed: boolean;
 }
 
-interface DraftOwner {
-  readonly name: string;
-  readonly sets: Map<number, DraftSet>;
-}
-
 /**
  * A copy-on-write view of the names that an update touches. Only those names are read, so the cost does not depend on
  * the size of the zone. The zone is unchanged until the caller applies the result of `changes`.
@@ -38,7 +34,7 @@ interface DraftOwner {
 export class ZoneDraft {
   readonly #zone: DraftedZone;
   readonly #origin: Name;
-  readonly #owners = new Map<string, DraftOwner>();
+  readonly #owners = new Map<string, Map<number, DraftSet>>();
   #soa: ZoneSoa | undefined;
 
   constructor(zone: DraftedZone) {
@@ -51,31 +47,27 @@ export class ZoneDraft {
   }
 
   types(owner: Name): number[] {
-    const { sets } = this.#owner(owner);
+    const sets = this.#setsOf(owner);
     return [...sets.values()].filter((set) => set.records.size > 0).map((set) => set.type);
   }
 
   /** Returns the `rdataKey` of each record in an RRset, or `undefined` if it is empty. */
   keys(owner: Name, type: number): ReadonlySet<string> | undefined {
-    const set = this.#owner(owner).sets.get(type);
+    const set = this.#setsOf(owner).get(type);
     return set === undefined || set.records.size === 0 ? undefined : new Set(set.records.keys());
   }
 
   /** Adds a record if it is new, and sets the TTL of its whole RRset (RFC 2181 §5.2). */
-  add(
-    owner: Name,
-    record: { readonly type: number; readonly ttl: number; readonly rdata: Uint8Array },
-  ): void {
-    const { type, ttl, rdata } = record;
-    const draft = this.#owner(owner);
-    const set = draft.sets.get(type) ?? {
+  add(owner: Name, { type, ttl, rdata }: Omit<WireRecord, "owner">): void {
+    const sets = this.#setsOf(owner);
+    const set = sets.get(type) ?? {
       type,
       before: undefined,
       ttl,
       records: new Map<string, string>(),
       changed: true,
     };
-    draft.sets.set(type, set);
+    sets.set(type, set);
     const key = rdataKey(type, rdata);
     if (set.records.has(key) && set.ttl === ttl) return;
     if (!set.records.has(key)) set.records.set(key, rdataToText(type, rdata));
@@ -83,16 +75,14 @@ export class ZoneDraft {
     set.changed = true;
   }
 
-  /** Removes a record regardless of its TTL. Returns false if it does not exist. */
-  remove(owner: Name, type: number, rdata: Uint8Array): boolean {
-    const set = this.#owner(owner).sets.get(type);
-    if (set?.records.delete(rdataKey(type, rdata)) !== true) return false;
-    set.changed = true;
-    return true;
+  /** Removes a record regardless of its TTL. */
+  remove(owner: Name, type: number, rdata: Uint8Array): void {
+    const set = this.#setsOf(owner).get(type);
+    if (set?.records.delete(rdataKey(type, rdata)) === true) set.changed = true;
   }
 
   removeSet(owner: Name, type: number): void {
-    const set = this.#owner(owner).sets.get(type);
+    const set = this.#setsOf(owner).get(type);
     if (set === undefined) return;
     set.records.clear();
     set.changed = true;
@@ -112,7 +102,7 @@ export class ZoneDraft {
       const { serial, ...soa } = this.#soa;
       step = { serial, soa };
     }
-    for (const [key, { sets }] of this.#owners) {
+    for (const [key, sets] of this.#owners) {
       if (![...sets.values()].some(isDifferent)) continue;
       const isOrigin = key === this.#zone.origin;
       const apexNs = isOrigin ? sets.get(typeNs) : undefined;
@@ -130,7 +120,7 @@ export class ZoneDraft {
     return owners.size === 0 && Object.keys(step).length === 0 ? undefined : { owners, step };
   }
 
-  #owner(name: Name): DraftOwner {
+  #setsOf(name: Name): Map<number, DraftSet> {
     const key = nameToText(foldName(name));
     const known = this.#owners.get(key);
     if (known !== undefined) return known;
@@ -142,9 +132,8 @@ export class ZoneDraft {
       );
       sets.set(type, { type, before, ttl: before.ttl, records, changed: false });
     }
-    const owner = { name: key, sets };
-    this.#owners.set(key, owner);
-    return owner;
+    this.#owners.set(key, sets);
+    return sets;
   }
 }
 

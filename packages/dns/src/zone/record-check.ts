@@ -230,7 +230,8 @@ function iterationsProblem({ rdatas }: WireSet): string | undefined {
   return undefined;
 }
 
-function isMetaType(type: number): boolean {
+/** Whether a type is reserved, a QTYPE or a meta-type, and so cannot be stored in a zone (RFC 6895 §3.1). */
+export function isMetaType(type: number): boolean {
   return type === 0 || type === typeOpt || (type >= typeMetaMin && type <= typeAny);
 }
 
