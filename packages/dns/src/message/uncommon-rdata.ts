@@ -24,6 +24,7 @@ import {
   type RdataParser,
   type RdataWords,
 } from "./rdata-field.ts";
+import { joinTokens } from "./rdata-text.ts";
 
 const services = {
   ECHO: 7,
@@ -142,7 +143,7 @@ const atmAddress = formatted(/^(\+[0-9.]+|[0-9a-f.]+)$/i, "an E.164 or AESA addr
 /** The data of DOA, where `-` stands for none. */
 const objectData: RdataParser = {
   fromText(words, writer) {
-    const text = [words.next("base64 data"), ...words.rest()].map((token) => token.text).join("");
+    const text = joinTokens([words.next("base64 data"), ...words.rest()]);
     if (text !== "-") writer.octets(octetsFromBase64(text));
   },
 };
@@ -201,7 +202,6 @@ function optional(field: RdataParser): RdataParser {
   return { fromText: (words, writer) => (words.isAtEnd() ? undefined : field.fromText(words, writer)) };
 }
 
-/** One word that must match a pattern. */
 function formatted(pattern: RegExp, what: string, toOctets: (text: string) => Uint8Array): RdataParser {
   return {
     fromText(words, writer) {

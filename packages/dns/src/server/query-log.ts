@@ -5,9 +5,7 @@ import { QueryLogRing, type QueryLogEntry } from "./query-log-ring.ts";
 
 /** The destination, format and sampling rate of a `QueryLog`. */
 export interface QueryLogOptions {
-  /**
-   * Writes complete lines. Meanwhile, up to 4,096 entries per thread are buffered. Further ones are counted as lost.
-   */
+  /** Writes complete lines. Meanwhile, up to 4,096 entries per thread are buffered, and the rest count as lost. */
   readonly write: (lines: string) => Promise<void>;
   /**
    * `json` writes one object per line. `text` writes time, transport, client, opcode, question, rcode, flags and size.
@@ -95,7 +93,8 @@ export class QueryLog implements AsyncDisposable {
       while (lines.length < linesMax) {
         const entry = ring.take();
         if (entry === undefined) break;
-        lines.push(this.#options.format === "text" ? entryToText(entry) : entryToJson(entry));
+        const fields = fieldsOf(entry);
+        lines.push(this.#options.format === "text" ? fieldsToText(fields) : JSON.stringify(fields));
       }
     }
     if (lines.length === 0) return false;
@@ -111,14 +110,19 @@ export class QueryLog implements AsyncDisposable {
   }
 }
 
+/** One log line. The JSON format writes these fields, in the order of `fieldsOf`. */
 interface EntryFields {
   readonly time: string;
+  readonly transport: string;
   readonly client: string;
+  readonly port: number;
+  readonly opcode: string;
   readonly name: string;
   readonly type: string;
   readonly class: string;
-  readonly outcome: string;
+  readonly rcode: string;
   readonly flags: readonly string[];
+  readonly octets: number;
 }
 
 const classNames = new Map([
@@ -130,48 +134,29 @@ const classNames = new Map([
 ]);
 const opcodeNames = ["QUERY", "IQUERY", "STATUS", "OPCODE3", "NOTIFY", "UPDATE"];
 
-function entryToJson(entry: QueryLogEntry): string {
-  const { time, client, name, type, class: className, outcome, flags } = fieldsOf(entry);
-  return JSON.stringify({
-    time,
-    transport: entry.transport,
-    client,
-    port: entry.port,
-    opcode: opcodeOf(entry),
-    name,
-    type,
-    class: className,
-    rcode: outcome,
-    flags,
-    octets: Math.max(0, entry.answerOctets),
-  });
-}
-
-function entryToText(entry: QueryLogEntry): string {
-  const fields = fieldsOf(entry);
-  const who = `${entry.transport} ${fields.client}#${entry.port} ${opcodeOf(entry)}`;
-  const what = `${fields.name} ${fields.class} ${fields.type}`;
-  return `${fields.time} ${who} ${what} ${fields.outcome} ${fields.flags.join(",") || "-"} ${Math.max(0, entry.answerOctets)}`;
-}
-
-function opcodeOf({ asked }: QueryLogEntry): string {
-  const opcode = (asked[2]! >>> 3) & 15;
-  return opcodeNames[opcode] ?? `OPCODE${opcode}`;
+function fieldsToText(fields: EntryFields): string {
+  const source = `${fields.transport} ${fields.client}#${fields.port} ${fields.opcode}`;
+  const question = `${fields.name} ${fields.class} ${fields.type}`;
+  return `${fields.time} ${source} ${question} ${fields.rcode} ${fields.flags.join(",") || "-"} ${fields.octets}`;
 }
 
 function fieldsOf(entry: QueryLogEntry): EntryFields {
   const { flags, rcode, answerOctets, client } = entry;
-  const asked = questionOf(entry.question);
+  const opcode = (entry.asked[2]! >>> 3) & 15;
   return {
     time: new Date(entry.timeMs).toISOString(),
+    transport: entry.transport,
     client: client.length === 4 ? ipv4ToText(client) : ipv6ToText(client),
-    ...asked,
-    outcome: answerOctets > 0 ? rcodeToText(rcode) : answerOctets === 0 ? "SILENCE" : "DEFERRED",
+    port: entry.port,
+    opcode: opcodeNames[opcode] ?? `OPCODE${opcode}`,
+    ...questionOf(entry.question),
+    rcode: answerOctets > 0 ? rcodeToText(rcode) : answerOctets === 0 ? "SILENCE" : "DEFERRED",
     flags: [
       ...((flags & 0x0400) === 0 ? [] : ["aa"]),
       ...((flags & 0x0200) === 0 ? [] : ["tc"]),
       ...((entry.asked[2]! & 1) === 0 ? [] : ["rd"]),
     ],
+    octets: Math.max(0, answerOctets),
   };
 }
 
