@@ -24,9 +24,7 @@ export interface DnsQuestion {
   readonly deadlineMs: number;
   /** Sets RD. Default false. */
   readonly recursionDesired?: boolean;
-  /**
-   * Sent as an EDNS Client Subnet option (RFC 7871) with a full-length prefix, to get the geo answer for that client.
-   */
+  /** Sent as a full-length EDNS Client Subnet (RFC 7871), to get the geo answer for that client. */
   readonly clientAddress?: string | undefined;
   /** TSIG key that signs the query (RFC 8945). If set, only signed responses are accepted. */
   readonly key?: TsigKey | undefined;

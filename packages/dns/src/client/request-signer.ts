@@ -4,7 +4,6 @@ import type { TsigKey } from "../tsig/tsig-key.ts";
 
 export type CheckedReply = SingleReplyVerdict;
 
-/** A request ready to send, and the function that verifies its responses. */
 export interface PreparedRequest {
   readonly octets: Uint8Array;
   readonly accept: (reply: Uint8Array) => CheckedReply;
@@ -13,7 +12,6 @@ export interface PreparedRequest {
 /** Prepares a request for sending. Call it after setting the message ID, which TSIG covers. */
 export type RequestSigner = (message: Uint8Array) => PreparedRequest;
 
-/** Used without a TSIG key: sends requests unchanged and accepts every response. */
 const withoutTsig: RequestSigner = (message) => ({
   octets: message,
   accept: (reply) => ({ kind: "verified", message: reply }),
@@ -36,7 +34,6 @@ export function requestSignerFor(
   };
 }
 
-/** Describes why a response failed TSIG verification. */
 export function verificationErrorText({
   reason,
   error,

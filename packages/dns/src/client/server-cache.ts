@@ -12,7 +12,6 @@ interface ServerState {
   offsetSeconds: number;
 }
 
-/** How long EDNS stays disabled for a server that does not support it. */
 const ednsFallbackMs = 15 * 60_000;
 /** At this limit, the oldest entry is evicted. */
 const serversMax = 1_000;
@@ -43,10 +42,7 @@ export class ServerCache {
     return Uint8Array.of(...clientCookie, ...serverCookie);
   }
 
-  /**
-   * Stores the server cookie of a response. Returns false if the client cookie does not match, which indicates
-   * spoofing.
-   */
+  /** Stores a response's server cookie. Returns false if the client cookie differs, which indicates spoofing. */
   takeCookie(server: Endpoint, cookie: Uint8Array): boolean {
     const known = this.#of(server);
     if (!known.clientCookie.every((octet, index) => octet === cookie[index])) return false;

@@ -9,7 +9,6 @@ import {
 import { headerOctets } from "../message/header.ts";
 import type { CheckedReply, RequestSigner } from "./request-signer.ts";
 
-/** A request that is waiting for its response. */
 interface Exchange {
   readonly server: string;
   readonly question: Uint8Array;

@@ -53,7 +53,6 @@ export function ownKeySets(
   return sets.filter(({ type }) => type !== "CDS").map((set) => ({ ...set, name }));
 }
 
-/** Returns a warning if the DNSKEY response is too large for UDP. */
 export function keySetProblem({ origin, keys, ttl }: KeySetOptions, now: number): string | undefined {
   const count = apexKeySets({ origin, keys, ttl }, now)[0]!.data.length;
   const signatures = chooseSetKeys(keys.own, now).length;

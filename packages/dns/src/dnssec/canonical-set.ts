@@ -51,7 +51,6 @@ export class CanonicalSet {
     this.#length = owner.length + fixedOctets;
   }
 
-  /** Adds the record whose RDATA spans `at` to `end` in a message. */
   add(message: Uint8Array, at: number, end: number): void {
     const from = this.#rdatasLength;
     this.#rdatas = grown(this.#rdatas, from + 2 + (end - at) + 2 * nameOctetsMax, from);

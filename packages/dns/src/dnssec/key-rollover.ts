@@ -81,7 +81,6 @@ export function scheduleTakeover(
   return { ...keys, own };
 }
 
-/** Returns the next time after `now` at which a local key changes state, if any. */
 export function nextKeyChange({ own }: SigningKeys, now: number): number | undefined {
   const later = own
     .flatMap(({ times }) => [times.publish, times.activate, times.retire, times.remove])

@@ -10,9 +10,7 @@ export interface Nsec3Parameters {
 
 const algorithmSha1 = 1;
 
-/**
- * Parses NSEC3PARAM RDATA, or the identical start of NSEC3 RDATA. Returns `undefined` for an unknown hash algorithm.
- */
+/** Parses NSEC3PARAM RDATA or the identical start of NSEC3 RDATA. Returns `undefined` for an unknown algorithm. */
 export function readNsec3Parameters(rdata: Uint8Array): Nsec3Parameters | undefined {
   if (rdata[0] !== algorithmSha1) return undefined;
   return { iterations: (rdata[2]! << 8) | rdata[3]!, salt: rdata.subarray(5, 5 + rdata[4]!) };

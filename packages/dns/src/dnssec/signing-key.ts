@@ -40,9 +40,7 @@ export interface SigningKey {
   readonly times: KeyTimes;
 }
 
-/**
- * The public key of another cluster that serves the same zone (RFC 8901 model 2). It is published but does not sign.
- */
+/** The public key of another cluster that serves the zone (RFC 8901 model 2). It is published but does not sign. */
 export interface ForeignKey {
   /** The RDATA of its DNSKEY record. */
   readonly dnskey: Uint8Array;
@@ -67,7 +65,6 @@ export function keyState({ times }: SigningKey, now: number): KeyState {
   return now >= times.publish ? "published" : "hidden";
 }
 
-/** Whether a key is in the DNSKEY RRset. */
 export function isPublished(key: SigningKey, now: number): boolean {
   const state = keyState(key, now);
   return state === "published" || state === "active" || state === "retired";

@@ -16,9 +16,7 @@ export class StoredDenial {
     this.#view = view;
   }
 
-  /**
-   * Returns the node of a name, or 0 if it does not exist. A name that only owns NSEC3 records counts as nonexistent.
-   */
+  /** Returns the node of a name, or 0 if the name does not exist or owns only NSEC3 records. */
   nodeOf(name: Name): number {
     const node = this.#view.findName(name);
     const { words } = this.#view;
@@ -82,9 +80,7 @@ export class StoredDenial {
     return enclosure === undefined ? [] : this.#owners(this.#hashCovering(enclosure.closer, chain));
   }
 
-  /**
-   * Returns the parameters of the complete NSEC3 chain that NSEC3PARAM announces, or `undefined` if the zone uses NSEC.
-   */
+  /** Returns the parameters of the complete NSEC3 chain that NSEC3PARAM announces, or `undefined` for NSEC. */
   #hashed(): Nsec3Parameters | undefined {
     const view = this.#view;
     const published = view.recordsOf(view.words[header.apex]!, typeNsec3Param);

@@ -22,7 +22,6 @@ import { SignedMessage } from "./signed-message.ts";
  */
 export class StoredSigner {
   readonly #message = new SignedMessage();
-  /** The distinct proofs that the current response needs. */
   #proofs: Proof[] = [];
 
   /**

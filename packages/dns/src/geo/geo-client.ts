@@ -20,7 +20,6 @@ export class GeoClient {
   #trusted: Int32Array | undefined;
   #roots: { readonly v4: number; readonly v6: number } = { v4: ~1, v6: ~1 };
 
-  /** Replaces the set of resolvers whose client subnets are trusted. */
   update({ trusted }: GeoState): void {
     this.#trusted = trusted && new Int32Array(trusted.trie);
     if (trusted !== undefined) this.#roots = trusted;

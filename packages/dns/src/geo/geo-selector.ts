@@ -36,7 +36,6 @@ export interface GeoChoice {
 /** More records than fit in a message. */
 const recordsMax = 8192;
 const cacheSlots = 1024;
-/** Reduces a 32-bit hash to a cache slot. */
 const cacheShift = 22;
 
 /**
@@ -96,9 +95,7 @@ export class GeoSelector {
     return choice;
   }
 
-  /**
-   * Whether an address has a tag or a field value. A record whose address has none is never preferred for any client.
-   */
+  /** Whether an address has a tag or a field value. A record without either is never preferred for any client. */
   isLocated({ octets, at, octetCount }: GeoAddress): boolean {
     const location = this.#locate(octets, at, octetCount);
     // Location 0 has the tags for unknown clients, which say nothing about this address.
@@ -153,9 +150,7 @@ export class GeoSelector {
     }
   }
 
-  /**
-   * Returns the location of a target. IPv4 results are cached, because the same few targets are looked up repeatedly.
-   */
+  /** Returns the location of a target. IPv4 results are cached, because the same few targets recur. */
   #targetLocation(octets: Uint8Array, at: number, octetCount: 4 | 16): number {
     if (octetCount === 16) return this.#locate(octets, at, 16);
     const address = (octets[at]! << 24) | (octets[at + 1]! << 16) | (octets[at + 2]! << 8) | octets[at + 3]!;

@@ -175,7 +175,6 @@ export function classFromText(text: string): number | undefined {
   return findNumber(text, { known: classNumbers, prefix: "CLASS" });
 }
 
-/** Returns the name of a 12-bit rcode, such as `NXDOMAIN`, or `RCODE99` if it has none. */
 export function rcodeToText(rcode: number): string {
   return rcodeNames[rcode] ?? `RCODE${rcode}`;
 }

@@ -1,7 +1,6 @@
 /** Size of the message header (RFC 1035 §4.1.1). */
 export const headerOctets = 12;
 
-/** The opcodes that this package supports (IANA DNS parameters). */
 export const opcode = { query: 0, notify: 4, update: 5 } as const;
 
 /** The rcodes that the code refers to (IANA DNS parameters). `codes.ts` has the full table of names. */

@@ -112,7 +112,6 @@ export class OctetReader {
     return view;
   }
 
-  /** Returns a view of the remaining data. */
   rest(): Uint8Array {
     return this.take(this.remaining);
   }

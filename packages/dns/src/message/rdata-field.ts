@@ -121,7 +121,6 @@ export const base64Rest: RdataField = {
   needsText: true,
 };
 
-/** A record type, presented as its mnemonic, as in RRSIG. */
 export const typeField: RdataField = {
   fromText: (words, writer) => writer.uint16(typeFromText(words.next("a record type").text)),
   toText: (reader) => typeToText(reader.uint16()),

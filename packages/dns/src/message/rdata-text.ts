@@ -61,7 +61,6 @@ export function octetsToQuotedText(octets: Uint8Array): string {
   return `"${octetsToText(octets)}"`;
 }
 
-/** As `octetsToQuotedText` without the quotes. */
 export function octetsToText(octets: Uint8Array): string {
   let text = "";
   for (const octet of octets) {

@@ -190,9 +190,7 @@ export function rdataInMessageToWire(type: number, reader: OctetReader): Uint8Ar
   return writer?.take() ?? reader.octets.slice(start, reader.end);
 }
 
-/**
- * Lists the names in wire-format RDATA, in order. @throws DnsError `BadMessage` if the RDATA is invalid for its type
- */
+/** Lists the names in wire-format RDATA, in order. @throws DnsError `BadMessage` if the RDATA is invalid */
 export function rdataNames(type: number, rdata: Uint8Array): RdataName[] {
   const fields = fieldsByType.get(type);
   if (fields === undefined || !fields.some((field) => field.name !== undefined)) return [];

@@ -56,9 +56,7 @@ const triesMax = 1_000;
  * `update` when zones are added or removed, or settings change.
  */
 export class AnswerCore {
-  /**
-   * Answers the message at `offset` of `input` into the start of `output`. Returns the length, or 0 for no response.
-   */
+  /** Answers the message at `offset` of `input` into the start of `output`. Returns the length, or 0 to drop it. */
   readonly answer: AnswerDatagram;
   /** Like `answer`, but never rate limits or defers. Use it for authenticated messages. */
   readonly answerExempt: AnswerDatagram;

@@ -53,7 +53,6 @@ const countedTypes: readonly (readonly [number, string])[] = [
   [65, "HTTPS"],
   [255, "ANY"],
 ];
-/** The counter index of each type below 256. */
 const typeIndexes = new Uint8Array(256).fill(counter.types);
 countedTypes.forEach(([type], index) => (typeIndexes[type] = counter.types + 1 + index));
 const rcodeCount = 32;

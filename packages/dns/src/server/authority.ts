@@ -103,9 +103,7 @@ export class Authority {
   readonly lease: PublicationLease | undefined;
   /** The response rate limiter, exposed for its counters and for the request pipeline. */
   readonly rateLimit: RateLimit | undefined;
-  /**
-   * Answers the message at `offset` of `input` into the start of `output`. Returns the length, or 0 for no response.
-   */
+  /** Answers the message at `offset` of `input` into the start of `output`. Returns the length, or 0 to drop it. */
   readonly answer: AnswerDatagram;
   /** Like `answer`, but never rate limits or defers. Use it for deferred messages that have been authenticated. */
   readonly answerExempt: AnswerDatagram;
@@ -191,7 +189,6 @@ export class Authority {
     this.#serveTree(zone);
   }
 
-  /** Serves the zone's current tree. */
   #serveTree(zone: Zone): void {
     zone.tree.reseed(this.#seed);
     this.#zones.set(zone.origin, { zone, generation: ++this.#generation });

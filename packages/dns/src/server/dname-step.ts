@@ -11,7 +11,6 @@ import type { Response } from "./response.ts";
 export class DnameStep {
   readonly #response: Response;
   readonly #chain: AliasChain;
-  /** The target of the CNAME. */
   readonly #synthesised: Uint8Array = new Uint8Array(2 * nameOctetsMax);
   /** DNAMEs in the answer, and their zones. */
   readonly #written: Int32Array = new Int32Array(chainNamesMax);

@@ -28,7 +28,6 @@ export interface MainThread {
   notify(query: Query, client: DatagramClient): number;
 }
 
-/** The per-thread objects that are reused for every response. */
 export interface AnswerParts extends AnswerSigningParts {
   readonly order: RecordOrder;
   readonly opt: OptRecord;

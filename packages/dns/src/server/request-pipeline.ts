@@ -30,9 +30,7 @@ export interface RequestPipelineOptions {
   readonly authority: {
     readonly answerExempt: AnswerDatagram;
     signedBy: string | undefined;
-    /**
-     * The secrets for cookies (RFC 9018) in responses that the authority does not build. Without them, those have none.
-     */
+    /** Enables cookies (RFC 9018) in the responses that the authority does not build. */
     readonly cookieSecrets?: CookieSecrets;
   };
   /** Handles UPDATE (RFC 2136). Without it, updates get REFUSED. */
@@ -229,7 +227,6 @@ function handlerFor(request: VerifiedRequest, { head, options }: Context): Reque
   }
 }
 
-/** Answers a request synchronously from the authority. */
 async function* lookUp(
   { message, client, octetsMax, key }: VerifiedRequest,
   { authority }: RequestPipelineOptions,

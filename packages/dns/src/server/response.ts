@@ -17,9 +17,7 @@ const patchesMax = 16_384;
 
 export type Section = "answer" | "authority" | "additional";
 
-/**
- * Writes a response at the start of the caller's buffer, with the header last. The object is reused for every response.
- */
+/** Writes a response at the start of the caller's buffer, header last. One instance is reused for all responses. */
 export class Response implements UnsignedAnswer {
   output: Uint8Array = new Uint8Array();
   at = 0;
@@ -191,7 +189,6 @@ export class Response implements UnsignedAnswer {
     this.answers++;
   }
 
-  /** Sets TC because something did not fit. */
   overflow(): false {
     this.truncated = true;
     return false;

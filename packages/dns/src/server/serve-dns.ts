@@ -75,7 +75,6 @@ export interface DnsServer extends AsyncDisposable {
 
 /** A free UDP port may be in use for TCP, in which case another one is tried. */
 const freePortTriesMax = 20;
-/** The ALPN name of DNS over TLS. */
 const dotProtocols = ["dot"] as const;
 const httpConnectionsMax = 1_000;
 const httpStreamsMax = 100;

@@ -12,9 +12,7 @@ const renewSeconds = 1_800;
 /** Size of the COOKIE option data in responses: an 8-octet client cookie and a 16-octet server cookie (RFC 9018 §4). */
 export const cookieOctets = 24;
 
-/**
- * Size of the cache of valid cookies. A client repeats its cookie in every query, and a lookup is faster than hashing.
- */
+/** Size of the cache of valid cookies. Clients repeat their cookies, and a lookup is faster than hashing. */
 const cacheEntries = 256;
 /** Size of a cache entry: cookie, client address and address length. A length of 0 marks an empty entry. */
 const cacheEntryBytes = cookieOctets + 16 + 1;
@@ -108,7 +106,6 @@ export class ServerCookie {
     return outputAt + cookieOctets;
   }
 
-  /** Clears the result of `verify` before the next query. */
   reset(): void {
     this.#isFresh = false;
   }

@@ -43,7 +43,6 @@ export class TcpOutput {
     this.#answer = this.#octets.subarray(0, messageOctetsMax);
   }
 
-  /** Discards the batch, before its connection is reset. */
   clear(): void {
     this.#end = batchAt;
   }

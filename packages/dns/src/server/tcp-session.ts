@@ -203,9 +203,7 @@ export class TcpSession implements StreamSink {
     this.#filled = 0;
   }
 
-  /**
-   * Continues an incomplete frame and answers it once it is complete. Returns the next offset, or -1 on invalid input.
-   */
+  /** Continues an incomplete frame and answers it when complete. Returns the next offset, or -1 on invalid input. */
   #fill(octets: Uint8Array, from: number): number {
     let at = from;
     if (this.#partial === undefined) {

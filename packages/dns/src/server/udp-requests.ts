@@ -10,7 +10,6 @@ export interface UdpRequestsOptions {
   readonly requests: () => RequestPipeline | undefined;
   readonly proxies: ProxySources;
   readonly log: Logger;
-  /** Called when a request is dropped because too many are in progress. */
   readonly onLost: () => void;
 }
 

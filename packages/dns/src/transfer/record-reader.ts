@@ -12,7 +12,6 @@ import type { BytePool } from "./byte-pool.ts";
 export interface TransferMessage {
   readonly rcode: number;
   readonly truncated: boolean;
-  /** The answer section. */
   readonly records: readonly WireRecord[];
 }
 

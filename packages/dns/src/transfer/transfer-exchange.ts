@@ -31,10 +31,8 @@ export interface TransferOptions {
   readonly primary: Primary;
   /** The local serial for IXFR, or `undefined` for AXFR. */
   readonly haveSerial: number | undefined;
-  /** Source address of the connection. */
   readonly from: string | undefined;
   readonly limits: TransferLimits & {
-    /** Timeout without any data from the primary. */
     readonly idleMs: number;
     readonly totalMs: number;
   };

@@ -16,7 +16,6 @@ export type TransferContent =
 /** Receives the records of a full transfer as they arrive, SOA first. It must not retain them. */
 export type TakeRecord = (record: WireRecord) => void;
 
-/** A transfer that exceeds one of these limits is aborted. */
 export interface TransferLimits {
   readonly recordsMax: number;
   /** Total size of all messages in bytes. */
@@ -36,7 +35,6 @@ type State = "start" | "opened" | "whole" | "removing" | "adding" | "end";
  * Out-of-zone records are counted and dropped. Old primaries send such glue, and it must not be served.
  */
 export class TransferReader {
-  /** Number of out-of-zone records dropped. */
   foreignRecords = 0;
   readonly #origin: Name;
   readonly #haveSerial: number | undefined;

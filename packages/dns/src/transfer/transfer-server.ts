@@ -133,10 +133,7 @@ export class TransferServer {
     yield* this.#stream(zone, query, { request, release });
   }
 
-  /**
-   * Returns the IXFR if it fits in one datagram. Otherwise returns the SOA, and the client retries over TCP (RFC 1995
-   * §2).
-   */
+  /** Returns the IXFR if it fits in a datagram, or else the SOA, so that the client uses TCP (RFC 1995 §2). */
   #answerDatagram(zone: TransferableZone, query: TransferRequest, request: VerifiedRequest): Uint8Array {
     const octetsMax = Math.min(query.payloadSize, request.octetsMax);
     const ixfrRecords = this.#ixfrRecords(zone, query);

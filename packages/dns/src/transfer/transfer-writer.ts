@@ -8,7 +8,6 @@ import { SuffixTable } from "./suffix-table.ts";
 const targetMessageOctets = 0x4000;
 const flagsOfAnswer = 0x8400;
 
-/** Settings shared by all messages of one transfer. */
 export interface TransferHead {
   readonly id: number;
   /** The request's question section. Only the first message includes it (RFC 5936 §2.2.1). */

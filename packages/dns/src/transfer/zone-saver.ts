@@ -28,7 +28,6 @@ export class ZoneSaver {
     return this.#copy.read(take);
   }
 
-  /** Records that the zone's content or its last refresh time has changed. */
   mark(what: "time" | "content"): void {
     if (this.#dirty !== "content") this.#dirty = what;
   }

@@ -16,9 +16,7 @@ export type SingleReplyVerdict =
   /** Verification failed. `error` is the TSIG error in the response, which may be forged. */
   | { readonly kind: "unproved"; readonly reason: string; readonly error?: string };
 
-/**
- * Adds `pending` for an unsigned message within a transfer. It can be trusted only after a later message is verified.
- */
+/** `pending` is an unsigned message within a transfer. Trust it only after a later message is verified. */
 export type ReplyVerdict = SingleReplyVerdict | { readonly kind: "pending"; readonly message: Uint8Array };
 
 /** Limit on consecutive unsigned messages in a transfer (RFC 8945 §5.3.1). */

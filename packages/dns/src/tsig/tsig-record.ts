@@ -89,7 +89,6 @@ export function appendTsig(message: Uint8Array, fields: TsigFields): Uint8Array 
   return signed;
 }
 
-/** Writes the Time Signed (48 bits) and Fudge fields. */
 export function writeTimers(
   writer: OctetWriter,
   { timeSigned, fudge }: Pick<TsigFields, "timeSigned" | "fudge">,

@@ -15,7 +15,6 @@ export interface ReplayOptions {
 }
 
 export interface JournalContent {
-  /** Total size of the intact records. */
   readonly wholeOctets: number;
   /** Size of a torn final write, which was never acknowledged. */
   readonly tornOctets: number;

@@ -23,9 +23,7 @@ export interface UpdateMessage {
   readonly updates: readonly UpdateRecord[];
 }
 
-/**
- * The classes that encode operations: IN supplies a value, and ANY and NONE test or delete data (RFC 2136 §2.4, §2.5).
- */
+/** The classes that encode operations: IN supplies a value; ANY and NONE test or delete (RFC 2136 §2.4, §2.5). */
 export const updateClass = { in: 1, none: 254, any: 255 } as const;
 
 /** Parses an UPDATE. Returns a response code if it is invalid. */

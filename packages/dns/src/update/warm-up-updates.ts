@@ -16,7 +16,6 @@ const key = parseTsigKey({ name: "warm", algorithm: "hmac-sha256", secret: "bWVy
 const updatesMax = 800;
 const budgetMs = 400;
 
-/** A disk that accepts and discards all writes. */
 const nullDisk: Disk = {
   read: async () => undefined,
   replace: async () => {},

@@ -2,10 +2,8 @@ import { Worker } from "node:worker_threads";
 import { WorkerControl, type stopMode, type WorkerCounters } from "./worker-control.ts";
 import type { FromWorker, ToWorker, WorkerStart } from "./worker-messages.ts";
 
-/** A message that a worker passes to the main thread. */
 export type DeferredMessage = Extract<FromWorker, { kind: "deferred" }>;
 
-/** The main thread's handle to a worker thread. */
 export class UdpThread {
   /** Resolves when the thread is ready to answer. Rejects if it exits before that. */
   readonly ready: Promise<void>;

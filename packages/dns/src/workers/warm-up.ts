@@ -29,7 +29,6 @@ const questions: readonly (readonly [name: string, type: string])[] = [
   ["warm.invalid", "SOA"],
   ["elsewhere.invalid", "A"],
 ];
-/** Buffer space for each query. */
 const messageStride = 128;
 const roundsMax = 4_000;
 const roundsPerStep = 8;

@@ -55,7 +55,6 @@ export class WorkerControl {
     Atomics.store(this.#words, word.stopMode, mode);
   }
 
-  /** Signals that a message was posted to the worker. */
   announceMessage(): void {
     Atomics.add(this.#words, word.messages, 1);
   }

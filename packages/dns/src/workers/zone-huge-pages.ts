@@ -7,7 +7,6 @@ import type { SharedAuthority } from "../server/shared-authority.ts";
  */
 export class ZoneHugePages {
   #waiting: HugePages[] = [];
-  /** The highest zone generation seen so far. */
   #newest = 0;
 
   /** Queues the zones that were added since the last call. */

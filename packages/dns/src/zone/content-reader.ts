@@ -19,7 +19,6 @@ export function readContent(memory: SetMemory, contentAt: number, origin: Name):
   return sets;
 }
 
-/** Decodes the set at a word index. */
 export function readSet(memory: SetMemory, at: number, origin: Name): WireSet {
   const { words, octets } = memory;
   const info = words[at + setWord.info]!;

@@ -43,7 +43,6 @@ export interface Include {
 /** Expands a directive step by step. The caller reads each yielded file, and may pause when `undefined` is yielded. */
 export type Expansion = Generator<Include | undefined, void>;
 
-/** The fields that follow a record's owner name. */
 interface RecordFields {
   readonly ttl: number | undefined;
   readonly type: number;
@@ -412,7 +411,6 @@ export function secondsFromText(text: string): number | undefined {
   return seconds <= 0xffff_ffff ? seconds : undefined;
 }
 
-/** Whether the text ends with an unescaped dot. */
 function endsWithDot(text: string): boolean {
   let backslashes = 0;
   while (text[text.length - 2 - backslashes] === "\\") backslashes++;

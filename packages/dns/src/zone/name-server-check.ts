@@ -19,7 +19,6 @@ export function nameServerProblem(tree: ZoneTree, server: Name): string | undefi
     : `name server ${nameToText(server)} has no address; add an A or AAAA record for it, or correct the NS record`;
 }
 
-/** Reports missing glue for a name server inside the delegated zone. */
 export function glueProblem(tree: ZoneTree, server: Name): string | undefined {
   if (hasAddress(tree.view.typesAt(foldName(server)))) return undefined;
   return `name server ${nameToText(server)} is inside the delegated zone and has no address; add an A or AAAA glue record for it`;

@@ -17,7 +17,6 @@ interface CommittedChange {
     | undefined;
 }
 
-/** Computes the delta of each zone change and passes it to the listeners. */
 export class ZoneDeltas {
   readonly #listeners = new Set<(delta: ZoneDelta) => void>();
 

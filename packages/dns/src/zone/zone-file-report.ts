@@ -9,7 +9,6 @@ const linesPerFile = 2 ** 32;
 export type WarningKind =
   "out-of-zone" | "ttl" | "name-server" | "glue" | "missing-dot" | "non-ascii" | "escape";
 
-/** Collects the errors and warnings of a zone file and the files it includes. */
 export class ZoneFileReport {
   /** Whether reading should stop, because further errors would be consequences of the last one or too many. */
   isAborted = false;

@@ -272,7 +272,6 @@ export class ZoneLoader implements FileRecordSink {
     if (alias !== undefined) this.#aliasLines.push(tree.find(owner), alias.line);
   }
 
-  /** Merges RRsets of the same type. */
   #join(owner: Name, present: readonly WireSet[], sets: readonly FileSet[]): WireSet[] {
     const joined = present.map(({ type, ttl, rdatas }): FileSet => ({
       type,
