@@ -12,11 +12,6 @@ export interface PreparedRequest {
 /** Prepares a request for sending. Call it after setting the message ID, which TSIG covers. */
 export type RequestSigner = (message: Uint8Array) => PreparedRequest;
 
-const withoutTsig: RequestSigner = (message) => ({
-  octets: message,
-  accept: (reply) => ({ kind: "verified", message: reply }),
-});
-
 /** Returns a function that signs requests with `key`, if there is one, and then accepts only signed responses. */
 export function requestSignerFor(
   {
@@ -26,7 +21,8 @@ export function requestSignerFor(
   server: Endpoint,
   key: TsigKey | undefined,
 ): RequestSigner {
-  if (key === undefined) return withoutTsig;
+  if (key === undefined)
+    return (octets) => ({ octets, accept: (message) => ({ kind: "verified", message }) });
   const options = { key, clock: runtime.clock, offsetSeconds: memory.offsetSeconds(server) };
   return (message) => {
     const signed = new SignedRequest(message, options);

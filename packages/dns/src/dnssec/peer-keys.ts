@@ -46,10 +46,7 @@ export async function fetchPeerKeys(
   if (problem !== undefined) return { state: "unknown", reason: `${name} ${problem}` };
   const wanted = await fetchRdatas(client, { ...question, name, type: "CDNSKEY" });
   if (typeof wanted === "string") return { state: "unknown", reason: wanted };
-  const keys = dnskeys.map((dnskey) => ({
-    dnskey,
-    wantsDs: wanted.some((other) => Buffer.compare(other, dnskey) === 0),
-  }));
+  const keys = dnskeys.map((dnskey) => ({ dnskey, wantsDs: includes(wanted, dnskey) }));
   return { state: "known", keys };
 }
 
@@ -82,10 +79,10 @@ async function fetchRdatas(
   question: DnsQuestion,
 ): Promise<readonly Uint8Array[] | string> {
   const verdict = await client.query(question);
-  const asked = `${question.name} ${question.type}`;
-  if (verdict.state === "unreachable") return `${asked}: ${verdict.reason}`;
-  if (verdict.state === "refused") return `${asked}: ${verdict.rcode}`;
-  if (verdict.outcome === "referral") return `${asked}: the server returned a referral`;
+  const query = `${question.name} ${question.type}`;
+  if (verdict.state === "unreachable") return `${query}: ${verdict.reason}`;
+  if (verdict.state === "refused") return `${query}: ${verdict.rcode}`;
+  if (verdict.outcome === "referral") return `${query}: the server returned a referral`;
   const type = typeFromText(question.type);
   return verdict.records
     .filter((record) => record.type === question.type)

@@ -327,9 +327,10 @@ export class SecondaryZone implements AsyncDisposable {
     const { zone } = this;
     const { serial, ...soa } = soaFromRecord(soaRecord);
     const changes = new Map(applyDeltas(zone, deltas));
+    const step = { serial, soa, signedElsewhere: true };
     const apex = changes.get(zone.origin);
     if (apex === undefined) {
-      zone.replace(changes, { serial, soa, signedElsewhere: true });
+      zone.replace(changes, step);
       return;
     }
     const nameServers = apex.find((set) => set.type === "NS");
@@ -338,13 +339,7 @@ export class SecondaryZone implements AsyncDisposable {
       zone.origin,
       apex.filter((set) => set.type !== "NS"),
     );
-    zone.replace(changes, {
-      serial,
-      soa,
-      signedElsewhere: true,
-      nameServers: nameServers.data,
-      nameServerTtl: nameServers.ttl,
-    });
+    zone.replace(changes, { ...step, nameServers: nameServers.data, nameServerTtl: nameServers.ttl });
   }
 
   #succeed(): void {

@@ -5,6 +5,7 @@ import { typeA, typeAaaa, typeSoa } from "../message/type-numbers.ts";
 import { foldName, nameToText } from "../name/name.ts";
 import type { RecordSet } from "../zone/record-set.ts";
 import type { WireRecord, ZoneDelta } from "../zone/wire-record.ts";
+import type { Zone } from "../zone/zone.ts";
 
 type OwnerSets = Map<string, OpenSet>;
 
@@ -13,11 +14,6 @@ interface OpenSet {
   ttl: number;
   /** RDATA in presentation format, keyed by `dataKey`. */
   readonly data: Map<string, string>;
-}
-
-export interface SetsByOwner {
-  /** `owner` is in lower case, without the trailing dot. At the apex, the result may include the SOA. */
-  recordSetsOf(owner: string): readonly RecordSet[];
 }
 
 /**
@@ -42,7 +38,7 @@ export function toRecordSets(records: Iterable<WireRecord>): RecordSet[] {
  * not apply to this zone
  */
 export function applyDeltas(
-  zone: SetsByOwner,
+  zone: Pick<Zone, "recordSetsOf">,
   deltas: readonly ZoneDelta[],
 ): ReadonlyMap<string, readonly RecordSet[]> {
   const owners = new Map<string, OwnerSets>();

@@ -113,13 +113,13 @@ export class SignedRequest {
   ): SingleReplyVerdict {
     const key = this.#key;
     const claim = record.error === 0 ? {} : { error: tsigErrorToText(record.error) };
+    const unproved = (reason: string): SingleReplyVerdict => ({ kind: "unproved", reason, ...claim });
     if (
       !equalNames(record.keyName, preparedKey(key).name) ||
       !equalNames(record.algorithm, preparedKey(key).algorithm)
     )
-      return { kind: "unproved", reason: "the response is signed with a different TSIG key", ...claim };
-    if (record.mac.length === 0)
-      return { kind: "unproved", reason: "the response has a TSIG record without a MAC", ...claim };
+      return unproved("the response is signed with a different TSIG key");
+    if (record.mac.length === 0) return unproved("the response has a TSIG record without a MAC");
     const stripped = stripTsig(reply, record);
     const whole = computeMac(key, {
       priorMac: context.priorMac,
@@ -129,24 +129,15 @@ export class SignedRequest {
     });
     // Reject a truncated MAC unless the key allows truncation.
     const isWhole = record.mac.length >= (key.macOctetsMin ?? macOctets(key.algorithm));
-    if (!isWhole || !isStartOfMac(record.mac, whole))
-      return { kind: "unproved", reason: "the response has an invalid TSIG MAC", ...claim };
+    if (!isWhole || !isStartOfMac(record.mac, whole)) return unproved("the response has an invalid TSIG MAC");
     if (record.error === tsigError.badTime) {
       const serverSeconds = readServerTime(record.otherData);
       if (serverSeconds !== undefined) return { kind: "badTime", serverSeconds };
     }
     if (Math.abs(this.#nowSeconds() - record.timeSigned) > record.fudge)
-      return {
-        kind: "unproved",
-        reason: "the response's TSIG time is outside the allowed clock skew",
-        ...claim,
-      };
+      return unproved("the response's TSIG time is outside the allowed clock skew");
     if (record.error !== 0)
-      return {
-        kind: "unproved",
-        reason: `the server returned TSIG error ${tsigErrorToText(record.error)}`,
-        ...claim,
-      };
+      return unproved(`the server returned TSIG error ${tsigErrorToText(record.error)}`);
     return { kind: "verified", message: stripped };
   }
 

@@ -13,17 +13,17 @@ export function checkPrerequisites(
 ): number {
   /** The value-dependent prerequisites, by owner and type. */
   const wanted = new Map<string, { owner: Name; type: number; keys: Set<string> }>();
-  for (const { owner, type, class: meaning, ttl, rdata } of prerequisites) {
+  for (const { owner, type, class: recordClass, ttl, rdata } of prerequisites) {
     if (ttl !== 0) return rcode.formErr;
     if (!isAtOrBelow(owner, zone)) return rcode.notZone;
-    switch (meaning) {
+    switch (recordClass) {
       case updateClass.any:
       case updateClass.none: {
         const isName = type === typeAny;
         if (rdata.length > 0 || (isMetaType(type) && !isName)) return rcode.formErr;
         const exists = isName ? draft.types(owner).length > 0 : draft.keys(owner, type) !== undefined;
-        if (meaning === updateClass.any && !exists) return isName ? rcode.nxDomain : rcode.nxRRset;
-        if (meaning === updateClass.none && exists) return isName ? rcode.yxDomain : rcode.yxRRset;
+        if (recordClass === updateClass.any && !exists) return isName ? rcode.nxDomain : rcode.nxRRset;
+        if (recordClass === updateClass.none && exists) return isName ? rcode.yxDomain : rcode.yxRRset;
         break;
       }
       case updateClass.in: {

@@ -6,14 +6,14 @@ import { updateClass, type UpdateRecord } from "./update-message.ts";
 
 /** Validates all updates before any is applied (RFC 2136 §3.4.1). Returns the response code. */
 export function prescan(updates: readonly UpdateRecord[], zone: Name): number {
-  for (const { owner, type, class: meaning, ttl, rdata } of updates) {
+  for (const { owner, type, class: recordClass, ttl, rdata } of updates) {
     if (!isAtOrBelow(owner, zone)) return rcode.notZone;
     const fits =
-      meaning === updateClass.in
+      recordClass === updateClass.in
         ? !isMetaType(type)
-        : meaning === updateClass.any
+        : recordClass === updateClass.any
           ? ttl === 0 && rdata.length === 0 && (type === typeAny || !isMetaType(type))
-          : meaning === updateClass.none && ttl === 0 && !isMetaType(type);
+          : recordClass === updateClass.none && ttl === 0 && !isMetaType(type);
     if (!fits) return rcode.formErr;
   }
   return rcode.noError;

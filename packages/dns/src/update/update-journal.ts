@@ -15,11 +15,6 @@ const compactBytesMin = 1024 * 1024;
 const ownersPerRecord = 100;
 const durable = { durableAppends: true } as const;
 
-export interface OpenedJournal {
-  readonly journal: UpdateJournal;
-  readonly seen: readonly UpdateOutcome[];
-}
-
 /**
  * An append-only log of a zone's acknowledged updates. The zone file is never modified; the journal is replayed over it
  * at startup.
@@ -66,7 +61,7 @@ export class UpdateJournal implements AsyncDisposable {
   static async open(
     runtime: { readonly disk: Disk; readonly clock: Clock; readonly log: Logger },
     reading: ReplayOptions,
-  ): Promise<OpenedJournal> {
+  ): Promise<{ readonly journal: UpdateJournal; readonly seen: readonly UpdateOutcome[] }> {
     const { path, zone } = reading;
     const { disk } = runtime;
     const head = {

@@ -43,8 +43,8 @@ export class UpdatePolicy {
 
   /** Whether the key may make all of the updates. Deleting a name requires permission for every type at that name. */
   allows(key: string, updates: readonly UpdateRecord[], draft: ZoneDraft): boolean {
-    return updates.every(({ owner, type, class: meaning }) => {
-      if (type !== typeAny || meaning !== updateClass.any) return this.#allowsOne(key, owner, type);
+    return updates.every(({ owner, type, class: recordClass }) => {
+      if (type !== typeAny || recordClass !== updateClass.any) return this.#allowsOne(key, owner, type);
       // Deleting the apex leaves its SOA and NS records, so they need no permission.
       const kept = draft.isApex(owner) ? [typeSoa, typeNs] : [];
       const types = draft.types(owner).filter((present) => !kept.includes(present));
