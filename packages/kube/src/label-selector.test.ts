@@ -90,6 +90,13 @@ test("a selector spec with an unknown operator or without values is rejected", (
   assert.throws(() => labelSelectorFromSpec(empty), { code: 400, message: /Required value/ });
 });
 
+test("a selector spec rejects operators that are named like members of Object.prototype", () => {
+  for (const operator of ["constructor", "toString", "__proto__"]) {
+    const spec = { matchExpressions: [{ key: "a", operator }] };
+    assert.throws(() => labelSelectorFromSpec(spec), { code: 400, message: /Unsupported value/ });
+  }
+});
+
 const word = fc.stringMatching(/^[a-z]([-a-z0-9]{0,6}[a-z0-9])?$/);
 const requirement: fc.Arbitrary<LabelRequirement> = fc.oneof(
   fc.record({ key: word, operator: fc.constantFrom("=" as const, "!=" as const), values: fc.tuple(word) }),

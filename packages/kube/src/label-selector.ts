@@ -51,7 +51,7 @@ export function labelSelectorFromSpec(spec: LabelSelectorSpec | undefined): Labe
     requirements.push({ key, operator: "=", values: [value] });
   }
   for (const { key, operator, values } of spec.matchExpressions ?? []) {
-    requirements.push({ key, operator: specOperators[operator] ?? "in", values: values ?? [] });
+    requirements.push({ key, operator: specOperators.get(operator) ?? "in", values: values ?? [] });
   }
   return { requirements: byKey(requirements) };
 }
@@ -66,9 +66,9 @@ export function validateLabelSelectorSpec(spec: LabelSelectorSpec, path: string)
   }
   (spec.matchExpressions ?? []).forEach((expression, index) => {
     const item = at(`matchExpressions[${index}]`);
-    const operator = specOperators[expression.operator];
+    const operator = specOperators.get(expression.operator);
     if (operator === undefined) {
-      causes.push(notSupported(`${item}.operator`, expression.operator, Object.keys(specOperators)));
+      causes.push(notSupported(`${item}.operator`, expression.operator, [...specOperators.keys()]));
       return;
     }
     const values = expression.values ?? [];
@@ -106,12 +106,12 @@ export function formatLabelSelector(selector: LabelSelector): string {
   return selector.requirements.map(formatRequirement).join(",");
 }
 
-const specOperators: Readonly<Record<string, LabelRequirement["operator"]>> = {
-  In: "in",
-  NotIn: "notin",
-  Exists: "exists",
-  DoesNotExist: "!",
-};
+const specOperators = new Map<string, LabelRequirement["operator"]>([
+  ["In", "in"],
+  ["NotIn", "notin"],
+  ["Exists", "exists"],
+  ["DoesNotExist", "!"],
+]);
 
 function matchesRequirement(
   { key, operator, values }: LabelRequirement,

@@ -1,6 +1,6 @@
 import { duplicate, invalidValue, required, tooMany } from "./field-error.ts";
 import type { CustomResourceVersion } from "./kinds/custom-resource-definition.ts";
-import type { StructuralSchema } from "./schema/structural-schema.ts";
+import { type StructuralSchema, declaredProperty } from "./schema/structural-schema.ts";
 import type { StatusCause } from "./status.ts";
 
 /** The maximum number of selectable fields per CRD version. */
@@ -33,10 +33,7 @@ function problemOf(jsonPath: string, schema: StructuralSchema | undefined): stri
   const names = jsonPath.slice(1).split(".");
   if (names[0] === "metadata") return "must not point to fields in metadata";
   let at: StructuralSchema | undefined = schema;
-  for (const name of names) {
-    const properties: StructuralSchema["properties"] = at?.properties;
-    at = properties !== undefined && Object.hasOwn(properties, name) ? properties[name] : undefined;
-  }
+  for (const name of names) at = declaredProperty(at, name);
   if (at === undefined) return "is an invalid path: does not refer to a valid field";
   return at.type === "string" || at.type === "boolean" || at.type === "integer"
     ? undefined

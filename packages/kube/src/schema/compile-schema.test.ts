@@ -350,3 +350,14 @@ test("correlating a long list with the old one takes linear time", () => {
   assert.deepEqual(compiled.validate(longer, items), []);
   assert.ok(reads() <= 20 * names.length, `${reads()} reads of ${names.length} items`);
 });
+
+test("list-map items are distinguished by a key named __proto__", () => {
+  const list: StructuralSchema = {
+    type: "array",
+    "x-kubernetes-list-type": "map",
+    "x-kubernetes-list-map-keys": ["__proto__"],
+    items: { type: "object", required: ["__proto__"], properties: { ["__proto__"]: { type: "string" } } },
+  };
+  const compiled = compileSchema({ type: "object", properties: { list } });
+  assert.deepEqual(compiled.validate({ list: [{ ["__proto__"]: "a" }, { ["__proto__"]: "b" }] }), []);
+});

@@ -1,5 +1,5 @@
 import { canonicalJson } from "../canonical-json.ts";
-import { isJsonArray, isJsonObject, ownField } from "../json.ts";
+import { isJsonArray, isJsonObject, ownField, setField } from "../json.ts";
 import type { Json } from "../json.ts";
 import type { StructuralSchema } from "./structural-schema.ts";
 
@@ -31,7 +31,7 @@ export function listMapKey(item: Json, list: StructuralSchema): Record<string, J
   const key: Record<string, Json> = {};
   for (const name of list["x-kubernetes-list-map-keys"] ?? []) {
     const value = ownField(item, name) ?? list.items?.properties?.[name]?.default;
-    if (value !== undefined) key[name] = value;
+    if (value !== undefined) setField(key, name, value);
   }
   return key;
 }

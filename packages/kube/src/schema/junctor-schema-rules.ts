@@ -1,7 +1,7 @@
 import { jsonText } from "../json.ts";
 import { forbiddenField, required } from "../field-error.ts";
 import type { StatusCause } from "../status.ts";
-import type { StructuralSchema } from "./structural-schema.ts";
+import { type StructuralSchema, declaredProperty } from "./structural-schema.ts";
 
 /**
  * Validates the branches of `allOf`, `anyOf`, `oneOf` and `not`. Branches may contain only value validations. The
@@ -98,7 +98,7 @@ function* validateCompleteness(
   { path, at }: { readonly path: string; readonly at: string },
 ): Iterable<StatusCause> {
   for (const [name, child] of Object.entries(branch.properties ?? {})) {
-    const counterpart = outside?.properties?.[name];
+    const counterpart = declaredProperty(outside, name);
     const where = { path: `${path}.properties[${name}]`, at: `${at}.properties[${name}]` };
     if (counterpart === undefined) yield required(where.path, `because it is defined in ${where.at}`);
     else yield* validateCompleteness(counterpart, child, where);

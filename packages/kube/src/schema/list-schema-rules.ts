@@ -1,6 +1,6 @@
 import { forbiddenField, invalidValue, notSupported, required } from "../field-error.ts";
 import type { StatusCause } from "../status.ts";
-import type { StructuralSchema } from "./structural-schema.ts";
+import { type StructuralSchema, declaredProperty } from "./structural-schema.ts";
 
 /** Validates a schema's `x-kubernetes-list-type`, `x-kubernetes-list-map-keys` and `x-kubernetes-map-type`. */
 export function* validateListSchema(schema: StructuralSchema, path: string): Iterable<StatusCause> {
@@ -59,7 +59,7 @@ function* validateMapKeys(
     return;
   }
   for (const key of keys) {
-    const property = items.properties?.[key];
+    const property = declaredProperty(items, key);
     const at = `${path}.items.properties[${key}]`;
     if (property === undefined) {
       yield invalidValue(keysPath, keys, "entries must all be names of item properties");

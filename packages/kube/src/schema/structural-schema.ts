@@ -56,3 +56,12 @@ export interface StructuralSchema {
   readonly "x-kubernetes-patch-strategy"?: string;
   readonly "x-kubernetes-patch-merge-key"?: string;
 }
+
+/** Looks up a property's schema, ignoring inherited members such as `constructor`. */
+export function declaredProperty(
+  schema: StructuralSchema | undefined,
+  name: string,
+): StructuralSchema | undefined {
+  const properties = schema?.properties;
+  return properties !== undefined && Object.hasOwn(properties, name) ? properties[name] : undefined;
+}

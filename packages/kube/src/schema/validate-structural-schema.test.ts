@@ -288,3 +288,17 @@ test("validation does not throw on any value", () => {
     fc.property(anything, (schema) => void validateStructuralSchema(schema as StructuralSchema, "s")),
   );
 });
+
+test("a member of Object.prototype does not count as a declared property", () => {
+  const errors = (schema: unknown): string =>
+    JSON.stringify(validateStructuralSchema(schema as StructuralSchema, "s"));
+  const list = {
+    type: "array",
+    "x-kubernetes-list-type": "map",
+    "x-kubernetes-list-map-keys": ["constructor"],
+    items: object({}, { required: ["constructor"] }),
+  };
+  assert.match(errors(object({ list })), /entries must all be names of item properties/);
+  const anyOf = [{ properties: { constructor: { minLength: 1 } } }];
+  assert.match(errors(object({}, { anyOf })), /because it is defined in/);
+});
