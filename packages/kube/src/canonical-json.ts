@@ -1,5 +1,4 @@
-import { isJsonArray, isJsonObject, jsonText } from "./json.ts";
-import type { Json } from "./json.ts";
+import { type Json, isJsonArray, isJsonObject, jsonText } from "./json.ts";
 
 /**
  * Serializes a value as JSON with sorted keys. Equal values give equal strings, so the result can be a set or map key.

@@ -1,6 +1,5 @@
 import { forbiddenField, invalidValue, notSupported, required } from "./field-error.ts";
-import { isJsonObject } from "./json.ts";
-import type { Json } from "./json.ts";
+import { type Json, isJsonObject } from "./json.ts";
 import { compileJsonPath } from "./json-path.ts";
 import type {
   CustomResourceDefinition,

@@ -1,6 +1,5 @@
 import { canonicalJson } from "./canonical-json.ts";
-import { isJsonObject, ownField } from "./json.ts";
-import type { Json } from "./json.ts";
+import { type Json, isJsonObject, ownField } from "./json.ts";
 
 export interface ElementOrder {
   /** The patch's `$setElementOrder`: items, or objects that contain only the merge key. */

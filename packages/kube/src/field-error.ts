@@ -1,5 +1,4 @@
-import { jsonText } from "./json.ts";
-import type { Json } from "./json.ts";
+import { type Json, jsonText } from "./json.ts";
 import type { StatusCause } from "./status.ts";
 
 /** Returns the path of a child field: `childPath("spec", "dnsName")` is `spec.dnsName`. An empty parent is the root. */

@@ -1,7 +1,5 @@
-import { applyPatch } from "rfc6902";
-import type { Operation } from "rfc6902";
-import { isJsonArray, isJsonObject, jsonText, setField } from "./json.ts";
-import type { Json } from "./json.ts";
+import { type Operation, applyPatch } from "rfc6902";
+import { type Json, isJsonArray, isJsonObject, jsonText, setField } from "./json.ts";
 import { badRequest, requestEntityTooLarge, unprocessable } from "./status-errors.ts";
 import type { StatusError } from "./status.ts";
 

@@ -1,6 +1,5 @@
 import { deepEqual } from "./deep-equal.ts";
-import { isJsonArray, isJsonObject, ownField } from "./json.ts";
-import type { Json } from "./json.ts";
+import { type Json, isJsonArray, isJsonObject, ownField } from "./json.ts";
 import type { FilterOperand, FilterOperator, JsonPathStep } from "./json-path-parser.ts";
 import { badRequest } from "./status-errors.ts";
 

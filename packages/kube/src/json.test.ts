@@ -3,8 +3,7 @@ import test from "node:test";
 import { applyJsonPatch } from "./json-patch.ts";
 import { applyStrategicMergePatch } from "./strategic-merge-patch.ts";
 import { invalidValue } from "./field-error.ts";
-import { jsonText } from "./json.ts";
-import type { Json } from "./json.ts";
+import { type Json, jsonText } from "./json.ts";
 import { StatusError } from "./status.ts";
 
 const big = 9_007_199_254_740_993n as unknown as Json;

@@ -1,6 +1,5 @@
 import { deepEqual } from "./deep-equal.ts";
-import { isJsonObject, ownField, setField } from "./json.ts";
-import type { Json } from "./json.ts";
+import { type Json, isJsonObject, ownField, setField } from "./json.ts";
 
 /**
  * Applies a JSON merge patch (RFC 7396): objects are merged, `null` removes a field, and other values replace it. The

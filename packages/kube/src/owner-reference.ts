@@ -1,5 +1,4 @@
-import { apiVersionOf } from "./group-version.ts";
-import type { ResourceType } from "./group-version.ts";
+import { type ResourceType, apiVersionOf } from "./group-version.ts";
 import type { KubeObject, OwnerReference } from "./metadata.ts";
 
 /** Returns a controller reference to `owner`. An object with this reference is garbage-collected with its owner. */

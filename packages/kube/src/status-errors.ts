@@ -1,7 +1,12 @@
 import { goQuote } from "./field-error.ts";
 import { isStatusError } from "./status-error-checks.ts";
-import { StatusError } from "./status.ts";
-import type { Status, StatusCause, StatusDetails, StatusReason } from "./status.ts";
+import {
+  type Status,
+  type StatusCause,
+  type StatusDetails,
+  type StatusReason,
+  StatusError,
+} from "./status.ts";
 
 /** Identifies a resource in error messages. `group` is empty for the core group. */
 export interface GroupResource {

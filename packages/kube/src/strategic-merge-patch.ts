@@ -1,6 +1,13 @@
 import { canonicalJson } from "./canonical-json.ts";
-import { isJsonArray, isJsonObject, jsonText, ownField, setField } from "./json.ts";
-import type { Json, JsonObject } from "./json.ts";
+import {
+  type Json,
+  type JsonObject,
+  isJsonArray,
+  isJsonObject,
+  jsonText,
+  ownField,
+  setField,
+} from "./json.ts";
 import { elementKey, orderElements } from "./element-order.ts";
 import { badRequest } from "./status-errors.ts";
 

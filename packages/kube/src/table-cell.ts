@@ -1,8 +1,6 @@
 import { humanDuration } from "./human-duration.ts";
-import { compileJsonPath } from "./json-path.ts";
-import type { JsonPath } from "./json-path.ts";
-import { jsonText } from "./json.ts";
-import type { Json } from "./json.ts";
+import { type JsonPath, compileJsonPath } from "./json-path.ts";
+import { type Json, jsonText } from "./json.ts";
 import { parseTime } from "./timestamp.ts";
 
 /** A table column. `jsonPath` selects its value from an object. */

@@ -1,6 +1,5 @@
 import type { Revision } from "../storage/storage.ts";
 
-/** The authenticated user and the field manager of a write. */
 export interface Writer {
   readonly user: string;
   readonly manager: string;

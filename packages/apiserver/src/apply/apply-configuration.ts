@@ -13,7 +13,6 @@ import { type ManagerEntry, parseManagedFields, sameManager } from "./managed-fi
 import { withEntries } from "./record-update.ts";
 import { checkDistinct, pathText, withObjectMeta } from "./typed-value.ts";
 
-/** The inputs of one server-side apply. */
 export interface ApplyRequest {
   /** The applied configuration: only the fields that the manager wants to own. */
   readonly configuration: ApiObject;

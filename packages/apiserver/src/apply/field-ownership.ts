@@ -1,6 +1,5 @@
 import { deepEqual, type Json, type JsonObject, isJsonObject, type StructuralSchema } from "@meridian/kube";
-import type { ApiObject } from "../resource/definition.ts";
-import { asJson } from "../resource/definition.ts";
+import { type ApiObject, asJson } from "../resource/definition.ts";
 import { FieldSet, FieldSetBuilder, type PathElement } from "./field-set.ts";
 import { isNamedField, partsOf, valueKind } from "./typed-value.ts";
 

@@ -125,7 +125,6 @@ export function parseFieldsV1(fields: unknown): FieldSet | undefined {
   return new FieldSet(members, children);
 }
 
-/** Serializes a set as `fieldsV1`. */
 export function composeFieldsV1(set: FieldSet): JsonObject {
   const fields: Record<string, JsonObject> = {};
   for (const element of [...new Set([...set.members, ...set.children.keys()])].sort()) {

@@ -50,7 +50,6 @@ export function recordUpdate(resource: ServedResource, object: ApiObject, record
   return withEntries(object, [...others, { ...own, fields, time: unchanged ? ownBefore.time : record.time }]);
 }
 
-/** Returns the object with its `managedFields` replaced. */
 export function withEntries(object: ApiObject, entries: readonly ManagerEntry[]): ApiObject {
   const { managedFields: _, ...metadata } = object.metadata;
   const managedFields = composeManagedFields(entries);

@@ -10,7 +10,6 @@ import { listAndWatch, type StoreStep } from "./list-and-watch.ts";
 import { ignoreNotFound } from "./ignore-not-found.ts";
 import { type GraphNode, nodeOf, ObjectGraph } from "./object-graph.ts";
 
-/** The delay before retrying an object after an error. */
 const retryMs = 1_000;
 
 /**

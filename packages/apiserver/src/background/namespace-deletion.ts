@@ -11,7 +11,6 @@ import { ignoreNotFound } from "./ignore-not-found.ts";
 const namespaceFinalizer = "kubernetes";
 /** The polling interval while a namespace's contents are waiting for their finalizers. */
 const retryMs = 250;
-/** The delay before retrying after an error. */
 const failureRetryMs = 1_000;
 
 /** Deletes the contents of terminating namespaces, then finalizes them. Runs until the server closes. */

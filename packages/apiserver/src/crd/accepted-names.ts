@@ -51,7 +51,6 @@ export function decideNames(crd: CustomResourceDefinition, taken: TakenNames): N
   };
 }
 
-/** Returns the names in a CRD's `status.acceptedNames`. */
 export function heldNames(crd: CustomResourceDefinition): {
   readonly resources: readonly string[];
   readonly kinds: readonly string[];

@@ -2,7 +2,6 @@ import { reviews } from "../auth/reviews.ts";
 import type { ServedResource, Verb } from "../resource/definition.ts";
 import type { ApiGroup, ResourceRegistry } from "../resource/registry.ts";
 
-/** A resource in discovery. */
 export interface ResourceEntry {
   readonly plural: string;
   readonly singular: string;

@@ -13,7 +13,6 @@ export interface ApiRequest {
   readonly resource: ServedResource;
   readonly user: UserInfo;
   readonly form: AcceptedForm;
-  /** The warnings to send with the response. */
   readonly warnings: Warnings;
   /** Authorizes another verb on the same object, such as `create` for an apply. @throws StatusError 403. */
   readonly requireVerb: (verb: string) => void;

@@ -28,7 +28,6 @@ export function verbOf(
   }
 }
 
-/** Returns the authorization attributes of a resource request. */
 export function attributesOf(
   path: Extract<ApiPath, { kind: "resource" }>,
   verb: string,

@@ -6,7 +6,6 @@ export interface MediaType {
   readonly parameters: ReadonlyMap<string, string>;
 }
 
-/** Parses a `Content-Type` value. */
 export function parseMediaType(text: string): MediaType {
   const [type = "", ...parameters] = text.split(";");
   return {

@@ -4,13 +4,11 @@ import { parseAccept } from "./media-type.ts";
 /** The requested representation of objects and lists (API concepts, "Alternate representations"). */
 export type Representation = "object" | "table" | "partial";
 
-/** The result of content negotiation. */
 export interface AcceptedForm {
   readonly syntax: "json" | "yaml";
   readonly representation: Representation;
   /** Version of `meta.k8s.io` for tables and partial objects. */
   readonly metaVersion: "v1" | "v1beta1";
-  /** The `Content-Type` of the response. */
   readonly contentType: string;
 }
 

@@ -11,7 +11,6 @@ import type {
 import { encodeStored, ObjectCodec } from "./object-codec.ts";
 import { resourceVersionOf } from "./resource-version.ts";
 
-/** Identifies an object within its resource. */
 export interface ObjectRef {
   readonly namespace?: string | undefined;
   readonly name: string;

@@ -9,7 +9,6 @@ import {
 } from "@meridian/kube";
 import type { ApiObject, ServedResource } from "../resource/definition.ts";
 
-/** The label and field selectors of a request. */
 export interface Selection {
   readonly labels: LabelSelector;
   readonly fields: FieldSelector;

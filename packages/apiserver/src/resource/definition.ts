@@ -3,7 +3,6 @@ import type { CompiledSchema, JsonObject, KubeObject, StatusCause } from "@merid
 /** An API object of any kind. Objects are shared between requests and must not be mutated. */
 export type ApiObject = KubeObject & { readonly [field: string]: unknown };
 
-/** Casts an object to plain JSON. */
 export function asJson(object: ApiObject): JsonObject {
   return object as unknown as JsonObject;
 }
@@ -34,7 +33,6 @@ export interface ResourceDefinition {
   readonly rules: ResourceRules;
 }
 
-/** One version of a kind. */
 export interface ResourceVersion {
   readonly name: string;
   readonly served: boolean;

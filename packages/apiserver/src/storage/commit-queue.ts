@@ -1,7 +1,6 @@
 import type { CommitGroup, Journal } from "./journal.ts";
 import type { RecordTree } from "./record-tree.ts";
-import { StorageError } from "./storage.ts";
-import type { Revision, StorageEvent } from "./storage.ts";
+import { type Revision, type StorageEvent, StorageError } from "./storage.ts";
 
 /** The maximum size of the values in one commit group. */
 const groupBytesMax = 8 * 1_024 * 1_024;

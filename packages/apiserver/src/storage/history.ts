@@ -1,5 +1,4 @@
-import { StorageError } from "./storage.ts";
-import type { Revision, StorageEvent } from "./storage.ts";
+import { type Revision, type StorageEvent, StorageError } from "./storage.ts";
 
 /**
  * The events after the compacted revision, oldest first, with exactly one per revision.

@@ -5,18 +5,17 @@ import type { CommitGroup, Journal, RecoveredState } from "./journal.ts";
 import { checkKey, compareKeys } from "./key-order.ts";
 import { PastStates } from "./past-states.ts";
 import type { RecordTree } from "./record-tree.ts";
-import { chooseCompaction } from "./retention.ts";
-import type { RetentionPolicy } from "./retention.ts";
-import { StorageError } from "./storage.ts";
-import type {
-  ListOptions,
-  ListResult,
-  Revision,
-  Storage,
-  StorageEvent,
-  StoredRecord,
-  WatchBatch,
-  WriteResult,
+import { type RetentionPolicy, chooseCompaction } from "./retention.ts";
+import {
+  type ListOptions,
+  type ListResult,
+  type Revision,
+  type Storage,
+  type StorageEvent,
+  type StoredRecord,
+  type WatchBatch,
+  type WriteResult,
+  StorageError,
 } from "./storage.ts";
 import { WatchHub } from "./watch-hub.ts";
 

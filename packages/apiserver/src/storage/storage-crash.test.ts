@@ -1,11 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import type { Disk, DiskLog, Random } from "@meridian/runtime";
-import { Simulation } from "@meridian/runtime/sim";
-import type { SimNode } from "@meridian/runtime/sim";
+import { type SimNode, Simulation } from "@meridian/runtime/sim";
 import { openMemoryStorage } from "./memory/open-memory-storage.ts";
-import { StorageError } from "./storage.ts";
-import type { Revision, Storage, StorageEvent } from "./storage.ts";
+import { type Revision, type Storage, type StorageEvent, StorageError } from "./storage.ts";
 
 /**
  * Tests the write-ahead log under random writes, compactions and crashes. The model is a map from revision to every

@@ -1,8 +1,7 @@
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { silentLogger } from "@meridian/runtime";
-import type { Runtime } from "@meridian/runtime";
+import { type Runtime, silentLogger } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
 import { Simulation } from "@meridian/runtime/sim";
 import { openLmdbStorage } from "./lmdb/open-lmdb-storage.ts";

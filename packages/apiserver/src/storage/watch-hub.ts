@@ -1,7 +1,6 @@
 import type { History } from "./history.ts";
 import type { Revision, StorageEvent, WatchBatch } from "./storage.ts";
-import { watchCompactedError, keyOf, Watcher } from "./watcher.ts";
-import type { WatchSource } from "./watcher.ts";
+import { type WatchSource, watchCompactedError, keyOf, Watcher } from "./watcher.ts";
 
 /** The watchers of one prefix, which all receive the same events. */
 interface PrefixGroup {

@@ -1,6 +1,5 @@
 import type { History } from "./history.ts";
-import { StorageError } from "./storage.ts";
-import type { Revision, StorageEvent, WatchBatch } from "./storage.ts";
+import { type Revision, type StorageEvent, type WatchBatch, StorageError } from "./storage.ts";
 
 /** A watcher that falls further behind is closed. Its client then watches again from its last revision. */
 export const bufferedEventsMax = 4_096;

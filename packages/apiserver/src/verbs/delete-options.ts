@@ -26,7 +26,6 @@ export interface DeleteOptions {
   };
 }
 
-/** The default delete options. */
 export const defaultDeleteOptions: DeleteOptions = { dryRun: false, preconditions: {} };
 
 /**

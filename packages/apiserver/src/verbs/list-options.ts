@@ -23,7 +23,6 @@ export interface ListQuery {
   readonly continueToken?: string | undefined;
 }
 
-/** Where a watch starts. */
 export type WatchStart =
   /** Sends the current objects as ADDED events first. If `marked` and bookmarks are enabled, a bookmark ends them. */
   | { readonly kind: "state"; readonly notOlderThan: Revision | undefined; readonly marked: boolean }

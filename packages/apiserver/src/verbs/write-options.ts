@@ -1,5 +1,11 @@
-import { invalid, forbiddenField, invalidValue, notSupported, required } from "@meridian/kube";
-import type { StatusCause } from "@meridian/kube";
+import {
+  type StatusCause,
+  invalid,
+  forbiddenField,
+  invalidValue,
+  notSupported,
+  required,
+} from "@meridian/kube";
 import type { ApiRequest } from "../http/api-request.ts";
 import { isTrue } from "../http/query-flag.ts";
 

@@ -1,7 +1,5 @@
-import { isJsonArray, isJsonObject, ownField, setField } from "../json.ts";
-import type { Json, JsonObject } from "../json.ts";
-import { fieldNode } from "./schema-node.ts";
-import type { SchemaNode } from "./schema-node.ts";
+import { type Json, type JsonObject, isJsonArray, isJsonObject, ownField, setField } from "../json.ts";
+import { type SchemaNode, fieldNode } from "./schema-node.ts";
 
 /**
  * Applies schema defaults recursively, including inside default values. A missing field is defaulted only if its parent

@@ -1,14 +1,12 @@
 import { internalFieldError, invalidValue } from "../field-error.ts";
-import { isJsonObject, ownField } from "../json.ts";
-import type { Json } from "../json.ts";
+import { type Json, isJsonObject, ownField } from "../json.ts";
 import type { StatusCause } from "../status.ts";
 import { applyDefaults } from "./apply-defaults.ts";
 import { CostMeter } from "./cel/cost-meter.ts";
 import { compileRules } from "./cel/rule-node.ts";
 import { validateRules } from "./cel/validate-rules.ts";
 import { prune } from "./prune.ts";
-import { compileNode } from "./schema-node.ts";
-import type { SchemaNode } from "./schema-node.ts";
+import { type SchemaNode, compileNode } from "./schema-node.ts";
 import type { StructuralSchema } from "./structural-schema.ts";
 import { validateEmbedded } from "./validate-embedded.ts";
 import { validateLists } from "./validate-lists.ts";

@@ -1,6 +1,5 @@
 import { canonicalJson } from "../canonical-json.ts";
-import { isJsonArray, isJsonObject, ownField, setField } from "../json.ts";
-import type { Json } from "../json.ts";
+import { type Json, isJsonArray, isJsonObject, ownField, setField } from "../json.ts";
 import type { StructuralSchema } from "./structural-schema.ts";
 
 /**

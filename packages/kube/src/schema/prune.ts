@@ -1,9 +1,7 @@
 import { childPath, itemPath } from "../field-error.ts";
-import { isJsonArray, isJsonObject, setField } from "../json.ts";
-import type { Json, JsonObject } from "../json.ts";
+import { type Json, type JsonObject, isJsonArray, isJsonObject, setField } from "../json.ts";
 import { objectMetaSchema } from "./object-meta-schema.ts";
-import { compileNode, fieldNode } from "./schema-node.ts";
-import type { SchemaNode } from "./schema-node.ts";
+import { type SchemaNode, compileNode, fieldNode } from "./schema-node.ts";
 
 /** Called with the path of each unknown field. */
 export type UnknownFieldReport = (path: string) => void;

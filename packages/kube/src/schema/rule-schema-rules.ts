@@ -1,14 +1,11 @@
 import { invalidValue, notSupported, required } from "../field-error.ts";
 import type { StatusCause } from "../status.ts";
 import { CostMeter } from "./cel/cost-meter.ts";
-import { compileRules } from "./cel/rule-node.ts";
-import type { RuleNode } from "./cel/rule-node.ts";
+import { type RuleNode, compileRules } from "./cel/rule-node.ts";
 import { parseFieldPath } from "./cel/rule-path.ts";
-import { fieldNode } from "./schema-node.ts";
-import type { SchemaNode } from "./schema-node.ts";
+import { type SchemaNode, fieldNode } from "./schema-node.ts";
 import type { ValidationRule } from "./structural-schema.ts";
 
-/** The maximum number of CEL rules in a schema. */
 const rulesMax: number = 1_000;
 
 /**

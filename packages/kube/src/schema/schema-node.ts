@@ -1,5 +1,4 @@
-import { compilePattern } from "./pattern.ts";
-import type { Pattern } from "./pattern.ts";
+import { type Pattern, compilePattern } from "./pattern.ts";
 import type { StructuralSchema } from "./structural-schema.ts";
 
 /**

@@ -1,6 +1,5 @@
 import { invalidType, invalidValue } from "../field-error.ts";
-import { isJsonArray, isJsonObject, jsonTypeOf } from "../json.ts";
-import type { Json } from "../json.ts";
+import { type Json, isJsonArray, isJsonObject, jsonTypeOf } from "../json.ts";
 import type { StatusCause } from "../status.ts";
 import { schemaDepthMax } from "./schema-node.ts";
 

@@ -1,12 +1,10 @@
 import { childPath, invalidType, required } from "../field-error.ts";
-import { isJsonArray, isJsonObject, ownField } from "../json.ts";
-import type { Json, JsonObject } from "../json.ts";
+import { type Json, type JsonObject, isJsonArray, isJsonObject, ownField } from "../json.ts";
 import type { ObjectMeta } from "../metadata.ts";
 import { validateObjectMeta } from "../object-meta-validation.ts";
 import type { StatusCause } from "../status.ts";
 import { objectMetaSchema } from "./object-meta-schema.ts";
-import { compileNode, fieldNode } from "./schema-node.ts";
-import type { SchemaNode } from "./schema-node.ts";
+import { type SchemaNode, compileNode, fieldNode } from "./schema-node.ts";
 import { validateValue } from "./validate-value.ts";
 
 const objectMetaNode: SchemaNode = compileNode(objectMetaSchema);

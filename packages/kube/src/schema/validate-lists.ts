@@ -1,12 +1,10 @@
 import { duplicate } from "../field-error.ts";
-import { isJsonArray, isJsonObject, ownField } from "../json.ts";
-import type { Json } from "../json.ts";
+import { type Json, isJsonArray, isJsonObject, ownField } from "../json.ts";
 import type { StatusCause } from "../status.ts";
 import { deepEqual } from "../deep-equal.ts";
 import { canonicalJson } from "../canonical-json.ts";
 import { correlatedItems, listMapKey } from "./correlated-item.ts";
-import { fieldNode } from "./schema-node.ts";
-import type { SchemaNode } from "./schema-node.ts";
+import { type SchemaNode, fieldNode } from "./schema-node.ts";
 import type { ValueContext } from "./validate-value.ts";
 
 /**

@@ -1,13 +1,19 @@
 import { canonicalJson } from "../canonical-json.ts";
 import { deepEqual } from "../deep-equal.ts";
 import { invalidType, invalidValue, notSupported, required, tooLong, tooMany } from "../field-error.ts";
-import { isJsonArray, isJsonObject, jsonText, jsonTypeOf, ownField } from "../json.ts";
-import type { Json, JsonObject } from "../json.ts";
+import {
+  type Json,
+  type JsonObject,
+  isJsonArray,
+  isJsonObject,
+  jsonText,
+  jsonTypeOf,
+  ownField,
+} from "../json.ts";
 import type { StatusCause } from "../status.ts";
 import { correlatedItems } from "./correlated-item.ts";
 import { validateJunctors } from "./junctors.ts";
-import { fieldNode } from "./schema-node.ts";
-import type { SchemaNode } from "./schema-node.ts";
+import { type SchemaNode, fieldNode } from "./schema-node.ts";
 import { validateNumber } from "./validate-number.ts";
 import { matchesFormat, isBase64 } from "./value-formats.ts";
 

@@ -1,11 +1,9 @@
 import type { Database, RootDatabase } from "lmdb";
 import type { CommitGroup, Journal } from "../journal.ts";
 import { readRevision, revisionBytes, writeRevision } from "../revision-bytes.ts";
-import { StorageError } from "../storage.ts";
-import type { Revision, StorageEvent } from "../storage.ts";
+import { type Revision, type StorageEvent, StorageError } from "../storage.ts";
 import { encodeRecord, encodeUndo, revisionKey } from "./encoding.ts";
 
-/** The databases of one environment. */
 export interface LmdbTables {
   readonly root: RootDatabase<Buffer, Buffer>;
   /** Key → record. */

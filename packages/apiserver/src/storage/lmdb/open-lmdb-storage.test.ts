@@ -7,8 +7,7 @@ import { silentLogger } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
 import { open } from "lmdb";
 import type { Revision, Storage, WriteResult } from "../storage.ts";
-import { openLmdbStorage } from "./open-lmdb-storage.ts";
-import type { LmdbStorageOptions } from "./open-lmdb-storage.ts";
+import { type LmdbStorageOptions, openLmdbStorage } from "./open-lmdb-storage.ts";
 
 describe("lmdb storage", () => {
   inFolder("at its size limit it rejects growth, and recovers once deletes are compacted", async (path) => {

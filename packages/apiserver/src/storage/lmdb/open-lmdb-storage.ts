@@ -1,19 +1,20 @@
 import type { Runtime } from "@meridian/runtime";
-import { open } from "lmdb";
-import type { Database, RootDatabase } from "lmdb";
+import { type Database, type RootDatabase, open } from "lmdb";
 import { compareKeys } from "../key-order.ts";
 import type { RecoveredState } from "../journal.ts";
 import { RecordTree } from "../record-tree.ts";
-import { defaultRetention } from "../retention.ts";
-import type { RetentionPolicy } from "../retention.ts";
+import { type RetentionPolicy, defaultRetention } from "../retention.ts";
 import { RevisionStore } from "../revision-store.ts";
-import { StorageError } from "../storage.ts";
-import type { Revision, Storage, StorageEvent, StoredRecord } from "../storage.ts";
+import {
+  type Revision,
+  type Storage,
+  type StorageEvent,
+  type StoredRecord,
+  StorageError,
+} from "../storage.ts";
 import { looksLikeLmdb } from "./data-file.ts";
-import { isOwnerRunning, thisProcess } from "./lock-owner.ts";
-import type { LockOwner } from "./lock-owner.ts";
-import { LmdbJournal, readPosition, writePosition } from "./lmdb-journal.ts";
-import type { LmdbTables, Position } from "./lmdb-journal.ts";
+import { type LockOwner, isOwnerRunning, thisProcess } from "./lock-owner.ts";
+import { type LmdbTables, type Position, LmdbJournal, readPosition, writePosition } from "./lmdb-journal.ts";
 import { decodeRecord, decodeUndo } from "./encoding.ts";
 
 /** Options for `openLmdbStorage`. */

@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { Simulation } from "@meridian/runtime/sim";
-import type { SimNode } from "@meridian/runtime/sim";
+import { type SimNode, Simulation } from "@meridian/runtime/sim";
 import { openMemoryStorage } from "./open-memory-storage.ts";
 
 /** Ways to corrupt the files of a store with three writes, and the expected result of reopening it. */

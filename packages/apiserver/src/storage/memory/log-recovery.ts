@@ -1,11 +1,8 @@
 import type { Disk, DiskLog, Logger } from "@meridian/runtime";
-import { StorageError } from "../storage.ts";
-import type { Revision } from "../storage.ts";
+import { type Revision, StorageError } from "../storage.ts";
 import { findFrame, frameHeaderBytes, readFrame } from "./frame.ts";
-import { decodeEntry, encodeHeader } from "./log-entry.ts";
-import type { LogEntry } from "./log-entry.ts";
-import { decodeManifest, encodeManifest, logFile, manifestFile } from "./manifest.ts";
-import type { Manifest } from "./manifest.ts";
+import { type LogEntry, decodeEntry, encodeHeader } from "./log-entry.ts";
+import { type Manifest, decodeManifest, encodeManifest, logFile, manifestFile } from "./manifest.ts";
 import { Replay } from "./replay.ts";
 
 /** A log that is open for appending. */

@@ -1,8 +1,7 @@
 import type { Runtime } from "@meridian/runtime";
 import { noopJournal } from "../journal.ts";
 import { RecordTree } from "../record-tree.ts";
-import { defaultRetention } from "../retention.ts";
-import type { RetentionPolicy } from "../retention.ts";
+import { type RetentionPolicy, defaultRetention } from "../retention.ts";
 import { RevisionStore } from "../revision-store.ts";
 import type { Revision, Storage } from "../storage.ts";
 import { WriteAheadJournal } from "./write-ahead-journal.ts";

@@ -2,10 +2,8 @@ import type { Logger } from "@meridian/runtime";
 import type { CommitGroup, CommittedState, Journal, RecoveredState } from "../journal.ts";
 import { StorageError } from "../storage.ts";
 import { encodeGroup } from "./log-entry.ts";
-import { createLog, recoverLog } from "./log-recovery.ts";
-import type { OpenLog, RecoveryContext } from "./log-recovery.ts";
-import { encodeManifest, logFile, manifestFile, snapshotFile } from "./manifest.ts";
-import type { Manifest } from "./manifest.ts";
+import { type OpenLog, type RecoveryContext, createLog, recoverLog } from "./log-recovery.ts";
+import { type Manifest, encodeManifest, logFile, manifestFile, snapshotFile } from "./manifest.ts";
 import { writeSnapshot } from "./snapshot.ts";
 
 export interface WriteAheadJournalOptions {

@@ -1,6 +1,5 @@
 import type { Environment } from "@marcbachmann/cel-js";
-import { cidrContains, parseCidr, parseIpAddress } from "../../ip-address.ts";
-import type { Cidr } from "../../ip-address.ts";
+import { type Cidr, cidrContains, parseCidr, parseIpAddress } from "../../ip-address.ts";
 
 const sync = { async: false } as const;
 

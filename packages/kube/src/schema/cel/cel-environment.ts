@@ -1,8 +1,7 @@
 import { Environment } from "@marcbachmann/cel-js";
 import type { SchemaNode } from "../schema-node.ts";
 import { registerAddresses } from "./address-functions.ts";
-import { declareCelType } from "./cel-type.ts";
-import type { CelType } from "./cel-type.ts";
+import { type CelType, declareCelType } from "./cel-type.ts";
 import type { CostMeter } from "./cost-meter.ts";
 import { equalCelValues } from "./equal-cel-values.ts";
 import { registerLists } from "./list-functions.ts";

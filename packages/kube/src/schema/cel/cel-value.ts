@@ -1,11 +1,9 @@
 import { Duration } from "@marcbachmann/cel-js/evaluator";
-import { isJsonArray, isJsonObject } from "../../json.ts";
-import type { Json, JsonObject } from "../../json.ts";
+import { type Json, type JsonObject, isJsonArray, isJsonObject } from "../../json.ts";
 import { parseTime } from "../../timestamp.ts";
 import { parseGoDuration } from "../go-duration.ts";
 import type { CelType } from "./cel-type.ts";
-import { textCost } from "./cost-meter.ts";
-import type { CostMeter } from "./cost-meter.ts";
+import { type CostMeter, textCost } from "./cost-meter.ts";
 
 /**
  * Converts a JSON value to a CEL value. Whole numbers become `int`, objects with declared properties become messages,

@@ -15,7 +15,6 @@ export interface CompiledRule {
 
 export type Expression = (variables: { readonly self: unknown; readonly oldSelf?: unknown }) => unknown;
 
-/** A compilation error in one field of a rule. */
 export interface RuleProblem {
   readonly field: "rule" | "messageExpression";
   readonly message: string;

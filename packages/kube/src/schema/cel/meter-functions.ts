@@ -1,6 +1,5 @@
 import type { Environment } from "@marcbachmann/cel-js";
-import { compilePattern } from "../pattern.ts";
-import type { Pattern } from "../pattern.ts";
+import { type Pattern, compilePattern } from "../pattern.ts";
 import { celDuration } from "./cel-value.ts";
 import type { CostMeter } from "./cost-meter.ts";
 

@@ -2,8 +2,7 @@ import type { SchemaNode } from "../schema-node.ts";
 import type { ValidationRule } from "../structural-schema.ts";
 import { ruleEnvironment } from "./cel-environment.ts";
 import type { CelType } from "./cel-type.ts";
-import { compileRule } from "./compile-rule.ts";
-import type { CompiledRule, RuleProblem } from "./compile-rule.ts";
+import { type CompiledRule, type RuleProblem, compileRule } from "./compile-rule.ts";
 import type { CostMeter } from "./cost-meter.ts";
 
 /** The compiled rules of a schema node and its descendants. Subtrees without rules are omitted. */

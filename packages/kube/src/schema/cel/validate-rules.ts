@@ -1,17 +1,14 @@
 import { Optional } from "@marcbachmann/cel-js";
 import { deepEqual } from "../../deep-equal.ts";
 import { childPath, invalidValue, itemPath, omitted } from "../../field-error.ts";
-import { isJsonArray, isJsonObject, jsonText, ownField } from "../../json.ts";
-import type { Json } from "../../json.ts";
+import { type Json, isJsonArray, isJsonObject, jsonText, ownField } from "../../json.ts";
 import type { StatusCause } from "../../status.ts";
 import { correlatedItems } from "../correlated-item.ts";
 import type { ValueContext } from "../validate-value.ts";
 import { celValue } from "./cel-value.ts";
 import type { CelType } from "./cel-type.ts";
-import { errorMessage } from "./compile-rule.ts";
-import type { CompiledRule } from "./compile-rule.ts";
-import { CostError } from "./cost-meter.ts";
-import type { CostMeter } from "./cost-meter.ts";
+import { type CompiledRule, errorMessage } from "./compile-rule.ts";
+import { type CostMeter, CostError } from "./cost-meter.ts";
 import { rulePath } from "./rule-path.ts";
 import type { RuleNode } from "./rule-node.ts";
 
