@@ -6,7 +6,7 @@ export { parseOperatorConfig } from "./config/operator-config.ts";
 export type { OperatorConfig, ParsedOperatorConfig } from "./config/operator-config.ts";
 export { registerGslbMetrics } from "./observability/gslb-metrics.ts";
 export type { ProgramVersion } from "./observability/gslb-metrics.ts";
-export type { BalancerReadings } from "./observability/balancer-readings.ts";
+export type { BalancerReadings } from "./observability/metric-sources.ts";
 export { settingDefinitions, settingKey } from "./config/setting-definitions.ts";
 export type { SettingDefinition } from "./config/setting-definitions.ts";
 export type { ConfigProblem, ServerAddress, SettingOrigins } from "./config/environment-reader.ts";

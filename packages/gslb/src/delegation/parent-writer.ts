@@ -2,7 +2,7 @@ import type { Clock } from "@meridian/runtime";
 import type { OperatorConfig } from "../config/operator-config.ts";
 import type { DelegationOutcome } from "../decide/conditions/zone-conditions.ts";
 import type { ZonePair } from "../decide/zone-names.ts";
-import { delegatedPairs, samePair } from "./delegated-pairs.ts";
+import { delegatedPairs, samePair } from "./delegated-zones-annotation.ts";
 import type { DelegatedZone, DelegationProvider } from "./providers/delegation-provider.ts";
 import { dnsServerEntries } from "./discovery/dns-server-entries.ts";
 import type { FleetLookup } from "./discovery/fleet-lookup.ts";

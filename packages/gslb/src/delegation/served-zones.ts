@@ -2,7 +2,7 @@ import { EventEmitter } from "node:events";
 import type { OperatorConfig } from "../config/operator-config.ts";
 import { canonicalName } from "../decide/dns-name.ts";
 import { geoTagsOfNameServers, nameServerName, type ZonePair } from "../decide/zone-names.ts";
-import { samePair } from "./delegated-pairs.ts";
+import { samePair } from "./delegated-zones-annotation.ts";
 import type { ZoneMembers } from "./discovery/zone-members.ts";
 import type { Peers } from "../peers/peers.ts";
 import type { DnsServerEntry, ZoneDelegationSpec } from "../resources/zone-delegation.ts";

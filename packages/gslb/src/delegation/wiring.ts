@@ -15,7 +15,7 @@ import { ownAddressKey, ownDnsAddresses, type OwnAddresses } from "./discovery/o
 import { UnknownPeers } from "./discovery/unknown-peers.ts";
 import { chooseProvider } from "./providers/choose-provider.ts";
 import { delegationLabels } from "./providers/external-dns/delegation-endpoint.ts";
-import { LeftDelegations } from "./providers/external-dns/left-delegations.ts";
+import { LeftDelegations } from "./providers/external-dns/former-delegations.ts";
 import { UpdateKeys } from "./providers/rfc2136/update-keys.ts";
 import { ZoneDelegationController } from "./zone-delegation-controller.ts";
 

@@ -14,7 +14,7 @@ import {
   type DelegationOutcome,
 } from "../decide/conditions/zone-conditions.ts";
 import { zonePairProblem, type ZonePair } from "../decide/zone-names.ts";
-import { delegatedPairs, samePair } from "./delegated-pairs.ts";
+import { delegatedPairs, samePair } from "./delegated-zones-annotation.ts";
 import type { DelegationProvider } from "./providers/delegation-provider.ts";
 import {
   zoneDelegationFinalizer,

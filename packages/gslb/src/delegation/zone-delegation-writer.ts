@@ -4,7 +4,7 @@ import type { Clock } from "@meridian/runtime";
 import { withConditions, type ConditionOutcome } from "../decide/conditions/condition-types.ts";
 import type { ZonePair } from "../decide/zone-names.ts";
 import { isStaleWrite } from "../status/api-errors.ts";
-import { delegatedAnnotation, delegatedText } from "./delegated-pairs.ts";
+import { delegatedAnnotation, delegatedText } from "./delegated-zones-annotation.ts";
 import { sameEntries } from "./discovery/dns-server-entries.ts";
 import { zoneDelegationType } from "../resources/resource-types.ts";
 import {

@@ -1,6 +1,6 @@
 import type { Clock } from "@meridian/runtime";
 import type { ZonePair } from "../decide/zone-names.ts";
-import { pairKey } from "./delegated-pairs.ts";
+import { pairKey } from "./delegated-zones-annotation.ts";
 import type { DelegatedZone, DelegationProvider } from "./providers/delegation-provider.ts";
 import type { FleetLookup } from "./discovery/fleet-lookup.ts";
 import type { ParentDelegation } from "./discovery/parent-delegation.ts";

@@ -4,7 +4,7 @@ import type { ReferenceOutcome } from "../decide/gslb-snapshot.ts";
 import { writeEmbeddedIngress, type IngressCache } from "./embedded-ingress-writer.ts";
 import type { Gslb } from "../resources/gslb.ts";
 import { rejectedRetryMs } from "../status/api-errors.ts";
-import { writingController, type WritingObservers } from "../status/writing-controller.ts";
+import { writingController, type WritingObservers } from "../status/write-controller.ts";
 
 export interface EmbeddedIngressOptions extends WritingObservers {
   readonly client: Pick<KubeClient, "get" | "create" | "update">;

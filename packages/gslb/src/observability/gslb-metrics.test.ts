@@ -7,7 +7,7 @@ import type { HostPlan } from "../decide/host-plan.ts";
 import type { HostHealth } from "../decide/health.ts";
 import type { Strategy } from "../decide/strategy.ts";
 import type { WapiCall } from "../delegation/providers/infoblox/wapi-client.ts";
-import type { BalancerReadings } from "./balancer-readings.ts";
+import type { BalancerReadings } from "./metric-sources.ts";
 import type { ConvergenceCause } from "./convergence-timer.ts";
 import { registerGslbMetrics } from "./gslb-metrics.ts";
 

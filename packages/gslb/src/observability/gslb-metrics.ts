@@ -1,5 +1,5 @@
 import { Counter, Gauge, Histogram, type Registry } from "prom-client";
-import type { BalancerReadings } from "./balancer-readings.ts";
+import type { BalancerReadings } from "./metric-sources.ts";
 import { registerFleetMetrics } from "./fleet-metrics.ts";
 import { registerPerGslbMetrics } from "./per-gslb-metrics.ts";
 

@@ -8,7 +8,7 @@ import { GslbCounters, type GslbObserver } from "./gslb-observer.ts";
 import type { GslbPlan } from "../decide/plan-gslb.ts";
 import { readyEndpoints } from "../decide/health.ts";
 import type { WapiCall } from "../delegation/providers/infoblox/wapi-client.ts";
-import type { BalancerReadings, PeerReading } from "./balancer-readings.ts";
+import type { BalancerReadings, PeerReading } from "./metric-sources.ts";
 import { ConvergenceTimer } from "./convergence-timer.ts";
 import { DelegationCounters } from "./delegation-counters.ts";
 import type { Peers } from "../peers/peers.ts";

@@ -3,7 +3,7 @@ import { gslbMetricValues, hostHealths } from "../decide/gslb-metric-values.ts";
 import type { ChangeCause } from "../decide/cluster-change.ts";
 import { targetStatesOf } from "../decide/target-states.ts";
 import type { LatestPlan } from "../reconcile/gslb-controller.ts";
-import type { BalancerReadings } from "./balancer-readings.ts";
+import type { BalancerReadings } from "./metric-sources.ts";
 
 type Labels = readonly (readonly [name: string, value: string])[];
 

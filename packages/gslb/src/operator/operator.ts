@@ -4,7 +4,7 @@ import type { Runtime } from "@meridian/runtime";
 import type { Explanation } from "../decide/explanation.ts";
 import { explain, type ExplainFacts } from "../observability/explain.ts";
 import { coveringWildcard } from "../observability/covering-wildcard.ts";
-import type { BalancerReadings } from "../observability/balancer-readings.ts";
+import type { BalancerReadings } from "../observability/metric-sources.ts";
 import { waitAtMost } from "../tasks/wait-at-most.ts";
 import { TaskScope } from "../tasks/task-scope.ts";
 import type { OperatorOptions } from "./options.ts";

@@ -4,7 +4,7 @@ import type { AddressFamily } from "../decide/address-family.ts";
 import type { PeerAnswer } from "../decide/peer-view.ts";
 import { initialPeerSessionState, orderedServers, peerSessionStep } from "./peer-session-state.ts";
 import type { PeerSessionEffect, PeerSessionInput, PeerSessionStep } from "./peer-session-state.ts";
-import type { ViewCheck } from "./view-transfer.ts";
+import type { ViewCheck } from "./view-transfer-client.ts";
 
 const first = { address: "10.0.0.1", port: 53 };
 const second = { address: "10.0.0.2", port: 53 };

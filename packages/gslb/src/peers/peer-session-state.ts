@@ -1,7 +1,7 @@
 import type { Endpoint } from "@meridian/runtime";
 import type { HostAnswer } from "./host-poller.ts";
 import { reachabilityStep, unknownReachability, type Reachability } from "./reachability.ts";
-import type { ViewCheck } from "./view-transfer.ts";
+import type { ViewCheck } from "./view-transfer-client.ts";
 
 /**
  * How a session fetches the peer's view.

@@ -19,7 +19,7 @@ import type { PeerViews } from "./peer-views.ts";
 import { isReachable, isUnreachable, lastResponseMs, type Reachability } from "./reachability.ts";
 import { firstPollDelayMs, pollDelayMs, type PeerTimeouts } from "./timeouts.ts";
 import type { TransferredView } from "./transferred-view.ts";
-import { ViewTransfer, type SerialQuery, type ViewCheck } from "./view-transfer.ts";
+import { ViewTransfer, type SerialQuery, type ViewCheck } from "./view-transfer-client.ts";
 
 /** What all sessions share. */
 export interface SharedSessionOptions extends PeerTimeouts {

@@ -19,7 +19,7 @@ import {
   EmbeddedIngressController,
   type EmbeddedIngressOptions,
 } from "../ingresses/embedded-ingress-controller.ts";
-import { desiredEndpoint } from "../status/endpoint-object.ts";
+import { desiredEndpoint } from "../status/desired-dns-endpoint.ts";
 import type { GslbObserver } from "../observability/gslb-observer.ts";
 import { GslbWriter, type GslbWriterOptions } from "../status/gslb-writer.ts";
 import { HostClaims } from "./host-claims.ts";

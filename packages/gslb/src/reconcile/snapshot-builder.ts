@@ -15,7 +15,7 @@ import { exposedAddresses } from "../references/addresses/exposed-addresses.ts";
 import { hostAddresses } from "../references/addresses/host-addresses.ts";
 import type { ResolvedReference } from "../references/resolve-reference.ts";
 import type { Gslb } from "../resources/gslb.ts";
-import { endpointProblem } from "../status/endpoint-object.ts";
+import { endpointProblem } from "../status/desired-dns-endpoint.ts";
 import type { HostClaims } from "./host-claims.ts";
 
 export interface SnapshotSources {

@@ -10,7 +10,7 @@ import { isGslbReference } from "../resources/owner.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 import type { ZonePublisher } from "../publish/zone-publisher.ts";
 import { serviceKeyOf, type ClusterCache } from "../cache/cluster-cache.ts";
-import { isUpToDate } from "../status/endpoint-object.ts";
+import { isUpToDate } from "../status/desired-dns-endpoint.ts";
 import type { GslbController } from "./gslb-controller.ts";
 import type { ObjectPair } from "../cache/optional-informers.ts";
 import { sameRelevantFields } from "./relevant-fields.ts";

@@ -11,7 +11,7 @@ import type { Gslb, GslbStatus } from "../resources/gslb.ts";
 import { typeOfGslb } from "../resources/legacy-gslb.ts";
 import { dnsEndpointType } from "../resources/resource-types.ts";
 import { isStaleWrite } from "./api-errors.ts";
-import { desiredEndpoint, withRecords } from "./endpoint-object.ts";
+import { desiredEndpoint, withRecords } from "./desired-dns-endpoint.ts";
 import { conditionEvents } from "./gslb-events.ts";
 import { WrittenStatuses } from "./written-statuses.ts";
 

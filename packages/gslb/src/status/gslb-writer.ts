@@ -5,11 +5,11 @@ import type { GslbPlan } from "../decide/plan-gslb.ts";
 import type { Gslb } from "../resources/gslb.ts";
 import type { EndpointCache } from "../publish/indexed-endpoint.ts";
 import { CacheLag } from "../cache/cache-lag.ts";
-import { hasEndpoint } from "./endpoint-object.ts";
+import { hasEndpoint } from "./desired-dns-endpoint.ts";
 import { clusterChangeEvents } from "./gslb-events.ts";
 import { GslbClient, type GslbClientOptions } from "./gslb-client.ts";
 import { isWriteRejected } from "./api-errors.ts";
-import { writingController, type WritingObservers } from "./writing-controller.ts";
+import { writingController, type WritingObservers } from "./write-controller.ts";
 
 export interface GslbWriterOptions extends GslbClientOptions, WritingObservers {
   readonly cache: EndpointCache;

@@ -7,7 +7,7 @@ import { FakeObjects } from "../../../testdata/fake-objects.ts";
 import { leftDelegationAnnotation } from "./delegation-endpoint.ts";
 import type { DelegatedZone } from "../delegation-provider.ts";
 import { ExternalDnsProvider } from "./external-dns-provider.ts";
-import { LeftDelegations } from "./left-delegations.ts";
+import { LeftDelegations } from "./former-delegations.ts";
 
 const signal = new AbortController().signal;
 

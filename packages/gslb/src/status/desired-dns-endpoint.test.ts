@@ -3,7 +3,7 @@ import { test } from "node:test";
 import type { DnsEndpoint } from "../resources/dns-endpoint.ts";
 import type { Gslb } from "../resources/gslb.ts";
 import { readIndexedEndpoint, type EndpointCache } from "../publish/indexed-endpoint.ts";
-import { desiredEndpoint, endpointProblem, isUpToDate, withRecords } from "./endpoint-object.ts";
+import { desiredEndpoint, endpointProblem, isUpToDate, withRecords } from "./desired-dns-endpoint.ts";
 
 const gslb: Gslb = {
   apiVersion: "k8gb.io/v1beta1",

@@ -11,7 +11,7 @@ import {
   periodMs,
   zoneName,
 } from "../testdata/peer-harness.ts";
-import { ViewTransfer, type ViewTransferOptions } from "./view-transfer.ts";
+import { ViewTransfer, type ViewTransferOptions } from "./view-transfer-client.ts";
 
 test("a slow transfer times out after one polling interval, and the peer is polled per host", async () => {
   const simulation = new Simulation({ seed: 1 });
