@@ -1,6 +1,7 @@
 import { parseChoice, type Endpoint } from "@meridian/runtime";
 import { isIpv4, isIpv6 } from "@meridian/kube";
 import { familyOf } from "../decide/address-family.ts";
+import { defaultPeerTimeouts } from "../peers/timeouts.ts";
 import { ttlSecondsMax } from "../decide/gslb-policy.ts";
 import { defaultNameServerPrefix } from "../decide/zone-names.ts";
 import type { AnswerModes } from "../decide/answer-modes.ts";
@@ -18,6 +19,7 @@ import { parseInfobloxConfig, type InfobloxConfig } from "./infoblox-config.ts";
 import { parseRfc2136Config, type Rfc2136Config } from "./rfc2136-config.ts";
 import { parseTracingConfig, type TracingConfig } from "./tracing-config.ts";
 
+const { deadlineMs, periodMs } = defaultPeerTimeouts;
 /** Also used if the setting is 0. Retries cannot be disabled, because nothing else may trigger another attempt. */
 const zoneRetrySecondsDefault = 30;
 
@@ -148,7 +150,7 @@ export function parseOperatorConfig(
     ),
     nameServerPrefix: prefix,
     nameServerTtlSeconds: reader.integer("NS_RECORD_TTL", { fallback: 30, min: 1, max: ttlSecondsMax }),
-    periodSeconds: reader.integer("RECONCILE_REQUEUE_SECONDS", { fallback: 30, min: 0 }),
+    periodSeconds: reader.integer("RECONCILE_REQUEUE_SECONDS", { fallback: periodMs / 1000, min: 0 }),
     zonePeriodSeconds: reader.integer("ZONE_DELEGATION_RECONCILE_REQUEUE_SECONDS", { fallback: 300, min: 0 }),
     zoneRetrySeconds:
       reader.integer("ZONE_DELEGATION_RECOVERY_SECONDS", { fallback: 30, min: 0 }) || zoneRetrySecondsDefault,
@@ -159,7 +161,11 @@ export function parseOperatorConfig(
       min: 0,
       max: 86_400,
     }),
-    peerDeadlineMs: reader.integer("MERIDIAN_PEER_DEADLINE_MS", { fallback: 2000, min: 100, max: 60_000 }),
+    peerDeadlineMs: reader.integer("MERIDIAN_PEER_DEADLINE_MS", {
+      fallback: deadlineMs,
+      min: 100,
+      max: 60_000,
+    }),
     peerProof: reader.choice("MERIDIAN_PEER_PROOF", ["preferred", "required"], "preferred"),
     leaderElection: reader.flag("MERIDIAN_LEADER_ELECTION", false),
     leaseSeconds: reader.integer("MERIDIAN_LEASE_SECONDS", { fallback: 30, min: 1, max: 3_600 }),
@@ -317,5 +323,5 @@ function parseMetricsAddress(reader: EnvironmentReader): ServerAddress {
 
 /** How often peers are polled. Polling cannot be turned off, because nothing else detects a lost cluster. */
 export function pollingIntervalMs({ periodSeconds }: Pick<OperatorConfig, "periodSeconds">): number {
-  return (periodSeconds === 0 ? 30 : periodSeconds) * 1000;
+  return periodSeconds === 0 ? periodMs : periodSeconds * 1000;
 }

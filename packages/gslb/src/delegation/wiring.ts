@@ -15,7 +15,7 @@ import { ownAddressKey, ownDnsAddresses, type OwnAddresses } from "./discovery/o
 import { UnknownPeers } from "./discovery/unknown-peers.ts";
 import { chooseProvider } from "./providers/choose-provider.ts";
 import { delegationLabels } from "./providers/external-dns/delegation-endpoint.ts";
-import { LeftDelegations } from "./providers/external-dns/former-delegations.ts";
+import { FormerDelegations } from "./providers/external-dns/former-delegations.ts";
 import { UpdateKeys } from "./providers/rfc2136/update-keys.ts";
 import { ZoneDelegationController } from "./zone-delegation-controller.ts";
 
@@ -101,7 +101,7 @@ export function assembleDelegation(runtime: Runtime, options: Options, inputs: I
     },
   });
   const configMap = new CoreDnsConfigMap(runtime, { client, namespace, zones: () => servedZones.zones });
-  const left = new LeftDelegations(runtime, {
+  const left = new FormerDelegations(runtime, {
     client,
     endpoints: () => cache.endpoints.lister.list(namespace),
     isServed: (zone) => servedZones.zones.some((each) => canonicalName(each) === zone),
@@ -176,7 +176,7 @@ function announce(
   const soa = authority.zone(view)?.soa;
   if (soa === undefined || !config.notify) return;
   const mname = nameServerName(zone, config.geoTag, config.nameServerPrefix);
-  tasks.start("greeting", async (signal) => {
+  tasks.start("announce this cluster", async (signal) => {
     await dnsClient.notify({ zone: view, soa: { ...soa, mname }, servers, signal });
   });
 }

@@ -4,7 +4,7 @@ import type { ReferenceOutcome } from "../decide/gslb-snapshot.ts";
 import { writeEmbeddedIngress, type IngressCache } from "./embedded-ingress-writer.ts";
 import type { Gslb } from "../resources/gslb.ts";
 import { rejectedRetryMs } from "../status/api-errors.ts";
-import { writingController, type WritingObservers } from "../status/write-controller.ts";
+import { writeController, type WritingObservers } from "../status/write-controller.ts";
 
 export interface EmbeddedIngressOptions extends WritingObservers {
   readonly client: Pick<KubeClient, "get" | "create" | "update">;
@@ -34,7 +34,7 @@ export class EmbeddedIngressController {
   constructor(runtime: Pick<Runtime, "clock" | "log">, options: EmbeddedIngressOptions) {
     this.#runtime = runtime;
     this.#options = options;
-    this.controller = writingController(runtime, options, {
+    this.controller = writeController(runtime, options, {
       name: "embedded-ingress",
       concurrency,
       reconcile: (key, signal) => this.#reconcile(key, signal),

@@ -16,6 +16,7 @@ class FakePeer {
   targets = new Map<string, readonly string[]>();
   serial = 1;
   isSilent = false;
+  failingName: string | undefined;
   readonly asked: string[] = [];
   readonly #sleep: (ms: number) => Promise<void>;
 
@@ -26,7 +27,7 @@ class FakePeer {
   readonly client: Pick<DnsClient, "query"> = {
     query: async ({ name, type, deadlineMs }): Promise<Verdict> => {
       this.asked.push(`${name} ${type}`);
-      if (this.isSilent) {
+      if (this.isSilent || name === this.failingName) {
         await this.#sleep(deadlineMs);
         return { state: "unreachable", reason: `no reply in ${deadlineMs} ms` };
       }
@@ -126,6 +127,15 @@ test("the loss and the return of a peer are each logged once, but not a peer tha
     await simulation.run({ untilMs: (step + 1) * 100_000 });
   }
   assert.deepEqual(logged, ["peer is unreachable", "peer is reachable again"]);
+});
+
+test("a peer that fails queries for only one host is not logged as unreachable", async () => {
+  const { simulation, peer, session, states, logged } = openSession(["a.x", "b.x"]);
+  peer.failingName = "localtargets-a.x";
+  session.setServers([server]);
+  await simulation.run({ untilMs: 600_000 });
+  assert.equal(states(), "unreachable empty");
+  assert.deepEqual(logged, []);
 });
 
 test("a round ends early if the peer is unreachable, regardless of the number of hosts", async () => {

@@ -16,7 +16,7 @@ import {
   type PeerSessionInput,
 } from "./peer-session-state.ts";
 import type { PeerViews } from "./peer-views.ts";
-import { isReachable, isUnreachable, lastResponseMs, type Reachability } from "./reachability.ts";
+import { isReachable, isUnreachable, lastResponseMs } from "./reachability.ts";
 import { firstPollDelayMs, pollDelayMs, type PeerTimeouts } from "./timeouts.ts";
 import type { TransferredView } from "./transferred-view.ts";
 import { ViewTransfer, type SerialQuery, type ViewCheck } from "./view-transfer-client.ts";
@@ -80,6 +80,7 @@ export class PeerSession {
   readonly #transfer: ViewTransfer;
   readonly #poller: HostPoller;
   readonly #notifyThrottle: NotifyThrottle;
+  #isLoggedAsLost = false;
   readonly #pollNow = new Wakeup();
   /** New hosts that are queried together in the next microtask. */
   readonly #newHosts = new Set<string>();
@@ -198,18 +199,25 @@ export class PeerSession {
 
   #dispatch(input: PeerSessionInput): void {
     const { state, effects } = peerSessionStep(this.#state, input);
-    const before = this.#state.reachability;
     this.#state = state;
-    if (state.reachability.status !== before.status) this.#logReachability(before);
+    this.#logReachability();
     for (const effect of effects) this.#perform(effect);
   }
 
-  /** Logs the loss and the return of a peer. One that has never responded may just be starting, and is not logged. */
-  #logReachability(before: Reachability): void {
-    if (lastResponseMs(before) === undefined) return;
+  /**
+   * Logs a peer as lost after a polling interval without any response, so that one failing host causes no warning. A peer
+   * that has never responded may just be starting.
+   */
+  #logReachability(): void {
+    const { clock, log } = this.#runtime;
+    const { reachability } = this.#state;
+    const lostAtMs = (lastResponseMs(reachability) ?? Infinity) + this.#options.periodMs;
+    const isLost = isUnreachable(reachability) && clock.monotonicMs() >= lostAtMs;
+    if (isLost === this.#isLoggedAsLost) return;
+    this.#isLoggedAsLost = isLost;
     const fields = { zone: this.zone, peer: this.geoTag, servers: this.servers.map(formatEndpoint) };
-    if (isReachable(before)) this.#runtime.log.warn("peer is unreachable", fields);
-    else this.#runtime.log.info("peer is reachable again", fields);
+    if (isLost) log.warn("peer is unreachable", fields);
+    else log.info("peer is reachable again", fields);
   }
 
   #perform(effect: PeerSessionEffect): void {

@@ -9,7 +9,7 @@ import { hasEndpoint } from "./desired-dns-endpoint.ts";
 import { clusterChangeEvents } from "./gslb-events.ts";
 import { GslbClient, type GslbClientOptions } from "./gslb-client.ts";
 import { isWriteRejected } from "./api-errors.ts";
-import { writingController, type WritingObservers } from "./write-controller.ts";
+import { writeController, type WritingObservers } from "./write-controller.ts";
 
 export interface GslbWriterOptions extends GslbClientOptions, WritingObservers {
   readonly cache: EndpointCache;
@@ -68,7 +68,7 @@ export class GslbWriter {
     this.#runtime = runtime;
     this.#options = options;
     this.#client = new GslbClient({ client, cache, events });
-    this.controller = writingController(runtime, options, {
+    this.controller = writeController(runtime, options, {
       name: "gslb-writer",
       concurrency,
       reconcile: (key, signal) => this.#reconcile(key, signal),

@@ -8,7 +8,7 @@ export interface WritingObservers {
 }
 
 /** Creates a controller that writes objects for Gslbs, keyed by Gslb. An aborted write does not count as a failure. */
-export function writingController(
+export function writeController(
   runtime: Pick<Runtime, "clock" | "log">,
   { meter, onFailure }: WritingObservers,
   work: Pick<ControllerOptions, "name" | "concurrency" | "reconcile">,

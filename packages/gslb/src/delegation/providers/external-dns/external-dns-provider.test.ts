@@ -7,7 +7,7 @@ import { FakeObjects } from "../../../testdata/fake-objects.ts";
 import { leftDelegationAnnotation } from "./delegation-endpoint.ts";
 import type { DelegatedZone } from "../delegation-provider.ts";
 import { ExternalDnsProvider } from "./external-dns-provider.ts";
-import { LeftDelegations } from "./former-delegations.ts";
+import { FormerDelegations } from "./former-delegations.ts";
 
 const signal = new AbortController().signal;
 
@@ -144,7 +144,7 @@ test("D30: an NS set kept for other clusters is deleted with the last of them, b
   await provider.ensure(zone("cloud.example.com"), signal);
   await provider.withdraw(zone("cloud.example.com"), signal);
   let found: AddressLookupState = { state: "failed", verdict: "SERVFAIL" };
-  const left = new LeftDelegations(
+  const left = new FormerDelegations(
     new Simulation({ seed: 1 }).node({ name: "eu", addresses: ["10.0.0.1"] }).runtime,
     {
       client: store.client,

@@ -57,7 +57,7 @@ export class ExternalDnsProvider implements DelegationProvider {
 
   /**
    * Removes this cluster's records. If other clusters remain, their NS set is kept and annotated, because this
-   * cluster's external-dns may own it and would delete it for all. `LeftDelegations` deletes it after the last has
+   * cluster's external-dns may own it and would delete it for all. `FormerDelegations` deletes it after the last has
    * gone.
    */
   async withdraw(zone: DelegatedZone, signal: AbortSignal): Promise<"withdrawn"> {

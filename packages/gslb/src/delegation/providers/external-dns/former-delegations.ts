@@ -13,7 +13,7 @@ import {
   withoutNameServer,
 } from "./delegation-endpoint.ts";
 
-export interface LeftDelegationsOptions {
+export interface FormerDelegationsOptions {
   readonly client: Pick<KubeClient, "update" | "delete">;
   readonly endpoints: () => readonly DnsEndpoint[];
   /** Whether a zone is delegated by this cluster again. */
@@ -26,11 +26,11 @@ export interface LeftDelegationsOptions {
  * Prunes the NS sets that this cluster's external-dns may still own for zones that the cluster has left. A name server
  * without an address is removed, and the DNSEndpoint is deleted with the last one.
  */
-export class LeftDelegations {
+export class FormerDelegations {
   readonly #runtime: Pick<Runtime, "clock" | "log">;
-  readonly #options: LeftDelegationsOptions;
+  readonly #options: FormerDelegationsOptions;
 
-  constructor(runtime: Pick<Runtime, "clock" | "log">, options: LeftDelegationsOptions) {
+  constructor(runtime: Pick<Runtime, "clock" | "log">, options: FormerDelegationsOptions) {
     this.#runtime = runtime;
     this.#options = options;
   }
