@@ -25,7 +25,8 @@ test("docs/reference holds only generated pages", () => {
 test("scripts/reference/conditions.ts describes exactly the condition and event reasons in the code", () => {
   // GeoReady passes on the reasons of the DNS package's GeoProblem.
   const source = withoutComments(sourcesOf("gslb") + read("packages/dns/src/geo/geo-source.ts"));
-  const reasons = [...source.matchAll(/\breason(?::| =) *([^=,;}][^,;}]*)/g)].flatMap(
+  // `satisfied` uses the condition's type as its reason.
+  const reasons = [...source.matchAll(/\b(?:reason:|reason =|satisfied\()\s*([^=,;}][^,;}]*)/g)].flatMap(
     ([, value]) => value!.match(/(?<=")[A-Z][A-Za-z]+(?=")/g) ?? [],
   );
   assert.deepEqual(sorted(documentedReasons), sorted(reasons));
