@@ -191,7 +191,7 @@ for (const [name, status] of Object.entries({
 }
 
 for (const code of [401, 403, 429, 500, 503]) {
-  test(`js R22: a watch that fails with ${code} is reported and retried`, async () => {
+  test(`a watch that fails with ${code} is reported and retried`, async () => {
     const failures: string[] = [];
     const refusal = json(failureStatus(code, "SomeReason"), code);
     const { pass, informer, cache } = scriptedInformer(
@@ -205,7 +205,7 @@ for (const code of [401, 403, 429, 500, 503]) {
   });
 }
 
-test("js R22: onFailure can stop the informer", async () => {
+test("onFailure can stop the informer", async () => {
   const harness = scriptedHarness(() => json(failureStatus(403, "Forbidden"), 403));
   const informer = new Informer<ConfigMap>(harness.runtime, {
     client: new KubeClient(harness.runtime, { origin: "https://h" }),
@@ -216,7 +216,7 @@ test("js R22: onFailure can stop the informer", async () => {
   await harness.simulation.complete(ended);
 });
 
-test("js R26: an object recreated during a disconnect is a delete and an add, not an update", async () => {
+test("an object recreated during a disconnect is a delete and an add, not an update", async () => {
   const { observed, pass } = scriptedInformer([
     listOf("5", ["a@5#first"]),
     { status: 410, steps: [{ send: failureStatus(410, "Expired") }] },
@@ -226,7 +226,7 @@ test("js R26: an object recreated during a disconnect is a delete and an add, no
   assert.deepEqual(observed, ["add a@5 initial", "delete a@5 missed", "add a@8"]);
 });
 
-test("js R27: a deletion found by a relist is marked as missed and has the last known state", async () => {
+test("a deletion found by a relist is marked as missed and has the last known state", async () => {
   const { observed, pass } = scriptedInformer([
     listOf("5", ["a@5"]),
     { status: 410, steps: [{ send: failureStatus(410, "Expired") }] },
@@ -236,7 +236,7 @@ test("js R27: a deletion found by a relist is marked as missed and has the last 
   assert.deepEqual(observed, ["add a@5 initial", "delete a@5 missed"]);
 });
 
-test("js R28: a delete of an unknown object is ignored, and keys of different namespaces never collide", async () => {
+test("a delete of an unknown object is ignored, and keys of different namespaces never collide", async () => {
   const other = {
     kind: "ConfigMap",
     metadata: { name: "a", namespace: "m", uid: "m", resourceVersion: "7" },

@@ -196,7 +196,7 @@ test("BADCOOKIE is retried with the new cookie, and then over TCP", async () => 
   }
 });
 
-test("D21: the extended response code is read from the OPT record", async () => {
+test("the extended response code is read from the OPT record", async () => {
   const { server, ask } = setup();
   await serveUdp(server.runtime, (question) =>
     replyTo(question, {
@@ -208,7 +208,7 @@ test("D21: the extended response code is read from the OPT record", async () => 
   assert.deepEqual(await ask(), { state: "refused", rcode: "BADVERS", server: at(2) });
 });
 
-test("E23: a response with malformed RDATA is ignored", async () => {
+test("a response with malformed RDATA is ignored", async () => {
   const { server, ask } = setup();
   await serveUdp(server.runtime, (question) => {
     const reply = replyTo(question, { answers: [{ ...address, type: "TXT", data: '"ab"' }] });

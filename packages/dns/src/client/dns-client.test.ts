@@ -181,7 +181,7 @@ test("a server that rejects EDNS is queried without it from then on", async () =
   assert.deepEqual(withEdns, [true, false, false]);
 });
 
-test("C11: a truncated response is discarded and retried over TCP", async () => {
+test("a truncated response is discarded and retried over TCP", async () => {
   const { sim, ask } = setup();
   await authority(sim, 2);
   const verdict = await ask([2], { name: "many.p.test" });
@@ -189,7 +189,7 @@ test("C11: a truncated response is discarded and retried over TCP", async () => 
   assert.equal(verdict.records.length, 100);
 });
 
-test("F16: the result is unreachable if the TCP retry after truncation fails", async () => {
+test("the result is unreachable if the TCP retry after truncation fails", async () => {
   const { ask, answering } = setup();
   await answering(2, () => ({ truncated: true, answers: [address] }));
   const verdict = await ask([2]);
@@ -199,7 +199,7 @@ test("F16: the result is unreachable if the TCP retry after truncation fails", a
   });
 });
 
-test("F14, F15: responses with the wrong ID, question, opcode or QR bit are ignored", async () => {
+test("responses with the wrong ID, question, opcode or QR bit are ignored", async () => {
   const { sim, ask } = setup();
   const node = sim.node({ name: "server2", addresses: ["10.0.0.2"] });
   const socket = await node.runtime.network.bindUdp({
@@ -259,7 +259,7 @@ test("with randomCase, only a response that preserves the case is accepted", asy
   assert.equal((await keeping.ask([2])).state, "answered");
 });
 
-test("E22: an unresolved CNAME is followed at the same servers, and a loop terminates", async () => {
+test("an unresolved CNAME is followed at the same servers, and a loop terminates", async () => {
   const { ask, answering } = setup();
   const alias = (name: string, data: string): typeof address => ({ ...address, name, type: "CNAME", data });
   await answering(2, ({ questions }) => {
@@ -391,7 +391,7 @@ for (const [address, octets] of [
   ["192.0.2.77", [0, 1, 32, 0, 192, 0, 2, 77]],
   ["2001:db8::7", [0, 2, 128, 0, 0x20, 1, 0xd, 0xb8, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 7]],
 ] as const)
-  test(`O-03: clientAddress ${address} is sent as a client subnet`, async () => {
+  test(`clientAddress ${address} is sent as a client subnet`, async () => {
     const { answering, ask } = setup();
     const seen: (readonly number[])[] = [];
     await answering(2, ({ edns }) => {

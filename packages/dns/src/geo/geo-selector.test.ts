@@ -123,7 +123,7 @@ test("without location data, all records are selected with scope 0", () => {
   assert.deepEqual(choose(new GeoSelector(), tagged("eu", "us"), "1.2.3.4"), [[0, 1], 0]);
 });
 
-test("G-09: map networks override the database field by field, and the longest prefix wins", async () => {
+test("map networks override the database field by field, and the longest prefix wins", async () => {
   const selector = await selectorOf(world, {
     map: `
 networks:

@@ -87,7 +87,7 @@ function open(before?: Fixture): Fixture {
   return { database, map, source, problems, states: () => states, chosen };
 }
 
-test("G-06: files are reloaded only when they change", async () => {
+test("files are reloaded only when they change", async () => {
   const fixture = open();
   fixture.database.write(databaseOf("eu"));
   fixture.map.write("");
@@ -113,7 +113,7 @@ test("G-06: files are reloaded only when they change", async () => {
   );
 });
 
-test("G-06: a missing file is reported once, and all targets are selected until it appears", async () => {
+test("a missing file is reported once, and all targets are selected until it appears", async () => {
   const fixture = open();
   await fixture.source.refresh();
   await fixture.source.refresh();
@@ -130,7 +130,7 @@ test("G-06: a missing file is reported once, and all targets are selected until 
   assert.equal(fixture.chosen(), "eu");
 });
 
-test("G-06: the last valid version stays in use if a file is deleted, corrupt, incomplete or unreadable", async () => {
+test("the last valid version stays in use if a file is deleted, corrupt, incomplete or unreadable", async () => {
   const fixture = open();
   fixture.database.write(databaseOf("eu"));
   fixture.map.write("");

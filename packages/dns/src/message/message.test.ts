@@ -227,12 +227,12 @@ const hostile: readonly (readonly [string, string])[] = [
   ["an A record of five octets", "0000 8000 0000 0001 0000 0000 00 0001 0001 00000000 0005 0102030405"],
 ];
 for (const [name, octets] of hostile) {
-  test(`E4, E5, E23: ${name} is rejected`, () => {
+  test(`${name} is rejected`, () => {
     assert.throws(() => parseMessage(hex(octets)), { code: "BadMessage" });
   });
 }
 
-test("E4, E7, E10: follows pointers to pointers, and rejects a 4,000-record pointer chain", () => {
+test("follows pointers to pointers, and rejects a 4,000-record pointer chain", () => {
   // The question is `a.`, and each record's owner is a pointer to the previous owner.
   const parts = [hex("0000 8000 0001 0fa0 0000 0000 0161 00 0001 0001")];
   let at = 12;

@@ -41,7 +41,7 @@ const cases: readonly {
 ];
 
 for (const { name, octets, transport = "datagram", verdict } of cases) {
-  test(`E19: a PROXY header: ${name} is ${verdict}`, () => {
+  test(`a PROXY header: ${name} is ${verdict}`, () => {
     const bytes = hex(octets);
     // Surround the header with other bytes, so that an out-of-bounds read would change the result.
     const around = concat(new Uint8Array(3).fill(0xee), bytes, new Uint8Array(600));

@@ -22,14 +22,14 @@ for (const [id, message, expected] of packetRegressions) {
   });
 }
 
-test("field report A10: a zone written in upper case is found", () => {
+test("a zone written in upper case is found", () => {
   const authority = authorityOf([
     "$ORIGIN A.\n@ 60 SOA ns.example. h.example. 1 2 3 4 5\n@ NS ns.example.\n",
   ]);
   assert.match(describe(exchange(authority, question("a", "SOA"))), /^NOERROR aa an: a SOA/);
 });
 
-test("field report B7: a chain of forty aliases ends after sixteen steps, each alias once", () => {
+test("a chain of forty aliases ends after sixteen steps, each alias once", () => {
   const zone = Array.from({ length: 40 }, (_, index) => `c${index} CNAME c${index + 1}`).join("\n");
   const reply = describe(
     exchange(authorityOf([regressionApex + zone]), question("c0.p", "A"), { transport: "tcp" }),
@@ -38,7 +38,7 @@ test("field report B7: a chain of forty aliases ends after sixteen steps, each a
   assert.equal(reply.match(/CNAME/g)!.length, 17);
 });
 
-test("field report D6: a response with EDNS options never exceeds the client's payload size", () => {
+test("a response with EDNS options never exceeds the client's payload size", () => {
   const addresses = Array.from({ length: 40 }, (_, index) => `h A 192.0.2.${index + 1}`).join("\n");
   const authority = authorityOf([regressionApex + addresses], { serverId: "x".repeat(60) });
   const options = [
@@ -55,7 +55,7 @@ test("field report D6: a response with EDNS options never exceeds the client's p
   }
 });
 
-test("field report C6: a host without targets gets NODATA for every type", () => {
+test("a host without targets gets NODATA for every type", () => {
   const authority = authorityOf([regressionApex + "h A 192.0.2.1\nbelow.h A 192.0.2.2"]);
   const soa = "p SOA ns.example. h.example. 2 2 3 4 30";
   authority.zone("p")!.replace(new Map([["h.p", [{ name: "h.p", type: "A", ttl: 5, data: [] }]]]));
@@ -64,7 +64,7 @@ test("field report C6: a host without targets gets NODATA for every type", () =>
   assert.match(describe(exchange(authority, question("below.h.p", "A"))), /^NOERROR aa an: below/);
 });
 
-test("field report C10: two servers with the same records give identical responses after every change", () => {
+test("two servers with the same records give identical responses after every change", () => {
   const zone = regressionApex + "h CNAME lb.q.\nlb A 192.0.2.1";
   const [first, second] = [authorityOf([zone]), authorityOf([zone])];
   for (let round = 0; round < 200; round++) {
@@ -83,13 +83,13 @@ test("field report C10: two servers with the same records give identical respons
   }
 });
 
-test("field report D5: a response that UDP truncates is complete over TCP", () => {
+test("a response that UDP truncates is complete over TCP", () => {
   const { zone, ask } = zoneRegressions.find(({ id }) => id.startsWith("D5 "))!;
   const reply = exchange(authorityOf([regressionApex + zone]), question(...ask), { transport: "tcp" })!;
   assert.equal(parseMessage(reply).answers.length, 52);
 });
 
-test("field report E8: over TCP, owners beyond offset 16,383 are written without compression", () => {
+test("over TCP, owners beyond offset 16,383 are written without compression", () => {
   const count = 900;
   const zone = Array.from(
     { length: count },
@@ -105,7 +105,7 @@ test("field report E8: over TCP, owners beyond offset 16,383 are written without
     assert.equal(data, `192.0.2.${Number(/^target-(\d+)\.p$/.exec(name)?.[1]) % 256}`);
 });
 
-test("field report E8: a referral of over 16,383 octets has all its glue", () => {
+test("a referral of over 16,383 octets has all its glue", () => {
   const count = 180;
   const long = `${"a".repeat(60)}.${"b".repeat(56)}`;
   const zone = Array.from({ length: count }, (_, index) => {

@@ -84,7 +84,7 @@ for (const [name, octets] of [
   });
 }
 
-test("E12: a client that trickles an incomplete query times out sooner than an idle one", async () => {
+test("a client that trickles an incomplete query times out sooner than an idle one", async () => {
   const { sim, client, server } = await start({ tcp: { idleMs: 20_000 } });
   const dribbler = await connect(sim, client);
   const asker = await connect(sim, client);

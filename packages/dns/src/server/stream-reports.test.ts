@@ -17,7 +17,7 @@ import { serveDns } from "./serve-dns.ts";
 
 const endpoint = { address: "10.0.0.2", port: 53 };
 
-test("D19: behind a proxy a cookie is bound to the client, not to the proxy", () => {
+test("behind a proxy a cookie is bound to the client, not to the proxy", () => {
   const authority = authorityOf([caseZoneText]);
   const answer = answerProxied(authority.answer, new ProxySources(["10.0.0.0/8"]));
   const asked = concat(
@@ -39,7 +39,7 @@ test("D19: behind a proxy a cookie is bound to the client, not to the proxy", ()
   assert.notEqual(cookieFor("192.0.2.8", asked), direct);
 });
 
-test("E1: short messages over UDP and TCP do not crash the server", async () => {
+test("short messages over UDP and TCP do not crash the server", async () => {
   const { sim, client, connect, server } = await start();
   let replies = 0;
   const socket = await sim.complete(
@@ -60,7 +60,7 @@ test("E1: short messages over UDP and TCP do not crash the server", async () => 
   assert.equal(server.counters.tcpOpen, 0);
 });
 
-test("E11: an update is refused on every transport", async () => {
+test("an update is refused on every transport", async () => {
   const { sim, authority, connect } = await start();
   const update = question("p.test", "SOA");
   update[2] = 5 << 3;
@@ -94,7 +94,7 @@ test("E11: an update is refused on every transport", async () => {
   assert.deepEqual(rcodes, [5, 5, 5, 5, 5, 5]);
 });
 
-test("E21: no TCP query is lost while the zone is replaced repeatedly", async () => {
+test("no TCP query is lost while the zone is replaced repeatedly", async () => {
   const { sim, authority, connect } = await start();
   const connection = await connect();
   const done = readAll(connection);

@@ -364,7 +364,7 @@ test("an unsigned transfer is rejected if the primary has a key", async () => {
 });
 
 for (const signedBy of [key, longKey])
-  test(`F5: a transfer is signed and verified with ${signedBy.algorithm}`, async () => {
+  test(`a transfer is signed and verified with ${signedBy.algorithm}`, async () => {
     const { sim, open } = setup();
     const zone = makeZone();
     for (let index = 0; index < 400; index++) put(zone, `n${index}.p.test`, ["192.0.2.1"]);

@@ -73,7 +73,7 @@ test("only the first message has the OPT record, and it stays within the size li
   assert.deepEqual(plain(unpack(messages)), plain(records));
 });
 
-test("E8: a large record gets its own message, and no pointer exceeds offset 16383", () => {
+test("a large record gets its own message, and no pointer exceeds offset 16383", () => {
   const long = {
     ...record("big.p.test 60 TXT x"),
     rdata: Uint8Array.from({ length: 60_000 }, (_, i) => (i % 256 === 0 ? 255 : 120)),

@@ -124,7 +124,7 @@ test("AXFR over UDP, malformed requests and zones that are not ready get errors"
   assert.deepEqual(refusal(await ask({ message: { edns } })), [2, 14]);
 });
 
-test("F8, F9: an AXFR has the SOA only first and last, includes the apex NS RRset, and preserves the question's case", async () => {
+test("an AXFR has the SOA only first and last, includes the apex NS RRset, and preserves the question's case", async () => {
   const messages = await setup([makeZone()]).ask();
   const { questions, answers, authoritative, edns: opt } = parseMessage(messages[0]!);
   assert.deepEqual(questions, [{ name: "P.test", type: "AXFR", class: 1 }]);
@@ -134,7 +134,7 @@ test("F8, F9: an AXFR has the SOA only first and last, includes the apex NS RRse
   assert.ok(authoritative && opt === undefined);
 });
 
-test("C13: a transfer contains no names from parent, child or sibling zones", async () => {
+test("a transfer contains no names from parent, child or sibling zones", async () => {
   const zoneOf = (origin: string): Zone =>
     parseZoneFile(`$ORIGIN ${origin}.\n@ 60 SOA ns host 1 60 10 300 30\n@ 60 NS ns\nns 60 A 192.0.2.1\n`)
       .zone!;
@@ -239,7 +239,7 @@ test("a client gets one transfer of a zone at a time", async () => {
   assert.ok(begun);
 });
 
-test("F10: IXFR returns condensed deltas, a single SOA if the client is current, or the full zone if it is too old", async () => {
+test("IXFR returns condensed deltas, a single SOA if the client is current, or the full zone if it is too old", async () => {
   const zone = makeZone();
   const { ask, server } = setup([zone], { journalOctetsMax: 700 });
   const first = zone.serial;

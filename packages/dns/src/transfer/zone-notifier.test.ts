@@ -130,7 +130,7 @@ test("a new change replaces the NOTIFY that is being retried", async () => {
   assert.equal(notifier.counters.unanswered, 1);
 });
 
-test("F13: NOTIFY for 10,000 zones is rate limited and sent once per zone", async () => {
+test("NOTIFY for 10,000 zones is rate limited and sent once per zone", async () => {
   const { sim, notifier, received } = await setup();
   const zones = Array.from({ length: 10_000 }, (_, index) => fakeZone(`z${index}.test`));
   for (const zone of zones) notifier.follow(zone, [at(2)]);

@@ -123,7 +123,7 @@ test("the MAC covers the data specified in RFC 8945 §4.3", () => {
   assert.equal(Buffer.from(search.record.mac).toString("hex"), mac);
 });
 
-test("F4, F5: signed requests and responses verify with every algorithm", () => {
+test("signed requests and responses verify with every algorithm", () => {
   for (const algorithm of ["hmac-sha224", "hmac-sha256", "hmac-sha384", "hmac-sha512"]) {
     const own = parseTsigKey({ name: "k", algorithm, secret });
     const request = new SignedRequest(question, { key: own, clock });

@@ -36,7 +36,7 @@ function wordsRead(count: number): readonly number[] {
   ];
 }
 
-test("C-01: a lookup reads about as few words among 100,000 names as among 100", () => {
+test("a lookup reads about as few words among 100,000 names as among 100", () => {
   const mean = (numbers: readonly number[]): number =>
     numbers.reduce((sum, each) => sum + each, 0) / numbers.length;
   const [few, many] = [wordsRead(100), wordsRead(100_000)];

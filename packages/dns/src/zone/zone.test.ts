@@ -234,7 +234,7 @@ test("selects groups in proportion to their weights, and weight 0 only if all ar
   assert.equal(ask(name, "A"), `NOERROR aa an: ${name} A 192.0.2.4`);
 });
 
-test("W-02: counts weighted responses by the tag of the selected group, for up to 32 tags", () => {
+test("counts weighted responses by the tag of the selected group, for up to 32 tags", () => {
   const name = "app.cloud.example.com";
   const authority = new Authority({ random: fixedRandom });
   const zone = new Zone(options);

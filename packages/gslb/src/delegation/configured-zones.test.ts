@@ -73,7 +73,7 @@ test("ZD merge: an existing object overrides DNS_ZONES with a warning, and a mis
   assert.equal(present()[2]?.spec?.doFinalize, false);
 });
 
-test("D35: changes of DNS_ZONES are applied to the object, and manual edits are kept", async () => {
+test("changes of DNS_ZONES are applied to the object, and manual edits are kept", async () => {
   const { store, apply, specs, present } = await harness();
   await apply("example.com:cloud.example.com:30");
   await apply("example.com:cloud.example.com:30");
@@ -95,14 +95,14 @@ test("D35: changes of DNS_ZONES are applied to the object, and manual edits are 
   assert.equal(present().length, 1, "a zone that left DNS_ZONES stays");
 });
 
-test("D35: an object created by k8gb is adopted once it matches DNS_ZONES", async () => {
+test("an object created by k8gb is adopted once it matches DNS_ZONES", async () => {
   const { apply, specs } = await harness(made("cloud-example-com", "example.com:cloud.example.com:30"));
   await apply("example.com:cloud.example.com:30");
   await apply("example.com:cloud.example.com:60");
   assert.deepEqual(specs(), ["cloud-example-com example.com:cloud.example.com:60"]);
 });
 
-test("D16: zones that differ only in dots and dashes get separate objects and keys", async () => {
+test("zones that differ only in dots and dashes get separate objects and keys", async () => {
   const { apply, specs } = await harness();
   await apply("example.com:a.b.example.com:30;example.com:a-b.example.com:30");
   assert.equal(specs()[0], "a-b-example-com example.com:a.b.example.com:30");

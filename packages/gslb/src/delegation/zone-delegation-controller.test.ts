@@ -103,7 +103,7 @@ test("Peers' glue, ZD status: every address of every cluster, and no write when 
   assert.equal(writes.length, before);
 });
 
-test("D3: peers whose lookup fails stay in the status and the delegation, and peers without an address are removed", async () => {
+test("peers whose lookup fails stay in the status and the delegation, and peers without an address are removed", async () => {
   const provider = new FakeProvider();
   const answers: ZoneAnswers = new Map(peersKnown);
   const { objects, settle, change } = openZoneHarness({
@@ -178,7 +178,7 @@ test("conditions that k8gb's CRD prunes are written once and reported once as Ev
   );
 });
 
-test("D36: a changed local address is delegated at once, and an unknown one changes nothing", async () => {
+test("a changed local address is delegated at once, and an unknown one changes nothing", async () => {
   const provider = new FakeProvider();
   const { objects, own, controller, settle } = openZoneHarness({
     zones: [zoneDelegation("a-x", "a.x")],
@@ -259,7 +259,7 @@ test("without a provider, the condition lists the records that the parent lacks"
   );
 });
 
-test("M-02: a cluster is not delegated to before it answers", async () => {
+test("a cluster is not delegated to before it answers", async () => {
   const provider = new FakeProvider();
   const { own, controller, served, objects, settle } = openZoneHarness({ provider });
   own.isAnswering = false;

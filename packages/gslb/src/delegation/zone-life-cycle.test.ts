@@ -14,7 +14,7 @@ import { FakeProvider, openZoneHarness } from "../testdata/zone-harness.ts";
 /** The answers of a parent that has no delegation. */
 const undelegated = answersFrom(new Map([["x NS", ["ns.x."]]]));
 
-test("D29: a zone is served until its delegation is withdrawn, gone from the parent, and expired from caches", async () => {
+test("a zone is served until its delegation is withdrawn, gone from the parent, and expired from caches", async () => {
   const provider = new FakeProvider();
   const answers: ZoneAnswers = new Map(peersKnown);
   const harness = openZoneHarness({
@@ -52,7 +52,7 @@ test("D29: a zone is served until its delegation is withdrawn, gone from the par
   assert.ok(provider.calls.includes("withdraw x a.x"), "others are left, so it is not the last");
 });
 
-test("D30: a withdrawal waits for no other cluster, and the last cluster removes the whole delegation", async () => {
+test("a withdrawal waits for no other cluster, and the last cluster removes the whole delegation", async () => {
   for (const isLast of [false, true]) {
     const provider = new FakeProvider();
     const answers: ZoneAnswers = new Map([...peersKnown, ["a.x NS", ["gslb-ns-us-a.x."]]]);
@@ -135,7 +135,7 @@ test("the object is kept and the zone is served until a failing provider succeed
   assert.equal(objects.has("a-x"), false);
 });
 
-test("D13: a failing provider is retried at least every ZONE_DELEGATION_RECOVERY_SECONDS", async () => {
+test("a failing provider is retried at least every ZONE_DELEGATION_RECOVERY_SECONDS", async () => {
   const provider = new FakeProvider();
   provider.failure = new Error("no route");
   const { settle } = openZoneHarness({
@@ -166,7 +166,7 @@ test("without doFinalize the object is deleted at once and the parent is unchang
   assert.ok(provider.delegated.has("x a.x"));
 });
 
-test("D-09: renaming the zone leaves no records behind, even if the operator was not running", async () => {
+test("renaming the zone leaves no records behind, even if the operator was not running", async () => {
   for (const isLast of [true, false]) {
     const provider = new FakeProvider();
     const first = openZoneHarness({ zones: [finalized(zoneDelegation("z", "a.x"))], provider });
@@ -191,7 +191,7 @@ test("D-09: renaming the zone leaves no records behind, even if the operator was
   }
 });
 
-test("D35: a zone whose parent changes is withdrawn from the old parent and served throughout", async () => {
+test("a zone whose parent changes is withdrawn from the old parent and served throughout", async () => {
   const provider = new FakeProvider();
   const { objects, answered, settle, change } = openZoneHarness({
     zones: [zoneDelegation("z", "a.b.x")],
@@ -205,7 +205,7 @@ test("D35: a zone whose parent changes is withdrawn from the old parent and serv
   assert.deepEqual(serversOf(objects.get("z")), ["gslb-ns-eu-a.b.x 192.0.2.1"]);
 });
 
-test("D16: two zones can share a name server name, and withdrawing one keeps it for the other", async () => {
+test("two zones can share a name server name, and withdrawing one keeps it for the other", async () => {
   const provider = new FakeProvider();
   const { answered, settle, remove } = openZoneHarness({
     zones: [finalized(zoneDelegation("dots", "a.b.x")), finalized(zoneDelegation("dashes", "a-b.x"))],

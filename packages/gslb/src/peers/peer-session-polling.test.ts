@@ -40,7 +40,7 @@ for (const [what, theirs] of [
   ["no key", {}],
   ["another key", { key: fleetKey("B") }],
 ] as const)
-  test(`C-03: a NOTIFY from a peer with ${what} does not wait for a signed query to time out`, async () => {
+  test(`a NOTIFY from a peer with ${what} does not wait for a signed query to time out`, async () => {
     const harness = openPeerHarness([app], { key: fleetKey() });
     const peer = await startPeer(harness, theirs);
     peer.publish(new Map([[app, ["192.0.2.1"]]]));
@@ -59,7 +59,7 @@ for (const [what, theirs] of [
     }
   });
 
-test("C-02: each host is queried once per interval, and the queries are spread over it", async () => {
+test("each host is queried once per interval, and the queries are spread over it", async () => {
   const hosts = hostNames(600);
   const harness = openPeerHarness(hosts);
   const peer = await startPeer(harness, { hasView: false });
@@ -95,7 +95,7 @@ test("a host added between rounds is queried within one interval", async () => {
   }
 });
 
-test("D20: a peer with 2,000 hosts is unreachable after two timeouts, gets few queries, and recovers quickly", async () => {
+test("a peer with 2,000 hosts is unreachable after two timeouts, gets few queries, and recovers quickly", async () => {
   const hosts = hostNames(2_000);
   const harness = openPeerHarness(hosts);
   const peer = await startPeer(harness, { hasView: false });
@@ -118,7 +118,7 @@ for (const [how, key] of [
   ["is polled per host", undefined],
   ["uses zone transfers", fleetKey()],
 ] as const)
-  test(`D1: a peer that ${how} is unreachable only after two failed queries`, async () => {
+  test(`a peer that ${how} is unreachable only after two failed queries`, async () => {
     const harness = openPeerHarness([app], { key });
     const peer = await startPeer(harness, { key });
     peer.publish(new Map([[app, ["192.0.2.1"]]]));
@@ -141,7 +141,7 @@ for (const [how, key] of [
     assert.equal(harness.seen(app), "unreachable 192.0.2.1");
   });
 
-test("D2: one responding address of a peer is enough", async () => {
+test("one responding address of a peer is enough", async () => {
   for (const key of [undefined, fleetKey()]) {
     const harness = openPeerHarness([app], { key });
     const peer = await startPeer(harness, { key, addresses: ["10.0.0.3"] });
@@ -175,7 +175,7 @@ test("an authenticated peer whose view cannot be transferred is polled with sign
   assert.ok(questions.length > 0);
 });
 
-test("C-03: a NOTIFY from an authenticated, polled peer queries its hosts at once, and only once per serial", async () => {
+test("a NOTIFY from an authenticated, polled peer queries its hosts at once, and only once per serial", async () => {
   const { harness, peer } = await openUntransferable();
   harness.session.handleNotify();
   await harness.advance(1_100);
@@ -248,7 +248,7 @@ test("adding or removing the key takes effect at once", async () => {
   assert.deepEqual([harness.seen(app), peer.transfers.counters.whole], ["fresh 192.0.2.2", 1]);
 });
 
-test("D21: a refusing server does not hide a working one, and a truncated answer is fetched in full", async () => {
+test("a refusing server does not hide a working one, and a truncated answer is fetched in full", async () => {
   const many = Array.from({ length: 120 }, (_, index) => `192.0.2.${index + 1}`).sort();
   for (const key of [undefined, fleetKey()]) {
     const harness = openPeerHarness([app], { key });
@@ -266,7 +266,7 @@ test("D21: a refusing server does not hide a working one, and a truncated answer
   }
 });
 
-test("D20: a peer that never responds is unreachable after one timeout", async () => {
+test("a peer that never responds is unreachable after one timeout", async () => {
   for (const key of [undefined, fleetKey()]) {
     const harness = openPeerHarness([app], { key });
     harness.simulation.node({ name: "us", addresses: ["10.0.0.2"] });

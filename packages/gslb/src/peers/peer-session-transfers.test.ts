@@ -16,7 +16,7 @@ import {
 
 const app = `app.${zoneName}`;
 
-test("C-02: an idle peer with 10,000 hosts costs one query and one response per interval", async () => {
+test("an idle peer with 10,000 hosts costs one query and one response per interval", async () => {
   const hosts = hostNames(10_000);
   const harness = openPeerHarness(hosts, { key: fleetKey() });
   const peer = await startPeer(harness, { key: fleetKey() });
@@ -42,7 +42,7 @@ test("C-02: an idle peer with 10,000 hosts costs one query and one response per 
   assert.ok(harness.packets.length <= 12, `${harness.packets.length} packets for one change`);
 });
 
-test("C-02: 20 peers with 10,000 hosts cost a few packets per interval", async () => {
+test("20 peers with 10,000 hosts cost a few packets per interval", async () => {
   // Sessions share only the views, so 20 peers cost 20 times as much as one.
   const hosts = hostNames(10_000);
   const harness = openPeerHarness(hosts, { key: fleetKey() });
@@ -164,7 +164,7 @@ test("removing the key drops the transferred view and falls back to per-host pol
   );
 });
 
-test("C-03: a NOTIFY propagates a change within a few round trips", async () => {
+test("a NOTIFY propagates a change within a few round trips", async () => {
   const harness = openPeerHarness([app], { key: fleetKey() });
   const peer = await startPeer(harness, { key: fleetKey() });
   peer.publish(new Map([[app, ["192.0.2.1"]]]));
@@ -183,7 +183,7 @@ test("C-03: a NOTIFY propagates a change within a few round trips", async () => 
   }
 });
 
-test("D1: a declared host without targets is empty at once, unlike a host of an unreachable peer", async () => {
+test("a declared host without targets is empty at once, unlike a host of an unreachable peer", async () => {
   const harness = openPeerHarness([app], { key: fleetKey() });
   const peer = await startPeer(harness, { key: fleetKey() });
   peer.publish(new Map([[app, ["192.0.2.1"]]]));
@@ -202,7 +202,7 @@ test("D1: a declared host without targets is empty at once, unlike a host of an 
   assert.equal(harness.seen(app), "fresh 192.0.2.1", "although its serial is the same");
 });
 
-test("S-04: the view shows whether the peer has a Gslb for a host", async () => {
+test("the view shows whether the peer has a Gslb for a host", async () => {
   const harness = openPeerHarness([app], { key: fleetKey() });
   const peer = await startPeer(harness, { key: fleetKey() });
   harness.session.setServers([peerServer]);
@@ -233,7 +233,7 @@ test("a new host is filled from the transferred view without network traffic", a
   assert.match(harness.views.of(app)[0]!.verdict, /, serial \d+ from/);
 });
 
-test("S-04: each change in what is known about the peer's declared hosts is reported once", async () => {
+test("each change in what is known about the peer's declared hosts is reported once", async () => {
   const harness = openPeerHarness([app], { key: fleetKey() });
   const { declaredHostsChanges: known } = harness;
   const peer = await startPeer(harness, { key: fleetKey() });
@@ -346,7 +346,7 @@ function forge(peer: PeerReplica): { forged: number } {
   return count;
 }
 
-test("D47: forged unsigned responses that arrive first are ignored", async () => {
+test("forged unsigned responses that arrive first are ignored", async () => {
   const harness = openPeerHarness([app], { key: fleetKey() });
   const peer = await startPeer(harness, { key: fleetKey() });
   peer.publish(new Map([[app, ["192.0.2.1"]]]));
@@ -359,7 +359,7 @@ test("D47: forged unsigned responses that arrive first are ignored", async () =>
   assert.deepEqual([harness.seen(app), harness.changed], ["fresh 192.0.2.1", []]);
 });
 
-test("D47: if authentication is required, an unauthenticated peer is unreachable", async () => {
+test("if authentication is required, an unauthenticated peer is unreachable", async () => {
   for (const key of [undefined, fleetKey("B")]) {
     const harness = openPeerHarness([app], { key: fleetKey(), requiresAuthentication: true });
     const peer = await startPeer(harness, { key });

@@ -40,7 +40,7 @@ for (const [what, act] of [
   ["a NOTIFY", ({ session }: PeerHarness) => session.handleNotify()],
   ["a new host", ({ session }: PeerHarness) => session.fetchHost(hosts[0]!)],
 ] as const)
-  test(`D47: ${what} during the retry to an authenticated peer causes no unsigned query`, async () => {
+  test(`${what} during the retry to an authenticated peer causes no unsigned query`, async () => {
     const harness = await openImpostor(fleetKey());
     harness.impersonate();
     harness.session.handleNotify();
@@ -56,7 +56,7 @@ for (const [what, key] of [
   ["the first key", undefined],
 ] as const)
   for (const act of ["handleNotify", "fetchHost"] as const)
-    test(`D47: when ${what} is set, a concurrent query caused by ${act} counts only if signed with it`, async () => {
+    test(`when ${what} is set, a concurrent query caused by ${act} counts only if signed with it`, async () => {
       const harness = await openImpostor(key);
       harness.impersonate();
       const start = (): void =>
@@ -69,7 +69,7 @@ for (const [what, key] of [
       assert.deepEqual(harness.seenOfAll(), ["unreachable 192.0.2.1"]);
     });
 
-test("D47: a host added during the retry to an authenticated peer is queried once the peer authenticates again", async () => {
+test("a host added during the retry to an authenticated peer is queried once the peer authenticates again", async () => {
   const harness = await openImpostor(fleetKey());
   const added = `new.${zoneName}`;
   harness.simulation.partition("us", "eu", "one");

@@ -114,7 +114,7 @@ test("if a reconfigured operator cannot start, /readyz fails once the lease expi
     (error: Error) => error.message,
   );
   await pass(20_000);
-  assert.equal(await readyz(), "200 ok", "what was published is vouched for until the lease is over");
+  assert.equal(await readyz(), "200 ok", "the published targets stay valid until the lease expires");
   await pass(20_000);
   assert.match(await readyz(), /^503 not ready: the operator is not ready yet after a configuration change/);
 

@@ -27,7 +27,7 @@ test("Geo tag mode: clusters are discovered in the parent, including those with 
   assert.deepEqual(answered.get("a.x"), ["gslb-ns-eu-test-1-a.x", "gslb-ns-us-test-1-a.x"]);
 });
 
-test("P-07: a discovered cluster survives failed lookups and restarts, and leaves when its address is gone", async () => {
+test("a discovered cluster survives failed lookups and restarts, and leaves when its address is gone", async () => {
   const answers: ZoneAnswers = new Map(peersKnown);
   const first = openZoneHarness({
     zones: [zoneDelegation("a-x", "a.x")],
@@ -52,7 +52,7 @@ test("P-07: a discovered cluster survives failed lookups and restarts, and leave
   assert.deepEqual(second.members.of("a.x"), ["za"]);
 });
 
-test("P-07: clusters are learned from peers, and this cluster announces itself to a peer that does not list it", async () => {
+test("clusters are learned from peers, and this cluster announces itself to a peer that does not list it", async () => {
   const answers: ZoneAnswers = new Map([
     ["gslb-ns-us-a.x A", ["198.51.100.1"]],
     ["gslb-ns-za-a.x A", ["203.0.113.1"]],

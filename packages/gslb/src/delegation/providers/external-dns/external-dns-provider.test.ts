@@ -94,13 +94,13 @@ test("External-dns: glue is kept for a family whose lookup failed", async () => 
   assert.deepEqual(glue(), ["gslb-ns-eu-cloud.example.com 30 A 192.0.2.9"]);
 });
 
-test("P-08: nothing is written if the delegation is up to date", async () => {
+test("nothing is written if the delegation is up to date", async () => {
   const { provider, store } = provided();
   for (let round = 0; round < 5; round += 1) await provider.ensure(zone("cloud.example.com"), signal);
   assert.equal(store.writes, 1);
 });
 
-test("D16: zones that differ only in dots and dashes get separate objects and are withdrawn separately", async () => {
+test("zones that differ only in dots and dashes get separate objects and are withdrawn separately", async () => {
   const { provider, endpoints } = provided();
   const [dots, dashes] = [zone("a.b.example.com"), zone("a-b.example.com")];
   for (let round = 0; round < 2; round += 1)
@@ -133,13 +133,13 @@ test("a withdrawal removes only this cluster's records, and the last cluster del
   assert.equal(endpoints().size, 0);
 });
 
-test("D31: withdrawing a deleted delegation succeeds", async () => {
+test("withdrawing a deleted delegation succeeds", async () => {
   const { provider } = provided();
   assert.equal(await provider.withdraw(zone("cloud.example.com"), signal), "withdrawn");
   assert.equal(await provider.withdraw(zone("cloud.example.com", { isLast: true }), signal), "withdrawn");
 });
 
-test("D30: an NS set kept for other clusters is deleted with the last of them, but not while lookups fail", async () => {
+test("an NS set kept for other clusters is deleted with the last of them, but not while lookups fail", async () => {
   const { provider, store, endpoints } = provided();
   await provider.ensure(zone("cloud.example.com"), signal);
   await provider.withdraw(zone("cloud.example.com"), signal);

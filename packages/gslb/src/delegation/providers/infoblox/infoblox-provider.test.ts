@@ -113,7 +113,7 @@ test("Infoblox: entries are kept for a family whose lookup failed", async () => 
   assert.deepEqual(entries(), wanted);
 });
 
-test("P-08: nothing is written if the grid is up to date", async () => {
+test("nothing is written if the grid is up to date", async () => {
   const { grid, provider } = provided();
   await provider.ensure(zone, signal);
   grid.requests.length = 0;
@@ -147,7 +147,7 @@ test("Infoblox: a withdrawal removes only this cluster's entries, and the last c
   assert.equal(grid.zones.size, 0);
 });
 
-test("D33: withdrawing a zone that is missing or deleted concurrently succeeds", async () => {
+test("withdrawing a zone that is missing or deleted concurrently succeeds", async () => {
   const { grid, provider } = provided();
   assert.equal(await provider.withdraw(zone, signal), "withdrawn");
   grid.add(stored(entry("eu", "192.0.2.1")));
@@ -158,7 +158,7 @@ test("D33: withdrawing a zone that is missing or deleted concurrently succeeds",
   assert.equal(await provider.withdraw(zone, signal), "withdrawn");
 });
 
-test("D32: a delegation is created in an explicitly chosen view, with a warning about the other view's", async () => {
+test("a delegation is created in an explicitly chosen view, with a warning about the other view's", async () => {
   const { grid, provider, warnings } = provided({ INFOBLOX_DNS_VIEW: "internal" });
   grid.views.add("internal");
   grid.add(stored(entry("us", "198.51.100.1")));
@@ -265,7 +265,7 @@ const outages: readonly {
 ];
 
 for (const { name, answer, says } of outages)
-  test(`D32, D-10: ${name} is not an absent zone, and nothing is written`, async () => {
+  test(`${name} is not an absent zone, and nothing is written`, async () => {
     const { grid, provider, entries } = provided();
     grid.add(stored(entry("us", "198.51.100.1")));
     grid.override = ({ method }) => (method === "GET" ? answer : undefined);
@@ -277,7 +277,7 @@ for (const { name, answer, says } of outages)
     );
   });
 
-test("D34: the error for a wrong password omits it, and a failed logout does not hide the result", async () => {
+test("the error for a wrong password omits it, and a failed logout does not hide the result", async () => {
   const wrong = provided({ INFOBLOX_WAPI_PASSWORD: "guess" });
   await assert.rejects(wrong.provider.ensure(zone, signal), (error: Error) => {
     assert.match(

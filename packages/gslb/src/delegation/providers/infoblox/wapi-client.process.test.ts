@@ -113,7 +113,7 @@ describe("a grid over TLS", { skip: isMissing && "openssl is not installed" }, (
     await rm(folder, { recursive: true, force: true });
   });
 
-  test("D34: a grid with an untrusted certificate receives no password and no request", async () => {
+  test("a grid with an untrusted certificate receives no password and no request", async () => {
     await assert.rejects(look(clientTrusting(() => undefined)), /certificate/);
     await assert.rejects(look(clientTrusting(() => other)), /certificate/);
     assert.deepEqual(grid.requests, []);

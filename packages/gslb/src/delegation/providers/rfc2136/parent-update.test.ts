@@ -128,7 +128,7 @@ for (const { name, present, lines: expect } of withdrawn) {
   });
 }
 
-test("D16: a name server shared with another zone leaves the NS set and keeps its glue", () => {
+test("a name server shared with another zone leaves the NS set and keeps its glue", () => {
   const shared = { ...us, isNameServerShared: true };
   assert.deepEqual(lines(withdrawUpdate(shared, right)?.changes), ["- @ NS us"]);
   assert.equal(withdrawUpdate(shared, { ...right, NS: { data: ns("eu"), ttl: 30 } }), undefined);

@@ -10,7 +10,7 @@ const nsSet = (...tags: readonly string[]): readonly string[] => tags.map((tag) 
 const eu = delegated("eu", { ownAddresses: { A: ["192.0.2.1"], AAAA: ["2001:db8::1"] } });
 const us = delegated("us", { ownAddresses: { A: ["198.51.100.1"], AAAA: [] } });
 
-test("P-14, P-07: clusters join and leave without touching each other's records", async () => {
+test("clusters join and leave without touching each other's records", async () => {
   const { sim, setOf, provider } = await openParent();
   const [atEu, atUs] = [provider("eu"), provider("us")];
   await sim.complete(Promise.all([atEu.ensure(eu, signal), atUs.ensure(us, signal)]));
@@ -28,7 +28,7 @@ test("P-14, P-07: clusters join and leave without touching each other's records"
   assert.deepEqual([setOf(child, "NS"), setOf(nameServer("us"), "A")], [[], []]);
 });
 
-test("M-05: an address that two clusters share is kept while one of them has it", async () => {
+test("an address that two clusters share is kept while one of them has it", async () => {
   const { sim, setOf, provider } = await openParent();
   const shared = { ownAddresses: { A: ["192.0.2.9"], AAAA: [] } };
   const [atEu, atUs] = [provider("eu"), provider("us")];
@@ -70,7 +70,7 @@ test("a cluster that does not know its own addresses changes nothing", async () 
   assert.equal(zone.serial, serial);
 });
 
-test("D-10: a parent that cannot be read is an error, and nothing is written", async () => {
+test("a parent that cannot be read is an error, and nothing is written", async () => {
   const { sim, zone, provider } = await openParent();
   const atEu = provider("eu");
   await sim.complete(atEu.ensure(eu, signal));
@@ -87,7 +87,7 @@ test("D-10: a parent that cannot be read is an error, and nothing is written", a
   assert.equal(zone.serial, serial);
 });
 
-test("D-13: if the parent refuses queries, a cluster still adds and removes its own records only", async () => {
+test("if the parent refuses queries, a cluster still adds and removes its own records only", async () => {
   const { sim, zone, setOf, provider, client } = await openParent();
   const atEu = provider("eu", { dnsClient: client("eu", { blind: true }) });
   const atUs = provider("us");
@@ -204,7 +204,7 @@ test("two clusters with different TTLs converge and stop writing", async () => {
 const keyText = (name: string): string =>
   `key "${name}" { algorithm hmac-sha256; secret "MDEyMzQ1Njc4OTAxMjM0NTY3ODkwMTIzNDU2Nzg5MDE="; };`;
 
-test("D-13: each parent zone has its own key, from a reloaded file or from Secrets", async () => {
+test("each parent zone has its own key, from a reloaded file or from Secrets", async () => {
   const logged: string[] = [];
   const log = { error: (message: string) => void logged.push(message), warn() {}, info() {}, debug() {} };
   let text: string | undefined = keyText("a");
