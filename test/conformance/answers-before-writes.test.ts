@@ -150,7 +150,7 @@ test("the number of records per Gslb (hosts times addresses) is limited before a
 for (const propagationPolicy of ["Background", "Foreground"] as const)
   test(`a host moves from a deleted Gslb to its next owner in a single zone update (${propagationPolicy})`, async () => {
     const fixture = await serving();
-    await fixture.gslb("heir", toIngress, { annotations: exposedAt("192.0.2.2") });
+    await fixture.gslb("next-owner", toIngress, { annotations: exposedAt("192.0.2.2") });
     await fixture.settle();
     const steps = recordZoneUpdates(fixture);
     if (propagationPolicy === "Foreground")

@@ -198,7 +198,7 @@ for (const [tool, datapath] of each(["dig", "kdig"] as const)) {
   }
 
   for (const [what, word, error] of [
-    ["an unknown key", `hmac-sha256:stranger:${keyText.secret}`, "BADKEY"],
+    ["an unknown key", `hmac-sha256:unknown:${keyText.secret}`, "BADKEY"],
     ["a wrong secret", `hmac-sha256:${keyText.name}:d3Jvbmcgc2VjcmV0IG9mIHRoZSB0ZXN0cyEh`, "BADSIG"],
     ["the key with another algorithm", `hmac-sha512:${keyText.name}:${keyText.secret}`, "BADKEY"],
   ] as const) {

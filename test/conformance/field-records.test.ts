@@ -148,7 +148,7 @@ test("a name below a delegation gets a referral from the highest zone cut", asyn
 });
 
 test("neither the zone nor the cluster's state can be transferred without a key", async () => {
-  const unknownClient = fixture.simulation.node({ name: "stranger", addresses: ["10.0.0.77"] });
+  const unknownClient = fixture.simulation.node({ name: "unknown-client", addresses: ["10.0.0.77"] });
   const transfers = new ZoneTransferClient(unknownClient.runtime);
   for (const name of [zone, `_localtargets.${zone}`]) {
     const fetched = transfers.fetchZone({ zone: name, primaries: [{ address: "10.0.0.1", port: 53 }] });

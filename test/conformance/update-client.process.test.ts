@@ -135,9 +135,9 @@ test("an unknown zone and an unknown key produce different errors", { skip: abse
   const changes = [{ kind: "add" as const, name: "x.v.test", type: "A", ttl: 60, data: "192.0.2.20" }];
   const wrongZone = await update({ zone: "v.test", changes });
   assert.equal(wrongZone.state === "refused" && wrongZone.rcode, "NOTAUTH");
-  const stranger = parseTsigKey({ ...keyText, name: "stranger" });
+  const unknownKey = parseTsigKey({ ...keyText, name: "unknown" });
   const unknown = await update({
-    key: stranger,
+    key: unknownKey,
     changes: [{ ...changes[0]!, name: "x.u.test" }],
     deadlineMs: 2_000,
   });
@@ -188,6 +188,6 @@ test("queries over TLS require a server certificate with the expected name", { s
     tls: { caPem, serverName: "other.example" },
   });
   assert.equal(otherName.state, "unreachable");
-  const stranger = await client.query({ ...overTls, deadlineMs: 500 });
-  assert.equal(stranger.state, "unreachable");
+  const untrusted = await client.query({ ...overTls, deadlineMs: 500 });
+  assert.equal(untrusted.state, "unreachable");
 });

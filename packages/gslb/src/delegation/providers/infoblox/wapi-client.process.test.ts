@@ -96,8 +96,8 @@ describe("a grid over TLS", { skip: isMissing && "openssl is not installed" }, (
 
   before(async () => {
     folder = await mkdtemp(path.join(tmpdir(), "meridian-wapi-"));
-    const [issued, stranger] = await Promise.all([issue(folder, "grid"), issue(folder, "stranger")]);
-    [trusted, other] = [issued.ca, stranger.ca];
+    const [issued, unrelated] = await Promise.all([issue(folder, "grid"), issue(folder, "unrelated")]);
+    [trusted, other] = [issued.ca, unrelated.ca];
     grid = new FakeGrid();
     handler = grid.handler;
     server = await nodeRuntime({ dataFolder: folder, log: silentLogger }).network.serveHttp({

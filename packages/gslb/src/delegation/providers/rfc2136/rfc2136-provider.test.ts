@@ -141,7 +141,7 @@ const refusals: readonly {
     key: "other",
     says: /failed to update parent zone example\.com with TSIG key other: 10\.0\.0\.53:53 returned REFUSED; allow updates of cloud\S+ NS/,
   },
-  { name: "an unknown key", key: "stranger", says: /BADKEY/ },
+  { name: "an unknown key", key: "unknown", says: /BADKEY/ },
   { name: "a CNAME at the zone", records: "cloud CNAME elsewhere.example.org.", says: /has a CNAME at/ },
   {
     name: "a CNAME at the name server",
