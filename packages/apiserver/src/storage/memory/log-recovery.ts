@@ -1,4 +1,4 @@
-import type { Disk, DiskLog, Logger } from "@meridian/runtime";
+import { messageOf, type Disk, type DiskLog, type Logger } from "@meridian/runtime";
 import { type Revision, StorageError } from "../storage.ts";
 import { findFrame, frameHeaderBytes, readFrame } from "./frame.ts";
 import { type LogEntry, decodeEntry, encodeHeader } from "./log-entry.ts";
@@ -208,8 +208,4 @@ function corrupt(at: { path: string; offset: number }, what: string, cause?: unk
     `cannot read ${at.path} at offset ${at.offset}: ${what}; restore the data directory from a backup, or move it aside to start with empty storage`,
     { cause },
   );
-}
-
-function messageOf(cause: unknown): string {
-  return cause instanceof Error ? cause.message : String(cause);
 }
