@@ -1,3 +1,4 @@
+import { events } from "./events.ts";
 import { blocks, code, table } from "./markdown.ts";
 
 // pages.test.ts fails if these reasons differ from those in the code.
@@ -469,113 +470,6 @@ const zoneConditions: readonly Condition[] = [
       ],
     ],
   },
-];
-
-const events: readonly (readonly [reason: string, type: string, object: string, meaning: string])[] = [
-  [
-    "ClustersChanged",
-    "Normal; Warning if no cluster is left",
-    "Gslb",
-    "A host is now served by different clusters. The message has the old and new clusters and the cause.",
-  ],
-  [
-    "ReconcileError",
-    "Warning",
-    "Gslb",
-    "`ResolvedRefs` is False. As in k8gb, this replaces the condition's reason, except for `AddressesMissing` and the next row.",
-  ],
-  [
-    "ExposedIPResolutionError",
-    "Warning",
-    "Gslb",
-    "`ResolvedRefs` is False with the reason `ExposedAddressesUnresolved`.",
-  ],
-  [
-    "HostsWithoutGslb",
-    "Normal",
-    "ZoneDelegation",
-    "Some hosts have a Gslb only in other clusters, and are answered from what those clusters report.",
-  ],
-  [
-    "RecordRefused",
-    "Warning",
-    "DNSEndpoint",
-    "Some of its records are invalid or conflict with others, and are not served.",
-  ],
-  [
-    "ChallengeRefused",
-    "Warning",
-    "DNSEndpoint",
-    "An ACME challenge is not served: its host belongs to another namespace, or it is invalid, hidden or over a limit.",
-  ],
-  [
-    "AnnotationRefused",
-    "Warning",
-    "Ingress",
-    "Its `k8gb.io/` annotations are invalid, or the API server rejected the Gslb made from them.",
-  ],
-  [
-    "InvalidAnnotation",
-    "Warning",
-    "Ingress",
-    "A copy of its generated Gslb's event. `UnknownCluster`, `NoWeights` and `AcceptedWithWarnings` are copied too.",
-  ],
-  [
-    "GslbNotOwned",
-    "Warning",
-    "Ingress",
-    "A Gslb with the Ingress's name exists and cannot be adopted. Delete it, or remove `k8gb.io/strategy`.",
-  ],
-  [
-    "KeysRefused",
-    "Warning",
-    "Secret",
-    "A Secret labelled `meridian/dns-keys` is invalid. Its previous keys stay in use.",
-  ],
-  [
-    "SigningKeysKept",
-    "Warning",
-    "Secret",
-    "A zone's DNSSEC keys were removed, but stay in use because the parent may still have the DS record. See [Security](../security.md).",
-  ],
-  [
-    "DrainStarted",
-    "Normal",
-    "ConfigMap",
-    "A [drain](../drain.md) is in effect, or its expiry or hosts have changed. Repeated by each new leader.",
-  ],
-  ["DrainEnded", "Normal", "ConfigMap", "The drain has expired, was removed, or is no longer valid."],
-  [
-    "DrainRefused",
-    "Warning",
-    "ConfigMap",
-    "The drain has no effect: a field is invalid, the cluster is unknown, the peer key is missing, or the size limit is reached.",
-  ],
-  [
-    "DrainIncomplete",
-    "Warning",
-    "ConfigMap",
-    "The drained cluster cannot learn of the drain, or a listed host is outside the served zones.",
-  ],
-  [
-    "LegacyDeprecated",
-    "Warning",
-    "Legacy Gslb",
-    "The Gslb is in the deprecated `k8gb.absa.oss` group. See [Migrate from k8gb](../from-k8gb.md).",
-  ],
-  ["LegacyMigrated", "Normal", "Legacy Gslb", "The Gslb was migrated to `k8gb.io`, and can be deleted."],
-  [
-    "LegacyIgnored",
-    "Warning",
-    "Legacy Gslb",
-    "The Gslb is ignored, because it was migrated or a `k8gb.io` Gslb has the same name.",
-  ],
-  [
-    "LegacyMigrationRefused",
-    "Warning",
-    "Legacy Gslb",
-    "The API server rejected the new objects. The legacy Gslb stays in effect.",
-  ],
 ];
 
 /** Every reason that the page describes. */

@@ -22,7 +22,7 @@ test("docs/reference holds only generated pages", () => {
   assert.deepEqual(sorted(files), sorted(pages.map(({ file }) => file)));
 });
 
-test("scripts/reference/conditions.ts describes exactly the condition and event reasons in the code", () => {
+test("scripts/reference/conditions.ts and events.ts describe exactly the reasons in the code", () => {
   // GeoReady passes on the reasons of the DNS package's GeoProblem.
   const source = withoutComments(sourcesOf("gslb") + read("packages/dns/src/geo/geo-source.ts"));
   // `satisfied` uses the condition's type as its reason, and `Diverted` uses the rule of a deferral.
