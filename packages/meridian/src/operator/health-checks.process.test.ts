@@ -11,20 +11,13 @@ import type { TLSSocket } from "node:tls";
 import { clientFromKubeconfig, type KubeClient } from "@meridian/controller";
 import { DnsClient } from "@meridian/dns";
 import { customResourceDefinitions, dnsEndpointType, gslbType } from "@meridian/gslb";
-import {
-  endpointSliceType,
-  findCondition,
-  ingressType,
-  namespaceType,
-  serviceType,
-  type Condition,
-  type KubeObject,
-} from "@meridian/kube";
+import { findCondition, ingressType, namespaceType, type Condition, type KubeObject } from "@meridian/kube";
 import { silentLogger } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
 import { createCertificateAuthority, createServerIdentity } from "../data-folder/certificate-authority.ts";
 import { installCrds } from "../playground/cluster/install-crds.ts";
 import { queryAddresses } from "../playground/probe.ts";
+import { createBackend, createIngress } from "../testdata/demo-objects.ts";
 import { eventually } from "../testdata/eventually.ts";
 import { freePort } from "../testdata/loopback-fleet.ts";
 import { startCommand, type StartedCommand } from "../testdata/started-command.ts";
@@ -67,22 +60,8 @@ async function startCluster(tag: Tag): Promise<void> {
   cleanUps.push(api.kill, () => client[Symbol.asyncDispose]());
   clusters.set(tag, { client, kubeconfig });
   await installCrds(runtime, client, customResourceDefinitions);
-  for (const name of ["demo", "k8gb"])
-    await client.create(namespaceType, { apiVersion: "v1", kind: "Namespace", metadata: { name } });
-  const metadata = { namespace: "demo", name: "app" };
-  await client.create(serviceType, {
-    apiVersion: "v1",
-    kind: "Service",
-    metadata,
-    spec: { ports: [{ port: 80 }] },
-  });
-  await client.create(endpointSliceType, {
-    apiVersion: "discovery.k8s.io/v1",
-    kind: "EndpointSlice",
-    addressType: "IPv4" as const,
-    metadata: { ...metadata, labels: { "kubernetes.io/service-name": "app" } },
-    endpoints: [{ addresses: ["10.244.0.1"] }],
-  });
+  await client.create(namespaceType, { apiVersion: "v1", kind: "Namespace", metadata: { name: "k8gb" } });
+  await createBackend(client, "app");
   await startOperator(tag);
 }
 
@@ -137,17 +116,7 @@ async function deploy(
       Object.entries(settings).map(([key, value]) => [`meridian/health-check-${key}`, String(value)]),
     ),
   };
-  const backend = { service: { name: "app", port: { number: 80 } } };
-  await clusters.get(tag)!.client.create(ingressType, {
-    apiVersion: "networking.k8s.io/v1",
-    kind: "Ingress",
-    metadata: { namespace: "demo", name, annotations },
-    spec: {
-      rules: [
-        { host: `${name}.cloud.example.com`, http: { paths: [{ path: "/", pathType: "Prefix", backend }] } },
-      ],
-    },
-  });
+  await createIngress(clusters.get(tag)!.client, name, { service: "app", annotations });
 }
 
 async function answer(tag: Tag, name: string): Promise<string> {

@@ -12,23 +12,22 @@ import {
 } from "@meridian/dns";
 import {
   dnsEndpointType,
-  dnsKeysLabel,
   gslbType,
   parseOperatorConfig,
   startOperator,
   viewTransferServer,
   type Operator,
 } from "@meridian/gslb";
-import {
-  endpointSliceType,
-  ingressType,
-  namespaceType,
-  secretType,
-  serviceType,
-  type KubeObject,
-} from "@meridian/kube";
+import { endpointSliceType, serviceType } from "@meridian/kube";
 import { Simulation } from "@meridian/runtime/sim";
 import { startCluster, type Cluster } from "../playground/cluster/cluster.ts";
+import {
+  createBackend,
+  createGslb,
+  createIngress,
+  createPeerKey,
+  setBackendReady,
+} from "../testdata/demo-objects.ts";
 
 const zone = "cloud.example.com";
 const view = `_localtargets.${zone}`;
@@ -116,56 +115,14 @@ async function open(changed: { readonly [Tag in "eu" | "us"]?: Settings } = {}):
 }
 
 async function prepare({ client }: Cluster, tag: "eu" | "us"): Promise<void> {
-  const secret = Buffer.alloc(32, "A").toString("base64");
-  await client.create(secretType, {
-    apiVersion: "v1",
-    kind: "Secret",
-    metadata: { namespace: "k8gb", name: "peers", labels: { [dnsKeysLabel]: "tsig" } },
-    stringData: { "peers.key": `key "meridian-peers" { algorithm hmac-sha256; secret "${secret}"; };` },
-  });
-  const metadata = { namespace: "demo", name: "app" };
-  const backend = { service: { name: "app", port: { number: 80 } } };
-  const http = { paths: [{ path: "/", pathType: "Prefix", backend }] };
-  const reference = { apiVersion: "networking.k8s.io/v1", kind: "Ingress" };
-  await client.create(namespaceType, { apiVersion: "v1", kind: "Namespace", metadata: { name: "demo" } });
-  await client.create(serviceType, {
-    apiVersion: "v1",
-    kind: "Service",
-    metadata,
-    spec: { ports: [{ port: 80 }] },
-  });
-  await client.create(endpointSliceType, {
-    apiVersion: "discovery.k8s.io/v1",
-    kind: "EndpointSlice",
-    addressType: "IPv4" as const,
-    metadata: { ...metadata, labels: { "kubernetes.io/service-name": "app" } },
-    endpoints: [{ addresses: ["10.244.0.1"], conditions: { ready: true } }],
-  });
-  const made = await client.create(ingressType, {
-    ...reference,
-    metadata,
-    spec: { rules: [{ host: app, http }] },
-  });
-  const ip = tag === "eu" ? "192.0.2.1" : "198.51.100.1";
-  await client.updateStatus(ingressType, { ...made, status: { loadBalancer: { ingress: [{ ip }] } } });
-  const gslb: KubeObject & { readonly spec: object } = {
-    apiVersion: "k8gb.io/v1beta1",
-    kind: "Gslb",
-    metadata,
-    spec: { resourceRef: { ...reference, name: "app" }, strategy: { type: "roundRobin", dnsTtlSeconds: 5 } },
-  };
-  await client.create(gslbType, gslb);
+  await createPeerKey(client);
+  await createBackend(client, "app");
+  await createIngress(client, "app", { targets: [tag === "eu" ? "192.0.2.1" : "198.51.100.1"] });
+  await createGslb(client, "app", { strategy: { type: "roundRobin", dnsTtlSeconds: 5 } });
 }
 
 const setReady = ({ client }: Cluster, ready: boolean): Promise<unknown> =>
-  client.patch(
-    endpointSliceType,
-    { namespace: "demo", name: "app" },
-    {
-      type: "merge",
-      body: { endpoints: [{ addresses: ["10.244.0.1"], conditions: { ready } }] },
-    },
-  );
+  setBackendReady(client, "app", ready);
 
 function publishedView(authority: Authority): {
   readonly serial: number | undefined;

@@ -1,8 +1,8 @@
 import { openMemoryStorage } from "@meridian/apiserver";
 import { KubeClient } from "@meridian/controller";
 import { Authority, parseZoneFile, serveDns } from "@meridian/dns";
-import { gslbType, parseOperatorConfig } from "@meridian/gslb";
-import { endpointSliceType, ingressType, namespaceType, seriesEventType, serviceType, type KubeObject } from "@meridian/kube";
+import { parseOperatorConfig } from "@meridian/gslb";
+import { seriesEventType } from "@meridian/kube";
 import { ClosingStack } from "@meridian/runtime";
 import { Simulation, type SimNode } from "@meridian/runtime/sim";
 import { Registry } from "prom-client";
@@ -11,6 +11,7 @@ import type { DrainScope } from "../drain/drain-options.ts";
 import { realFleet } from "../drain/open-drain-fleet.ts";
 import { startBalancer } from "../operator/balancer.ts";
 import { startCluster, type Cluster } from "../playground/cluster/cluster.ts";
+import { createBackend, createGslb, createIngress, setBackendReady } from "./demo-objects.ts";
 
 export const zone = "cloud.example.com";
 const peerKey = `key "meridian-peers" { algorithm hmac-sha256; secret "${Buffer.alloc(32, "A").toString("base64")}"; };`;
@@ -115,35 +116,14 @@ export class DrainTestFleet {
 
   async addHost(tag: string, name: string, { strategy = { type: "roundRobin" }, annotations = {} }: { readonly strategy?: object; readonly annotations?: Readonly<Record<string, string>> } = {}): Promise<void> {
     const { client } = this.clusters.get(tag)!;
-    const metadata = { namespace: "demo", name };
-    const reference = { apiVersion: "networking.k8s.io/v1", kind: "Ingress" };
-    const http = { paths: [{ path: "/", pathType: "Prefix", backend: { service: { name, port: { number: 80 } } } }] };
     const exposed = { "k8gb.io/exposed-ip-addresses": `192.0.2.${this.#tags.indexOf(tag) + 1}` };
-    const gslb: KubeObject & { readonly spec: object } = {
-      apiVersion: "k8gb.io/v1beta1",
-      kind: "Gslb",
-      metadata: { ...metadata, annotations: { ...exposed, ...annotations } },
-      spec: { resourceRef: { ...reference, name }, strategy },
-    };
-    const create = async (): Promise<void> => {
-      await client.create(namespaceType, { apiVersion: "v1", kind: "Namespace", metadata: { name: "demo" } }).catch(() => {});
-      await client.create(serviceType, { apiVersion: "v1", kind: "Service", metadata, spec: { ports: [{ port: 80 }] } });
-      await client.create(endpointSliceType, {
-        apiVersion: "discovery.k8s.io/v1",
-        kind: "EndpointSlice",
-        addressType: "IPv4" as const,
-        metadata: { ...metadata, labels: { "kubernetes.io/service-name": name } },
-        endpoints: [{ addresses: ["10.244.0.1"], conditions: { ready: true } }],
-      });
-      await client.create(ingressType, { ...reference, metadata, spec: { rules: [{ host: `${name}.${zone}`, http }] } });
-      await client.create(gslbType, gslb);
-    };
-    await this.complete(create());
+    await this.complete(createBackend(client, name));
+    await this.complete(createIngress(client, name));
+    await this.complete(createGslb(client, name, { strategy, annotations: { ...exposed, ...annotations } }));
   }
 
   async setReady(tag: string, name: string, ready: boolean): Promise<void> {
-    const body = { endpoints: [{ addresses: ["10.244.0.1"], conditions: { ready } }] };
-    await this.complete(this.clusters.get(tag)!.client.patch(endpointSliceType, { namespace: "demo", name }, { type: "merge", body }));
+    await this.complete(setBackendReady(this.clusters.get(tag)!.client, name, ready));
   }
 
   /** The clusters in one cluster's answer, such as `eu+us`. */

@@ -3,18 +3,10 @@ import { createServer } from "node:net";
 import { once } from "node:events";
 import { openMemoryStorage } from "@meridian/apiserver";
 import { DnsClient, type Verdict } from "@meridian/dns";
-import { dnsKeysLabel, gslbType } from "@meridian/gslb";
-import {
-  endpointSliceType,
-  ingressType,
-  namespaceType,
-  secretType,
-  serviceType,
-  type KubeObject,
-} from "@meridian/kube";
 import { silentLogger, type Endpoint, type Runtime } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
 import { startCluster, type Cluster } from "../playground/cluster/cluster.ts";
+import { createBackend, createGslb, createIngress, createPeerKey, setBackendReady } from "./demo-objects.ts";
 
 const address = "127.0.0.1";
 export const zoneName = "cloud.example.com";
@@ -78,14 +70,7 @@ export class LoopbackFleet implements AsyncDisposable {
 
   /** Installs the fleet's key in the given clusters, by default all. */
   async shareKey(tags: Iterable<string> = this.clusters.keys()): Promise<void> {
-    const secret = Buffer.alloc(32, "A").toString("base64");
-    for (const tag of tags)
-      await this.clusters.get(tag)!.client.create(secretType, {
-        apiVersion: "v1",
-        kind: "Secret",
-        metadata: { namespace: "k8gb", name: "peers", labels: { [dnsKeysLabel]: "tsig" } },
-        stringData: { "peers.key": `key "meridian-peers" { algorithm hmac-sha256; secret "${secret}"; };` },
-      });
+    for (const tag of tags) await createPeerKey(this.clusters.get(tag)!.client);
   }
 
   /** Creates a Gslb with its Ingress, Service and endpoint. */
@@ -100,49 +85,14 @@ export class LoopbackFleet implements AsyncDisposable {
   ): Promise<void> {
     const { client } = this.clusters.get(tag)!;
     const { name, strategy, targets, ready = true } = app;
-    const metadata = { namespace: "demo", name };
-    const backend = { service: { name, port: { number: 80 } } };
-    const http = { paths: [{ path: "/", pathType: "Prefix", backend }] };
-    await client
-      .create(namespaceType, { apiVersion: "v1", kind: "Namespace", metadata: { name: "demo" } })
-      .catch(() => {});
-    const reference = { apiVersion: "networking.k8s.io/v1", kind: "Ingress" };
-    await client.create(serviceType, {
-      apiVersion: "v1",
-      kind: "Service",
-      metadata,
-      spec: { ports: [{ port: 80 }] },
-    });
-    await client.create(endpointSliceType, {
-      apiVersion: "discovery.k8s.io/v1",
-      kind: "EndpointSlice",
-      addressType: "IPv4" as const,
-      metadata: { ...metadata, labels: { "kubernetes.io/service-name": name } },
-      endpoints: [{ addresses: ["10.244.0.1"], conditions: { ready } }],
-    });
-    const made = await client.create(ingressType, {
-      ...reference,
-      metadata,
-      spec: { rules: [{ host: `${name}.${zoneName}`, http }] },
-    });
-    const status = { loadBalancer: { ingress: targets.map((ip) => ({ ip })) } };
-    await client.updateStatus(ingressType, { ...made, status });
-    const gslb: KubeObject & { readonly spec: object } = {
-      apiVersion: "k8gb.io/v1beta1",
-      kind: "Gslb",
-      metadata,
-      spec: { resourceRef: { ...reference, name }, strategy },
-    };
-    await client.create(gslbType, gslb);
+    await createBackend(client, name, ready);
+    await createIngress(client, name, { targets });
+    await createGslb(client, name, { strategy });
   }
 
   /** Sets the readiness of an application's only endpoint. */
   async setReady(tag: string, name: string, ready: boolean): Promise<void> {
-    const endpoints = [{ addresses: ["10.244.0.1"], conditions: { ready } }];
-    const ref = { namespace: "demo", name };
-    await this.clusters
-      .get(tag)!
-      .client.patch(endpointSliceType, ref, { type: "merge", body: { endpoints } });
+    await setBackendReady(this.clusters.get(tag)!.client, name, ready);
   }
 
   /** Queries a DNS server. */

@@ -1,0 +1,91 @@
+import type { KubeClient } from "@meridian/controller";
+import { dnsKeysLabel, gslbType } from "@meridian/gslb";
+import { endpointSliceType, ingressType, namespaceType, secretType, serviceType } from "@meridian/kube";
+
+// The objects of a test application in the namespace `demo`. All of them have the application's name.
+
+type Annotations = Readonly<Record<string, string>>;
+
+const namespace = "demo";
+const ingressKind = { apiVersion: "networking.k8s.io/v1", kind: "Ingress" };
+
+/** Creates a Service with one endpoint, and the namespace if it is missing. */
+export async function createBackend(client: KubeClient, name: string, ready = true): Promise<void> {
+  const metadata = { namespace, name };
+  await client.apply(
+    namespaceType,
+    { apiVersion: "v1", kind: "Namespace", metadata: { name: namespace } },
+    { fieldManager: "test" },
+  );
+  await client.create(serviceType, {
+    apiVersion: "v1",
+    kind: "Service",
+    metadata,
+    spec: { ports: [{ port: 80 }] },
+  });
+  await client.create(endpointSliceType, {
+    apiVersion: "discovery.k8s.io/v1",
+    kind: "EndpointSlice",
+    addressType: "IPv4" as const,
+    metadata: { ...metadata, labels: { "kubernetes.io/service-name": name } },
+    endpoints: endpoints(ready),
+  });
+}
+
+export async function setBackendReady(client: KubeClient, name: string, ready: boolean): Promise<void> {
+  const body = { endpoints: endpoints(ready) };
+  await client.patch(endpointSliceType, { namespace, name }, { type: "merge", body });
+}
+
+function endpoints(ready: boolean) {
+  return [{ addresses: ["10.244.0.1"], conditions: { ready } }];
+}
+
+/** Creates an Ingress for `<name>.cloud.example.com`, with `targets` as its load balancer addresses. */
+export async function createIngress(
+  client: KubeClient,
+  name: string,
+  options: {
+    readonly service?: string;
+    readonly annotations?: Annotations;
+    readonly targets?: readonly string[];
+  } = {},
+): Promise<void> {
+  const { service = name, annotations = {}, targets } = options;
+  const backend = { service: { name: service, port: { number: 80 } } };
+  const http = { paths: [{ path: "/", pathType: "Prefix", backend }] };
+  const created = await client.create(ingressType, {
+    ...ingressKind,
+    metadata: { namespace, name, annotations },
+    spec: { rules: [{ host: `${name}.cloud.example.com`, http }] },
+  });
+  if (targets === undefined) return;
+  const status = { loadBalancer: { ingress: targets.map((ip) => ({ ip })) } };
+  await client.updateStatus(ingressType, { ...created, status });
+}
+
+/** Creates a Gslb that refers to the Ingress. */
+export async function createGslb(
+  client: KubeClient,
+  name: string,
+  { strategy, annotations = {} }: { readonly strategy: object; readonly annotations?: Annotations },
+): Promise<void> {
+  const gslb = {
+    apiVersion: "k8gb.io/v1beta1",
+    kind: "Gslb",
+    metadata: { namespace, name, annotations },
+    spec: { resourceRef: { ...ingressKind, name }, strategy },
+  };
+  await client.create(gslbType, gslb);
+}
+
+/** Installs the peer key in the operator's namespace. Every cluster gets the same one. */
+export async function createPeerKey(client: KubeClient): Promise<void> {
+  const secret = Buffer.alloc(32, "A").toString("base64");
+  await client.create(secretType, {
+    apiVersion: "v1",
+    kind: "Secret",
+    metadata: { namespace: "k8gb", name: "peers", labels: { [dnsKeysLabel]: "tsig" } },
+    stringData: { "peers.key": `key "meridian-peers" { algorithm hmac-sha256; secret "${secret}"; };` },
+  });
+}
