@@ -25,11 +25,12 @@ export class AllowedNetworks {
     if (parsed === undefined) return undefined;
     // A connection to ::ffff:a.b.c.d goes to a.b.c.d, so only the IPv4 networks apply to it.
     const isMapped = parsed.length === 16 && ipv4MappedPrefix.every((byte, index) => parsed[index] === byte);
-    const octets = isMapped ? parsed.subarray(ipv4MappedPrefix.length) : parsed;
-    const octetCount = octets.length === 4 ? 4 : 16;
-    const text = octetCount === 4 ? ipv4ToText(octets) : ipv6ToText(octets);
+    const bytes = isMapped ? parsed.subarray(ipv4MappedPrefix.length) : parsed;
+    const isIpv4 = bytes.length === 4;
+    const text = isIpv4 ? ipv4ToText(bytes) : ipv6ToText(bytes);
     // A connection to an unspecified address goes to the local host.
     if (isUnconnectable(text)) return undefined;
-    return this.#networks.some((network) => isInNetwork(network, { octets, octetCount })) ? text : undefined;
+    const candidate = { octets: bytes, octetCount: isIpv4 ? 4 : 16 } as const;
+    return this.#networks.some((network) => isInNetwork(network, candidate)) ? text : undefined;
   }
 }

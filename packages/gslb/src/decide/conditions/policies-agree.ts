@@ -44,7 +44,7 @@ export function policyDifference(
     }),
   );
   if (differences.length === 0) return undefined;
-  const message = `${differences.join("; ")}; answers depend on which cluster is queried until the spec and annotations are the same`;
+  const message = `${differences.join("; ")}; answers depend on which cluster is queried; use the same spec and annotations in every cluster`;
   // The minimum covers a clock that was set back.
   return {
     message,
@@ -52,7 +52,7 @@ export function policyDifference(
   };
 }
 
-/** Absent until policies first differ, and omitted while the outcome is open. */
+/** Absent until policies first differ. It keeps its value during a grace period, and until a reported peer has answered. */
 export function policiesAgree(
   difference: PolicyDifference | undefined,
   hosts: readonly HostPlan[],
@@ -67,10 +67,10 @@ export function policiesAgree(
   const reported = findCondition(gslb.status?.conditions, "PoliciesAgree");
   if (reported === undefined) return undefined;
   // Peers' policies are not persisted, so after a restart a reported peer must answer before it counts as agreeing.
-  const isOpen = hosts.some(({ views }) =>
+  const isWaiting = hosts.some(({ views }) =>
     views.some(({ geoTag, asOf }) => asOf === undefined && reported.message.includes(peerPhrase(geoTag))),
   );
-  return isOpen ? undefined : satisfied("PoliciesAgree", "all reporting peers have the same policy");
+  return isWaiting ? undefined : satisfied("PoliciesAgree", "all reporting peers have the same policy");
 }
 
 function peerPhrase(geoTag: string): string {
