@@ -237,7 +237,13 @@ test("a generated Gslb follows the annotations of its Ingress", async (t) => {
   await setReady(fleet, false, "eu", "us", "cz");
   await edit({}, data("cz"));
   await edit({ [allDown]: null, [fallback]: "203.0.113.9" }, "data 203.0.113.9");
-  await edit({ [fallback]: null }, "nodata");
+  await edit({ [fallback]: null, "meridian/fallback-address": "203.0.113.9" }, "nodata");
+  assert.equal(await eu.condition(name, "Accepted"), "True AcceptedWithWarnings");
+  assert.match(
+    (await eu.events(name)).join("\n"),
+    /^Ingress AcceptedWithWarnings: annotation meridian\/fallback-address is unknown/m,
+  );
+  await edit({ "meridian/fallback-address": null }, "nodata");
   assert.deepEqual(Object.keys((await eu.find(gslbType, name))?.metadata.annotations ?? {}), [
     "k8gb.io/exposed-ip-addresses",
   ]);

@@ -16,7 +16,7 @@ import {
   matchesDesired,
   extraFields,
 } from "./annotated-ingress.ts";
-import { adoptedAnnotation, ingressAnnotations, strategyAnnotation } from "../resources/gslb-annotations.ts";
+import { adoptedAnnotation, isIngressAnnotation, strategyAnnotation } from "../resources/gslb-annotations.ts";
 import type { Gslb } from "../resources/gslb.ts";
 import { gslbType } from "../resources/resource-types.ts";
 import type { ClusterCache } from "../cache/cluster-cache.ts";
@@ -183,8 +183,11 @@ function appliedFields(gslb: Gslb | undefined): string | undefined {
 }
 
 function sameAnnotations(old: KubeObject, now: KubeObject): boolean {
+  const names = Object.keys({ ...old.metadata.annotations, ...now.metadata.annotations });
   return (
     old.metadata.uid === now.metadata.uid &&
-    ingressAnnotations.every((name) => old.metadata.annotations?.[name] === now.metadata.annotations?.[name])
+    names
+      .filter(isIngressAnnotation)
+      .every((name) => old.metadata.annotations?.[name] === now.metadata.annotations?.[name])
   );
 }

@@ -9,8 +9,8 @@ import {
 import { defaultTtlSeconds } from "../decide/gslb-policy.ts";
 import { parseFailoverOrder } from "../decide/traffic/traffic-annotations.ts";
 import {
-  copiedAnnotations,
   failoverOrderAnnotation,
+  isCopiedAnnotation,
   primaryAnnotation,
   strategyAnnotation,
   ttlAnnotation,
@@ -51,7 +51,7 @@ export function annotatedIngress(ingress: Ingress, current?: Gslb): AnnotatedIng
       `annotation ${ttlAnnotation} is ${JSON.stringify(ttl)}; it must be a whole number of seconds, for example 30`,
     );
   if (problems.length > 0) return { result: "refused", problem: problems.join("; ") };
-  const copied = Object.entries(annotations).filter(([key]) => copiedAnnotations.includes(key));
+  const copied = Object.entries(annotations).filter(([key]) => isCopiedAnnotation(key));
   return {
     result: "gslb",
     gslb: {
@@ -123,16 +123,14 @@ function hasDesiredSettings({ metadata, spec }: Gslb, desired: Gslb): boolean {
 export function extraFields(gslb: Gslb, desired: Gslb): readonly string[] {
   const fieldsOf = ({ metadata, spec }: Gslb): readonly string[] => [
     ...(spec?.strategy?.primaryGeoTag === undefined ? [] : ["primaryGeoTag"]),
-    ...copiedAnnotations.filter((key) => metadata.annotations?.[key] !== undefined),
+    ...Object.keys(metadata.annotations ?? {}).filter(isCopiedAnnotation),
   ];
   return fieldsOf(gslb).filter((field) => !fieldsOf(desired).includes(field));
 }
 
 /** The merge patch that removes such fields from a Gslb. */
 export function removalPatch(fields: readonly string[]): object {
-  const annotations = copiedAnnotations
-    .filter((key) => fields.includes(key))
-    .map((key) => [key, null] as const);
+  const annotations = fields.filter(isCopiedAnnotation).map((key) => [key, null] as const);
   return {
     metadata: { annotations: Object.fromEntries(annotations) },
     ...(fields.includes("primaryGeoTag") && { spec: { strategy: { primaryGeoTag: null } } }),

@@ -66,23 +66,21 @@ export const primaryAnnotation = "k8gb.io/primary-geotag";
 export const ttlAnnotation = "k8gb.io/dns-ttl-seconds";
 /** Marks a Gslb that already existed when its annotated Ingress adopted it. */
 export const adoptedAnnotation = "meridian/adopted";
-/** The annotations that are copied from an annotated Ingress to its Gslb. */
-export const copiedAnnotations: readonly string[] = [exposedAddressesAnnotation, ...policyAnnotations];
-/** The Ingress annotations that affect the generated Gslb. */
-export const ingressAnnotations: readonly string[] = [
-  strategyAnnotation,
-  primaryAnnotation,
-  ttlAnnotation,
-  ...copiedAnnotations,
-];
+
+/** Whether an annotation is copied from an annotated Ingress to its Gslb. Unknown ones are, so that they are reported. */
+export function isCopiedAnnotation(name: string): boolean {
+  return name === exposedAddressesAnnotation || (name.startsWith("meridian/") && name !== adoptedAnnotation);
+}
+
+/** Whether an Ingress annotation affects the generated Gslb. */
+export function isIngressAnnotation(name: string): boolean {
+  return [strategyAnnotation, primaryAnnotation, ttlAnnotation].includes(name) || isCopiedAnnotation(name);
+}
 
 /** The `meridian/` annotations that mean nothing on a Gslb, and are probably misspelled. */
 export function unknownAnnotations({ metadata }: KubeObject): readonly string[] {
   return Object.keys(metadata.annotations ?? {})
-    .filter(
-      (name) =>
-        name.startsWith("meridian/") && name !== adoptedAnnotation && !reconciledAnnotations.includes(name),
-    )
+    .filter((name) => isCopiedAnnotation(name) && !reconciledAnnotations.includes(name))
     .sort();
 }
 

@@ -81,3 +81,10 @@ test("PeersCarry is removed when no peer reports its hosts, or there are no peer
     "an unreachable peer reports nothing",
   );
 });
+
+test("Accepted: a misspelled annotation is named beside the error that it causes", () => {
+  const annotations = { "meridian/healthcheck": "https", "meridian/health-check-path": "/healthz" };
+  const accepted = findCondition(plan({ annotations }).status.conditions, "Accepted");
+  assert.equal(accepted?.reason, "InvalidAnnotation");
+  assert.match(accepted.message, /health-check is not set.*annotation meridian\/healthcheck is unknown/);
+});

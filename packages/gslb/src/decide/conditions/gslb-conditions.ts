@@ -61,8 +61,14 @@ function accepted({ snapshot, policy, refused, hostCount }: ConditionFacts): Con
     const message = [...(policy.ignored ?? []), ...refused.map((host) => host.message)].join("; ");
     return outcome("Accepted", "False", { reason: refused[0]!.reason, message });
   }
-  if (policy.ignored !== undefined)
-    return outcome("Accepted", "False", { reason: "InvalidAnnotation", message: policy.ignored.join("; ") });
+  const misspelled = unknownAnnotations(snapshot.gslb).map(
+    (name) => `annotation ${name} is unknown and ignored; correct or remove it`,
+  );
+  if (policy.ignored !== undefined) {
+    // A misspelled annotation often makes another one invalid.
+    const message = [...policy.ignored, ...misspelled].join("; ");
+    return outcome("Accepted", "False", { reason: "InvalidAnnotation", message });
+  }
   const unknown = unknownClusterProblems(policy.policy, snapshot);
   if (unknown.length > 0)
     return outcome("Accepted", "False", { reason: "UnknownCluster", message: unknown.join("; ") });
@@ -74,9 +80,7 @@ function accepted({ snapshot, policy, refused, hostCount }: ConditionFacts): Con
   const warnings = [
     ...policyWarnings(policy.policy, snapshot.geoTags),
     ...overriddenPrimaryWarnings(policy.policy, snapshot.gslb),
-    ...unknownAnnotations(snapshot.gslb).map(
-      (name) => `annotation ${name} is unknown and ignored; correct or remove it`,
-    ),
+    ...misspelled,
   ];
   if (warnings.length === 0)
     return satisfied("Accepted", "the spec is valid and there are no host conflicts");
