@@ -229,7 +229,6 @@ export const plantedFaults: readonly PlantedFault[] = [
   },
   { name: "a drain is ignored", invariant: 3, seed: 2, plant: ignoring("drain") },
   { name: "a drain never expires", invariant: 3, seed: 25, plant: replacing(/,"until":"[^"]+"/g, "") },
-  { name: "a drained cluster stays visible to k8gb", invariant: 4, seed: 3, plant: ignoring("drain") },
   {
     name: "an invalid annotation is not reported",
     invariant: 7,

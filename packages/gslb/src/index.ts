@@ -23,6 +23,7 @@ export type { SignedZonesOptions } from "./keys/signed-zones.ts";
 export { viewTransferServer } from "./publish/view-transfer-server.ts";
 export { drainConfigMap, drainLabel, isDrainConfigMap, parseDrain } from "./fleet/drain-object.ts";
 export type { DrainSpec, ParsedDrain } from "./fleet/drain-object.ts";
+export { ignoredDrainText } from "./fleet/drain-events.ts";
 export { localDrains } from "./fleet/local-drains.ts";
 export type { DrainContext, LocalDrain } from "./fleet/local-drains.ts";
 export { fleetStateName, parseFleetState } from "./fleet/fleet-state-object.ts";

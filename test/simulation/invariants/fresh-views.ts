@@ -1,7 +1,6 @@
 import { peersOf, tags, type Tag } from "../fleet/fleet-map.ts";
 import type { ApplicationFacts } from "../observation/cluster-facts.ts";
 import { isDrained } from "../observation/drains.ts";
-import type { Certainty } from "../observation/selection.ts";
 import type { FleetObserver } from "../observation/fleet-observer.ts";
 import type { Invariant, Report } from "./invariant.ts";
 
@@ -19,8 +18,6 @@ export class FreshViews implements Invariant {
   readonly #report: Report;
   #checkCount = 0;
   #readAtMs = 0;
-  /** When each host may last have been drained in its own cluster. */
-  readonly #drainedAtMs = new Map<ApplicationFacts, number>();
 
   constructor(observer: FleetObserver, report: Report) {
     this.#observer = observer;
@@ -56,41 +53,20 @@ export class FreshViews implements Invariant {
       this.#observer.features.add("min-ready");
     if (facts.healthy.value && facts.failing.value.length > 0)
       this.#observer.features.add("failed health check");
-    const hidden = this.#isHidden(tag, facts);
-    if (hidden === "surely") this.#observer.features.add("drain with k8gb peers");
-    const expected = { surely: [[]], maybe: [[], own.value], not: [own.value] }[hidden];
-    if (expected.some((targets) => targets.join() === facts.published.value.join())) return;
+    if (own.value.length > 0 && this.#isDrainedBesideK8gb(tag, facts))
+      this.#observer.features.add("drain with k8gb peers");
+    if (own.value.join() === facts.published.value.join()) return;
     this.#report(
       `${tag} publishes ${listed(facts.published.value)} for ${facts.application.host}; since ` +
-        `${facts.own.sinceMs.toFixed(0)} ms its healthy targets are ${listed(facts.own.value)} (limit ${bounds.localMs} ms)` +
-        (hidden === "surely" ? ", but it is drained and has a k8gb peer" : ""),
+        `${facts.own.sinceMs.toFixed(0)} ms its healthy targets are ${listed(facts.own.value)} (limit ${bounds.localMs} ms)`,
     );
   }
 
-  /**
-   * k8gb knows no drains, so a drained cluster with such a peer withdraws its targets unless they are needed. It may
-   * treat a Meridian peer the same way, while it cannot get that peer's report.
-   */
-  #isHidden(tag: Tag, facts: ApplicationFacts): Certainty {
-    const observer = this.#observer;
-    const { fleet, nowMs } = observer;
-    if (!fleet.clusters.has(tag) || facts.own.value.length === 0) return "not";
-    const drained = isDrained(observer, { observing: tag, drained: tag, application: facts.application });
-    if (drained !== "not") this.#drainedAtMs.set(facts, nowMs);
-    const endedAtMs = this.#drainedAtMs.get(facts);
-    if (
-      endedAtMs === undefined ||
-      nowMs >= observer.facts(tag).working.heldAt(endedAtMs, observer.bounds(tag).seenMs)
-    )
-      return "not";
-    const expectation = observer.expectation(tag, facts);
-    if (expectation?.isComplete !== true) return "maybe";
-    const isNeeded = expectation.answers.map((targets) => targets.includes(facts.own.value[0]!));
-    if (!isNeeded.includes(false)) return "not";
-    const knowsK8gb = [...fleet.k8gbClusters.keys()].some(
-      (peer) => nowMs >= observer.link(tag, peer).seenAt(observer.readySince(tag) ?? Infinity),
-    );
-    return drained === "surely" && knowsK8gb && !isNeeded.includes(true) ? "surely" : "maybe";
+  /** Such a cluster must keep publishing, or k8gb would have an empty answer once the other clusters fail. */
+  #isDrainedBesideK8gb(tag: Tag, { application }: ApplicationFacts): boolean {
+    const { fleet } = this.#observer;
+    if (fleet.k8gbClusters.size === 0 || !fleet.clusters.has(tag)) return false;
+    return isDrained(this.#observer, { observing: tag, drained: tag, application }) === "surely";
   }
 
   #checkViews(tag: Tag, facts: ApplicationFacts): void {

@@ -6,7 +6,7 @@ import { isDrained } from "./drains.ts";
 import type { Feature } from "./feature-counts.ts";
 import type { Expectation, ObservedFleet } from "./observed-fleet.ts";
 import { Recoveries } from "./recoveries.ts";
-import { placeIn, possibleStandings, selections, type Certainty, type Contender } from "./selection.ts";
+import { placeIn, possibleAnswers, possibleStandings, type Certainty, type Contender } from "./selection.ts";
 
 const clockJumpMsMax = 60_000;
 
@@ -45,15 +45,15 @@ export class AnswerModel {
     const healthy = [...usable.keys()];
     const contenders = healthy.map((tag) => ({
       tag,
+      targets: usable.get(tag)!,
       standings: possibleStandings({
         "failback delay": this.#isDelayed(tag, healthy),
         "flap damping": this.#isDamped(tag),
         drain: this.#isDrained(tag),
       }),
     }));
-    const selected = selections(this.#policy, contenders);
-    const answers = selected.map((each) => each.flatMap((tag) => usable.get(tag)!).sort());
-    const features = this.#featuresBehind(selected, contenders);
+    const answers = possibleAnswers(this.#policy, contenders);
+    const features = this.#featuresBehind(answers, contenders);
     const isDiverted = contenders.some(({ standings }) => standings.some((each) => each !== "preferred"));
     return { isComplete, usable, answers, isDiverted, features };
   }
@@ -63,11 +63,8 @@ export class AnswerModel {
     for (const tag of tags) {
       const targets = known.get(tag);
       const healthy = targets === undefined ? "maybe" : targets.length > 0 ? "surely" : "not";
-      // A drained cluster may have withdrawn its targets without failing.
-      const isHidden = healthy !== "surely" && this.#isDrained(tag) !== "not";
-      if (isHidden) this.#recoveries.forget(tag);
       const isSuspected = tag === this.#tag && this.#mayBeReportedDown();
-      const isUncertain = healthy === "not" ? isHidden : isSuspected;
+      const isUncertain = healthy !== "not" && isSuspected;
       this.#recoveries.observe(tag, isUncertain ? "maybe" : healthy, this.#observer.nowMs);
     }
   }
@@ -126,19 +123,19 @@ export class AnswerModel {
     });
   }
 
-  /** The features without which none of these selections would be acceptable. */
+  /** The features without which none of these answers would be acceptable. */
   #featuresBehind(
-    selected: readonly (readonly Tag[])[],
+    answers: readonly (readonly string[])[],
     contenders: readonly Contender[],
   ): readonly Feature[] {
     const { traffic, ...spec } = this.#policy;
     const differs = (policy: HostPolicy, of: readonly Contender[]): boolean =>
-      selections(policy, of).every((other) => selected.every((each) => each.join() !== other.join()));
+      possibleAnswers(policy, of).every((other) => answers.every((each) => each.join() !== other.join()));
     const features: Feature[] = traffic?.order && differs(spec, contenders) ? ["failover order"] : [];
-    for (const [index, { tag, standings }] of contenders.entries()) {
+    for (const [index, { tag, targets, standings }] of contenders.entries()) {
       const mildest = standings[0]!;
       if (mildest === "preferred") continue;
-      if (differs(this.#policy, contenders.with(index, { tag, standings: ["preferred"] })))
+      if (differs(this.#policy, contenders.with(index, { tag, targets, standings: ["preferred"] })))
         features.push(mildest);
     }
     if (contenders.every(({ standings }) => standings[0] === "drain")) features.push("drain as last resort");

@@ -28,11 +28,6 @@ export class Recoveries {
     if (healthy === "not" && recovery.wasHealthy) recovery.earliestMs = nowMs;
   }
 
-  /** The cluster's past failures may no longer count. */
-  forget(tag: Tag): void {
-    this.#of[tag].earliestMs = -Infinity;
-  }
-
   /** Whether a healthy cluster is within the delay, while one of its healthy backups has been up for longer. */
   isDelayed(
     tag: Tag,

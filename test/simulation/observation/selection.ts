@@ -8,9 +8,10 @@ export type Standing = (typeof standings)[number];
 /** Whether a rule applies at the moment, as far as an outside observer can tell. */
 export type Certainty = "surely" | "maybe" | "not";
 
-/** A healthy cluster, and every standing that it may have at the moment. */
+/** A healthy cluster, its targets, and every standing that it may have at the moment. */
 export interface Contender {
   readonly tag: Tag;
+  readonly targets: readonly string[];
   readonly standings: readonly Standing[];
 }
 
@@ -34,20 +35,46 @@ export function placeIn({ type, primaryGeoTag, traffic }: HostPolicy, tag: Tag):
   return place === -1 ? Infinity : place;
 }
 
-/** Every distinct set of clusters that the policy selects under some combination of their possible standings. */
-export function selections(
+/** A healthy cluster in one of its possible standings. */
+type Placed = Omit<Contender, "standings"> & { readonly standing: Standing };
+
+/** Every distinct answer, sorted, that the policy gives under some combination of the clusters' possible standings. */
+export function possibleAnswers(
   policy: HostPolicy,
   contenders: readonly Contender[],
-): readonly (readonly Tag[])[] {
-  let combinations: (readonly (readonly [Tag, Standing])[])[] = [[]];
-  for (const { tag, standings: possible } of contenders)
-    combinations = combinations.flatMap((rest) => possible.map((each) => [...rest, [tag, each] as const]));
-  const selected = combinations.map((combination) => {
-    const best = standings.find((standing) => combination.some(([, each]) => each === standing));
-    const eligible = combination.filter(([, standing]) => standing === best).map(([tag]) => tag);
-    return eligible.filter((tag) =>
-      eligible.every((other) => placeIn(policy, tag) <= placeIn(policy, other)),
+): readonly (readonly string[])[] {
+  let combinations: (readonly Placed[])[] = [[]];
+  for (const { tag, targets, standings: possible } of contenders)
+    combinations = combinations.flatMap((rest) =>
+      possible.map((standing) => [...rest, { tag, targets, standing }]),
     );
+  const answers = combinations.map((clusters) =>
+    [...familyAnswer(policy, clusters, isIpv4), ...familyAnswer(policy, clusters, isIpv6)].sort(),
+  );
+  return [...new Map(answers.map((each) => [each.join(), each])).values()];
+}
+
+const isIpv6 = (target: string): boolean => target.includes(":");
+const isIpv4 = (target: string): boolean => !isIpv6(target);
+
+/** A family is answered if a cluster that has it is selected, or would be if it were not avoided. */
+function familyAnswer(
+  policy: HostPolicy,
+  clusters: readonly Placed[],
+  isInFamily: (target: string) => boolean,
+): readonly string[] {
+  const owners = clusters.filter(({ targets }) => targets.some(isInFamily));
+  const isDue = owners.some((owner) => {
+    const restored: Placed = { ...owner, standing: "preferred" };
+    return select(policy, clusters.with(clusters.indexOf(owner), restored)).includes(restored);
   });
-  return [...new Map(selected.map((each) => [each.join(), each])).values()];
+  return isDue ? select(policy, owners).flatMap(({ targets }) => targets.filter(isInFamily)) : [];
+}
+
+function select(policy: HostPolicy, clusters: readonly Placed[]): readonly Placed[] {
+  const best = standings.find((standing) => clusters.some((each) => each.standing === standing));
+  const eligible = clusters.filter(({ standing }) => standing === best);
+  return eligible.filter(({ tag }) =>
+    eligible.every((other) => placeIn(policy, tag) <= placeIn(policy, other.tag)),
+  );
 }

@@ -105,3 +105,14 @@ test("leaving a drained primary is no failover", () => {
   const drained = planOf({ fleet: { drains: [{ geoTag: "eu", source: "test" }], flapping: [] } });
   assert.equal(clusterChanges(planOf(), drained)[0]?.cause, "drained");
 });
+
+test("a drained primary that still supplies IPv4 is serving for A only, and causes no failover", () => {
+  const views = [{ ...view("us", "fresh", "2001:db8::2"), family: "AAAA" as const }];
+  const drained = planOf({ views, fleet: { drains: [{ geoTag: "eu", source: "test" }], flapping: [] } });
+  assert.equal(clusterChanges(planOf({ views }), drained)[0]?.cause, "drained");
+  const own = targetStatesOf(drained.hosts[0]!, "eu").filter(({ geoTag }) => geoTag === "eu");
+  assert.deepEqual(
+    own.map(({ state }) => state),
+    ["serving", "drained"],
+  );
+});

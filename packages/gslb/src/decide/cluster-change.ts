@@ -1,5 +1,5 @@
 import type { GslbPlan } from "./plan-gslb.ts";
-import { fallbackText, rankOf, type Strategy } from "./strategy.ts";
+import { fallbackText, preferredClusters, rankOf, type Strategy } from "./strategy.ts";
 
 /** Why the set of clusters in a host's answer changed. Used as a metric label, so the set of values is closed. */
 export type ChangeCause =
@@ -22,14 +22,14 @@ export function clusterChanges(before: GslbPlan | undefined, after: GslbPlan): r
   for (const { host, decision, held } of after.hosts) {
     const old = previous.get(host);
     if (old?.decision === undefined || decision === undefined || old.held || held) continue;
-    const from = [...old.decision.targets.keys()];
-    const to = [...decision.targets.keys()];
+    const from = preferredClusters(old.decision);
+    const to = preferredClusters(decision);
     if (from.join() === to.join()) continue;
     const { reasons, fallback } = decision;
     const why = [...reasons.map(({ text }) => text), ...(fallback ? [fallbackText(fallback)] : [])].join(
       "; ",
     );
-    const removed = reasons.filter(({ geoTag, picked }) => !picked && from.includes(geoTag));
+    const removed = reasons.filter(({ geoTag }) => from.includes(geoTag) && !to.includes(geoTag));
     // A drain is planned, so it must not raise the failover alert.
     const isDrain = to.length > 0 && removed.length > 0 && removed.every(({ rule }) => rule === "Drained");
     changes.push({ host, from, to, cause: isDrain ? "drained" : causeOf(from, to, strategy), why });

@@ -10,7 +10,7 @@ import {
   storedHistory,
   termsLabels,
 } from "./traffic/failback.ts";
-import { activeDrains, unhideMs, type Drain, type FleetState } from "./traffic/fleet-state.ts";
+import { activeDrains, type Drain, type FleetState } from "./traffic/fleet-state.ts";
 import { allDownModeOf, haveTargets } from "./host-records.ts";
 import type { PeerView } from "./peer-view.ts";
 import type { PublishedPolicy } from "./published-host.ts";
@@ -42,8 +42,6 @@ export interface HostDecision {
   readonly decision: Decision;
   /** The state of the failback delay, to be stored with the records. */
   readonly labels: Readonly<Record<string, string>>;
-  /** The drains of this cluster that affect the host. */
-  readonly ownDrains: readonly Drain[];
   /** When a drain or a failback delay ends, in wall-clock milliseconds. */
   readonly deadlines: readonly number[];
 }
@@ -61,16 +59,10 @@ export function decideHost(facts: HostFacts): HostDecision {
   let labels = {};
   if (delaySeconds !== undefined) {
     const candidates = candidatesOf(input);
-    const drained = activeDrains(fleet, host, now - unhideMs).flatMap(({ geoTag, hasUnawarePeers }) =>
-      hasUnawarePeers === true ? [geoTag] : [],
-    );
     const before = storedHistory(stored);
     // The delay is often added during an outage, to keep traffic from returning at once.
     const isJustEnabled = before.size === 0 && haveTargets(onceHealthy(stored));
-    const history = nextHistory(isJustEnabled ? assumedHistory(self, views) : before, candidates, {
-      drained,
-      now,
-    });
+    const history = nextHistory(isJustEnabled ? assumedHistory(self, views) : before, candidates, now);
     const terms = failbackTerms(delaySeconds, stored, now);
     labels = { ...historyLabels(history), ...termsLabels(terms) };
     const { ownOutageEnd } = fleet;
@@ -82,7 +74,6 @@ export function decideHost(facts: HostFacts): HostDecision {
   return {
     decision: decide({ ...input, deferrals, fallback: fallbackOf(facts) }),
     labels,
-    ownDrains: drains.filter(({ geoTag }) => geoTag === self),
     deadlines: deferrals.flatMap(({ until }) => until ?? []),
   };
 }

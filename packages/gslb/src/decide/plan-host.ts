@@ -116,7 +116,7 @@ export function answerHost(local: LocalHost, context: AnswerContext): PlannedHos
     };
   }
 
-  const { decision, labels, ownDrains, deadlines } = decideHost({
+  const { decision, labels, deadlines } = decideHost({
     host,
     policy,
     self: snapshot.geoTag,
@@ -129,16 +129,11 @@ export function answerHost(local: LocalHost, context: AnswerContext): PlannedHos
   const expiries = [...views.flatMap((view) => expiresAt(view, threshold) ?? []), ...deadlines];
   // Serve a non-empty stored answer until every peer has been queried, so that a restart does not cause a failover.
   const isHeld = views.some((view) => view.state === "unknown") && haveTargets(held);
-  // k8gb knows no drains, so a drained cluster hides its targets from such peers for as long as it is not needed.
-  const isHidden = isHeld
-    ? ownDrains.length > 0 && stored.published.length === 0
-    : ownDrains.some(({ hasUnawarePeers }) => hasUnawarePeers) && !decision.targets.has(snapshot.geoTag);
-  const visible = isHidden ? noTargets : published;
   const records = isHeld
-    ? inWrittenOrder([...localTargetsRecords({ host, zone }, policy.ttlSeconds, visible), ...held])
-    : decidedRecords(host, policy, { published: visible, decision, zone, labels });
+    ? inWrittenOrder([...localTargetsRecords({ host, zone }, policy.ttlSeconds, published), ...held])
+    : decidedRecords(host, policy, { published, decision, zone, labels });
   return {
-    plan: { ...local, views, decision, held: isHeld, published: visible },
+    plan: { ...local, views, decision, held: isHeld, published },
     records: withFailureLabels(records, local),
     expiries,
   };

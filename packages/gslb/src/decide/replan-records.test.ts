@@ -11,7 +11,7 @@ const locals: readonly Given[] = [
   { strategy: { type: "roundRobin", weight: { eu: 1, us: 2 }, splitBrainThresholdSeconds: 60 } },
   { strategy: { type: "invalid" }, stored: plan().records! },
 ];
-const drained = { drains: [{ geoTag: "eu", source: "test", hasUnawarePeers: true }], flapping: [] };
+const drained = { drains: [{ geoTag: "eu", source: "test" }], flapping: [] };
 const fleets = [steadyFleet, drained].flatMap((fleet) =>
   [
     view("us", "fresh", "198.51.100.1"),

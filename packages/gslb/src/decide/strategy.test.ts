@@ -3,7 +3,7 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { noTargets, type FamilyTargets } from "./address-family.ts";
 import type { PeerState, PeerView } from "./peer-view.ts";
-import { answeredTargets, decide, type DecideInput, type Strategy } from "./strategy.ts";
+import { answeredTargets, decide, type DecideInput, type Deferral, type Strategy } from "./strategy.ts";
 
 const now = 1_000_000;
 
@@ -329,4 +329,66 @@ test("the reason distinguishes an unavailable primary from one that is not in th
     decide(input(failover(primary), { peers: [view("us", "empty", [])] })).reasons[0]?.text;
   assert.match(reason("us") ?? "", /because the primary us is unavailable$/);
   assert.match(reason("US") ?? "", /because the primary US is not a known cluster$/);
+});
+
+const drained = (geoTag: string): Deferral => ({ geoTag, rule: "Drained", text: "is drained" });
+const usSix = six(view("us", "fresh", ["2001:db8::2"]));
+
+test("a drained cluster is answered only for the family that the others lack", () => {
+  const local = { healthy: true, targets: { A: ["192.0.2.1"], AAAA: ["2001:db8::1"] } };
+  for (const strategy of [{ type: "roundRobin" }, { type: "geoip" }, failover("eu")] as const) {
+    const decision = decide(input(strategy, { local, peers: [usSix], deferrals: [drained("eu")] }));
+    assert.deepEqual(answeredTargets(decision), { A: ["192.0.2.1"], AAAA: ["2001:db8::2"] });
+    assert.match(decision.reasons[0]!.text, /is drained, and is used only for A records/);
+  }
+});
+
+test("a standby supplies a missing family before a drained primary does", () => {
+  const strategy = { type: "failover", primaryGeoTag: "eu", order: ["eu", "us", "za"] } as const;
+  const decision = decide(input(strategy, { peers: [usSix, za], deferrals: [drained("eu")] }));
+  assert.deepEqual(answeredTargets(decision), { A: ["203.0.113.1"], AAAA: ["2001:db8::2"] });
+});
+
+test("draining a standby adds no family to the primary's answer", () => {
+  const decision = decide(input(failover("eu"), { peers: [usSix], deferrals: [drained("us")] }));
+  assert.deepEqual(answeredTargets(decision), { A: ["192.0.2.1"], AAAA: [] });
+});
+
+test("no further deferral removes a family from an answer", () => {
+  const tags = ["ap", "us", "za"];
+  const strategies = fc.oneof(
+    fc.constantFrom<Strategy>(
+      { type: "roundRobin" },
+      { type: "roundRobin", weight: { us: 0 } },
+      { type: "geoip" },
+    ),
+    fc
+      .shuffledSubarray(tags, { minLength: 1 })
+      .map((order): Strategy => ({ type: "failover", primaryGeoTag: order[0]!, order })),
+  );
+  const views = tags.flatMap((tag, index) => [
+    view(tag, "fresh", [`192.0.2.${index}`]),
+    six(view(tag, "fresh", [`2001:db8::${index}`])),
+  ]);
+  const deferral = fc.record({
+    geoTag: fc.constantFrom(...tags),
+    rule: fc.constantFrom("Drained", "Flapping", "FailbackDelay"),
+    text: fc.constant(""),
+  });
+  const local = { healthy: false, targets: noTargets };
+  fc.assert(
+    fc.property(
+      strategies,
+      fc.subarray(views),
+      fc.array(deferral, { maxLength: 5 }),
+      (strategy, peers, all) => {
+        const [before, after] = [all.slice(1), all].map((deferrals) =>
+          answeredTargets(decide(input(strategy, { local, peers, deferrals }))),
+        );
+        for (const family of ["A", "AAAA"] as const)
+          assert.ok(before![family].length === 0 || after![family].length > 0, family);
+      },
+    ),
+    { numRuns: 2000 },
+  );
 });

@@ -1,5 +1,11 @@
 import { formatTime } from "@meridian/kube";
-import { addressFamilies, hasTargets, noTargets, type FamilyTargets } from "./address-family.ts";
+import {
+  addressFamilies,
+  hasTargets,
+  noTargets,
+  type AddressFamily,
+  type FamilyTargets,
+} from "./address-family.ts";
 import { usableTargets, viewAt, type PeerView } from "./peer-view.ts";
 
 /** How a host's clusters are chosen. `geoip` decides like `roundRobin`; the DNS server applies locations per query. */
@@ -19,7 +25,7 @@ const deferralRules = ["FailbackDelay", "Flapping", "Drained"] as const;
 /** Why a healthy cluster is avoided. */
 export type DeferralRule = (typeof deferralRules)[number];
 
-/** Makes a healthy cluster the last resort. A deferral therefore never empties an answer. */
+/** Makes a healthy cluster the last resort. A deferral therefore never empties an answer of either family. */
 export interface Deferral {
   readonly geoTag: string;
   readonly rule: DeferralRule;
@@ -64,6 +70,8 @@ export interface DecideInput {
 export interface Reason {
   readonly geoTag: string;
   readonly picked: boolean;
+  /** Set if it is picked only for this family, which the preferred clusters lack. */
+  readonly family?: AddressFamily;
   readonly rule: ReasonRule;
   /** A human-readable explanation. */
   readonly text: string;
@@ -99,22 +107,30 @@ export interface Decision {
  * Picks the clusters in one host's answer, and gives the reasons. The function is pure, and is shared by the
  * controller, `meridian explain` and the console.
  *
- * Clusters are picked once for both families, and each family is answered only from the picked clusters. So traffic
- * never moves from a healthy IPv4-only primary to a secondary that also has IPv6.
+ * Clusters are picked once for both families, so traffic never moves from a healthy IPv4-only primary to a secondary
+ * that also has IPv6. The exception is a family that a deferral would remove from the answer: see `lastResortOf`.
  */
 export function decide(input: DecideInput): Decision {
   const { strategy, deferrals = [], fallback } = input;
   const candidates = candidatesOf(input).map((candidate) => withDeferral(candidate, deferrals));
   const healthy = candidates.filter(({ serves }) => serves);
-  const available = lowest(healthy, ({ deferral }) => severityOf(deferral));
-  const picked = lowest(available, ({ geoTag }) => rankOf(strategy, geoTag));
+  const picked = mostPreferred(healthy, strategy);
+  const lastResort = lastResortOf(healthy, picked, strategy);
 
-  const targets = new Map(picked.map((candidate) => [candidate.geoTag, candidate.targets]));
-  const reasons = candidates.map((candidate) => ({
-    geoTag: candidate.geoTag,
-    picked: picked.includes(candidate),
-    ...reasonOf(candidate, { strategy, candidates, picked }),
-  }));
+  const targets = new Map<string, FamilyTargets>();
+  const reasons: Reason[] = [];
+  for (const candidate of candidates) {
+    const { geoTag } = candidate;
+    if (lastResort?.clusters.includes(candidate) === true) {
+      const { family } = lastResort;
+      targets.set(geoTag, { ...noTargets, [family]: candidate.targets[family] });
+      reasons.push({ geoTag, picked: true, family, ...lastResortReason(candidate, family) });
+    } else {
+      const isPicked = picked.includes(candidate);
+      if (isPicked) targets.set(geoTag, candidate.targets);
+      reasons.push({ geoTag, picked: isPicked, ...reasonOf(candidate, { strategy, candidates, picked }) });
+    }
+  }
   return picked.length === 0 && fallback !== undefined
     ? { targets, reasons, fallback }
     : { targets, reasons };
@@ -125,6 +141,12 @@ export function rankOf(strategy: Strategy, geoTag: string): number {
   if (strategy.type !== "failover") return 0;
   const order = strategy.order ?? [strategy.primaryGeoTag];
   return order.includes(geoTag) ? order.indexOf(geoTag) : order.length;
+}
+
+/** The geo tags of the picked clusters, sorted, without those that only supply a missing family. */
+export function preferredClusters({ targets, reasons }: Decision): readonly string[] {
+  const partial = reasons.flatMap(({ geoTag, family }) => (family === undefined ? [] : [geoTag]));
+  return [...targets.keys()].filter((geoTag) => !partial.includes(geoTag));
 }
 
 export function isDeferralRule(rule: ReasonRule): rule is DeferralRule {
@@ -229,6 +251,32 @@ function severityOf(deferral: Deferral | undefined): number {
   return deferral === undefined ? -1 : deferralRules.indexOf(deferral.rule);
 }
 
+function mostPreferred(healthy: readonly Candidate[], strategy: Strategy): readonly Candidate[] {
+  const available = lowest(healthy, ({ deferral }) => severityOf(deferral));
+  return lowest(available, ({ geoTag }) => rankOf(strategy, geoTag));
+}
+
+/**
+ * Finds the family that the picked clusters lack although a cluster that is passed over only for its deferral has it,
+ * and picks clusters for that family alone. There is at most one, because every healthy cluster has some address.
+ */
+function lastResortOf(
+  healthy: readonly Candidate[],
+  picked: readonly Candidate[],
+  strategy: Strategy,
+): { readonly family: AddressFamily; readonly clusters: readonly Candidate[] } | undefined {
+  const undeferred = healthy.filter(({ deferral }) => deferral === undefined);
+  if (undeferred.length === healthy.length) return undefined;
+  const bestRank = Math.min(...undeferred.map(({ geoTag }) => rankOf(strategy, geoTag)));
+  for (const family of addressFamilies) {
+    const owners = healthy.filter(({ targets }) => targets[family].length > 0);
+    if (owners.some((owner) => picked.includes(owner))) continue;
+    if (owners.some(({ geoTag }) => rankOf(strategy, geoTag) <= bestRank))
+      return { family, clusters: mostPreferred(owners, strategy) };
+  }
+  return undefined;
+}
+
 /** All items that share the lowest score. */
 function lowest<T>(items: readonly T[], scoreOf: (item: T) => number): readonly T[] {
   const best = Math.min(...items.map(scoreOf));
@@ -241,17 +289,28 @@ interface Selection {
   readonly picked: readonly Candidate[];
 }
 
-function reasonOf(candidate: Candidate, selection: Selection): Pick<Reason, "rule" | "text" | "until"> {
-  const { geoTag, serves, deferral, rule, text } = candidate;
+type Grounds = Pick<Reason, "rule" | "text" | "until">;
+
+function deferralReason({ text }: Candidate, deferral: Deferral, suffix: string): Grounds {
+  const end = deferral.until === undefined ? {} : { until: formatTime(deferral.until) };
+  return { rule: deferral.rule, text: `${text} but ${deferral.text}${suffix}`, ...end };
+}
+
+function lastResortReason(candidate: Candidate, family: AddressFamily): Grounds {
+  const { deferral, text } = candidate;
+  const use = `is used only for ${family} records, because the preferred clusters have none`;
+  return deferral === undefined
+    ? { rule: "PrimaryUnavailable", text: `${text} and ${use}` }
+    : deferralReason(candidate, deferral, `, and ${use}`);
+}
+
+function reasonOf(candidate: Candidate, selection: Selection): Grounds {
+  const { serves, deferral, rule, text } = candidate;
   const { strategy, picked } = selection;
-  const end = deferral?.until === undefined ? {} : { until: formatTime(deferral.until) };
   if (deferral !== undefined && serves) {
-    const lastResort = picked.includes(candidate) ? ", and is used only because no other cluster can be" : "";
-    return { rule: deferral.rule, text: `${text} but ${deferral.text}${lastResort}`, ...end };
+    const suffix = picked.includes(candidate) ? ", and is used only because no other cluster can be" : "";
+    return deferralReason(candidate, deferral, suffix);
   }
-  // A drained cluster may have withdrawn its targets for the sake of k8gb peers.
-  if (deferral?.rule === "Drained" && rule === "PeerEmpty")
-    return { rule: "Drained", text: `${geoTag} ${deferral.text}, and publishes no targets`, ...end };
   return serves && strategy.type === "failover"
     ? failoverReason(candidate, strategy, selection)
     : { rule, text };
@@ -261,7 +320,7 @@ function failoverReason(
   candidate: Candidate,
   { primaryGeoTag: primary, order }: Extract<Strategy, { readonly type: "failover" }>,
   { candidates, picked }: Selection,
-): Pick<Reason, "rule" | "text"> {
+): Grounds {
   const { geoTag, text } = candidate;
   if (geoTag === primary) return { rule: "Primary", text: `${text} and is the primary` };
   if (!picked.includes(candidate)) {

@@ -2,7 +2,7 @@ import { addressFamilies, type AddressFamily } from "./address-family.ts";
 import { withoutFailing } from "./health/health-check-plan.ts";
 import type { HostPlan } from "./host-plan.ts";
 import { usableTargets } from "./peer-view.ts";
-import type { Reason } from "./strategy.ts";
+import { preferredClusters, type Reason } from "./strategy.ts";
 
 /**
  * A cluster's role in a host's answer.
@@ -35,10 +35,10 @@ export function targetStatesOf(
 ): ClusterTargets[] {
   const { decision } = host;
   if (decision === undefined) return [];
-  const isWeighted = [...decision.targets.keys()].some((tag) => (weights[tag] ?? 0) > 0);
-  return decision.reasons.flatMap((reason) => {
-    const state = stateOf(reason, isWeighted && weights[reason.geoTag] === 0);
-    return addressFamilies.map((family) => {
+  const isWeighted = preferredClusters(decision).some((tag) => (weights[tag] ?? 0) > 0);
+  return decision.reasons.flatMap((reason) =>
+    addressFamilies.map((family) => {
+      const state = stateOf(reason, family, isWeighted && weights[reason.geoTag] === 0);
       const isUsable = state !== "unhealthy" && state !== "unreachable" && state !== "unknown";
       return {
         geoTag: reason.geoTag,
@@ -46,8 +46,8 @@ export function targetStatesOf(
         state,
         count: isUsable ? countOf(host, reason.geoTag, { self, family }) : 0,
       };
-    });
-  });
+    }),
+  );
 }
 
 function countOf(
@@ -55,15 +55,15 @@ function countOf(
   geoTag: string,
   { self, family }: { readonly self: string; readonly family: AddressFamily },
 ): number {
-  const picked = host.decision?.targets.get(geoTag);
-  if (picked !== undefined) return picked[family].length;
   if (geoTag === self) return withoutFailing(host.exposed, host.check)[family].length;
   const views = host.views.filter((view) => view.geoTag === geoTag && view.family === family);
   return views.reduce((sum, view) => sum + usableTargets(view).length, 0);
 }
 
-function stateOf({ picked, rule }: Reason, isDrained: boolean): TargetState {
-  if (picked) return isDrained ? "drained" : "serving";
+function stateOf(reason: Reason, family: AddressFamily, hasZeroWeight: boolean): TargetState {
+  const { picked, rule } = reason;
+  if (picked && reason.family === family) return "serving";
+  if (picked && reason.family === undefined) return hasZeroWeight ? "drained" : "serving";
   switch (rule) {
     case "Drained":
       return "drained";

@@ -7,7 +7,8 @@ import type { FleetStatus } from "./fleet-status.ts";
 import type { LocalDrain } from "./local-drains.ts";
 
 export interface DrainEventsOptions {
-  readonly fleet: Pick<FleetStatus, "local" | "zones">;
+  readonly fleet: Pick<FleetStatus, "local" | "zones" | "peersWithoutDrains">;
+  readonly isKnownHost: (host: string) => boolean;
   readonly events: Pick<EventRecorder, "record">;
   readonly log: Logger;
 }
@@ -90,24 +91,26 @@ export class DrainEvents {
 
   /** Why an active drain moves less traffic than it asks for. */
   #gapsOf({ geoTag, hosts = [] }: Drain): readonly string[] {
-    const { zones } = this.#options.fleet;
+    const { fleet, isKnownHost } = this.#options;
+    const { zones, peersWithoutDrains } = fleet;
     const gaps: string[] = [];
     const outside = hosts.filter((host) => zoneOf(host, zones.keys()) === undefined);
     if (outside.length > 0)
       gaps.push(
         `data.hosts lists ${listed(outside)}, outside the served zones; use hosts in ${[...zones.keys()].join(", ")}`,
       );
+    const unknown = hosts.filter((host) => !outside.includes(host) && !isKnownHost(host));
+    if (unknown.length > 0)
+      gaps.push(
+        `data.hosts lists ${listed(unknown)}, for which this cluster knows no Gslb; check the spelling, and name a wildcard host as *.DOMAIN`,
+      );
+    if (peersWithoutDrains.length > 0) gaps.push(ignoredDrainText(geoTag, peersWithoutDrains));
     const target = [...zones.values()]
       .flatMap(({ peers }) => peers)
-      .find((peer) => peer.geoTag === geoTag && peer.isUp && peer.report !== undefined);
-    const effect = "so it and the clusters without the key still answer with its addresses";
-    if (target?.report === "none")
+      .find((peer) => peer.geoTag === geoTag && peer.isUp && typeof peer.report === "object");
+    if (target?.isPolled === true && !target.sharesKey)
       gaps.push(
-        `data.cluster is ${geoTag}, which runs k8gb or a version without drains, ${effect}; upgrade it`,
-      );
-    else if (target?.isPolled === true && !target.sharesKey)
-      gaps.push(
-        `data.cluster is ${geoTag}, which does not share the peer key, ${effect}; create the drain in ${geoTag}, or install the key there`,
+        `data.cluster is ${geoTag}, which does not share the peer key, so it and the clusters without the key still answer with its addresses; create the drain in ${geoTag}, or install the key there`,
       );
     return gaps;
   }
@@ -118,6 +121,11 @@ export class DrainEvents {
     if (type === "Warning") log.warn("a drain cannot be applied as written", { configMap, problem: message });
     events.record(object, { type, reason, message: message.slice(0, messageLengthMax) });
   }
+}
+
+/** Warns that some peers do not follow a drain of the cluster `geoTag`. */
+export function ignoredDrainText(geoTag: string, peersWithoutDrains: readonly string[]): string {
+  return `the DNS servers of ${peersWithoutDrains.join(", ")} still answer with the addresses of ${geoTag}, because k8gb and older Meridian versions ignore drains; upgrade them, or scale the application in ${geoTag} to zero`;
 }
 
 function describe({ geoTag, hosts, until }: Drain): string {

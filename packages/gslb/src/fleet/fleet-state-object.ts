@@ -1,7 +1,7 @@
 import type { ConfigMap } from "@meridian/kube";
 import { splitList } from "@meridian/runtime";
-import { parseReport, reportRecords } from "./cluster-report.ts";
-import type { FleetReports, PeerReport } from "./peer-reports.ts";
+import { parseReport, reportRecords, type ClusterReport } from "./cluster-report.ts";
+import type { FleetReports } from "./peer-reports.ts";
 
 /** The name of the ConfigMap in which the operator stores what it knows about its fleet. */
 export const fleetStateName = "meridian-fleet-state";
@@ -12,17 +12,21 @@ export interface StoredFleetState {
   /** The geo tags of all clusters, including this one. */
   readonly geoTags: readonly string[];
   readonly hasPeerKey: boolean;
+  /** The geo tags of the peers that run k8gb or a version without drains. */
+  readonly peersWithoutDrains: readonly string[];
   /** The peers' last reports. Empty while nothing is drained. */
   readonly reports: FleetReports;
 }
 
+interface StoredReport {
+  readonly zone: string;
+  readonly peer: string;
+  readonly records: readonly string[];
+}
+
 export function fleetStateConfigMap(state: StoredFleetState, namespace: string): ConfigMap {
   const reports = [...state.reports].flatMap(([zone, peers]) =>
-    [...peers].map(([peer, report]) => ({
-      zone,
-      peer,
-      records: report === "none" ? [] : reportRecords(report),
-    })),
+    [...peers].map(([peer, report]): StoredReport => ({ zone, peer, records: reportRecords(report) })),
   );
   return {
     apiVersion: "v1",
@@ -32,6 +36,7 @@ export function fleetStateConfigMap(state: StoredFleetState, namespace: string):
       cluster: state.geoTag,
       clusters: state.geoTags.join(","),
       peerKey: String(state.hasPeerKey),
+      peersWithoutDrains: state.peersWithoutDrains.join(","),
       "reports.json": JSON.stringify(reports),
     },
   };
@@ -39,18 +44,22 @@ export function fleetStateConfigMap(state: StoredFleetState, namespace: string):
 
 /** Reads the ConfigMap `meridian-fleet-state`. `undefined` if it is malformed. */
 export function parseFleetState({ data = {} }: ConfigMap): StoredFleetState | undefined {
-  const { cluster: geoTag, clusters, peerKey, "reports.json": text = "" } = data;
+  const { cluster: geoTag, clusters, peerKey, peersWithoutDrains = "", "reports.json": text = "" } = data;
   if (geoTag === undefined || clusters === undefined) return undefined;
-  const reports = new Map<string, Map<string, PeerReport>>();
+  const reports = new Map<string, Map<string, ClusterReport>>();
   try {
-    for (const { zone, peer, records } of JSON.parse(text) as {
-      zone: string;
-      peer: string;
-      records: string[];
-    }[])
-      reports.set(zone, new Map(reports.get(zone)).set(peer, parseReport(records) ?? "none"));
+    for (const { zone, peer, records } of JSON.parse(text) as readonly StoredReport[]) {
+      const report = parseReport(records);
+      if (report !== undefined) reports.set(zone, new Map(reports.get(zone)).set(peer, report));
+    }
   } catch {
     return undefined;
   }
-  return { geoTag, geoTags: splitList(clusters), hasPeerKey: peerKey === "true", reports };
+  return {
+    geoTag,
+    geoTags: splitList(clusters),
+    hasPeerKey: peerKey === "true",
+    peersWithoutDrains: splitList(peersWithoutDrains),
+    reports,
+  };
 }

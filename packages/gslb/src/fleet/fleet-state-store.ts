@@ -4,9 +4,10 @@ import { Wakeup, type Runtime } from "@meridian/runtime";
 import type { ZoneMembers } from "../delegation/discovery/zone-members.ts";
 import type { Peers } from "../peers/peers.ts";
 import type { Leadership } from "../replicas/leadership.ts";
+import type { ClusterReport } from "./cluster-report.ts";
 import { fleetStateConfigMap, fleetStateName, parseFleetState } from "./fleet-state-object.ts";
 import type { FleetStatus, ZoneStatus } from "./fleet-status.ts";
-import type { PeerReport, PeerReports } from "./peer-reports.ts";
+import type { PeerReports } from "./peer-reports.ts";
 
 export interface FleetStateStoreOptions {
   readonly client: Pick<KubeClient, "get" | "create" | "update">;
@@ -72,7 +73,13 @@ export class FleetStateStore {
   async #store(signal: AbortSignal): Promise<void> {
     const { client, namespace, geoTag, fleet, peers, members, leadership } = this.#options;
     const reports = new Map([...fleet.zones].map(([zone, status]) => [zone, reportsToKeep(status)]));
-    const state = { geoTag, geoTags: members.geoTags, hasPeerKey: peers.key !== undefined, reports };
+    const state = {
+      geoTag,
+      geoTags: members.geoTags,
+      hasPeerKey: peers.key !== undefined,
+      peersWithoutDrains: fleet.peersWithoutDrains,
+      reports,
+    };
     const desired = fleetStateConfigMap(state, namespace);
     if (!leadership.isLeading || deepEqual(desired.data, this.#stored)) return;
     // A write that fails may still have been applied.
@@ -82,13 +89,11 @@ export class FleetStateStore {
   }
 }
 
-/** Keeps only what drains depend on, so that nothing is written while there are none. */
-function reportsToKeep({ active, peers }: ZoneStatus): ReadonlyMap<string, PeerReport> {
-  const kept = new Map<string, PeerReport>();
+/** Keeps only the drains, so that nothing is written while there are none. */
+function reportsToKeep({ active, peers }: ZoneStatus): ReadonlyMap<string, ClusterReport> {
+  const kept = new Map<string, ClusterReport>();
   if (active.length === 0) return kept;
-  for (const { geoTag, report } of peers) {
-    if (report === "none") kept.set(geoTag, report);
-    else if (report !== undefined && report.drains.length > 0) kept.set(geoTag, { ...report, outages: [] });
-  }
+  for (const { geoTag, report } of peers)
+    if (typeof report === "object" && report.drains.length > 0) kept.set(geoTag, { ...report, outages: [] });
   return kept;
 }

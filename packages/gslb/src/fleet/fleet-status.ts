@@ -2,7 +2,7 @@ import { EventEmitter } from "node:events";
 import { deepEqual } from "@meridian/kube";
 import type { Clock } from "@meridian/runtime";
 import { canonicalName } from "../decide/dns-name.ts";
-import { steadyFleet, unhideMs, type Drain, type FleetState } from "../decide/traffic/fleet-state.ts";
+import { steadyFleet, type Drain, type FleetState } from "../decide/traffic/fleet-state.ts";
 import { isSameTag } from "../decide/geo-tag.ts";
 import type { ZoneMembers } from "../delegation/discovery/zone-members.ts";
 import type { ServedZones } from "../delegation/served-zones.ts";
@@ -30,6 +30,8 @@ export interface ZoneStatus extends ZoneDrains {
   readonly state: FleetState;
 }
 
+const clockSkewMsMax = 60_000;
+
 interface FleetStatusEvents {
   /** The result of `of` has changed in a way that affects these hosts of a zone. */
   change: [zone: string, hosts: ReadonlySet<string> | "all"];
@@ -39,7 +41,7 @@ interface FleetStatusEvents {
   refresh: [];
 }
 
-/** Combines what is known about each zone's clusters as a whole. */
+/** Combines local drains, peer reports and flap damping into each zone's `FleetState`. */
 export class FleetStatus extends EventEmitter<FleetStatusEvents> {
   readonly #clock: Clock;
   readonly #options: FleetStatusOptions;
@@ -79,6 +81,12 @@ export class FleetStatus extends EventEmitter<FleetStatusEvents> {
     return this.#local;
   }
 
+  /** The geo tags of the peers that cannot learn of drains: k8gb and older versions. */
+  get peersWithoutDrains(): readonly string[] {
+    const peers = [...this.#zones.values()].flatMap((zone) => zone.peers);
+    return [...new Set(peers.flatMap(({ geoTag, report }) => (report === "none" ? [geoTag] : [])))].sort();
+  }
+
   refresh(): void {
     const { geoTag, watcher, peers, members, servedZones } = this.#options;
     const now = this.#clock.now();
@@ -90,7 +98,7 @@ export class FleetStatus extends EventEmitter<FleetStatusEvents> {
     this.#zones = new Map(zones.map((zone) => [zone, this.#statusOf(zone, local, now)]));
 
     const drains = [...local, ...[...this.#zones.values()].flatMap(({ state }) => state.drains)];
-    this.#expiry.set(drains.map(({ until = Infinity }) => (until > now ? until : until + unhideMs)));
+    this.#expiry.set(drains.map(({ until = Infinity }) => until));
     for (const [zone, { state }] of this.#zones)
       this.#emitChanges(zone, before.get(zone)?.state ?? steadyFleet, state);
     this.emit("refresh");
@@ -108,7 +116,7 @@ export class FleetStatus extends EventEmitter<FleetStatusEvents> {
     }));
     const { active, reported } = zoneDrains({ zone, self, local, peers, now });
     const state = {
-      drains: [...active, ...recentlyEnded(this.of(zone).drains, active, now)],
+      drains: active,
       flapping: sessions.flatMap(({ geoTag, isFlapping }) => (isFlapping ? [geoTag] : [])),
       ownOutageEnd: this.#ownOutageEnd(zone, peers, now),
     };
@@ -141,15 +149,6 @@ export class FleetStatus extends EventEmitter<FleetStatusEvents> {
       this.emit("change", zone, new Set(changed.flatMap(({ hosts = [] }) => hosts)));
     if (before.ownOutageEnd !== after.ownOutageEnd) this.emit("ownOutageChange");
   }
-}
-
-const clockSkewMsMax = 60_000;
-
-/** The drains that are gone but whose cluster may still hide its targets, as expired ones. See `unhideMs`. */
-function recentlyEnded(before: readonly Drain[], active: readonly Drain[], now: number): readonly Drain[] {
-  return missingFrom(active, before)
-    .map((drain) => ({ ...drain, until: Math.min(drain.until ?? now, now) }))
-    .filter(({ hasUnawarePeers, until }) => hasUnawarePeers === true && until + unhideMs > now);
 }
 
 function missingFrom(known: readonly Drain[], drains: readonly Drain[]): readonly Drain[] {

@@ -14,7 +14,7 @@ import { parseReport, reportLabel, type ClusterReport } from "./cluster-report.t
 export type PeerReport = ClusterReport | "none";
 
 /** Reports by zone, then by the peer's geo tag. */
-export type FleetReports = ReadonlyMap<string, ReadonlyMap<string, PeerReport>>;
+export type FleetReports = ReadonlyMap<string, ReadonlyMap<string, ClusterReport>>;
 
 export interface PeerReportsOptions {
   readonly peers: Peers;
@@ -24,6 +24,8 @@ export interface PeerReportsOptions {
 }
 
 interface Reading {
+  /** The report from before a restart, which is used until the peer has responded. */
+  readonly persisted: ClusterReport | undefined;
   report: PeerReport | undefined;
   /** Whether the last response lacked the report that the peer had published before. */
   isMissing: boolean;
@@ -54,15 +56,20 @@ export class PeerReports extends EventEmitter<{ change: [] }> {
     peers.on("hostPoll", (session) => tasks.start("peer report", (signal) => this.#poll(session, signal)));
   }
 
-  /** Sets the reports from before a restart. Each is used until its peer has responded. */
+  /** Sets the reports from before a restart. Call it before any zone is added. */
   restore(reports: FleetReports): void {
     this.#persisted = reports;
-    this.emit("change");
+  }
+
+  /** Ends the startup. A peer that joins or rejoins from now on starts without a report, because the persisted one may be stale. */
+  finishRestore(): void {
+    this.#persisted = new Map();
   }
 
   /** `undefined` if nothing is known yet. */
   of(session: PeerSession): PeerReport | undefined {
-    return this.#readings.get(session)?.report ?? this.#persisted.get(session.zone)?.get(session.geoTag);
+    const { report, persisted } = this.#readingOf(session);
+    return report ?? persisted;
   }
 
   /** Resolves once these peers have responded since startup, or the signal aborts. Only for one caller at a time. */
@@ -122,7 +129,13 @@ export class PeerReports extends EventEmitter<{ change: [] }> {
   #readingOf(session: PeerSession): Reading {
     let reading = this.#readings.get(session);
     if (reading === undefined) {
-      reading = { report: undefined, isMissing: false, query: oneAtATime(() => this.#query(session)) };
+      const persisted = this.#persisted.get(session.zone)?.get(session.geoTag);
+      reading = {
+        persisted,
+        report: undefined,
+        isMissing: false,
+        query: oneAtATime(() => this.#query(session)),
+      };
       this.#readings.set(session, reading);
     }
     return reading;

@@ -36,7 +36,11 @@ export function assembleFleetReporting(
   const { geoTag, podNamespace: namespace } = config;
   const publisher = new ReportPublisher(runtime.clock, inputs);
   const store = new FleetStateStore(runtime, { ...inputs, client, namespace, geoTag });
-  const drainEvents = new DrainEvents({ fleet, events, log: runtime.log });
+  // The zone also has the hosts that only peers declare.
+  const isKnownHost = (host: string): boolean =>
+    gslbs.claims.holder(host) !== undefined ||
+    (inputs.publisher.zoneOf(host)?.recordSetsOf(host).length ?? 0) > 0;
+  const drainEvents = new DrainEvents({ fleet, events, isKnownHost, log: runtime.log });
   const report = (): void => {
     drainEvents.log();
     if (leadership.isLeading) drainEvents.record();
@@ -53,6 +57,7 @@ export function assembleFleetReporting(
       if (publisher.delayedGslbs.length > 0) await reports.received(sessions, signal);
     },
     start() {
+      reports.finishRestore();
       tasks.start("persist fleet state", (signal) => store.run(signal));
       fleet.on("refresh", report);
       leadership.on("elected", report);

@@ -42,9 +42,8 @@ export function zoneDrains(facts: ZoneFacts): ZoneDrains {
   const { self, local, peers } = facts;
   const own = local.flatMap((drain) => withinZone(drain, facts));
   const remote = peers.flatMap((peer) => drainsOfPeer(peer, facts));
-  const hasUnawarePeers = peers.some(({ report }) => report === "none");
   const all = [...own, ...remote.map((drain) => ({ ...drain, source: `cluster ${drain.from}` }))].map(
-    ({ geoTag, hosts, until, source }): Drain => ({ geoTag, hosts, until, source, hasUnawarePeers }),
+    ({ geoTag, hosts, until, source }): Drain => ({ geoTag, hosts, until, source }),
   );
   let bytes = 0;
   const repeated = remote.filter(

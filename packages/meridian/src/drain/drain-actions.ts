@@ -3,6 +3,7 @@ import {
   dnsEndpointType,
   drainConfigMap,
   fleetStateName,
+  ignoredDrainText,
   localDrains,
   type DnsEndpoint,
   type DrainSpec,
@@ -64,6 +65,9 @@ export async function drain(request: DrainSpec, session: DrainSession): Promise<
   for (const other of overlapping(others, request, now))
     if ((other.spec.until ?? Infinity) > (until ?? Infinity))
       terminal.printError(`warning: ${stillDrained(other)}`);
+  const { peersWithoutDrains = [] } = store.state ?? {};
+  if (peersWithoutDrains.length > 0)
+    terminal.printError(`warning: ${ignoredDrainText(cluster, peersWithoutDrains)}`);
   if (hosts !== undefined) await warnOfUnknownHosts(hosts, session);
 }
 
@@ -176,7 +180,7 @@ function stillDrained({ spec: { cluster, hosts, until }, place }: FoundDrain): s
   return `${cluster} stays drained for ${hostsText(hosts)} until ${untilText(until)} by ${place}`;
 }
 
-/** Says nothing if the DNSEndpoints cannot be listed, because draining must not need that permission. */
+/** Prints nothing if the DNSEndpoints cannot be listed, because draining must not need that permission. */
 async function warnOfUnknownHosts(
   hosts: readonly string[],
   { fleet, terminal }: DrainSession,

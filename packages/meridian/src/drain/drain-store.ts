@@ -77,7 +77,7 @@ export function drainsElsewhere({ stores }: DrainFleet): readonly FoundDrain[] {
     [...(state?.reports.values() ?? [])].flatMap((peers) => [...peers]),
   );
   for (const [peer, report] of reports) {
-    for (const { geoTag: cluster, hosts, until, from = peer } of report === "none" ? [] : report.drains) {
+    for (const { geoTag: cluster, hosts, until, from = peer } of report.drains) {
       const drain = { spec: { cluster, hosts, until }, place: `a ConfigMap in cluster ${from}` };
       if (!stores.some(({ geoTag = "" }) => isSameTag(geoTag, from))) found.set(JSON.stringify(drain), drain);
     }

@@ -123,7 +123,9 @@ test("a drain of one host reconciles only its Gslb, and applies where the host h
     ["us+za", "us", "eu"],
   );
   await fleet.drain("eu", { cluster: "eu", hosts: [app] });
+  await fleet.drain("za", { cluster: "eu", hosts: [`partial.${zone}`] });
   await fleet.pass(120_000);
+  assert.match((await fleet.events("za")).join(), /^DrainStarted: [^,]+$/, "a peer's host is not unknown");
   assert.equal(await enqueued(), before + 1);
   assert.match(
     await metrics(),
@@ -132,38 +134,21 @@ test("a drain of one host reconciles only its Gslb, and applies where the host h
 });
 
 for (const kind of ["keyed", "keyless"] satisfies ClusterKind[]) {
-  test(`${kind}: beside k8gb, a drained cluster withdraws its targets only while it is not needed`, async () => {
-    const fleet = await DrainTestFleet.open(
-      { eu: kind, us: kind, za: "static" },
-      { "meridian/failback-delay": "10m" },
-    );
-    const published = (name: string): string[] =>
-      ["eu", "us"].map((tag) => fleet.answer(tag, `localtargets-${name}`));
-    await fleet.drain("eu", { cluster: "eu", forMs: 60_000 });
-    await fleet.pass(1000);
-    assert.deepEqual([published("app"), fleet.answers("app")], [["", "us"], ["us"]]);
-    fleet.kill("eu");
-    await fleet.start("eu");
-    const hidden = await fleet.answersDuring("localtargets-app", () => fleet.pass(20_000));
-    assert.deepEqual(hidden, ["", "us"]);
-    await fleet.pass(700_000);
-
-    await fleet.drain("eu", { cluster: "eu", forMs: 60_000 });
-    await fleet.pass(63_000);
-    assert.deepEqual(fleet.answers("main"), ["eu"], "the end of a drain starts no failback delay");
-
+  test(`${kind}: beside k8gb, a drained cluster keeps publishing its targets, and names the peer that ignores it`, async () => {
+    const fleet = await DrainTestFleet.open({ eu: kind, us: kind, za: "static" });
     await fleet.drain("eu", { cluster: "eu" });
-    await fleet.drain("us", { cluster: "us" });
-    await fleet.pass(5000);
-    assert.deepEqual(await fleet.answersDuring("app", () => fleet.pass(70_000)), ["eu+us"]);
-    assert.deepEqual(await fleet.answersDuring("main", () => fleet.pass(70_000)), ["eu"]);
-    assert.deepEqual(
-      [published("app"), published("main")],
-      [
-        ["eu", "us"],
-        ["eu", ""],
-      ],
+    assert.match(
+      fleet.output.at(-1)!,
+      /^warning: the DNS servers of za still answer with the addresses of eu/,
     );
+    await fleet.pass(1000);
+    assert.deepEqual([fleet.answer("eu", "localtargets-app"), fleet.answers("app")], ["eu", ["us"]]);
+    assert.match((await fleet.events("eu"))[0]!, /^DrainIncomplete: the DNS servers of za still answer/);
+    const seen = await fleet.answersDuring("app", async () => {
+      await fleet.setReady("us", "app", false);
+      await fleet.pass(35_000);
+    });
+    assert.deepEqual(seen, ["eu", "us"]);
   });
 
   test(`${kind}: every replica follows a drain within a second, and only the leader records events`, async () => {
@@ -220,9 +205,11 @@ test("a drain that cannot take effect gets a warning with the fix", async () => 
   await fleet.drain("us", { cluster: "eu", hosts: [`typo.${zone}`] });
   assert.match(fleet.output.at(-1)!, /^warning: no Gslb has the host typo/);
   await fleet.pass(2000);
+  const [withoutKey = "", unknownHost = ""] = await fleet.events("us");
+  assert.match(withoutKey, /^DrainIncomplete: data.cluster is eu, which does not share the peer key/);
   assert.match(
-    (await fleet.events("us"))[0]!,
-    /^DrainIncomplete: data.cluster is eu, which does not share the peer key/,
+    unknownHost,
+    /^DrainIncomplete: data.hosts lists typo\S+, for which this cluster knows no Gslb/,
   );
 });
 

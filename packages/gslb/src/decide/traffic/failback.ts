@@ -65,11 +65,11 @@ export function assumedHistory(self: string, views: readonly PeerView[]): Health
   return new Map([self, ...peers].map((geoTag) => [geoTag, 0]));
 }
 
-/** @param drained the clusters that may have withdrawn their targets although they are healthy */
+/** Updates the history with the clusters' current health. */
 export function nextHistory(
   before: HealthHistory,
   candidates: readonly Candidate[],
-  { drained, now }: { readonly drained: readonly string[]; readonly now: number },
+  now: number,
 ): HealthHistory {
   // Labels have a resolution of one second. Rounding up never shortens the delay.
   const thisSecond = Math.ceil(now / 1000) * 1000;
@@ -78,10 +78,7 @@ export function nextHistory(
     const entry = before.get(geoTag);
     // A time in the future means that the clock was set back.
     if (serves) history.set(geoTag, entry === "down" ? thisSecond : Math.min(entry ?? 0, thisSecond));
-    else if (entry === undefined) continue;
-    // A polled peer's withdrawn targets may have been seen just before its drain.
-    else if (entry === "down" && rule === "PeerEmpty" && drained.includes(geoTag)) history.set(geoTag, 0);
-    else history.set(geoTag, rule === "PeerUnknown" || drained.includes(geoTag) ? entry : "down");
+    else if (entry !== undefined) history.set(geoTag, rule === "PeerUnknown" ? entry : "down");
   }
   return history;
 }

@@ -9,8 +9,6 @@ export interface Drain {
   readonly until?: number | undefined;
   /** Where it was issued, such as `ConfigMap k8gb/drain-eu` or `cluster us`. */
   readonly source: string;
-  /** Whether some peer, such as k8gb, cannot learn of the drain and only follows `localtargets-` records. */
-  readonly hasUnawarePeers?: boolean | undefined;
 }
 
 /** What this cluster knows about the clusters of a zone, independent of any host's health. */
@@ -24,12 +22,6 @@ export interface FleetState {
    */
   readonly ownOutageEnd?: number | undefined;
 }
-
-/**
- * How long after its drain a cluster may still appear to have no targets, because clocks differ and its records take time
- * to spread. That is not a failure, so drains stay in `FleetState` for this long, as expired ones.
- */
-export const unhideMs = 5_000;
 
 export const steadyFleet: FleetState = { drains: [], flapping: [] };
 
