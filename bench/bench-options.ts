@@ -6,7 +6,7 @@ import type { ControllerSectionName } from "./controller/section-names.ts";
 import type { BenchSettings } from "./dns/bench-run.ts";
 import { sectionNames } from "./dns/section-names.ts";
 import type { SectionName } from "./dns/section-names.ts";
-import type { FailoverSettings } from "./failover/failover-bench.ts";
+import type { FailoverSettings } from "./failover/failover-fleet.ts";
 import type { FootprintSettings } from "./footprint/footprint-bench.ts";
 import type { FleetCase, GslbSettings } from "./gslb/measure-fleet.ts";
 
@@ -58,8 +58,9 @@ Options:
   --clients "A;B"  controller: clients to measure (Meridian, "client-go, JSON", "client-node 2.0.1", …)
   --fleets CxN,…   gslb: C clusters with N Gslbs each
                    (default ${defaultFleets})
-  --rounds N       Number of rounds (default 5 for dns, 6 for failover, 3 for controller and footprint)
+  --rounds N       Number of rounds (default 5 for dns, 50 for failover, 3 for controller and footprint)
   --seconds N      Duration of each dns load (default 2) or of the controller's live updates (default 60)
+  --hours N        failover: simulated hours without an outage (default 24)
   --help           Show this help
 
 Run it on an idle machine. It needs the Debian packages bind9, nsd, knot, gdnsd and dnsperf, and Go to build
@@ -111,13 +112,14 @@ export function parseBenchOptions(args: readonly string[]): BenchOptions | "help
   };
 }
 
-function failoverSettings({ smoke, sizes, rounds }: Values): FailoverSettings {
+function failoverSettings({ smoke, sizes, rounds, hours }: Values): FailoverSettings {
   return {
     sizes: numbers("sizes", sizes) ?? (smoke ? [10] : [10, 1_000]),
-    rounds: numbers("rounds", rounds)?.[0] ?? (smoke ? 1 : 6),
+    rounds: numbers("rounds", rounds)?.[0] ?? (smoke ? 1 : 50),
     periodSeconds: smoke ? 3 : 30,
-    quietMs: smoke ? smokeQuietMs : undefined,
+    quietMs: smoke ? smokeQuietMs : 1_000,
     starvedSeconds: smoke ? 1 : 60,
+    simulatedHours: numbers("hours", hours)?.[0] ?? (smoke ? 0.01 : 24),
   };
 }
 
@@ -190,6 +192,7 @@ interface Values {
   readonly fleets?: string;
   readonly rounds?: string;
   readonly seconds?: string;
+  readonly hours?: string;
 }
 
 function parsed(args: readonly string[]): Values {
@@ -208,6 +211,7 @@ function parsed(args: readonly string[]): Values {
         fleets: { type: "string" },
         rounds: { type: "string" },
         seconds: { type: "string" },
+        hours: { type: "string" },
       },
     }).values;
   } catch (error) {

@@ -7,21 +7,20 @@ export type OutageKind = "killed" | "halted";
 const probedHosts = 20;
 const probing = { intervalMs: 25, timeoutMs: 300_000 };
 
-/** Takes the primary of every host down, and brings it back when the other clusters have settled. */
+/** Takes a cluster down, and brings it back as soon as the others have removed it from their answers. */
 export async function measureOutage(
   fleet: BenchFleet,
+  tag: string,
   kind: OutageKind,
 ): Promise<{ readonly outMs: number; readonly backMs: number }> {
-  const primary = fleet.tags[0]!;
-  const everywhere = async (isPrimaryReady: boolean): Promise<number> => {
-    const wanted = fleet.spreadIndexes(probedHosts).flatMap((index) => fleet.wanted(index, isPrimaryReady));
+  const everywhere = async (isReady: boolean): Promise<number> => {
+    const wanted = fleet.spreadIndexes(probedHosts).flatMap((index) => fleet.wanted(index, isReady, tag));
     return Math.max(...(await fleet.probe.until(wanted, probing)));
   };
   const lostMs = machineMs();
-  await fleet.lose(primary, kind);
+  await fleet.lose(tag, kind);
   const outMs = (await everywhere(false)) - lostMs;
-  await fleet.settled();
-  await fleet.recover(primary, kind);
+  await fleet.recover(tag, kind);
   const recoveredMs = machineMs();
   const backMs = (await everywhere(true)) - recoveredMs;
   await fleet.settled();

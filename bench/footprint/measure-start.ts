@@ -78,7 +78,7 @@ async function untilAnswered(
   hosts: readonly number[],
 ): Promise<readonly number[]> {
   using probe = new AnswerProbe();
-  const wanted = hosts.map((index) => ({ address, index, target: targetOf(peerTag), isPrimaryReady: true }));
+  const wanted = hosts.map((index) => ({ address, index, target: targetOf(peerTag), isReady: true }));
   return await probe.until(wanted, { intervalMs: 10, timeoutMs: timeoutMs / 2 });
 }
 

@@ -9,12 +9,11 @@ export interface WantedAnswer {
   readonly address: string;
   /** The application's index. */
   readonly index: number;
-  /**
-   * The primary's address. It must be the only answer if the primary is ready, and absent from a non-empty answer if
-   * not.
-   */
+  /** A cluster's address. It must be in the answer if that cluster is ready, and absent from a non-empty answer if not. */
   readonly target: string;
-  readonly isPrimaryReady: boolean;
+  readonly isReady: boolean;
+  /** How many addresses the answer has while that cluster is ready. Default: 1. */
+  readonly addressCount?: number;
 }
 
 /** Polling interval and timeout. */
@@ -81,8 +80,8 @@ export class AnswerProbe implements Disposable {
       if (machineMs() > endMs) {
         const [[at] = [0]] = open;
         for (const { id } of open.values()) this.#waiting.delete(id);
-        const { index, address, target, isPrimaryReady } = wanted[at]!;
-        const what = `${isPrimaryReady ? "with" : "without"} ${target}`;
+        const { index, address, target, isReady } = wanted[at]!;
+        const what = `${isReady ? "with" : "without"} ${target}`;
         throw new Error(
           `${address} did not answer ${hostName(index)} ${what} within ${timeoutMs} ms; ${open.size - 1} other answers are also pending`,
         );
@@ -98,9 +97,9 @@ export class AnswerProbe implements Disposable {
   }
 }
 
-function isAsWanted(message: Buffer, { target, isPrimaryReady }: WantedAnswer): boolean {
+function isAsWanted(message: Buffer, { target, isReady, addressCount = 1 }: WantedAnswer): boolean {
   const bytes = Buffer.from(target.split(".").map(Number));
   const answers = message.readUInt16BE(6);
-  const holdsPrimary = message.indexOf(bytes, 12) >= 0;
-  return isPrimaryReady ? answers === 1 && holdsPrimary : answers > 0 && !holdsPrimary;
+  const hasTarget = message.indexOf(bytes, 12) >= 0;
+  return isReady ? answers === addressCount && hasTarget : answers > 0 && !hasTarget;
 }

@@ -1,7 +1,7 @@
 import { forEachParallel } from "@meridian/runtime";
 import { AnswerProbe, type WantedAnswer } from "./answer-probe.ts";
 import { ClusterProcess, type ClusterProgram } from "./cluster-process.ts";
-import { machineMs, type ClusterCounts } from "./cluster-protocol.ts";
+import { machineMs, type ClusterConfig, type ClusterCounts } from "./cluster-protocol.ts";
 import { freeNetwork, endpointsOf, tagsOf, targetOf } from "./fleet-addresses.ts";
 import { openParentSocket } from "./parent-socket.ts";
 
@@ -15,6 +15,7 @@ export interface FleetPlan {
   /** Additional applications that exist from the start but get their Gslb later. */
   readonly more: number;
   readonly periodSeconds: number;
+  readonly strategy?: ClusterConfig["strategy"];
   /** How long the fleet must be idle to count as settled. */
   readonly quietMs?: number | undefined;
   /** Additional operator settings. */
@@ -92,9 +93,10 @@ export class BenchFleet implements AsyncDisposable {
     this.#unmeasured.delete(tag);
   }
 
-  /** The answer that each live cluster should return for a host, depending on whether the primary is ready. */
-  wanted(index: number, isPrimaryReady: boolean): readonly WantedAnswer[] {
-    const common = { index, target: targetOf(this.tags[0]!), isPrimaryReady };
+  /** The answer that each live cluster should return for a host, depending on whether the cluster `of` is ready. */
+  wanted(index: number, isReady: boolean, of: string = this.tags[0]!): readonly WantedAnswer[] {
+    const addressCount = this.plan.strategy === "roundRobin" ? this.tags.length : 1;
+    const common = { index, target: targetOf(of), isReady, addressCount };
     return this.live.map(({ tag }) => ({ ...common, address: endpointsOf(this.#network, tag).dns.address }));
   }
 
@@ -116,12 +118,13 @@ export class BenchFleet implements AsyncDisposable {
   }
 
   #prepare(cluster: ClusterProcess): Promise<void> {
-    const { gslbs, more, periodSeconds, environment } = this.plan;
+    const { gslbs, more, periodSeconds, strategy, environment } = this.plan;
     return cluster.call("prepare", {
       tag: cluster.tag,
       tags: this.tags,
       network: this.#network,
       periodSeconds,
+      strategy,
       environment,
       applications: gslbs + more,
       gslbs,

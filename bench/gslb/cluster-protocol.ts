@@ -8,6 +8,8 @@ export interface ClusterConfig {
   /** How many of them already have a Gslb. The others get one through `apply`. */
   readonly gslbs: number;
   readonly periodSeconds: number;
+  /** The strategy of every Gslb. Default: failover, with the first cluster as the primary. */
+  readonly strategy?: "failover" | "roundRobin" | undefined;
   /** Additional operator settings. */
   readonly environment?: Readonly<Record<string, string>> | undefined;
 }

@@ -170,7 +170,8 @@ class MeridianCluster implements ClusterCommands {
   }
 
   async #createGslb(client: KubeClient, index: number): Promise<void> {
-    const strategy = { type: "failover", primaryGeoTag: this.#setting.tags[0]!, dnsTtlSeconds: 5 };
+    const { strategy: type = "failover", tags } = this.#setting;
+    const strategy = { type, ...(type === "failover" && { primaryGeoTag: tags[0]! }), dnsTtlSeconds: 5 };
     await client.create(types.gslb, gslb(appName(index), strategy));
   }
 }

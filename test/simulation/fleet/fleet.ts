@@ -89,10 +89,10 @@ export class Fleet {
     return [...this.clusters.keys()];
   }
 
-  /** Starts the parent and all clusters; resolves when all are ready. */
-  async start(): Promise<void> {
+  /** Starts the parent and the given clusters; resolves when all are ready. */
+  async start(of: readonly Tag[] = tags): Promise<void> {
     this.#parentAuthority = await startParentServer(this.parent.runtime, this.settings);
-    await Promise.all([...this.members.values()].map((member) => member.start()));
+    await Promise.all(of.map((tag) => this.member(tag).start()));
   }
 
   member(tag: Tag): Member {

@@ -7,17 +7,16 @@ import {
   type PeerKind,
 } from "../testdata/heartbeat-harness.ts";
 
-/** `HEARTBEAT_HOURS=24` runs the test at full length, and `HEARTBEAT_SEED` selects another run. */
-const hours = Number(process.env["HEARTBEAT_HOURS"] ?? 1);
-const seed = Number(process.env["HEARTBEAT_SEED"] ?? 1);
+/** The failover benchmark runs whole fleets under the same conditions for 24 hours. */
+const durationMs = 3_600_000;
 
 for (const kind of Object.keys(peerKinds) as PeerKind[])
-  test(`${kind} is never dropped in ${hours} h of 5 % loss, 300 ms round trips, 1 s pauses and restarts`, async (t) => {
+  test(`${kind} is never dropped in an hour of 5 % loss, 300 ms round trips, 1 s pauses and restarts`, async (t) => {
     const link = { loss: 0.05, delayMs: { min: 130, max: 170 } };
-    const harness = await openHeartbeatHarness(kind, { seed, link, hostCount: 10, recordsPackets: false });
+    const harness = await openHeartbeatHarness(kind, { seed: 1, link, hostCount: 10, recordsPackets: false });
     const { simulation, node, peerNode, peer, restart, advance, changed, session, timeUntil } = harness;
     const { random } = node.runtime;
-    for (let pauses = 1; simulation.nowMs < hours * 3_600_000; pauses++) {
+    for (let pauses = 1; simulation.nowMs < durationMs; pauses++) {
       await advance(random.float() * 20_000);
       const paused = random.float() < 0.5 ? node : peerNode;
       paused.pause();
