@@ -115,17 +115,7 @@ export function assembleDelegation(runtime: Runtime, options: Options, inputs: I
   servedZones.on("change", () => configMap.touch());
   peers.on("unknownPeer", (zone, nameServer) => unknownPeers.handle(zone, nameServer));
   peers.on("transferChange", () => zones.enqueueAll());
-  peers.on("reachabilityChange", ({ zone, contact }) => {
-    const name = servedZones.holder(zone);
-    if (name === undefined) return;
-    const stored = findCondition(cache.zones.lister.get(name)?.status?.conditions, "PeersReachable");
-    if (stored?.status !== (contact.isUp ? "True" : "False"))
-      zones.controller.enqueueAfter(name, reachabilityDelayMs);
-  });
-  peers.on("relayChange", ({ zone }) => {
-    const name = servedZones.holder(zone);
-    if (name !== undefined) zones.controller.enqueueAfter(name, reachabilityDelayMs);
-  });
+  watchReachability(inputs, zones);
   addresses.on("change", (key) => {
     if (key === ownAddressKey) zones.enqueueAll();
   });
@@ -162,6 +152,21 @@ function loggingChanges(log: Runtime["log"], look: () => OwnAddresses): () => Ow
     }
     return (last = found);
   };
+}
+
+/** Reconciles a zone soon after one of its peers is lost, returns, or changes its relay. */
+function watchReachability({ peers, servedZones, cache }: Inputs, zones: ZoneDelegationController): void {
+  const reconcileSoon = (name: string | undefined): void => {
+    if (name !== undefined) zones.controller.enqueueAfter(name, reachabilityDelayMs);
+  };
+  peers.on("relayChange", ({ zone }) => reconcileSoon(servedZones.holder(zone)));
+  peers.on("reachabilityChange", ({ zone, contact }) => {
+    const name = servedZones.holder(zone);
+    const stored = name === undefined ? undefined : cache.zones.lister.get(name)?.status;
+    // A false condition names the lost peers, so only a true one can already be up to date.
+    const isUpToDate = contact.isUp && findCondition(stored?.conditions, "PeersReachable")?.status === "True";
+    if (!isUpToDate) reconcileSoon(name);
+  });
 }
 
 /** Reconciles at once when a delegation's DNSEndpoint is edited or deleted. */
