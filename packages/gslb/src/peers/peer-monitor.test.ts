@@ -77,6 +77,23 @@ for (const kind of Object.keys(peerKinds) as PeerKind[]) {
   });
 }
 
+for (const isAnnounced of [false, true])
+  test(`a peer with the key that returns as k8gb after a ${isAnnounced ? "planned restart" : "crash"} is used within seconds`, async () => {
+    for (const downMs of [3_000, 12_000]) {
+      const { peerNode, peer, restart, advance, hosts, seen } = await openHeartbeatHarness(keyed, {
+        periodMs: 300_000,
+      });
+      if (isAnnounced) peer().announceRestart();
+      await advance(2_000);
+      peerNode.crash("process");
+      await advance(downMs);
+      await restart({ as: "a k8gb peer" });
+      peer().publish(new Map([[hosts[0]!, ["192.0.2.9"]]]));
+      await advance(5_000);
+      assert.equal(seen(hosts[0]!), "fresh 192.0.2.9");
+    }
+  });
+
 test("the heartbeat costs two queries per second, however many hosts there are", async () => {
   for (const hostCount of [1, 1_000]) {
     const { advance, packets } = await openHeartbeatHarness(keyed, { hostCount, periodMs: 3_600_000 });

@@ -25,8 +25,8 @@ export interface PeerMonitorOptions {
   /** Whether the peer is known or required to share the key. If so, only a signed restart announcement counts. */
   readonly isKeyed: () => boolean;
   readonly onServer: (server: Endpoint) => void;
-  /** Called when `report.status` changes, except for the start and end of a restart window. */
-  readonly onStatusChange?: () => void;
+  /** Called when `linkStatus` or `isSilent` may have changed. */
+  readonly onLinkChange: () => void;
   /** The peer is dead: all its hosts fail. */
   readonly onDead: (reason: string) => void;
   /** The peer has returned or responds differently, so its view must be fetched again. */
@@ -55,6 +55,19 @@ const maxRepeats = 2;
 const announcementGapMs = 10_000;
 /** How often a query is repeated because this process stalled. Limited, so that an overloaded process still drops a dead peer. */
 const maxStalls = 8;
+/** A starting peer answers NXDOMAIN for its view until it has stored the serial. One that does so for longer may be k8gb. */
+const viewStartMs = 1_500;
+
+/** The latest heartbeat response. */
+interface LastResponse {
+  /** The outcome of an answer, or the response code of an error. */
+  readonly kind: string;
+  /** When the responses began to be of this kind. */
+  readonly sinceMs: number;
+  readonly serial: number | undefined;
+  /** The peer serves the zone without a view, as k8gb does. */
+  readonly lacksView: boolean;
+}
 
 /**
  * Turns a peer's heartbeat into decisions for its session: when the peer is dead, restarting or flapping, and when to
@@ -72,8 +85,9 @@ export class PeerMonitor {
   readonly #counts = { suspicions: 0, verdicts: 0 };
   /** `onDead` was called, and neither the peer nor a relay has shown since that the peer is alive. */
   #isDeclaredDead = false;
-  /** The kind and serial of the latest heartbeat response. */
-  #last: { readonly kind: string; readonly serial: number | undefined } | undefined;
+  #last: LastResponse | undefined;
+  /** The peer has responded to one of the session's queries, and none has timed out since without a response to another. */
+  #answersQueries = false;
   /** Set from the peer's return until the session has reached it: when to refresh again, and the delay after that. */
   #retry: { readonly atMs: number; readonly delayMs: number } | undefined;
   #lastHeardAtMs: number | undefined;
@@ -124,6 +138,11 @@ export class PeerMonitor {
     return this.#heartbeat.state.status;
   }
 
+  /** Whether the peer has stopped responding, or has not yet started. False for one that drops only heartbeats. */
+  get isSilent(): boolean {
+    return this.linkStatus === "unknown" ? !this.#answersQueries : this.linkStatus !== "alive";
+  }
+
   /** The longest time from the peer's last response to the verdict, outside a restart window. */
   get timeoutMs(): number {
     return maxSilenceMs(this.#heartbeat.state, this.#options.heartbeatMs);
@@ -136,8 +155,9 @@ export class PeerMonitor {
 
   /** Starts or stops the heartbeat, depending on whether the peer has an address. */
   handleServersChange(): void {
-    if (this.#options.servers().length > 0) this.#heartbeat.start();
-    else this.#heartbeat.stop();
+    if (this.#options.servers().length > 0) return this.#heartbeat.start();
+    this.#heartbeat.stop();
+    this.#answersQueries = false;
   }
 
   /** Reports that another cluster reaches the peer. For `ms` from now there is no verdict, and no query fails. */
@@ -164,10 +184,16 @@ export class PeerMonitor {
       const wasInGrace = this.#isInGrace;
       const verdict = await dnsClient.query(question);
       if (verdict.state === "answered") this.#onAnswer(question, verdict);
+      else if ((this.#lastHeardAtMs ?? -Infinity) < sentAtMs) this.#setAnswersQueries(false);
       const isReady =
         question.type === "SOA" ? serialIn(verdict) !== undefined : verdict.state === "answered";
       if (isReady || this.#isDeclaredDead) return verdict;
       const isTimeout = verdict.state === "unreachable";
+      if (isTimeout && verdict.unproved === true && this.#last?.lacksView === true) {
+        // With neither the key nor a view, the server is not the restarted replica: the peer was rolled back to k8gb.
+        this.#restartWindow.cancel();
+        return verdict;
+      }
       const isStalled = clock.monotonicMs() - sentAtMs > question.deadlineMs + stallMs;
       if (isTimeout && isStalled && ++stalls <= maxStalls) continue;
       if (this.#restartWindow.isActive || (this.#isInGrace && isTimeout)) {
@@ -200,6 +226,13 @@ export class PeerMonitor {
     return this.#heartbeat.state.status === "alive" && this.#last?.serial !== undefined;
   }
 
+  /** Whether the heartbeat responses are those of a replica that has not published its view yet. */
+  get #mayBeStarting(): boolean {
+    const last = this.#last;
+    if (last?.lacksView === true) return this.#runtime.clock.monotonicMs() - last.sinceMs < viewStartMs;
+    return last?.serial === undefined;
+  }
+
   /** On a clean link a timeout is the peer's fault, for example because its main thread hangs. */
   #mayBeLost(verdict: Verdict, sentAtMs: number): boolean {
     const { status, lossRate } = this.#heartbeat.state;
@@ -211,6 +244,13 @@ export class PeerMonitor {
     this.#lastHeardAtMs = this.#runtime.clock.monotonicMs();
     if (type === "SOA") this.#readAnnouncement(verdict, { isSigned: key !== undefined });
     this.#heartbeat.handleOtherResponse();
+    this.#setAnswersQueries(true);
+  }
+
+  #setAnswersQueries(answersQueries: boolean): void {
+    if (answersQueries === this.#answersQueries) return;
+    this.#answersQueries = answersQueries;
+    this.#options.onLinkChange();
   }
 
   #onHeartbeat(verdict: Verdict | undefined): void {
@@ -220,7 +260,8 @@ export class PeerMonitor {
     const previous = this.#last;
     const serial = serialIn(verdict);
     const kind = verdict.state === "answered" ? verdict.outcome : verdict.rcode;
-    this.#last = { kind, serial };
+    const sinceMs = previous?.kind === kind ? previous.sinceMs : this.#lastHeardAtMs;
+    this.#last = { kind, sinceMs, serial, lacksView: verdict.state === "answered" && serial === undefined };
     if (verdict.state === "answered") onServer(verdict.server);
     if (this.#readAnnouncement(verdict, { isSigned: false }) === "unconfirmed") onUnsignedAnnouncement();
     if (previous !== undefined && previous.kind !== kind) return this.#refreshUntilReachable();
@@ -261,14 +302,13 @@ export class PeerMonitor {
       this.#retry ??= { atMs: clock.monotonicMs(), delayMs: this.#options.heartbeatMs };
       this.#retryRefresh();
     }
-    this.#options.onStatusChange?.();
+    this.#options.onLinkChange();
   }
 
   #onGraceExpired(reason: string): void {
     if (this.#isInGrace) return;
     if (!this.isUnresponsive) return this.#isServing ? undefined : this.#refreshUntilReachable();
     this.#declareDead(`no response to heartbeats, and ${reason}`);
-    this.#options.onStatusChange?.();
   }
 
   #declareDead(reason: string): void {
@@ -292,7 +332,7 @@ export class PeerMonitor {
   #refreshNow(): void {
     const { isKeyed, reachability, onRefresh } = this.#options;
     // A peer that is still starting cannot authenticate yet. A poll would drop its view and query every host.
-    const isStarting = isKeyed() && isUnreachable(reachability()) && this.#last?.serial === undefined;
+    const isStarting = isKeyed() && isUnreachable(reachability()) && this.#mayBeStarting;
     if (!isStarting) onRefresh();
   }
 

@@ -283,7 +283,7 @@ export class PeerSession {
       reachability: () => this.#state.reachability,
       isKeyed: () => this.#isKeyed,
       onServer: (server) => this.#dispatch({ seen: "server responded", server }),
-      onStatusChange: () => this.#updateRelayClient(),
+      onLinkChange: () => this.#updateRelayClient(),
       onDead: (reason) =>
         this.#dispatch({ seen: "peer dead", reason, order: this.#nextOrder(), atMs: clock.monotonicMs() }),
       onRefresh: () => this.#refresh(),
@@ -320,7 +320,9 @@ export class PeerSession {
 
   #updateRelayClient(): void {
     const canRelay = this.#canTransfer && this.servers.length > 0;
-    this.#relayClient?.handleStatus(canRelay ? this.#monitor?.linkStatus : undefined);
+    if (canRelay && this.#monitor?.isSilent === true)
+      this.#relayClient?.start({ isSuspected: this.#monitor.linkStatus !== "unknown" });
+    else this.#relayClient?.stop();
   }
 
   #onRelayedContact({ via, source, validForMs, isViewCurrent }: RelayedContact, monitor: PeerMonitor): void {

@@ -35,8 +35,8 @@ export interface HeartbeatHarness extends PeerHarness {
   readonly peerNode: SimNode;
   /** The peer's current process. */
   readonly peer: () => PeerReplica;
-  /** Starts a new process of the peer. Unless `isReady`, it answers SERVFAIL. */
-  readonly restart: (options?: { readonly isReady?: boolean }) => Promise<void>;
+  /** Starts a new process of the peer, optionally `as` another kind. Unless `isReady`, it answers SERVFAIL. */
+  readonly restart: (options?: { readonly isReady?: boolean; readonly as?: PeerKind }) => Promise<void>;
   readonly intercept: (interceptor: Interceptor) => void;
   /** How long it takes until all hosts are in this state, or `Infinity` after `limitMs`. */
   readonly timeUntil: (state: "fresh" | "unreachable", limitMs?: number) => Promise<number>;
@@ -72,9 +72,9 @@ export async function openHeartbeatHarness(
     output[2]! |= 0x82; // QR and TC
     return length;
   };
-  const restart = async ({ isReady = true } = {}): Promise<void> => {
+  const restart = async ({ isReady = true, as = kind } = {}): Promise<void> => {
     peerNode.restart();
-    peer = new PeerReplica(peerNode, peerKinds[kind].peer);
+    peer = new PeerReplica(peerNode, peerKinds[as].peer);
     peer.publish(new Map(hosts.map((host) => [host, ["192.0.2.1"]])));
     peer.isReady = isReady;
     await simulation.complete(serveDns(peerNode.runtime, { authority: peer.authority, listen: [peerServer], answer }));

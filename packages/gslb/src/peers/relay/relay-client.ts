@@ -1,7 +1,6 @@
 import { isNewerSerial, type DnsClient } from "@meridian/dns";
 import { formatEndpoint, type Clock, type Endpoint } from "@meridian/runtime";
 import type { TaskScope } from "../../tasks/task-scope.ts";
-import type { Liveness } from "../liveness.ts";
 import type { ViewChange } from "../transferred-view.ts";
 import type { ViewTransfer } from "../view-transfer-client.ts";
 import { relayOrigin, reportIn, type RelayReport } from "./relay-protocol.ts";
@@ -54,7 +53,7 @@ const freshIntervals = 2;
 /** Reports stop counting once the view has lagged behind them for this many query timeouts. */
 const maxLagTimeouts = 3;
 
-/** A period in which the peer does not answer heartbeats. Times are monotonic. */
+/** A period in which the peer does not respond. Times are monotonic. */
 interface Silence {
   readonly tasks: TaskScope;
   /** When the period began. Earlier contacts do not count, because the peer may have died after them. */
@@ -94,25 +93,25 @@ export class RelayClient {
   }
 
   /**
-   * Starts or stops querying relays.
+   * Starts querying relays, unless it has started already.
    *
-   * @param status `undefined` while the peer has no address, or this cluster has no key
+   * @param isSuspected whether the heartbeat has just lost the peer. If so, only a relay's later contact with it counts.
    */
-  handleStatus(status: Liveness["status"] | undefined): void {
+  start({ isSuspected }: { readonly isSuspected: boolean }): void {
+    if (this.#silence !== undefined) return;
     const { clock, tasks, heartbeatMs } = this.#options;
-    if (status === "alive" || status === undefined) {
-      this.#silence?.tasks.abort(new Error("no relay is needed"));
-      this.#silence = undefined;
-    } else if (this.#silence === undefined) {
-      const isNew = status === "unknown";
-      const sinceMs = isNew ? -Infinity : clock.monotonicMs();
-      const silence: Silence = { tasks: tasks.child(), sinceMs, validUntilMs: 0, isTransferring: false };
-      this.#silence = silence;
-      silence.tasks.start("relay rounds", async (signal) => {
-        await clock.sleep(heartbeatMs * (isNew ? 1 : firstRoundFraction), signal);
-        await this.#runRounds(silence);
-      });
-    }
+    const sinceMs = isSuspected ? clock.monotonicMs() : -Infinity;
+    const silence: Silence = { tasks: tasks.child(), sinceMs, validUntilMs: 0, isTransferring: false };
+    this.#silence = silence;
+    silence.tasks.start("relay rounds", async (signal) => {
+      await clock.sleep(heartbeatMs * (isSuspected ? firstRoundFraction : 1), signal);
+      await this.#runRounds(silence);
+    });
+  }
+
+  stop(): void {
+    this.#silence?.tasks.abort(new Error("no relay is needed"));
+    this.#silence = undefined;
   }
 
   async #runRounds(silence: Silence): Promise<void> {

@@ -256,6 +256,29 @@ test("among 20 clusters, the only relay is found in time and then queried alone"
   assert.ok(fleet.relayQueries - whenDown <= 2 * 3 * 7, "three queries per interval from eu and za");
 });
 
+test("relays are queried about a peer that drops only heartbeats just while its polls time out", async () => {
+  const fleet = await RelayFleet.open(three);
+  const changes = fleet.watch("eu", "us");
+  const { dnsClient } = fleet.at("eu");
+  const probe = dnsClient.probe.bind(dnsClient);
+  dnsClient.probe = (question) =>
+    question.server.address === fleet.at("us").address ? () => {} : probe(question);
+  const assertNoRelayQueries = async (): Promise<void> => {
+    await fleet.advance(35_000);
+    const queries = fleet.relayQueries;
+    await fleet.advance(65_000);
+    assert.equal(fleet.relayQueries, queries);
+    assert.equal(fleet.session("eu", "us").contact.via, undefined);
+  };
+  await assertNoRelayQueries();
+  fleet.simulation.partition("eu", "us");
+  await fleet.advance(65_000);
+  assert.equal(fleet.session("eu", "us").contact.via, "za");
+  fleet.simulation.heal();
+  await assertNoRelayQueries();
+  assert.deepEqual(changes, []);
+});
+
 test("a view that cannot be updated through any relay is dropped", async () => {
   const fleet = await relayed(three);
   const { authority } = fleet.at("za").replica;
