@@ -13,6 +13,8 @@ import { withCommands } from "./harness/with-commands.ts";
 type Fault =
   | "an unreachable peer"
   | "a cut link"
+  | "a peer that fails every five minutes"
+  | "a check that is not enabled"
   | "a host without healthy targets"
   | "a host on its fallback addresses"
   | "a peer with another policy"
@@ -26,11 +28,13 @@ type Fault =
 const cases: readonly (readonly [fault: Fault, alert: string, minutes: readonly number[]])[] = [
   ["an unreachable peer", "MeridianPeerDown", [23, 59]],
   ["a cut link", "MeridianPeerRelayed", [26, 59]],
+  ["a peer that fails every five minutes", "MeridianPeerFlapping", [31, 59]],
   ["a host without healthy targets", "MeridianHostUnanswered", [22, 59]],
   ["a host on its fallback addresses", "MeridianAllClustersDown", [22, 59]],
   ["a failover", "MeridianFailover", [21, 28]],
   ["a host outside the zones", "MeridianGslbBroken", [26, 59]],
   ["a peer with another policy", "MeridianPoliciesDiffer", [36, 59]],
+  ["a check that is not enabled", "MeridianHealthCheckNotRun", [36, 59]],
   ["a parent that rejects updates", "MeridianDelegationFails", [41, 59]],
   ["a dead operator", "MeridianOperatorDead", [21, 59]],
   ["slow answers", "MeridianSlowConvergence", [40, 59]],
@@ -77,6 +81,7 @@ async function scrapesOf(fault: Fault): Promise<readonly string[]> {
   let converge: Parameters<BalancerReadings["onConverged"]>[0] = () => {};
   const counts = { ...metadata, passes: 1, errors: 0, changes: new Map<"failover", number>() };
   const delegation = { zone, provider: "Infoblox", ensured: 0, failed: 0, withdrawn: 0 };
+  const heartbeat = { status: "alive" as const, roundTripMs: 1, suspicions: 0, verdicts: 0 };
   const readings: BalancerReadings = {
     geoTag: "eu",
     namespace: "k8gb",
@@ -89,7 +94,9 @@ async function scrapesOf(fault: Fault): Promise<readonly string[]> {
     get peers() {
       const isUp = present !== "an unreachable peer";
       const relay = present === "a cut link" ? { via: "za" } : {};
-      return [{ zone, geoTag: "us", isUp, mode: "copy", serial: 1, ageSeconds: 1, ...relay } as const];
+      return [
+        { zone, geoTag: "us", isUp, mode: "copy", serial: 1, ageSeconds: 1, heartbeat, ...relay } as const,
+      ];
     },
     get isVouching() {
       return present !== "a dead operator";
@@ -110,6 +117,8 @@ async function scrapesOf(fault: Fault): Promise<readonly string[]> {
   const scrapes: string[] = [];
   for (let minute = 0; minute <= lastMinute; minute += 1) {
     present = minute >= beginMinute && minute < endMinute ? fault : undefined;
+    if (present === "an unreachable peer") heartbeat.verdicts = 1;
+    if (present === "a peer that fails every five minutes" && minute % 5 === 0) heartbeat.verdicts += 1;
     if (present === "a failover") counts.changes.set("failover", 1);
     if (present === "a host outside the zones") counts.errors = 1;
     delegation[present === "a parent that rejects updates" ? "failed" : "ensured"] += 1;
@@ -123,7 +132,10 @@ function planWith(fault: Fault | undefined): GslbPlan {
   const host = fault === "a host outside the zones" ? "app.example.net" : `app.${zone}`;
   const hasFallback = fault === "a host on its fallback addresses";
   const isServed = fault !== "a host without healthy targets" && !hasFallback;
-  const annotations = hasFallback ? { "meridian/fallback-addresses": "192.0.2.9" } : {};
+  const annotations = {
+    ...(hasFallback && { "meridian/fallback-addresses": "192.0.2.9" }),
+    ...(fault === "a check that is not enabled" && { "meridian/health-check": "http" }),
+  };
   const policy = fault === "a peer with another policy" ? { policyText: '"v=1" "strategy=geoip"' } : {};
   const snapshot: GslbSnapshot = {
     geoTag: "eu",

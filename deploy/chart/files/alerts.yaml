@@ -16,6 +16,13 @@ groups:
         annotations:
           summary: "Peer {{ $labels.geotag }} is reachable only through another cluster for zone {{ $labels.zone }}"
           description: Answers are not affected, but losing the relaying cluster can now cause a failover. Check the network path from this cluster to the peer's DNS port.
+      - alert: MeridianPeerFlapping
+        # Each outage may be too short for MeridianPeerDown.
+        expr: increase(meridian_peer_verdicts_total[15m]) >= 3
+        labels: { severity: warning }
+        annotations:
+          summary: "Peer {{ $labels.geotag }} keeps failing for zone {{ $labels.zone }}"
+          description: It was declared dead at least three times in 15 minutes, and each time can cause a failover. Check its Pods for restarts and CPU throttling, and the network path for packet loss.
       - alert: MeridianHostUnanswered
         # If no cluster serves the host, these states have no series, so comparing their sum with 0 would never match.
         expr: >-
@@ -53,7 +60,14 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Gslb {{ $labels.namespace }}/{{ $labels.name }} differs between clusters"
-          description: Answers depend on which cluster is queried. Its PoliciesAgree condition shows both policies.
+          description: Answers depend on which cluster is queried. Its PoliciesAgree condition names the settings that differ.
+      - alert: MeridianHealthCheckNotRun
+        expr: group without (host, state) (meridian_gslb_health_check_addresses{state=~"disabled|notAllowed"})
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "The health check of Gslb {{ $labels.namespace }}/{{ $labels.name }} is not run"
+          description: Some of its addresses are not probed, so their failure causes no failover. Add their network to MERIDIAN_HEALTH_CHECK_NETWORKS, or remove the check.
       - alert: MeridianDelegationFails
         expr: increase(meridian_delegation_passes_total{outcome="failed"}[15m]) > 0 and ignoring (outcome) increase(meridian_delegation_passes_total{outcome="ensured"}[15m]) == 0
         for: 5m

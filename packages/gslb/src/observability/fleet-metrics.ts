@@ -64,7 +64,7 @@ function registerPeers(registry: Registry, readings: BalancerReadings): void {
       },
     });
   };
-  gauge("up", "1 if the peer answered when it was last queried for the zone.", ({ isUp }) => [
+  gauge("up", "1 if the peer is reachable for the zone, directly or through another cluster.", ({ isUp }) => [
     [{}, isUp ? 1 : 0],
   ]);
   gauge(
@@ -89,7 +89,7 @@ function registerPeers(registry: Registry, readings: BalancerReadings): void {
   );
   gauge(
     "state",
-    "1 for what the heartbeat shows: alive, suspect, dead, restarting or unknown (left to polling). Absent if heartbeats are disabled.",
+    "1 for the peer's heartbeat state: alive, suspect, dead, restarting or unknown (left to polling). Absent if heartbeats are disabled.",
     ({ heartbeat }) =>
       heartbeat === undefined ? [] : states.map((state) => [{ state }, heartbeat.status === state ? 1 : 0]),
   );

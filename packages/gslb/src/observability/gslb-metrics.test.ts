@@ -6,6 +6,8 @@ import type { GslbPlan } from "../decide/plan-gslb.ts";
 import type { HostPlan } from "../decide/host-plan.ts";
 import type { HostHealth } from "../decide/health/health.ts";
 import type { Strategy } from "../decide/strategy.ts";
+import type { Drain } from "../decide/traffic/fleet-state.ts";
+import { host, plan as planGslb, view, type Given as Scenario } from "../testdata/gslb-plans.ts";
 import type { WapiCall } from "../delegation/providers/infoblox/wapi-client.ts";
 import type { BalancerReadings } from "./metric-sources.ts";
 import type { ConvergenceCause } from "./convergence-timer.ts";
@@ -23,7 +25,9 @@ interface Given {
 /** A plan with only the fields that metrics read. */
 function plan(given: Given = {}): GslbPlan {
   const { strategy = { type: "roundRobin" }, health = {}, endpoints = {}, accepted = true } = given;
-  const hosts = Object.entries(health).map(([host, state]) => ({ host, health: state }) as HostPlan);
+  const hosts = Object.entries(health).map(
+    ([host, state]) => ({ host, health: state, services: [] }) as unknown as HostPlan,
+  );
   return {
     records: Object.entries(endpoints).map(([dnsName, targets]) => ({ dnsName, recordType: "A", targets })),
     status: {
@@ -57,6 +61,7 @@ function plan(given: Given = {}): GslbPlan {
 interface Fixture {
   readonly plans: Map<string, { plan: GslbPlan }>;
   readonly counters: GslbCounters;
+  readonly drains: Drain[];
   readonly text: () => Promise<string>;
   readonly converge: (cause: ConvergenceCause, seconds: number) => void;
   readonly call: (call: WapiCall) => void;
@@ -66,6 +71,7 @@ function fixture(commit = "0123456789abcdef", onPause = (): void => {}): Fixture
   const registry = new Registry();
   const plans: Fixture["plans"] = new Map();
   const counters = new GslbCounters();
+  const drains: Drain[] = [];
   let converge: Fixture["converge"] = () => {};
   let call: Fixture["call"] = () => {};
   const readings: BalancerReadings = {
@@ -78,7 +84,16 @@ function fixture(commit = "0123456789abcdef", onPause = (): void => {}): Fixture
       return counters.counts;
     },
     peers: [
-      { zone: "z.test", geoTag: "us", isUp: true, mode: "copy", serial: 7, ageSeconds: 2 },
+      {
+        zone: "z.test",
+        geoTag: "us",
+        isUp: true,
+        mode: "copy",
+        serial: 7,
+        ageSeconds: 2,
+        isFlapping: true,
+        heartbeat: { status: "suspect", roundTripMs: 250, suspicions: 5, verdicts: 3 },
+      },
       {
         zone: "z.test",
         geoTag: "za",
@@ -88,6 +103,7 @@ function fixture(commit = "0123456789abcdef", onPause = (): void => {}): Fixture
         ageSeconds: undefined,
       },
     ],
+    drains: [["z.test", drains]],
     delegations: [{ zone: "z.test", provider: "Infoblox", ensured: 3, failed: 1, withdrawn: 0 }],
     pause: async () => onPause(),
     onConverged: (listener) => (converge = listener),
@@ -103,6 +119,7 @@ function fixture(commit = "0123456789abcdef", onPause = (): void => {}): Fixture
   return {
     plans,
     counters,
+    drains,
     text: () => registry.metrics(),
     converge: (cause, seconds) => converge(cause, seconds),
     call: (each) => call(each),
@@ -282,7 +299,7 @@ test("a deleted Gslb has no series, and a recreated one starts from zero", async
   assert.equal(await value(counted, `k8gb_gslb_reconciliation_loops_total{${demo}}`), 1);
 });
 
-test("peer metrics show reachability and age, and a peer that never answered has no age", async () => {
+test("peer metrics show reachability, heartbeats and age, and a peer that never answered has no age", async () => {
   const metrics = fixture();
   const us = 'zone="z.test",geotag="us"';
   const za = 'zone="z.test",geotag="za"';
@@ -294,6 +311,13 @@ test("peer metrics show reachability and age, and a peer that never answered has
     [`meridian_peer_view_serial{${us}}`]: 7,
     [`meridian_peer_mode{${us},mode="copy"}`]: 1,
     [`meridian_peer_mode{${us},mode="questions"}`]: 0,
+    [`meridian_peer_state{${us},state="suspect"}`]: 1,
+    [`meridian_peer_state{${us},state="alive"}`]: 0,
+    [`meridian_peer_state{${za},state="unknown"}`]: undefined,
+    [`meridian_peer_round_trip_seconds{${us}}`]: 0.25,
+    [`meridian_peer_suspicions_total{${us}}`]: 5,
+    [`meridian_peer_verdicts_total{${us}}`]: 3,
+    [`meridian_peer_flapping{${us}}`]: 1,
     meridian_operator_vouching: 1,
     'meridian_delegation_passes_total{zone="z.test",provider="Infoblox",outcome="failed"}': 1,
   };
@@ -318,4 +342,44 @@ test("Metrics: a Gslb that is recreated during a scrape has no duplicate series"
   const lines = (await counted.text()).split("\n").filter((line) => line.includes('name="app-0"'));
   assert.ok(lines.length > 0);
   assert.deepEqual(lines, [...new Set(lines)]);
+});
+
+const optInSeries: readonly (readonly [family: string, labels: string, count: number, Scenario])[] = [
+  [
+    "meridian_gslb_fallback_addresses",
+    ',policy="fallback"',
+    2,
+    {
+      annotations: { "meridian/fallback-addresses": "192.0.2.9,2001:db8::9" },
+      health: "unhealthy",
+      views: [view("us", "empty")],
+    },
+  ],
+  [
+    "meridian_gslb_health_check_addresses",
+    ',state="disabled"',
+    2,
+    { annotations: { "meridian/health-check": "http" } },
+  ],
+  ["meridian_gslb_services_below_min_ready", "", 1, { annotations: { "meridian/min-ready": "2" } }],
+];
+
+for (const [family, labels, count, scenario] of optInSeries)
+  test(`Metrics: ${family} has a series only while it applies`, async () => {
+    const metrics = fixture();
+    metrics.plans.set("demo/app", { plan: planGslb(scenario) });
+    assert.equal(await value(metrics, `${family}{${demo},host="${host}"${labels}}`), count);
+    metrics.plans.set("demo/app", { plan: planGslb() });
+    assert.ok(!(await metrics.text()).includes(`${family}{`));
+  });
+
+test("Metrics: overlapping drains report the latest expiry, and ended ones have no series", async () => {
+  const metrics = fixture();
+  const series = 'meridian_drain_expiry_timestamp_seconds{zone="z.test",geotag="eu",host=""}';
+  metrics.drains.push(...[9_000, 5_000].map((until) => ({ geoTag: "eu", source: "test", until })));
+  assert.equal(await value(metrics, series), 9);
+  metrics.drains.unshift({ geoTag: "eu", source: "test" });
+  assert.ok((await metrics.text()).includes(`${series} +Inf`));
+  metrics.drains.length = 0;
+  assert.equal(await value(metrics, series), undefined);
 });

@@ -1,6 +1,7 @@
 import type { Gauge, Registry } from "prom-client";
 import { gslbMetricValues, hostHealths } from "../decide/gslb-metric-values.ts";
 import type { ChangeCause } from "../decide/cluster-change.ts";
+import type { HostPlan } from "../decide/host-plan.ts";
 import { targetStatesOf } from "../decide/target-states.ts";
 import type { LatestPlan } from "../reconcile/gslb-controller.ts";
 import type { BalancerReadings } from "./metric-sources.ts";
@@ -76,6 +77,11 @@ const families: Readonly<Record<string, Family>> = {
     "gauge",
     ["host", "state"],
     "Addresses of this cluster for a host with an active health check, by state: passing, failing, unknown (no verdict yet), notAllowed or disabled. A state without addresses has no series.",
+  ],
+  meridian_gslb_services_below_min_ready: [
+    "gauge",
+    ["host"],
+    "Services of a host in this cluster that have ready endpoints, but fewer than meridian/min-ready requires. Otherwise there is no series.",
   ],
   meridian_gslb_false_conditions: [
     "gauge",
@@ -204,22 +210,8 @@ function addGslb(
   const strategy = plan.policy.policy?.strategy;
   const weights = strategy?.type === "roundRobin" ? strategy.weight : undefined;
   for (const host of plan.hosts) {
-    const fallback = host.decision?.fallback;
-    if (fallback !== undefined) {
-      const count = fallback.targets.A.length + fallback.targets.AAAA.length;
-      lines.add(
-        "meridian_gslb_fallback_addresses",
-        [...gslbLabels, ["host", host.host], ["policy", fallback.mode]],
-        count,
-      );
-    }
-    const checked = host.check?.addresses.map(({ state }) => state) ?? [];
-    for (const state of new Set(checked))
-      lines.add(
-        "meridian_gslb_health_check_addresses",
-        [...gslbLabels, ["host", host.host], ["state", state]],
-        checked.filter((each) => each === state).length,
-      );
+    const hostLabels: Labels = [...gslbLabels, ["host", host.host]];
+    addHostHealth(lines, host, hostLabels);
     const states = targetStatesOf(host, geoTag, weights);
     // A fleet without IPv6 has no series for it.
     const isDual = states.some(({ family, count }) => family === "AAAA" && count > 0);
@@ -227,9 +219,25 @@ function addGslb(
       if (family === "AAAA" && !isDual) continue;
       lines.add(
         "meridian_gslb_cluster_addresses",
-        [...gslbLabels, ["host", host.host], ["geotag", tag], ["family", family], ["state", state]],
+        [...hostLabels, ["geotag", tag], ["family", family], ["state", state]],
         count,
       );
     }
   }
+}
+
+/** The series that exist only for hosts with an all-down policy, an active check or `min-ready`. */
+function addHostHealth(lines: Lines, { decision, check, services }: HostPlan, labels: Labels): void {
+  if (decision?.fallback !== undefined) {
+    const { mode, targets } = decision.fallback;
+    const count = targets.A.length + targets.AAAA.length;
+    lines.add("meridian_gslb_fallback_addresses", [...labels, ["policy", mode]], count);
+  }
+  const states = check?.addresses.map(({ state }) => state) ?? [];
+  for (const state of new Set(states)) {
+    const count = states.filter((each) => each === state).length;
+    lines.add("meridian_gslb_health_check_addresses", [...labels, ["state", state]], count);
+  }
+  const below = services.filter(({ requiredEndpoints }) => requiredEndpoints !== undefined).length;
+  if (below > 0) lines.add("meridian_gslb_services_below_min_ready", labels, below);
 }
