@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { conditionSummary, now, plan, view } from "../../testdata/gslb-plans.ts";
+import { findCondition } from "@meridian/kube";
+import { conditionSummary, now, plan, server, view } from "../../testdata/gslb-plans.ts";
 import type { PeerView } from "../peer-view.ts";
 import type { GslbPlan } from "../plan-gslb.ts";
 
@@ -69,5 +70,17 @@ test("PoliciesAgree: the message names only the settings that differ", () => {
   assert.match(
     policyDifference!.message,
     /^peer us has dnsTtlSeconds 60 \(here 5\) and meridian\/failback-delay 10s \(here unset\) for /,
+  );
+});
+
+test("PoliciesAgree: the message names every peer and the fix, however many hosts differ", () => {
+  const given = {
+    servers: Array.from({ length: 30 }, (_, index) => server(`app-${index}.cloud.example.com`)),
+    views: [other, { ...other, geoTag: "za" }],
+  };
+  const { status } = plan({ ...given, before: plan(given), now: now + 5000 });
+  assert.match(
+    findCondition(status.conditions, "PoliciesAgree")!.message,
+    /^peer us has .* for app-0\S+ and 29 more; peer za has .* in every cluster$/,
   );
 });

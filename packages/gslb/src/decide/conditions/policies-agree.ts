@@ -34,16 +34,23 @@ export function policyDifference(
 ): PolicyDifference | undefined {
   if (policy === undefined) return undefined;
   const ownText = publishedPolicyText(policy);
-  const differences = hosts.flatMap(({ host, views }) =>
-    views.flatMap(({ family, geoTag, policyText, policyTtl = policy.ttlSeconds }) => {
-      if (family !== "A" || policyText === undefined) return [];
-      if (withoutNamespace(policyText) === ownText && policyTtl === policy.ttlSeconds) return [];
+  // Hosts are grouped by difference, so that a Gslb with many hosts does not fill the message with one peer.
+  const hostsByDifference = new Map<string, string[]>();
+  for (const { host, views } of hosts)
+    for (const { family, geoTag, policyText, policyTtl = policy.ttlSeconds } of views) {
+      if (family !== "A" || policyText === undefined) continue;
+      if (withoutNamespace(policyText) === ownText && policyTtl === policy.ttlSeconds) continue;
       // Parsing drops the keys that only a newer version knows.
       const settings = differingSettings(policy, parsePublishedPolicy(policyText, policyTtl));
-      return settings === "" ? [] : [`${peerPhrase(geoTag)} ${settings} for ${host}`];
-    }),
+      if (settings === "") continue;
+      const text = `${peerPhrase(geoTag)} ${settings}`;
+      hostsByDifference.set(text, [...(hostsByDifference.get(text) ?? []), host]);
+    }
+  if (hostsByDifference.size === 0) return undefined;
+  const differences = [...hostsByDifference].map(
+    ([text, [first, ...others]]) =>
+      `${text} for ${first}${others.length === 0 ? "" : ` and ${others.length} more`}`,
   );
-  if (differences.length === 0) return undefined;
   const message = `${differences.join("; ")}; answers depend on which cluster is queried; use the same spec and annotations in every cluster`;
   // The minimum covers a clock that was set back.
   return {
