@@ -4,7 +4,8 @@ import type { Endpoint, Runtime } from "@meridian/runtime";
 import { canonicalName, zoneOf } from "../decide/dns-name.ts";
 import { geoTagOfNameServer, zoneOfLocalTargetsZone, type ZonePair } from "../decide/zone-names.ts";
 import { peerKey, peerKeyName } from "../keys/peer-key.ts";
-import { PeerSession, type SharedSessionOptions } from "./peer-session.ts";
+import type { SharedSessionOptions } from "./peer-session-options.ts";
+import { PeerSession } from "./peer-session.ts";
 
 export interface PeersOptions extends SharedSessionOptions {
   /** This cluster's geo tag. */

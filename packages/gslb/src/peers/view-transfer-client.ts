@@ -102,6 +102,11 @@ export class ViewTransfer {
     return this.#isAuthenticated;
   }
 
+  /** The key, if the peer has authenticated with it. */
+  get sharedKey(): TsigKey | undefined {
+    return this.#isAuthenticated ? this.#key : undefined;
+  }
+
   /** Why the view of an authenticated peer cannot be transferred; `undefined` unless the last transfer failed. */
   get failure(): string | undefined {
     return this.#isAuthenticated ? this.#failure : undefined;

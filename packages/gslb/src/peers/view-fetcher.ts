@@ -1,0 +1,187 @@
+import { Wakeup } from "@meridian/runtime";
+import { ChildAbort } from "../tasks/child-abort.ts";
+import { HostPoller } from "./host-poller.ts";
+import { NotifyThrottle } from "./notify-throttle.ts";
+import { noAddressReason, orderedServers } from "./peer-session-state.ts";
+import { isReachable, isUnreachable } from "./reachability.ts";
+import type { SerialChecker } from "./serial-checker.ts";
+import type { SessionContext } from "./session-context.ts";
+import { firstPollDelayMs, pollDelayMs } from "./timeouts.ts";
+
+/**
+ * Decides when and how a peer's view is fetched.
+ *
+ * If the peer authenticates with TSIG, the serial of its view is checked at every poll and NOTIFY, and the changes are
+ * transferred. Any other peer is polled per host: spread over the polling interval, and all at once after a NOTIFY that
+ * reveals a new serial.
+ */
+export class ViewFetcher {
+  readonly #context: SessionContext;
+  readonly #checker: SerialChecker;
+  readonly #poller: HostPoller;
+  readonly #notifyThrottle: NotifyThrottle;
+  readonly #pollNow = new Wakeup();
+  /** New hosts that are queried together in the next microtask. */
+  readonly #newHosts = new Set<string>();
+
+  constructor(context: SessionContext, checker: SerialChecker) {
+    const { runtime, options, tasks, dnsClient, transfer, recorder, state, dispatch } = context;
+    const { zone, deadlineMs, periodMs } = options;
+    const { clock } = runtime;
+    this.#context = context;
+    this.#checker = checker;
+    this.#poller = new HostPoller({
+      zone,
+      dnsClient,
+      clock,
+      deadlineMs,
+      periodMs,
+      tasks,
+      servers: () => orderedServers(state()),
+      nextOrder: () => recorder.nextOrder(),
+      isNeeded: () => state().fetch.mode !== "transfer",
+      onServer: (server) => dispatch({ seen: "server responded", server }),
+      onAnswer: (result) => {
+        const isTrusted = !checker.requiresAuthentication || result.key === transfer.key;
+        dispatch({ seen: "host answer", result, isTrusted, atMs: clock.monotonicMs() });
+      },
+      onRecovered: () => tasks.start("peer queries", () => this.#catchUp()),
+    });
+    this.#notifyThrottle = new NotifyThrottle(clock, () =>
+      tasks.start("peer check", () => this.#checkAfterNotify()),
+    );
+    tasks.start("peer polling", (signal) => this.#runPollLoop(signal));
+  }
+
+  pollNow(): void {
+    this.#pollNow.wake();
+  }
+
+  /** Schedules a serial check, throttled as for a NOTIFY. */
+  checkSoon({ isAuthenticated = false }: { readonly isAuthenticated?: boolean } = {}): void {
+    this.#notifyThrottle.trigger({ isAuthenticated });
+  }
+
+  /** See `PeerSession.fetchHost`. */
+  fetchHost(host: string): void {
+    const { tasks, transfer, recorder, state, isUnresponsive } = this.#context;
+    const { fetch, reachability } = state();
+    if (fetch.mode === "transfer") return recorder.recordTransferred([host], transfer.view, fetch.source);
+    // A host keeps its initial answer until every peer's view is known, so do not wait for an unreachable peer.
+    if (isUnreachable(reachability) || isUnresponsive())
+      recorder.recordFailure([host], "the last query failed");
+    this.#newHosts.add(host);
+    if (this.#newHosts.size === 1) tasks.start("peer queries", () => this.#fetchNewHosts());
+  }
+
+  /** Fetches the whole view without waiting for the next poll. */
+  refresh(): void {
+    const { options, tasks, state, dispatch } = this.#context;
+    this.#poller.resetFailures();
+    if (this.#checker.isKeyed || !state().wasPolled) return dispatch({ seen: "refresh needed" });
+    // A poll would first try the key, which takes a whole timeout with a peer that lacks it.
+    dispatch({ seen: "transfer unavailable" });
+    options.onHostPoll?.();
+    tasks.start("peer queries", async () => void (await this.#queryAllHosts()));
+    this.pollNow();
+  }
+
+  stopHostPolling(): void {
+    this.#poller.stop();
+  }
+
+  close(): void {
+    this.#notifyThrottle.close();
+    this.#poller.stop();
+  }
+
+  async #runPollLoop(signal: AbortSignal): Promise<void> {
+    const { runtime, options, tasks } = this.#context;
+    await this.#waitForPoll(firstPollDelayMs(options.periodMs, runtime.random.float()), signal);
+    while (!signal.aborted) {
+      tasks.start("peer poll", () => this.#poll());
+      await this.#waitForPoll(pollDelayMs(options.periodMs, runtime.random.float()), signal);
+    }
+  }
+
+  async #waitForPoll(delayMs: number, signal: AbortSignal): Promise<void> {
+    using abort = new ChildAbort(signal);
+    const slept = this.#context.runtime.clock.sleep(delayMs, abort.signal).catch(() => {});
+    await Promise.race([slept, this.#pollNow.wait(abort.signal)]);
+  }
+
+  async #poll(): Promise<void> {
+    const { runtime, options, transfer, recorder, state, dispatch, onSynced } = this.#context;
+    const checker = this.#checker;
+    const { servers, isReconfigured } = state();
+    const hasAddress = servers !== undefined && servers.length > 0;
+    if (hasAddress && checker.isBlocked) return;
+    const startMs = runtime.clock.monotonicMs();
+    dispatch({ seen: "poll started", order: recorder.nextOrder(), atMs: startMs });
+    if (servers === undefined) return;
+    const pollsHosts =
+      hasAddress && (!checker.canTransfer || (await checker.check()).kind === "not transferable");
+    onSynced();
+    if (!pollsHosts) return;
+    const wasPolling = state().fetch.mode === "polling";
+    dispatch({ seen: "transfer unavailable" });
+    const hosts = recorder.allHosts();
+    // With no hosts to query, only a serial check can show whether the peer is reachable.
+    if (!isReconfigured && !checker.canTransfer && hosts.length === 0) checker.checkInBackground();
+    if (checker.isAwaitingAuthentication) return;
+    options.onHostPoll?.();
+    await Promise.all([
+      isReconfigured || !wasPolling ? this.#queryAllHosts() : undefined,
+      this.#poller.runRound(hosts, startMs, transfer.sharedKey),
+    ]);
+  }
+
+  /** Checks the serial. If the view cannot be transferred and the serial is new, queries all hosts. */
+  async #checkAfterNotify(): Promise<void> {
+    const { options, transfer, state, dispatch } = this.#context;
+    const checker = this.#checker;
+    const { servers = [], reachability, fetch, hasSignedNotify } = state();
+    if (servers.length === 0 || checker.isBlocked) return;
+    dispatch({ seen: "notify check started" });
+    const isSigned = transfer.isAuthenticated || hasSignedNotify || checker.isAwaitingAuthentication;
+    // A peer without the key gives no valid response to a signed query, so the change would wait for the timeout.
+    const check = await (fetch.mode === "polling" && !isSigned ? checker.checkUnsigned() : checker.check());
+    if (check.kind !== "not transferable" || check.serial === undefined) return;
+    // The peer was still starting when the key was last tried. Try again, without delaying the host queries.
+    if (checker.canTransfer && !state().servesView) checker.checkInBackground();
+    if (check.serial === state().polledSerial && isReachable(reachability)) return;
+    options.onHostPoll?.();
+    if (await this.#queryAllHosts()) dispatch({ seen: "all hosts polled", serial: check.serial });
+  }
+
+  async #fetchNewHosts(): Promise<void> {
+    const { transfer, recorder, state } = this.#context;
+    const checker = this.#checker;
+    await Promise.resolve();
+    const hosts = [...this.#newHosts];
+    this.#newHosts.clear();
+    const { servers, fetch } = state();
+    if (servers === undefined) return;
+    if (fetch.mode === "transfer") return recorder.recordTransferred(hosts, transfer.view, fetch.source);
+    if (servers.length === 0) return recorder.recordFailure(hosts, noAddressReason);
+    const needsCheck =
+      checker.isAwaitingAuthentication || (checker.canTransfer && fetch.mode === "undecided");
+    if (needsCheck && (await checker.check()).kind !== "not transferable") return;
+    for (const host of hosts) this.#poller.addToRound(host);
+    await this.#poller.queryNow(hosts, transfer.sharedKey);
+  }
+
+  /** Refreshes all hosts after the peer has recovered. A transfer, if possible, saves it two queries per host. */
+  async #catchUp(): Promise<void> {
+    const { transfer } = this.#context;
+    if (transfer.isAuthenticated && (await this.#checker.check()).kind !== "not transferable") return;
+    await this.#queryAllHosts();
+  }
+
+  /** @returns whether every query was answered */
+  async #queryAllHosts(): Promise<boolean> {
+    const { transfer, recorder } = this.#context;
+    if (this.#checker.isAwaitingAuthentication) return false;
+    return this.#poller.queryNow(recorder.allHosts(), transfer.sharedKey);
+  }
+}

@@ -1,0 +1,58 @@
+import { addressFamilies } from "../decide/address-family.ts";
+import type { HostAnswer } from "./host-poller.ts";
+import { recordCountText } from "./peer-answer.ts";
+import type { PeerSessionOptions } from "./peer-session-options.ts";
+import type { TransferredView } from "./transferred-view.ts";
+
+type Options = Pick<PeerSessionOptions, "views" | "zone" | "geoTag">;
+
+/** Writes one peer's answers for the hosts of one zone to `PeerViews`. */
+export class ViewRecorder {
+  readonly #options: Options;
+  #lastOrder = 0;
+
+  constructor(options: Options) {
+    this.#options = options;
+  }
+
+  /** The hosts that this cluster tracks in the zone. */
+  allHosts(): readonly string[] {
+    return this.#options.views.hosts(this.#options.zone);
+  }
+
+  /** The sequence number for a new query, which keeps a late answer from replacing a newer one. */
+  nextOrder(): number {
+    return ++this.#lastOrder;
+  }
+
+  record({ host, family, answer, order }: HostAnswer): void {
+    const { views, zone, geoTag } = this.#options;
+    views.record({ host, family, zone, geoTag }, answer, order);
+  }
+
+  recordTransferred(hosts: Iterable<string>, view: TransferredView, source: string): void {
+    for (const host of hosts) {
+      // A new sequence number is safe, because the transferred view never goes back to older data.
+      const order = this.nextOrder();
+      const carried = view.declares(host);
+      const policy = { policyText: view.policyText(host), policyTtl: view.policyTtl(host) };
+      for (const family of addressFamilies) {
+        const targets = view.targets(host, family);
+        const summary = carried ? recordCountText(targets.length, family) : "no Gslb for this host";
+        const verdict = `${summary}, ${source}`;
+        this.record({
+          host,
+          family,
+          answer: { kind: "answered", targets, verdict, carried, ...policy },
+          order,
+        });
+      }
+    }
+  }
+
+  recordFailure(hosts: readonly string[], verdict: string, order: number = this.nextOrder()): void {
+    for (const host of hosts)
+      for (const family of addressFamilies)
+        this.record({ host, family, answer: { kind: "failed", verdict }, order });
+  }
+}
