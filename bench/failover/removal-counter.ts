@@ -1,7 +1,7 @@
 import { zoneName, ownerOf, type Tag } from "../../test/simulation/fleet/fleet-map.ts";
 import type { Application } from "../../test/simulation/fleet/application.ts";
 import type { FleetCluster } from "../../test/simulation/fleet/fleet-cluster.ts";
-import { packQuestions, targetsIn } from "../../test/simulation/observation/direct-query.ts";
+import { packQueries, targetsIn } from "../../test/simulation/observation/direct-query.ts";
 import { MeridianObserver } from "../../test/simulation/observation/meridian-observer.ts";
 
 interface Server {
@@ -50,8 +50,8 @@ export class RemovalCounter {
   }
 
   #check(server: Server): void {
-    const answers = this.#applications.map(({ question }) =>
-      targetsIn(server.observer.query(packQuestions(question))).map(ownerOf),
+    const answers = this.#applications.map(({ queryName }) =>
+      targetsIn(server.observer.query(packQueries(queryName))).map(ownerOf),
     );
     const missing = this.#clusters.filter(({ tag }) => answers.some((owners) => !owners.includes(tag)));
     for (const cluster of missing) {

@@ -101,7 +101,7 @@ class PollingCluster implements Omit<ClusterCommands, "failovers"> {
     const { tag, tags } = this.#setting;
     const [name, host] = [appName(index), hostName(index)];
     return {
-      application: { name, host, question: host, zone: benchZone, targets: { eu: [], us: [], za: [] } },
+      application: { name, host, queryName: host, zone: benchZone, targets: { eu: [], us: [], za: [] } },
       ready,
       targets: [targetOf(tag)],
       strategy: { type: "failover", primaryGeoTag: tags[0]!, dnsTtlSeconds: 5 },

@@ -164,10 +164,10 @@ class SeedRun {
         this.#report(4, `${tag} still rejects writes after all faults were cleared`);
       for (const facts of observer.facts(tag).applications) {
         const isWanted = facts.strategy.value !== null;
-        const isExcused =
+        const isExempt =
           this.fleet.member(tag).kind === "k8gb" &&
           peersOf(tag).some((peer) => mayBeTruncated(observer.sameIn(peer, facts).published.value));
-        if (isWanted && !isExcused && observer.expectation(tag, facts)?.isComplete !== true)
+        if (isWanted && !isExempt && observer.expectation(tag, facts)?.isComplete !== true)
           this.#report(4, `${tag} has not recovered enough to check ${facts.application.host}`);
       }
     }

@@ -39,10 +39,10 @@ export async function runResolver(runtime: Runtime, options: ResolvingOptions): 
 
 async function queryParent(
   client: DnsClient,
-  { question }: Application,
+  { queryName }: Application,
 ): Promise<readonly string[] | undefined> {
   const servers = [{ address: parentAddress, port: 53 }];
-  const verdict = await client.query({ name: question, type: "A", servers, deadlineMs });
+  const verdict = await client.query({ name: queryName, type: "A", servers, deadlineMs });
   if (verdict.state !== "answered") return undefined;
   return verdict.additional.filter(({ type }) => type === "A").map(({ data }) => data);
 }
@@ -56,9 +56,9 @@ async function queryDelegated(
   const delegated = tags.filter((tag) => referral.includes(placeOf(tag).dns.address));
   const first = pick(runtime.random, tags);
   for (const tag of delegated.toSorted((a, b) => Number(b === first) - Number(a === first))) {
-    const ask = (type: string): ReturnType<DnsClient["query"]> =>
-      client.query({ name: application.question, type, servers: [placeOf(tag).dns], deadlineMs });
-    const verdicts = await Promise.all([ask("A"), ask("AAAA")]);
+    const resolve = (type: string): ReturnType<DnsClient["query"]> =>
+      client.query({ name: application.queryName, type, servers: [placeOf(tag).dns], deadlineMs });
+    const verdicts = await Promise.all([resolve("A"), resolve("AAAA")]);
     const records = verdicts.map((verdict) => (verdict.state === "answered" ? verdict.records : undefined));
     if (records.includes(undefined)) continue;
     return { tag, targets: records.flatMap((each) => (each ?? []).map(({ data }) => data)) };

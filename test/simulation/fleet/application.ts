@@ -15,7 +15,7 @@ export interface Application {
   /** The host in the Ingress. May be a wildcard. */
   readonly host: string;
   /** The name that clients query. For a wildcard host, a name that the wildcard matches. */
-  readonly question: string;
+  readonly queryName: string;
   /** The load-balanced zone that contains the host. */
   readonly zone: string;
   /** The addresses that each cluster's load balancer may have. The scenario assigns a subset of them. */

@@ -249,7 +249,7 @@ export class FleetCluster implements Member {
         const guarded = guard.watching(tag, answer, () => this.cluster?.authority);
         // oxlint-disable-next-line max-params -- the shape of AnswerDatagram
         return (input, offset, length, client, output) => {
-          if (this.dnsFault === "silent" || this.deadAddress === address) return 0;
+          if (this.dnsFault === "drop" || this.deadAddress === address) return 0;
           const size = guarded(input, offset, length, client, output);
           // Deferred requests (anything but a plain lookup) would bypass the injected fault, so drop them.
           if (this.dnsFault !== undefined && size === deferred) return 0;

@@ -30,7 +30,7 @@ export interface FleetOptions {
 }
 
 const quietAfterMs = 5_000;
-const calm = { delayMs: { min: 1, max: 12 }, loss: 0, duplication: 0 };
+const healthyLink = { delayMs: { min: 1, max: 12 }, loss: 0, duplication: 0 };
 
 /** A simulation of three Meridian or k8gb clusters, the parent DNS server and a client. */
 export class Fleet {
@@ -54,7 +54,7 @@ export class Fleet {
 
   constructor(options: FleetOptions) {
     const { seed, plant, onViolation, onLog } = options;
-    const simulation = new Simulation({ seed, link: calm, ...(onLog === undefined ? {} : { onLog }) });
+    const simulation = new Simulation({ seed, link: healthyLink, ...(onLog === undefined ? {} : { onLog }) });
     this.simulation = simulation;
     const settings = { ...drawSettings(simulation.random("settings")), ...options.settings };
     this.settings = settings;
@@ -75,7 +75,7 @@ export class Fleet {
     this.k8gbClusters = k8gbClusters;
     this.parent = simulation.node({ name: parentName, addresses: [parentAddress] });
     this.client = simulation.node({ name: clientName, addresses: [clientAddress] });
-    this.paths = new Paths(simulation, calm);
+    this.paths = new Paths(simulation, healthyLink);
     this.ingress = new IngressServers(simulation);
   }
 
@@ -131,7 +131,7 @@ export class Fleet {
       for (const b of names) {
         if (a >= b) continue;
         this.paths.heal(a, b);
-        this.paths.calm(a, b);
+        this.paths.restore(a, b);
       }
     this.ingress.repair();
     for (const member of this.members.values()) {

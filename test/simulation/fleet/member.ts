@@ -4,7 +4,7 @@ import type { ClusterKind, Tag } from "./fleet-map.ts";
 import type { FleetSettings } from "./fleet-settings.ts";
 
 /** How a DNS server fails: it drops all queries, or answers them with SERVFAIL. */
-export type DnsFault = "silent" | "servfail";
+export type DnsFault = "drop" | "servfail";
 
 export interface MemberOptions {
   readonly tag: Tag;

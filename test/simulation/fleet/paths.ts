@@ -5,15 +5,15 @@ export type LinkQuality = Parameters<Simulation["setLink"]>[2];
 /** The network links between all nodes, and the faults injected into them. */
 export class Paths {
   readonly #simulation: Simulation;
-  readonly #calm: LinkQuality;
+  readonly #healthyLink: LinkQuality;
   readonly #cut = new Set<string>();
   readonly #degraded = new Set<string>();
   readonly #everDegraded = new Set<string>();
   #unchangedSinceMs = 0;
 
-  constructor(simulation: Simulation, calm: LinkQuality) {
+  constructor(simulation: Simulation, healthyLink: LinkQuality) {
     this.#simulation = simulation;
-    this.#calm = calm;
+    this.#healthyLink = healthyLink;
   }
 
   /** When any link was last changed. */
@@ -42,18 +42,18 @@ export class Paths {
     this.#note();
   }
 
-  calm(a: string, b: string): void {
-    this.#simulation.setLink(a, b, this.#calm);
+  restore(a: string, b: string): void {
+    this.#simulation.setLink(a, b, this.#healthyLink);
     this.#degraded.delete(pair(a, b));
     this.#note();
   }
 
-  /** Whether queries between two nodes always succeed ("clear"), may fail ("unsure") or always fail ("cut"). */
-  between(a: string, b: string): "clear" | "unsure" | "cut" {
+  /** Whether queries between two nodes always succeed ("clear"), may fail ("degraded") or always fail ("cut"). */
+  between(a: string, b: string): "clear" | "degraded" | "cut" {
     if (this.#cut.size + this.#degraded.size === 0) return "clear";
     const key = pair(a, b);
     if (this.#cut.has(key)) return "cut";
-    return this.#degraded.has(key) ? "unsure" : "clear";
+    return this.#degraded.has(key) ? "degraded" : "clear";
   }
 
   /** Whether the link has ever been lossy or slow. A heartbeat adapts to that, and takes a while to adapt back. */

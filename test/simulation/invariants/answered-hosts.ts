@@ -139,7 +139,7 @@ export class AnsweredHosts implements Invariant {
     if (fleet.member(tag).kind === "k8gb" || sinceMs === undefined || facts.strategy.value === null) return;
     if (
       nowMs <
-      Math.max(sinceMs, facts.strategy.sinceMs, facts.tamperedMs) + this.#observer.bounds(tag).localMs
+      Math.max(sinceMs, facts.strategy.sinceMs, facts.tamperedMs) + this.#observer.timeLimits(tag).localMs
     )
       return;
     const [a, aaaa] = facts.answer.value?.rcodes ?? [0, 0];
@@ -161,7 +161,7 @@ export class AnsweredHosts implements Invariant {
     const { keyed, kinds } = fleet.settings;
     if (!keyed[tag] || kinds[tag] === "k8gb" || sinceMs === undefined || facts.strategy.value !== null)
       return;
-    const { seenMs } = observer.bounds(tag);
+    const { seenMs } = observer.timeLimits(tag);
     if (nowMs < Math.max(sinceMs, facts.strategy.sinceMs, facts.tamperedMs) + 2 * seenMs) return;
     const serving = peersOf(tag).find((peer) => {
       const { published, strategy } = observer.sameIn(peer, facts);

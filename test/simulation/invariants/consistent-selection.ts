@@ -1,10 +1,10 @@
 import { ownerOf, siteClients, tags, type Tag } from "../fleet/fleet-map.ts";
 import { mayDiffer, mixedPairs } from "../k8gb/k8gb-exceptions.ts";
 import {
-  packQuestions,
+  packQueries,
   targetsIn,
   type DirectAnswer,
-  type PackedQuestions,
+  type PackedQueries,
 } from "../observation/direct-query.ts";
 import type { ApplicationFacts } from "../observation/cluster-facts.ts";
 import type { FleetObserver } from "../observation/fleet-observer.ts";
@@ -26,17 +26,17 @@ export class ConsistentSelection implements Invariant {
   readonly #report: Report;
   #checkCount = 0;
   /** The queries that a client at each site sends, by application name. */
-  readonly #siteQuestions: ReadonlyMap<string, readonly (readonly [Tag, PackedQuestions])[]>;
+  readonly #siteQueries: ReadonlyMap<string, readonly (readonly [Tag, PackedQueries])[]>;
   /** The `sinceMs` of the last answer that `#checkClients` examined. */
   readonly #checkedSinceMs = new Map<ApplicationFacts, number>();
 
   constructor(observer: FleetObserver, report: Report) {
     this.#observer = observer;
     this.#report = report;
-    this.#siteQuestions = new Map(
-      observer.applications.map(({ name, question }) => [
+    this.#siteQueries = new Map(
+      observer.applications.map(({ name, queryName }) => [
         name,
-        tags.map((site) => [site, packQuestions(question, siteClients[site])] as const),
+        tags.map((site) => [site, packQueries(queryName, siteClients[site])] as const),
       ]),
     );
   }
@@ -98,8 +98,8 @@ export class ConsistentSelection implements Invariant {
 
   /** A client must get its own site's targets if that cluster is selected, and otherwise all targets. */
   #checkSites(tag: Tag, facts: ApplicationFacts): void {
-    for (const [site, questions] of this.#siteQuestions.get(facts.application.name) ?? []) {
-      const answer = this.#observer.facts(tag).observer.query(questions);
+    for (const [site, queries] of this.#siteQueries.get(facts.application.name) ?? []) {
+      const answer = this.#observer.facts(tag).observer.query(queries);
       for (const family of ["A", "AAAA"] as const) {
         const all = facts.answer.value![family];
         const near = all.filter((target) => ownerOf(target) === site);
@@ -118,9 +118,9 @@ export class ConsistentSelection implements Invariant {
    * A weighted answer must come from one cluster, which may have weight 0 only if no candidate has a positive weight.
    */
   #checkDraw(tag: Tag, facts: ApplicationFacts, weight: Readonly<Record<string, number>>): void {
-    const [, questions] = this.#siteQuestions.get(facts.application.name)![0]!;
+    const [, queries] = this.#siteQueries.get(facts.application.name)![0]!;
     for (let draw = 0; draw < draws; draw++) {
-      const drawn = this.#observer.facts(tag).observer.query(questions);
+      const drawn = this.#observer.facts(tag).observer.query(queries);
       for (const family of ["A", "AAAA"] as const) this.#checkDrawn(tag, facts, { weight, family, drawn });
     }
   }

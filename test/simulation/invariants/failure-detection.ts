@@ -55,9 +55,9 @@ export class FailureDetection implements Invariant {
     const { sinceMs } = link.reach;
     const since = `since ${sinceMs.toFixed(0)} ms (limit ${heartbeatLimitMs} ms)`;
     if (link.isDeclaredDead())
-      return { feature: "dead peer", isReachable: false, because: `it has been silent ${since}` };
+      return { feature: "dead peer", isReachable: false, because: `it has been unresponsive ${since}` };
     // Later on, invariant 4 applies.
-    const isRecent = nowMs < sinceMs + this.#observer.bounds(tag).seenMs;
+    const isRecent = nowMs < sinceMs + this.#observer.timeLimits(tag).seenMs;
     if (isRecent && link.isTakenBack())
       return { feature: "recovered peer", isReachable: true, because: `it has been back ${since}` };
     if (isRecent || link.bridge === undefined) return undefined;
@@ -71,7 +71,7 @@ export class FailureDetection implements Invariant {
     const { nowMs, fleet } = this.#observer;
     const { tag, peer, demand } = of;
     const sinceMs = Math.max(this.#observer.readySince(tag) ?? Infinity, facts.strategy.sinceMs);
-    if (facts.strategy.value === null || nowMs < sinceMs + this.#observer.bounds(tag).seenMs) return;
+    if (facts.strategy.value === null || nowMs < sinceMs + this.#observer.timeLimits(tag).seenMs) return;
     this.#checkCount++;
     this.#observer.features.add(demand.feature);
     const { host } = facts.application;

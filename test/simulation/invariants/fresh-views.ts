@@ -41,12 +41,13 @@ export class FreshViews implements Invariant {
   /** A cluster must publish a local change within `localMs`, regardless of the state of its peers. */
   #checkOwn(tag: Tag, facts: ApplicationFacts): void {
     const { nowMs } = this.#observer;
-    const bounds = this.#observer.bounds(tag);
+    const timeLimits = this.#observer.timeLimits(tag);
     const readySinceMs = this.#observer.readySince(tag);
     if (readySinceMs === undefined || facts.answer.value === null) return;
     if (this.#observer.isOwnUncertain(tag, facts)) return;
     const { own, strategy, tamperedMs } = facts;
-    if (nowMs < Math.max(own.sinceMs, readySinceMs, strategy.sinceMs, tamperedMs) + bounds.localMs) return;
+    if (nowMs < Math.max(own.sinceMs, readySinceMs, strategy.sinceMs, tamperedMs) + timeLimits.localMs)
+      return;
     this.#checkCount++;
     const isAnyReady = this.#observer.fleet.member(tag).user.applications.get(facts.application.name)!.ready;
     if (isAnyReady && !facts.healthy.value && strategy.value?.traffic?.minReady)
@@ -58,7 +59,7 @@ export class FreshViews implements Invariant {
     if (own.value.join() === facts.published.value.join()) return;
     this.#report(
       `${tag} publishes ${listed(facts.published.value)} for ${facts.application.host}; since ` +
-        `${facts.own.sinceMs.toFixed(0)} ms its healthy targets are ${listed(facts.own.value)} (limit ${bounds.localMs} ms)`,
+        `${facts.own.sinceMs.toFixed(0)} ms its healthy targets are ${listed(facts.own.value)} (limit ${timeLimits.localMs} ms)`,
     );
   }
 
@@ -71,17 +72,17 @@ export class FreshViews implements Invariant {
 
   #checkViews(tag: Tag, facts: ApplicationFacts): void {
     const { nowMs, fleet } = this.#observer;
-    const bounds = this.#observer.bounds(tag);
+    const timeLimits = this.#observer.timeLimits(tag);
     const operator = fleet.cluster(tag).cluster?.operator;
     const readySinceMs = this.#observer.readySince(tag);
     if (operator === undefined || readySinceMs === undefined || facts.strategy.value === null) return;
     const sinceMs = Math.max(readySinceMs, facts.strategy.sinceMs);
-    if (nowMs < sinceMs + bounds.seenMs) return;
+    if (nowMs < sinceMs + timeLimits.seenMs) return;
     const { host } = facts.application;
     const peers = operator.explain(host).peers;
     for (const peer of peersOf(tag)) {
       const reach = this.#observer.reach(tag, peer);
-      if (reach.value !== "surely" || nowMs < reach.sinceMs + bounds.seenMs) continue;
+      if (reach.value !== "surely" || nowMs < reach.sinceMs + timeLimits.seenMs) continue;
       this.#checkCount++;
       const views = peers.find(({ geoTag }) => geoTag === peer)?.views ?? [];
       const stale = views.find(({ state }) => state !== "fresh" && state !== "empty");

@@ -57,7 +57,7 @@ export class HealthyTargets implements Invariant {
 
   #checkAnswer(tag: Tag, facts: ApplicationFacts): void {
     const { nowMs } = this.#observer;
-    const { localMs } = this.#observer.bounds(tag);
+    const { localMs } = this.#observer.timeLimits(tag);
     for (const peer of peersOf(tag)) this.#followPeer(tag, peer, facts);
     // An operator that is not running cannot withdraw targets from its DNS server.
     const member = this.#observer.fleet.member(tag);
@@ -97,8 +97,8 @@ export class HealthyTargets implements Invariant {
   #checkLease(tag: Tag): void {
     const { fleet, nowMs } = this.#observer;
     const diedAtMs = fleet.clusters.get(tag)?.operatorDiedAtMs;
-    const boundMs = fleet.settings.leaseMs + this.#observer.bounds(tag).localMs;
-    if (diedAtMs === undefined || nowMs < diedAtMs + boundMs) return;
+    const limitMs = fleet.settings.leaseMs + this.#observer.timeLimits(tag).localMs;
+    if (diedAtMs === undefined || nowMs < diedAtMs + limitMs) return;
     for (const { application, publishedHistory } of this.#observer.facts(tag).applications) {
       this.#checkCount++;
       const published = application.targets[tag].filter(
@@ -107,14 +107,14 @@ export class HealthyTargets implements Invariant {
       if (published.length > 0)
         this.#report(
           `${tag} publishes ${published.join(" ")} for ${application.host} although its operator has been down since ` +
-            `${timeOf(diedAtMs)} (limit ${boundMs} ms)`,
+            `${timeOf(diedAtMs)} (limit ${limitMs} ms)`,
         );
     }
   }
 
   #ownProblem(tag: Tag, facts: ApplicationFacts, target: string): string | undefined {
     const { nowMs } = this.#observer;
-    const { localMs } = this.#observer.bounds(tag);
+    const { localMs } = this.#observer.timeLimits(tag);
     const { healthy, addressHistory } = facts;
     if (facts.failing.value.includes(target) && !this.#observer.isCheckPending(tag, facts))
       return `its own ${target}, which has been failing its health check since ${timeOf(facts.failing.sinceMs)}`;
@@ -130,12 +130,12 @@ export class HealthyTargets implements Invariant {
   /** After a start, k8gb's CoreDNS serves stored records of any age until the operator has reconciled them. */
   #k8gbIsBehind(tag: Tag): boolean {
     const sinceMs = this.#observer.readySince(tag);
-    return sinceMs === undefined || this.#observer.nowMs < sinceMs + this.#observer.bounds(tag).seenMs;
+    return sinceMs === undefined || this.#observer.nowMs < sinceMs + this.#observer.timeLimits(tag).seenMs;
   }
 
   /** The time after a start by which every peer has answered or timed out. */
   #firstPollMs(tag: Tag): number {
-    return 2 * this.#observer.fleet.settings.deadlineMs + this.#observer.bounds(tag).localMs;
+    return 2 * this.#observer.fleet.settings.deadlineMs + this.#observer.timeLimits(tag).localMs;
   }
 
   #peerProblem(tag: Tag, facts: ApplicationFacts, target: string): string | undefined {
@@ -204,7 +204,7 @@ export class HealthyTargets implements Invariant {
     this.#processes.set(tag, { readySinceMs, crashedAtMs });
     if (readySinceMs === undefined) return;
     // Stored timestamps are unreliable after a restart if the wall clock jumped and they were not rewritten.
-    const isClockLost = clockMovedAtMs >= crashedAtMs - this.#observer.bounds(tag).seenMs;
+    const isClockLost = clockMovedAtMs >= crashedAtMs - this.#observer.timeLimits(tag).seenMs;
     for (const peerTarget of this.#peerTargets[tag].values()) {
       if (peerTarget.noticedMs <= crashedAtMs && !isClockLost) continue;
       peerTarget.noticedMs = Math.max(peerTarget.noticedMs, readySinceMs + this.#firstPollMs(tag));
@@ -220,7 +220,7 @@ export class HealthyTargets implements Invariant {
   /** The policies that a cluster may still apply to a host. k8gb has neither thresholds nor all-down policies. */
   #policiesInEffect(tag: Tag, facts: ApplicationFacts): readonly HostPolicy[] {
     const { nowMs, fleet } = this.#observer;
-    const { seenMs } = this.#observer.bounds(tag);
+    const { seenMs } = this.#observer.timeLimits(tag);
     const recent = (owner: Tag, atMs: number): readonly HostPolicy[] =>
       fleet.member(owner).kind === "k8gb"
         ? []

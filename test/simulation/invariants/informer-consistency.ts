@@ -68,7 +68,7 @@ export class InformerConsistency implements Invariant {
     const client = new KubeClient(node.runtime, {
       origin: `http://${address}:${port}`,
       token: tokenOf(tag),
-      userAgent: "copy",
+      userAgent: "informer",
       deadlineMs: 10_000,
     });
     const { writeLog } = this.#observer.fleet.cluster(tag);

@@ -70,7 +70,7 @@ export class ReportedErrors implements Invariant {
   /** Only clusters that share the peer key learn each other's policies. */
   #checkDifferingPolicies(tag: Tag, facts: ApplicationFacts): void {
     const observer = this.#observer;
-    const limitMs = 2 * observer.bounds(tag).seenMs + reportedMs;
+    const limitMs = 2 * observer.timeLimits(tag).seenMs + reportedMs;
     if (!this.#isSteadyFor(tag, facts, limitMs)) return;
     const differing = peersOf(tag).find((peer) => {
       const theirs = observer.sameIn(peer, facts);

@@ -1,7 +1,7 @@
 import { namespaceName } from "../fleet/application.ts";
 import type { Tag } from "../fleet/fleet-map.ts";
 import { challengeName, type IssuedChallenge } from "../fleet/operator-objects.ts";
-import { answerOf, packQuestion, type PackedQuestion } from "../observation/direct-query.ts";
+import { answerOf, packQuery, type PackedQuery } from "../observation/direct-query.ts";
 import type { FleetObserver } from "../observation/fleet-observer.ts";
 import type { Certainty } from "../observation/selection.ts";
 import type { Invariant, Report } from "./invariant.ts";
@@ -14,7 +14,7 @@ export class ServedChallenges implements Invariant {
   readonly number = 10;
   readonly #observer: FleetObserver;
   readonly #report: Report;
-  readonly #question: PackedQuestion;
+  readonly #query: PackedQuery;
   /** Each cluster's TXT answer, and the version of its zones at which it was read. */
   readonly #served = new Map<Tag, { readonly version: string; readonly values: readonly string[] }>();
   #checkCount = 0;
@@ -22,7 +22,7 @@ export class ServedChallenges implements Invariant {
   constructor(observer: FleetObserver, report: Report) {
     this.#observer = observer;
     this.#report = report;
-    this.#question = packQuestion(challengeName(observer.applications[0]!), "TXT");
+    this.#query = packQuery(challengeName(observer.applications[0]!), "TXT");
   }
 
   get checkCount(): number {
@@ -68,7 +68,7 @@ export class ServedChallenges implements Invariant {
     const link = tag === issuer ? undefined : observer.link(tag, issuer);
     if (link !== undefined && link.reach.value !== "surely") return "maybe";
     const seenAtMs =
-      link?.seenAt(Math.max(sinceMs, link.reach.sinceMs)) ?? sinceMs + observer.bounds(tag).localMs;
+      link?.seenAt(Math.max(sinceMs, link.reach.sinceMs)) ?? sinceMs + observer.timeLimits(tag).localMs;
     if (nowMs < seenAtMs) return "maybe";
     return last.value === undefined ? "not" : "surely";
   }
@@ -80,7 +80,7 @@ export class ServedChallenges implements Invariant {
       return undefined;
     }
     if (this.#served.get(tag)?.version !== version) {
-      const { answers } = answerOf(this.#observer.fleet.cluster(tag).cluster!.authority)(this.#question);
+      const { answers } = answerOf(this.#observer.fleet.cluster(tag).cluster!.authority)(this.#query);
       this.#served.set(tag, { version, values: answers.map(({ data }) => data) });
     }
     return this.#served.get(tag)!.values;

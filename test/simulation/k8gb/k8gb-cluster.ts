@@ -122,7 +122,7 @@ export class K8gbCluster implements Member {
       port: 53,
       // oxlint-disable-next-line max-params -- the shape of AnswerDatagram
       answer: (input, offset, length, client, output) => {
-        if (this.dnsFault === "silent" || this.deadAddress === address) return 0;
+        if (this.dnsFault === "drop" || this.deadAddress === address) return 0;
         let query: Message;
         try {
           query = parseMessage(input.slice(offset, offset + length));

@@ -5,7 +5,7 @@ import type { Expectation } from "../observation/observed-fleet.ts";
 /**
  * The guarantees that a k8gb cluster is exempt from. All other checks apply to both Meridian and k8gb.
  *
- * 1. Targets are withdrawn within k8gb's own time limits (`k8gbBounds`), because it has one worker, queries peers
+ * 1. Targets are withdrawn within k8gb's own time limits (`k8gbTimeLimits`), because it has one worker, queries peers
  *    sequentially and does not watch Ingress addresses. After a start, and while the operator hangs, CoreDNS serves
  *    stored records of any age.
  * 2. An unreachable peer is immediately treated as having no targets, and `splitBrainThresholdSeconds` has no effect. A
@@ -38,7 +38,7 @@ export function mayDiffer(of: {
   readonly theirs: Expectation;
 }): boolean {
   const { application } = of.facts;
-  if (application.question !== application.host || of.ours.isDiverted === true) return true;
+  if (application.queryName !== application.host || of.ours.isDiverted === true) return true;
   const seen = (expectation: Expectation): string =>
     JSON.stringify([...expectation.usable].map(([tag, targets]) => [tag, targets.toSorted()]).sort());
   return seen(of.ours) !== seen(of.theirs);

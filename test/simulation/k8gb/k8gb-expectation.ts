@@ -15,7 +15,7 @@ export class K8gbExpectations {
   of(tag: Tag, facts: ApplicationFacts): Expectation | undefined {
     const observer = this.#observer;
     const { nowMs } = observer;
-    const { localMs, seenMs } = observer.bounds(tag);
+    const { localMs, seenMs } = observer.timeLimits(tag);
     const { strategy, own, application } = facts;
     const sinceMs = observer.readySince(tag);
     if (strategy.value === null || sinceMs === undefined) return undefined;
@@ -33,7 +33,7 @@ export class K8gbExpectations {
       else if (targets.length > 0) peers.set(peer, targets);
     }
     // k8gb does not support wildcards: names under one get NXDOMAIN.
-    const isWildcard = application.question !== application.host;
+    const isWildcard = application.queryName !== application.host;
     const healthy = facts.healthy.value;
     const picked = k8gbTargets({ strategy: strategy.value, tag, healthy, own: own.value, peers });
     const targets = isWildcard ? [] : [...picked.values()].flat().toSorted();

@@ -3,7 +3,7 @@ import type { Application } from "../fleet/application.ts";
 import type { WantedApplication } from "../fleet/cluster-user.ts";
 import { clientAddress } from "../fleet/fleet-map.ts";
 import type { HostPolicy } from "../fleet/host-policy.ts";
-import { queryDirectly, type DirectAnswer, type PackedQuestions } from "../observation/direct-query.ts";
+import { queryDirectly, type DirectAnswer, type PackedQueries } from "../observation/direct-query.ts";
 import type { ClusterObserver, ObservedChanges } from "../observation/cluster-observer.ts";
 import type { K8gbCluster } from "./k8gb-cluster.ts";
 
@@ -44,14 +44,14 @@ export class K8gbObserver implements ClusterObserver {
     return this.#cluster.answersSinceMs === undefined ? undefined : String(this.#cluster.user.version);
   }
 
-  answer(_application: Application, questions: PackedQuestions): DirectAnswer {
-    return this.query(questions);
+  answer(_application: Application, queries: PackedQueries): DirectAnswer {
+    return this.query(queries);
   }
 
-  query(questions: PackedQuestions): DirectAnswer {
+  query(queries: PackedQueries): DirectAnswer {
     return queryDirectly(
       ({ message }) => parseMessage(this.#cluster.answer(message, clientAddress)),
-      questions,
+      queries,
     );
   }
 }

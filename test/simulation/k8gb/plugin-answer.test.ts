@@ -42,7 +42,7 @@ const content: PluginContent = {
   ],
 };
 
-function ask(
+function resolve(
   name: string,
   type = "A",
   of: { client?: string; edns?: Message["edns"]; synced?: boolean } = {},
@@ -60,49 +60,52 @@ function ask(
 const targetsOf = ({ answers }: Message): readonly string[] => answers.map(({ data }) => data);
 
 test("an answer has each target once, the entry's TTL and no AA flag", () => {
-  const message = ask("app.cloud.example.com");
+  const message = resolve("app.cloud.example.com");
   assert.deepEqual(targetsOf(message), ["10.1.0.1", "10.2.0.1"]);
   assert.deepEqual([message.rcode, message.authoritative, message.answers[0]?.ttl], [0, false, 5]);
 });
 
 test("a query in different letter case gets a TTL of 60 and ignores the labels", () => {
-  assert.equal(ask("APP.cloud.example.com").answers[0]?.ttl, 60);
-  assert.equal(ask("Geo.cloud.example.com", "A", { client: "10.1.9.9" }).answers.length, 2);
+  assert.equal(resolve("APP.cloud.example.com").answers[0]?.ttl, 60);
+  assert.equal(resolve("Geo.cloud.example.com", "A", { client: "10.1.9.9" }).answers.length, 2);
 });
 
 test("a missing name, a name without targets and a name below a host get NXDOMAIN for any type", () => {
   for (const name of ["missing.cloud.example.com", "none.cloud.example.com", "x.app.cloud.example.com"])
-    for (const type of ["A", "AAAA", "SOA"]) assert.equal(ask(name, type).rcode, 3, `${name} ${type}`);
+    for (const type of ["A", "AAAA", "SOA"]) assert.equal(resolve(name, type).rcode, 3, `${name} ${type}`);
 });
 
 test("a name with targets gets NODATA for AAAA and one record for TXT", () => {
-  const { rcode, answers, authority } = ask("app.cloud.example.com", "AAAA");
+  const { rcode, answers, authority } = resolve("app.cloud.example.com", "AAAA");
   assert.deepEqual([rcode, answers.length, authority[0]?.type], [0, 0, "SOA"]);
-  assert.equal(ask("app.cloud.example.com", "TXT").answers.length, 1);
+  assert.equal(resolve("app.cloud.example.com", "TXT").answers.length, 1);
 });
 
 test("a client gets the targets of its site, or all targets if its site is unknown", () => {
-  assert.deepEqual(targetsOf(ask("geo.cloud.example.com", "A", { client: "10.2.9.9" })), ["10.2.0.1"]);
-  assert.equal(ask("geo.cloud.example.com").answers.length, 2);
+  assert.deepEqual(targetsOf(resolve("geo.cloud.example.com", "A", { client: "10.2.9.9" })), ["10.2.0.1"]);
+  assert.equal(resolve("geo.cloud.example.com").answers.length, 2);
 });
 
 test("a response without EDNS is truncated at 512 bytes", () => {
-  const { truncated, answers } = ask("many.cloud.example.com");
+  const { truncated, answers } = resolve("many.cloud.example.com");
   assert.ok(truncated && answers.length > 20 && answers.length < 32, `${answers.length}`);
   const edns = { payloadSize: 4096, version: 0, dnssecOk: false, options: [] };
-  assert.equal(ask("many.cloud.example.com", "A", { edns }).answers.length, 60);
+  assert.equal(resolve("many.cloud.example.com", "A", { edns }).answers.length, 60);
 });
 
 test("weight 0 goes last; a geo tag with a dash turns weights off", () => {
   for (let count = 0; count < 20; count++) {
-    assert.deepEqual(targetsOf(ask("first.cloud.example.com")), ["10.1.0.1", "10.2.0.1"]);
-    assert.deepEqual(targetsOf(ask("dash.cloud.example.com")), ["10.2.0.1", "10.1.0.1"]);
+    assert.deepEqual(targetsOf(resolve("first.cloud.example.com")), ["10.1.0.1", "10.2.0.1"]);
+    assert.deepEqual(targetsOf(resolve("dash.cloud.example.com")), ["10.2.0.1", "10.1.0.1"]);
   }
 });
 
 test("the plugin answers for the apex and its name server, refuses other zones and fails until synced", () => {
-  assert.deepEqual(targetsOf(ask("cloud.example.com", "NS")), ["ns1.dns.cloud.example.com."]);
-  assert.deepEqual([ask("ns1.dns.cloud.example.com").rcode, ask("x.dns.cloud.example.com").rcode], [0, 3]);
-  assert.equal(ask("app.example.org").rcode, 5);
-  assert.equal(ask("app.cloud.example.com", "A", { synced: false }).rcode, 2);
+  assert.deepEqual(targetsOf(resolve("cloud.example.com", "NS")), ["ns1.dns.cloud.example.com."]);
+  assert.deepEqual(
+    [resolve("ns1.dns.cloud.example.com").rcode, resolve("x.dns.cloud.example.com").rcode],
+    [0, 3],
+  );
+  assert.equal(resolve("app.example.org").rcode, 5);
+  assert.equal(resolve("app.cloud.example.com", "A", { synced: false }).rcode, 2);
 });

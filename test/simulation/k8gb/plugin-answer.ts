@@ -27,7 +27,7 @@ const nxDomain = 3;
 const refused = 5;
 const lowTtlSeconds = 60;
 const highTtlSeconds = 30;
-const plainOctetsMax = 512;
+const plainUdpBytes = 512;
 
 /**
  * Answers as CoreDNS does with k8gb's plugin. Responses are never authoritative, a name without targets gets NXDOMAIN,
@@ -144,7 +144,7 @@ function drawn<G extends { readonly weight: number }>(groups: readonly G[], rand
 /** Builds the response from the query's header. AA and RA are never set. OPT is included if the query had it. */
 function respond(query: Message, parts: Partial<Message>): Uint8Array {
   const { id, opcode, recursionDesired, checkingDisabled, questions, edns } = query;
-  const limit = Math.max(plainOctetsMax, edns?.payloadSize ?? 0);
+  const limit = Math.max(plainUdpBytes, edns?.payloadSize ?? 0);
   const head = { id, opcode, recursionDesired, checkingDisabled, questions, response: true };
   const opt = edns === undefined ? {} : { edns: { ...edns, options: [] } };
   const answers = [...(parts.answers ?? [])];

@@ -27,5 +27,5 @@ export function applicationOf(index: number): Application {
   const name = `app-${index}`;
   const host = `${name}.${zoneName}`;
   const targets = forTags((tag) => targetsOf(tag, index, { v4: 1, v6: 0 }));
-  return { name, host, question: host, zone: zoneName, targets };
+  return { name, host, queryName: host, zone: zoneName, targets };
 }

@@ -2,7 +2,7 @@ import { Fleet } from "../fleet/fleet.ts";
 import { balancedZones, forTags, ownerOf, tags, type ClusterKind, type Tag } from "../fleet/fleet-map.ts";
 import type { FleetSettings } from "../fleet/fleet-settings.ts";
 import { K8gbObserver } from "../k8gb/k8gb-observer.ts";
-import { packQuestions, targetsIn } from "../observation/direct-query.ts";
+import { packQueries, targetsIn } from "../observation/direct-query.ts";
 import { MeridianObserver } from "../observation/meridian-observer.ts";
 import type { ClusterObserver } from "../observation/cluster-observer.ts";
 import { allPartitions, applyPartition } from "./partitions.ts";
@@ -55,7 +55,7 @@ function answersOf(fleet: Fleet): Readonly<Record<Tag, readonly Tag[]>>[] {
   const applications = matrixCases.map((_case, index) => applicationOf(index));
   return applications.map((application) => {
     const answered = (tag: Tag): readonly Tag[] => {
-      const answer = observerOf(fleet, tag).answer(application, packQuestions(application.question));
+      const answer = observerOf(fleet, tag).answer(application, packQueries(application.queryName));
       const owners = new Set(targetsIn(answer).map(ownerOf));
       return tags.filter((each) => owners.has(each));
     };

@@ -78,7 +78,7 @@ export class AnswerModel {
       const { value, sinceMs } = observer.reach(peer, this.#tag);
       const aheadMs = Math.max(0, fleet.wallClock(peer) - fleet.wallClock(this.#tag));
       const movedAtMs = Math.max(fleet.member(peer).clockMovedAtMs, fleet.member(this.#tag).clockMovedAtMs);
-      const reportedAtMs = observer.link(this.#tag, peer).seenAt(sinceMs + observer.bounds(peer).seenMs);
+      const reportedAtMs = observer.link(this.#tag, peer).seenAt(sinceMs + observer.timeLimits(peer).seenMs);
       return value !== "surely" || nowMs < Math.max(reportedAtMs + aheadMs, movedAtMs + clockJumpMsMax);
     });
   }
@@ -118,7 +118,7 @@ export class AnswerModel {
     return this.#recoveries.isDelayed(tag, {
       backups: healthy.filter((other) => placeIn(policy, other) > placeIn(policy, tag)),
       delayMs: 1000 * delaySeconds,
-      localMs: this.#observer.bounds(this.#tag).localMs,
+      localMs: this.#observer.timeLimits(this.#tag).localMs,
       nowMs: this.#observer.nowMs,
     });
   }

@@ -2,7 +2,7 @@ import type { Application } from "../fleet/application.ts";
 import type { HostPolicy } from "../fleet/host-policy.ts";
 import { mayBeChecked, type IngressServers } from "../fleet/ingress-servers.ts";
 import type { Member } from "../fleet/member.ts";
-import { packQuestions, targetsIn, type DirectAnswer, type PackedQuestions } from "./direct-query.ts";
+import { packQueries, targetsIn, type DirectAnswer, type PackedQueries } from "./direct-query.ts";
 import type { ClusterObserver } from "./cluster-observer.ts";
 import { Intervals } from "./intervals.ts";
 import { TargetHistory } from "./target-history.ts";
@@ -44,9 +44,9 @@ export interface ApplicationFacts {
 
 const servFail = 2;
 
-interface Questions {
-  readonly host: PackedQuestions;
-  readonly local: PackedQuestions;
+interface Queries {
+  readonly host: PackedQueries;
+  readonly local: PackedQueries;
 }
 
 /** The observed state of one cluster, updated after each step. */
@@ -59,7 +59,7 @@ export class ClusterFacts {
   /** `undefined` unless the cluster runs health checks. */
   readonly #ingress: IngressServers | undefined;
   #ingressVersion: number | undefined;
-  readonly #questions: ReadonlyMap<ApplicationFacts, Questions>;
+  readonly #queries: ReadonlyMap<ApplicationFacts, Queries>;
   readonly #byName: ReadonlyMap<string, ApplicationFacts>;
   /** The time after a start by which every peer has answered or timed out. */
   readonly #firstPollMs: number;
@@ -98,10 +98,10 @@ export class ClusterFacts {
       policies: [{ policy: null, untilMs: Infinity }],
     }));
     this.#byName = new Map(this.applications.map((facts) => [facts.application.name, facts]));
-    this.#questions = new Map(
+    this.#queries = new Map(
       this.applications.map((facts) => {
-        const { question, host } = facts.application;
-        return [facts, { host: packQuestions(question), local: packQuestions(`localtargets-${host}`) }];
+        const { queryName, host } = facts.application;
+        return [facts, { host: packQueries(queryName), local: packQueries(`localtargets-${host}`) }];
       }),
     );
   }
@@ -183,7 +183,7 @@ export class ClusterFacts {
     const ready = version !== undefined;
     let isChanged = false;
     for (const facts of this.applications) {
-      const { host, local } = this.#questions.get(facts)!;
+      const { host, local } = this.#queries.get(facts)!;
       const answer = ready ? this.observer.answer(facts.application, host) : null;
       isChanged = facts.answer.set(answer, nowMs) || isChanged;
       facts.lastAnswer = answer ?? facts.lastAnswer;

@@ -1,6 +1,6 @@
 import type { Application } from "../fleet/application.ts";
 import type { HostPolicy } from "../fleet/host-policy.ts";
-import type { DirectAnswer, PackedQuestions } from "./direct-query.ts";
+import type { DirectAnswer, PackedQueries } from "./direct-query.ts";
 
 /** What changed in a cluster's objects. */
 export interface ObservedChanges {
@@ -25,7 +25,7 @@ export interface ClusterObserver {
   /** A token that changes whenever the answers may have changed, or `undefined` while the DNS server is not ready. */
   version(): string | undefined;
   /** The DNS server's answer for an application. For a weighted host, all targets that it can return. */
-  answer(application: Application, questions: PackedQuestions): DirectAnswer;
+  answer(application: Application, queries: PackedQueries): DirectAnswer;
   /** The DNS server's unmodified answer to the queries. */
-  query(questions: PackedQuestions): DirectAnswer;
+  query(queries: PackedQueries): DirectAnswer;
 }

@@ -10,13 +10,13 @@ export interface DirectAnswer {
 }
 
 /** A query in wire format and in parsed form. */
-export interface PackedQuestion {
+export interface PackedQuery {
   readonly octets: Uint8Array;
   readonly message: Message;
 }
 
 /** The A and AAAA queries for a name. */
-export type PackedQuestions = readonly [PackedQuestion, PackedQuestion];
+export type PackedQueries = readonly [PackedQuery, PackedQuery];
 
 /** Finds a zone by string comparison. This runs at every step, so it avoids parsing the name. */
 export function servedZone(authority: Authority | undefined, name: string): Zone | undefined {
@@ -29,11 +29,11 @@ const payloadSize = 4_096;
 const clientSubnetOption = 8;
 
 /** Encodes the A and AAAA queries for a name, optionally with an EDNS client subnet. */
-export function packQuestions(name: string, subnet?: string): PackedQuestions {
-  return [packQuestion(name, "A", subnet), packQuestion(name, "AAAA", subnet)];
+export function packQueries(name: string, subnet?: string): PackedQueries {
+  return [packQuery(name, "A", subnet), packQuery(name, "AAAA", subnet)];
 }
 
-export function packQuestion(name: string, type: string, subnet?: string): PackedQuestion {
+export function packQuery(name: string, type: string, subnet?: string): PackedQuery {
   const options = subnet === undefined ? [] : [{ code: clientSubnetOption, octets: subnetOctets(subnet) }];
   const octets = composeMessage({
     id: 7,
@@ -45,11 +45,11 @@ export function packQuestion(name: string, type: string, subnet?: string): Packe
 
 /** Sends both queries. Targets are sorted, because their order depends on the strategy. */
 export function queryDirectly(
-  answer: (question: PackedQuestion) => Message,
-  [v4, v6]: PackedQuestions,
+  answer: (query: PackedQuery) => Message,
+  [v4, v6]: PackedQueries,
 ): DirectAnswer {
-  const of = (question: PackedQuestion, type: string): { rcode: number; targets: readonly string[] } => {
-    const { rcode, answers } = answer(question);
+  const of = (query: PackedQuery, type: string): { rcode: number; targets: readonly string[] } => {
+    const { rcode, answers } = answer(query);
     const targets = answers.filter((record) => record.type === type).map((record) => record.data);
     return { rcode, targets: targets.toSorted() };
   };
@@ -59,7 +59,7 @@ export function queryDirectly(
 }
 
 /** Returns a function that queries the authority directly. */
-export function answerOf(authority: Authority): (question: PackedQuestion) => Message {
+export function answerOf(authority: Authority): (query: PackedQuery) => Message {
   return ({ octets }) => {
     const length = authority.answer(octets, 0, octets.length, client, output);
     return parseMessage(output.slice(0, length));
@@ -72,9 +72,9 @@ export function answerOf(authority: Authority): (question: PackedQuestion) => Me
  */
 export function queryAllTargets(
   authority: Authority,
-  of: { readonly host: string; readonly zone: string; readonly questions: PackedQuestions },
+  of: { readonly host: string; readonly zone: string; readonly queries: PackedQueries },
 ): DirectAnswer {
-  const drawn = queryDirectly(answerOf(authority), of.questions);
+  const drawn = queryDirectly(answerOf(authority), of.queries);
   const sets = servedZone(authority, of.zone)?.recordSetsOf(of.host) ?? [];
   const whole = (type: "A" | "AAAA"): readonly string[] => {
     const data = sets.find((set) => set.type === type)?.data ?? [];

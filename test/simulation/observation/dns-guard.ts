@@ -1,8 +1,8 @@
 import type { Authority } from "@meridian/dns";
 import type { AnswerDatagram } from "@meridian/runtime";
 
-const udpOctetsMax = 1232;
-const udpOctetsPlain = 512;
+const maxUdpBytes = 1232;
+const plainUdpBytes = 512;
 
 /** Checks every datagram that a DNS server receives, and its response. */
 export class DnsGuard {
@@ -20,7 +20,7 @@ export class DnsGuard {
     return (input, offset, length, client, output) => {
       const serials = serialsOf(authority());
       const isAnswer = length > 2 && (input[offset + 2]! & 0x80) !== 0;
-      const limit = Math.min(udpOctetsMax, payloadSize(input.subarray(offset, offset + length)));
+      const limit = Math.min(maxUdpBytes, payloadSize(input.subarray(offset, offset + length)));
       const size = answer(input, offset, length, client, output);
       if (isAnswer && size > 0) this.#onViolation(`${name} replied to a DNS response with ${size} bytes`);
       if (size > limit) this.#onViolation(`${name} sent ${size} bytes, but the limit is ${limit}`);
@@ -41,7 +41,7 @@ function serialsOf(authority: Authority | undefined): string {
 
 /** The UDP payload size in a query's OPT record, or 512. Finds the record by scanning for the root name and type 41. */
 function payloadSize(message: Uint8Array): number {
-  let size = udpOctetsPlain;
+  let size = plainUdpBytes;
   for (let at = 12; at + 11 <= message.length; at++) {
     if (message[at] === 0 && message[at + 1] === 0 && message[at + 2] === 41)
       size = Math.max(size, (message[at + 3]! << 8) | message[at + 4]!);

@@ -40,7 +40,7 @@ function isInForce(observer: ObservedFleet, tag: Tag, drain: IssuedDrain): Certa
     const forgottenMs = Math.max(
       ...routes(observer, tag, drain).map((route) => arrival(observer, route, last.atMs)),
     );
-    return nowMs >= forgottenMs + observer.bounds(tag).localMs ? "not" : "maybe";
+    return nowMs >= forgottenMs + observer.timeLimits(tag).localMs ? "not" : "maybe";
   }
   const [route] = routes(observer, tag, drain);
   return expired === "not" && nowMs >= arrival(observer, route!, created.atMs) ? "surely" : "maybe";
@@ -70,7 +70,7 @@ function arrival(observer: ObservedFleet, route: readonly Tag[], writtenAtMs: nu
       const limitMs = observer.fleet.sharesKey(from, tag) ? fleetWideMs : undefined;
       atMs = observer.link(tag, from).seenAt(publishedMs, limitMs);
     }
-    const { localMs } = observer.bounds(tag);
+    const { localMs } = observer.timeLimits(tag);
     // The cluster must keep running for long enough to act on it. That time is part of the next hop's limit.
     publishedMs = observer.facts(tag).working.heldAt(atMs, localMs) - localMs;
     atMs = from === undefined || publishedMs > atMs ? publishedMs + localMs : atMs;

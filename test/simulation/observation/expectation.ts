@@ -61,16 +61,16 @@ export class Expectations {
 
   #now(tag: Tag, facts: ApplicationFacts): KnownTargets | undefined {
     const { nowMs } = this.#observer;
-    const bounds = this.#observer.bounds(tag);
+    const timeLimits = this.#observer.timeLimits(tag);
     const { strategy, own } = facts;
     const readySinceMs = this.#observer.readySince(tag);
     if (strategy.value === null || readySinceMs === undefined) return undefined;
-    if (nowMs < facts.tamperedMs + bounds.localMs) return undefined;
+    if (nowMs < facts.tamperedMs + timeLimits.localMs) return undefined;
     // After a start or a change to the Gslb, allow time for the peers to be queried.
-    if (nowMs < Math.max(readySinceMs, strategy.sinceMs) + bounds.seenMs) return undefined;
+    if (nowMs < Math.max(readySinceMs, strategy.sinceMs) + timeLimits.seenMs) return undefined;
 
     const known = new Map<Tag, readonly string[]>();
-    if (nowMs >= own.sinceMs + bounds.localMs && !this.#observer.isOwnUncertain(tag, facts))
+    if (nowMs >= own.sinceMs + timeLimits.localMs && !this.#observer.isOwnUncertain(tag, facts))
       known.set(tag, own.value);
     for (const peer of peersOf(tag)) {
       const targets = this.#peerTargets(facts, { tag, peer, readySinceMs });
@@ -86,7 +86,7 @@ export class Expectations {
   ): readonly string[] | undefined {
     const { nowMs } = this.#observer;
     const { tag, peer, readySinceMs } = of;
-    const bounds = this.#observer.bounds(tag);
+    const timeLimits = this.#observer.timeLimits(tag);
     const { published } = this.#observer.sameIn(peer, facts);
     const link = this.#observer.link(tag, peer);
     const { reach } = link;
@@ -104,7 +104,7 @@ export class Expectations {
         const wasSeen =
           reach.before === "surely" &&
           Math.max(published.sinceMs, reach.beforeSinceMs, facts.strategy.sinceMs, readySinceMs) +
-            bounds.seenMs <=
+            timeLimits.seenMs <=
             reach.sinceMs;
         return wasSeen && nowMs < reach.sinceMs + thresholdMs ? published.value : undefined;
       }
@@ -120,7 +120,7 @@ export class Expectations {
     const { nowMs } = this.#observer;
     const isOwnChanged = Math.max(facts.own.sinceMs, facts.strategy.sinceMs, facts.tamperedMs) >= known.atMs;
     const { isDiskBroken, clockMovedAtMs } = this.#observer.fleet.member(tag);
-    const isClockLost = clockMovedAtMs >= known.atMs - this.#observer.bounds(tag).seenMs;
+    const isClockLost = clockMovedAtMs >= known.atMs - this.#observer.timeLimits(tag).seenMs;
     if (this.#observer.isOwnUncertain(tag, facts) || isOwnChanged || isDiskBroken || isClockLost)
       return undefined;
     const thresholdMs = thresholdOf(facts);

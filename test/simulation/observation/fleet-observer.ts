@@ -3,7 +3,7 @@ import { collectionKey, types, type Application } from "../fleet/application.ts"
 import type { Fleet } from "../fleet/fleet.ts";
 import { dnsAddressesOf, forTags, parentName, peersOf, tags, type Tag } from "../fleet/fleet-map.ts";
 import { healthCheckMs } from "../fleet/host-policy.ts";
-import { k8gbBounds } from "../k8gb/k8gb-bounds.ts";
+import { k8gbTimeLimits } from "../k8gb/k8gb-time-limits.ts";
 import { K8gbExpectations } from "../k8gb/k8gb-expectation.ts";
 import { k8gbNameServer } from "../k8gb/k8gb-names.ts";
 import { K8gbObserver } from "../k8gb/k8gb-observer.ts";
@@ -11,7 +11,7 @@ import { ClusterFacts, type ApplicationFacts } from "./cluster-facts.ts";
 import { Expectations } from "./expectation.ts";
 import { FeatureCounts } from "./feature-counts.ts";
 import { MeridianObserver } from "./meridian-observer.ts";
-import type { Bounds, Expectation, ObservedFleet } from "./observed-fleet.ts";
+import type { TimeLimits, Expectation, ObservedFleet } from "./observed-fleet.ts";
 import { PeerLink, type Reach } from "./peer-link.ts";
 import type { Tracked } from "./tracked.ts";
 
@@ -30,9 +30,9 @@ export class FleetObserver implements ObservedFleet {
   readonly features: FeatureCounts = new FeatureCounts();
   readonly #expectations: Expectations;
   readonly #k8gbExpectations: K8gbExpectations;
-  readonly #bounds: Bounds;
-  readonly #keyedBounds: Bounds;
-  readonly #k8gbBounds: Bounds;
+  readonly #timeLimits: TimeLimits;
+  readonly #keyedTimeLimits: TimeLimits;
+  readonly #k8gbTimeLimits: TimeLimits;
   readonly #found = forTags(() => new Set<Tag>());
   readonly #links = forTags((tag) => forTags((peer) => new PeerLink(this, tag, peer)));
   #linksUpdatedAtMs = 0;
@@ -45,9 +45,9 @@ export class FleetObserver implements ObservedFleet {
     const { settings } = fleet;
     const localMs = 1_000;
     // A previously reachable peer is queried twice before it counts as unreachable.
-    this.#bounds = { localMs, seenMs: settings.periodMs + 2 * settings.deadlineMs + localMs };
-    this.#keyedBounds = { localMs, seenMs: this.#bounds.seenMs + settings.deadlineMs };
-    this.#k8gbBounds = k8gbBounds(settings, applications.length);
+    this.#timeLimits = { localMs, seenMs: settings.periodMs + 2 * settings.deadlineMs + localMs };
+    this.#keyedTimeLimits = { localMs, seenMs: this.#timeLimits.seenMs + settings.deadlineMs };
+    this.#k8gbTimeLimits = k8gbTimeLimits(settings, applications.length);
     this.clusters = new Map(tags.map((tag) => [tag, this.#observed(tag)]));
   }
 
@@ -59,11 +59,11 @@ export class FleetObserver implements ObservedFleet {
    * The time limits for a cluster. If it has the peer key and a Meridian peer does not, it first waits for a
    * TSIG-authenticated response and only then queries each host, which adds one timeout.
    */
-  bounds(tag: Tag): Bounds {
-    if (this.fleet.member(tag).kind === "k8gb") return this.#k8gbBounds;
+  timeLimits(tag: Tag): TimeLimits {
+    if (this.fleet.member(tag).kind === "k8gb") return this.#k8gbTimeLimits;
     const { keyed, kinds } = this.fleet.settings;
     const isAlone = keyed[tag] && tags.some((peer) => !keyed[peer] && kinds[peer] === "meridian");
-    return isAlone ? this.#keyedBounds : this.#bounds;
+    return isAlone ? this.#keyedTimeLimits : this.#timeLimits;
   }
 
   /**
@@ -74,12 +74,12 @@ export class FleetObserver implements ObservedFleet {
   lostMs(tag: Tag, peer: Tag): number {
     const { keyed, kinds, edgePort, secondAddress } = this.fleet.settings;
     const isWaiting = kinds[tag] === "meridian" && keyed[tag] && (edgePort !== 53 || secondAddress[peer]);
-    return (isWaiting ? this.#keyedBounds : this.bounds(tag)).seenMs;
+    return (isWaiting ? this.#keyedTimeLimits : this.timeLimits(tag)).seenMs;
   }
 
   /** The largest `seenMs` of any cluster. */
   get seenMsMax(): number {
-    return Math.max(...tags.map((tag) => this.bounds(tag).seenMs));
+    return Math.max(...tags.map((tag) => this.timeLimits(tag).seenMs));
   }
 
   facts(tag: Tag): ClusterFacts {
@@ -107,7 +107,7 @@ export class FleetObserver implements ObservedFleet {
     const { addressGraceMs } = fleet.settings;
     if (kind === "k8gb" || addressGraceMs === 0 || facts.addresses.value.length > 0) return false;
     const sinceMs = Math.max(facts.addresses.sinceMs, this.readySince(tag) ?? nowMs, clockMovedAtMs);
-    return nowMs < sinceMs + addressGraceMs + this.bounds(tag).localMs;
+    return nowMs < sinceMs + addressGraceMs + this.timeLimits(tag).localMs;
   }
 
   /** Whether a health check may not have caught up yet with a server that failed or recovered. */
@@ -115,7 +115,8 @@ export class FleetObserver implements ObservedFleet {
     const { checkChangedMs } = facts;
     if (checkChangedMs === -Infinity) return false;
     return (
-      this.nowMs < this.facts(tag).working.heldAt(checkChangedMs, healthCheckMs + this.bounds(tag).localMs)
+      this.nowMs <
+      this.facts(tag).working.heldAt(checkChangedMs, healthCheckMs + this.timeLimits(tag).localMs)
     );
   }
 
@@ -154,7 +155,8 @@ export class FleetObserver implements ObservedFleet {
     for (const tag of tags)
       for (const peer of peersOf(tag))
         isChanged =
-          this.link(tag, peer).observe(this.#reachNow(tag, peer), this.#isSilent(tag, peer)) || isChanged;
+          this.link(tag, peer).observe(this.#reachNow(tag, peer), this.#isUnresponsive(tag, peer)) ||
+          isChanged;
     if (!isChanged && nowMs < this.#linksUpdatedAtMs + linkUpdateMs) return false;
     this.#linksUpdatedAtMs = nowMs;
     for (const tag of tags)
@@ -175,9 +177,9 @@ export class FleetObserver implements ObservedFleet {
     return new ClusterFacts(fleet.member(tag), observer, { applications, firstPollMs, ingress });
   }
 
-  #isSilent(tag: Tag, peer: Tag): boolean {
+  #isUnresponsive(tag: Tag, peer: Tag): boolean {
     const { up, dnsFault } = this.fleet.member(peer);
-    return !up || dnsFault === "silent" || this.fleet.paths.between(tag, peer) === "cut";
+    return !up || dnsFault === "drop" || this.fleet.paths.between(tag, peer) === "cut";
   }
 
   #reachNow(tag: Tag, peer: Tag): Reach {
@@ -204,7 +206,7 @@ export class FleetObserver implements ObservedFleet {
     const diedAtMs = fleet.clusters.get(peer)?.operatorDiedAtMs;
     const { leaseMs } = fleet.settings;
     if (diedAtMs === undefined || nowMs < diedAtMs + leaseMs / 2) return "surely";
-    return nowMs < diedAtMs + leaseMs + this.bounds(peer).localMs ? "maybe" : "not";
+    return nowMs < diedAtMs + leaseMs + this.timeLimits(peer).localMs ? "maybe" : "not";
   }
 
   /** Meridian uses all addresses of a peer once it has discovered them, and keeps the last known ones. */

@@ -9,7 +9,7 @@ import {
   queryAllTargets,
   servedZone,
   type DirectAnswer,
-  type PackedQuestions,
+  type PackedQueries,
 } from "./direct-query.ts";
 import type { ClusterObserver, ObservedChanges } from "./cluster-observer.ts";
 
@@ -82,13 +82,13 @@ export class MeridianObserver implements ClusterObserver {
     return this.#version;
   }
 
-  answer({ host, zone, name }: Application, questions: PackedQuestions): DirectAnswer {
-    if (this.strategy(name)?.weight === undefined) return this.query(questions);
-    return queryAllTargets(this.#cluster.cluster!.authority, { host, zone, questions });
+  answer({ host, zone, name }: Application, queries: PackedQueries): DirectAnswer {
+    if (this.strategy(name)?.weight === undefined) return this.query(queries);
+    return queryAllTargets(this.#cluster.cluster!.authority, { host, zone, queries });
   }
 
-  query(questions: PackedQuestions): DirectAnswer {
-    return queryDirectly(answerOf(this.#cluster.cluster!.authority), questions);
+  query(queries: PackedQueries): DirectAnswer {
+    return queryDirectly(answerOf(this.#cluster.cluster!.authority), queries);
   }
 
   /**

@@ -5,7 +5,7 @@ import type { LinkedFleet, Reach } from "./peer-link.ts";
 import type { Tracked } from "./tracked.ts";
 
 /** Time limits for a change to propagate, in virtual milliseconds. */
-export interface Bounds {
+export interface TimeLimits {
   /** From a write in a cluster's API server to the answer of its own DNS server. */
   readonly localMs: number;
   /** From one cluster's answer to the answer of a peer that can reach it, without NOTIFY. */
@@ -31,7 +31,7 @@ export interface Expectation {
 
 /** The observations from which expected answers are computed. `FleetObserver` implements and documents them. */
 export interface ObservedFleet extends LinkedFleet {
-  bounds(tag: Tag): Bounds;
+  timeLimits(tag: Tag): TimeLimits;
   lostMs(tag: Tag, peer: Tag): number;
   sameIn(tag: Tag, facts: ApplicationFacts): ApplicationFacts;
   facts(tag: Tag): ClusterFacts;

@@ -12,7 +12,7 @@ export type Reach = Certainty;
 export interface LinkedFleet {
   readonly fleet: Fleet;
   readonly nowMs: number;
-  bounds(tag: Tag): { readonly seenMs: number };
+  timeLimits(tag: Tag): { readonly seenMs: number };
   readySince(tag: Tag): number | undefined;
   hasDiscovered(tag: Tag, peer: Tag): boolean;
   link(tag: Tag, peer: Tag): PeerLink;
@@ -40,7 +40,7 @@ export class PeerLink {
   readonly #peer: Tag;
   readonly #third: Tag;
   /** Whether nothing comes back, not even an error. */
-  readonly #silent = new Tracked<boolean>(false, 0);
+  readonly #unresponsive = new Tracked<boolean>(false, 0);
   /** While the peer's changes get through. */
   readonly #current = new Intervals();
   /** While the peer's NOTIFY messages get through too. */
@@ -55,10 +55,10 @@ export class PeerLink {
   }
 
   /** Records the state of the direct path, and returns whether it changed. */
-  observe(direct: Reach, isSilent: boolean): boolean {
+  observe(direct: Reach, isUnresponsive: boolean): boolean {
     const { nowMs } = this.#observer;
-    const isSilenceChanged = this.#silent.set(isSilent, nowMs);
-    return this.direct.set(direct, nowMs) || isSilenceChanged;
+    const isResponsivenessChanged = this.#unresponsive.set(isUnresponsive, nowMs);
+    return this.direct.set(direct, nowMs) || isResponsivenessChanged;
   }
 
   /** Derives the rest once every link has been observed, and returns whether `reach` changed. */
@@ -67,7 +67,7 @@ export class PeerLink {
     const { answersSinceMs, worksSinceMs } = fleet.member(this.#tag);
     if (answersSinceMs !== this.#startedAtMs && answersSinceMs === undefined) this.damping = new Damping();
     this.#startedAtMs = answersSinceMs;
-    const lostSinceMs = this.#silentSinceMs(nowMs) ?? Infinity;
+    const lostSinceMs = this.#unresponsiveSinceMs(nowMs) ?? Infinity;
     const isChanged = this.reach.set(this.#reachNow(), nowMs);
     if (fleet.hasHeartbeat(this.#tag)) this.#followOutages(isChanged, lostSinceMs);
     const isCurrent =
@@ -79,7 +79,7 @@ export class PeerLink {
 
   /** When the cluster is certain to have seen a change that the peer published, which may lie in the future. */
   seenAt(changedAtMs: number, notifyLimitMs: number = notifyMs): number {
-    const { seenMs } = this.#observer.bounds(this.#tag);
+    const { seenMs } = this.#observer.timeLimits(this.#tag);
     const polledMs = this.#current.heldAt(changedAtMs, seenMs);
     // NOTIFY is certain to work only once both clusters have polled each other.
     const notifiedMs = this.#notified.heldAt(changedAtMs - seenMs, seenMs + notifyLimitMs);
@@ -88,7 +88,7 @@ export class PeerLink {
 
   /** Whether the heartbeat must have declared the peer dead by now. */
   isDeclaredDead(atMs: number = this.#observer.nowMs): boolean {
-    return this.#silentSinceMs(atMs) !== undefined;
+    return this.#unresponsiveSinceMs(atMs) !== undefined;
   }
 
   /** Whether the peer is back from an outage, and the heartbeat must have led to a new view by now. */
@@ -104,17 +104,17 @@ export class PeerLink {
   }
 
   /** The start of the current outage, if by `atMs` it had outlasted the heartbeat's time limit. */
-  #silentSinceMs(atMs: number): number | undefined {
+  #unresponsiveSinceMs(atMs: number): number | undefined {
     const { fleet } = this.#observer;
     const { value, sinceMs, before, beforeSinceMs } = this.reach;
     if (value !== "not" || before !== "surely" || atMs < sinceMs + heartbeatLimitMs) return undefined;
     // The time limit applies once the peer has answered a heartbeat, and a link that was lossy needs more retries.
     const wasProbed = Math.max(beforeSinceMs, this.#worksSinceMs) + heartbeatLimitMs <= sinceMs;
-    const wasSilent = this.#silent.value
-      ? this.#silent.sinceMs <= sinceMs
-      : this.#silent.sinceMs === this.#observer.nowMs && this.#silent.beforeSinceMs <= sinceMs;
+    const wasUnresponsive = this.#unresponsive.value
+      ? this.#unresponsive.sinceMs <= sinceMs
+      : this.#unresponsive.sinceMs === this.#observer.nowMs && this.#unresponsive.beforeSinceMs <= sinceMs;
     const isClean = !fleet.paths.wasDegraded(this.#tag, this.#peer) && !this.#wasRelayDegraded();
-    return fleet.hasHeartbeat(this.#tag) && wasProbed && wasSilent && isClean ? sinceMs : undefined;
+    return fleet.hasHeartbeat(this.#tag) && wasProbed && wasUnresponsive && isClean ? sinceMs : undefined;
   }
 
   #wasRelayDegraded(): boolean {
@@ -129,13 +129,14 @@ export class PeerLink {
       if (!isReachChanged) return;
       const isNoticed = lostSinceMs !== Infinity;
       if (isNoticed) this.noticedOutage = { fromMs: lostSinceMs, untilMs: nowMs };
-      const limitMs = isNoticed ? heartbeatLimitMs : this.#observer.bounds(this.#tag).seenMs;
+      const limitMs = isNoticed ? heartbeatLimitMs : this.#observer.timeLimits(this.#tag).seenMs;
       this.damping.addReturn({ nowMs, noticedMs: nowMs + limitMs }, isNoticed ? lostSinceMs : undefined);
       return;
     }
     const legs = this.#canRelay ? this.#legs() : [];
-    const isChanged = isReachChanged || [this.#silent, ...legs].some(({ sinceMs }) => sinceMs === nowMs);
-    if (isChanged && this.#silent.value) this.damping.addPossibleOutage(nowMs);
+    const isChanged =
+      isReachChanged || [this.#unresponsive, ...legs].some(({ sinceMs }) => sinceMs === nowMs);
+    if (isChanged && this.#unresponsive.value) this.damping.addPossibleOutage(nowMs);
   }
 
   #reachNow(): Reach {
@@ -159,7 +160,7 @@ export class PeerLink {
     const { announcedAtMs, stoppedAtMs = nowMs, isOrderly } = restart;
     const { restartWindowMs } = fleet.settings;
     if (nowMs >= stoppedAtMs + restartWindowMs) return "not";
-    const { seenMs } = this.#observer.bounds(this.#tag);
+    const { seenMs } = this.#observer.timeLimits(this.#tag);
     const wasHeard =
       this.reach.value === "surely" &&
       this.direct.sinceMs === stoppedAtMs &&
@@ -207,7 +208,7 @@ export class PeerLink {
     const sinceMs = Math.max(observer.readySince(this.#third) ?? Infinity, ...legs.map((leg) => leg.sinceMs));
     const isSteady =
       legs.every(({ value }) => value === "surely") &&
-      observer.nowMs >= sinceMs + observer.bounds(this.#third).seenMs;
+      observer.nowMs >= sinceMs + observer.timeLimits(this.#third).seenMs;
     const isCut = observer.fleet.paths.between(this.#tag, this.#peer) === "cut";
     return isSteady && isCut && observer.hasDiscovered(this.#tag, this.#peer) ? "surely" : "maybe";
   }

@@ -19,7 +19,7 @@ export function drawApplications(random: Random, settings: FleetSettings): reado
       name,
       zone,
       host: isWildcard ? `*.${base}` : base,
-      question: isWildcard ? `shop.${base}` : base,
+      queryName: isWildcard ? `shop.${base}` : base,
       targets: forTags((tag) => drawTargets(random, tag, index)),
     };
   });

@@ -96,12 +96,12 @@ const plannedRestart: Operation = ({ random, meridianTags }, { atMs }) => {
 /** Several outages, each just long enough to be noticed. */
 const flap: Operation = ({ random }, { atMs }) => {
   const tag = pick(random, tags);
-  const set = (fault: "silent" | undefined) => (fleet: Fleet) => {
+  const set = (fault: "drop" | undefined) => (fleet: Fleet) => {
     fleet.member(tag).dnsFault = fault;
   };
   return Array.from({ length: pick(random, [1, 3, 3]) }, (_, index) => atMs + 8_000 * index).flatMap(
     (startMs) => [
-      { atMs: startMs, text: `the DNS server of ${tag} fails (silent)`, act: set("silent") },
+      { atMs: startMs, text: `the DNS server of ${tag} fails (drop)`, act: set("drop") },
       { atMs: startMs + 4_000, text: `the DNS server of ${tag} recovers`, act: set(undefined) },
     ],
   );

@@ -341,13 +341,17 @@ class ScenarioGenerator {
         text: `degrade the link between ${a} and ${b}: ${JSON.stringify(quality)}`,
         act: ({ paths }) => paths.degrade(a, b, quality),
       },
-      { atMs: untilMs, text: `restore the link between ${a} and ${b}`, act: ({ paths }) => paths.calm(a, b) },
+      {
+        atMs: untilMs,
+        text: `restore the link between ${a} and ${b}`,
+        act: ({ paths }) => paths.restore(a, b),
+      },
     );
   }
 
   #dnsFault(atMs: number): void {
     const tag = pick(this.#random, tags);
-    const fault = pick(this.#random, ["silent", "servfail"] as const);
+    const fault = pick(this.#random, ["drop", "servfail"] as const);
     const setFault = (value: typeof fault | undefined) => (fleet: Fleet) => {
       fleet.member(tag).dnsFault = value;
     };

@@ -1,6 +1,6 @@
 import { tags } from "../fleet/fleet-map.ts";
 import type { FleetSettings } from "../fleet/fleet-settings.ts";
-import type { Bounds } from "../observation/observed-fleet.ts";
+import type { TimeLimits } from "../observation/observed-fleet.ts";
 import { k8gbServers } from "./k8gb-query.ts";
 
 const secondsPerServer = 2;
@@ -10,7 +10,7 @@ const secondsPerServer = 2;
  * s per port. A change can just miss one round of reconciles and wait for the next. A new Ingress address also waits
  * for the requeue interval.
  */
-export function k8gbBounds(settings: FleetSettings, hosts: number): Bounds {
+export function k8gbTimeLimits(settings: FleetSettings, hosts: number): TimeLimits {
   const ports = k8gbServers("", [settings.edgePort]).length;
   const passMs = 1000 * secondsPerServer * ports * hosts * (tags.length - 1);
   const localMs = settings.periodMs + 2 * passMs + 1_000;
