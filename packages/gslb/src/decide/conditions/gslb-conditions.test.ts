@@ -88,3 +88,11 @@ test("Accepted: a misspelled annotation is named beside the error that it causes
   assert.equal(accepted?.reason, "InvalidAnnotation");
   assert.match(accepted.message, /health-check is not set.*annotation meridian\/healthcheck is unknown/);
 });
+
+test("Healthy: the message gives the minimum that a Service is below", () => {
+  const { status } = plan({ annotations: { "meridian/min-ready": "3" } });
+  assert.match(
+    findCondition(status.conditions, "Healthy")!.message,
+    /demo\/app has fewer .* requires \(3\)$/,
+  );
+});

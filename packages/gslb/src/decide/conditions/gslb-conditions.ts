@@ -17,6 +17,7 @@ import {
   type ParsedPolicy,
 } from "../gslb-policy.ts";
 import type { ExposedOutcome, GslbSnapshot } from "../gslb-snapshot.ts";
+import type { MinReady } from "../health/health.ts";
 import type { DnsEndpointRecord } from "../../resources/dns-endpoint.ts";
 import type { HostPlan, RefusedHost } from "../host-plan.ts";
 
@@ -125,13 +126,15 @@ function unverifiableText(backends: readonly string[]): string {
   return `the health of ${backends.join(", ")} cannot be checked; to count it as healthy, annotate the Gslb with ${assumeHealthyAnnotation}: "true"`;
 }
 
-function healthy({ snapshot, exposed, hosts }: ConditionFacts): ConditionOutcome | undefined {
+function healthy({ snapshot, exposed, hosts, policy }: ConditionFacts): ConditionOutcome | undefined {
   if (hosts.length === 0)
     return outcome("Healthy", "Unknown", {
       reason: "NoHosts",
       message: "no hosts are accepted; see the Accepted and ResolvedRefs conditions",
     });
-  const unhealthy = hosts.filter((host) => host.health !== "Healthy").map(unhealthyMessage);
+  const unhealthy = hosts
+    .filter((host) => host.health !== "Healthy")
+    .map((host) => unhealthyMessage(host, policy.policy?.minReady));
   const unaddressed = hosts
     .filter((host) => host.health === "Healthy" && !hasTargets(host.exposed))
     .map((host) => `${host.host} has healthy backends but no address`);
@@ -150,7 +153,7 @@ function healthy({ snapshot, exposed, hosts }: ConditionFacts): ConditionOutcome
 }
 
 /** Explains why a host is not healthy. `NotFound` alone does not say what is missing or how to fix it. */
-function unhealthyMessage(plan: HostPlan): string {
+function unhealthyMessage(plan: HostPlan, minReady: MinReady | undefined): string {
   const { host, health, services, outage, unverifiable } = plan;
   if (plan.failsCheck === true)
     return `${host} is ${health}: ${failingText(plan)}; check the load balancer, the ingress controller and the application`;
@@ -158,8 +161,8 @@ function unhealthyMessage(plan: HostPlan): string {
   if (unverifiable !== undefined) return `${host} is ${health}: ${unverifiableText(unverifiable)}`;
   const short = services.find(({ requiredEndpoints }) => requiredEndpoints !== undefined);
   // The counts are left out because they change with every Pod. `explain` shows them.
-  if (short !== undefined)
-    return `${host} is ${health}: Service ${objectKey(short)} has fewer ready endpoints than ${minReadyAnnotation} requires`;
+  if (short !== undefined && minReady !== undefined)
+    return `${host} is ${health}: Service ${objectKey(short)} has fewer ready endpoints than ${minReadyAnnotation} requires (${minReady.value}${minReady.unit === "percent" ? "%" : ""})`;
   if (health !== "NotFound") {
     const unready = services.filter(({ state }) => state === "unhealthy").map(objectKey);
     return `${host} is ${health}: no ready endpoint in Service ${unready.join(", ")} (check its Pods and selector)`;

@@ -84,3 +84,11 @@ test("PoliciesAgree: the message names every peer and the fix, however many host
     /^peer us has .* for app-0\S+ and 29 more; peer za has .* in every cluster$/,
   );
 });
+
+test("PoliciesAgree: a primary that follows from a failover order is not named", () => {
+  const views = [peer('"v=1" "strategy=failover" "primary=za" "order=za" "order=eu"')];
+  assert.match(
+    plan({ views }).policyDifference!.message,
+    /^peer us has meridian\/failover-order za,eu \(here unset\) for /,
+  );
+});

@@ -114,7 +114,13 @@ function differingSettings(own: PublishedPolicy, theirs: PublishedPolicy | undef
   if (theirs === undefined) return "an invalid spec";
   const ownSettings = settingsOf(own);
   const shown = (value: string | number | undefined): string => String(value ?? "") || "unset";
-  return [...settingsOf(theirs)]
+  const theirSettings = settingsOf(theirs);
+  // An order replaces the primary, which then need not be the one in the spec.
+  const hasOrder = [ownSettings, theirSettings].some(
+    (each) => each.get(failoverOrderAnnotation) !== undefined,
+  );
+  return [...theirSettings]
+    .filter(([name]) => !hasOrder || name !== "primaryGeoTag")
     .filter(([name, value]) => shown(value) !== shown(ownSettings.get(name)))
     .map(([name, value]) => `${name} ${shown(value)} (here ${shown(ownSettings.get(name))})`)
     .join(" and ");
