@@ -95,6 +95,8 @@ export interface ExplainedPeer {
     readonly state: "unknown" | "alive" | "suspect" | "dead" | "restarting";
     readonly roundTripMs?: number;
     readonly flapping: boolean;
+    /** When flap damping ends, unless the peer fails again. */
+    readonly dampedUntil?: string;
   };
   readonly views: readonly {
     readonly family: "A" | "AAAA";

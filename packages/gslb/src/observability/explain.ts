@@ -29,7 +29,7 @@ export interface ExplainFacts {
   /** The current peer views, which may be newer than those behind the latest plan. */
   readonly views: readonly PeerView[];
   readonly sessions: readonly (Pick<PeerSession, "geoTag" | "servers"> &
-    Partial<Pick<PeerSession, "heartbeat" | "isFlapping">>)[];
+    Partial<Pick<PeerSession, "heartbeat" | "dampingRemainingMs">>)[];
   readonly zone: Zone | undefined;
   /** Wall-clock milliseconds. */
   readonly now: number;
@@ -54,7 +54,7 @@ export function explain(facts: ExplainFacts): Explanation {
       : { gslb: { namespace: parseObjectKey(holder).namespace ?? "", name: parseObjectKey(holder).name } }),
     ...strategy(latest),
     ...(plan === undefined ? {} : hostPart(plan, latest!)),
-    peers: facts.sessions.map((session) => explainedPeer(session, views)),
+    peers: facts.sessions.map((session) => explainedPeer(session, views, facts.now)),
     dns: zone === undefined ? [] : addressFamilies.map((type) => answer(zone, host, type)),
     warnings: (latest?.plan.status.conditions ?? [])
       .filter((condition) => condition.status !== "True" || condition.reason === "AcceptedWithWarnings")
@@ -152,11 +152,15 @@ function isPublished(
   );
 }
 
-function explainedPeer(session: ExplainFacts["sessions"][number], views: readonly PeerView[]): ExplainedPeer {
+function explainedPeer(
+  session: ExplainFacts["sessions"][number],
+  views: readonly PeerView[],
+  now: number,
+): ExplainedPeer {
   return {
     geoTag: session.geoTag,
     servers: session.servers.map(formatEndpoint),
-    ...explainedHeartbeat(session),
+    ...explainedHeartbeat(session, now),
     views: views
       .filter((view) => view.geoTag === session.geoTag)
       .map(({ family, state, targets, asOf, unreachableSince, verdict }) => ({
@@ -172,14 +176,18 @@ function explainedPeer(session: ExplainFacts["sessions"][number], views: readonl
   };
 }
 
-function explainedHeartbeat({
-  heartbeat,
-  isFlapping = false,
-}: ExplainFacts["sessions"][number]): Pick<ExplainedPeer, "heartbeat"> {
+function explainedHeartbeat(
+  { heartbeat, dampingRemainingMs }: ExplainFacts["sessions"][number],
+  now: number,
+): Pick<ExplainedPeer, "heartbeat"> {
   if (heartbeat === undefined) return {};
   const { status: state, roundTripMs } = heartbeat;
   const roundTrip = roundTripMs === undefined ? {} : { roundTripMs: Math.round(roundTripMs) };
-  return { heartbeat: { state, ...roundTrip, flapping: isFlapping } };
+  const damping =
+    dampingRemainingMs === undefined
+      ? { flapping: false }
+      : { flapping: true, dampedUntil: new Date(now + dampingRemainingMs).toISOString() };
+  return { heartbeat: { state, ...roundTrip, ...damping } };
 }
 
 function answer(zone: Zone, host: string, type: "A" | "AAAA"): Explanation["dns"][number] {

@@ -12,7 +12,7 @@ export class FlapDamper {
   readonly #onChange: () => void;
   /** When the latest outages began, oldest first. */
   #outagesAtMs: readonly number[] = [];
-  #hold: { readonly ms: number; readonly cancel: () => void } | undefined;
+  #hold: { readonly ms: number; readonly endsAtMs: number; readonly cancel: () => void } | undefined;
 
   constructor(clock: Pick<Clock, "monotonicMs" | "after">, onChange: () => void) {
     this.#clock = clock;
@@ -21,6 +21,11 @@ export class FlapDamper {
 
   get isFlapping(): boolean {
     return this.#hold !== undefined;
+  }
+
+  /** The rest of the hold time, or `undefined` if the peer is not flapping. */
+  get remainingMs(): number | undefined {
+    return this.#hold && Math.max(0, this.#hold.endsAtMs - this.#clock.monotonicMs());
   }
 
   handleOutage(): void {
@@ -46,6 +51,6 @@ export class FlapDamper {
       this.#hold = undefined;
       this.#onChange();
     });
-    this.#hold = { ms, cancel };
+    this.#hold = { ms, endsAtMs: this.#clock.monotonicMs() + ms, cancel };
   }
 }

@@ -123,6 +123,10 @@ export class PeerMonitor {
     return this.#damper.isFlapping;
   }
 
+  get dampingRemainingMs(): number | undefined {
+    return this.#damper.remainingMs;
+  }
+
   /** Whether the heartbeat has given up on the peer, even if a grace period still postpones the verdict. */
   get isUnresponsive(): boolean {
     return this.#heartbeat.state.status === "dead";

@@ -154,6 +154,11 @@ export class PeerSession {
     return this.#link?.monitor.isFlapping ?? false;
   }
 
+  /** How much longer the peer counts as flapping if it stays reachable; `undefined` if it is not flapping. */
+  get dampingRemainingMs(): number | undefined {
+    return this.#link?.monitor.dampingRemainingMs;
+  }
+
   /** Why zone transfers from the peer fail although it shares the key; `undefined` if they do not. */
   get transferFailure(): string | undefined {
     return this.#transfer.failure;

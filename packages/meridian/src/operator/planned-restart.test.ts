@@ -60,7 +60,12 @@ test("a primary that flaps gets its traffic back only once it has been stable", 
   }
   assert.deepEqual(picked, [["eu"], ["eu"], ["us"]]);
   assert.deepEqual([await metric("flapping"), await metric("suspicions_total")], [1, 3]);
+  const dampedUntil = (): string | undefined => explain().peers[0]?.heartbeat?.dampedUntil;
+  // The last decision followed the recovery, and its time is rounded down to a second.
+  const holdMs = Date.parse(dampedUntil() ?? "") - Date.parse(explain().decision!.at);
+  assert.equal(Math.floor(holdMs / 1000), 30);
   await pass(30_000);
+  assert.equal(dampedUntil(), undefined);
   assert.deepEqual([explain().decision?.picked, await metric("flapping")], [["eu"], 0]);
   assert.ok((await metric("round_trip_seconds"))! < 0.025);
 });

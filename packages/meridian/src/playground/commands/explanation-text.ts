@@ -119,7 +119,7 @@ function explanationRows(explanation: Explanation, now: number): readonly string
     ]);
   }
   for (const peer of explanation.peers) {
-    for (const text of [...peerTexts(peer, now), ...heartbeatTexts(peer)])
+    for (const text of [...peerTexts(peer, now), ...heartbeatTexts(peer, now)])
       rows.push([`peer ${peer.geoTag}`, text]);
   }
   return rows;
@@ -207,13 +207,17 @@ function peerTexts(peer: ExplainedPeer, now: number): readonly string[] {
 }
 
 /** Only what the peer's views do not show. */
-function heartbeatTexts({ heartbeat }: ExplainedPeer): readonly string[] {
-  return [
-    ...(heartbeat?.state === "restarting"
-      ? ["restarting: its targets are kept until its restart window ends"]
-      : []),
-    ...(heartbeat?.flapping === true ? ["flapping: it has been unreachable repeatedly"] : []),
-  ];
+function heartbeatTexts({ heartbeat }: ExplainedPeer, now: number): readonly string[] {
+  const texts: string[] = [];
+  if (heartbeat?.state === "restarting")
+    texts.push("restarting: its targets are kept until its restart window ends");
+  if (heartbeat?.dampedUntil !== undefined) {
+    const left = durationText(Date.parse(heartbeat.dampedUntil) - now);
+    texts.push(
+      `flapping: it has been unreachable repeatedly, and is damped until it is stable (${left} left)`,
+    );
+  }
+  return texts;
 }
 
 function answerText(answer: ServedAnswer): string {
