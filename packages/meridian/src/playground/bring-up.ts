@@ -1,6 +1,9 @@
 import { DnsClient } from "@meridian/dns";
-import type { Runtime } from "@meridian/runtime";
+import { isSameTag } from "@meridian/gslb/decide";
+import { ClosingStack, type Runtime } from "@meridian/runtime";
 import type { Terminal } from "../cli/terminal.ts";
+import { isActive, storedDrains } from "../drain/drain-store.ts";
+import { playgroundFleet } from "../drain/open-drain-fleet.ts";
 import { MeridianError } from "../meridian-error.ts";
 import { createMissing } from "./create-missing.ts";
 import type { ExampleObjects } from "./example-objects.ts";
@@ -12,6 +15,8 @@ import { queryAddresses, probeApiServer, probeDnsServer, type ProbeResult } from
 
 const readyTimeoutMs = 20_000;
 const pollMs = 50;
+/** The example host whose answer lists every cluster. */
+const checkedHost = `roundrobin.${playgroundZone.name}`;
 
 export interface BringUp {
   readonly fleet: Fleet;
@@ -65,7 +70,8 @@ async function waitForAnswers(runtime: Runtime, up: BringUp): Promise<void> {
 
   if (up.examples !== undefined) {
     // Only a warning, because the user may have edited the examples since the first start.
-    const checksOfHost = hostChecks(dnsClient, up.examples, up.fleet);
+    const expected = await expectedAddresses(runtime, up.examples, up.fleet);
+    const checksOfHost = hostChecks(dnsClient, expected, up.fleet);
     for (const detail of await Promise.all(checksOfHost.map((check) => waitFor(runtime, check)))) {
       if (detail !== undefined) up.terminal.printError(`  ${detail}`);
     }
@@ -78,15 +84,30 @@ interface Check {
   readonly probe: () => Promise<ProbeResult>;
 }
 
-function hostChecks(dnsClient: DnsClient, examples: ExampleObjects, fleet: Fleet): readonly Check[] {
-  const host = `roundrobin.${playgroundZone.name}`;
-  const all = [...examples.byCluster.values()].flatMap((manifests) => ingressAddresses(manifests, host));
+/** The addresses of `checkedHost`, without those of clusters that are still drained from an earlier run. */
+async function expectedAddresses(
+  runtime: Runtime,
+  examples: ExampleObjects,
+  fleet: Fleet,
+): Promise<readonly string[]> {
+  const file = fleet.describe();
+  const closing = new ClosingStack();
+  const stores = await playgroundFleet(runtime, file, closing).finally(() => closing.close());
+  const drains = storedDrains(stores).filter(
+    (drain) => isActive(drain, runtime.clock.now()) && (drain.spec.hosts?.includes(checkedHost) ?? true),
+  );
+  return file.clusters
+    .filter(({ geoTag }) => !drains.some(({ spec }) => isSameTag(spec.cluster, geoTag)))
+    .flatMap(({ name }) => ingressAddresses(examples.byCluster.get(name) ?? [], checkedHost));
+}
+
+function hostChecks(dnsClient: DnsClient, expected: readonly string[], fleet: Fleet): readonly Check[] {
   return fleet.clusters.map(({ name, dns }) => ({
-    name: `${host} at ${name}`,
+    name: `${checkedHost} at ${name}`,
     probe: async () => {
-      const { addresses } = await queryAddresses(dnsClient, { server: dns, name: host, type: "A" });
-      const ok = all.every((address) => addresses.includes(address));
-      return { ok, detail: `answered with [${addresses.join(" ")}], expected [${all.join(" ")}]` };
+      const { addresses } = await queryAddresses(dnsClient, { server: dns, name: checkedHost, type: "A" });
+      const ok = expected.every((address) => addresses.includes(address));
+      return { ok, detail: `answered with [${addresses.join(" ")}], expected [${expected.join(" ")}]` };
     },
   }));
 }
