@@ -4,11 +4,11 @@ import { hasTargets, splitFamilies } from "./address-family.ts";
 import {
   assumedHistory,
   failbackDeferrals,
-  failbackTerms,
+  failbackWindow,
   historyLabels,
   nextHistory,
   storedHistory,
-  termsLabels,
+  windowLabels,
 } from "./traffic/failback.ts";
 import { activeDrains, type Drain, type FleetState } from "./traffic/fleet-state.ts";
 import { allDownModeOf, haveTargets } from "./host-records.ts";
@@ -63,11 +63,11 @@ export function decideHost(facts: HostFacts): HostDecision {
     // The delay is often added during an outage, to keep traffic from returning at once.
     const isJustEnabled = before.size === 0 && haveTargets(onceHealthy(stored));
     const history = nextHistory(isJustEnabled ? assumedHistory(self, views) : before, candidates, now);
-    const terms = failbackTerms(delaySeconds, stored, now);
-    labels = { ...historyLabels(history), ...termsLabels(terms) };
+    const window = failbackWindow(delaySeconds, stored, now);
+    labels = { ...historyLabels(history), ...windowLabels(window) };
     const { ownOutageEnd } = fleet;
     deferrals.push(
-      ...failbackDeferrals(candidates, { ...terms, strategy, history, self, ownOutageEnd, now }),
+      ...failbackDeferrals(candidates, { ...window, strategy, history, self, ownOutageEnd, now }),
     );
   }
 

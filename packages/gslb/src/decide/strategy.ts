@@ -29,7 +29,7 @@ export type DeferralRule = (typeof deferralRules)[number];
 export interface Deferral {
   readonly geoTag: string;
   readonly rule: DeferralRule;
-  /** A predicate for the cluster, such as "is drained by cluster us". */
+  /** A predicate for the cluster, such as "has been unreachable repeatedly". */
   readonly text: string;
   /** When it ends, in wall-clock milliseconds, if that is known. */
   readonly until?: number | undefined;
@@ -269,10 +269,10 @@ function lastResortOf(
   if (undeferred.length === healthy.length) return undefined;
   const bestRank = Math.min(...undeferred.map(({ geoTag }) => rankOf(strategy, geoTag)));
   for (const family of addressFamilies) {
-    const owners = healthy.filter(({ targets }) => targets[family].length > 0);
-    if (owners.some((owner) => picked.includes(owner))) continue;
-    if (owners.some(({ geoTag }) => rankOf(strategy, geoTag) <= bestRank))
-      return { family, clusters: mostPreferred(owners, strategy) };
+    const withFamily = healthy.filter(({ targets }) => targets[family].length > 0);
+    if (withFamily.some((each) => picked.includes(each))) continue;
+    if (withFamily.some(({ geoTag }) => rankOf(strategy, geoTag) <= bestRank))
+      return { family, clusters: mostPreferred(withFamily, strategy) };
   }
   return undefined;
 }
@@ -289,14 +289,14 @@ interface Selection {
   readonly picked: readonly Candidate[];
 }
 
-type Grounds = Pick<Reason, "rule" | "text" | "until">;
+type RuleAndText = Pick<Reason, "rule" | "text" | "until">;
 
-function deferralReason({ text }: Candidate, deferral: Deferral, suffix: string): Grounds {
+function deferralReason({ text }: Candidate, deferral: Deferral, suffix: string): RuleAndText {
   const end = deferral.until === undefined ? {} : { until: formatTime(deferral.until) };
   return { rule: deferral.rule, text: `${text} but ${deferral.text}${suffix}`, ...end };
 }
 
-function lastResortReason(candidate: Candidate, family: AddressFamily): Grounds {
+function lastResortReason(candidate: Candidate, family: AddressFamily): RuleAndText {
   const { deferral, text } = candidate;
   const use = `is used only for ${family} records, because the preferred clusters have none`;
   return deferral === undefined
@@ -304,7 +304,7 @@ function lastResortReason(candidate: Candidate, family: AddressFamily): Grounds 
     : deferralReason(candidate, deferral, `, and ${use}`);
 }
 
-function reasonOf(candidate: Candidate, selection: Selection): Grounds {
+function reasonOf(candidate: Candidate, selection: Selection): RuleAndText {
   const { serves, deferral, rule, text } = candidate;
   const { strategy, picked } = selection;
   if (deferral !== undefined && serves) {
@@ -320,7 +320,7 @@ function failoverReason(
   candidate: Candidate,
   { primaryGeoTag: primary, order }: Extract<Strategy, { readonly type: "failover" }>,
   { candidates, picked }: Selection,
-): Grounds {
+): RuleAndText {
   const { geoTag, text } = candidate;
   if (geoTag === primary) return { rule: "Primary", text: `${text} and is the primary` };
   if (!picked.includes(candidate)) {

@@ -13,7 +13,7 @@ export interface DrainEventsOptions {
   readonly log: Logger;
 }
 
-interface Note {
+interface DrainEvent {
   readonly object: ConfigMap;
   readonly type: "Normal" | "Warning";
   readonly reason: string;
@@ -27,7 +27,7 @@ const messageLengthMax = 900;
 /** Logs each drain that starts or ends, and records events on the drain ConfigMaps of this cluster. */
 export class DrainEvents {
   readonly #options: DrainEventsOptions;
-  #notes: ReadonlyMap<string, Note> = new Map();
+  #recorded: ReadonlyMap<string, DrainEvent> = new Map();
   #active: ReadonlySet<string> = new Set();
 
   constructor(options: DrainEventsOptions) {
@@ -49,20 +49,22 @@ export class DrainEvents {
   /** Records events for the changes since the last call. */
   record(): void {
     const { local } = this.#options.fleet;
-    const idOf = ({ object, message }: Note): string => `${object.metadata.uid} ${message}`;
-    const notes = new Map(local.flatMap((each) => this.#notesOf(each)).map((note) => [idOf(note), note]));
-    for (const { object, reason } of this.#notes.values()) {
+    const idOf = ({ object, message }: DrainEvent): string => `${object.metadata.uid} ${message}`;
+    const current = new Map(
+      local.flatMap((each) => this.#eventsOf(each)).map((event) => [idOf(event), event]),
+    );
+    for (const { object, reason } of this.#recorded.values()) {
       const state = local.find((each) => each.object.metadata.uid === object.metadata.uid)?.state;
       if (reason !== "DrainStarted" || state === "active") continue;
       const cause =
         state === undefined ? "was removed" : state === "expired" ? "has expired" : "is no longer valid";
       this.#emit({ object, type: "Normal", reason: "DrainEnded", message: `the drain ${cause}` });
     }
-    for (const [id, note] of notes) if (!this.#notes.has(id)) this.#emit(note);
-    this.#notes = notes;
+    for (const [id, event] of current) if (!this.#recorded.has(id)) this.#emit(event);
+    this.#recorded = current;
   }
 
-  #notesOf(local: LocalDrain): readonly Note[] {
+  #eventsOf(local: LocalDrain): readonly DrainEvent[] {
     const { object } = local;
     switch (local.state) {
       case "expired":
@@ -79,7 +81,7 @@ export class DrainEvents {
       case "active":
         return [
           { object, type: "Normal", reason: "DrainStarted", message: describe(local.drain) },
-          ...this.#gapsOf(local.drain).map((message): Note => ({
+          ...this.#warningsOf(local.drain).map((message): DrainEvent => ({
             object,
             type: "Warning",
             reason: "DrainIncomplete",
@@ -90,32 +92,32 @@ export class DrainEvents {
   }
 
   /** Why an active drain moves less traffic than it asks for. */
-  #gapsOf({ geoTag, hosts = [] }: Drain): readonly string[] {
+  #warningsOf({ geoTag, hosts = [] }: Drain): readonly string[] {
     const { fleet, isKnownHost } = this.#options;
     const { zones, peersWithoutDrains } = fleet;
-    const gaps: string[] = [];
+    const warnings: string[] = [];
     const outside = hosts.filter((host) => zoneOf(host, zones.keys()) === undefined);
     if (outside.length > 0)
-      gaps.push(
+      warnings.push(
         `data.hosts lists ${listed(outside)}, outside the served zones; use hosts in ${[...zones.keys()].join(", ")}`,
       );
     const unknown = hosts.filter((host) => !outside.includes(host) && !isKnownHost(host));
     if (unknown.length > 0)
-      gaps.push(
+      warnings.push(
         `data.hosts lists ${listed(unknown)}, for which this cluster knows no Gslb; check the spelling, and name a wildcard host as *.DOMAIN`,
       );
-    if (peersWithoutDrains.length > 0) gaps.push(ignoredDrainText(geoTag, peersWithoutDrains));
+    if (peersWithoutDrains.length > 0) warnings.push(ignoredDrainText(geoTag, peersWithoutDrains));
     const target = [...zones.values()]
       .flatMap(({ peers }) => peers)
       .find((peer) => peer.geoTag === geoTag && peer.isUp && typeof peer.report === "object");
     if (target?.isPolled === true && !target.sharesKey)
-      gaps.push(
+      warnings.push(
         `data.cluster is ${geoTag}, which does not share the peer key, so it and the clusters without the key still answer with its addresses; create the drain in ${geoTag}, or install the key there`,
       );
-    return gaps;
+    return warnings;
   }
 
-  #emit({ object, type, reason, message }: Note): void {
+  #emit({ object, type, reason, message }: DrainEvent): void {
     const { events, log } = this.#options;
     const configMap = objectKey(object.metadata);
     if (type === "Warning") log.warn("a drain cannot be applied as written", { configMap, problem: message });

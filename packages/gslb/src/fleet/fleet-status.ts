@@ -97,7 +97,7 @@ export class FleetStatus extends EventEmitter<FleetStatusEvents> {
     const zones = servedZones.zones.map(canonicalName);
     this.#zones = new Map(zones.map((zone) => [zone, this.#statusOf(zone, local, now)]));
 
-    const drains = [...local, ...[...this.#zones.values()].flatMap(({ state }) => state.drains)];
+    const drains = [...local, ...[...this.#zones.values()].flatMap(({ active }) => active)];
     this.#expiry.set(drains.map(({ until = Infinity }) => until));
     for (const [zone, { state }] of this.#zones)
       this.#emitChanges(zone, before.get(zone)?.state ?? steadyFleet, state);

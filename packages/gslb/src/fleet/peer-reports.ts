@@ -23,7 +23,7 @@ export interface PeerReportsOptions {
   readonly tasks: TaskScope;
 }
 
-interface Reading {
+interface ReportState {
   /** The report from before a restart, which is used until the peer has responded. */
   readonly persisted: ClusterReport | undefined;
   report: PeerReport | undefined;
@@ -39,7 +39,7 @@ const confirmAfterMs = 500;
 export class PeerReports extends EventEmitter<{ change: [] }> {
   readonly #clock: Clock;
   readonly #options: PeerReportsOptions;
-  readonly #readings = new WeakMap<PeerSession, Reading>();
+  readonly #states = new WeakMap<PeerSession, ReportState>();
   readonly #received = new Wakeup();
   #persisted: FleetReports = new Map();
 
@@ -68,13 +68,13 @@ export class PeerReports extends EventEmitter<{ change: [] }> {
 
   /** `undefined` if nothing is known yet. */
   of(session: PeerSession): PeerReport | undefined {
-    const { report, persisted } = this.#readingOf(session);
+    const { report, persisted } = this.#stateOf(session);
     return report ?? persisted;
   }
 
   /** Resolves once these peers have responded since startup, or the signal aborts. Only for one caller at a time. */
   async received(sessions: readonly PeerSession[], signal: AbortSignal): Promise<void> {
-    while (!signal.aborted && sessions.some((session) => this.#readingOf(session).report === undefined))
+    while (!signal.aborted && sessions.some((session) => this.#stateOf(session).report === undefined))
       await this.#received.wait(signal);
   }
 
@@ -83,11 +83,11 @@ export class PeerReports extends EventEmitter<{ change: [] }> {
   }
 
   async #poll(session: PeerSession, signal: AbortSignal): Promise<void> {
-    const reading = this.#readingOf(session);
-    await reading.query();
+    const state = this.#stateOf(session);
+    await state.query();
     if (typeof this.of(session) !== "object") return;
     await this.#clock.sleep(confirmAfterMs, signal);
-    await reading.query();
+    await state.query();
   }
 
   async #query(session: PeerSession): Promise<void> {
@@ -112,33 +112,33 @@ export class PeerReports extends EventEmitter<{ change: [] }> {
       return;
     }
     const report = parseReport(verdict.records.flatMap(({ type, data }) => (type === "TXT" ? [data] : [])));
-    const reading = this.#readingOf(session);
+    const state = this.#stateOf(session);
     if (report !== undefined) this.#set(session, key === undefined ? aboutItself(report, session) : report);
     // A starting peer answers NXDOMAIN for a moment, until it has published its view.
-    else if (typeof previous === "object" && !reading.isMissing) reading.isMissing = true;
+    else if (typeof previous === "object" && !state.isMissing) state.isMissing = true;
     else this.#set(session, "none");
   }
 
   #set(session: PeerSession, report: PeerReport): void {
     const isChanged = !deepEqual(report, this.of(session));
-    Object.assign(this.#readingOf(session), { report, isMissing: false });
+    Object.assign(this.#stateOf(session), { report, isMissing: false });
     if (isChanged) this.emit("change");
     this.#received.wake();
   }
 
-  #readingOf(session: PeerSession): Reading {
-    let reading = this.#readings.get(session);
-    if (reading === undefined) {
+  #stateOf(session: PeerSession): ReportState {
+    let state = this.#states.get(session);
+    if (state === undefined) {
       const persisted = this.#persisted.get(session.zone)?.get(session.geoTag);
-      reading = {
+      state = {
         persisted,
         report: undefined,
         isMissing: false,
         query: oneAtATime(() => this.#query(session)),
       };
-      this.#readings.set(session, reading);
+      this.#states.set(session, state);
     }
-    return reading;
+    return state;
   }
 }
 

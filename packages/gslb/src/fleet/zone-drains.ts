@@ -4,7 +4,7 @@ import type { Drain } from "../decide/traffic/fleet-state.ts";
 import { drainBytes, drainBytesMax, type ReportedDrain } from "./cluster-report.ts";
 import type { PeerReport } from "./peer-reports.ts";
 
-/** One peer of a zone. */
+/** The state of one peer of a zone. */
 export interface PeerFacts {
   readonly geoTag: string;
   readonly report: PeerReport | undefined;
@@ -42,9 +42,10 @@ export function zoneDrains(facts: ZoneFacts): ZoneDrains {
   const { self, local, peers } = facts;
   const own = local.flatMap((drain) => withinZone(drain, facts));
   const remote = peers.flatMap((peer) => drainsOfPeer(peer, facts));
-  const all = [...own, ...remote.map((drain) => ({ ...drain, source: `cluster ${drain.from}` }))].map(
-    ({ geoTag, hosts, until, source }): Drain => ({ geoTag, hosts, until, source }),
-  );
+  const all = [
+    ...own,
+    ...remote.map((drain) => ({ ...drain, source: `a ConfigMap in cluster ${drain.from}` })),
+  ].map(({ geoTag, hosts, until, source }): Drain => ({ geoTag, hosts, until, source }));
   let bytes = 0;
   const repeated = remote.filter(
     (drain) => drain.geoTag === self && (bytes += drainBytes(drain)) <= drainBytesMax,
@@ -63,8 +64,8 @@ function drainsOfPeer({ geoTag, report }: PeerFacts, facts: ZoneFacts): readonly
   const firstHand = [self, ...peers.flatMap((peer) => (peer.isUp && peer.sharesKey ? [peer.geoTag] : []))];
   return report.drains.flatMap((drain) => {
     // A repeated drain may be outdated, so prefer the cluster that stores it.
-    const isOutranked = drain.from !== undefined && parseChoice(drain.from, firstHand) !== undefined;
-    if (isOutranked || (drain.until ?? Infinity) <= now) return [];
+    const isSecondHand = drain.from !== undefined && parseChoice(drain.from, firstHand) !== undefined;
+    if (isSecondHand || (drain.until ?? Infinity) <= now) return [];
     const from = drain.from === undefined ? geoTag : (parseChoice(drain.from, geoTags) ?? drain.from);
     return withinZone({ ...drain, from }, facts);
   });

@@ -96,7 +96,7 @@ function commandSections(commands: readonly Command[]): string[][] {
 function optionSections(options: readonly OptionDefinition[]): string[][] {
   const isStacked = options.some(({ variable }) => variable !== undefined);
   const width = termWidth(options.map(optionRow));
-  const other = options.some(({ group }) => group !== undefined) ? "Other options" : "Options";
+  const other = options[0]?.group === undefined ? "Options" : "Other options";
   return [...groupBy(options, ({ group = other }) => group)].map(([title, members]) => {
     const rows = members.map(optionRow);
     return section(

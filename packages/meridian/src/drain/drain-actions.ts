@@ -91,7 +91,7 @@ export async function undrain(scope: DrainScope, session: DrainSession): Promise
     terminal.printError(`meridian: ${stillDrained(each)}; run "meridian undrain ${cluster}" without --host`);
   for (const each of elsewhere)
     terminal.printError(
-      `meridian: ${stillDrained(each)}; run "meridian undrain ${cluster}" against that cluster once its API server is reachable`,
+      `meridian: ${stillDrained(each)}; run "meridian undrain ${cluster}" against that cluster, whose API server must be reachable`,
     );
   if (widerActive.length + elsewhere.length > 0) return false;
   for (const geoTag of fleet.unreachable)

@@ -13,8 +13,8 @@ export const drainCommand: Command = {
   group: commandGroups.cluster,
   summary: "Move traffic away from a cluster",
   details: [
-    "Removes the cluster with the geo tag CLUSTER from every cluster's answers, except where no other cluster is " +
-      "healthy. The drain is stored as a ConfigMap in the operator's namespace. Draining again replaces its expiry " +
+    "Removes the cluster with the geo tag CLUSTER from every cluster's answers, except where that would leave a host " +
+      "without A or AAAA records. k8gb peers ignore it. The drain is stored as a ConfigMap in the operator's namespace. Draining again replaces its expiry " +
       "and reason. Storing it in another cluster than CLUSTER requires the peer key.",
     destinationText,
   ],

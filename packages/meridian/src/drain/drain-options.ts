@@ -6,7 +6,7 @@ import type { OptionReader } from "../cli/option-values.ts";
 import { dataFolder, dataOption } from "../playground/commands/data-option.ts";
 import { quoted } from "./drain-text.ts";
 
-/** The cluster and hosts that a command is about. */
+/** The cluster and hosts that a command applies to. */
 export interface DrainScope {
   readonly cluster: string;
   /** In canonical form. Default: all hosts. */

@@ -13,7 +13,7 @@ export function drainTable(fleet: DrainFleet, now: number): readonly string[] {
       // Scripts select a server by the first column, so it must not be a bare geo tag.
       `drain/${cluster}`,
       hostsText(hosts),
-      untilText(until),
+      until === undefined ? "no expiry" : untilText(until),
       place,
       printable(reason),
     ]);

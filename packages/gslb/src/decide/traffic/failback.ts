@@ -34,18 +34,18 @@ export function historyLabels(history: HealthHistory): Readonly<Record<string, s
 }
 
 /** The delay in force for a host. */
-export interface FailbackTerms {
+export interface FailbackWindow {
   readonly delaySeconds: number;
-  /** Recoveries up to this wall-clock time have served their delay, so that a new or longer one does not undo a failback. */
+  /** Recoveries up to this wall-clock time have completed their delay, so that a new or longer one does not undo a failback. */
   readonly settledAt: number;
 }
 
 /** Compares the delay with the one in the host's stored records. */
-export function failbackTerms(
+export function failbackWindow(
   delaySeconds: number,
   stored: readonly DnsEndpointRecord[],
   now: number,
-): FailbackTerms {
+): FailbackWindow {
   const labels = stored.at(-1)?.labels;
   const storedSeconds = Number(labels?.[delayLabel]) || 0;
   const storedAt = Date.parse(labels?.[settledLabel] ?? "");
@@ -55,7 +55,7 @@ export function failbackTerms(
   return { delaySeconds, settledAt: Math.max(settledAt, (Math.floor(now / 1000) - storedSeconds) * 1000) };
 }
 
-export function termsLabels({ delaySeconds, settledAt }: FailbackTerms): Readonly<Record<string, string>> {
+export function windowLabels({ delaySeconds, settledAt }: FailbackWindow): Readonly<Record<string, string>> {
   return { [delayLabel]: String(delaySeconds), [settledLabel]: formatTime(settledAt) };
 }
 
@@ -83,7 +83,7 @@ export function nextHistory(
   return history;
 }
 
-export interface FailbackFacts extends FailbackTerms {
+export interface FailbackFacts extends FailbackWindow {
   readonly strategy: Strategy;
   readonly history: HealthHistory;
   readonly self: string;

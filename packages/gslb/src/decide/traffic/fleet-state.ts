@@ -7,7 +7,7 @@ export interface Drain {
   readonly hosts?: readonly string[] | undefined;
   /** When the drain expires, in wall-clock milliseconds. Default: never. */
   readonly until?: number | undefined;
-  /** Where it was issued, such as `ConfigMap k8gb/drain-eu` or `cluster us`. */
+  /** Where it is stored, such as `ConfigMap k8gb/drain-eu` or `a ConfigMap in cluster us`. */
   readonly source: string;
 }
 
