@@ -83,7 +83,7 @@ export const events: readonly (readonly [reason: string, type: string, object: s
     "DrainIncomplete",
     "Warning",
     "ConfigMap",
-    "The drained cluster cannot learn of the drain, or a listed host is outside the served zones.",
+    "Some clusters do not follow the drain, or a listed host has no Gslb or is outside the served zones.",
   ],
   [
     "LegacyDeprecated",
