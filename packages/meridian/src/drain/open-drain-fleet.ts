@@ -37,7 +37,17 @@ export async function withDrainFleet<T>(
   }
 }
 
-export async function playgroundFleet(
+/** Reads the playground's drains for display. The clients in the result are closed. */
+export async function readPlaygroundDrains(runtime: Runtime, fleet: FleetFile): Promise<DrainFleet> {
+  const closing = new ClosingStack();
+  try {
+    return await playgroundFleet(runtime, fleet, closing);
+  } finally {
+    await closing.close();
+  }
+}
+
+async function playgroundFleet(
   runtime: Runtime,
   fleet: FleetFile,
   closing: ClosingStack,

@@ -1,9 +1,9 @@
 import { DnsClient } from "@meridian/dns";
 import { isSameTag } from "@meridian/gslb/decide";
-import { ClosingStack, type Runtime } from "@meridian/runtime";
+import type { Runtime } from "@meridian/runtime";
 import type { Terminal } from "../cli/terminal.ts";
 import { isActive, storedDrains } from "../drain/drain-store.ts";
-import { playgroundFleet } from "../drain/open-drain-fleet.ts";
+import { readPlaygroundDrains } from "../drain/open-drain-fleet.ts";
 import { MeridianError } from "../meridian-error.ts";
 import { createMissing } from "./create-missing.ts";
 import type { ExampleObjects } from "./example-objects.ts";
@@ -91,8 +91,7 @@ async function expectedAddresses(
   fleet: Fleet,
 ): Promise<readonly string[]> {
   const file = fleet.describe();
-  const closing = new ClosingStack();
-  const stores = await playgroundFleet(runtime, file, closing).finally(() => closing.close());
+  const stores = await readPlaygroundDrains(runtime, file);
   const drains = storedDrains(stores).filter(
     (drain) => isActive(drain, runtime.clock.now()) && (drain.spec.hosts?.includes(checkedHost) ?? true),
   );

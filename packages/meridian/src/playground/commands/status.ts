@@ -1,10 +1,10 @@
 import { DnsClient } from "@meridian/dns";
-import { ClosingStack, formatEndpoint, silentLogger, type Runtime } from "@meridian/runtime";
+import { formatEndpoint, silentLogger, type Runtime } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
 import { commandGroups, type Command } from "../../cli/command.ts";
 import { textTable } from "../../cli/text-table.ts";
 import { drainTable } from "../../drain/drain-table.ts";
-import { playgroundFleet } from "../../drain/open-drain-fleet.ts";
+import { readPlaygroundDrains } from "../../drain/open-drain-fleet.ts";
 import { isAlive } from "../../data-folder/folder-lock.ts";
 import type { FleetFile, FleetFileCluster } from "../fleet-file.ts";
 import { playgroundZone } from "../fleet-layout.ts";
@@ -60,12 +60,7 @@ export const statusCommand: Command = {
 };
 
 async function drainLines(runtime: Runtime, fleet: FleetFile): Promise<readonly string[]> {
-  const closing = new ClosingStack();
-  try {
-    return drainTable(await playgroundFleet(runtime, fleet, closing), runtime.clock.now());
-  } finally {
-    await closing.close();
-  }
+  return drainTable(await readPlaygroundDrains(runtime, fleet), runtime.clock.now());
 }
 
 async function probeServers(runtime: Runtime, fleet: FleetFile): Promise<readonly ServerStatus[]> {
