@@ -151,3 +151,15 @@ test("a removed peer's persisted targets are not used when it returns", () => {
   made.setPeers("x", ["us"]);
   assert.deepEqual(stateOf(made), ["A unknown ", "AAAA unknown "]);
 });
+
+test("an unreachable peer's view keeps the time at which it was last confirmed", () => {
+  const clock = new ManualClock();
+  const { views: made } = views(new MapStore(), clock);
+  made.add("app.x", { zone: "x", thresholdSeconds: 0 });
+  made.record(key, fresh, 1);
+  clock.advance(120_000);
+  made.confirm("x", "us");
+  clock.advance(4_000);
+  made.record(key, failed, 2);
+  assert.equal(made.of("app.x")[0]!.asOf, 120_000);
+});

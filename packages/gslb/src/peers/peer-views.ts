@@ -127,7 +127,8 @@ export class PeerViews extends EventEmitter<PeerViewsEvents> {
     const current = entry?.views.get(viewId(key.geoTag, key.family));
     if (entry === undefined || entry.zone !== key.zone || current === undefined || order <= current.order)
       return;
-    const view = afterAnswer(this.#correctForClockJump(current), answer, this.#clock.now());
+    const before = this.#confirmed(entry.zone, this.#correctForClockJump(current));
+    const view = afterAnswer(before, answer, this.#clock.now());
     const isSame = sameView(current.view, view);
     const unreachableAtMs =
       view.unreachableSince === undefined
