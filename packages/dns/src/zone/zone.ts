@@ -58,7 +58,7 @@ interface Step {
   readonly wanted?: number | undefined;
   /** The new serial, used even if it is older. */
   readonly exact?: number;
-  /** Emits no delta. */
+  /** Emits no delta, so the change reaches neither the journal nor the secondaries. */
   readonly isUnreported?: boolean;
 }
 

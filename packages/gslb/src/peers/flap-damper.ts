@@ -6,7 +6,7 @@ const windowMs = 60_000;
 const firstHoldMs = 30_000;
 const maxHoldMs = 300_000;
 
-/** Decides whether a peer is flapping. It stays so for a hold time, which each further outage restarts and doubles. */
+/** Decides whether a peer is flapping. The state lasts for a hold time, which each further outage restarts and doubles. */
 export class FlapDamper {
   readonly #clock: Pick<Clock, "monotonicMs" | "after">;
   readonly #onChange: () => void;

@@ -8,7 +8,7 @@ import { maxSilenceMs, stallMs, type Liveness } from "./liveness.ts";
 import { NotifyThrottle } from "./notify-throttle.ts";
 import { isReachable, isUnreachable, type Reachability } from "./reachability.ts";
 import { announcedWindowSeconds } from "./restart-announcement.ts";
-import { serialIn } from "./view-transfer-client.ts";
+import { serialIn, soaIn } from "./soa-response.ts";
 
 export interface PeerMonitorOptions {
   readonly zone: string;
@@ -79,14 +79,16 @@ export class PeerMonitor {
   readonly #options: PeerMonitorOptions;
   readonly #heartbeat: Heartbeat;
   readonly #damper: FlapDamper;
+  /** Limits `onRefresh` to one call per second. */
   readonly #refresh: NotifyThrottle;
   readonly #restartWindow: GracePeriod;
+  /** Active while a relay's report shows that the peer is alive. */
   readonly #reachedIndirectly: GracePeriod;
   readonly #counts = { suspicions: 0, verdicts: 0 };
   /** `onDead` was called, and neither the peer nor a relay has shown since that the peer is alive. */
   #isDeclaredDead = false;
   #last: LastResponse | undefined;
-  /** The peer has responded to one of the session's queries, and none has timed out since without a response to another. */
+  /** Set by an answer to one of the session's queries, and cleared when one fails while no other is answered. */
   #answersQueries = false;
   /** Set from the peer's return until the session has reached it: when to refresh again, and the delay after that. */
   #retry: { readonly atMs: number; readonly delayMs: number } | undefined;
@@ -170,7 +172,7 @@ export class PeerMonitor {
     this.#endOutage();
   }
 
-  /** Reports that the view arrives through a relay. Unless the peer answers polls, its silence is then a cut link. */
+  /** Reports that the view arrives through a relay. If the peer has not answered for two polls either, the link is cut. */
   handleRelayedView(): void {
     const silentMs = this.#runtime.clock.monotonicMs() - (this.#lastHeardAtMs ?? -Infinity);
     if (silentMs > 2 * this.#options.periodMs) this.#heartbeat.handleLinkDown();
@@ -189,9 +191,10 @@ export class PeerMonitor {
       const verdict = await dnsClient.query(question);
       if (verdict.state === "answered") this.#onAnswer(question, verdict);
       else if ((this.#lastHeardAtMs ?? -Infinity) < sentAtMs) this.#setAnswersQueries(false);
-      const isReady =
+      // A starting peer answers the SOA query before it has a view.
+      const isUsable =
         question.type === "SOA" ? serialIn(verdict) !== undefined : verdict.state === "answered";
-      if (isReady || this.#isDeclaredDead) return verdict;
+      if (isUsable || this.#isDeclaredDead) return verdict;
       const isTimeout = verdict.state === "unreachable";
       if (isTimeout && verdict.unproved === true && this.#last?.lacksView === true) {
         // With neither the key nor a view, the server is not the restarted replica: the peer was rolled back to k8gb.
@@ -202,6 +205,7 @@ export class PeerMonitor {
       if (isTimeout && isStalled && ++stalls <= maxStalls) continue;
       if (this.#restartWindow.isActive || (this.#isInGrace && isTimeout)) {
         await clock.sleep(heartbeatMs, question.signal);
+        // Repeats count towards the limit only once the peer is back.
         if (!this.#isServing) continue;
       } else if (!wasInGrace && !this.#mayBeLost(verdict, sentAtMs)) return verdict;
       if (++repeats > maxRepeats) return verdict;
@@ -225,7 +229,7 @@ export class PeerMonitor {
     return this.#restartWindow.isActive || this.#reachedIndirectly.isActive;
   }
 
-  /** Whether the peer answers heartbeats from its view. */
+  /** Whether the peer answers heartbeats with its view's SOA, and not with an error or NXDOMAIN. */
   get #isServing(): boolean {
     return this.#heartbeat.state.status === "alive" && this.#last?.serial !== undefined;
   }
@@ -237,7 +241,7 @@ export class PeerMonitor {
     return last?.serial === undefined;
   }
 
-  /** On a clean link a timeout is the peer's fault, for example because its main thread hangs. */
+  /** Whether packet loss may explain a failed query. On a clean link a timeout is the peer's fault, for example because its main thread hangs. */
   #mayBeLost(verdict: Verdict, sentAtMs: number): boolean {
     const { status, lossRate } = this.#heartbeat.state;
     if (verdict.state !== "unreachable" || verdict.unproved === true || status === "unknown") return false;
@@ -277,8 +281,9 @@ export class PeerMonitor {
   /** Any SOA without an announcement ends the restart window: it comes from a replica that is not shutting down. */
   #readAnnouncement(verdict: Verdict, { isSigned }: { readonly isSigned: boolean }): "unconfirmed" | void {
     const { maxRestartWindowSeconds, isKeyed } = this.#options;
-    if (serialIn(verdict) === undefined) return;
-    const windowSeconds = Math.min(announcedWindowSeconds(verdict) ?? 0, maxRestartWindowSeconds);
+    const soa = soaIn(verdict);
+    if (soa === undefined) return;
+    const windowSeconds = Math.min(announcedWindowSeconds(soa), maxRestartWindowSeconds);
     if (windowSeconds === 0) return this.#restartWindow.cancel();
     if (!isSigned && isKeyed()) return "unconfirmed";
     // During a rollout, responses with and without the announcement alternate.
@@ -311,8 +316,8 @@ export class PeerMonitor {
 
   #onGraceExpired(reason: string): void {
     if (this.#isInGrace) return;
-    if (!this.isUnresponsive) return this.#isServing ? undefined : this.#refreshUntilReachable();
-    this.#declareDead(`no response to heartbeats, and ${reason}`);
+    if (this.isUnresponsive) this.#declareDead(`no response to heartbeats, and ${reason}`);
+    else if (!this.#isServing) this.#refreshUntilReachable();
   }
 
   #declareDead(reason: string): void {

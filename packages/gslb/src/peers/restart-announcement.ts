@@ -1,4 +1,4 @@
-import type { Verdict } from "@meridian/dns";
+import type { SoaFields } from "./soa-response.ts";
 
 /**
  * The SOA timers with which a replica announces its shutdown. REFRESH 0 marks the announcement, and EXPIRE is how long
@@ -8,10 +8,7 @@ export function restartTimers(windowSeconds: number): { readonly refresh: number
   return { refresh: 0, expire: windowSeconds };
 }
 
-/** The restart window in seconds that a response to an SOA query announces, or `undefined` if it announces none. */
-export function announcedWindowSeconds(verdict: Verdict): number | undefined {
-  if (verdict.state !== "answered") return undefined;
-  const data = verdict.records.find(({ type }) => type === "SOA")?.data ?? "";
-  const [refresh, , expire] = data.split(/\s+/).slice(3).map(Number);
-  return refresh === 0 && Number.isInteger(expire) ? expire : undefined;
+/** The restart window in seconds that an SOA announces, or 0 if it announces none. */
+export function announcedWindowSeconds({ refresh, expire }: SoaFields): number {
+  return refresh === 0 && Number.isInteger(expire) ? expire : 0;
 }

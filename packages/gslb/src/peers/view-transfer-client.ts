@@ -12,6 +12,7 @@ import { localTargetsZone } from "../decide/zone-names.ts";
 import { ChildAbort } from "../tasks/child-abort.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 import { withOrigin } from "./relay/relay-protocol.ts";
+import { serialIn } from "./soa-response.ts";
 import type { PeerTimeouts } from "./timeouts.ts";
 import { TransferredView, type ViewChange } from "./transferred-view.ts";
 
@@ -334,11 +335,4 @@ function isWithoutView(unsigned: Verdict | undefined): boolean {
 
 function isSameKey(a: TsigKey, b: TsigKey): boolean {
   return a.algorithm === b.algorithm && Buffer.from(a.secret).equals(Buffer.from(b.secret));
-}
-
-export function serialIn(verdict: Verdict | undefined): number | undefined {
-  if (verdict?.state !== "answered" || verdict.outcome !== "data") return undefined;
-  const data = verdict.records.find((record) => record.type === "SOA")?.data;
-  const serial = Number(data?.split(/\s+/)[2]);
-  return Number.isInteger(serial) ? serial : undefined;
 }

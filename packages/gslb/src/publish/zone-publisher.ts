@@ -142,6 +142,7 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
     this.scheduleFlush();
   }
 
+  /** Calls `flush` in a microtask, once for any number of synchronous calls. */
   scheduleFlush(): void {
     if (this.#isScheduled) return;
     this.#isScheduled = true;

@@ -133,7 +133,7 @@ export class RelayClient {
     for (const first of queue.splice(0, this.#hasFreshReport(silence) ? 1 : fanOut))
       silence.tasks.start("relay query", async () => {
         let relay: Relay | undefined = first;
-        // A relay that cannot help passes its place in the round to the next one.
+        // Replace a relay that has no recent contact at once, without waiting for the next round.
         while (relay !== undefined && (await this.#query(relay, silence)) === "cannot help")
           relay = isDown() || this.#hasFreshReport(silence) ? undefined : queue.shift();
       });
@@ -161,6 +161,7 @@ export class RelayClient {
     if (verdict.state === "unreachable" || key === undefined || key !== transfer.key || signal.aborted)
       return;
     const report = reportIn(verdict, this.#origin);
+    // A recent report shows that the relay reaches the peer. A fresh one also postdates this cluster's loss of it.
     const isRecent =
       report !== undefined && (report.ageMs <= freshIntervals * heartbeatMs || report.restartMs > 0);
     const isFresh = isRecent && (sentAtMs - report.ageMs > silence.sinceMs || report.restartMs > 0);
