@@ -1,0 +1,13 @@
+import { setFlagsFromString } from "node:v8";
+
+/** Node derives V8's heap limit from the container's memory limit, but never sets it below this. */
+const smallestHeapLimitBytes = 256 * 2 ** 20;
+
+/**
+ * In a container smaller than V8's smallest heap limit, V8 sees no memory pressure and lets garbage accumulate until the
+ * kernel kills the process. There, make it collect earlier, at the cost of some CPU time.
+ */
+export function fitHeapToContainer(): void {
+  const limitBytes = process.constrainedMemory();
+  if (limitBytes > 0 && limitBytes < smallestHeapLimitBytes) setFlagsFromString("--optimize-for-size");
+}
