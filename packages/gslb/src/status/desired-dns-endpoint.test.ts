@@ -103,6 +103,11 @@ test("a DNSEndpoint that differs in any managed field is not up to date", () => 
   assert.ok(!isUpToDate(desired, gslb, undefined));
 });
 
+test("a recreated Gslb reports that its DNSEndpoint awaits garbage collection", () => {
+  const recreated = { ...gslb, metadata: { ...gslb.metadata, uid: "u2" } };
+  assert.match(endpointProblem(desiredEndpoint(gslb, records), recreated)!, /deleted Gslb of the same name/);
+});
+
 const predecessor: Gslb = {
   ...gslb,
   apiVersion: "k8gb.absa.oss/v1beta1",

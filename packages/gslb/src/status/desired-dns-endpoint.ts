@@ -1,8 +1,8 @@
 import { controllerOf, deepEqual, ownerReferenceTo } from "@meridian/kube";
 import { localDnsTypeLabels, type DnsEndpoint, type DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import type { Gslb } from "../resources/gslb.ts";
-import { isDeletingOrMigrating, typeOfGslb } from "../resources/legacy-gslb.ts";
-import { isPredecessor } from "../resources/owner.ts";
+import { isDeletingOrMigrating, isLegacy, typeOfGslb } from "../resources/legacy-gslb.ts";
+import { isGslbReference, isPredecessor } from "../resources/owner.ts";
 import { dnsEndpointType } from "../resources/resource-types.ts";
 
 /** The DNSEndpoint of a Gslb. It has the Gslb's name and is garbage collected with it. */
@@ -70,7 +70,8 @@ export function endpointProblem(stored: DnsEndpoint | undefined, gslb: Gslb): st
   const controller = stored === undefined ? undefined : controllerOf(stored);
   if (controller === undefined || controller.uid === gslb.metadata.uid) return undefined;
   const { namespace = "", name = "" } = gslb.metadata;
-  // A Gslb that was deleted and recreated is no successor: it must wait until the old DNSEndpoint is garbage collected.
   if (isPredecessor(controller, gslb)) return undefined;
+  if (isGslbReference(controller) && controller.name === name && isLegacy(controller) === isLegacy(gslb))
+    return `DNSEndpoint ${namespace}/${name} is controlled by a deleted Gslb of the same name; wait until it is garbage collected, or delete it`;
   return `DNSEndpoint ${namespace}/${name} is controlled by ${controller.kind} ${controller.name}; delete it or rename the Gslb`;
 }
