@@ -10,8 +10,8 @@ const outageKinds = ["killed", "halted"] as const;
 const outageNames = { killed: "killed", halted: "frozen" } as const;
 /** An outage takes about a minute with polling alone. */
 const maxPollingRounds = 2;
-/** The three clusters take turns, so three outages of one span more than a minute and it does not count as flapping. */
-const outageIntervalMs = 10_500;
+/** Three outages of one cluster then span more than a minute, so that it does not count as flapping. */
+const sameClusterIntervalMs = 31_500;
 /** With fewer samples, the 99th percentile is the maximum. */
 const minSamplesForP99 = 100;
 
@@ -32,16 +32,16 @@ export async function measureOutageSeries(
   if (outages.every(({ sample }) => journal.has(sample))) return;
 
   await using fleet = await startFleet({ detection, gslbs, strategy: "roundRobin" }, settings);
-  // A single round is too short for flap damping.
-  const intervalMs = rounds > 1 ? outageIntervalMs : 0;
-  let previousMs = machineMs();
+  // Spread the outages evenly, except in a smoke run.
+  const staggerMs = rounds > 1 ? sameClusterIntervalMs / fleet.tags.length : 0;
+  const earliestMs = new Map(fleet.tags.map((tag, index) => [tag, machineMs() + index * staggerMs]));
   for (const [index, { kind, sample }] of outages.entries()) {
     if (journal.has(sample)) continue;
     const tag = fleet.tags[index % fleet.tags.length]!;
-    await sleep(Math.max(0, previousMs + intervalMs - machineMs()));
+    await sleep(Math.max(0, earliestMs.get(tag)! - machineMs()));
     // Outages must not always begin at the same point of the heartbeat or polling interval.
     await sleep(Math.random() * (isPolling ? settings.periodSeconds * 1000 : 1_000));
-    previousMs = machineMs();
+    earliestMs.set(tag, machineMs() + sameClusterIntervalMs);
     const values = await measureOutage(fleet, tag, kind);
     const times = `out in ${values.outMs.toFixed(0)} ms, back in ${values.backMs.toFixed(0)} ms`;
     console.error(`${detection}, ${sample.case} (${index + 1} of ${outages.length}): ${times}`);
