@@ -19,7 +19,7 @@ interface HeartbeatSettings {
   readonly heartbeatMs: number;
 }
 
-/** Watches the link to a peer between polls: connects its heartbeat to the session, and to relays while it is silent. */
+/** Watches the link to a peer between polls: connects its heartbeat to the session, and to relays when it stops responding. */
 export class PeerLink {
   readonly monitor: PeerMonitor;
   readonly #context: SessionContext;
@@ -99,11 +99,11 @@ export class PeerLink {
     this.updateRelaying();
   }
 
-  /** Queries relays while the peer is silent, provided that it has an address and this cluster has the key. */
+  /** Queries relays while the peer does not respond, provided that it has an address and this cluster has the key. */
   updateRelaying(): void {
     const { servers = [] } = this.#context.state();
-    const { isSilent, linkStatus } = this.monitor;
-    if (isSilent && servers.length > 0 && this.#checker.canTransfer)
+    const { needsRelay, linkStatus } = this.monitor;
+    if (needsRelay && servers.length > 0 && this.#checker.canTransfer)
       this.#relayClient.start({ isSuspected: linkStatus !== "unknown" });
     else this.#relayClient.stop();
   }

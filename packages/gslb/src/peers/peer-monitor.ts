@@ -25,7 +25,7 @@ export interface PeerMonitorOptions {
   /** Whether the peer is known or required to share the key. If so, only a signed restart announcement counts. */
   readonly isKeyed: () => boolean;
   readonly onServer: (server: Endpoint) => void;
-  /** Called when `linkStatus` or `isSilent` may have changed. */
+  /** Called when `linkStatus` or `needsRelay` may have changed. */
   readonly onLinkChange: () => void;
   /** The peer is dead: all its hosts fail. */
   readonly onDead: (reason: string) => void;
@@ -145,7 +145,7 @@ export class PeerMonitor {
   }
 
   /** Whether the peer has stopped responding, or has not yet started. False for one that drops only heartbeats. */
-  get isSilent(): boolean {
+  get needsRelay(): boolean {
     return this.linkStatus === "unknown" ? !this.#answersQueries : this.linkStatus !== "alive";
   }
 
@@ -174,8 +174,8 @@ export class PeerMonitor {
 
   /** Reports that the view arrives through a relay. If the peer has not answered for two polls either, the link is cut. */
   handleRelayedView(): void {
-    const silentMs = this.#runtime.clock.monotonicMs() - (this.#lastHeardAtMs ?? -Infinity);
-    if (silentMs > 2 * this.#options.periodMs) this.#heartbeat.handleLinkDown();
+    const sinceHeardMs = this.#runtime.clock.monotonicMs() - (this.#lastHeardAtMs ?? -Infinity);
+    if (sinceHeardMs > 2 * this.#options.periodMs) this.#heartbeat.handleLinkDown();
   }
 
   /**

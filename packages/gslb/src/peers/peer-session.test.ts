@@ -15,7 +15,7 @@ const noMemory: PeerViewStore = { get: () => undefined, set() {} };
 class FakePeer {
   targets = new Map<string, readonly string[]>();
   serial = 1;
-  isSilent = false;
+  isUnresponsive = false;
   failingName: string | undefined;
   readonly asked: string[] = [];
   readonly #sleep: (ms: number) => Promise<void>;
@@ -27,7 +27,7 @@ class FakePeer {
   readonly client: Pick<DnsClient, "query"> = {
     query: async ({ name, type, deadlineMs }): Promise<Verdict> => {
       this.asked.push(`${name} ${type}`);
-      if (this.isSilent || name === this.failingName) {
+      if (this.isUnresponsive || name === this.failingName) {
         await this.#sleep(deadlineMs);
         return { state: "unreachable", reason: `no reply in ${deadlineMs} ms` };
       }
@@ -105,7 +105,7 @@ test("a peer without an address is unreachable at once", async () => {
 
 test("a peer is unreachable after the timeout, is retried at every poll, and recovers within one interval", async () => {
   const { simulation, peer, session, states } = openSession(["a.x"]);
-  peer.isSilent = true;
+  peer.isUnresponsive = true;
   session.setServers([server]);
   await simulation.run({ untilMs: 1999 });
   assert.equal(states(), "unknown");
@@ -114,7 +114,7 @@ test("a peer is unreachable after the timeout, is retried at every poll, and rec
   await simulation.run({ untilMs: 200_000 });
   const rounds = peer.asked.filter((question) => question.endsWith(" A")).length;
   assert.ok(rounds >= 6 && rounds <= 10, `${rounds} rounds in 200 s`);
-  peer.isSilent = false;
+  peer.isUnresponsive = false;
   await simulation.run({ untilMs: 230_010 });
   assert.equal(states(), "empty");
 });
@@ -122,8 +122,8 @@ test("a peer is unreachable after the timeout, is retried at every poll, and rec
 test("the loss and the return of a peer are each logged once, but not a peer that is still starting", async () => {
   const { simulation, peer, session, logged } = openSession(["a.x"]);
   session.setServers([server]);
-  for (const [step, isSilent] of [true, false, true, false].entries()) {
-    peer.isSilent = isSilent;
+  for (const [step, isUnresponsive] of [true, false, true, false].entries()) {
+    peer.isUnresponsive = isUnresponsive;
     await simulation.run({ untilMs: (step + 1) * 100_000 });
   }
   assert.deepEqual(logged, ["peer is unreachable", "peer is reachable again"]);
@@ -141,7 +141,7 @@ test("a peer that fails queries for only one host is not logged as unreachable",
 test("a round ends early if the peer is unreachable, regardless of the number of hosts", async () => {
   const hosts = Array.from({ length: 500 }, (_, n) => `h${n}.x`);
   const { simulation, peer, session, states } = openSession(hosts);
-  peer.isSilent = true;
+  peer.isUnresponsive = true;
   session.setServers([server]);
   await simulation.run({ untilMs: 4001 });
   assert.deepEqual(new Set(states().split(" ")), new Set(["unreachable"]));
@@ -178,11 +178,11 @@ test("a NOTIFY from an unreachable peer refreshes its hosts even if the serial i
   session.setServers([server]);
   session.handleNotify();
   await simulation.run({ untilMs: 100 });
-  peer.isSilent = true;
+  peer.isUnresponsive = true;
   session.fetchHost("a.x");
   await simulation.run({ untilMs: 5000 });
   assert.equal(states(), "unreachable");
-  peer.isSilent = false;
+  peer.isUnresponsive = false;
   session.handleNotify();
   await simulation.run({ untilMs: 5010 });
   assert.equal(states(), "fresh");
