@@ -11,6 +11,8 @@ import {
 import type { HttpHandler, HttpRequest, HttpResponse, Runtime } from "@meridian/runtime";
 import { RequestCounts } from "./admin/request-counts.ts";
 import { WriteLedger } from "./admin/write-ledger.ts";
+import type { AdmissionPlugin } from "./admission/plugin.ts";
+import { admissionPlugins } from "./admission/plugins.ts";
 import { authenticator, type Authenticate, tokenIdentifier } from "./auth/authenticate.ts";
 import type { Authorizer, TokenIdentity } from "./auth/identity.ts";
 import { mastersOnly } from "./auth/masters-only.ts";
@@ -59,6 +61,7 @@ export interface ApiServer extends AsyncDisposable {
  */
 export function createApiServer(runtime: Runtime, options: ApiServerOptions): ApiServer {
   const closing = new AbortController();
+  const admission: AdmissionPlugin[] = [];
   const context: ApiContext = {
     runtime,
     objects: new ObjectStore(options.storage),
@@ -67,7 +70,9 @@ export function createApiServer(runtime: Runtime, options: ApiServerOptions): Ap
     streams: new OpenStreams(closing.signal),
     requests: new RequestCounts(),
     ledger: new WriteLedger(),
+    admission,
   };
+  admission.push(...admissionPlugins(context));
   const background = startBackground(context, { disabled: options.disabledControllers ?? [] });
   const ready = background.ready;
   ready.catch(() => {});

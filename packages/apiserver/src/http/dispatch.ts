@@ -103,7 +103,7 @@ async function dispatchResource(
   const { group, plural } = resource.definition;
   frontend.context.requests.count({ user: user.username, verb, group, resource: plural });
   const context = writing.has(verb)
-    ? withWriteRecording(frontend.context, { http, query, user })
+    ? { ...withWriteRecording(frontend.context, { http, query, user }), requester: { user, warnings } }
     : frontend.context;
   return serveVerb(context, { http, query, path, resource, user, form, warnings, requireVerb }, verb);
 }

@@ -8,10 +8,12 @@ import {
   methodNotAllowed,
   namespaceTerminating,
   notFound,
+  type ObjectMeta,
   type OwnerReference,
   required,
 } from "@meridian/kube";
 import type { HttpResponse } from "@meridian/runtime";
+import { type Admission, admit } from "../admission/admit.ts";
 import { recordUpdate } from "../apply/record-update.ts";
 import type { ApiRequest } from "../http/api-request.ts";
 import { decodeBody } from "../http/body.ts";
@@ -22,7 +24,8 @@ import type { ApiContext } from "./api-context.ts";
 import { checkFields, objectOfBody } from "./decode-object.ts";
 import { warnAboutFinalizers } from "./finalizer-warnings.ts";
 import { respondObject } from "./respond-object.ts";
-import { prepareObject, validateObject } from "./prepare-object.ts";
+import { defaultObject, prepareObject, validateObject } from "./prepare-object.ts";
+import { withManagedFieldsOf } from "./update-object.ts";
 import { parseWriteOptions } from "./write-options.ts";
 
 /** `POST` on a collection. */
@@ -71,23 +74,31 @@ export async function createObject(
   }
   await checkNamespace(context, resource, step.object);
 
-  const { name, generateName } = step.object.metadata;
-  if (name === undefined && generateName === undefined) {
-    throw invalid({ group: definition.group, kind: definition.kind }, "", [
-      required("metadata.name", "name or generateName is required"),
-    ]);
-  }
-  const generated = name === undefined;
+  const { name = "", namespace = "" } = step.object.metadata;
+  const { dryRun = false, fieldManager } = step;
+  const attributes = {
+    operation: "CREATE",
+    resource,
+    subresource: "",
+    namespace,
+    name,
+    oldObject: undefined,
+    dryRun,
+    options: fieldManager === undefined ? {} : { fieldManager },
+  } as const;
   let lastName = "";
+  let generated = false;
   for (let attempt = 0; attempt < (generated ? generateAttemptsMax : 1); attempt++) {
-    lastName = name ?? generatedName(generateName ?? "", () => context.runtime.random.float());
-    const object = newObject(context, resource, { ...step, name: lastName });
-    if (step.warnings !== undefined) warnAboutFinalizers(resource, { object, old: undefined }, step.warnings);
-    if (step.dryRun === true) {
-      if ((await context.objects.read(resource, refOf(object))) === undefined) return object;
-      continue;
-    }
-    const created = await context.objects.create(resource, object);
+    const created = await admit(context, attributes, async (admission) => {
+      const mutated = await admission.mutate(step.object, (given) => defaultObject(resource, given));
+      generated = mutated.metadata.name === undefined;
+      lastName = nameOf(context, resource, mutated);
+      const object = await newObject(context, resource, { ...step, admission, mutated, name: lastName });
+      if (step.warnings !== undefined)
+        warnAboutFinalizers(resource, { object, old: undefined }, step.warnings);
+      if (!dryRun) return context.objects.create(resource, object);
+      return (await context.objects.read(resource, refOf(object))) === undefined ? object : undefined;
+    });
     if (created !== undefined) return created;
   }
 
@@ -99,12 +110,38 @@ export async function createObject(
 
 const generateAttemptsMax = 8;
 
-function newObject(
+/** Returns the object's name, or generates one. @throws StatusError 422. */
+function nameOf(context: ApiContext, resource: ServedResource, object: ApiObject): string {
+  const { name, generateName } = object.metadata;
+  if (name !== undefined) return name;
+  if (generateName !== undefined) return generatedName(generateName, () => context.runtime.random.float());
+  const { group, kind } = resource.definition;
+  throw invalid({ group, kind }, "", [required("metadata.name", "name or generateName is required")]);
+}
+
+/** Turns the mutated object into the one to store, and validates it. */
+async function newObject(
   context: ApiContext,
   resource: ServedResource,
-  step: CreateStep & { readonly name: string },
-): ApiObject {
-  const { runtime } = context;
+  step: CreateStep & { readonly admission: Admission; readonly mutated: ApiObject; readonly name: string },
+): Promise<ApiObject> {
+  const { admission, fieldManager: manager, mutated, name } = step;
+  const time = formatTime(context.runtime.clock.now());
+  const identity = { name, uid: context.runtime.random.uuid(), creationTimestamp: time };
+  const prepared = prepareNew(resource, mutated, identity);
+  let object = await admission.allocate(prepared);
+  if (manager !== undefined) {
+    // The manager does not own the fields that admission plugins set.
+    const sent = mutated === step.object ? prepared : prepareNew(resource, step.object, identity);
+    object = withManagedFieldsOf(object, recordUpdate(resource, sent, { old: undefined, manager, time }));
+  }
+  validateObject(resource, object, { old: undefined, wholeBody: true });
+  await admission.validate(object);
+  return object;
+}
+
+/** Replaces the server-owned metadata, and drops the status if it has its own subresource. */
+function prepareNew(resource: ServedResource, object: ApiObject, identity: ObjectMeta): ApiObject {
   const { definition, version } = resource;
   const {
     resourceVersion: _rv,
@@ -114,35 +151,19 @@ function newObject(
     creationTimestamp: _ct,
     uid: _uid,
     ...given
-  } = step.object.metadata;
-  const { status, ...specified } = step.object;
-  const object = prepareObject(
+  } = object.metadata;
+  const { status, ...specified } = object;
+  return prepareObject(
     resource,
     {
       ...specified,
-      apiVersion: step.object.apiVersion,
-      kind: step.object.kind,
-      metadata: {
-        ...given,
-        name: step.name,
-        uid: runtime.random.uuid(),
-        creationTimestamp: formatTime(runtime.clock.now()),
-        ...(definition.rules.tracksGeneration && { generation: 1 }),
-      },
+      apiVersion: object.apiVersion,
+      kind: object.kind,
+      metadata: { ...given, ...identity, ...(definition.rules.tracksGeneration && { generation: 1 }) },
       ...(!version.hasStatus && status !== undefined && { status }),
     },
     undefined,
   );
-  const tracked =
-    step.fieldManager === undefined
-      ? object
-      : recordUpdate(resource, object, {
-          old: undefined,
-          manager: step.fieldManager,
-          time: formatTime(runtime.clock.now()),
-        });
-  validateObject(resource, tracked, { old: undefined, wholeBody: true });
-  return tracked;
 }
 
 /** Checks that the namespace exists and is not terminating (API concepts, "Namespaces"). */

@@ -2,6 +2,7 @@ import {
   conflict,
   forbidden,
   formatTime,
+  type JsonObject,
   notFound,
   parseTime,
   serverTimeout,
@@ -9,9 +10,10 @@ import {
   successStatus,
 } from "@meridian/kube";
 import type { HttpResponse } from "@meridian/runtime";
+import { admit } from "../admission/admit.ts";
 import type { ApiRequest } from "../http/api-request.ts";
 import { respond } from "../http/respond.ts";
-import type { ObjectRef } from "../objects/object-store.ts";
+import type { ObjectRef, StoredObject } from "../objects/object-store.ts";
 import { type ApiObject, groupResourceOf, type ServedResource } from "../resource/definition.ts";
 import type { ApiContext } from "./api-context.ts";
 import { attemptsMax, canBeRemoved } from "./update-object.ts";
@@ -43,6 +45,12 @@ function deletedStatus(resource: ServedResource, object: ApiObject): Status {
   });
 }
 
+export interface Deletion {
+  readonly object: ApiObject;
+  /** Whether the object was removed, rather than marked as terminating. */
+  readonly gone: boolean;
+}
+
 export interface DeleteStep {
   readonly ref: ObjectRef;
   readonly options: DeleteOptions;
@@ -52,39 +60,57 @@ export interface DeleteStep {
  * Deletes an object immediately if it has no finalizers or grace period, and otherwise sets `deletionTimestamp`.
  * Deleting a terminating object again can only shorten its grace period.
  *
- * @returns the object, and whether it was removed.
  * @throws StatusError 403, 404, 409.
  */
 export async function deleteObject(
   context: ApiContext,
   resource: ServedResource,
   step: DeleteStep,
-): Promise<{ readonly object: ApiObject; readonly gone: boolean }> {
-  const { objects, runtime } = context;
+): Promise<Deletion> {
   const { definition } = resource;
   const groupResource = groupResourceOf(definition);
   const refusal = definition.rules.refuseDeletion?.(step.ref.name);
   if (refusal !== undefined) throw forbidden(groupResource, step.ref.name, refusal);
 
   for (let attempt = 0; attempt < attemptsMax; attempt++) {
-    const stored = await objects.read(resource, step.ref);
+    const stored = await context.objects.read(resource, step.ref);
     if (stored === undefined) throw notFound(groupResource, step.ref.name);
     checkPreconditions(resource, stored.object, step.options);
-
-    const marked = markDeleted(resource, stored.object, { options: step.options, now: runtime.clock.now() });
-    const gone = canBeRemoved(resource, marked);
-    if (step.options.dryRun) return { object: gone ? stored.object : marked, gone };
-    if (gone) {
-      if (await objects.remove(resource, stored)) return { object: stored.object, gone };
-    } else if (marked === stored.object) {
-      return { object: marked, gone };
-    } else {
-      const written = await objects.update(resource, marked, stored.record.modRevision);
-      if (written !== undefined) return { object: written, gone };
-    }
+    const { dryRun, gracePeriodSeconds, propagationPolicy } = step.options;
+    const attributes = {
+      operation: "DELETE",
+      resource,
+      subresource: "",
+      namespace: step.ref.namespace ?? "",
+      name: step.ref.name,
+      oldObject: stored.object,
+      dryRun,
+      options: { gracePeriodSeconds, propagationPolicy } as JsonObject,
+    } as const;
+    const deletion = await admit(context, attributes, async (admission) => {
+      await admission.mutate(stored.object);
+      await admission.validate(stored.object);
+      return attemptDelete(context, resource, { stored, options: step.options });
+    });
+    if (deletion !== undefined) return deletion;
     // Retry after a write conflict. A `resourceVersion` precondition will fail on the next attempt.
   }
   throw serverTimeout(groupResource, "delete");
+}
+
+/** Returns `undefined` after a write conflict. */
+async function attemptDelete(
+  { objects, runtime }: ApiContext,
+  resource: ServedResource,
+  { stored, options }: { readonly stored: StoredObject; readonly options: DeleteOptions },
+): Promise<Deletion | undefined> {
+  const marked = markDeleted(resource, stored.object, { options, now: runtime.clock.now() });
+  const gone = canBeRemoved(resource, marked);
+  if (options.dryRun) return { object: gone ? stored.object : marked, gone };
+  if (gone) return (await objects.remove(resource, stored)) ? { object: stored.object, gone } : undefined;
+  if (marked === stored.object) return { object: marked, gone };
+  const written = await objects.update(resource, marked, stored.record.modRevision);
+  return written === undefined ? undefined : { object: written, gone };
 }
 
 function checkPreconditions(resource: ServedResource, object: ApiObject, options: DeleteOptions): void {

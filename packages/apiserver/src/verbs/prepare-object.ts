@@ -29,12 +29,18 @@ export function prepareObject(
   object: ApiObject,
   old: ApiObject | undefined,
 ): ApiObject {
+  const defaulted = defaultObject(resource, object);
+  return resource.definition.rules.complete?.(defaulted, old) ?? defaulted;
+}
+
+/** Prunes and defaults an object, as decoding does in kube-apiserver. Pure and idempotent. */
+export function defaultObject(resource: ServedResource, object: ApiObject): ApiObject {
   const { schema } = resource.version;
   const { custom, rules } = resource.definition;
   const given = custom ? asJson(object) : (withoutNulls(asJson(object)) as JsonObject);
   let prepared = asObject(schema.applyDefaults(schema.prune(given)));
   for (const path of rules.microTimes) prepared = withMicroTime(prepared, path);
-  return rules.complete?.(prepared, old) ?? prepared;
+  return prepared;
 }
 
 /** For built-in kinds, `null` means unset. Typed clients send it for empty lists. */

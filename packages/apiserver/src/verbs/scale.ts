@@ -12,7 +12,13 @@ import type { HttpResponse } from "@meridian/runtime";
 import type { ApiRequest } from "../http/api-request.ts";
 import { decodeBody } from "../http/body.ts";
 import { respond } from "../http/respond.ts";
-import { type ApiObject, asJson, groupResourceOf, type ScalePaths } from "../resource/definition.ts";
+import {
+  type ApiObject,
+  asJson,
+  asObject,
+  groupResourceOf,
+  type ScalePaths,
+} from "../resource/definition.ts";
 import type { ApiContext } from "./api-context.ts";
 import { updateObject } from "./update-object.ts";
 import { serveGet } from "./get.ts";
@@ -41,11 +47,13 @@ export async function serveScale(
   const changed = await updateObject(context, resource, {
     ref: refOfPath(request),
     target: "object",
-    change: (current) => {
-      const wanted =
-        verb === "update" ? decodeBody(request.http).value : applyPatchBody(request, scaleOf(current, paths));
-      return withScale(current, wanted, paths);
+    view: {
+      subresource: "scale",
+      of: (object) => asObject(scaleOf(object, paths)),
+      applyTo: (object, scale) => withScale(object, scale, paths),
     },
+    change: (scale) =>
+      asObject(verb === "update" ? decodeBody(request.http).value : applyPatchBody(request, asJson(scale))),
     needsVersion: false,
     dryRun: options.dryRun,
     fieldManager: options.fieldManager,

@@ -8,16 +8,24 @@ import {
   type ObjectMeta,
   serverTimeout,
 } from "@meridian/kube";
+import { type Admission, admit } from "../admission/admit.ts";
 import { recordUpdate } from "../apply/record-update.ts";
 import type { Warnings } from "../http/warnings.ts";
-import type { ObjectRef } from "../objects/object-store.ts";
+import type { ObjectRef, StoredObject } from "../objects/object-store.ts";
 import { type ApiObject, groupResourceOf, type ServedResource } from "../resource/definition.ts";
 import type { ApiContext } from "./api-context.ts";
 import { warnAboutFinalizers } from "./finalizer-warnings.ts";
-import { prepareObject, validateObject } from "./prepare-object.ts";
+import { defaultObject, prepareObject, validateObject } from "./prepare-object.ts";
 
 /** Which part of an object a write may change. */
 export type WriteTarget = "object" | "status" | "finalize";
+
+/** Maps between a stored object and a subresource that has its own kind, such as Scale. */
+export interface SubresourceView {
+  readonly subresource: string;
+  readonly of: (object: ApiObject) => ApiObject;
+  readonly applyTo: (object: ApiObject, view: ApiObject) => ApiObject;
+}
 
 export interface UpdateStep {
   readonly ref: ObjectRef;
@@ -27,6 +35,8 @@ export interface UpdateStep {
    * Called again after a write conflict. May throw.
    */
   readonly change: (current: ApiObject) => ApiObject;
+  /** Set for a subresource that has its own kind. `change` and admission then work on objects of that kind. */
+  readonly view?: SubresourceView;
   /**
    * Whether the result must have a `resourceVersion`, unless the resource allows unconditional updates. True for PUT.
    */
@@ -50,43 +60,76 @@ export async function updateObject(
   resource: ServedResource,
   step: UpdateStep,
 ): Promise<ApiObject> {
-  const { objects, runtime } = context;
   const groupResource = groupResourceOf(resource.definition);
+  const { dryRun = false, fieldManager, ref, target, view } = step;
   for (let attempt = 0; attempt < attemptsMax; attempt++) {
-    const stored = await objects.read(resource, step.ref);
-    if (stored === undefined) throw notFound(groupResource, step.ref.name);
-    const old = stored.object;
-    const wanted = step.change(old);
-    checkPreconditions(resource, wanted, { old, needsVersion: step.needsVersion === true });
-
-    const combined = combine(resource, wanted, { old, target: step.target });
-    const prepared = withGeneration(resource, prepareObject(resource, combined, old), old);
-    const next =
-      step.fieldManager === undefined
-        ? prepared
-        : recordUpdate(resource, prepared, {
-            old,
-            manager: step.fieldManager,
-            time: formatTime(runtime.clock.now()),
-            subresource: step.target === "object" ? "" : step.target,
-          });
-    if (sameObject(next, old)) return old;
-    validateObject(resource, next, {
-      old,
-      statusOnly: step.target === "status" && resource.definition.custom,
-      wholeBody: step.needsVersion === true,
-    });
-    if (step.warnings !== undefined) warnAboutFinalizers(resource, { object: next, old }, step.warnings);
-    if (step.dryRun === true) return next;
-
-    if (canBeRemoved(resource, next)) {
-      if (await objects.remove(resource, stored)) return next;
-    } else {
-      const written = await objects.update(resource, next, stored.record.modRevision);
-      if (written !== undefined) return written;
-    }
+    const stored = await context.objects.read(resource, ref);
+    if (stored === undefined) throw notFound(groupResource, ref.name);
+    const attributes = {
+      operation: "UPDATE",
+      resource,
+      subresource: view?.subresource ?? (target === "object" ? "" : target),
+      namespace: ref.namespace ?? "",
+      name: ref.name,
+      oldObject: view?.of(stored.object) ?? stored.object,
+      dryRun,
+      options: fieldManager === undefined ? {} : { fieldManager },
+    } as const;
+    const written = await admit(context, attributes, (admission) =>
+      attemptUpdate(context, resource, { ...step, admission, stored }),
+    );
+    if (written !== undefined) return written;
   }
   throw serverTimeout(groupResource, "update");
+}
+
+/** Returns `undefined` after a write conflict. */
+async function attemptUpdate(
+  context: ApiContext,
+  resource: ServedResource,
+  step: UpdateStep & { readonly admission: Admission; readonly stored: StoredObject },
+): Promise<ApiObject | undefined> {
+  const { objects, runtime } = context;
+  const { admission, fieldManager: manager, stored, target, view } = step;
+  const old = stored.object;
+  const prepare = (given: ApiObject): ApiObject => {
+    const wanted = view?.applyTo(old, given) ?? given;
+    checkPreconditions(resource, wanted, { old, needsVersion: step.needsVersion === true });
+    return prepareObject(resource, combine(resource, wanted, { old, target }), old);
+  };
+
+  const wanted = step.change(view?.of(old) ?? old);
+  const sent = prepare(wanted);
+  const mutated = await admission.mutate(wanted, (given) => (view ? given : defaultObject(resource, given)));
+  const allocated = await admission.allocate(mutated === wanted ? sent : prepare(mutated));
+  let next = withGeneration(resource, allocated, old);
+  if (manager !== undefined) {
+    // The manager does not own the fields that admission plugins set.
+    const time = formatTime(runtime.clock.now());
+    const subresource = target === "object" ? "" : target;
+    next = withManagedFieldsOf(next, recordUpdate(resource, sent, { old, manager, time, subresource }));
+  }
+
+  const unchanged = sameObject(next, old);
+  if (!unchanged) {
+    validateObject(resource, next, {
+      old,
+      statusOnly: target === "status" && resource.definition.custom,
+      wholeBody: step.needsVersion === true,
+    });
+  }
+  await admission.validate(view?.of(next) ?? next);
+  if (unchanged) return old;
+  if (step.warnings !== undefined) warnAboutFinalizers(resource, { object: next, old }, step.warnings);
+  if (step.dryRun === true) return next;
+  if (canBeRemoved(resource, next)) return (await objects.remove(resource, stored)) ? next : undefined;
+  return objects.update(resource, next, stored.record.modRevision);
+}
+
+export function withManagedFieldsOf(object: ApiObject, source: ApiObject): ApiObject {
+  const { managedFields: _, ...metadata } = object.metadata;
+  const { managedFields } = source.metadata;
+  return { ...object, metadata: { ...metadata, ...(managedFields !== undefined && { managedFields }) } };
 }
 
 /** Each conflict means that another writer succeeded, so this many in a row indicates overload. */
