@@ -1,3 +1,4 @@
+import { deepEqual } from "./deep-equal.ts";
 import { forbiddenField, invalidValue, notSupported, required } from "./field-error.ts";
 import { type Json, isJsonObject } from "./json.ts";
 import { compileJsonPath } from "./json-path.ts";
@@ -62,7 +63,9 @@ export function validateCustomResourceDefinition(
     ...validateGroup(spec.group),
     ...validateScope(spec.scope),
     ...validateVersionList(spec.versions ?? []),
-    ...(spec.versions ?? []).flatMap((version, index) => validateVersion(version, `spec.versions[${index}]`)),
+    ...(spec.versions ?? []).flatMap((version, index) =>
+      validateVersion(version, `spec.versions[${index}]`, old),
+    ),
     ...validateCustomResourceNames(spec.names, "spec.names"),
     ...validateConversion(definition),
     ...(spec.preserveUnknownFields === true
@@ -124,7 +127,11 @@ function validateVersionList(versions: readonly CustomResourceVersion[]): Status
   return causes;
 }
 
-function validateVersion(version: CustomResourceVersion, path: string): StatusCause[] {
+function validateVersion(
+  version: CustomResourceVersion,
+  path: string,
+  old: CustomResourceDefinition | undefined,
+): StatusCause[] {
   const causes: StatusCause[] = [];
   const errors = validateDns1035Label(version.name ?? "");
   if (errors.length > 0) causes.push(invalidValue(`${path}.name`, version.name ?? "", errors.join(",")));
@@ -133,8 +140,13 @@ function validateVersion(version: CustomResourceVersion, path: string): StatusCa
     causes.push(invalidValue(`${path}.deprecationWarning`, version.deprecationWarning, detail));
   }
   const schema = version.schema?.openAPIV3Schema;
-  if (schema === undefined) causes.push(required(`${path}.schema.openAPIV3Schema`, "schemas are required"));
-  else causes.push(...validateStructuralSchema(schema, `${path}.schema.openAPIV3Schema`));
+  const schemaPath = `${path}.schema.openAPIV3Schema`;
+  const stored = old?.spec.versions.find(({ name }) => name === version.name)?.schema?.openAPIV3Schema;
+  if (schema === undefined) causes.push(required(schemaPath, "schemas are required"));
+  // A stored schema stays valid, even if it was accepted under other rules.
+  else if (!deepEqual(schema, stored)) {
+    causes.push(...validateStructuralSchema(schema, schemaPath, { limitRuleCost: true }));
+  }
   return [
     ...causes,
     ...validateScale(version, `${path}.subresources.scale`),

@@ -4,6 +4,15 @@ export function parseIpAddress(text: string): Uint8Array | undefined {
   return text.includes(":") ? parseIpv6(text) : parseIpv4(text);
 }
 
+/** Formats 4 or 16 bytes as an address. IPv6 has the canonical form of RFC 5952, without dotted notation. */
+export function formatIpAddress(bytes: Uint8Array): string {
+  if (bytes.length === 4) return bytes.join(".");
+  const view = new DataView(bytes.buffer, bytes.byteOffset, 16);
+  const text = Array.from({ length: 8 }, (_, at) => view.getUint16(at * 2).toString(16)).join(":");
+  const [longest] = (text.match(/\b0(?::0)+\b/g) ?? []).toSorted((a, b) => b.length - a.length);
+  return longest === undefined ? text : text.replace(new RegExp(`(?:^|:)${longest}(?::|$)`), "::");
+}
+
 /** An IP address with a prefix length. */
 export interface Cidr {
   readonly address: Uint8Array;

@@ -2,7 +2,6 @@ import { internalFieldError, invalidValue } from "../field-error.ts";
 import { type Json, isJsonObject, ownField } from "../json.ts";
 import type { StatusCause } from "../status.ts";
 import { applyDefaults } from "./apply-defaults.ts";
-import { CostMeter } from "./cel/cost-meter.ts";
 import { compileRules } from "./cel/rule-node.ts";
 import { validateRules } from "./cel/validate-rules.ts";
 import { prune } from "./prune.ts";
@@ -58,11 +57,9 @@ export function compileSchema(schema: StructuralSchema, options: CompileSchemaOp
   const isResource = options.root !== "value";
   const root = compileNode(schema);
   const context = { node: root, path: "", isResource };
-  const meter = new CostMeter();
   const brokenRules: StatusCause[] = [];
   const rules = compileRules(root, {
     isResource,
-    meter,
     onProblem: (path, index, { field, message }) =>
       void brokenRules.push(
         internalFieldError(`x-kubernetes-validations${path}[${index}].${field}`, message),
@@ -77,8 +74,7 @@ export function compileSchema(schema: StructuralSchema, options: CompileSchemaOp
     if (rules === undefined && brokenRules.length === 0) return causes;
     if (causes.some(({ reason }) => blockingReasons.has(reason ?? ""))) return [...causes, rulesSkipped];
     if (rules === undefined) return [...causes, ...brokenRules];
-    meter.startObject();
-    return [...causes, ...brokenRules, ...validateRules(value, rules, { path: "", old, meter })];
+    return [...causes, ...brokenRules, ...validateRules(value, rules, { path: "", old })];
   }
 
   return {

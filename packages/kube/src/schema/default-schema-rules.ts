@@ -2,6 +2,8 @@ import { deepEqual } from "../deep-equal.ts";
 import { invalidValue } from "../field-error.ts";
 import type { StatusCause } from "../status.ts";
 import { applyDefaults } from "./apply-defaults.ts";
+import { compileRules } from "./cel/rule-node.ts";
+import { validateRules } from "./cel/validate-rules.ts";
 import { prune } from "./prune.ts";
 import { compileNode } from "./schema-node.ts";
 import type { StructuralSchema } from "./structural-schema.ts";
@@ -9,7 +11,7 @@ import { validateEmbedded } from "./validate-embedded.ts";
 import { validateLists } from "./validate-lists.ts";
 import { validateValue } from "./validate-value.ts";
 
-/** Checks that each default in a schema is valid against its own node and has no unknown fields. */
+/** Checks that each default in a schema is valid against its own node, including CEL rules, and has no unknown fields. */
 export function validateDefaults(schema: StructuralSchema, path: string): StatusCause[] {
   const causes = schema.default === undefined ? [] : validateDefault(schema, `${path}.default`);
   for (const [name, child] of Object.entries(schema.properties ?? {})) {
@@ -28,9 +30,16 @@ function validateDefault(schema: StructuralSchema, path: string): StatusCause[] 
   const pruned = prune(value, { node, path, isResource: node.embedsResource });
   if (!deepEqual(pruned, value)) return [invalidValue(path, value, "must not have unknown fields")];
   const complete = applyDefaults(value, node);
-  return [
+  const causes = [
     ...validateValue(complete, node, { path }),
     ...validateEmbedded(complete, node, path),
     ...validateLists(complete, node, { path }),
   ];
+  if (causes.length > 0) return causes;
+  // `validateRuleSchemas` reports the rules that do not compile.
+  const rules = compileRules(node, { isResource: false, onProblem: () => {} });
+  if (rules === undefined) return [];
+  // A default must be valid on create, and on an update that keeps it.
+  const onCreate = validateRules(value, rules, { path });
+  return onCreate.length > 0 ? onCreate : validateRules(value, rules, { path, old: value });
 }

@@ -1,17 +1,18 @@
 import { invalidValue, notSupported, required } from "../field-error.ts";
 import type { StatusCause } from "../status.ts";
-import { CostMeter } from "./cel/cost-meter.ts";
 import { type RuleNode, compileRules } from "./cel/rule-node.ts";
 import { parseFieldPath } from "./cel/rule-path.ts";
+import { validateRuleCosts } from "./rule-cost-rules.ts";
 import { type SchemaNode, fieldNode } from "./schema-node.ts";
 import type { ValidationRule } from "./structural-schema.ts";
 
-const rulesMax: number = 1_000;
+const rulesMax: number = 10_000;
 
 /**
- * Validates the CEL rules of a schema: required fields, reasons, field paths, compilation, and the use of `oldSelf`.
+ * Validates the CEL rules of a schema: required fields, reasons, field paths, compilation, the use of `oldSelf` and, with
+ * `limitsCost`, their estimated cost.
  */
-export function validateRuleSchemas(root: SchemaNode, path: string): StatusCause[] {
+export function validateRuleSchemas(root: SchemaNode, path: string, limitsCost: boolean): StatusCause[] {
   const causes: StatusCause[] = [];
   let count = 0;
   visit(root, path, (node, at) => {
@@ -26,23 +27,17 @@ export function validateRuleSchemas(root: SchemaNode, path: string): StatusCause
 
   const compiled = compileRules(root, {
     isResource: true,
-    meter: new CostMeter(),
-    onProblem: (at, index, { field, message }) => {
-      const rule = ruleAt(root, at, index);
-      const text = (field === "rule" ? rule?.rule : rule?.messageExpression) ?? "";
+    strict: true,
+    onProblem: (at, index, { field, text, message }) => {
       causes.push(invalidValue(`${path}${at}.x-kubernetes-validations[${index}].${field}`, text, message));
     },
   });
-  if (compiled !== undefined) causes.push(...validateTransitions(compiled, { path, correlatable: true }));
-  return causes;
-
-  function ruleAt(from: SchemaNode, at: string, index: number): ValidationRule | undefined {
-    let found: ValidationRule | undefined;
-    visit(from, "", (node, place) => {
-      if (place === at) found = node.schema["x-kubernetes-validations"]?.[index];
-    });
-    return found;
-  }
+  if (compiled === undefined) return causes;
+  return [
+    ...causes,
+    ...validateTransitions(compiled, { path, correlatable: true }),
+    ...(limitsCost ? validateRuleCosts(compiled, path) : []),
+  ];
 }
 
 function visit(node: SchemaNode, path: string, report: (node: SchemaNode, path: string) => void): void {
@@ -94,16 +89,12 @@ function validateTransitions(
   { node, rules, properties, additional, items }: RuleNode,
   { path, correlatable }: { readonly path: string; readonly correlatable: boolean },
 ): StatusCause[] {
-  const all = node.schema["x-kubernetes-validations"] ?? [];
-  const own = correlatable
-    ? []
-    : rules
-        .filter(({ rule }) => rule.usesOldSelf)
-        .map(({ rule }) => {
-          const at = `${path}.x-kubernetes-validations[${all.indexOf(rule.rule)}].rule`;
-          const detail = `oldSelf cannot be used on the uncorrelatable portion of the schema within ${path}`;
-          return invalidValue(at, rule.rule.rule, detail);
-        });
+  const own = rules
+    .filter(({ usesOldSelf }) => usesOldSelf && !correlatable)
+    .map(({ rule, index }) => {
+      const detail = `oldSelf cannot be used on the uncorrelatable portion of the schema within ${path}`;
+      return invalidValue(`${path}.x-kubernetes-validations[${index}].rule`, rule.rule, detail);
+    });
   const isMapList = node.schema["x-kubernetes-list-type"] === "map";
   return [
     ...own,

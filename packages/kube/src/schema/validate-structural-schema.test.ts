@@ -164,7 +164,7 @@ const invalidCases: readonly [name: string, schema: unknown, expected: string][]
     object({
       a: object({ b: { type: "string" } }, { "x-kubernetes-validations": [{ rule: "self.c == ''" }] }),
     }),
-    "s.properties[a].x-kubernetes-validations[0].rule: Invalid value: \"self.c == ''\": compilation failed: No such key: c",
+    "s.properties[a].x-kubernetes-validations[0].rule: Invalid value: \"self.c == ''\": compilation failed: no such key: c",
   ],
   [
     "a rule that compares types",

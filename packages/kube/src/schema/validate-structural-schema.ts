@@ -14,16 +14,21 @@ import type { StructuralSchema } from "./structural-schema.ts";
  * Checks that a schema is structural (apiextensions/v1) and returns the field errors. Every node must have a type and
  * no forbidden keywords; `allOf`, `anyOf`, `oneOf` and `not` may contain only value validations; and patterns,
  * defaults, list types and CEL rules must be valid. `path` prefixes the field paths in the errors, for example
- * `spec.versions[0].schema.openAPIV3Schema`.
+ * `spec.versions[0].schema.openAPIV3Schema`. With `limitRuleCost`, CEL rules must also fit the estimated cost budget
+ * of a CRD.
  */
-export function validateStructuralSchema(schema: StructuralSchema, path: string): StatusCause[] {
+export function validateStructuralSchema(
+  schema: StructuralSchema,
+  path: string,
+  { limitRuleCost = false }: { readonly limitRuleCost?: boolean } = {},
+): StatusCause[] {
   const malformed = validateSchemaShape(schema, path);
   if (malformed.length > 0) return malformed;
   const causes = [...walk(schema, { path, level: "root" })];
   if (causes.length > 0) return causes;
   // The remaining checks compile the schema, which requires the checks above to have passed.
   const node = compileNode(schema);
-  return [...validateDefaults(schema, path), ...validateRuleSchemas(node, path)];
+  return [...validateDefaults(schema, path), ...validateRuleSchemas(node, path, limitRuleCost)];
 }
 
 /** A node's position in the schema. The rules differ slightly for the root, fields and items. */

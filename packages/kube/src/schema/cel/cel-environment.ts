@@ -1,51 +1,44 @@
 import { Environment } from "@marcbachmann/cel-js";
-import type { SchemaNode } from "../schema-node.ts";
-import { registerAddresses } from "./address-functions.ts";
-import { type CelType, declareCelType } from "./cel-type.ts";
-import type { CostMeter } from "./cost-meter.ts";
-import { equalCelValues } from "./equal-cel-values.ts";
-import { registerLists } from "./list-functions.ts";
-import { registerMeter } from "./meter-functions.ts";
-import { registerQuantities } from "./quantity-functions.ts";
-import { registerStrings } from "./string-functions.ts";
-import { registerUrls } from "./url-functions.ts";
+import { addressLibrary } from "./libraries/addresses.ts";
+import { authorizerLibrary } from "./libraries/authorizer.ts";
+import { formatLibrary } from "./libraries/formats.ts";
+import { listLibrary } from "./libraries/lists.ts";
+import { quantityLibrary } from "./libraries/quantities.ts";
+import { semverLibrary } from "./libraries/semver.ts";
+import { standardLibrary } from "./libraries/standard.ts";
+import { stringLibrary } from "./libraries/strings.ts";
+import { urlLibrary } from "./libraries/urls.ts";
+import { registerMacros } from "./macros.ts";
 
-/** The CEL environments for the rules of one schema node. */
-export interface RuleEnvironment {
-  /** For rules in their original form. */
-  readonly original: Environment;
-  /** For rules that were rewritten to report their cost. */
-  readonly metered: Environment;
-  readonly selfType: CelType;
+/** Rewriting makes an expression deeper and larger, so these exceed kube-apiserver's limits. */
+const limits = { maxDepth: 750, maxAstNodes: 200_000, maxListElements: 100_000, maxMapEntries: 100_000 };
+
+let base: Environment | undefined;
+
+/** Returns a new environment with the functions of kube-apiserver's base environment, and no variables. */
+export function celEnvironment(): Environment {
+  base ??= baseEnvironment();
+  return base.clone();
 }
 
-/** Parser limits on nesting depth and AST size. */
-const limits = { maxDepth: 200, maxAstNodes: 20_000 };
-const meteredLimits = { maxDepth: 500, maxAstNodes: 60_000 };
-
-/** Declares `self`, `oldSelf` and the functions that kube-apiserver offers to rules. */
-export function ruleEnvironment(
-  node: SchemaNode,
-  options: { readonly isResource: boolean; readonly optionalOldSelf: boolean; readonly meter: CostMeter },
-): RuleEnvironment {
+function baseEnvironment(): Environment {
   const env = new Environment({ enableOptionalTypes: true, homogeneousAggregateLiterals: false, limits });
-  const selfType = declareCelType(env, node, options.isResource);
-  env.registerVariable("self", selfType.name);
-  env.registerVariable("oldSelf", options.optionalOldSelf ? `optional<${selfType.name}>` : selfType.name);
-  registerMessageEquality(env, selfType);
-  registerStrings(env);
-  registerLists(env);
-  registerUrls(env);
-  registerAddresses(env);
-  registerQuantities(env);
-  registerMeter(env, options.meter);
-  return { original: env, metered: env.clone({ limits: meteredLimits }), selfType };
-}
-
-function registerMessageEquality(env: Environment, type: CelType): void {
-  if (type.kind === "list") registerMessageEquality(env, type.item);
-  if (type.kind === "map") registerMessageEquality(env, type.value);
-  if (type.kind !== "message") return;
-  env.registerOperator(`${type.name} == ${type.name}`, (a: unknown, b: unknown) => equalCelValues(a, b));
-  for (const field of type.fields.values()) registerMessageEquality(env, field.type);
+  registerMacros(env);
+  for (const { types = {}, functions } of [
+    standardLibrary,
+    stringLibrary,
+    listLibrary,
+    urlLibrary,
+    addressLibrary,
+    quantityLibrary,
+    semverLibrary,
+    formatLibrary,
+    authorizerLibrary,
+  ]) {
+    for (const [name, ctor] of Object.entries(types)) env.registerType(name, { ctor, fields: {} });
+    for (const [signature, handler] of Object.entries(functions)) {
+      env.registerFunction(signature, handler as (...args: unknown[]) => unknown, { async: false });
+    }
+  }
+  return env;
 }

@@ -1,50 +1,32 @@
 import type { Environment } from "@marcbachmann/cel-js";
 import type { SchemaNode } from "../schema-node.ts";
-import { escapedFieldName } from "./field-escaping.ts";
+import { fieldIdentifiers } from "./field-escaping.ts";
 
 /** The CEL type of a schema node. `name` is the type in the library's declaration syntax. */
-export type CelType = { readonly name: string; readonly dynamic: CelType } & (
-  | { readonly kind: "string" | "int" | "double" | "bool" | "bytes" | "timestamp" | "duration" | "dyn" }
-  | { readonly kind: "list"; readonly item: CelType }
+export type CelType = { readonly name: string } & (
+  | { readonly kind: ScalarKind | "dyn" }
+  | { readonly kind: "list"; readonly item: CelType; readonly isOrdered: boolean }
   | { readonly kind: "map"; readonly value: CelType }
   | {
       readonly kind: "message";
-      readonly fields: ReadonlyMap<string, CelField>;
-      readonly constructor: MessageConstructor;
+      readonly fields: readonly CelField[];
+      /** The library distinguishes message types by their constructors. */
+      readonly constructor: new () => object;
     }
 );
 
+type ScalarKind = "string" | "int" | "double" | "bool" | "bytes" | "timestamp" | "duration";
+
 export interface CelField {
-  readonly escaped: string;
-  readonly nullable: boolean;
+  readonly property: string;
+  /** The property's name in CEL. */
+  readonly identifier: string;
   readonly type: CelType;
 }
 
-/** The library distinguishes message types by their constructors. */
-export type MessageConstructor = new (fields: Record<string, unknown>) => object;
+export const dynamicType: CelType = { name: "dyn", kind: "dyn" };
 
-interface DynamicType {
-  readonly name: "dyn";
-  readonly kind: "dyn";
-  readonly dynamic: DynamicType;
-}
-
-function dynamicType(): DynamicType {
-  const type: { name: "dyn"; kind: "dyn"; dynamic?: DynamicType } = { name: "dyn", kind: "dyn" };
-  type.dynamic = type as DynamicType;
-  return type as DynamicType;
-}
-
-const dynamic: DynamicType = dynamicType();
-
-const scalar = (
-  name: string,
-  kind: "string" | "int" | "double" | "bool" | "bytes" | "timestamp" | "duration",
-): CelType => ({
-  name,
-  kind,
-  dynamic,
-});
+const scalar = (name: string, kind: ScalarKind): CelType => ({ name, kind });
 
 const stringType: CelType = scalar("string", "string");
 const textTypes: ReadonlyMap<string, CelType> = new Map<string, CelType>([
@@ -65,19 +47,26 @@ export function declareCelType(env: Environment, node: SchemaNode, isResource: b
   let messages = 0;
   return declare(node, isResource || node.embedsResource);
 
-  function declare(at: SchemaNode, asResource: boolean): CelType {
-    const { type, format, nullable } = at.schema;
-    if (at.intOrString || nullable === true || type === undefined) return dynamic;
+  function declare(at: SchemaNode, asResource: boolean = at.embedsResource): CelType {
+    const type = declareNonNull(at, asResource);
+    // The library checks values against their declared type, and no other type includes null.
+    return at.schema.nullable === true ? { ...type, name: "dyn" } : type;
+  }
+
+  function declareNonNull(at: SchemaNode, asResource: boolean): CelType {
+    const { type, format } = at.schema;
+    if (at.intOrString || type === undefined) return dynamicType;
     switch (type) {
       case "string":
         return textTypes.get(format ?? "") ?? stringType;
       case "integer":
       case "number":
       case "boolean":
-        return scalarTypes.get(type) ?? dynamic;
+        return scalarTypes.get(type) ?? dynamicType;
       case "array": {
-        const item = at.items === undefined ? dynamic : declare(at.items, at.items.embedsResource);
-        return { kind: "list", name: `list<${item.name}>`, item, dynamic };
+        const item = at.items === undefined ? dynamicType : declare(at.items);
+        const isOrdered = (at.schema["x-kubernetes-list-type"] ?? "atomic") === "atomic";
+        return { kind: "list", name: `list<${item.name}>`, item, isOrdered };
       }
       case "object":
         return declareObject(at, asResource);
@@ -86,40 +75,25 @@ export function declareCelType(env: Environment, node: SchemaNode, isResource: b
 
   function declareObject(at: SchemaNode, asResource: boolean): CelType {
     if (at.properties.size === 0 && !asResource) {
-      const value =
-        typeof at.additional === "object" ? declare(at.additional, at.additional.embedsResource) : dynamic;
-      return { kind: "map", name: `map<string, ${value.name}>`, value, dynamic };
+      const value = typeof at.additional === "object" ? declare(at.additional) : dynamicType;
+      return { kind: "map", name: `map<string, ${value.name}>`, value };
     }
-    const fields = new Map<string, CelField>();
-    for (const [name, child] of at.properties) {
-      const escaped = escapedFieldName(name);
-      // The library reads `constructor` to determine a message's type.
-      if (escaped === undefined || escaped === "constructor") continue;
-      const nullable = child.schema.nullable === true;
-      fields.set(name, { escaped, nullable, type: declare(child, child.embedsResource) });
+    const types = new Map(Array.from(at.properties, ([name, child]) => [name, declare(child)]));
+    if (asResource) {
+      const metadata = declareMessage(new Map(["name", "generateName"].map((name) => [name, stringType])));
+      types.set("apiVersion", stringType).set("kind", stringType).set("metadata", metadata);
     }
-    if (asResource) declareResourceFields(fields);
-    return declareMessage(fields);
+    return declareMessage(types);
   }
 
-  function declareResourceFields(fields: Map<string, CelField>): void {
-    const field = (escaped: string, type: CelType): CelField => ({ escaped, nullable: false, type });
-    fields.set("apiVersion", field("apiVersion", stringType));
-    fields.set("kind", field("kind", stringType));
-    const metadata = new Map<string, CelField>();
-    for (const name of ["name", "generateName"]) metadata.set(name, field(name, stringType));
-    fields.set("metadata", field("metadata", declareMessage(metadata)));
-  }
-
-  function declareMessage(fields: ReadonlyMap<string, CelField>): CelType {
+  function declareMessage(types: ReadonlyMap<string, CelType>): CelType {
     const name = `Object${++messages}`;
-    class Message {
-      constructor(values: Record<string, unknown>) {
-        Object.assign(this, values);
-      }
-    }
-    const declared = Array.from(fields.values(), ({ escaped, type }) => [escaped, type.name]);
-    env.registerType(name, { ctor: Message, fields: Object.fromEntries(declared) as Record<string, string> });
-    return { kind: "message", name, fields, constructor: Message, dynamic };
+    const fields = Array.from(types).flatMap(([property, type]) =>
+      fieldIdentifiers(property).map((identifier) => ({ property, identifier, type })),
+    );
+    class Message {}
+    const declared = Object.fromEntries(fields.map(({ identifier, type }) => [identifier, type.name]));
+    env.registerType(name, { ctor: Message, fields: declared });
+    return { kind: "message", name, fields, constructor: Message };
   }
 }

@@ -1,23 +1,22 @@
 import { Duration } from "@marcbachmann/cel-js/evaluator";
-import { type Json, type JsonObject, isJsonArray, isJsonObject } from "../../json.ts";
+import { type Json, type JsonObject, isJsonArray, isJsonObject, ownField } from "../../json.ts";
 import { parseTime } from "../../timestamp.ts";
 import { parseGoDuration } from "../go-duration.ts";
-import type { CelType } from "./cel-type.ts";
-import { type CostMeter, textCost } from "./cost-meter.ts";
+import { type CelType, dynamicType } from "./cel-type.ts";
+import { unorderedLists } from "./equal-cel-values.ts";
 
 /**
  * Converts a JSON value to a CEL value. Whole numbers become `int`, objects with declared properties become messages,
  * other objects become maps, and formatted strings become timestamps, durations or bytes. A value that does not match
  * its type is passed through, so the rule fails on it.
  */
-export function celValue(value: Json, type: CelType, meter: CostMeter): unknown {
+export function celValue(value: Json, type: CelType): unknown {
   if (isJsonArray(value)) {
-    const itemType = type.kind === "list" ? type.item : type.dynamic;
-    const list = value.map((item) => celValue(item, itemType, meter));
-    meter.sizeOf(list);
+    const list = value.map((item) => celValue(item, type.kind === "list" ? type.item : dynamicType));
+    if (type.kind === "list" && !type.isOrdered) unorderedLists.add(list);
     return list;
   }
-  if (isJsonObject(value)) return celObject(value, type, meter);
+  if (isJsonObject(value)) return celObject(value, type);
   if (typeof value === "number") {
     const asInteger = type.kind !== "double" && Number.isInteger(value);
     return asInteger ? BigInt(value) : value;
@@ -25,27 +24,21 @@ export function celValue(value: Json, type: CelType, meter: CostMeter): unknown 
   return typeof value === "string" ? celText(value, type) : value;
 }
 
-function celObject(object: JsonObject, type: CelType, meter: CostMeter): unknown {
+function celObject(object: JsonObject, type: CelType): unknown {
   if (type.kind !== "message") {
-    const valueType = type.kind === "map" ? type.value : type.dynamic;
-    const map = new Map(
-      Object.keys(object).map((name) => [name, celValue(object[name] ?? null, valueType, meter)]),
-    );
-    meter.sizeOf(map);
+    const valueType = type.kind === "map" ? type.value : dynamicType;
+    const map = new Map<string, unknown>();
+    for (const [name, field] of Object.entries(object)) {
+      if (field !== undefined) map.set(name, celValue(field, valueType));
+    }
     return map;
   }
-  const fields: Record<string, unknown> = {};
-  let size = 1;
-  for (const [name, field] of type.fields) {
-    const value = Object.hasOwn(object, name) ? object[name] : undefined;
-    if (value === undefined || (value === null && !field.nullable)) continue;
-    const converted = celValue(value, field.type, meter);
-    fields[field.escaped] = converted;
-    size +=
-      typeof converted === "object" && converted !== null ? meter.sizeOf(converted) : 1 + textCost(converted);
+  const message = new type.constructor() as Record<string, unknown>;
+  for (const field of type.fields) {
+    // As in kube-apiserver, a null field is absent.
+    const value = ownField(object, field.property) ?? undefined;
+    if (value !== undefined) message[field.identifier] = celValue(value, field.type);
   }
-  const message = new type.constructor(fields);
-  meter.setSize(message, size);
   return message;
 }
 

@@ -1,79 +1,92 @@
-/** The cost limit for one evaluation of a rule. */
-const ruleCostMax: number = 1_000_000;
+/** The cost limit for one evaluation of an expression. */
+const expressionCostMax: number = 1_000_000;
 
-/** The cost budget for all rules of one object. */
-const objectCostMax: number = 3_000_000;
-
-/** A rule exceeded its cost limit, or the object's cost budget ran out. */
+/** An expression exceeded its cost limit, or the budget ran out. */
 export class CostError extends Error {
   override readonly name = "CostError";
 }
 
+// Preallocated: once a limit is exceeded, every remaining loop iteration throws, and capturing stacks is expensive.
+const costError = new CostError("operation cancelled: actual cost limit exceeded");
+
+/** The meter of the expression that is being evaluated. Evaluation is synchronous, so there is only one. */
+let running: CostMeter | undefined;
+
 /**
- * Tracks the cost of CEL evaluation and enforces the limits. Rules are rewritten to charge for each operation before it
- * runs: a list's length before iteration, a string's size before comparison. Cost measures work rather than time, so
- * the outcome is deterministic.
+ * Enforces a cost budget across CEL evaluations, and a limit on each. Expressions are rewritten to charge for each
+ * operation before it runs. Cost measures work rather than time, so the outcome is deterministic.
  */
 export class CostMeter {
-  #objectLeft: number = objectCostMax;
-  #ruleLeft: number = ruleCostMax;
-  readonly #sizes = new WeakMap<object, number>();
+  #budgetLeft: number;
+  #expressionLeft: number = expressionCostMax;
+  /** Values whose preparation has been charged to this budget, such as compiled regular expressions. */
+  readonly prepared: Map<string, unknown> = new Map();
 
-  startObject(): void {
-    this.#objectLeft = objectCostMax;
+  constructor(budget: number) {
+    this.#budgetLeft = budget;
   }
 
-  startRule(): void {
-    this.#ruleLeft = ruleCostMax;
-    this.charge(1);
+  get exhausted(): boolean {
+    return this.#budgetLeft < 0;
+  }
+
+  /** Evaluates one expression, which may evaluate others. @throws CostError if it exceeds either limit. */
+  run(evaluate: () => unknown): unknown {
+    const outer = { meter: running, left: this.#expressionLeft };
+    // oxlint-disable-next-line typescript/no-this-alias
+    running = this;
+    this.#expressionLeft = expressionCostMax;
+    try {
+      const value = evaluate();
+      // `||` and `&&` may have absorbed a CostError.
+      this.charge(1);
+      return value;
+    } finally {
+      running = outer.meter;
+      this.#expressionLeft = outer.left;
+    }
   }
 
   /** @throws CostError if either limit is exceeded, and on every later charge. */
   charge(steps: number): void {
-    if (this.#objectLeft < 0) throw objectCostError;
-    if (this.#ruleLeft < 0) throw ruleCostError;
-    this.#ruleLeft -= steps;
-    // One charge can far exceed the rule's limit. That work never runs, so cap what the object pays.
-    this.#objectLeft -= Math.min(steps, ruleCostMax);
-    if (this.#objectLeft < 0) throw objectCostError;
-    if (this.#ruleLeft < 0) throw ruleCostError;
-  }
-
-  get objectExhausted(): boolean {
-    return this.#objectLeft < 0;
-  }
-
-  /** Caches the total number of values nested in a container. */
-  setSize(container: object, values: number): void {
-    this.#sizes.set(container, values);
-  }
-
-  /** Charges for reading a whole value once. As in kube-apiserver, a string costs 0.1 per character. */
-  chargeFor(value: unknown): void {
-    if (typeof value === "string") this.charge(Math.ceil(value.length / 10));
-    else if (value instanceof Uint8Array) this.charge(Math.ceil(value.length / 10));
-    else if (typeof value === "object" && value !== null) this.charge(this.sizeOf(value));
-    else this.charge(1);
-  }
-
-  sizeOf(container: object): number {
-    const known = this.#sizes.get(container);
-    if (known !== undefined) return known;
-    const parts = Array.isArray(container) ? container : container instanceof Map ? container.values() : [];
-    let size = 1;
-    for (const part of parts as Iterable<unknown>) {
-      size += typeof part === "object" && part !== null ? this.sizeOf(part) : 1 + textCost(part);
+    if (this.#expressionLeft >= 0) {
+      this.#expressionLeft -= steps;
+      // One charge can far exceed the expression's limit. That work never runs, so cap what the budget pays.
+      this.#budgetLeft -= Math.min(steps, expressionCostMax);
     }
-    this.#sizes.set(container, size);
-    return size;
+    if (this.#expressionLeft < 0 || this.#budgetLeft < 0) throw costError;
   }
 }
 
-/** The amount that a string adds to its container's size. */
-export function textCost(value: unknown): number {
-  return typeof value === "string" ? Math.floor(value.length / 10) : 0;
+/** Charges the expression that is being evaluated. */
+export function charge(steps: number): void {
+  running?.charge(steps);
 }
 
-// Preallocated: once the budget is exhausted, every remaining loop iteration throws, and capturing stacks is expensive.
-const ruleCostError = new CostError("actual cost limit exceeded");
-const objectCostError = new CostError("cost budget for the object exceeded");
+/** Prepares a value once per budget, and charges for it. */
+export function prepareOnce<T>(key: string, cost: number, prepare: () => T): T {
+  if (running?.prepared.has(key) === true) return running.prepared.get(key) as T;
+  charge(cost);
+  const value = prepare();
+  running?.prepared.set(key, value);
+  return value;
+}
+
+/** The cost of reading a string or bytes. As in kube-apiserver, it is 0.1 per character. */
+export function textCost(value: unknown): number {
+  return typeof value === "string" || value instanceof Uint8Array ? Math.floor(value.length / 10) : 0;
+}
+
+const readCosts = new WeakMap<object, number>();
+
+/** The cost of reading a value, including the lists and maps in it. */
+export function readCost(value: unknown): number {
+  if (!Array.isArray(value) && !(value instanceof Map)) return 1 + textCost(value);
+  let cost = readCosts.get(value);
+  if (cost === undefined) {
+    cost = 1;
+    for (const part of value.values()) cost += readCost(part);
+    readCosts.set(value, cost);
+  }
+  return cost;
+}

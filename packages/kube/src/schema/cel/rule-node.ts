@@ -1,14 +1,33 @@
 import type { SchemaNode } from "../schema-node.ts";
 import type { ValidationRule } from "../structural-schema.ts";
-import { ruleEnvironment } from "./cel-environment.ts";
-import type { CelType } from "./cel-type.ts";
-import { type CompiledRule, type RuleProblem, compileRule } from "./compile-rule.ts";
-import type { CostMeter } from "./cost-meter.ts";
+import { celEnvironment } from "./cel-environment.ts";
+import { type CelType, declareCelType, dynamicType } from "./cel-type.ts";
+import { type Expression, compileExpression } from "./compile-expression.ts";
+import { mentions } from "./syntax.ts";
+
+export interface CompiledRule {
+  readonly rule: ValidationRule;
+  /** The rule's position in `x-kubernetes-validations`. */
+  readonly index: number;
+  /** Whether this is a transition rule, which by default runs only if there is an old value. */
+  readonly usesOldSelf: boolean;
+  readonly predicate: Expression;
+  readonly message: Expression | undefined;
+}
+
+export interface RuleProblem {
+  readonly field: "rule" | "messageExpression";
+  /** The expression that failed to compile. */
+  readonly text: string;
+  readonly message: string;
+}
 
 /** The compiled rules of a schema node and its descendants. Subtrees without rules are omitted. */
 export interface RuleNode {
   readonly node: SchemaNode;
-  readonly rules: readonly { readonly rule: CompiledRule; readonly type: CelType }[];
+  /** The type of `self` in the node's own rules. */
+  readonly type: CelType;
+  readonly rules: readonly CompiledRule[];
   readonly properties: ReadonlyMap<string, RuleNode>;
   readonly additional: RuleNode | undefined;
   readonly items: RuleNode | undefined;
@@ -16,7 +35,8 @@ export interface RuleNode {
 
 export interface RuleCompilation {
   readonly isResource: boolean;
-  readonly meter: CostMeter;
+  /** Compiles the rules only to check them; see `ExpressionOptions`. */
+  readonly strict?: boolean;
   /** Called for each rule that fails to compile. `path` is the node's path within the schema. */
   readonly onProblem: (path: string, index: number, problem: RuleProblem) => void;
 }
@@ -37,33 +57,39 @@ export function compileRules(
   const additional =
     typeof node.additional === "object" ? below(node.additional, ".additionalProperties") : undefined;
   const items = node.items === undefined ? undefined : below(node.items, ".items");
-  const rules = compileOwnRules(node, compilation, path);
+  const { type, rules } = compileOwnRules(node, compilation, path);
   if (rules.length === 0 && properties.size === 0 && additional === undefined && items === undefined) {
     return undefined;
   }
-  return { node, rules, properties, additional, items };
+  return { node, type, rules, properties, additional, items };
 }
 
-function compileOwnRules(node: SchemaNode, compilation: RuleCompilation, path: string): RuleNode["rules"] {
-  const rules = node.schema["x-kubernetes-validations"] ?? [];
-  const environments = new Map<boolean, ReturnType<typeof ruleEnvironment>>();
-  const environmentOf = (rule: ValidationRule): ReturnType<typeof ruleEnvironment> => {
-    const optionalOldSelf = rule.optionalOldSelf === true;
-    const env =
-      environments.get(optionalOldSelf) ??
-      ruleEnvironment(node, {
-        isResource: compilation.isResource,
-        optionalOldSelf,
-        meter: compilation.meter,
-      });
-    environments.set(optionalOldSelf, env);
-    return env;
-  };
-  return rules.flatMap((rule, index) => {
-    const env = environmentOf(rule);
-    const result = compileRule(rule, env);
-    if ("compiled" in result) return [{ rule: result.compiled, type: env.selfType }];
-    for (const problem of result.problems) compilation.onProblem(path, index, problem);
-    return [];
+function compileOwnRules(
+  node: SchemaNode,
+  { isResource, strict = false, onProblem }: RuleCompilation,
+  path: string,
+): Pick<RuleNode, "type" | "rules"> {
+  const declared = node.schema["x-kubernetes-validations"] ?? [];
+  if (declared.length === 0) return { type: dynamicType, rules: [] };
+  const withSelf = celEnvironment();
+  const type = declareCelType(withSelf, node, isResource);
+  withSelf.registerVariable("self", type.name);
+
+  const rules = declared.flatMap((rule, index) => {
+    const oldType = rule.optionalOldSelf === true ? `optional<${type.name}>` : type.name;
+    const env = withSelf.clone().registerVariable("oldSelf", oldType);
+    const compile = (field: RuleProblem["field"], text: string): Expression | undefined => {
+      const result = compileExpression(text, env, { type: field === "rule" ? "bool" : "string", strict });
+      if (!("problem" in result)) return result;
+      onProblem(path, index, { field, text, message: result.problem });
+      return undefined;
+    };
+    const predicate = compile("rule", rule.rule);
+    const { messageExpression } = rule;
+    const message =
+      messageExpression === undefined ? undefined : compile("messageExpression", messageExpression);
+    if (predicate === undefined) return [];
+    return [{ rule, index, usesOldSelf: mentions(predicate.ast, "oldSelf"), predicate, message }];
   });
+  return { type, rules };
 }

@@ -23,7 +23,7 @@ const spec: StructuralSchema = {
     "dashed-name": { type: "string" },
     "dotted.name": { type: "string" },
     in: { type: "string" },
-    sub: { type: "object", properties: { a: { type: "string" } } },
+    sub: { type: "object", properties: { a: { type: "string" }, namespace: { type: "string" } } },
     items: {
       type: "array",
       "x-kubernetes-list-type": "map",
@@ -56,7 +56,7 @@ const value: Json = {
   "dashed-name": "d",
   "dotted.name": "e",
   in: "f",
-  sub: { a: "x" },
+  sub: { a: "x", namespace: "n" },
   items: [
     { name: "a", port: 1, tags: [] },
     { name: "b", port: 2, tags: ["x"] },
@@ -126,16 +126,31 @@ const holding: readonly string[] = [
   "self.name == 'web' || self.replicas / 0 == 1",
   "string(self.replicas) == '3' && int('7') == 7 && double(self.replicas) == 3.0",
   "cel.bind(n, self.replicas, n * 2) == 6",
+  "self.tags == ['b', 'a'] && self.items == self.items.reverse() && self.tags.map(t, t) != ['b', 'a']",
+  "self.sub != null && self.?sub == optional.of(self.sub) && self.?sub.optMap(s, s.a) == optional.of('x')",
+  "self.sub.namespace == 'n' && self.sub.__namespace__ == 'n'",
+  "self.weight.all(k, v, v == self.weight[k]) && self.tags.existsOne(i, t, i == 1 && t == 'b')",
+  "self.items.transformList(i, item, i > 0, item.port) == [2]",
+  "self.weight.transformMap(k, v, v / 10) == {'eu': 6, 'us': 4}",
+  "self.items.transformMapEntry(i, item, {item.port: item.name})[2] == 'b'",
+  "self.items.sortBy(i, -i.port).map(i, i.name) == ['b', 'a'] && self.items.first().value().port == 1",
+  "[[2], [1, 2]].flatten().distinct().sort() == lists.range(4).slice(1, 3)",
+  "[?self.?maybe, 'a?'] == ['a?'] && {?'k': self.?maybe, ?'n': self.?name} == {'n': 'web'}",
+  "'%s has %d of %.1f: %s'.format([self.name, self.replicas, self.ratio, self.tags]) == 'web has 3 of 1.5: [\"a\", \"b\"]'",
+  "!format.dns1123Label().validate(self.name).hasValue() && format.named('uuid').value().validate('x').hasValue()",
+  "semver('1.0.0-rc.2').isLessThan(semver('1.0.0-rc.10')) && semver('v1.02', true).minor() == 2 && !isSemver('1.0')",
+  "['2001:db8::1'].all(ip, ip.isCanonical(ip)) && string(cidr('10.1.2.3/12').masked()) == '10.0.0.0/12'",
+  "string(self.since) == '2026-01-01T00:00:00Z' && string(self.every) == '5400s'",
 ];
 
 for (const rule of holding) test(`holds: ${rule}`, () => assert.deepEqual(check(rule), []));
 
-test("a failed rule shows the type of objects and the value of scalars", () => {
+test("a failed rule does not show an object", () => {
   assert.deepEqual(check({ rule: "self.replicas > self.max", message: "too many" }), [
-    'spec: Invalid value: "object": too many',
+    "spec: Invalid value: too many",
   ]);
   assert.deepEqual(check("self.replicas > self.max"), [
-    'spec: Invalid value: "object": failed rule: self.replicas > self.max',
+    "spec: Invalid value: failed rule: self.replicas > self.max",
   ]);
 });
 
@@ -145,7 +160,7 @@ test("messageExpression can use the value, and falls back to message if it fails
     "spec: Invalid value: 3 is too few",
   ]);
   assert.deepEqual(check({ ...rule, messageExpression: "self.maybe + ''" }), [
-    'spec: Invalid value: "object": fallback',
+    "spec: Invalid value: fallback",
   ]);
 });
 
@@ -159,7 +174,7 @@ test("transition rules run on updates only", () => {
   const rule = { rule: "self.replicas >= oldSelf.replicas", message: "may not shrink" };
   assert.deepEqual(check(rule), []);
   assert.deepEqual(check(rule, { spec: { replicas: 2 }, old: { replicas: 3 } }), [
-    'spec: Invalid value: "object": may not shrink',
+    "spec: Invalid value: may not shrink",
   ]);
   assert.deepEqual(check(rule, { spec: { replicas: 4 }, old: { replicas: 3 } }), []);
 });
@@ -170,7 +185,7 @@ test("with optionalOldSelf a transition rule runs on creation too", () => {
     optionalOldSelf: true,
     message: "start with one",
   };
-  assert.deepEqual(check(rule, { spec: { replicas: 2 } }), ['spec: Invalid value: "object": start with one']);
+  assert.deepEqual(check(rule, { spec: { replicas: 2 } }), ["spec: Invalid value: start with one"]);
   assert.deepEqual(check(rule, { spec: { replicas: 2 }, old: { replicas: 1 } }), []);
 });
 
@@ -206,13 +221,13 @@ test("items of a list map are compared with the old item of the same key", () =>
   };
   assert.deepEqual(
     validate(moved, old).map(({ field, message }) => `${field}: ${message}`),
-    ['spec.items[2]: Invalid value: "object": port is immutable'],
+    ["spec.items[2]: Invalid value: port is immutable"],
   );
 });
 
 test("an evaluation error is reported with its rule", () => {
   assert.deepEqual(check("self.maybe == 'x'"), [
-    "spec: Invalid value: \"object\": No such key: maybe evaluating rule: self.maybe == 'x'",
+    "spec: Invalid value: \"object\": no such key: maybe evaluating rule: self.maybe == 'x'",
   ]);
 });
 
@@ -256,6 +271,10 @@ const expensive: readonly string[] = [
     ")".repeat(20),
   ].join(" "),
   "duration(self.digits) > duration('1s')",
+  "self.l.all(i, a, self.l.all(j, b, a + b >= 0)) || true",
+  "lists.range(1000000000000).size() > 0",
+  "sets.contains(self.l, self.l.reverse())",
+  "self.s.replace('a', self.digits) != ''",
 ];
 
 for (const rule of expensive) {
@@ -281,7 +300,7 @@ for (const rule of expensive) {
 }
 
 test("rules cannot call the metering functions", () => {
-  for (const rule of ["meteredRead(self.l) == self.l", "self.meteredSize == 1"]) {
+  for (const rule of ["__read(self.l) == self.l", "self.l.all(__range, true)"]) {
     const schema: StructuralSchema = {
       type: "object",
       properties: { l: { type: "array", items: { type: "integer" } } },
@@ -294,4 +313,38 @@ test("rules cannot call the metering functions", () => {
 test("a triple loop over a small list stays within the cost limit", () => {
   const rule = "self.tags.all(a, self.tags.all(b, self.tags.all(c, a + b + c != '')))";
   assert.deepEqual(check(rule, { spec: { tags: Array.from({ length: 30 }, (_, i) => `t${i}`) } }), []);
+});
+
+for (const [rule, problem] of [
+  ["has(self.typo)", /no such key: typo/],
+  ["self.name == 1", /no such overload: string == int/],
+  ["self.name.matches('(')", /missing closing \)/],
+  ["sets.contains(self.name, 1)", /no matching overload for 'sets.contains\(string, int\)'/],
+  ["self.tags.all(a, a, true)", /duplicate variable name/],
+  ["self.name", /must evaluate to a bool/],
+] as const) {
+  test(`does not compile: ${rule}`, () => {
+    assert.match(validateStructuralSchema(schemaWith({ rule }), "schema")[0]?.message ?? "", problem);
+  });
+}
+
+test("a stored rule that tests for an undeclared field still runs", () => {
+  assert.deepEqual(compileSchema(schemaWith({ rule: "!has(self.typo)" })).validate({ spec: value }), []);
+});
+
+test("a default must satisfy the rules of its schema", () => {
+  const causesFor = (rule: string): string[] =>
+    validateStructuralSchema(
+      {
+        type: "object",
+        properties: { n: { type: "integer", default: 1, "x-kubernetes-validations": [{ rule }] } },
+      },
+      "schema",
+    ).map(({ field, message }) => `${field}: ${message}`);
+  assert.deepEqual(causesFor("self > 0 && self == oldSelf"), []);
+  for (const rule of ["self > 1", "self > oldSelf"]) {
+    assert.deepEqual(causesFor(rule), [
+      `schema.properties[n].default: Invalid value: 1: failed rule: ${rule}`,
+    ]);
+  }
 });

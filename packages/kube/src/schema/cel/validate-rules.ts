@@ -6,11 +6,13 @@ import type { StatusCause } from "../../status.ts";
 import { correlatedItems } from "../correlated-item.ts";
 import type { ValueContext } from "../validate-value.ts";
 import { celValue } from "./cel-value.ts";
-import type { CelType } from "./cel-type.ts";
-import { type CompiledRule, errorMessage } from "./compile-rule.ts";
-import { type CostMeter, CostError } from "./cost-meter.ts";
+import { errorMessage } from "./compile-expression.ts";
+import { CostError, CostMeter } from "./cost-meter.ts";
 import { rulePath } from "./rule-path.ts";
-import type { RuleNode } from "./rule-node.ts";
+import type { CompiledRule, RuleNode } from "./rule-node.ts";
+
+/** The cost budget for all rules of one object. */
+const objectCostMax: number = 3_000_000;
 
 /**
  * Evaluates the CEL rules of a node, then those of its descendants. Null values are skipped. On update, only transition
@@ -19,12 +21,12 @@ import type { RuleNode } from "./rule-node.ts";
 export function validateRules(
   value: Json,
   rules: RuleNode,
-  context: ValueContext & { readonly meter: CostMeter },
+  { meter = new CostMeter(objectCostMax), ...context }: ValueContext & { readonly meter?: CostMeter },
 ): StatusCause[] {
-  if (value === null || context.meter.objectExhausted) return [];
-  const causes = validateOwnRules(value, rules, context);
+  if (value === null || meter.exhausted) return [];
+  const causes = validateOwnRules(value, rules, { ...context, meter });
   const below = (child: Json, childRules: RuleNode, at: ValueContext): void => {
-    causes.push(...validateRules(child, childRules, { ...at, meter: context.meter }));
+    causes.push(...validateRules(child, childRules, { ...at, meter }));
   };
   if (isJsonArray(value)) {
     const itemRules = rules.items;
@@ -48,32 +50,26 @@ export function validateRules(
 
 function validateOwnRules(
   value: Json,
-  { rules }: RuleNode,
+  { rules, type }: RuleNode,
   context: ValueContext & { readonly meter: CostMeter },
 ): StatusCause[] {
   const { old, meter } = context;
   const oldValue = old === null ? undefined : old;
   const unchanged = oldValue !== undefined && deepEqual(value, oldValue);
   const causes: StatusCause[] = [];
-  const converted = new Map<CelType, { readonly self: unknown; readonly oldSelf: unknown }>();
-  for (const { rule, type } of rules) {
+  let converted: { readonly self: unknown; readonly oldSelf: unknown } | undefined;
+  for (const rule of rules) {
     const isOptional = rule.rule.optionalOldSelf === true;
     if (rule.usesOldSelf && oldValue === undefined && !isOptional) continue;
     if (!rule.usesOldSelf && unchanged) continue;
-    const both = converted.get(type) ?? {
-      self: celValue(value, type, meter),
-      oldSelf: oldValue === undefined ? undefined : celValue(oldValue, type, meter),
+    converted ??= {
+      self: celValue(value, type),
+      oldSelf: oldValue === undefined ? undefined : celValue(oldValue, type),
     };
-    converted.set(type, both);
-    const oldSelf = isOptional
-      ? both.oldSelf === undefined
-        ? Optional.none()
-        : Optional.of(both.oldSelf)
-      : both.oldSelf;
-    const variables = oldSelf === undefined ? { self: both.self } : { self: both.self, oldSelf };
+    const variables = isOptional ? { ...converted, oldSelf: Optional.of(converted.oldSelf) } : converted;
     const failure = runRule(rule, { value, variables, path: context.path, meter });
     if (failure !== undefined) causes.push(failure);
-    if (meter.objectExhausted) break;
+    if (meter.exhausted) break;
   }
   return causes;
 }
@@ -87,10 +83,9 @@ interface RuleRun {
 
 function runRule(compiled: CompiledRule, run: RuleRun): StatusCause | undefined {
   const { rule } = compiled;
-  const ruleText = rule.message === undefined ? rule.rule : `${rule.rule} (${rule.message})`;
+  const ruleText = (rule.message ?? rule.rule).trim();
   try {
-    run.meter.startRule();
-    if (compiled.predicate(run.variables) === true) return undefined;
+    if (compiled.predicate.run(run.variables, run.meter) === true) return undefined;
   } catch (error) {
     return invalidValue(run.path, shownValue(run.value), failureText(error, { ruleText, meter: run.meter }));
   }
@@ -98,7 +93,7 @@ function runRule(compiled: CompiledRule, run: RuleRun): StatusCause | undefined 
   const detail = expressed ?? rule.message?.trim() ?? `failed rule: ${rule.rule.trim()}`;
   const cause = invalidValue(
     rulePath(run.path, rule.fieldPath),
-    expressed === undefined ? shownValue(run.value) : omitted,
+    typeof run.value === "object" ? omitted : run.value,
     detail,
   );
   return withReason(cause, rule.reason, { detail, value: run.value });
@@ -108,11 +103,11 @@ function failureText(
   error: unknown,
   { ruleText, meter }: { readonly ruleText: string; readonly meter: CostMeter },
 ): string {
-  if (meter.objectExhausted) {
+  if (meter.exhausted) {
     return "validation failed due to running out of cost budget, no further validation rules will be run";
   }
   if (error instanceof CostError) {
-    return `'operation cancelled: ${error.message}': no further validation rules will be run due to call cost exceeds limit for rule: ${ruleText}`;
+    return `'${error.message}': no further validation rules will be run due to call cost exceeds limit for rule: ${ruleText}`;
   }
   return `${errorMessage(error)} evaluating rule: ${ruleText}`;
 }
@@ -123,8 +118,7 @@ function failureText(
 function evaluateMessage(compiled: CompiledRule, run: RuleRun): string | undefined {
   if (compiled.message === undefined) return undefined;
   try {
-    run.meter.startRule();
-    const message = compiled.message(run.variables);
+    const message = compiled.message.run(run.variables, run.meter);
     if (typeof message !== "string" || message.trim() === "" || message.includes("\n")) return undefined;
     return message.length > messageCharactersMax ? undefined : message.trim();
   } catch {

@@ -1,6 +1,5 @@
-import type { Environment } from "@marcbachmann/cel-js";
+import { type CelLibrary, quoteExcerpt } from "./library.ts";
 
-const sync = { async: false } as const;
 const urlCharactersMax = 8_192;
 
 /** A parsed absolute URL, or one that is only a path. */
@@ -23,49 +22,36 @@ class CelUrl {
   }
 }
 
-/** Registers kube-apiserver's URL library. */
-export function registerUrls(env: Environment): void {
-  env.registerType("kubernetes.URL", CelUrl);
-  env.registerFunction("isURL(string): bool", (text: string) => parseUrl(text) !== undefined, sync);
-  env.registerFunction(
-    "url(string): kubernetes.URL",
-    (text: string) => {
+/** Kubernetes' URL library. */
+export const urlLibrary: CelLibrary = {
+  types: { URL: CelUrl },
+  functions: {
+    "isURL(string): bool": (text: string) => parseUrl(text) !== undefined,
+    "url(string): URL": (text: string) => {
       const url = parseUrl(text);
-      if (url === undefined)
-        throw new Error(
-          `URL parse error during conversion from string: ${JSON.stringify(text.slice(0, 100))}`,
-        );
-      return url;
+      if (url !== undefined) return url;
+      throw new Error(`URL parse error during conversion from string: ${quoteExcerpt(text)}`);
     },
-    sync,
-  );
-  env.registerFunction("kubernetes.URL.getScheme(): string", (url: CelUrl) => url.scheme, sync);
-  env.registerFunction("kubernetes.URL.getHost(): string", (url: CelUrl) => url.host, sync);
-  env.registerFunction(
-    "kubernetes.URL.getHostname(): string",
-    (url: CelUrl) => hostAndPort(url.host).hostname,
-    sync,
-  );
-  env.registerFunction("kubernetes.URL.getPort(): string", (url: CelUrl) => hostAndPort(url.host).port, sync);
-  env.registerFunction("kubernetes.URL.getEscapedPath(): string", (url: CelUrl) => url.path, sync);
-  env.registerFunction(
-    "kubernetes.URL.getQuery(): map<string, list<string>>",
-    (url: CelUrl) => queryOf(url.query),
-    sync,
-  );
-}
+    "URL.getScheme(): string": (url: CelUrl) => url.scheme.toLowerCase(),
+    "URL.getHost(): string": (url: CelUrl) => url.host,
+    "URL.getHostname(): string": (url: CelUrl) => hostAndPort(url.host).hostname,
+    "URL.getPort(): string": (url: CelUrl) => hostAndPort(url.host).port,
+    "URL.getEscapedPath(): string": (url: CelUrl) => encodeURI(url.path).replaceAll("%25", "%"),
+    "URL.getQuery(): map<string, list<string>>": (url: CelUrl) => queryOf(url.query),
+  },
+};
 
 function parseUrl(text: string): CelUrl | undefined {
   if (text.length > urlCharactersMax) return undefined;
   const parts =
-    /^(?:(?<scheme>[A-Za-z][A-Za-z0-9+.-]*):)?(?:\/\/(?:[^/?#@\s]*@)?(?<host>[^/?#\s]*))?(?<path>[^?#\s]*)(?:\?(?<query>[^#\s]*))?$/.exec(
+    /^(?:(?<scheme>[A-Za-z][A-Za-z0-9+.-]*):)?(?:\/\/(?:[^/?#@\s]*@)?(?<host>[^/?]*))?(?<path>[^?#]*)(?:\?(?<query>[^#]*))?(?:#.*)?$/.exec(
       text,
     )?.groups;
   if (parts === undefined) return undefined;
   const { scheme = "", host = "", path = "", query = "" } = parts;
   const isPath = scheme === "" && host === "" && path.startsWith("/");
   if ((scheme === "" && !isPath) || /%(?![0-9a-fA-F]{2})|\p{Cc}/u.test(text)) return undefined;
-  if (!/^(?:\[[^\]]*\]|[^:]*)(?::\d*)?$/.test(host)) return undefined;
+  if (!/^(?:\[[^\]]*\]|[^:#\s]*)(?::\d*)?$/.test(host)) return undefined;
   return new CelUrl({ scheme, host, path, query });
 }
 

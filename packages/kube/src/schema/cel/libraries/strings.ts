@@ -1,0 +1,61 @@
+import { type Pattern, compilePattern } from "../../pattern.ts";
+import { charge, prepareOnce } from "../cost-meter.ts";
+import type { CelLibrary } from "./library.ts";
+import { formatString, quoteString } from "./string-format.ts";
+
+/** The functions of CEL's `strings` extension that the library lacks, and Kubernetes' regex library. */
+export const stringLibrary: CelLibrary = {
+  functions: {
+    "string.charAt(int): string": (text: string, at: bigint) => {
+      const chars = Array.from(text);
+      if (at < 0n || at > chars.length) throw new Error(`index out of range: ${at}`);
+      return chars[Number(at)] ?? "";
+    },
+    "string.__lowerAscii(): string": (text: string) => text.replace(/[A-Z]+/g, (part) => part.toLowerCase()),
+    "string.__upperAscii(): string": (text: string) => text.replace(/[a-z]+/g, (part) => part.toUpperCase()),
+    "string.replace(string, string): string": replace,
+    "string.replace(string, string, int): string": replace,
+    "string.reverse(): string": (text: string) => Array.from(text).toReversed().join(""),
+    "string.format(list): string": formatString,
+    "__strings_quote(string): string": quoteString,
+    "__jsonpatch_escapeKey(string): string": (key: string) => key.replaceAll("~", "~0").replaceAll("/", "~1"),
+    "__matches(string, string): bool": matches,
+    "string.__matches(string): bool": matches,
+    "string.find(string): string": (text: string, pattern: string) => findAll(text, pattern, 1n)[0] ?? "",
+    "string.findAll(string): list<string>": findAll,
+    "string.findAll(string, int): list<string>": findAll,
+  },
+};
+
+function replace(...[text, from, to, max = -1n]: readonly [string, string, string, bigint?]): string {
+  const parts = from === "" ? ["", ...Array.from(text), ""] : text.split(from);
+  const times = Math.min(parts.length - 1, max < 0n ? Infinity : Number(max));
+  // The result can be many times longer than the input.
+  charge((times * to.length) / 10);
+  return [parts.slice(0, times + 1).join(to), ...parts.slice(times + 1)].join(from);
+}
+
+function matches(text: string, pattern: string): boolean {
+  return patternFor(text, pattern).matches(text);
+}
+
+const matchesMax = 10_000;
+
+function findAll(text: string, pattern: string, max: bigint = -1n): string[] {
+  return patternFor(text, pattern).findAll(text, max < 0n ? matchesMax : Math.min(Number(max), matchesMax));
+}
+
+/** Recently compiled patterns, which are usually literals in a rule. The cache does not affect cost. */
+const compiled = new Map<string, Pattern>();
+const compiledMax = 128;
+
+/** Returns the compiled pattern and charges for the match. RE2's cost is the product of both lengths. */
+function patternFor(text: string, pattern: string): Pattern {
+  charge(Math.ceil((text.length + 1) / 10) * Math.ceil(pattern.length / 4));
+  return prepareOnce(pattern, pattern.length * 20, () => {
+    const result = compiled.get(pattern) ?? compilePattern(pattern);
+    if (compiled.size >= compiledMax) compiled.clear();
+    compiled.set(pattern, result);
+    return result;
+  });
+}
