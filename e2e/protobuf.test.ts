@@ -9,9 +9,8 @@ import { apiVersionOf } from "@meridian/kube";
 import type { KubeObject } from "@meridian/kube";
 import { silentLogger } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
-import { schemaFile, schemaModule } from "../scripts/protobuf-schema.ts";
-import { output } from "./harness/command.ts";
-import { peerAbsence, peerProgram } from "./harness/peer-programs.ts";
+import { catalogFile, catalogModule } from "../scripts/built-in-kinds.ts";
+import { peerAbsence } from "./harness/peer-programs.ts";
 import { realControlPlaneAbsence, startRealControlPlane } from "./harness/real-control-plane.ts";
 import type { RealControlPlane } from "./harness/real-control-plane.ts";
 import { SchemaObjects } from "./harness/schema-objects.ts";
@@ -51,8 +50,8 @@ describe("built-in kinds as protobuf", { skip: absence ?? false }, () => {
     await plane?.[Symbol.asyncDispose]();
   });
 
-  it("the schema matches k8s.io/api", async () => {
-    assert.equal(await readFile(schemaFile, "utf8"), await schemaModule());
+  it("the description of the built-in kinds matches its generator", async () => {
+    assert.equal(await readFile(catalogFile, "utf8"), await catalogModule(plane));
   });
 
   it("the server serves each kind of the schema", () => {
@@ -67,20 +66,18 @@ describe("built-in kinds as protobuf", { skip: absence ?? false }, () => {
   });
 
   it("objects with all, none or some of their fields decode the same as in JSON", async () => {
-    const schema = new SchemaObjects(await output(await peerProgram("protobuf-schema"), []), 1);
-    for (const [at, schemaKind] of schema.kinds.entries()) {
-      const { apiVersion, kind } = schemaKind;
+    const schema = new SchemaObjects(1);
+    for (const [at, resource] of resources.entries()) {
+      const { kind, plural, namespaced } = resource;
+      const apiVersion = apiVersionOf(resource);
       if (serverConfigKinds.has(kind)) continue;
-      const resource = resources.find((type) => type.kind === kind && apiVersionOf(type) === apiVersion);
-      assert.ok(resource !== undefined, kind);
-      const { plural, namespaced } = resource;
       for (const [index, full] of fullness.entries()) {
         const place = namespaced ? { namespace: "default" } : {};
         const metadata = { name: `made-${at}-${index}`, uid: randomUUID(), ...place };
         const key = ["/registry", storedAt[plural] ?? plural, ...Object.values(place), metadata.name].join(
           "/",
         );
-        await put(plane.etcdUrl, key, schema.make(schemaKind, metadata, full));
+        await put(plane.etcdUrl, key, schema.make({ apiVersion, kind }, metadata, full));
       }
       assert.ok((await compare(client, resource)) >= fullness.length, `${apiVersion} ${kind}`);
     }

@@ -41,7 +41,7 @@ async function copyLibrary(workspace: string): Promise<void> {
       /\.[jt]s$/.test(file)
         ? content
             .toString()
-            .replaceAll(/(?<=(?:from |import\()")@meridian\/[\w/]+(?=")/g, relative)
+            .replaceAll(/(?<=(?:from |import\()")@meridian\/[\w/-]+(?=")/g, relative)
             .replace(/^\/\/# sourceMappingURL=.*/m, "")
         : content,
     );

@@ -1,82 +1,58 @@
 import type { KubeObject } from "@meridian/kube";
-
-/** A kind in the schema that the `protobuf-schema` program prints. */
-export interface SchemaKind {
-  readonly apiVersion: string;
-  readonly kind: string;
-  readonly message: string;
-}
+import { builtInKinds } from "@meridian/kube/built-in";
+import type { FieldDescription, MessageDescription, ScalarType } from "@meridian/kube/built-in";
 
 /** Which fields of a generated object are set. */
 export type Fullness = "all fields" | "no fields" | "some fields";
-
-interface Field {
-  readonly rule: string;
-  readonly name: string;
-  readonly brackets: string;
-  readonly type: string;
-}
 
 /**
  * Generates objects of the built-in kinds that match the schema but are otherwise meaningless. Deterministic per seed.
  */
 export class SchemaObjects {
-  readonly kinds: readonly SchemaKind[];
-  readonly #messages: ReadonlyMap<string, readonly Field[]>;
   #seed: number;
   #fullness: Fullness = "all fields";
 
-  constructor(schema: string, seed: number) {
-    const [kinds = "", messages = ""] = schema.trim().split("\n\n");
-    this.kinds = kinds.split("\n").map((line) => {
-      const [apiVersion = "", kind = "", message = ""] = line.split(" ");
-      return { apiVersion, kind, message };
-    });
-    this.#messages = new Map(
-      messages.split("\n").map((line) => {
-        const [name = "", ...fields] = line.split(" ");
-        return [name, fields.map((text) => fieldOf(text, name))];
-      }),
-    );
+  constructor(seed: number) {
     this.#seed = seed;
   }
 
   /** Generates one object. `metadata` overrides the generated metadata fields. */
   make(
-    { apiVersion, kind, message }: SchemaKind,
+    { apiVersion, kind }: { readonly apiVersion: string; readonly kind: string },
     metadata: KubeObject["metadata"],
     fullness: Fullness,
   ): KubeObject {
     this.#fullness = fullness;
+    const message = builtInKinds.ofKind(apiVersion, kind);
+    if (message === undefined) throw new Error(`${apiVersion} ${kind} is not built in`);
     const object = this.#message(message) as unknown as KubeObject;
     return { ...object, apiVersion, kind, metadata: { ...object.metadata, ...metadata } };
   }
 
-  #message(name: string): Record<string, unknown> {
+  #message(message: MessageDescription): Record<string, unknown> {
     const value: Record<string, unknown> = {};
-    for (const field of this.#messages.get(name) ?? []) {
-      if (field.rule === "<") Object.assign(value, this.#message(field.type));
-      else if (this.#has(field)) value[field.name] = this.#value(field);
+    for (const field of message.properties.values()) {
+      if (this.#has(field)) value[field.name] = this.#value(field);
     }
     return value;
   }
 
-  #has({ rule, brackets }: Field): boolean {
+  #has({ presence, shape }: FieldDescription): boolean {
     if (this.#fullness === "some fields") return this.#below(3) > 0;
     // Omit empty lists: kube-apiserver stores objects as protobuf, so they would read back as absent.
-    return this.#fullness === "all fields" || (rule === "=" && brackets === "");
+    return this.#fullness === "all fields" || (presence === "=" && shape === "one");
   }
 
-  #value({ brackets, type }: Field): unknown {
+  #value({ shape, type }: FieldDescription): unknown {
     const count = 1 + this.#below(2);
-    if (brackets === "[]") return Array.from({ length: count }, () => this.#one(type));
-    if (brackets === "") return this.#one(type);
+    if (shape === "list") return Array.from({ length: count }, () => this.#one(type));
+    if (shape === "one") return this.#one(type);
     return Object.fromEntries(Array.from({ length: count }, () => [this.#of(mapKeys), this.#one(type)]));
   }
 
-  #one(type: string): unknown {
+  #one(type: FieldDescription["type"]): unknown {
+    if (typeof type !== "string") return this.#message(type);
     const values = scalars[type];
-    if (values === undefined) return this.#message(type);
     // With "no fields", the remaining required fields get their zero value.
     return this.#fullness === "no fields" ? values[0] : this.#of(values);
   }
@@ -95,9 +71,11 @@ export class SchemaObjects {
 const mapKeys = ["a", "key.example.com/b", "__proto__", "größer"];
 
 /** Sample values of each scalar type, with the zero value first. */
-const scalars: Readonly<Record<string, readonly unknown[]>> = {
+const scalars: Readonly<Record<ScalarType, readonly unknown[]>> = {
   string: ["", "text", "größer 🗼 東京", '"quoted"\n<&>\u2028'],
-  int: [0, 1, -1, 8080, 2_147_483_647],
+  int32: [0, 1, -1, 8080, 2_147_483_647],
+  int64: [0, 1, -1, 8080, 2_147_483_647],
+  double: [0, 1.5, -1],
   bool: [false, true],
   bytes: ["", "AP8=", "dGV4dA=="],
   Time: [null, "2026-01-01T00:00:00Z", "1969-12-31T23:59:59Z"],
@@ -107,11 +85,3 @@ const scalars: Readonly<Record<string, readonly unknown[]>> = {
   Json: [{}, { "f:a": { ".": {}, 'k:{"name":"b"}': {} } }, { kind: "Any", list: [1, null, "größer"] }],
   Strings: [[], ["one"], ["one", ""]],
 };
-
-function fieldOf(text: string, message: string): Field {
-  const match = /^\d+([=!*?<])([^:]*):(\[\]|\{\}|)(\S+)$/.exec(text);
-  if (match === null) throw new Error(`${message} has a field ${text}`);
-  const [, rule = "", name = "", brackets = "", type = ""] = match;
-  const folder = message.slice(0, message.indexOf(".", message.indexOf("/")));
-  return { rule, name, brackets, type: type.startsWith(".") ? folder + type : type };
-}

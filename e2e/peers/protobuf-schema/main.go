@@ -1,5 +1,6 @@
 // Command protobuf-schema prints which field of which built-in kind has which number on the wire, and when JSON shows it:
-// what the struct tags of k8s.io/api say, in the notation of packages/controller/src/protobuf/message-schema.ts.
+// what the struct tags of k8s.io/api say, in the notation of packages/kube/src/built-in/catalog.ts.
+// scripts/built-in-kinds.ts adds the facts from kube-apiserver's discovery and OpenAPI documents.
 package main
 
 import (
@@ -12,6 +13,8 @@ import (
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	appsv1 "k8s.io/api/apps/v1"
+	authenticationv1 "k8s.io/api/authentication/v1"
+	authorizationv1 "k8s.io/api/authorization/v1"
 	autoscalingv1 "k8s.io/api/autoscaling/v1"
 	autoscalingv2 "k8s.io/api/autoscaling/v2"
 	batchv1 "k8s.io/api/batch/v1"
@@ -28,13 +31,19 @@ import (
 	resourcev1 "k8s.io/api/resource/v1"
 	schedulingv1 "k8s.io/api/scheduling/v1"
 	storagev1 "k8s.io/api/storage/v1"
+	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
+	apiregistrationv1 "k8s.io/kube-aggregator/pkg/apis/apiregistration/v1"
 )
 
 var served = []func(*runtime.Scheme) error{
 	admissionregistrationv1.AddToScheme,
+	apiextensionsv1.AddToScheme,
+	apiregistrationv1.AddToScheme,
 	appsv1.AddToScheme,
+	authenticationv1.AddToScheme,
+	authorizationv1.AddToScheme,
 	autoscalingv1.AddToScheme,
 	autoscalingv2.AddToScheme,
 	batchv1.AddToScheme,
@@ -53,8 +62,11 @@ var served = []func(*runtime.Scheme) error{
 	storagev1.AddToScheme,
 }
 
-// What is read at any time, whatever kind is asked for.
-var always = []any{metav1.ListMeta{}, metav1.Status{}}
+// Messages that requests and responses of any kind can contain.
+var always = []any{metav1.DeleteOptions{}, metav1.ListMeta{}, metav1.Status{}}
+
+// Kinds that have object metadata but are never served.
+var internal = []string{"RangeAllocation", "PodStatusResult"}
 
 func main() {
 	scheme := runtime.NewScheme()
@@ -70,11 +82,12 @@ func main() {
 	var kinds []string
 	types := scheme.AllKnownTypes()
 	for gvk, goType := range types {
-		list, listed := types[gvk.GroupVersion().WithKind(gvk.Kind+"List")]
-		if !listed || strings.HasSuffix(goType.PkgPath(), "meta/v1") || gvk.Kind == "ComponentStatus" {
-			continue // the last cannot be watched
+		if _, isObject := goType.FieldByName("ObjectMeta"); !isObject || slices.Contains(internal, gvk.Kind) {
+			continue
 		}
-		checkList(list)
+		if list, listed := types[gvk.GroupVersion().WithKind(gvk.Kind+"List")]; listed {
+			checkList(list)
+		}
 		schema.reach(goType)
 		kinds = append(kinds, fmt.Sprintf("%s %s %s", gvk.GroupVersion(), gvk.Kind, nameOf(goType)))
 	}
@@ -110,6 +123,9 @@ func (schema schema) reach(goType reflect.Type) {
 	}
 	schema.messages[goType] = ""
 	line := []string{nameOf(goType)}
+	if isUnion(goType) {
+		line[0] += ";union"
+	}
 	for index := range goType.NumField() {
 		if text := schema.field(goType, goType.Field(index)); text != "" {
 			line = append(line, text)
@@ -118,9 +134,14 @@ func (schema schema) reach(goType reflect.Type) {
 	schema.messages[goType] = strings.Join(line, " ")
 }
 
-var wire = regexp.MustCompile(`^(?:bytes|varint),(\d+)`)
+// isUnion reports whether JSON has the value of one of the struct's fields in place of the struct.
+func isUnion(goType reflect.Type) bool {
+	return strings.HasPrefix(goType.Name(), "JSONSchemaPropsOr")
+}
 
-// field describes one field, and reaches the messages in it: `1?replicas:int`.
+var wire = regexp.MustCompile(`^(?:bytes|varint|fixed64),(\d+)`)
+
+// field describes one field, and reaches the messages in it: `1?replicas:int32`.
 func (schema schema) field(of reflect.Type, field reflect.StructField) string {
 	tag, tagged := field.Tag.Lookup("protobuf")
 	if !tagged {
@@ -134,6 +155,9 @@ func (schema schema) field(of reflect.Type, field reflect.StructField) string {
 		fail("%s has the tag %s", field.Name, tag)
 	}
 	name, options, _ := strings.Cut(field.Tag.Get("json"), ",")
+	if isUnion(of) {
+		name, options = strings.ToLower(field.Name), "omitempty"
+	}
 	omit := strings.Split(options, ",")
 	kind := strings.Replace(schema.kindOf(field.Type), packageOf(of)+".", ".", 1)
 	if slices.Contains(omit, "inline") {
@@ -175,12 +199,12 @@ func ruleOf(goType reflect.Type, omit []string) string {
 var simple = map[string]string{
 	"string":               "string",
 	"bool":                 "bool",
-	"int32":                "int",
-	"int64":                "int",
+	"float64":              "double",
 	"[]uint8":              "bytes",
 	"v1.Time":              "Time",
 	"v1.MicroTime":         "MicroTime",
 	"v1.FieldsV1":          "Json",
+	"v1.JSON":              "Json",
 	"runtime.RawExtension": "Json",
 	"resource.Quantity":    "Quantity",
 	"intstr.IntOrString":   "IntOrString",
@@ -192,7 +216,7 @@ func (schema schema) kindOf(goType reflect.Type) string {
 		return kind
 	}
 	for _, method := range []string{"MarshalJSON", "UnmarshalJSON"} {
-		if _, custom := reflect.PointerTo(goType).MethodByName(method); custom {
+		if _, custom := reflect.PointerTo(goType).MethodByName(method); custom && !isUnion(goType) {
 			fail("%s has a JSON of its own", goType)
 		}
 	}
@@ -205,7 +229,7 @@ func (schema schema) kindOf(goType reflect.Type) string {
 	case reflect.Bool:
 		return "bool"
 	case reflect.Int32, reflect.Int64:
-		return "int"
+		return goType.Kind().String()
 	case reflect.Slice:
 		if goType.Elem().Kind() == reflect.Uint8 {
 			return "bytes"

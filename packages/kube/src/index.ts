@@ -146,6 +146,8 @@ export type { TableCell, TableColumn } from "./table-cell.ts";
 
 export { cidrContains, isCidr, isIpv4, isIpv6, parseCidr, parseIpAddress } from "./ip-address.ts";
 export type { Cidr } from "./ip-address.ts";
+export { canonicalQuantity, formatQuantity } from "./canonical-quantity.ts";
+export type { QuantityFormat } from "./canonical-quantity.ts";
 export { parseQuantity } from "./quantity.ts";
 export type { Quantity } from "./quantity.ts";
 export { formatMicroTime, formatTime, parseTime } from "./timestamp.ts";
