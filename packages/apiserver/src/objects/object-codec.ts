@@ -68,7 +68,7 @@ function decodeStored(resource: ServedResource, record: StoredRecord): ApiObject
     metadata: { ...metadata, resourceVersion: resourceVersionOf(record.modRevision) },
     ...restoreNames(definition, fields),
   };
-  if (!definition.custom) return object;
+  if (!definition.custom) return definition.rules.defaults?.(object) ?? object;
   const { schema } = resource.version;
   return asObject(schema.applyDefaults(schema.prune(asJson(object))));
 }

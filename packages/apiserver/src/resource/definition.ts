@@ -93,6 +93,8 @@ export interface ResourceRules {
   /** Paths of MicroTime fields, which are stored with six decimal places. */
   readonly microTimes: readonly (readonly string[])[];
   readonly verbs: readonly Verb[];
+  /** Sets defaults on each write, and on each read because an older version may have stored the object without them. */
+  readonly defaults?: (object: ApiObject) => ApiObject;
   /** Sets server-owned fields on create and update. `old` is undefined on create. */
   readonly complete?: (object: ApiObject, old: ApiObject | undefined) => ApiObject;
   /** Restores the fields that an update may not change, without failing the update. */

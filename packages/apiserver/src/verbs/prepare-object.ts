@@ -40,7 +40,7 @@ export function defaultObject(resource: ServedResource, object: ApiObject): ApiO
   const given = custom ? asJson(object) : (withoutNulls(asJson(object)) as JsonObject);
   let prepared = asObject(schema.applyDefaults(schema.prune(given)));
   for (const path of rules.microTimes) prepared = withMicroTime(prepared, path);
-  return prepared;
+  return rules.defaults?.(prepared) ?? prepared;
 }
 
 /** For built-in kinds, `null` means unset. Typed clients send it for empty lists. */
@@ -54,51 +54,73 @@ function withoutNulls(value: Json): Json {
   );
 }
 
+interface ValidateOptions {
+  readonly old: ApiObject | undefined;
+  readonly statusOnly?: boolean;
+  readonly wholeBody?: boolean;
+}
+
 /**
- * Validates an object's metadata, its schema and the rules of its kind.
+ * Validates an object's metadata, its schema and the rules of its kind. An update of a built-in kind is refused only
+ * for errors that it introduces, so that an object stored under weaker rules can be corrected, finalized and deleted.
  *
  * @throws StatusError 422 with one cause per error. With `wholeBody`, a type mismatch in a built-in kind is a 400
  * instead, because kube-apiserver would fail to decode it.
  */
-export function validateObject(
-  resource: ServedResource,
-  object: ApiObject,
-  options: {
-    readonly old: ApiObject | undefined;
-    readonly statusOnly?: boolean;
-    readonly wholeBody?: boolean;
-  },
-): void {
-  const { definition, version } = resource;
+export function validateObject(resource: ServedResource, object: ApiObject, options: ValidateOptions): void {
+  const { custom, group, kind } = resource.definition;
   const { old } = options;
-  const schemaCauses = version.schema.validate(
-    asJson(object),
-    old === undefined ? undefined : asJson(old),
-    options.statusOnly === true ? { onlyFields: ["status"] } : {},
-  );
-  const mistyped = schemaCauses.find(({ reason }) => reason === "FieldValueTypeInvalid");
-  if (mistyped !== undefined && !definition.custom && options.wholeBody === true) {
+  let errors = errorsOf(resource, object, options);
+  if (errors.length > 0 && !custom && old !== undefined) errors = introducedErrors(resource, object, old);
+  errors = [...(old === undefined ? [] : validateObjectMetaUpdate(object.metadata, old.metadata)), ...errors];
+  if (errors.length === 0) return;
+  const mistyped = errors.find(({ reason }) => reason === "FieldValueTypeInvalid");
+  if (mistyped !== undefined && !custom && options.wholeBody === true) {
     throw badRequest(`${decodeErrorPrefix(resource)}${mistyped.message}`);
   }
-  const causes: StatusCause[] = [
-    ...validateObjectMeta(object.metadata, {
-      namespaced: definition.namespaced,
-      validateName: nameValidators[definition.rules.nameRule],
-    }),
-    ...(old === undefined ? [] : validateObjectMetaUpdate(object.metadata, old.metadata)),
-    ...schemaCauses,
-    ...(options.statusOnly === true ? [] : (definition.rules.validate?.(object, old) ?? [])),
+  throw invalid({ group, kind }, object.metadata.name ?? "", errors);
+}
+
+function errorsOf(resource: ServedResource, object: ApiObject, options: ValidateOptions): StatusCause[] {
+  const { custom, namespaced, rules } = resource.definition;
+  const { old, statusOnly = false } = options;
+  const schemaCauses = resource.version.schema.validate(
+    asJson(object),
+    custom && old !== undefined ? asJson(old) : undefined,
+    statusOnly ? { onlyFields: ["status"] } : {},
+  );
+  return [
+    ...validateObjectMeta(object.metadata, { namespaced, validateName: nameValidators[rules.nameRule] }),
+    ...schemaCauses.filter(
+      ({ field = "", reason }) => reason !== "FieldValueDuplicate" || !rules.allowedDuplicates?.test(field),
+    ),
+    ...(statusOnly ? [] : (rules.validate?.(object, old) ?? [])),
   ];
-  const { allowedDuplicates } = definition.rules;
-  const errors =
-    allowedDuplicates === undefined
-      ? causes
-      : causes.filter(
-          ({ field = "", reason }) => reason !== "FieldValueDuplicate" || !allowedDuplicates.test(field),
-        );
-  if (errors.length > 0) {
-    throw invalid({ group: definition.group, kind: definition.kind }, object.metadata.name ?? "", errors);
-  }
+}
+
+function introducedErrors(resource: ServedResource, object: ApiObject, stored: ApiObject): StatusCause[] {
+  // Pruning an unknown field of the stored object must not count as a change to an immutable field.
+  const old = defaultObject(resource, stored);
+  const existing = errorsOf(resource, old, { old });
+  const errors = errorsOf(resource, object, { old });
+  const isCorrection = withoutExisting(existing, errors).length > 0;
+  if (!isCorrection) return withoutExisting(errors, existing);
+  // The error may be in an immutable field, so a correction is validated like a new object.
+  const asNew = { old: undefined };
+  return withoutExisting(errorsOf(resource, object, asNew), errorsOf(resource, old, asNew));
+}
+
+/** Each existing error excuses one equal error. List indexes are ignored, because an update may move an item. */
+function withoutExisting(errors: readonly StatusCause[], existing: readonly StatusCause[]): StatusCause[] {
+  const keyOf = ({ field, message }: StatusCause): string => `${field} ${message}`.replace(/\[\d+\]/g, "[]");
+  const excused = new Map<string, number>();
+  for (const key of existing.map(keyOf)) excused.set(key, (excused.get(key) ?? 0) + 1);
+  return errors.filter((error) => {
+    const key = keyOf(error);
+    const left = excused.get(key) ?? 0;
+    excused.set(key, left - 1);
+    return left <= 0;
+  });
 }
 
 const nameValidators: Readonly<Record<NameRule, (name: string) => string[]>> = {
