@@ -15,11 +15,14 @@ export async function admit<T>(
   write: (admission: Admission) => Promise<T>,
 ): Promise<T> {
   const undos: (() => Promise<unknown>)[] = [];
+  const finishes: (() => Promise<unknown>)[] = [];
   const request: AdmissionRequest = {
     ...attributes,
     user: context.requester?.user ?? apiServerUser,
+    internal: context.requester === undefined,
     warn: (text) => context.requester?.warnings.add(text),
     onFailure: (undo) => undos.unshift(undo),
+    onSuccess: (finish) => finishes.push(finish),
   };
   let result: T | undefined;
   try {
@@ -32,12 +35,10 @@ export async function admit<T>(
     result = await write(new Admission(hooks));
     return result;
   } finally {
-    if (result === undefined) {
-      for (const undo of undos) {
-        await undo().catch((error: unknown) => {
-          context.runtime.log.warn("cannot release an admission reservation", { error });
-        });
-      }
+    for (const callback of result === undefined ? undos : finishes) {
+      await callback().catch((error: unknown) => {
+        context.runtime.log.warn("failed to release an admission reservation", { error });
+      });
     }
   }
 }

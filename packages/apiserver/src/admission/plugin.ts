@@ -22,10 +22,14 @@ export interface AdmissionAttributes {
 export interface AdmissionRequest extends AdmissionAttributes {
   /** `system:apiserver` for the server's own writes. */
   readonly user: UserInfo;
+  /** Whether this is one of the server's own writes. */
+  readonly internal: boolean;
   /** Adds a warning to the response. */
   readonly warn: (text: string) => void;
   /** Registers a function that releases a reservation. It runs if this attempt is rejected or loses a write conflict. */
   readonly onFailure: (undo: () => Promise<unknown>) => void;
+  /** Registers a function that runs if this attempt succeeds, even as a dry run, before the response is sent. */
+  readonly onSuccess: (finish: () => Promise<unknown>) => void;
 }
 
 /**
@@ -51,13 +55,11 @@ export type AdmissionPlugin = (
   request: AdmissionRequest,
 ) => AdmissionHooks | undefined | Promise<AdmissionHooks | undefined>;
 
-/** Whether the request is for the given resource or subresource, such as `isFor(request, "", "pods")`. */
-export function isFor(
-  request: AdmissionAttributes,
-  group: string,
-  plural: string,
-  subresource = "",
-): boolean {
-  const { definition } = request.resource;
-  return definition.plural === plural && definition.group === group && request.subresource === subresource;
+/** Whether the request is for a resource, such as `pods`, or for a subresource, such as `pods/resize`. */
+export function isFor(request: AdmissionAttributes, group: string, resource: string): boolean {
+  const { plural, group: requested } = request.resource.definition;
+  return (
+    requested === group &&
+    resource === (request.subresource === "" ? plural : `${plural}/${request.subresource}`)
+  );
 }
