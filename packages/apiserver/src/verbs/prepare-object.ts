@@ -89,6 +89,8 @@ function errorsOf(resource: ServedResource, object: ApiObject, options: Validate
     custom && old !== undefined ? asJson(old) : undefined,
     statusOnly ? { onlyFields: ["status"] } : {},
   );
+  // The other checks of a built-in kind may assume that its fields have the declared types.
+  if (!custom && schemaCauses.some(({ reason }) => reason === "FieldValueTypeInvalid")) return schemaCauses;
   return [
     ...validateObjectMeta(object.metadata, { namespaced, validateName: nameValidators[rules.nameRule] }),
     ...schemaCauses.filter(

@@ -4,7 +4,7 @@ import { type ApiObject, asJson, asObject } from "../definition.ts";
 /**
  * A table of default values, applied in order. Each entry is one of:
  *
- * - a scalar or a list, which replaces a missing value, an empty string or an empty list;
+ * - a scalar or a list, which replaces a missing value, `null`, an empty string or an empty list;
  * - a nested table, which also creates the field if it is missing;
  * - a function that returns the field's new value.
  *
@@ -27,7 +27,7 @@ export function withDefaults(value: Json, table: Defaults): Json {
   if (!isJsonObject(value)) return value;
   let result = value;
   for (const field in table) {
-    const current = ownField(result, field);
+    const current = ownField(result, field) ?? undefined;
     const next = defaulted(current, table[field], result);
     if (next === current) continue;
     if (next !== undefined) result = { ...result, [field]: next };

@@ -34,7 +34,7 @@ interface Validation {
 
 /**
  * A field of an object under validation: its path, its value and its value before the update. As in Go, a missing
- * field reads as its zero value. So does a value of the wrong type, which the schema reports.
+ * or null field reads as its zero value. So does a value of the wrong type, which the schema reports.
  */
 export class Field {
   readonly path: string;
@@ -49,8 +49,8 @@ export class Field {
   ) {
     this.#validation = validation;
     this.path = path;
-    this.value = values.value;
-    this.#old = values.old;
+    this.value = values.value ?? undefined;
+    this.#old = values.old ?? undefined;
   }
 
   /** Returns a nested field, given a dotted path such as `spec.selector`. */
