@@ -23,6 +23,8 @@ export interface RealControlPlaneOptions {
    * ServiceAccount admission, so the caller must run kube-controller-manager.
    */
   readonly addressForPods?: string;
+  /** Enables ServiceAccount admission. The caller must create the ServiceAccounts that its Pods use. */
+  readonly serviceAccountAdmission?: boolean;
 }
 
 const address = "127.0.0.1";
@@ -53,6 +55,7 @@ export async function startRealControlPlane(
       programs,
       apiserverArgs: options.apiserverArgs ?? [],
       addressForPods: options.addressForPods,
+      serviceAccountAdmission: options.serviceAccountAdmission ?? options.addressForPods !== undefined,
     });
     try {
       await plane.start();
@@ -70,6 +73,7 @@ interface Parts {
   readonly programs: { readonly etcd: string; readonly apiserver: string };
   readonly apiserverArgs: readonly string[];
   readonly addressForPods: string | undefined;
+  readonly serviceAccountAdmission: boolean;
 }
 
 interface Prepared extends Parts {
@@ -132,8 +136,9 @@ export class RealControlPlane implements AsyncDisposable {
       `--service-account-signing-key-file=${signing.privateKeyFile}`,
       "--service-cluster-ip-range=10.96.0.0/16",
       // ServiceAccounts are created by a controller, and by default there is none.
+      ...(parts.serviceAccountAdmission ? [] : ["--disable-admission-plugins=ServiceAccount"]),
       ...(addressForPods === undefined
-        ? ["--disable-admission-plugins=ServiceAccount"]
+        ? []
         : ["--bind-address=0.0.0.0", `--advertise-address=${addressForPods}`]),
       "--endpoint-reconciler-type=none",
       "--etcd-compaction-interval=0",
