@@ -1,3 +1,4 @@
+import { setMaxListeners } from "node:events";
 import { StorageError, type Storage } from "./storage/storage.ts";
 import {
   badRequest,
@@ -13,9 +14,10 @@ import { RequestCounts } from "./admin/request-counts.ts";
 import { WriteLedger } from "./admin/write-ledger.ts";
 import type { AdmissionPlugin } from "./admission/plugin.ts";
 import { admissionPlugins } from "./admission/plugins.ts";
-import { authenticator, type Authenticate, tokenIdentifier } from "./auth/authenticate.ts";
+import { accessControl } from "./auth/access-control.ts";
+import { authenticate, tokenIdentifier } from "./auth/authenticate.ts";
 import type { Authorizer, TokenIdentity } from "./auth/identity.ts";
-import { mastersOnly } from "./auth/masters-only.ts";
+import { type TokenAlgorithm, TokenSigner } from "./auth/service-accounts/token-signer.ts";
 import { startBackground, type BackgroundController } from "./background/start-background.ts";
 import { dispatch, type Frontend } from "./http/dispatch.ts";
 import { servePublicPath } from "./http/health.ts";
@@ -30,13 +32,15 @@ import { OpenStreams } from "./verbs/open-streams.ts";
 export interface ApiServerOptions {
   /** The store for all objects. The caller opens and closes it. */
   readonly storage: Storage;
-  /** The accepted bearer tokens. Client certificates that the HTTP server has verified are also accepted. */
+  /** Static bearer tokens. ServiceAccount tokens, and client certificates that the HTTP server has verified, work too. */
   readonly tokens: readonly TokenIdentity[];
-  /**
-   * Authorizes requests. By default, members of `system:masters` may do anything, other users may only use discovery
-   * and self-reviews, and members of `meridian:history` may also use `/meridian/`.
-   */
+  /** Authorizes requests in place of RBAC. Roles and bindings are then stored, but have no effect. */
   readonly authorizer?: Authorizer;
+  /**
+   * The algorithm of ServiceAccount tokens, if the store has no signing key yet. The default is `EdDSA`, whose key comes
+   * from the runtime's random source. More verifiers accept `RS256`, but it makes a simulation nondeterministic.
+   */
+  readonly tokenAlgorithm?: TokenAlgorithm;
   /** Background controllers to turn off. All run by default. */
   readonly disabledControllers?: readonly BackgroundController[];
 }
@@ -61,12 +65,19 @@ export interface ApiServer extends AsyncDisposable {
  */
 export function createApiServer(runtime: Runtime, options: ApiServerOptions): ApiServer {
   const closing = new AbortController();
+  // Every controller and cache listens to this signal.
+  setMaxListeners(0, closing.signal);
   const admission: AdmissionPlugin[] = [];
-  const context: ApiContext = {
-    runtime,
+  const store = {
     objects: new ObjectStore(options.storage),
     registry: new ResourceRegistry(builtInResources()),
     closing: closing.signal,
+  };
+  const context: ApiContext = {
+    runtime,
+    ...store,
+    access: accessControl(store, options.authorizer),
+    signer: new TokenSigner(options.storage, runtime.random, options.tokenAlgorithm ?? "EdDSA"),
     streams: new OpenStreams(closing.signal),
     requests: new RequestCounts(),
     ledger: new WriteLedger(),
@@ -76,12 +87,7 @@ export function createApiServer(runtime: Runtime, options: ApiServerOptions): Ap
   const background = startBackground(context, { disabled: options.disabledControllers ?? [] });
   const ready = background.ready;
   ready.catch(() => {});
-  const identify = tokenIdentifier(options.tokens);
-  const server: Server = {
-    frontend: { context, authorizer: options.authorizer ?? mastersOnly, identify },
-    authenticate: authenticator(identify),
-    ready,
-  };
+  const server: Server = { frontend: { context, identify: tokenIdentifier(context, options.tokens) }, ready };
   return {
     ready,
     handler: (request) => serve(server, request),
@@ -94,7 +100,6 @@ export function createApiServer(runtime: Runtime, options: ApiServerOptions): Ap
 
 interface Server {
   readonly frontend: Frontend;
-  readonly authenticate: Authenticate;
   readonly ready: Promise<void>;
 }
 
@@ -124,7 +129,7 @@ async function handle(server: Server, request: HttpRequest): Promise<HttpRespons
   const publicResponse = await servePublicPath(request, server);
   if (publicResponse !== undefined) return publicResponse;
 
-  const user = server.authenticate(request);
+  const user = await authenticate(request, server.frontend.identify);
   if (user === undefined) throw unauthorized();
   await server.ready;
   const response = await dispatch(server.frontend, request, user);

@@ -20,6 +20,8 @@ export type {
   UserInfo,
 } from "./auth/identity.ts";
 
+export type { TokenAlgorithm } from "./auth/service-accounts/token-signer.ts";
+
 export { StorageError, defaultRetention, openLmdbStorage, openMemoryStorage } from "./storage/index.ts";
 export type {
   LmdbStorageOptions,

@@ -64,7 +64,7 @@ test("the history lists each write with its user and field manager", async () =>
 
 test("writes by the server itself have no user", async () => {
   await using api = await TestApi.start({ tokens });
-  const { body } = await api.get("/meridian/history");
+  const { body } = await api.get("/meridian/history?limit=1000");
   const first = (body["changes"] as unknown as readonly Record<string, string>[])[0];
   assert.equal(first?.["resource"], "namespaces");
   assert.equal(first?.["user"], undefined);

@@ -1,3 +1,4 @@
+import { preventEscalation } from "../auth/rbac/escalation.ts";
 import type { ApiContext } from "../verbs/api-context.ts";
 import type { AdmissionPlugin } from "./plugin.ts";
 
@@ -5,6 +6,6 @@ import type { AdmissionPlugin } from "./plugin.ts";
  * Creates the admission plugins of one server. Each phase calls them in this order, which is kube-apiserver's: built-in
  * plugins, then policies and webhooks, and ResourceQuota last so that a rejected write is not charged.
  */
-export function admissionPlugins(_context: ApiContext): readonly AdmissionPlugin[] {
-  return [];
+export function admissionPlugins(context: ApiContext): readonly AdmissionPlugin[] {
+  return [preventEscalation(context.access)];
 }

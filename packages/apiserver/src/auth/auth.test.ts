@@ -128,11 +128,13 @@ test("access reviews return the authorizer's decision", async () => {
   const rules = await api.request("POST", "/apis/authorization.k8s.io/v1/selfsubjectrulesreviews", {
     body: { spec: {} },
   });
-  assert.deepEqual(rules.body["status"]?.["resourceRules"], [
-    { verbs: ["*"], apiGroups: ["*"], resources: ["*"] },
-  ]);
+  assert.deepEqual(rules.body["status"]?.["resourceRules"]?.[0], {
+    verbs: ["*"],
+    apiGroups: ["*"],
+    resources: ["*"],
+  });
   assert.equal((await api.get(path)).status, 405);
-  assert.equal((await api.request("POST", path, { body: { spec: {} } })).status, 400);
+  assert.equal((await api.request("POST", path, { body: { spec: {} } })).status, 422);
 });
 
 test("tokens and secrets are never logged", async () => {
@@ -185,8 +187,9 @@ test("a TokenReview returns the token's user", async () => {
   assert.deepEqual(known.body["status"], {
     authenticated: true,
     user: { username: "guest", groups: ["system:authenticated"] },
+    audiences: ["https://kubernetes.default.svc.cluster.local"],
   });
   const unknown = await api.post(path, { spec: { token: "made-up" } });
-  assert.deepEqual(unknown.body["status"], { user: {} });
+  assert.deepEqual(unknown.body["status"], { user: {}, error: "invalid bearer token" });
   assert.equal((await api.post(path, { spec: {} })).status, 400);
 });

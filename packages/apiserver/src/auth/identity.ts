@@ -3,12 +3,15 @@ export interface UserInfo {
   readonly username: string;
   readonly uid?: string;
   readonly groups: readonly string[];
+  /** Further attributes from the authenticator or from impersonation, such as the Pod that a token is bound to. */
+  readonly extra?: Readonly<Record<string, readonly string[]>>;
 }
 
 /** A bearer token and the user that it authenticates. */
 export interface TokenIdentity {
   readonly token: string;
   readonly username: string;
+  readonly uid?: string;
   readonly groups?: readonly string[];
 }
 
@@ -35,4 +38,25 @@ export interface AuthorizationDecision {
 /** Decides whether a user may perform an action. */
 export interface Authorizer {
   authorize(user: UserInfo, attributes: RequestAttributes): AuthorizationDecision;
+}
+
+export const authenticatedGroup = "system:authenticated";
+
+/** Members of `system:masters` bypass RBAC. */
+export function isMaster(user: UserInfo): boolean {
+  return user.groups.includes("system:masters");
+}
+
+export function serviceAccountUsername(namespace: string, name: string): string {
+  return `system:serviceaccount:${namespace}:${name}`;
+}
+
+/** The groups of every ServiceAccount in `namespace`. */
+export function serviceAccountGroups(namespace: string): readonly string[] {
+  return ["system:serviceaccounts", `system:serviceaccounts:${namespace}`];
+}
+
+/** Formats a list as kube-apiserver's messages do: `["a" "b"]`. */
+export function listText(values: readonly string[]): string {
+  return `[${values.map((value) => JSON.stringify(value)).join(" ")}]`;
 }

@@ -1,9 +1,19 @@
-import { badRequest, isJsonObject, type JsonObject, methodNotAllowed, ownField } from "@meridian/kube";
+import {
+  badRequest,
+  invalid,
+  isJsonObject,
+  type JsonObject,
+  methodNotAllowed,
+  type StatusCause,
+  unknownPath,
+} from "@meridian/kube";
 import type { HttpRequest, HttpResponse } from "@meridian/runtime";
 import type { ApiPath } from "../http/api-path.ts";
 import { decodeBody } from "../http/body.ts";
 import { negotiate } from "../http/negotiation.ts";
 import { respond } from "../http/respond.ts";
+import { Field } from "../resource/rules/field.ts";
+import type { AccessControl } from "./access-control.ts";
 import type { IdentifyToken } from "./authenticate.ts";
 import type { Authorizer, RequestAttributes, UserInfo } from "./identity.ts";
 
@@ -72,95 +82,97 @@ export function reviewOf(path: Extract<ApiPath, { kind: "resource" }>): Review |
   });
 }
 
-export interface Reviewers {
-  readonly authorizer: Authorizer;
-  readonly identify: IdentifyToken;
-}
-
-/** Handles a review request. @throws StatusError 400, 405, 406. */
-export function serveReview(
-  frontend: Reviewers,
-  http: HttpRequest,
-  requested: {
-    readonly review: Review;
-    readonly user: UserInfo;
-    readonly path: Extract<ApiPath, { kind: "resource" }>;
-  },
-): HttpResponse {
-  const { path, review, user } = requested;
-  const { group, kind, plural, version } = review;
-  if (http.method !== "POST" || path.name !== undefined) {
-    throw methodNotAllowed({ group, plural }, http.method.toLowerCase());
-  }
-  const form = negotiate(http.headers["accept"], false);
-  const body = decodeBody(http).value;
-  if (!isJsonObject(body)) throw badRequest("the body of the request must be a JSON object");
-  const spec = ownField(body, "spec") ?? {};
-  if (!isJsonObject(spec)) throw badRequest("spec must be an object");
-  const status = statusOf(frontend, { review, user, spec });
-  return respond(
-    201,
-    {
-      kind,
-      apiVersion: `${group}/${version}`,
-      metadata: {},
-      ...(kind !== "SelfSubjectReview" && { spec }),
-      status,
-    },
-    { form },
-  );
-}
-
 interface ReviewRequest {
   readonly review: Review;
   readonly user: UserInfo;
-  readonly spec: JsonObject;
+  readonly path: Extract<ApiPath, { kind: "resource" }>;
 }
 
-function statusOf({ authorizer, identify }: Reviewers, { review, spec, user }: ReviewRequest): unknown {
-  switch (review.kind) {
-    case "SelfSubjectReview":
-      return { userInfo: shownUser(user) };
-    case "TokenReview": {
-      const token = textOf(spec, "token");
-      if (token === "") throw badRequest("token is required for TokenReview in authentication");
-      const owner = identify(token);
-      return owner === undefined ? { user: {} } : { authenticated: true, user: shownUser(owner) };
-    }
-    case "SelfSubjectRulesReview":
-      return rulesOf(authorizer, user);
-    case "SelfSubjectAccessReview":
-      return decide(authorizer, user, spec);
-    default:
-      return decide(authorizer, subjectOf(spec), spec);
-  }
+interface Reviewers {
+  readonly access: AccessControl;
+  readonly identify: IdentifyToken;
 }
 
-function shownUser({ groups, uid, username }: UserInfo): unknown {
-  return { username, ...(uid !== undefined && { uid }), groups };
+/** Handles a review request. @throws StatusError 400, 404, 405, 406, 422. */
+export async function serveReview(
+  reviewers: Reviewers,
+  http: HttpRequest,
+  request: ReviewRequest,
+): Promise<HttpResponse> {
+  const { group, kind, namespaced, plural, version } = request.review;
+  const { name, namespace } = request.path;
+  // Otherwise a Role would authorize a cluster-scoped review.
+  if (namespaced !== (namespace !== undefined)) throw unknownPath();
+  if (http.method !== "POST" || name !== undefined)
+    throw methodNotAllowed({ group, plural }, http.method.toLowerCase());
+  const form = negotiate(http.headers["accept"], false);
+  const body = decodeBody(http).value;
+  if (!isJsonObject(body)) throw badRequest("the body of the request must be a JSON object");
+  const spec = body["spec"] ?? {};
+  if (!isJsonObject(spec)) throw badRequest("spec must be an object");
+  const status = await statusOf(reviewers, request, spec);
+  const review = { kind, apiVersion: `${group}/${version}`, metadata: { namespace } };
+  return respond(201, { ...review, ...(kind !== "SelfSubjectReview" && { spec }), status }, { form });
 }
 
-function decide(authorizer: Authorizer, user: UserInfo, spec: JsonObject): unknown {
-  const { allowed, reason } = authorizer.authorize(user, attributesOf(spec));
-  return { allowed, ...(reason !== undefined && { reason }) };
+async function statusOf(
+  { access, identify }: Reviewers,
+  request: ReviewRequest,
+  value: JsonObject,
+): Promise<object> {
+  const { review, user, path } = request;
+  const causes: StatusCause[] = [];
+  const spec = new Field({ causes, isUpdate: false }, "spec", { value, old: undefined });
+  if (review.kind === "SelfSubjectReview") return { userInfo: user };
+  if (review.kind === "TokenReview") return tokenStatus(identify, spec);
+  if (review.kind === "SelfSubjectRulesReview") return rulesStatus(access, user, spec.at("namespace").text);
+
+  const attributes = attributesOf(spec, path.namespace);
+  const subject = review.kind === "SelfSubjectAccessReview" ? user : subjectOf(spec);
+  if (causes.length > 0) throw invalid(review, "", causes);
+  const { allowed, reason } = (await access.authorizerFor(subject)).authorize(subject, attributes);
+  return { allowed, reason };
 }
 
-/** An authorizer cannot list its rules, so this reports only whether it allows everything. */
-function rulesOf(authorizer: Authorizer, user: UserInfo): unknown {
-  const everything: RequestAttributes = {
-    kind: "resource",
-    verb: "*",
-    group: "*",
-    version: "*",
-    resource: "*",
+async function tokenStatus(identify: IdentifyToken, spec: Field): Promise<object> {
+  const token = spec.at("token").text;
+  if (token === "") throw badRequest("token is required for TokenReview in authentication");
+  const wanted = spec.at("audiences").ifPresent;
+  const { user, audiences, error } = await identify(token, wanted && textsOf(wanted));
+  if (user !== undefined) return { authenticated: true, user, audiences };
+  return {
+    user: {},
+    error: error === undefined ? "invalid bearer token" : `[invalid bearer token, ${error}]`,
   };
+}
+
+async function rulesStatus(access: AccessControl, user: UserInfo, namespace: string): Promise<object> {
+  const policy = await access.policy?.();
+  if (policy === undefined) return customRulesStatus(await access.authorizerFor(user), user);
+  const { rules, error } = policy.rulesOf(user, namespace);
+  return {
+    resourceRules: rules
+      .filter(({ resources }) => resources?.length)
+      .map(({ verbs, apiGroups, resources, resourceNames }) => ({
+        verbs,
+        apiGroups,
+        resources,
+        resourceNames,
+      })),
+    nonResourceRules: rules
+      .filter(({ nonResourceURLs }) => nonResourceURLs?.length)
+      .map(({ verbs, nonResourceURLs }) => ({ verbs, nonResourceURLs })),
+    incomplete: false,
+    evaluationError: error,
+  };
+}
+
+/** A custom authorizer cannot list its rules, so this reports only whether it allows everything. */
+function customRulesStatus(authorizer: Authorizer, user: UserInfo): object {
+  const everything = { kind: "resource", verb: "*", group: "*", version: "*", resource: "*" } as const;
   if (!authorizer.authorize(user, everything).allowed) {
-    return {
-      resourceRules: [],
-      nonResourceRules: [],
-      incomplete: true,
-      evaluationError: "the authorizer does not support listing rules",
-    };
+    const evaluationError = "the authorizer does not support listing rules";
+    return { resourceRules: [], nonResourceRules: [], incomplete: true, evaluationError };
   }
   return {
     resourceRules: [{ verbs: ["*"], apiGroups: ["*"], resources: ["*"] }],
@@ -169,39 +181,47 @@ function rulesOf(authorizer: Authorizer, user: UserInfo): unknown {
   };
 }
 
-function attributesOf(spec: JsonObject): RequestAttributes {
-  const resource = ownField(spec, "resourceAttributes");
-  const path = ownField(spec, "nonResourceAttributes");
-  if (isJsonObject(resource) && path === undefined) {
-    const subresource = textOf(resource, "subresource");
-    const namespace = textOf(resource, "namespace");
-    const name = textOf(resource, "name");
-    return {
-      kind: "resource",
-      verb: textOf(resource, "verb"),
-      group: textOf(resource, "group"),
-      version: textOf(resource, "version"),
-      resource: textOf(resource, "resource"),
-      ...(subresource !== "" && { subresource }),
-      ...(namespace !== "" && { namespace }),
-      ...(name !== "" && { name }),
-    };
+/** Reads the action of an access review, and reports errors on `spec`. A local review is limited to its namespace. */
+function attributesOf(spec: Field, localNamespace: string | undefined): RequestAttributes {
+  const resource = spec.at("resourceAttributes");
+  const url = spec.at("nonResourceAttributes");
+  if (resource.isSet && url.isSet) url.invalid("cannot be specified in combination with resourceAttributes");
+  if (!resource.isSet && !url.isSet)
+    resource.invalid("exactly one of nonResourceAttributes or resourceAttributes must be specified", null);
+  if (url.isSet) {
+    if (localNamespace !== undefined) url.invalid("disallowed on this kind of request");
+    return { kind: "path", verb: url.at("verb").text, path: url.at("path").text };
   }
-  if (isJsonObject(path) && resource === undefined) {
-    return { kind: "path", verb: textOf(path, "verb"), path: textOf(path, "path") };
-  }
-  throw badRequest("exactly one of spec.resourceAttributes and spec.nonResourceAttributes must be specified");
-}
-
-function subjectOf(spec: JsonObject): UserInfo {
-  const groups = ownField(spec, "groups");
+  const textOf = (field: string): string => resource.at(field).text;
+  const [subresource, namespace, name] = ["subresource", "namespace", "name"].map(textOf);
+  if (resource.isSet && localNamespace !== undefined && namespace !== localNamespace)
+    resource.at("namespace").invalid("must match metadata.namespace");
   return {
-    username: textOf(spec, "user"),
-    groups: Array.isArray(groups) ? groups.filter((group): group is string => typeof group === "string") : [],
+    kind: "resource",
+    verb: textOf("verb"),
+    group: textOf("group"),
+    version: textOf("version"),
+    resource: textOf("resource"),
+    ...(subresource && { subresource }),
+    ...(namespace && { namespace }),
+    ...(name && { name }),
   };
 }
 
-function textOf(object: JsonObject, field: string): string {
-  const value = ownField(object, field);
-  return typeof value === "string" ? value : "";
+function subjectOf(spec: Field): UserInfo {
+  const [user, groups, extra] = [spec.at("user"), spec.at("groups"), spec.at("extra")];
+  const uid = spec.at("uid").text;
+  if (user.isEmpty && groups.isEmpty) user.invalid("at least one of user or group must be specified");
+  return {
+    username: user.text,
+    groups: textsOf(groups),
+    ...(uid && { uid }),
+    ...(!extra.isEmpty && {
+      extra: Object.fromEntries(extra.keys.map((key) => [key, textsOf(extra.item(key))])),
+    }),
+  };
+}
+
+function textsOf(list: Field): readonly string[] {
+  return list.items.map(({ text }) => text);
 }

@@ -10,7 +10,10 @@ export type StoreStep =
  * Lists and then watches a prefix until the server closes, without gaps or duplicates. Resumes the watch if the
  * consumer falls behind, and relists if the history has been compacted.
  */
-export async function* listAndWatch(context: ApiContext, prefix: string): AsyncGenerator<StoreStep> {
+export async function* listAndWatch(
+  context: Pick<ApiContext, "objects" | "closing">,
+  prefix: string,
+): AsyncGenerator<StoreStep> {
   const { storage } = context.objects;
   while (!context.closing.aborted) {
     const state = await storage.list({ prefix });

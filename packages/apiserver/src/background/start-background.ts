@@ -1,4 +1,7 @@
 import type { ApiContext } from "../verbs/api-context.ts";
+import { runClusterRoleAggregation } from "../auth/rbac/aggregation.ts";
+import { reconcileDefaultRoles } from "../auth/rbac/reconcile-default-roles.ts";
+import { runTokenSecrets } from "../auth/service-accounts/token-secrets.ts";
 import { startCrdController } from "../crd/crd-controller.ts";
 import { createPermanentNamespaces } from "./permanent-namespaces.ts";
 import { runEventExpiry } from "./event-expiry.ts";
@@ -6,12 +9,15 @@ import { runGarbageCollection } from "./garbage-collection.ts";
 import { runNamespaceDeletion } from "./namespace-deletion.ts";
 
 /** The name of a controller that runs inside the API server. */
-export type BackgroundController = "garbage-collection" | "namespaces" | "event-expiry";
+export type BackgroundController =
+  "garbage-collection" | "namespaces" | "event-expiry" | "clusterrole-aggregation" | "serviceaccount-token";
 
 const controllers: Readonly<Record<BackgroundController, (context: ApiContext) => Promise<void>>> = {
   "garbage-collection": runGarbageCollection,
   namespaces: runNamespaceDeletion,
   "event-expiry": runEventExpiry,
+  "clusterrole-aggregation": runClusterRoleAggregation,
+  "serviceaccount-token": runTokenSecrets,
 };
 
 /** Starts the background controllers. They stop when `context.closing` aborts. */
@@ -20,7 +26,9 @@ export function startBackground(
   options: { readonly disabled: readonly BackgroundController[] },
 ): { readonly ready: Promise<void>; readonly stopped: Promise<void> } {
   const definitions = startCrdController(context);
-  const ready = definitions.ready.then(() => createPermanentNamespaces(context));
+  const ready = definitions.ready
+    .then(() => createPermanentNamespaces(context))
+    .then(() => reconcileDefaultRoles(context));
   const running = Object.entries(controllers)
     .filter(([name]) => !options.disabled.includes(name as BackgroundController))
     .map(([name, run]) =>

@@ -1,3 +1,4 @@
+import { parseFieldSelector } from "@meridian/kube";
 import type { RequestAttributes } from "../auth/identity.ts";
 import type { ApiPath } from "./api-path.ts";
 import { isTrue } from "./query-flag.ts";
@@ -33,7 +34,7 @@ export function attributesOf(
   verb: string,
   query: URLSearchParams,
 ): RequestAttributes {
-  const name = path.name ?? nameSelected(query);
+  const name = path.name ?? (verb === "list" || verb === "watch" ? nameSelected(query) : undefined);
   const namespace = path.plural === "namespaces" && path.group === "" ? path.name : path.namespace;
   return {
     kind: "resource",
@@ -47,7 +48,16 @@ export function attributesOf(
   };
 }
 
-/** A collection request with a `metadata.name` field selector is authorized for that name. */
+/** A list or watch with a `metadata.name` field selector is authorized for that name. */
 function nameSelected(query: URLSearchParams): string | undefined {
-  return /(?:^|,)metadata\.name==?([^,\\]+)(?:,|$)/.exec(query.get("fieldSelector") ?? "")?.[1];
+  try {
+    const { requirements } = parseFieldSelector(query.get("fieldSelector") ?? "");
+    return (
+      requirements.find(({ field, operator }) => field === "metadata.name" && operator === "=")?.value ||
+      undefined
+    );
+  } catch {
+    // The handler reports the invalid selector to users who may read the whole collection.
+    return undefined;
+  }
 }

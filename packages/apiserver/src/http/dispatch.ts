@@ -1,10 +1,12 @@
-import { accessDenied, methodNotAllowed, methodNotAllowedHere, unknownPath } from "@meridian/kube";
+import { methodNotAllowed, methodNotAllowedHere, unknownPath } from "@meridian/kube";
 import type { HttpRequest, HttpResponse } from "@meridian/runtime";
 import { serveAdmin } from "../admin/serve-admin.ts";
+import { requireAccess } from "../auth/access-control.ts";
 import type { IdentifyToken } from "../auth/authenticate.ts";
-import type { Authorizer, UserInfo } from "../auth/identity.ts";
+import type { UserInfo } from "../auth/identity.ts";
 import { impersonate } from "../auth/impersonate.ts";
 import { serveReview, reviewOf } from "../auth/reviews.ts";
+import { serveOpenId } from "../auth/service-accounts/serve-openid.ts";
 import { serveDiscovery } from "../discovery/serve-discovery.ts";
 import { serveOpenApi } from "../openapi/serve-openapi.ts";
 import { groupResourceOf, type ServedResource } from "../resource/definition.ts";
@@ -27,7 +29,6 @@ import { Warnings } from "./warnings.ts";
 
 export interface Frontend {
   readonly context: ApiContext;
-  readonly authorizer: Authorizer;
   readonly identify: IdentifyToken;
 }
 
@@ -37,7 +38,7 @@ export async function dispatch(
   http: HttpRequest,
   sender: UserInfo,
 ): Promise<HttpResponse | undefined> {
-  const user = impersonate(sender, http.headers, frontend.authorizer);
+  const user = await impersonate(sender, http.headers, frontend.context.access);
   const mark = http.target.indexOf("?");
   const pathText = mark < 0 ? http.target : http.target.slice(0, mark);
   const query = new URLSearchParams(mark < 0 ? "" : http.target.slice(mark + 1));
@@ -60,13 +61,13 @@ async function dispatchOther(
 ): Promise<HttpResponse | undefined> {
   const { path, query, segments, user } = request;
   const verb = http.method === "HEAD" ? "get" : http.method.toLowerCase();
-  const { allowed, reason } = frontend.authorizer.authorize(user, { kind: "path", verb, path });
-  if (!allowed) throw accessDenied({ user: user.username, verb, path, reason });
+  requireAccess(await frontend.context.access.authorizerFor(user), user, { kind: "path", verb, path });
   const admin = serveAdmin(frontend.context, http, { segments, query });
   if (admin !== undefined) return admin;
   const response =
     serveDiscovery(frontend.context, http, segments) ??
-    serveOpenApi(frontend.context, http, { segments, query });
+    serveOpenApi(frontend.context, http, { segments, query }) ??
+    (await serveOpenId(frontend.context.signer, http, segments));
   if (response !== undefined && verb !== "get") throw methodNotAllowedHere();
   return response;
 }
@@ -87,10 +88,15 @@ async function dispatchResource(
   const verb = request.path.watchPrefix ? "watch" : verbOf(http.method, path, query);
   if (verb === undefined)
     throw methodNotAllowed({ group: path.group, plural: path.plural }, http.method.toLowerCase());
-  authorize(frontend, { ...request, path }, verb);
+  const { access } = frontend.context;
+  const authorizer = await access.authorizerFor(user);
+  const requireVerb = (needed: string): void =>
+    requireAccess(authorizer, user, attributesOf(path, needed, query));
+  requireVerb(verb);
 
   const review = reviewOf(path);
-  if (review !== undefined) return serveReview(frontend, http, { review, user, path });
+  if (review !== undefined)
+    return serveReview({ access, identify: frontend.identify }, http, { review, user, path });
   const resource = frontend.context.registry.served(path);
   if (resource === undefined) return undefined;
   checkScope(resource, path, verb);
@@ -99,7 +105,6 @@ async function dispatchResource(
   const warnings = new Warnings();
   const { deprecationWarning } = resource.version;
   if (deprecationWarning !== undefined) warnings.add(deprecationWarning);
-  const requireVerb = (needed: string): void => authorize(frontend, { ...request, path }, needed);
   const { group, plural } = resource.definition;
   frontend.context.requests.count({ user: user.username, verb, group, resource: plural });
   const context = writing.has(verb)
@@ -118,22 +123,6 @@ function withWriteRecording(
   const writer = { user: request.user.username, manager: fieldManagerOf(request) };
   const objects = context.objects.withWriteListener((revision) => context.ledger.record(revision, writer));
   return { ...context, objects };
-}
-
-function authorize(frontend: Frontend, request: ResourceRequest, verb: string): void {
-  const { path, query, user } = request;
-  const attributes = attributesOf(path, verb, query);
-  const { allowed, reason } = frontend.authorizer.authorize(user, attributes);
-  if (allowed || attributes.kind !== "resource") return;
-  throw accessDenied({
-    user: user.username,
-    verb,
-    resource: { group: path.group, plural: path.plural },
-    subresource: path.subresource,
-    name: path.name,
-    namespace: path.namespace,
-    reason,
-  });
 }
 
 async function serveVerb(context: ApiContext, request: ApiRequest, verb: string): Promise<HttpResponse> {

@@ -2,7 +2,9 @@ import type { Runtime } from "@meridian/runtime";
 import type { RequestCounts } from "../admin/request-counts.ts";
 import type { WriteLedger } from "../admin/write-ledger.ts";
 import type { AdmissionPlugin } from "../admission/plugin.ts";
+import type { AccessControl } from "../auth/access-control.ts";
 import type { UserInfo } from "../auth/identity.ts";
+import type { TokenSigner } from "../auth/service-accounts/token-signer.ts";
 import type { Warnings } from "../http/warnings.ts";
 import type { ObjectStore } from "../objects/object-store.ts";
 import type { ResourceRegistry } from "../resource/registry.ts";
@@ -18,6 +20,8 @@ export interface ApiContext {
   readonly streams: OpenStreams;
   readonly requests: RequestCounts;
   readonly ledger: WriteLedger;
+  readonly access: AccessControl;
+  readonly signer: TokenSigner;
   readonly admission: readonly AdmissionPlugin[];
   /** The client whose write request is being served. Unset for the server's own writes. */
   readonly requester?: { readonly user: UserInfo; readonly warnings: Warnings };

@@ -11,6 +11,8 @@ export const backgroundControllers: readonly BackgroundController[] = [
   "garbage-collection",
   "namespaces",
   "event-expiry",
+  "clusterrole-aggregation",
+  "serviceaccount-token",
 ];
 
 export interface ApiserverOptions {

@@ -46,6 +46,7 @@ export async function serveApiserver(
     createApiServer(runtime, {
       storage,
       tokens,
+      tokenAlgorithm: "RS256",
       disabledControllers: options.disabledControllers,
     }),
   );

@@ -1,0 +1,68 @@
+import { type LabelSelector, labelSelectorFromSpec, matchesLabels } from "@meridian/kube";
+import { listAndWatch } from "../../background/list-and-watch.ts";
+import { retrying } from "../../background/retrying.ts";
+import { collectionPrefix } from "../../objects/object-store.ts";
+import type { ApiContext } from "../../verbs/api-context.ts";
+import { updateObject } from "../../verbs/update-object.ts";
+import { type PolicyRule, rbacResource, type Role, ruleKey } from "./rbac-objects.ts";
+
+/**
+ * Keeps the rules of aggregated ClusterRoles up to date, until the server closes. It leaves the order of rules alone,
+ * so it never undoes a write of kube-controller-manager's controller of the same name.
+ */
+export async function runClusterRoleAggregation(context: ApiContext): Promise<void> {
+  const resource = rbacResource(context.registry, "ClusterRole");
+  const prefix = collectionPrefix(resource.definition);
+  for await (const _ of listAndWatch(context, prefix)) {
+    const roles: readonly Role[] = (await context.objects.list(resource, { prefix })).objects.map(
+      ({ object }) => object,
+    );
+    for (const role of roles) {
+      const rules = aggregatedRules(role, roles);
+      if (rules === undefined || sameRules(rules, role.rules ?? [])) continue;
+      const { name = "" } = role.metadata;
+      await retrying(context, `${prefix}${name}`, () =>
+        updateObject(context, resource, {
+          ref: { name },
+          target: "object",
+          change: () => ({ ...role, rules }),
+          fieldManager: "clusterrole-aggregation-controller",
+        }),
+      );
+    }
+  }
+}
+
+/**
+ * Collects the rules of the ClusterRoles that `role` selects, directly or through other aggregated roles. Returns
+ * `undefined` if `role` is not aggregated. `roles` must be sorted by name.
+ */
+export function aggregatedRules(role: Role, roles: readonly Role[]): readonly PolicyRule[] | undefined {
+  if (selectorsOf(role).length === 0) return undefined;
+  const rules = new Map<string, PolicyRule>();
+  const visited = new Set<Role>();
+  const visit = (source: Role): void => {
+    if (visited.has(source)) return;
+    visited.add(source);
+    const selectors = selectorsOf(source);
+    if (selectors.length === 0) for (const rule of source.rules ?? []) rules.set(ruleKey(rule), rule);
+    for (const selector of selectors)
+      for (const other of roles) if (matchesLabels(selector, other.metadata.labels)) visit(other);
+  };
+  visit(role);
+  return [...rules.values()];
+}
+
+function selectorsOf(role: Role): readonly LabelSelector[] {
+  try {
+    return (role.aggregationRule?.clusterRoleSelectors ?? []).map(labelSelectorFromSpec);
+  } catch {
+    // The role predates validation. It keeps its own rules until its selectors are corrected.
+    return [];
+  }
+}
+
+function sameRules(a: readonly PolicyRule[], b: readonly PolicyRule[]): boolean {
+  const keys = new Set(a.map(ruleKey));
+  return keys.size === new Set(b.map(ruleKey)).size && b.every((rule) => keys.has(ruleKey(rule)));
+}

@@ -1,0 +1,58 @@
+import { type KubeObject, serviceUnavailable } from "@meridian/kube";
+import { listAndWatch } from "../../background/list-and-watch.ts";
+import { rootKey } from "../../objects/object-store.ts";
+import type { StoredRecord } from "../../storage/storage.ts";
+import type { ApiContext } from "../../verbs/api-context.ts";
+import { Policy } from "./policy.ts";
+import { rbacGroup } from "./rbac-objects.ts";
+
+export type StoreContext = Pick<ApiContext, "objects" | "registry" | "closing">;
+
+const prefix = `${rootKey}${rbacGroup}/`;
+
+/**
+ * Keeps a `Policy` in step with the store, from its first use on. Storage notifies watchers before it acknowledges a
+ * write, and events are applied without waiting for I/O, so a request sees every write acknowledged before it.
+ */
+export class PolicyCache {
+  readonly #context: StoreContext;
+  /** `undefined` while no watch is running, so that a stale policy is never used. */
+  #policy: Promise<Policy> | undefined;
+
+  constructor(context: StoreContext) {
+    this.#context = context;
+  }
+
+  current(): Promise<Policy> {
+    this.#policy ??= new Promise((resolve, reject) => {
+      void this.#follow(resolve)
+        .then(() => reject(serviceUnavailable("the server is shutting down")), reject)
+        .finally(() => (this.#policy = undefined));
+    });
+    return this.#policy;
+  }
+
+  async #follow(onListed: (policy: Policy) => void): Promise<void> {
+    const policy = new Policy();
+    for await (const step of listAndWatch(this.#context, prefix)) {
+      if (step.kind === "state") {
+        policy.clear();
+        for (const record of step.records) policy.set(this.#decode(record));
+        onListed(policy);
+        continue;
+      }
+      for (const event of step.events) {
+        if (event.type === "put") policy.set(this.#decode(event.record));
+        else policy.delete(this.#decode(event.previous));
+      }
+    }
+  }
+
+  #decode(record: StoredRecord): KubeObject {
+    const { objects, registry } = this.#context;
+    const [plural = ""] = record.key.slice(prefix.length).split("/", 1);
+    const resource = registry.served({ group: rbacGroup, version: "v1", plural });
+    if (resource === undefined) throw new Error(`unexpected storage key ${record.key}`);
+    return objects.decode(resource, record);
+  }
+}
