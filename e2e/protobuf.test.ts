@@ -29,8 +29,13 @@ const storedAt: Readonly<Record<string, string>> = {
   replicationcontrollers: "controllers",
   services: "services/specs",
 };
-/** These kinds configure the server, so nonsense values would affect every request. Its defaults cover them. */
-const serverConfigKinds: ReadonlySet<string> = new Set(["FlowSchema", "PriorityLevelConfiguration"]);
+/** These kinds configure the server, so nonsense values would affect every request. Its defaults cover all but CRDs. */
+const serverConfigKinds: ReadonlySet<string> = new Set([
+  "FlowSchema",
+  "PriorityLevelConfiguration",
+  "APIService",
+  "CustomResourceDefinition",
+]);
 
 describe("built-in kinds as protobuf", { skip: absence ?? false }, () => {
   let plane: RealControlPlane;

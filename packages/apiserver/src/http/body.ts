@@ -2,9 +2,8 @@ import { badRequest, requestEntityTooLarge, unsupportedMediaType } from "@meridi
 import type { HttpRequest } from "@meridian/runtime";
 import { readYaml, YamlError, yamlToJson } from "@meridian/runtime/yaml";
 import { type DecodedJson, decodeJson, encodeJson, JsonTextError } from "../json/json-text.ts";
-import { decodeProtobufObject, UnknownMessageError } from "../protobuf/decode-object.ts";
-import { WireError } from "../protobuf/wire-reader.ts";
 import { parseMediaType } from "./media-type.ts";
+import { decodeProtobufBody } from "./protobuf-body.ts";
 
 const bodyBytesMax = 3 * 1024 * 1024;
 
@@ -34,15 +33,9 @@ export function decodeBody(request: HttpRequest): DecodedJson {
 /** Typed Go clients send built-in kinds as protobuf and do not fall back to JSON. */
 function decodeProtobuf(request: HttpRequest): DecodedJson {
   checkSize(request);
-  try {
-    return { value: decodeProtobufObject(request.body), duplicates: [] };
-  } catch (error) {
-    if (error instanceof UnknownMessageError) throw unsupportedMediaType(bodyTypes);
-    if (error instanceof WireError || error instanceof JsonTextError) {
-      throw badRequest(`the object provided is unrecognized: ${error.message}`);
-    }
-    throw error;
-  }
+  const value = decodeProtobufBody(request.body);
+  if (value === undefined) throw unsupportedMediaType(bodyTypes);
+  return { value, duplicates: [] };
 }
 
 function checkSize(request: HttpRequest): void {

@@ -1,5 +1,5 @@
-import { magic, readTypeMeta, refuseEncoding, typeTags, unknownTags } from "./unknown-envelope.ts";
-import { hasBytes, type WireCursor } from "./wire-cursor.ts";
+import { hasBytes, magic, readEnvelope, typeTags, unknownTags } from "@meridian/kube/built-in";
+import type { ResponseCursor } from "./response-cursor.ts";
 
 export interface ExpectedKind {
   readonly apiVersion: string;
@@ -7,7 +7,7 @@ export interface ExpectedKind {
 }
 
 /**
- * Unwraps `runtime.Unknown` envelopes. Those of the expected kind share a prefix, which is compared instead of decoded.
+ * Unwraps `runtime.Unknown` envelopes. Those of the expected kind share a prefix and a suffix, which are compared instead of decoded.
  * To avoid allocation, the result is left in the reader's fields.
  */
 export class EnvelopeReader {
@@ -23,36 +23,34 @@ export class EnvelopeReader {
   constructor(expected: ExpectedKind) {
     this.#expected = expected;
     const type = [...field(typeTags.apiVersion, expected.apiVersion), ...field(typeTags.kind, expected.kind)];
-    this.#beginning = Buffer.from([...magic, unknownTags.typeMeta, type.length, ...type]);
+    this.#beginning = Buffer.from([...magic, unknownTags.typeMeta, type.length, ...type, unknownTags.raw]);
   }
 
   /** Reads the envelope in the cursor's remaining range. @throws ControllerError `MalformedResponse` */
-  open(cursor: WireCursor): void {
+  open(cursor: ResponseCursor): void {
     const { octets, at, end } = cursor;
     const beginning = this.#beginning;
-    this.isOfKind = end - at >= beginning.length && hasBytes(octets, at, beginning);
-    if (!this.isOfKind && (end - at < magic.length || !hasBytes(octets, at, magic))) {
-      throw cursor.broken("the document lacks the Kubernetes protobuf prefix");
+    if (end - at >= beginning.length && hasBytes(octets, at, beginning)) {
+      cursor.at += beginning.length;
+      this.end = cursor.delimited();
+      this.start = cursor.at;
+      this.isOfKind = true;
+      if (end - this.end === ending.length && hasBytes(octets, this.end, ending)) {
+        cursor.at = end;
+        return;
+      }
+      cursor.at = at;
     }
-    cursor.at += this.isOfKind ? beginning.length : magic.length;
-    // The `raw` field may be omitted if the message is empty.
-    this.start = this.end = cursor.at;
-    while (cursor.at < end) {
-      const tag = cursor.size();
-      if (tag === unknownTags.raw) {
-        this.end = cursor.delimited();
-        this.start = cursor.at;
-        cursor.at = this.end;
-      } else if (tag === unknownTags.typeMeta) this.isOfKind = this.#isExpected(cursor.within(readTypeMeta));
-      else if (tag === unknownTags.contentEncoding) cursor.within(refuseEncoding);
-      else cursor.skip(tag);
-    }
-  }
-
-  #isExpected({ apiVersion, kind }: ExpectedKind): boolean {
-    return apiVersion === this.#expected.apiVersion && kind === this.#expected.kind;
+    const { apiVersion, kind } = readEnvelope(cursor);
+    this.isOfKind = apiVersion === this.#expected.apiVersion && kind === this.#expected.kind;
+    this.start = cursor.at;
+    this.end = cursor.end;
+    cursor.reset(octets, end, end);
   }
 }
+
+/** Go writes the two fields after `raw` although they are empty. */
+const ending = Uint8Array.of(unknownTags.contentEncoding, 0, unknownTags.contentType, 0);
 
 /** Encodes a string field. The string must be shorter than 128 bytes, so that its length takes one byte. */
 const field = (tag: number, text: string): readonly number[] => [tag, text.length, ...Buffer.from(text)];

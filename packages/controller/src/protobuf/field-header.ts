@@ -1,5 +1,5 @@
+import { wireTypes } from "@meridian/kube/built-in";
 import { ControllerError } from "../controller-error.ts";
-import { wireTypes } from "./wire-cursor.ts";
 
 /** Maximum size of a field header: a tag followed by a length or a varint. */
 export const headBytesMax = 15;

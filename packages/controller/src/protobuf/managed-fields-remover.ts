@@ -1,5 +1,5 @@
 import type { ObjectReading } from "../client/object-reading.ts";
-import { WireCursor } from "./wire-cursor.ts";
+import { ResponseCursor } from "./response-cursor.ts";
 
 const metadataTag = 0x0a;
 const managedFieldsNumber = 17;
@@ -8,7 +8,7 @@ const headBytesMax = 6;
 
 /** Removes `metadata.managedFields` from encoded objects. Fields are length-delimited, so nothing is decoded. */
 export class ManagedFieldsRemover {
-  readonly #cursor = new WireCursor();
+  readonly #cursor = new ResponseCursor();
   #octets: Buffer = Buffer.alloc(0);
 
   /**
@@ -81,7 +81,7 @@ interface MetadataPlace {
 }
 
 /** Finds the contiguous `managedFields` entries in the cursor's remaining range. */
-function managedFieldsIn(cursor: WireCursor): Range | "none" | undefined {
+function managedFieldsIn(cursor: ResponseCursor): Range | "none" | undefined {
   let start = 0;
   let end = 0;
   while (cursor.at < cursor.end) {

@@ -1,33 +1,30 @@
 import { apiVersionOf, type KubeObject, type ListMeta, type ResourceType, type Status } from "@meridian/kube";
+import { builtInKinds, MessageDecoder, type MessageDescription } from "@meridian/kube/built-in";
 import type { ObjectFormat, ObjectReading } from "../client/object-reading.ts";
 import { unknownFields } from "../client/unknown-fields.ts";
 import type { RawWatchEvent, WireFormatOfKind, WireReader } from "../client/wire-format.ts";
 import { ControllerError } from "../controller-error.ts";
 import { EnvelopeReader } from "./envelope-reader.ts";
 import { ManagedFieldsRemover } from "./managed-fields-remover.ts";
-import { MessageDecoder } from "./message-decoder.ts";
-import type { MessageSchema, SchemaSet } from "./message-schema.ts";
 import { ProtobufListReader } from "./protobuf-list-reader.ts";
 import { ProtobufReading } from "./protobuf-reading.ts";
 import { ProtobufWatchReader } from "./protobuf-watch-reader.ts";
-import { WireCursor } from "./wire-cursor.ts";
+import { ResponseCursor } from "./response-cursor.ts";
 
 /** The protobuf wire format for one built-in kind. */
 export class ProtobufKind implements WireFormatOfKind {
   readonly mediaType = "application/vnd.kubernetes.protobuf";
   readonly #type: ResourceType;
   readonly #apiVersion: string;
-  readonly #schemas: SchemaSet;
-  readonly #message: MessageSchema;
+  readonly #message: MessageDescription;
   readonly #decoder = new MessageDecoder();
-  readonly #cursor = new WireCursor();
+  readonly #cursor = new ResponseCursor();
   readonly #format: ObjectFormat;
 
-  constructor(type: ResourceType, schemas: SchemaSet, message: MessageSchema) {
+  constructor(type: ResourceType, message: MessageDescription) {
     const remover = new ManagedFieldsRemover();
     this.#type = type;
     this.#apiVersion = apiVersionOf(type);
-    this.#schemas = schemas;
     this.#message = message;
     this.#format = {
       decode: (octets, start, end) => this.#object(octets, start, end),
@@ -90,6 +87,6 @@ export class ProtobufKind implements WireFormatOfKind {
     { octets, start, end }: { readonly octets: Buffer; readonly start: number; readonly end: number },
   ): unknown {
     this.#cursor.reset(octets, start, end);
-    return this.#decoder.decode(this.#schemas.message(message), this.#cursor).value;
+    return this.#decoder.decode(builtInKinds.message(message), this.#cursor).value;
   }
 }

@@ -1,4 +1,5 @@
 import type { ListMeta } from "@meridian/kube";
+import { magic, readTypeMeta, refuseEncoding, unknownTags } from "@meridian/kube/built-in";
 import { ControllerError } from "../controller-error.ts";
 import { documentBytesMaxDefault } from "../client/json-stream.ts";
 import type { ObjectReading } from "../client/object-reading.ts";
@@ -6,8 +7,7 @@ import type { WireReader } from "../client/wire-format.ts";
 import { MessageAssembler, checkLength, type MessageParser } from "./message-assembler.ts";
 import { FieldHeader } from "./field-header.ts";
 import type { ProtobufReading } from "./protobuf-reading.ts";
-import { magic, readTypeMeta, refuseEncoding, unknownTags } from "./unknown-envelope.ts";
-import { WireCursor } from "./wire-cursor.ts";
+import { ResponseCursor } from "./response-cursor.ts";
 
 /** The tags of every list's `metadata` and `items` fields. */
 const listMetaTag = 0x0a;
@@ -34,7 +34,7 @@ export interface ProtobufListOptions {
 export class ProtobufListReader implements WireReader<ListMeta>, MessageParser {
   readonly #options: ProtobufListOptions;
   readonly #assembler = new MessageAssembler(this);
-  readonly #cursor = new WireCursor();
+  readonly #cursor = new ResponseCursor();
   readonly #head = new FieldHeader();
   #place: "start" | "unknown" | "list" = "start";
   /** The number of list bytes not yet consumed. */

@@ -1,7 +1,7 @@
 import { ControllerError } from "../controller-error.ts";
 import { compactVersion } from "../client/object-reading.ts";
 import type { CompactVersion, ObjectFormat, ObjectReading } from "../client/object-reading.ts";
-import { WireCursor } from "./wire-cursor.ts";
+import { ResponseCursor } from "./response-cursor.ts";
 
 /** The tag of `metadata`, and of the fields read from it. All are length-delimited. */
 const metadataTag = 0x0a;
@@ -32,7 +32,7 @@ export class ProtobufReading implements ObjectReading {
   uidStart = 0;
   uidEnd = 0;
   readonly #namespaced: boolean;
-  readonly #cursor = new WireCursor();
+  readonly #cursor = new ResponseCursor();
   readonly #keyBuffer: Buffer = Buffer.allocUnsafe(keyBytesMax);
 
   constructor(format: ObjectFormat, options: { readonly namespaced: boolean }) {
@@ -60,7 +60,7 @@ export class ProtobufReading implements ObjectReading {
     throw noName();
   }
 
-  #readMetadata(cursor: WireCursor): void {
+  #readMetadata(cursor: ResponseCursor): void {
     let nameStart = 0;
     let nameEnd = 0;
     let namespaceStart = 0;

@@ -1,11 +1,12 @@
 import type { KubeObject, Status } from "@meridian/kube";
+import { hasBytes } from "@meridian/kube/built-in";
 import { ControllerError } from "../controller-error.ts";
 import { documentBytesMaxDefault } from "../client/json-stream.ts";
 import type { RawWatchEvent, WireReader } from "../client/wire-format.ts";
 import { MessageAssembler, checkLength, type MessageParser } from "./message-assembler.ts";
 import type { ProtobufReading } from "./protobuf-reading.ts";
 import { EnvelopeReader } from "./envelope-reader.ts";
-import { WireCursor, hasBytes } from "./wire-cursor.ts";
+import { ResponseCursor } from "./response-cursor.ts";
 
 /** Tags of `WatchEvent`, and of the `RawExtension` in it. */
 const typeTag = 0x0a;
@@ -28,7 +29,7 @@ export interface ProtobufWatchOptions {
 export class ProtobufWatchReader implements WireReader<void>, MessageParser {
   readonly #options: ProtobufWatchOptions;
   readonly #assembler = new MessageAssembler(this);
-  readonly #cursor = new WireCursor();
+  readonly #cursor = new ResponseCursor();
   readonly #envelope: EnvelopeReader;
   #stopped = false;
   wanted = 0;
@@ -101,7 +102,7 @@ export class ProtobufWatchReader implements WireReader<void>, MessageParser {
   }
 
   /** Unwraps the envelope in a `RawExtension`. Returns false if there is none. */
-  #readExtension(cursor: WireCursor): boolean {
+  #readExtension(cursor: ResponseCursor): boolean {
     const outer = cursor.end;
     const end = cursor.delimited();
     let found = false;
@@ -131,7 +132,7 @@ const eventTypes: readonly (readonly [string, Buffer])[] = [
 ].map((type) => [type, Buffer.from(type)]);
 
 /** Reads the event type. Returns `undefined` for an unknown type, which a newer server may send. */
-function readType(cursor: WireCursor): string | undefined {
+function readType(cursor: ResponseCursor): string | undefined {
   const { octets } = cursor;
   const end = cursor.delimited();
   const start = cursor.at;

@@ -1,10 +1,7 @@
 import { apiVersionOf, type ResourceType } from "@meridian/kube";
+import { builtInKinds } from "@meridian/kube/built-in";
 import type { WireFormat, WireFormatOfKind } from "../client/wire-format.ts";
-import { SchemaSet } from "./message-schema.ts";
 import { ProtobufKind } from "./protobuf-kind.ts";
-import { schemaText } from "./schema-text.ts";
-
-let schemas: SchemaSet | undefined;
 
 /**
  * The protobuf wire format for informers. `kinds` lists what it covers: the stable versions of the built-in kinds. It
@@ -22,14 +19,12 @@ let schemas: SchemaSet | undefined;
 export const protobuf: WireFormat & { readonly kinds: readonly string[] } = {
   /** The supported kinds, such as `apps/v1 Deployment`. */
   get kinds() {
-    return allSchemas().kinds;
+    return builtInKinds.resources
+      .filter(({ verbs }) => verbs.includes("watch"))
+      .map(({ apiVersion, kind }) => `${apiVersion} ${kind}`);
   },
   of(type: ResourceType): WireFormatOfKind | undefined {
-    const message = allSchemas().ofKind(apiVersionOf(type), type.kind);
-    return message === undefined ? undefined : new ProtobufKind(type, allSchemas(), message);
+    const message = builtInKinds.ofKind(apiVersionOf(type), type.kind);
+    return message === undefined ? undefined : new ProtobufKind(type, message);
   },
 };
-
-function allSchemas(): SchemaSet {
-  return (schemas ??= new SchemaSet(schemaText));
-}

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { isStatusError } from "@meridian/kube";
+import { builtInKinds } from "@meridian/kube/built-in";
 import fc from "fast-check";
-import { JsonTextError } from "../json/json-text.ts";
 import { configMapsPath, TestApi } from "../testdata/test-api.ts";
-import { decodeProtobufObject, UnknownMessageError } from "./decode-object.ts";
-import { WireError } from "./wire-reader.ts";
+import { decodeProtobufBody } from "./protobuf-body.ts";
 
 /** Encodes messages by hand, so that the decoder is tested against the wire format independently. */
 const varint = (value: bigint): number[] => {
@@ -47,7 +47,7 @@ test("a ConfigMap decodes to its JSON form", () => {
     ...bytes(2, [...text(1, "k"), ...text(2, "v")]),
     ...bytes(3, [...text(1, "b"), ...bytes(2, [0, 255])]),
   ]);
-  assert.deepEqual(decodeProtobufObject(body), {
+  assert.deepEqual(decodeProtobufBody(body), {
     apiVersion: "v1",
     kind: "ConfigMap",
     metadata: { name: "a", namespace: "default", labels: { l: "x" } },
@@ -58,10 +58,17 @@ test("a ConfigMap decodes to its JSON form", () => {
 
 test("zero values are kept for pointer fields and dropped for other fields", () => {
   const spec = [...integer(1, 0n), ...integer(5, 0n), ...bytes(4, [])];
-  assert.deepEqual(decodeProtobufObject(envelope("apps/v1", "Deployment", [...bytes(2, spec)])), {
+  assert.deepEqual(decodeProtobufBody(envelope("apps/v1", "Deployment", [...bytes(2, spec)])), {
     apiVersion: "apps/v1",
     kind: "Deployment",
-    spec: { replicas: 0, strategy: {} },
+    metadata: {},
+    spec: {
+      replicas: 0,
+      selector: null,
+      template: { metadata: {}, spec: { containers: null } },
+      strategy: {},
+    },
+    status: {},
   });
 });
 
@@ -71,9 +78,10 @@ test("timestamps, ports, inline fields and negative numbers are decoded", () => 
     ...integer(2, 15n),
     ...bytes(3, [...integer(1, 1_767_225_600n), ...integer(2, 123_456_000n)]),
   ]);
-  assert.deepEqual(decodeProtobufObject(envelope("coordination.k8s.io/v1", "Lease", lease)), {
+  assert.deepEqual(decodeProtobufBody(envelope("coordination.k8s.io/v1", "Lease", lease)), {
     apiVersion: "coordination.k8s.io/v1",
     kind: "Lease",
+    metadata: {},
     spec: { holderIdentity: "me", leaseDurationSeconds: 15, acquireTime: "2026-01-01T00:00:00.123456Z" },
   });
   const port = (target: readonly number[]): number[] => bytes(1, [...integer(3, 80n), ...bytes(4, target)]);
@@ -81,9 +89,11 @@ test("timestamps, ports, inline fields and negative numbers are decoded", () => 
     ...port([...integer(1, 0n), ...integer(2, 8080n)]),
     ...port([...integer(1, 1n), ...text(3, "http")]),
   ]);
-  assert.deepEqual(decodeProtobufObject(envelope("v1", "Service", service)), {
+  assert.deepEqual(decodeProtobufBody(envelope("v1", "Service", service)), {
     apiVersion: "v1",
     kind: "Service",
+    metadata: {},
+    status: { loadBalancer: {} },
     spec: {
       ports: [
         { port: 80, targetPort: 8080 },
@@ -92,7 +102,7 @@ test("timestamps, ports, inline fields and negative numbers are decoded", () => 
     },
   });
   const options = [...integer(1, -1n), ...text(4, "Foreground")];
-  assert.deepEqual(decodeProtobufObject(envelope("v1", "DeleteOptions", options)), {
+  assert.deepEqual(decodeProtobufBody(envelope("v1", "DeleteOptions", options)), {
     apiVersion: "v1",
     kind: "DeleteOptions",
     gracePeriodSeconds: -1,
@@ -111,12 +121,12 @@ test("unknown fields are skipped and unknown kinds are reported", () => {
     3,
     4,
   ]);
-  assert.deepEqual(decodeProtobufObject(body), {
+  assert.deepEqual(decodeProtobufBody(body), {
     apiVersion: "v1",
     kind: "ConfigMap",
     metadata: { name: "a" },
   });
-  assert.throws(() => decodeProtobufObject(envelope("example.com/v1", "Widget", [])), UnknownMessageError);
+  assert.equal(decodeProtobufBody(envelope("example.com/v1", "Widget", [])), undefined);
 });
 
 test("a CRD schema decodes to its JSON form, including union fields", () => {
@@ -141,8 +151,10 @@ test("a CRD schema decodes to its JSON form, including union fields", () => {
   ];
   const spec = [...text(1, "example.com"), ...bytes(7, version), ...integer(10, 0n)];
   const body = envelope("apiextensions.k8s.io/v1", "CustomResourceDefinition", bytes(2, spec));
-  assert.deepEqual((decodeProtobufObject(body) as { readonly spec: unknown }).spec, {
+  assert.deepEqual((decodeProtobufBody(body) as { readonly spec: unknown }).spec, {
     group: "example.com",
+    names: { plural: "", kind: "" },
+    scope: "",
     versions: [
       {
         name: "v1",
@@ -170,25 +182,46 @@ test("a CRD schema decodes to its JSON form, including union fields", () => {
   });
 });
 
-test("any input decodes or throws a decoder error", () => {
-  const message = fc.uint8Array({ maxLength: 64 });
+test("a 64-bit integer is exact", () => {
+  const body = envelope("apps/v1", "DeleteOptions", integer(1, -(2n ** 62n) - 1n));
+  assert.deepEqual(decodeProtobufBody(body), {
+    apiVersion: "apps/v1",
+    kind: "DeleteOptions",
+    gracePeriodSeconds: -(2n ** 62n) - 1n,
+  });
+});
+
+const nestedSchema = (depth: number): number[] => (depth === 0 ? [] : bytes(28, nestedSchema(depth - 1)));
+const crdWith = (schema: readonly number[]): Uint8Array =>
+  envelope(
+    "apiextensions.k8s.io/v1",
+    "CustomResourceDefinition",
+    bytes(2, bytes(7, bytes(4, bytes(1, schema)))),
+  );
+
+for (const [body, message] of [
+  [Uint8Array.of(1, 2, 3), /lacks the Kubernetes protobuf prefix/],
+  [envelope("v1", "ConfigMap", [0x0a, 9, 1]), /extends past the end/],
+  [envelope("v1", "ConfigMap", integer(2, 0n)), /wire type of field data/],
+  [envelope("v1", "ConfigMap", bytes(1, bytes(1, [0xff]))), /not valid UTF-8/],
+  [envelope("v1", "ConfigMap", bytes(2, text(1, "__proto__"))), /"__proto__" is not supported/],
+  [crdWith(bytes(8, text(1, "{"))), /unexpected end of JSON/],
+  [crdWith(nestedSchema(100)), /nested deeper than 100 levels/],
+] as const) {
+  test(`a malformed body is a bad request: ${message.source}`, () => {
+    assert.throws(() => decodeProtobufBody(body), { code: 400, message });
+  });
+}
+
+test("any input decodes or is a bad request", () => {
   fc.assert(
-    fc.property(
-      message,
-      fc.constantFrom("Pod", "Service", "Deployment", "Event", "DeleteOptions", "CustomResourceDefinition"),
-      (raw, kind) => {
-        try {
-          decodeProtobufObject(envelope("v1", kind, [...raw]));
-        } catch (error) {
-          assert.ok(
-            error instanceof WireError ||
-              error instanceof UnknownMessageError ||
-              error instanceof JsonTextError,
-            String(error),
-          );
-        }
-      },
-    ),
+    fc.property(fc.uint8Array({ maxLength: 64 }), fc.constantFrom(...builtInKinds.kinds), (raw, type) => {
+      try {
+        decodeProtobufBody(envelope(type.apiVersion, type.kind, [...raw]));
+      } catch (error) {
+        assert.ok(isStatusError(error) && error.code === 400, String(error));
+      }
+    }),
     { numRuns: 500 },
   );
 });

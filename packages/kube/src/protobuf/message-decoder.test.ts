@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { KindCatalog } from "../built-in/catalog.ts";
 import { MessageDecoder } from "./message-decoder.ts";
-import { SchemaSet } from "./message-schema.ts";
 import { WireCursor } from "./wire-cursor.ts";
 
-const schemas = new SchemaSet(`
+const schemas = new KindCatalog(`
 v1 Thing demo/v1.Thing
 
 demo/v1.Empty
 demo/v1.Inner 1?text:string 2=always:string
-demo/v1.Inlined 7?inlined:string 8=inlinedAlways:int
-demo/v1.Thing 1?text:string 2=number:int 3*pointer:int 4!nullable:string 5?list:[]int 6=rows:[].Inner 9<:.Inlined 10?flags:{}bool 11?inners:{}.Inner 12=inner:.Inner 13?octets:{}bytes 14*port:IntOrString 15?at:Time 16*micro:MicroTime 17?sizes:{}Quantity 18*json:Json 19?lists:{}Strings 20?raw:bytes
+demo/v1.Inlined 7?inlined:string 8=inlinedAlways:int64
+demo/v1.Thing 1?text:string 2=number:int64 3*pointer:int64 4!nullable:string 5?list:[]int64 6=rows:[].Inner 9<:.Inlined 10?flags:{}bool 11?inners:{}.Inner 12=inner:.Inner 13?octets:{}bytes 14*port:IntOrString 15?at:Time 16*micro:MicroTime 17?sizes:{}Quantity 18*json:Json 19?lists:{}Strings 20?raw:bytes
 `);
 
 /** A field number and its value: a string, an integer, bytes or a nested message. */
@@ -40,8 +40,7 @@ function encoded(fields: readonly Field[]): number[] {
 
 function decode(fields: readonly Field[]): { readonly value: object; readonly unknownFields: number } {
   const octets = Buffer.from(encoded(fields));
-  const cursor = new WireCursor();
-  cursor.reset(octets, 0, octets.length);
+  const cursor = new WireCursor(octets);
   const schema = schemas.ofKind("v1", "Thing");
   assert.ok(schema !== undefined);
   return new MessageDecoder().decode(schema, cursor);
@@ -150,7 +149,7 @@ for (const [name, { fields, value }] of Object.entries(cases)) {
 }
 
 test("decoding: an embedded object gets its apiVersion and kind", () => {
-  const sets = new SchemaSet(`
+  const sets = new KindCatalog(`
 demo/v1 Claim demo/v1.Claim
 demo/v1 Set demo/v1.Set
 
@@ -158,8 +157,7 @@ demo/v1.Claim 1?name:string
 demo/v1.Set 1?claims:[].Claim
 `);
   const octets = Buffer.from(encoded([[1, [[1, "data"]]]]));
-  const cursor = new WireCursor();
-  cursor.reset(octets, 0, octets.length);
+  const cursor = new WireCursor(octets);
   const { value } = new MessageDecoder().decode(sets.message("demo/v1.Set"), cursor);
   assert.deepEqual(value, { claims: [{ kind: "Claim", apiVersion: "demo/v1", name: "data" }] });
 });
@@ -187,5 +185,5 @@ const broken: Readonly<Record<string, readonly Field[]>> = {
 };
 
 for (const [name, fields] of Object.entries(broken)) {
-  test(`rejects: ${name}`, () => assert.throws(() => decode(fields), { code: "MalformedResponse" }));
+  test(`rejects: ${name}`, () => assert.throws(() => decode(fields), /invalid protobuf at byte/));
 }

@@ -1,9 +1,10 @@
+import type { ScalarType } from "../built-in/description.ts";
 import { wireTypes, type WireCursor } from "./wire-cursor.ts";
 
-/** Reads the value after a tag and returns its JSON representation. @throws ControllerError `MalformedResponse` */
+/** Reads the value after a tag and returns its JSON representation. */
 export type ValueReader = (cursor: WireCursor) => unknown;
 
-export interface ScalarReader {
+interface ScalarReader {
   readonly wireType: number;
   readonly read: ValueReader;
   /** The JSON value of a field that is absent on the wire. */
@@ -11,28 +12,34 @@ export interface ScalarReader {
 }
 
 /** Readers by schema type name, for scalars and for messages that have a custom JSON form. */
-export const scalarReaders: ReadonlyMap<string, ScalarReader> = new Map(
-  Object.entries({
-    string: delimited((cursor) => cursor.text(cursor.delimited()), ""),
-    int: { wireType: wireTypes.varint, read: (cursor) => cursor.integer(), absent: 0 },
-    bool: { wireType: wireTypes.varint, read: (cursor) => cursor.integer() !== 0, absent: false },
-    bytes: delimited((cursor) => readEncoded(cursor, "base64"), null),
-    Time: delimited((cursor) => cursor.within(readTime), null),
-    MicroTime: delimited((cursor) => cursor.within(readMicroTime), null),
-    Quantity: delimited((cursor) => cursor.within(readQuantity), "0"),
-    IntOrString: delimited((cursor) => cursor.within(readIntOrString), 0),
-    Json: delimited((cursor) => cursor.within(readJson), null),
-    Strings: delimited((cursor) => cursor.within(readStrings), null),
-  } satisfies Record<string, ScalarReader>),
-);
+export const scalarReaders: Readonly<Record<ScalarType, ScalarReader>> = {
+  string: delimited((cursor) => cursor.text(cursor.delimited()), ""),
+  int32: { wireType: wireTypes.varint, read: (cursor) => cursor.integer(), absent: 0 },
+  int64: { wireType: wireTypes.varint, read: (cursor) => cursor.int64(), absent: 0 },
+  double: { wireType: wireTypes.fixed64, read: readDouble, absent: 0 },
+  bool: { wireType: wireTypes.varint, read: (cursor) => cursor.integer() !== 0, absent: false },
+  bytes: delimited(readBase64, null),
+  Time: delimited((cursor) => cursor.within(readTime), null),
+  MicroTime: delimited((cursor) => cursor.within(readMicroTime), null),
+  Quantity: delimited((cursor) => cursor.within(readWrappedText) || "0", "0"),
+  IntOrString: delimited((cursor) => cursor.within(readIntOrString), 0),
+  Json: delimited((cursor) => cursor.within(readJson), null),
+  Strings: delimited((cursor) => cursor.within(readStrings), null),
+};
 
 function delimited(read: ValueReader, absent: unknown): ScalarReader {
   return { wireType: wireTypes.delimited, read, absent };
 }
 
-function readEncoded(cursor: WireCursor, encoding: "base64" | "utf8"): string {
+function readDouble(cursor: WireCursor): number {
+  const value = cursor.double();
+  if (!Number.isFinite(value)) throw cursor.broken(`JSON has no number ${value}`);
+  return value;
+}
+
+function readBase64(cursor: WireCursor): string {
   const end = cursor.delimited();
-  const text = cursor.octets.toString(encoding, cursor.at, end);
+  const text = cursor.octets.toString("base64", cursor.at, end);
   cursor.at = end;
   return text;
 }
@@ -76,8 +83,9 @@ function secondsText(cursor: WireCursor, seconds: number): string {
   return lastText.text;
 }
 
-function readQuantity(cursor: WireCursor): string {
-  let text = "0";
+/** Reads a message that wraps one string. */
+function readWrappedText(cursor: WireCursor): string {
+  let text = "";
   while (cursor.at < cursor.end) {
     const tag = cursor.size();
     if (tag === 0x0a) text = cursor.text(cursor.delimited());
@@ -102,18 +110,8 @@ function readIntOrString(cursor: WireCursor): number | string {
 
 /** Reads embedded JSON, such as `FieldsV1` or a `RawExtension`. */
 function readJson(cursor: WireCursor): unknown {
-  let text = "";
-  while (cursor.at < cursor.end) {
-    const tag = cursor.size();
-    if (tag === 0x0a) text = readEncoded(cursor, "utf8");
-    else cursor.skip(tag);
-  }
-  if (text === "") return null;
-  try {
-    return JSON.parse(text);
-  } catch {
-    throw cursor.broken(`an embedded value of ${text.length} characters is not valid JSON`);
-  }
+  const text = readWrappedText(cursor);
+  return text === "" ? null : cursor.json(text);
 }
 
 /** Reads a string list that is wrapped in a message because it is a map value. */

@@ -1,22 +1,33 @@
-import { ControllerError } from "../controller-error.ts";
-
 /** Wire types (protobuf encoding guide, "Message Structure"). */
 export const wireTypes = { varint: 0, fixed64: 1, delimited: 2, fixed32: 5 } as const;
 
-/** Reads protobuf values, never past `end`. */
-export class WireCursor {
-  octets: Buffer = Buffer.alloc(0);
+/** A Node.js `Buffer`, whose native text decoding makes reading fast. */
+export interface ByteBuffer extends Uint8Array {
+  toString(encoding?: "latin1" | "utf8" | "base64", start?: number, end?: number): string;
+}
+
+/**
+ * Reads protobuf values, never past `end`. On malformed input, a method throws the result of `broken`. A subclass can
+ * override that, and how keys, strings, 64-bit integers and embedded JSON are read.
+ */
+export class WireCursor<Bytes extends ByteBuffer = ByteBuffer> {
+  octets: Bytes;
   at = 0;
   /** The exclusive end of the current message. */
-  end = 0;
+  end: number;
 
-  reset(octets: Buffer, start: number, end: number): void {
+  constructor(octets: Bytes) {
+    this.octets = octets;
+    this.end = octets.length;
+  }
+
+  reset(octets: Bytes, start: number, end: number): void {
     this.octets = octets;
     this.at = start;
     this.end = end;
   }
 
-  /** Reads a tag or a length. @throws ControllerError `MalformedResponse` */
+  /** Reads a tag or a length. */
   size(): number {
     if (this.at < this.end) {
       const byte = this.octets[this.at] as number;
@@ -53,6 +64,16 @@ export class WireCursor {
     throw this.broken("varint is too long");
   }
 
+  /** Reads the value of an int64 field. */
+  int64(): number | bigint {
+    return this.integer();
+  }
+
+  double(): number {
+    this.#pass(8);
+    return new DataView(this.octets.buffer, this.octets.byteOffset + this.at - 8, 8).getFloat64(0, true);
+  }
+
   /** Reads a length prefix and returns the end offset of the field. */
   delimited(): number {
     const length = this.size();
@@ -73,6 +94,7 @@ export class WireCursor {
 
   /** Skips the value that follows `tag`. */
   skip(tag: number): void {
+    if (tag < 8) throw this.broken("a field has the number 0");
     switch (tag & 7) {
       case wireTypes.varint:
         this.integer();
@@ -96,8 +118,22 @@ export class WireCursor {
     return octets.toString(isShortAscii(octets, at, end) ? "latin1" : "utf8", at, end);
   }
 
-  broken(why: string): ControllerError {
-    return new ControllerError("MalformedResponse", `invalid protobuf at byte ${this.at}: ${why}`);
+  /** Reads a map key up to `end`. */
+  key(end: number): string {
+    return this.text(end);
+  }
+
+  /** Parses embedded JSON. */
+  json(text: string): unknown {
+    try {
+      return JSON.parse(text);
+    } catch {
+      throw this.broken(`an embedded value of ${text.length} characters is not valid JSON`);
+    }
+  }
+
+  broken(why: string): Error {
+    return new Error(`invalid protobuf at byte ${this.at}: ${why}`);
   }
 
   #readByte(): number {
@@ -119,7 +155,7 @@ export function hasBytes(octets: Uint8Array, at: number, expected: Uint8Array): 
 }
 
 /** Most strings are short ASCII, and checking for that is cheaper than UTF-8 decoding. */
-function isShortAscii(octets: Buffer, start: number, end: number): boolean {
+function isShortAscii(octets: Uint8Array, start: number, end: number): boolean {
   if (end - start > 64) return false;
   let seen = 0;
   for (let at = start; at < end; at++) seen |= octets[at] as number;
