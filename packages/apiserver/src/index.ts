@@ -2,8 +2,7 @@
  * A Kubernetes-compatible API server. Built-in and custom kinds are both described as data (`resource/definition.ts`)
  * and served by the same handlers (`verbs/`).
  *
- * To add a built-in kind, define it in `resource/builtin/` and list it in `built-in-resources.ts`. All verbs, table
- * columns and `kubectl explain` then work for it.
+ * The built-in kinds come from `@meridian/kube/built-in`, and their defaults and validation from `resource/rules/`.
  *
  * @module @meridian/apiserver
  */

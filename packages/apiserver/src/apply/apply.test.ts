@@ -107,7 +107,9 @@ test("items of a list-map are owned individually", async () => {
     "f:spec": { "f:ports": { 'k:{"port":443,"protocol":"TCP"}': { ".": {}, "f:name": {}, "f:port": {} } } },
   });
   const gone = await api.apply(`${services}/s?fieldManager=one`, service());
-  assert.deepEqual(gone.body["spec"]?.["ports"], [{ name: "https", port: 443, protocol: "TCP" }]);
+  assert.deepEqual(gone.body["spec"]?.["ports"], [
+    { name: "https", port: 443, protocol: "TCP", targetPort: 443 },
+  ]);
   const conflicting = await api.apply(`${services}/s?fieldManager=one`, service({ port: 443, name: "tls" }));
   assert.match(String(conflicting.body["message"]), /\.spec\.ports\[port=443,protocol="TCP"\]\.name$/);
   const doubled = await api.apply(`${services}/s?fieldManager=one`, service({ port: 1 }, { port: 1 }));

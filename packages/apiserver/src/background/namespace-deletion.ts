@@ -125,7 +125,8 @@ function namespacedResources(context: ApiContext): readonly ServedResource[] {
   for (const definition of context.registry.all()) {
     const version = definition.versions[0];
     if (!definition.namespaced || version === undefined || byFolder.has(definition.stored.folder)) continue;
-    byFolder.set(definition.stored.folder, { definition, version });
+    if (definition.rules.verbs.includes("list"))
+      byFolder.set(definition.stored.folder, { definition, version });
   }
   return [...byFolder.values()];
 }

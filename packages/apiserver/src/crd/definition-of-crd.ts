@@ -43,7 +43,6 @@ export function definitionOfCrd(
       allowsCreateOnUpdate: false,
       returnsDeleted: false,
       statusTakesMetadata: false,
-      microTimes: [],
       verbs: allVerbs,
     },
   };

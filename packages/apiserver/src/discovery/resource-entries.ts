@@ -1,4 +1,4 @@
-import { reviews } from "../auth/reviews.ts";
+import { parseApiVersion } from "@meridian/kube";
 import type { ServedResource, Verb } from "../resource/definition.ts";
 import type { ApiGroup, ResourceRegistry } from "../resource/registry.ts";
 
@@ -17,7 +17,7 @@ export interface ResourceEntry {
 export interface SubresourceEntry {
   readonly name: string;
   readonly kind: ResourceEntry["kind"];
-  readonly verbs: readonly Verb[];
+  readonly verbs: readonly string[];
 }
 
 /** An API group in discovery. The first version is the preferred one. */
@@ -28,12 +28,7 @@ export interface GroupEntry {
 
 /** Returns all served groups in discovery order: core, built-in, custom. */
 export function groupEntries(registry: ResourceRegistry): readonly GroupEntry[] {
-  const served = registry.groups();
-  return [
-    ...served.filter(({ custom }) => !custom).map((group) => entryOf(group)),
-    ...reviewGroups(),
-    ...served.filter(({ custom }) => custom).map((group) => entryOf(group)),
-  ];
+  return registry.groups().map(entryOf);
 }
 
 function entryOf(group: ApiGroup): GroupEntry {
@@ -58,38 +53,15 @@ function resourceEntry(resource: ServedResource): ResourceEntry {
     verbs: definition.rules.verbs,
     shortNames: definition.shortNames,
     categories: definition.categories,
-    subresources: [
-      ...(definition.rules.blocksDeletion === undefined
-        ? []
-        : [{ name: "finalize", kind, verbs: ["update"] as const }]),
+    subresources: version.subresources?.map((of) => ({
+      name: of.name,
+      kind: { ...parseApiVersion(of.apiVersion), kind: of.kind },
+      verbs: of.verbs,
+    })) ?? [
       ...(version.scale === undefined
         ? []
         : [{ name: "scale", kind: { group: "autoscaling", version: "v1", kind: "Scale" }, verbs }]),
       ...(version.hasStatus ? [{ name: "status", kind, verbs }] : []),
     ],
   };
-}
-
-function reviewGroups(): readonly GroupEntry[] {
-  const groups = [...new Set(reviews.map(({ group }) => group))];
-  return groups.map((name) => ({
-    name,
-    versions: [
-      {
-        name: "v1",
-        resources: reviews
-          .filter(({ group }) => group === name)
-          .map(({ group, kind, namespaced, plural, singular, version }) => ({
-            plural,
-            singular,
-            namespaced,
-            kind: { group, version, kind },
-            verbs: ["create"],
-            shortNames: [],
-            categories: [],
-            subresources: [],
-          })),
-      },
-    ],
-  }));
 }

@@ -130,17 +130,24 @@ async function serveVerb(context: ApiContext, request: ApiRequest, verb: string)
   const { definition, version } = resource;
   if (path.subresource === "scale" && version.scale !== undefined) return serveScale(context, request, verb);
   if (path.subresource !== undefined) {
-    const known =
-      (path.subresource === "status" && version.hasStatus) ||
-      (path.subresource === "finalize" && definition.rules.blocksDeletion !== undefined);
-    if (!known) throw unknownPath();
+    const { subresources = {} } = definition.rules;
+    const own = Object.hasOwn(subresources, path.subresource) ? subresources[path.subresource] : undefined;
+    if (own === undefined && !(path.subresource === "status" && version.hasStatus)) throw unknownPath();
+    if (own !== undefined && "serve" in own) {
+      const listed = version.subresources?.find(({ name }) => name === path.subresource);
+      if (listed?.verbs.includes(verb) !== true) throw methodNotAllowed(groupResourceOf(definition), verb);
+      return own.serve(context, request, verb);
+    }
     if (verb !== "get" && verb !== "update" && verb !== "patch")
       throw methodNotAllowed(groupResourceOf(definition), verb);
+  } else if (!definition.rules.verbs.some((allowed) => allowed === verb)) {
+    throw methodNotAllowed(groupResourceOf(definition), verb);
   }
   if (verb === "create" && path.name !== undefined) throw methodNotAllowed(groupResourceOf(definition), verb);
   if (path.name === undefined && (verb === "update" || verb === "patch")) {
     throw methodNotAllowed(groupResourceOf(definition), verb);
   }
+  if (definition.rules.serve !== undefined) return definition.rules.serve(context, request, verb);
   switch (verb) {
     case "get":
       return serveGet(context, request);

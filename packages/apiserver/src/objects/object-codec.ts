@@ -15,12 +15,10 @@ const decoder = new TextDecoder();
 
 /** Encodes an object for storage: in the storage version and without its `resourceVersion`. */
 export function encodeStored(definition: ResourceDefinition, object: ApiObject): Uint8Array {
-  const { resourceVersion: _, ...metadata } = object.metadata;
-  const stored: Record<string, unknown> = {};
-  for (const [field, value] of Object.entries(object)) {
-    stored[definition.stored.renamedFields?.get(field) ?? field] = value;
-  }
-  return encoder.encode(encodeJson({ ...stored, apiVersion: definition.stored.apiVersion, metadata }));
+  const { apiVersion, view } = definition.stored;
+  const stored = view?.apiVersion === object.apiVersion ? view.toStored(object) : object;
+  const { resourceVersion: _, ...metadata } = stored.metadata;
+  return encoder.encode(encodeJson({ ...stored, apiVersion, metadata }));
 }
 
 /** The cache limit, measured in encoded bytes. The decoded objects take several times as much memory. */
@@ -58,29 +56,20 @@ export class ObjectCodec {
   }
 }
 
+/** Prunes and defaults on each read, because the object may have been stored under another schema. */
 function decodeStored(resource: ServedResource, record: StoredRecord): ApiObject {
-  const stored = decodeTrustedJson(decoder.decode(record.value)) as ApiObject;
-  const { definition } = resource;
-  const { apiVersion: _, kind, metadata, ...fields } = stored;
-  const object: ApiObject = {
-    apiVersion: servedApiVersion(resource),
-    kind,
-    metadata: { ...metadata, resourceVersion: resourceVersionOf(record.modRevision) },
-    ...restoreNames(definition, fields),
-  };
-  if (!definition.custom) return definition.rules.defaults?.(object) ?? object;
+  const { rules, stored: form } = resource.definition;
   const { schema } = resource.version;
-  return asObject(schema.applyDefaults(schema.prune(asJson(object))));
-}
-
-function restoreNames(
-  definition: ResourceDefinition,
-  fields: Record<string, unknown>,
-): Record<string, unknown> {
-  const { renamedFields } = definition.stored;
-  if (renamedFields === undefined) return fields;
-  const wireNames = new Map([...renamedFields].map(([wire, stored]) => [stored, wire]));
-  return Object.fromEntries(
-    Object.entries(fields).map(([field, value]) => [wireNames.get(field) ?? field, value]),
-  );
+  const apiVersion = servedApiVersion(resource);
+  const stored = decodeTrustedJson(decoder.decode(record.value)) as ApiObject;
+  const {
+    apiVersion: _,
+    kind,
+    metadata,
+    ...fields
+  } = form.view?.apiVersion === apiVersion ? form.view.fromStored(stored) : stored;
+  const resourceVersion = resourceVersionOf(record.modRevision);
+  const object: ApiObject = { apiVersion, kind, metadata: { ...metadata, resourceVersion }, ...fields };
+  const pruned = asObject(schema.applyDefaults(schema.prune(asJson(object))));
+  return rules.defaults?.(pruned) ?? pruned;
 }

@@ -7,6 +7,7 @@ import {
   parseFieldSelector,
   parseLabelSelector,
 } from "@meridian/kube";
+import { textAt } from "../resource/builtin/cells.ts";
 import type { ApiObject, ServedResource } from "../resource/definition.ts";
 
 export interface Selection {
@@ -53,14 +54,6 @@ function checkFieldLabel(resource: ServedResource, field: string): void {
 function fieldText(resource: ServedResource, object: ApiObject, field: string): string {
   if (field === "metadata.name") return object.metadata.name ?? "";
   if (field === "metadata.namespace") return object.metadata.namespace ?? "";
-  let value: unknown = object;
-  for (const name of resource.version.selectableFields.get(field) ?? []) {
-    if (typeof value !== "object" || value === null || !Object.hasOwn(value, name)) return "";
-    value = (value as Readonly<Record<string, unknown>>)[name];
-  }
-  return typeof value === "string"
-    ? value
-    : typeof value === "number" || typeof value === "boolean"
-      ? String(value)
-      : "";
+  const path = resource.version.selectableFields.get(field) ?? [];
+  return typeof path === "function" ? path(object) : textAt(object, ...path);
 }

@@ -1,4 +1,8 @@
 import type { CompiledSchema, JsonObject, KubeObject, StatusCause } from "@meridian/kube";
+import type { SubresourceDescription } from "@meridian/kube/built-in";
+import type { HttpResponse } from "@meridian/runtime";
+import type { ApiRequest } from "../http/api-request.ts";
+import type { ApiContext } from "../verbs/api-context.ts";
 
 /** An API object of any kind. Objects are shared between requests and must not be mutated. */
 export type ApiObject = KubeObject & { readonly [field: string]: unknown };
@@ -40,12 +44,17 @@ export interface ResourceVersion {
   /** Whether `status` is written through its own subresource only. */
   readonly hasStatus: boolean;
   readonly scale?: ScalePaths | undefined;
+  /** The subresources of a built-in kind in discovery. Some, such as `pods/log`, are not served. */
+  readonly subresources?: readonly SubresourceDescription[];
   readonly columns: readonly PrinterColumn[];
-  /** Selectable fields other than `metadata.name` and `metadata.namespace`, as a map from label to path. */
-  readonly selectableFields: ReadonlyMap<string, readonly string[]>;
+  /** Selectable fields other than `metadata.name` and `metadata.namespace`, by label. */
+  readonly selectableFields: ReadonlyMap<string, SelectableField>;
   /** Sent as a warning with each response. */
   readonly deprecationWarning?: string | undefined;
 }
+
+/** The path of a selectable field, or a function that gives its value. */
+export type SelectableField = readonly string[] | ((object: ApiObject) => string);
 
 /** A column of `kubectl get`. */
 export interface PrinterColumn {
@@ -71,9 +80,28 @@ export interface StoredForm {
   /** The key prefix below the root, such as `core/pods`. */
   readonly folder: string;
   readonly apiVersion: string;
-  /** Top-level fields that are stored under another name, as a map from API name to stored name. */
-  readonly renamedFields?: ReadonlyMap<string, string>;
+  readonly view?: StoredView;
 }
+
+/** An API version of a built-in kind whose fields differ from the stored ones. The caller sets `apiVersion`. */
+export interface StoredView {
+  readonly apiVersion: string;
+  readonly toStored: (object: ApiObject) => ApiObject;
+  readonly fromStored: (object: ApiObject) => ApiObject;
+}
+
+export type VerbHandler = (context: ApiContext, request: ApiRequest, verb: string) => Promise<HttpResponse>;
+
+/** A subresource other than `status` and `scale`. */
+export type Subresource =
+  /** Has its own kind, such as Eviction. Gets only the verbs that discovery lists. */
+  | { readonly serve: VerbHandler }
+  /** Reads and writes the parent object. `merge` returns `old` with the fields that the subresource may change. */
+  | {
+      readonly merge: (wanted: ApiObject, old: ApiObject) => ApiObject;
+      /** Replaces the kind's validation. */
+      readonly validate?: (object: ApiObject, old: ApiObject) => readonly StatusCause[];
+    };
 
 export type NameRule = "subdomain" | "label" | "label-1035" | "path-segment";
 
@@ -82,6 +110,8 @@ export interface ResourceRules {
   readonly nameRule: NameRule;
   /** Whether `metadata.generation` increases when the spec changes. */
   readonly tracksGeneration: boolean;
+  /** Returns the fields whose change increases the generation. By default, all but `metadata` and `status`. */
+  readonly generationFields?: (object: ApiObject) => unknown;
   /** Whether an update may omit `resourceVersion`. */
   readonly allowsUnconditionalUpdate: boolean;
   /** Whether an update of a missing object creates it. */
@@ -90,17 +120,18 @@ export interface ResourceRules {
   readonly returnsDeleted: boolean;
   /** Whether a status update can also change labels and annotations. */
   readonly statusTakesMetadata: boolean;
-  /** Paths of MicroTime fields, which are stored with six decimal places. */
-  readonly microTimes: readonly (readonly string[])[];
+  /** Whether a delete request without a propagation policy orphans the dependents. */
+  readonly orphansByDefault?: boolean;
   readonly verbs: readonly Verb[];
+  /** Replaces the standard handlers, for a resource that is not stored. */
+  readonly serve?: VerbHandler;
+  readonly subresources?: Readonly<Record<string, Subresource>>;
   /** Sets defaults on each write, and on each read because an older version may have stored the object without them. */
   readonly defaults?: (object: ApiObject) => ApiObject;
   /** Sets server-owned fields on create and update. `old` is undefined on create. */
   readonly complete?: (object: ApiObject, old: ApiObject | undefined) => ApiObject;
   /** Restores the fields that an update may not change, without failing the update. */
   readonly keepOnUpdate?: (object: ApiObject, old: ApiObject) => ApiObject;
-  /** Matches the paths of list-map items that may have duplicate keys, because kube-apiserver allows them too. */
-  readonly allowedDuplicates?: RegExp;
   /** Validation that the schema cannot express. */
   readonly validate?: (object: ApiObject, old: ApiObject | undefined) => readonly StatusCause[];
   /** Updates the object when its deletion begins. */

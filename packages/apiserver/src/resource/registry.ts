@@ -98,7 +98,9 @@ export class ResourceRegistry {
             resources: resources.sort((a, b) => (a.definition.plural < b.definition.plural ? -1 : 1)),
           })),
       }))
-      .sort((a, b) => Number(a.custom) - Number(b.custom) || (a.custom && a.name > b.name ? 1 : 0));
+      .sort((a, b) =>
+        a.custom && b.custom ? (a.name < b.name ? -1 : 1) : Number(a.custom) - Number(b.custom),
+      );
   }
 
   /** Calls `listener` after each change until the returned function is called. */

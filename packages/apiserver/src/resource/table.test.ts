@@ -38,7 +38,7 @@ const kinds: readonly {
     path: configMapsPath,
     body: configMap("a", { k: "v" }),
     columns: ["Name", "Data", "Age"],
-    cells: ["a", "1", "0s"],
+    cells: ["a", 1, "0s"],
   },
   {
     path: `${ns}/secrets`,
@@ -134,7 +134,7 @@ const kinds: readonly {
       "Count",
       "Name",
     ],
-    cells: ["60s", "Warning", "Bad", "pod/p", null, null, "it broke", "0s", 1, "e"],
+    cells: ["60s", "Warning", "Bad", "pod/p", "", "", "it broke", "<unknown>", 1, "e"],
   },
 ];
 

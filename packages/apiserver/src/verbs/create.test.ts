@@ -108,7 +108,7 @@ const refusals: readonly {
     body: { metadata: { name: "a" }, data: { k: 5 } },
     status: 400,
     reason: "BadRequest",
-    message: /^ConfigMap in version "v1" cannot be handled as a ConfigMap: .*data\.k .*string/,
+    message: /^ConfigMap in version "v1" cannot be handled as a ConfigMap: .*data\.k: .*string/,
   },
   {
     name: "more content than a config map may hold",
@@ -228,7 +228,7 @@ test("a Secret's stringData is moved into data, and its values never appear in e
   assert.equal(body["stringData"], undefined);
   assert.equal(body["type"], "Opaque");
   const bad = await api.post(path, { metadata: { name: "t" }, data: { pw: "hunter2!" } });
-  assert.equal(bad.status, 422);
+  assert.equal(bad.status, 400);
   assert.doesNotMatch(bad.text, /hunter2/);
 });
 

@@ -24,7 +24,7 @@ import type { ApiContext } from "./api-context.ts";
 import { checkFields, objectOfBody } from "./decode-object.ts";
 import { warnAboutFinalizers } from "./finalizer-warnings.ts";
 import { respondObject } from "./respond-object.ts";
-import { defaultObject, prepareObject, validateObject } from "./prepare-object.ts";
+import { checkTypes, defaultObject, prepareObject, validateObject } from "./prepare-object.ts";
 import { withManagedFieldsOf } from "./update-object.ts";
 import { parseWriteOptions } from "./write-options.ts";
 
@@ -72,6 +72,7 @@ export async function createObject(
   if ((step.object.metadata.resourceVersion ?? "") !== "") {
     throw badRequest("resourceVersion should not be set on objects to be created");
   }
+  checkTypes(resource, step.object);
   await checkNamespace(context, resource, step.object);
 
   const { name = "", namespace = "" } = step.object.metadata;
@@ -135,7 +136,7 @@ async function newObject(
     const sent = mutated === step.object ? prepared : prepareNew(resource, step.object, identity);
     object = withManagedFieldsOf(object, recordUpdate(resource, sent, { old: undefined, manager, time }));
   }
-  validateObject(resource, object, { old: undefined, wholeBody: true });
+  validateObject(resource, object, { old: undefined });
   await admission.validate(object);
   return object;
 }

@@ -48,9 +48,8 @@ export function parseDeleteOptions(request: ApiRequest): DeleteOptions {
   }
   if (causes.length > 0) throw invalid({ group: "meta.k8s.io", kind: "DeleteOptions" }, "", causes);
 
-  const policy =
-    propagationPolicy ??
-    (orphanDependents === undefined ? undefined : orphanDependents ? "Orphan" : "Background");
+  const orphans = orphanDependents ?? request.resource.definition.rules.orphansByDefault;
+  const policy = propagationPolicy ?? (orphans === undefined ? undefined : orphans ? "Orphan" : "Background");
   return {
     dryRun: dryRun.length > 0,
     preconditions: given.preconditions,

@@ -1,11 +1,7 @@
 import {
   badRequest,
-  formatMicroTime,
+  causesText,
   invalid,
-  isJsonObject,
-  type Json,
-  type JsonObject,
-  parseTime,
   type StatusCause,
   validateDns1035Label,
   validateDns1123Label,
@@ -36,36 +32,41 @@ export function prepareObject(
 /** Prunes and defaults an object, as decoding does in kube-apiserver. Pure and idempotent. */
 export function defaultObject(resource: ServedResource, object: ApiObject): ApiObject {
   const { schema } = resource.version;
-  const { custom, rules } = resource.definition;
-  const given = custom ? asJson(object) : (withoutNulls(asJson(object)) as JsonObject);
-  let prepared = asObject(schema.applyDefaults(schema.prune(given)));
-  for (const path of rules.microTimes) prepared = withMicroTime(prepared, path);
-  return rules.defaults?.(prepared) ?? prepared;
+  const pruned = asObject(schema.applyDefaults(schema.prune(asJson(object))));
+  return resource.definition.rules.defaults?.(pruned) ?? pruned;
 }
 
-/** For built-in kinds, `null` means unset. Typed clients send it for empty lists. */
-function withoutNulls(value: Json): Json {
-  if (Array.isArray(value)) return value.map(withoutNulls);
-  if (!isJsonObject(value)) return value;
-  return Object.fromEntries(
-    Object.entries(value)
-      .filter(([, content]) => content !== null)
-      .map(([field, content]) => [field, withoutNulls(content)]),
-  );
+/**
+ * Checks that Go could decode a built-in object, before defaults and admission see it. Type errors that the stored
+ * object already has are tolerated.
+ *
+ * @throws StatusError 400, or 422 for the result of a patch.
+ */
+export function checkTypes(
+  resource: ServedResource,
+  object: ApiObject,
+  { old, patched = false }: { readonly old?: ApiObject; readonly patched?: boolean } = {},
+): void {
+  const { custom, group, kind } = resource.definition;
+  if (custom) return;
+  const { validate } = resource.version.schema;
+  let errors = validate(asJson(object));
+  if (errors.length > 0 && old !== undefined) errors = withoutExisting(errors, validate(asJson(old)));
+  if (errors.length === 0) return;
+  if (patched) throw invalid({ group, kind }, object.metadata.name ?? "", errors);
+  throw badRequest(decodeErrorPrefix(resource) + causesText(errors));
 }
 
 interface ValidateOptions {
   readonly old: ApiObject | undefined;
   readonly statusOnly?: boolean;
-  readonly wholeBody?: boolean;
 }
 
 /**
  * Validates an object's metadata, its schema and the rules of its kind. An update of a built-in kind is refused only
  * for errors that it introduces, so that an object stored under weaker rules can be corrected, finalized and deleted.
  *
- * @throws StatusError 422 with one cause per error. With `wholeBody`, a type mismatch in a built-in kind is a 400
- * instead, because kube-apiserver would fail to decode it.
+ * @throws StatusError 422 with one cause per error.
  */
 export function validateObject(resource: ServedResource, object: ApiObject, options: ValidateOptions): void {
   const { custom, group, kind } = resource.definition;
@@ -74,10 +75,6 @@ export function validateObject(resource: ServedResource, object: ApiObject, opti
   if (errors.length > 0 && !custom && old !== undefined) errors = introducedErrors(resource, object, old);
   errors = [...(old === undefined ? [] : validateObjectMetaUpdate(object.metadata, old.metadata)), ...errors];
   if (errors.length === 0) return;
-  const mistyped = errors.find(({ reason }) => reason === "FieldValueTypeInvalid");
-  if (mistyped !== undefined && !custom && options.wholeBody === true) {
-    throw badRequest(`${decodeErrorPrefix(resource)}${mistyped.message}`);
-  }
   throw invalid({ group, kind }, object.metadata.name ?? "", errors);
 }
 
@@ -93,9 +90,7 @@ function errorsOf(resource: ServedResource, object: ApiObject, options: Validate
   if (!custom && schemaCauses.some(({ reason }) => reason === "FieldValueTypeInvalid")) return schemaCauses;
   return [
     ...validateObjectMeta(object.metadata, { namespaced, validateName: nameValidators[rules.nameRule] }),
-    ...schemaCauses.filter(
-      ({ field = "", reason }) => reason !== "FieldValueDuplicate" || !rules.allowedDuplicates?.test(field),
-    ),
+    ...schemaCauses,
     ...(statusOnly ? [] : (rules.validate?.(object, old) ?? [])),
   ];
 }
@@ -131,30 +126,3 @@ const nameValidators: Readonly<Record<NameRule, (name: string) => string[]>> = {
   "label-1035": validateDns1035Label,
   "path-segment": validatePathSegmentName,
 };
-
-/** Clients send 0 to 9 decimal places, and MicroTime is stored with six. */
-function withMicroTime(object: ApiObject, path: readonly string[]): ApiObject {
-  return asObject(
-    mapAt(object, path, (value) => {
-      const time = typeof value === "string" ? parseTime(value) : undefined;
-      return time === undefined ? value : microTimeText(value as string, time);
-    }),
-  );
-}
-
-/** Copies the digits as a string, because milliseconds in a double can lose microsecond precision. */
-function microTimeText(text: string, time: number): string {
-  const fraction = /\.(\d+)/.exec(text)?.[1] ?? "";
-  return formatMicroTime(Math.floor(time / 1000) * 1000).replace(
-    ".000000",
-    `.${fraction.slice(0, 6).padEnd(6, "0")}`,
-  );
-}
-
-function mapAt(value: unknown, path: readonly string[], change: (value: unknown) => unknown): unknown {
-  const [field, ...rest] = path;
-  if (field === undefined) return change(value);
-  if (typeof value !== "object" || value === null || !Object.hasOwn(value, field)) return value;
-  const fields = value as Readonly<Record<string, unknown>>;
-  return { ...fields, [field]: mapAt(fields[field], rest, change) };
-}

@@ -7,6 +7,7 @@ import {
   notFound,
   type ObjectMeta,
   serverTimeout,
+  unknownPath,
 } from "@meridian/kube";
 import { type Admission, admit } from "../admission/admit.ts";
 import { recordUpdate } from "../apply/record-update.ts";
@@ -15,10 +16,10 @@ import type { ObjectRef, StoredObject } from "../objects/object-store.ts";
 import { type ApiObject, groupResourceOf, type ServedResource } from "../resource/definition.ts";
 import type { ApiContext } from "./api-context.ts";
 import { warnAboutFinalizers } from "./finalizer-warnings.ts";
-import { defaultObject, prepareObject, validateObject } from "./prepare-object.ts";
+import { checkTypes, defaultObject, prepareObject, validateObject } from "./prepare-object.ts";
 
-/** Which part of an object a write may change. */
-export type WriteTarget = "object" | "status" | "finalize";
+/** Which part of an object a write may change: `object`, `status`, or one of the kind's own subresources. */
+export type WriteTarget = string;
 
 /** Maps between a stored object and a subresource that has its own kind, such as Scale. */
 export interface SubresourceView {
@@ -99,6 +100,7 @@ async function attemptUpdate(
   };
 
   const wanted = step.change(view?.of(old) ?? old);
+  if (view === undefined) checkTypes(resource, wanted, { old, patched: step.needsVersion !== true });
   const sent = prepare(wanted);
   const mutated = await admission.mutate(wanted, (given) => (view ? given : defaultObject(resource, given)));
   const allocated = await admission.allocate(mutated === wanted ? sent : prepare(mutated));
@@ -112,10 +114,9 @@ async function attemptUpdate(
 
   const unchanged = sameObject(next, old);
   if (!unchanged) {
-    validateObject(resource, next, {
+    validateObject(withValidationOf(resource, target), next, {
       old,
       statusOnly: target === "status" && resource.definition.custom,
-      wholeBody: step.needsVersion === true,
     });
   }
   await admission.validate(view?.of(next) ?? next);
@@ -198,12 +199,22 @@ function combine(
         : { ...old.metadata, ...pick(metadata, "managedFields") };
       return withField({ ...old, metadata: kept }, "status", wanted["status"]);
     }
-    case "finalize": {
-      const finalizers = (wanted["spec"] as { readonly finalizers?: unknown } | undefined)?.finalizers;
-      const { finalizers: _, ...spec } = (old["spec"] ?? {}) as Readonly<Record<string, unknown>>;
-      return withField(old, "spec", finalizers === undefined ? spec : { ...spec, finalizers });
+    default: {
+      const subresource = definition.rules.subresources?.[target];
+      if (subresource === undefined || !("merge" in subresource)) throw unknownPath();
+      return withManagedFieldsOf(subresource.merge({ ...wanted, metadata }, old), { ...wanted, metadata });
     }
   }
+}
+
+/** Replaces the kind's validation if the subresource has its own. */
+function withValidationOf(resource: ServedResource, target: WriteTarget): ServedResource {
+  const { definition } = resource;
+  const subresource = definition.rules.subresources?.[target];
+  const own = subresource !== undefined && "merge" in subresource ? subresource.validate : undefined;
+  if (own === undefined) return resource;
+  const validate = (object: ApiObject, old: ApiObject | undefined) => own(object, old ?? object);
+  return { ...resource, definition: { ...definition, rules: { ...definition.rules, validate } } };
 }
 
 function keepServerFields(wanted: ObjectMeta, old: ObjectMeta): ObjectMeta {
@@ -226,7 +237,9 @@ function keepServerFields(wanted: ObjectMeta, old: ObjectMeta): ObjectMeta {
 
 /** Increments the generation if anything outside metadata and status changed (API conventions, "Metadata"). */
 function withGeneration(resource: ServedResource, object: ApiObject, old: ApiObject): ApiObject {
-  if (!resource.definition.rules.tracksGeneration || deepEqual(specified(object), specified(old)))
+  const { tracksGeneration, generationFields = tracksGeneration ? specified : undefined } =
+    resource.definition.rules;
+  if (generationFields === undefined || deepEqual(generationFields(object), generationFields(old)))
     return object;
   return { ...object, metadata: { ...object.metadata, generation: (old.metadata.generation ?? 0) + 1 } };
 }

@@ -9,7 +9,7 @@ import { checkFields, objectOfBody } from "./decode-object.ts";
 import { respondObject } from "./respond-object.ts";
 import { parseWriteOptions } from "./write-options.ts";
 
-/** `PUT` of an object, its status, or a namespace's finalizers. */
+/** `PUT` of an object, or of a subresource that has the same kind. */
 export async function serveUpdate(context: ApiContext, request: ApiRequest): Promise<HttpResponse> {
   const options = parseWriteOptions(request, "update");
   const decoded = decodeBody(request.http);
@@ -50,6 +50,5 @@ export function refOfPath(request: ApiRequest): { readonly name: string; readonl
 }
 
 export function writeTargetOf(request: ApiRequest): WriteTarget {
-  const { subresource } = request.path;
-  return subresource === "status" || subresource === "finalize" ? subresource : "object";
+  return request.path.subresource ?? "object";
 }

@@ -1,5 +1,5 @@
-import { humanDuration, isJsonObject, type Json, ownField, parseTime } from "@meridian/kube";
-import { type ApiObject, asJson, type PrinterColumn } from "../definition.ts";
+import { isJsonObject, type Json, ownField } from "@meridian/kube";
+import { type ApiObject, asJson } from "../definition.ts";
 
 /** Returns the value at a path, or `undefined`. */
 export function at(object: ApiObject, ...path: readonly string[]): Json | undefined {
@@ -44,44 +44,4 @@ export function objectsAt(
 export function sizeAt(object: ApiObject, ...path: readonly string[]): number {
   const value = at(object, ...path);
   return typeof value === "object" && value !== null ? Object.keys(value).length : 0;
-}
-
-/** Replaces an empty string with kubectl's `<none>`. */
-export function orNone(text: string): string {
-  return text === "" ? "<none>" : text;
-}
-
-/** Formats the age of a timestamp as kubectl does. */
-export function since(time: string, now: number): string {
-  const then = parseTime(time);
-  return then === undefined ? "<unknown>" : humanDuration(Math.max(0, now - then));
-}
-
-/** Formats labels as `a=1,b=2`. */
-export function labelsText(value: Json | undefined): string {
-  if (!isJsonObject(value)) return "<none>";
-  return orNone(
-    Object.entries(value)
-      .map(([label, content]) => `${label}=${textOf(content)}`)
-      .join(","),
-  );
-}
-
-/** A text column whose cell is computed. */
-export function textColumn(
-  name: string,
-  description: string,
-  cell: Exclude<PrinterColumn["cell"], string>,
-): PrinterColumn {
-  return { name, type: "string", description, cell };
-}
-
-/** A column that shows the value at a path. */
-export function pathColumn(name: string, path: string, description: string): PrinterColumn {
-  return { name, type: "string", description, cell: path };
-}
-
-/** Marks a column as shown only by `kubectl get -o wide`. */
-export function wide(column: PrinterColumn): PrinterColumn {
-  return { ...column, priority: 1 };
 }

@@ -1,0 +1,138 @@
+import {
+  isJsonArray,
+  isJsonObject,
+  type Json,
+  type JsonObject,
+  jsonTypeOf,
+  setField,
+  type StatusCause,
+} from "@meridian/kube";
+import type { FieldDescription, MessageDescription } from "@meridian/kube/built-in";
+import { scalars } from "./scalars.ts";
+
+/** The result of `decodeMessage`. */
+export interface Decoded {
+  readonly value: Json;
+  /** The paths of the fields that were dropped. */
+  readonly unknownFields: string[];
+  /** The values that Go could not decode. They stay in `value`, and the errors omit them, because they may be secret. */
+  readonly typeErrors: StatusCause[];
+}
+
+/**
+ * Returns an object as it would be after Go had decoded it into its struct and encoded it again: without unknown
+ * fields, with canonical quantities and times, and with zero values dropped or added according to each field's presence.
+ * Also sets the few defaults that OpenAPI publishes, such as a port's protocol.
+ */
+export function decodeMessage(message: MessageDescription, value: Json): Decoded {
+  const decoder = new JsonDecoder();
+  const { unknownFields, typeErrors } = decoder;
+  return { value: decoder.message(message, value), unknownFields, typeErrors };
+}
+
+class JsonDecoder {
+  readonly unknownFields: string[] = [];
+  readonly typeErrors: StatusCause[] = [];
+  readonly #path: (string | number)[] = [];
+
+  message(message: MessageDescription, value: Json): Json {
+    if (message.union) return this.#union(message, value);
+    if (!isJsonObject(value)) return this.#mistyped(value, "of type object");
+    const { properties, typeMeta } = message;
+    const result: Record<string, Json> =
+      typeMeta === undefined ? {} : { apiVersion: typeMeta.apiVersion, kind: typeMeta.kind };
+    for (const name in value) {
+      const field = properties.get(name);
+      const given = value[name] ?? null;
+      this.#path.push(name);
+      if (field === undefined) {
+        if (typeMeta === undefined || !Object.hasOwn(result, name)) this.unknownFields.push(this.#pathText());
+      } else if (name === "managedFields" && this.#path.length === 2 && given !== null) {
+        result[name] = given; // The field manager checks them, and an empty list has a meaning.
+      } else if (given !== null) {
+        const decoded = this.#field(field, given);
+        if (decoded !== undefined) result[name] = decoded;
+      }
+      this.#path.pop();
+    }
+    for (const [name, unset] of unsetValuesOf(message)) result[name] ??= unset;
+    return result;
+  }
+
+  /** Returns `undefined` if the value is equivalent to an unset field. */
+  #field({ presence, shape, type }: FieldDescription, value: Json): Json | undefined {
+    if (shape === "list") {
+      if (!isJsonArray(value)) return this.#mistyped(value, "of type array");
+      return value.length === 0 ? undefined : value.map((item, index) => this.#element(type, item, index));
+    }
+    if (shape === "map") {
+      if (!isJsonObject(value)) return this.#mistyped(value, "of type object");
+      let map: Record<string, Json> | undefined;
+      for (const key in value) setField((map ??= {}), key, this.#element(type, value[key] ?? null, key));
+      return map;
+    }
+    const decoded = this.#value(type, value);
+    if (presence === "*" || presence === "!" || typeof type !== "string") return decoded ?? undefined;
+    return decoded === scalars[type].zero || (type === "bytes" && decoded === "") ? undefined : decoded;
+  }
+
+  #element(type: FieldDescription["type"], value: Json, key: string | number): Json {
+    if (value === null) return type === "bytes" ? "" : zeroOf(type);
+    this.#path.push(key);
+    const decoded = this.#value(type, value);
+    this.#path.pop();
+    return decoded;
+  }
+
+  #value(type: FieldDescription["type"], value: Json): Json {
+    if (typeof type !== "string") return this.message(type, value);
+    const canonical = scalars[type].canonical(value);
+    return canonical === undefined ? this.#mistyped(value, scalars[type].expected) : canonical;
+  }
+
+  #union({ fields }: MessageDescription, value: Json): Json {
+    const member = fields.find(({ shape, type }) =>
+      isJsonArray(value)
+        ? shape === "list"
+        : shape === "one" && isJsonObject(value) === (typeof type === "object"),
+    );
+    return member === undefined
+      ? this.#mistyped(value, "of type object")
+      : (this.#field(member, value) ?? value);
+  }
+
+  #mistyped(value: Json, expected: string): Json {
+    const message = `Invalid value: "${jsonTypeOf(value)}": must be ${expected}`;
+    this.typeErrors.push({ reason: "FieldValueTypeInvalid", field: this.#pathText(), message });
+    return value;
+  }
+
+  #pathText(): string {
+    return this.#path
+      .map((part, index) => (typeof part === "number" ? `[${part}]` : index === 0 ? part : `.${part}`))
+      .join("");
+  }
+}
+
+const unsetValues = new Map<MessageDescription, readonly (readonly [string, Json])[]>();
+
+/** The fields that JSON has even if they are unset, with their values. Objects share these values. */
+function unsetValuesOf(message: MessageDescription): readonly (readonly [string, Json])[] {
+  let values = unsetValues.get(message);
+  if (values === undefined) {
+    values = [...message.properties].flatMap(([name, field]): (readonly [string, Json])[] => {
+      if (field.default !== undefined && (field.default || field.presence === "*"))
+        return [[name, field.default]];
+      if (field.presence === "=") return [[name, field.shape === "one" ? zeroOf(field.type) : null]];
+      return field.presence === "!" ? [[name, null]] : [];
+    });
+    unsetValues.set(message, values);
+  }
+  return values;
+}
+
+function zeroOf(type: FieldDescription["type"]): Json {
+  return typeof type === "string"
+    ? scalars[type].zero
+    : (Object.fromEntries(unsetValuesOf(type)) as JsonObject);
+}
