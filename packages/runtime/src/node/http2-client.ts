@@ -39,7 +39,7 @@ export class Http2Connection implements HttpTransport {
   readonly #session: ClientHttp2Session;
   readonly #origin: string;
   readonly #noteActivity: () => void;
-  /** Streams whose responses have not been fully read. */
+  /** Streams whose responses have not been fully read. Without any, the connection lets the process exit. */
   readonly #reading = new Set<ClientHttp2Stream>();
   #failure: unknown;
   #draining = false;
@@ -61,7 +61,10 @@ export class Http2Connection implements HttpTransport {
       this.#failure ??= error;
     });
     this.settled = new Promise((resolve, reject) => {
-      this.#session.once("remoteSettings", () => resolve());
+      this.#session.once("remoteSettings", () => {
+        this.#session.unref();
+        resolve();
+      });
       this.#session.once("close", () => reject(this.#broken(`cannot connect to ${this.#origin}`, undefined)));
     });
     this.settled.catch(() => {}); // avoids an unhandled rejection if it is never awaited
@@ -114,6 +117,7 @@ export class Http2Connection implements HttpTransport {
       `the HTTP client for ${this.#origin} is closed; create a new one`,
     );
     const closed = new Promise<void>((resolve) => this.#session.once("close", () => resolve()));
+    this.#session.ref();
     this.#session.destroy(this.#failure as Error, constants.NGHTTP2_NO_ERROR);
     await closed;
   }
@@ -129,6 +133,7 @@ export class Http2Connection implements HttpTransport {
       { ...fields, ":method": method, ":path": target },
       { endStream: body === undefined },
     );
+    if (this.#reading.size === 0) this.#session.ref();
     this.#reading.add(stream);
     stream.once("close", () => this.#done(stream));
     return stream;
@@ -141,7 +146,7 @@ export class Http2Connection implements HttpTransport {
   }
 
   #done(stream: ClientHttp2Stream): void {
-    this.#reading.delete(stream);
+    if (this.#reading.delete(stream) && this.#reading.size === 0) this.#session.unref();
     if (this.#draining) this.#retire();
   }
 
