@@ -19,7 +19,10 @@ export function findCondition<T extends { readonly type: string }>(
 }
 
 /** True if the condition of that type exists and is `True`. */
-export function isConditionTrue(conditions: readonly Condition[] | undefined, type: string): boolean {
+export function isConditionTrue<T extends { readonly type: string; readonly status: string }>(
+  conditions: readonly T[] | undefined,
+  type: string,
+): boolean {
   return findCondition(conditions, type)?.status === "True";
 }
 

@@ -34,3 +34,9 @@ test("freeze makes nested values immutable", () => {
     Object.assign(value.a[0] ?? {}, { b: 2 });
   }, TypeError);
 });
+
+test("Dates are equal only if they hold the same time", () => {
+  assert.equal(deepEqual({ at: new Date(1) }, { at: new Date(1) }), true);
+  assert.equal(deepEqual({ at: new Date(1) }, { at: new Date(2) }), false);
+  assert.equal(deepEqual({ at: {} }, { at: new Date(2) }), false);
+});

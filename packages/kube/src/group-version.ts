@@ -1,4 +1,4 @@
-import type { KubeObject } from "./metadata.ts";
+import type { KubeObject, ObjectLike } from "./metadata.ts";
 
 /**
  * Identifies a resource in one API version. `group` is empty for the core group, and `plural` is the URL path segment.
@@ -13,14 +13,17 @@ export interface GroupVersionResource {
  * Identifies a kind, its URL path and its scope. `T` is the type of its objects, so a read with `ResourceType<Service>`
  * returns a `Service`. Kinds that are discovered at run time use the default, `KubeObject`.
  */
-export interface ResourceType<T extends KubeObject = KubeObject> extends GroupVersionResource {
+export interface ResourceType<T extends ObjectLike = KubeObject> extends GroupVersionResource {
   readonly kind: string;
   readonly namespaced: boolean;
   /**
    * A phantom member that carries `T` and never exists at run time. It is a method (and so bivariant), which lets an
    * untyped `ResourceType` be passed where a typed one is expected.
+   *
+   * `object` serves inference, and `own` keeps two `KubeObject` types apart. `own` is `never` for another library's type,
+   * so `podType` is also a `ResourceType<V1Pod>`. Without `Readonly`, the compiler would compare `T` and not this member.
    */
-  "~objects"?(object: T): void;
+  "~objects"?(object: T | KubeObject, own?: Readonly<Extract<T, KubeObject>>): void;
 }
 
 /** Returns the `apiVersion` of a group and version, such as `v1` or `apps/v1`. */

@@ -7,12 +7,13 @@
  * - Field names such as `__proto__` and `constructor` never reach a prototype. JSON patches reject them as targets.
  * - Work is bounded: patterns use RE2 (linear time), and CEL rules and JSON paths have step limits.
  *
- * JSON and YAML parsing and server-side apply are out of scope. Only kinds that several packages use have types here.
+ * JSON and YAML parsing and server-side apply are out of scope.
  *
  * @module @meridian/kube
  */
 
-export type { KubeList, KubeObject, ListMeta, ObjectMeta, OwnerReference } from "./metadata.ts";
+export { metadataOf } from "./metadata.ts";
+export type { KubeList, KubeObject, ListMeta, ObjectLike, ObjectMeta, OwnerReference } from "./metadata.ts";
 export { controllerOf, ownerReferenceTo } from "./owner-reference.ts";
 export { apiVersionOf, objectKey, parseApiVersion, parseObjectKey } from "./group-version.ts";
 export type { GroupVersionResource, ResourceType } from "./group-version.ts";
@@ -135,6 +136,7 @@ export {
   defaultCustomResourceDefinition,
   validateCustomResourceDefinition,
 } from "./custom-resource-definition-validation.ts";
+export { generateCrdTypes } from "./typescript/crd-types.ts";
 export { compareKubeVersions } from "./kube-version.ts";
 
 export { compileJsonPath } from "./json-path.ts";
@@ -154,40 +156,8 @@ export { formatMicroTime, formatTime, parseTime } from "./timestamp.ts";
 export { findCondition, isConditionTrue, setCondition } from "./conditions.ts";
 export type { Condition } from "./conditions.ts";
 
-export type {
-  ConfigMap,
-  Event,
-  Namespace,
-  NamespaceCondition,
-  ObjectReference,
-  Pod,
-  Secret,
-} from "./kinds/core.ts";
-export type {
-  EndpointSlice,
-  Ingress,
-  IngressBackend,
-  IngressRule,
-  LoadBalancerIngress,
-  Service,
-  ServicePort,
-  SliceEndpoint,
-} from "./kinds/network.ts";
-export {
-  configMapType,
-  customResourceDefinitionType,
-  endpointSliceType,
-  eventType,
-  leaseType,
-  ingressType,
-  namespaceType,
-  podType,
-  secretType,
-  seriesEventType,
-  serviceType,
-} from "./kinds/resource-types.ts";
-export type { Lease } from "./kinds/lease.ts";
-export type { EventSeries, SeriesEvent } from "./kinds/event.ts";
+export * from "./kinds/generated.ts";
+export { customResourceDefinitionType } from "./kinds/custom-resource-definition.ts";
 export type {
   CustomResourceDefinition,
   CustomResourceDefinitionCondition,

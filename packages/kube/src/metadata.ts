@@ -33,6 +33,25 @@ export interface KubeObject {
   readonly metadata: ObjectMeta;
 }
 
+/**
+ * What the client, informers and controllers require of an object type. Besides a `KubeObject`, it admits the types of
+ * `kubernetes-types` and `@kubernetes/client-node`, whose members are all optional.
+ */
+export interface ObjectLike {
+  readonly apiVersion?: string;
+  readonly kind?: string;
+  readonly metadata?: Omit<ObjectMeta, "creationTimestamp" | "deletionTimestamp"> & {
+    /** Always a string in an object from the server, even if its type says `Date`. */
+    readonly creationTimestamp?: string | Date;
+    readonly deletionTimestamp?: string | Date;
+  };
+}
+
+/** Returns an object's metadata, which is empty if it has none. */
+export function metadataOf(object: ObjectLike): ObjectMeta {
+  return (object.metadata ?? {}) as ObjectMeta;
+}
+
 /** `metadata` of a list. */
 export interface ListMeta {
   readonly resourceVersion?: string;
@@ -41,7 +60,7 @@ export interface ListMeta {
 }
 
 /** A list of objects of one kind. Items of built-in kinds carry no `apiVersion` and `kind` on the wire. */
-export interface KubeList<T extends KubeObject = KubeObject> {
+export interface KubeList<T extends ObjectLike = KubeObject> {
   readonly apiVersion: string;
   readonly kind: string;
   readonly metadata: ListMeta;

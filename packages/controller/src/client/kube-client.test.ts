@@ -1,6 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { configMapType, secretType, type ConfigMap, type ResourceType, type Secret } from "@meridian/kube";
+import {
+  configMapType,
+  secretType,
+  type ConfigMap,
+  type ObjectLike,
+  type ResourceType,
+  type Secret,
+} from "@meridian/kube";
 import { NetworkError } from "@meridian/runtime";
 import { json, scriptedHarness, type Script, type ScriptedHarness } from "../testdata/scripted-http.ts";
 import { KubeClient } from "./kube-client.ts";
@@ -349,4 +356,18 @@ test("getRaw reads any path as JSON or text", async () => {
     target === "/version" ? json({ major: "1" }) : { steps: [{ send: "ok" }] },
   );
   assert.deepEqual([await kube.getRaw("/version"), await kube.getRaw("/readyz")], [{ major: "1" }, "ok"]);
+});
+
+test("a write fills in a missing apiVersion and kind, except for a subresource of another kind", async () => {
+  const { client: kube, requests } = client(() => json(webObject));
+  const type: ResourceType<ObjectLike> = gslbs;
+  await kube.create(type, { metadata: web });
+  await kube.updateStatus(type, { metadata: web });
+  await kube.apply(type, { metadata: web }, { fieldManager: "test" });
+  await kube.update(type, { metadata: web }, { subresource: "scale" });
+  const complete = { apiVersion: "k8gb.io/v1beta1", kind: "Gslb", metadata: web };
+  assert.deepEqual(
+    requests.map(({ body }) => JSON.parse(new TextDecoder().decode(body)) as unknown),
+    [complete, complete, complete, { metadata: web }],
+  );
 });

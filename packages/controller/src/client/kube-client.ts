@@ -1,4 +1,13 @@
-import type { KubeList, KubeObject, ListMeta, ResourceType, Status } from "@meridian/kube";
+import {
+  apiVersionOf,
+  metadataOf,
+  type KubeList,
+  type KubeObject,
+  type ListMeta,
+  type ObjectLike,
+  type ResourceType,
+  type Status,
+} from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
 import { deadlineSignal } from "../deadline-signal.ts";
 import type { ApiConnections } from "./api-connections.ts";
@@ -15,6 +24,7 @@ import type {
   DeleteOptions,
   GetOptions,
   ListOptions,
+  PartialObject,
   PatchOptions,
   RawOptions,
   RequestOptions,
@@ -62,7 +72,7 @@ export class KubeClient implements AsyncDisposable {
   }
 
   /** Gets an object or one of its subresources. */
-  async get<T extends KubeObject = KubeObject>(
+  async get<T extends ObjectLike = KubeObject>(
     type: ResourceType<T>,
     ref: ObjectRef,
     options: GetOptions = {},
@@ -75,7 +85,7 @@ export class KubeClient implements AsyncDisposable {
   }
 
   /** Lists a collection, or one page of it. Fills in `apiVersion` and `kind` on items if the server omits them. */
-  async list<T extends KubeObject = KubeObject>(
+  async list<T extends ObjectLike = KubeObject>(
     type: ResourceType<T>,
     options: ListOptions = {},
   ): Promise<KubeList<T>> {
@@ -109,7 +119,7 @@ export class KubeClient implements AsyncDisposable {
   }
 
   /** Opens a watch and resolves when the server responds. Does not retry or reconnect. */
-  async watch<T extends KubeObject = KubeObject>(
+  async watch<T extends ObjectLike = KubeObject>(
     type: ResourceType<T>,
     options: WatchOptions = {},
   ): Promise<WatchStream<T>> {
@@ -125,13 +135,13 @@ export class KubeClient implements AsyncDisposable {
    * Creates an object and returns it as the server stored it. With a `subresource` such as `eviction`, posts the body
    * to that subresource of the object with the same name.
    */
-  async create<T extends KubeObject = KubeObject>(
+  async create<T extends ObjectLike = KubeObject>(
     type: ResourceType<T>,
     object: NoInfer<T>,
     options: WriteOptions = {},
   ): Promise<T> {
     const { subresource } = options;
-    const { name, generateName, namespace } = object.metadata;
+    const { name, generateName, namespace } = metadataOf(object);
     const ref = refOf({ name: name ?? generateName, namespace });
     const subject = subjectOf("create", type, { ...ref, subresource });
     // Reviews (such as TokenReview) have no name, so the server decides whether one is required.
@@ -140,29 +150,31 @@ export class KubeClient implements AsyncDisposable {
     const path =
       subresource === undefined ? collectionPath(type, namespace) : objectPath(type, ref, subresource);
     const target = withQuery(path, writeParameters(options));
-    return this.#object<T>({ method: "POST", target, subject, body: object }, options);
+    const body = withTypeMeta(type, object, options);
+    return this.#object<T>({ method: "POST", target, subject, body }, options);
   }
 
   /**
    * Replaces an object. If it has a `resourceVersion`, the update conflicts when the stored version differs. Rejects a
    * cached object that has `unknownFields`.
    */
-  async update<T extends KubeObject = KubeObject>(
+  async update<T extends ObjectLike = KubeObject>(
     type: ResourceType<T>,
     object: NoInfer<T>,
     options: WriteOptions = {},
   ): Promise<T> {
     const { subresource } = options;
-    const ref = refOf(object.metadata);
+    const ref = refOf(metadataOf(object));
     const subject = subjectOf("update", type, { ...ref, subresource });
     checkReference(type, ref, subject);
     checkNoUnknownFields(object, subject);
     const target = withQuery(objectPath(type, ref, subresource), writeParameters(options));
-    return this.#object<T>({ method: "PUT", target, subject, body: object }, options);
+    const body = withTypeMeta(type, object, options);
+    return this.#object<T>({ method: "PUT", target, subject, body }, options);
   }
 
   /** Replaces an object's status subresource. */
-  updateStatus<T extends KubeObject = KubeObject>(
+  updateStatus<T extends ObjectLike = KubeObject>(
     type: ResourceType<T>,
     object: NoInfer<T>,
     options: Omit<WriteOptions, "subresource"> = {},
@@ -171,7 +183,7 @@ export class KubeClient implements AsyncDisposable {
   }
 
   /** Patches an object. */
-  async patch<T extends KubeObject = KubeObject>(
+  async patch<T extends ObjectLike = KubeObject>(
     type: ResourceType<T>,
     ref: ObjectRef,
     patch: PatchOptions,
@@ -191,12 +203,13 @@ export class KubeClient implements AsyncDisposable {
    * Server-side apply. Makes the field manager own exactly the fields in `object`, and creates the object if needed.
    * Unless `force` is set, conflicts with other managers fail with a 409 that has one cause per field.
    */
-  apply<T extends KubeObject = KubeObject>(
+  apply<T extends ObjectLike = KubeObject>(
     type: ResourceType<T>,
-    object: KubeObject,
+    object: ObjectLike | NoInfer<PartialObject<T>>,
     options: ApplyOptions,
   ): Promise<T> {
-    return this.patch<T>(type, refOf(object.metadata), { ...options, type: "apply", body: object });
+    const body = withTypeMeta(type, object as ObjectLike, options);
+    return this.patch<T>(type, refOf(metadataOf(body)), { ...options, type: "apply", body });
   }
 
   /** Deletes an object. Resolves with a Status, or with the object if finalizers delay its deletion. */
@@ -286,7 +299,7 @@ export class KubeClient implements AsyncDisposable {
     }
   }
 
-  async #object<T extends KubeObject>(exchange: Exchange, options: RequestOptions): Promise<T> {
+  async #object<T>(exchange: Exchange, options: RequestOptions): Promise<T> {
     const response = await this.#json(exchange, options);
     const { metadata, kind } = response as { readonly metadata?: unknown; readonly kind?: unknown };
     // Some subresources (eviction, binding) respond with a Status.
@@ -324,6 +337,13 @@ const patchMediaTypes: Readonly<Record<PatchOptions["type"], string>> = {
   // JSON is valid YAML, and this is the only apply media type that all server versions accept.
   apply: "application/apply-patch+yaml",
 };
+
+/** Other libraries' types make `apiVersion` and `kind` optional. A subresource may take another kind than `type`. */
+function withTypeMeta(type: ResourceType, object: ObjectLike, { subresource }: WriteOptions): ObjectLike {
+  if (object.apiVersion !== undefined && object.kind !== undefined) return object;
+  if (subresource !== undefined && subresource !== "status") return object;
+  return { ...object, apiVersion: object.apiVersion ?? apiVersionOf(type), kind: object.kind ?? type.kind };
+}
 
 function listTarget(type: ResourceType, options: ListOptions): string {
   return withQuery(collectionPath(type, options.namespace), {

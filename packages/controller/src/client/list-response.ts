@@ -1,10 +1,10 @@
-import { apiVersionOf, type KubeList, type KubeObject, type ResourceType } from "@meridian/kube";
+import { apiVersionOf, type KubeList, type ObjectLike, type ResourceType } from "@meridian/kube";
 
 /**
  * Normalizes a list response: built-in lists omit `apiVersion` and `kind` from items, and some servers send `items:
  * null`. Returns `undefined` if the response is not a list.
  */
-export function completeList<T extends KubeObject>(
+export function completeList<T extends ObjectLike>(
   type: ResourceType,
   response: object,
 ): KubeList<T> | undefined {

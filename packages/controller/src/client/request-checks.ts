@@ -1,4 +1,4 @@
-import type { KubeObject, ResourceType } from "@meridian/kube";
+import type { ObjectLike, ResourceType } from "@meridian/kube";
 import { ApiError } from "./api-error.ts";
 import type { RequestSubject } from "./request-subject.ts";
 import type { ObjectRef } from "./resource-path.ts";
@@ -33,7 +33,7 @@ export function checkNamespace(
  *
  * @throws ApiError `InvalidRequest`
  */
-export function checkNoUnknownFields(object: KubeObject, subject: RequestSubject): void {
+export function checkNoUnknownFields(object: ObjectLike, subject: RequestSubject): void {
   if (isFullyDecoded(object)) return;
   const message = `the cached object omits ${unknownFieldsOf(object)} of its fields, which an update would delete; read it with get first, or use patch`;
   throw new ApiError({ subject, reason: "InvalidRequest", message });

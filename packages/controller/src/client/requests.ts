@@ -1,4 +1,4 @@
-import type { Json, KubeObject, Status } from "@meridian/kube";
+import type { Json, KubeObject, ObjectLike, Status } from "@meridian/kube";
 import type { WireFormat } from "./wire-format.ts";
 
 /** Options common to all requests. */
@@ -102,7 +102,7 @@ export interface UntypedObject extends KubeObject {
 }
 
 /** One event of a watch. */
-export type WatchEvent<T extends KubeObject = KubeObject> =
+export type WatchEvent<T extends ObjectLike = KubeObject> =
   | { readonly type: "ADDED" | "MODIFIED" | "DELETED"; readonly object: T }
   | { readonly type: "BOOKMARK"; readonly object: KubeObject }
   | { readonly type: "ERROR"; readonly object: Status };
@@ -114,6 +114,9 @@ export type WatchEvent<T extends KubeObject = KubeObject> =
  * Iteration throws an `ApiError` with reason `TruncatedResponse` if the connection breaks, or `DeadlineExceeded` if the
  * server does not close the watch in time. If the signal aborts, it throws the signal's reason.
  */
-export interface WatchStream<T extends KubeObject = KubeObject> extends AsyncIterable<WatchEvent<T>> {
+export interface WatchStream<T extends ObjectLike = KubeObject> extends AsyncIterable<WatchEvent<T>> {
   close(): void;
 }
+
+/** An object with any fields left out, at every level, as server-side apply takes it. */
+export type PartialObject<T> = T extends Date ? T : { readonly [Field in keyof T]?: PartialObject<T[Field]> };

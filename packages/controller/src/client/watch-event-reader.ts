@@ -1,4 +1,4 @@
-import type { KubeObject } from "@meridian/kube";
+import type { ObjectLike } from "@meridian/kube";
 import { ControllerError } from "../controller-error.ts";
 import type { ContainerSpan } from "./container-scanner.ts";
 import { endOfPlainText, isText, isWhiteSpace, noKey, skipToKey, skipToValue, unsure } from "./json-scan.ts";
@@ -93,7 +93,7 @@ const eventTypes: ReadonlySet<unknown> = new Set(["ADDED", "MODIFIED", "DELETED"
  *
  * @throws ControllerError `MalformedResponse`
  */
-export function parseWatchEvent<T extends KubeObject>(document: unknown): WatchEvent<T> | undefined {
+export function parseWatchEvent<T extends ObjectLike>(document: unknown): WatchEvent<T> | undefined {
   const { type, object } = document as { readonly type?: unknown; readonly object?: unknown };
   if (typeof type !== "string" || typeof object !== "object" || object === null) {
     throw new ControllerError("MalformedResponse", "a document in the stream is not a watch event");

@@ -1,4 +1,4 @@
-import type { KubeObject } from "@meridian/kube";
+import type { ObjectLike } from "@meridian/kube";
 import { messageOf, readBody, type HttpBody } from "@meridian/runtime";
 import { ControllerError } from "../controller-error.ts";
 import type { DeadlineSignal } from "../deadline-signal.ts";
@@ -32,7 +32,7 @@ export interface RawWatch {
 }
 
 /** Reads decoded events from a watch response. */
-export function openWatchStream<T extends KubeObject>(source: WatchBody): WatchStream<T> {
+export function openWatchStream<T extends ObjectLike>(source: WatchBody): WatchStream<T> {
   const end = endOf(source);
   async function* events(): AsyncGenerator<WatchEvent<T>, void, undefined> {
     try {

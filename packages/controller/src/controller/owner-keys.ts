@@ -1,4 +1,4 @@
-import { parseApiVersion, type KubeObject, type ResourceType } from "@meridian/kube";
+import { metadataOf, parseApiVersion, type ObjectLike, type ResourceType } from "@meridian/kube";
 
 /** Selects which owner references to follow. */
 export interface OwnerOptions {
@@ -12,8 +12,8 @@ export interface OwnerOptions {
  * Returns the keys of an object's owners of one type. A namespaced owner is in the object's namespace; a cluster-scoped
  * owner's key is its name.
  */
-export function ownerKeys(object: KubeObject, { owner, every = false }: OwnerOptions): readonly string[] {
-  const { ownerReferences = [], namespace } = object.metadata;
+export function ownerKeys(object: ObjectLike, { owner, every = false }: OwnerOptions): readonly string[] {
+  const { ownerReferences = [], namespace } = metadataOf(object);
   // A cluster-scoped object cannot have a namespaced owner.
   if (owner.namespaced && (namespace === undefined || namespace === "")) return [];
   return ownerReferences

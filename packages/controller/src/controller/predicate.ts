@@ -1,4 +1,4 @@
-import { deepEqual, type KubeObject } from "@meridian/kube";
+import { deepEqual, type KubeObject, type ObjectLike } from "@meridian/kube";
 
 /** Filters events before their keys are enqueued. An omitted method accepts all events of its type. */
 export interface Predicate<T = KubeObject> {
@@ -14,26 +14,26 @@ export interface Predicate<T = KubeObject> {
  * Accepts updates that change `metadata.generation`, which excludes status and metadata changes. Accepts all updates
  * for types without a generation, such as ConfigMaps.
  */
-export function generationChanged<T extends KubeObject>(): Predicate<T> {
+export function generationChanged<T extends ObjectLike = KubeObject>(): Predicate<T> {
   return {
     onUpdate: ({ metadata: old }, { metadata }) =>
-      metadata.generation === undefined || metadata.generation !== old.generation,
+      metadata?.generation === undefined || metadata.generation !== old?.generation,
   };
 }
 
 /** Accepts updates that change labels. */
-export function labelsChanged<T extends KubeObject>(): Predicate<T> {
-  return { onUpdate: (old, object) => !deepEqual(old.metadata.labels, object.metadata.labels) };
+export function labelsChanged<T extends ObjectLike = KubeObject>(): Predicate<T> {
+  return { onUpdate: (old, object) => !deepEqual(old.metadata?.labels, object.metadata?.labels) };
 }
 
 /** Accepts updates that change annotations. */
-export function annotationsChanged<T extends KubeObject>(): Predicate<T> {
-  return { onUpdate: (old, object) => !deepEqual(old.metadata.annotations, object.metadata.annotations) };
+export function annotationsChanged<T extends ObjectLike = KubeObject>(): Predicate<T> {
+  return { onUpdate: (old, object) => !deepEqual(old.metadata?.annotations, object.metadata?.annotations) };
 }
 
 /** Accepts updates that change the resource version, which excludes only resyncs. */
-export function resourceVersionChanged<T extends KubeObject>(): Predicate<T> {
-  return { onUpdate: (old, object) => old.metadata.resourceVersion !== object.metadata.resourceVersion };
+export function resourceVersionChanged<T extends ObjectLike = KubeObject>(): Predicate<T> {
+  return { onUpdate: (old, object) => old.metadata?.resourceVersion !== object.metadata?.resourceVersion };
 }
 
 /** Accepts events that all the predicates accept. */

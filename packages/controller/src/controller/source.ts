@@ -1,4 +1,4 @@
-import { objectKey, type KubeObject } from "@meridian/kube";
+import { metadataOf, objectKey, type KubeObject, type ObjectLike } from "@meridian/kube";
 import type { Informer } from "../informer/informer.ts";
 import { enqueueKeys } from "../informer/informer-handler.ts";
 import type { HandlerRegistration, InformerHandler, KeyQueue } from "../informer/informer-handler.ts";
@@ -27,7 +27,7 @@ export interface SourceOptions<T> {
 }
 
 /** Enqueues the key of each changed object, like controller-runtime's `For`. */
-export function watchObjects<T extends KubeObject>(
+export function watchObjects<T extends ObjectLike = KubeObject>(
   informer: Informer<T>,
   { predicate }: SourceOptions<T> = {},
 ): Source {
@@ -38,16 +38,16 @@ export function watchObjects<T extends KubeObject>(
         predicate === undefined
           ? enqueueKeys(queue)
           : filtered(
-              enqueueKeys<T>(queue, ({ metadata }) => [objectKey(metadata)]),
+              enqueueKeys<T>(queue, (object) => [objectKey(metadataOf(object))]),
               predicate,
             ),
       ),
-    objectOf: (key) => informer.lister.get(key),
+    objectOf: (key) => informer.lister.get(key) as KubeObject | undefined,
   };
 }
 
 /** Enqueues the owner of each changed object, like controller-runtime's `Owns`. If the owner changes, enqueues both. */
-export function watchOwned<T extends KubeObject>(
+export function watchOwned<T extends ObjectLike = KubeObject>(
   informer: Informer<T>,
   options: SourceOptions<T> & OwnerOptions,
 ): Source {
@@ -55,7 +55,7 @@ export function watchOwned<T extends KubeObject>(
 }
 
 /** Enqueues the keys that `keysOf` returns for the old and new state, like `EnqueueRequestsFromMapFunc`. */
-export function watchMapped<T extends KubeObject>(
+export function watchMapped<T extends ObjectLike = KubeObject>(
   informer: Informer<T>,
   { predicate, keysOf }: SourceOptions<T> & { readonly keysOf: (object: T) => Iterable<string> },
 ): Source {

@@ -1,5 +1,12 @@
-import { isAlreadyExists, isNotFound, isStatusError, seriesEventType } from "@meridian/kube";
-import type { KubeObject, SeriesEvent } from "@meridian/kube";
+import {
+  isAlreadyExists,
+  isNotFound,
+  isStatusError,
+  seriesEventType,
+  type KubeObject,
+  type ObjectLike,
+  type SeriesEvent,
+} from "@meridian/kube";
 import { Wakeup, type Clock, type Logger, type Random } from "@meridian/runtime";
 import type { KubeClient } from "../client/kube-client.ts";
 import { deadlineSignal } from "../deadline-signal.ts";
@@ -63,7 +70,8 @@ export class EventRecorder {
   }
 
   /** Records an event for an object. Never throws; invalid arguments are logged and counted in `dropped`. */
-  record(about: KubeObject, note: EventNote): void {
+  record<T extends ObjectLike>(object: EventSubject<T>, note: EventNote): void {
+    const about = object as KubeObject; // `validateEvent` rejects an incomplete one.
     const problem = validateEvent(about, note);
     if (problem !== undefined) {
       this.#dropped++;
@@ -155,3 +163,7 @@ export class EventRecorder {
 function isPermanent(error: unknown): boolean {
   return isStatusError(error) && error.code >= 400 && error.code < 500 && error.code !== 429;
 }
+
+/** A `KubeObject`, or an object of another library's type. Unlike `ObjectLike`, it gives a mock of `record` a `KubeObject`. */
+export type EventSubject<T> =
+  KubeObject | (T extends unknown ? (ObjectLike extends T ? KubeObject : T) : never);

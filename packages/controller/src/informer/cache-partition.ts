@@ -1,4 +1,4 @@
-import type { KubeObject } from "@meridian/kube";
+import type { ObjectLike } from "@meridian/kube";
 import type { ObjectReading } from "../client/object-reading.ts";
 import type { ReflectorTarget } from "../reflector/reflector-options.ts";
 import type { Change } from "./delivery.ts";
@@ -15,7 +15,7 @@ export interface CachePartitionOptions<T> {
 }
 
 /** The part of a cache that one reflector maintains: the whole cache, or one namespace. */
-export class CachePartition<T extends KubeObject> implements ReflectorTarget {
+export class CachePartition<T extends ObjectLike> implements ReflectorTarget {
   readonly #cache: RawCache<T>;
   readonly #options: CachePartitionOptions<T>;
   /** The key prefix of this partition. */

@@ -1,5 +1,5 @@
 import { setMaxListeners } from "node:events";
-import type { KubeObject, ResourceType } from "@meridian/kube";
+import type { KubeObject, ObjectLike, ResourceType } from "@meridian/kube";
 import { untilAborted } from "@meridian/runtime";
 import { deadlineSignal } from "../deadline-signal.ts";
 import type { CollectionClient } from "../reflector/reflector-options.ts";
@@ -46,7 +46,7 @@ export class InformerFactory {
   }
 
   /** Returns the shared informer for a type and selection. If the factory is running, a new informer starts at once. */
-  informer<T extends KubeObject = KubeObject>(
+  informer<T extends ObjectLike = KubeObject>(
     type: ResourceType<T>,
     selection: InformerSelection = {},
   ): Informer<T> {
@@ -55,10 +55,10 @@ export class InformerFactory {
     const known = this.#informers.get(key);
     if (known !== undefined) return known as unknown as Informer<T>;
     const { namespace: _, ...shared } = this.#options;
-    const informer = new Informer<T>(this.#runtime, { ...shared, ...place, type });
-    this.#informers.set(key, informer as unknown as Informer<KubeObject>);
-    this.#start?.(informer as unknown as Informer<KubeObject>);
-    return informer;
+    const informer = new Informer<KubeObject>(this.#runtime, { ...shared, ...place, type });
+    this.#informers.set(key, informer);
+    this.#start?.(informer);
+    return informer as unknown as Informer<T>;
   }
 
   /** Resolves when all informers created so far have synced. */

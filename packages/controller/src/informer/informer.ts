@@ -1,5 +1,5 @@
 import { setMaxListeners } from "node:events";
-import type { KubeObject, ResourceType } from "@meridian/kube";
+import type { KubeObject, ObjectLike, ResourceType } from "@meridian/kube";
 import type { Clock, Logger, Random } from "@meridian/runtime";
 import { describeTarget } from "../client/resource-path.ts";
 import type { WireFormat } from "../client/wire-format.ts";
@@ -39,7 +39,7 @@ export interface InformerSelection {
 }
 
 /** Options for an `Informer`. */
-export interface InformerOptions<T extends KubeObject = KubeObject> extends InformerSelection {
+export interface InformerOptions<T extends ObjectLike = KubeObject> extends InformerSelection {
   readonly client: CollectionClient;
   readonly type: ResourceType<T>;
   /**
@@ -124,7 +124,7 @@ interface ResyncSchedule {
  * services.lister.list("default");
  * ```
  */
-export class Informer<T extends KubeObject = KubeObject> {
+export class Informer<T extends ObjectLike = KubeObject> {
   readonly type: ResourceType<T>;
   readonly lister: Lister<T>;
   /** Resolves when the cache first syncs. Never rejects. */

@@ -1,4 +1,4 @@
-import type { KubeObject } from "@meridian/kube";
+import { metadataOf, type KubeObject, type ObjectLike } from "@meridian/kube";
 import {
   endOfPlainText,
   isText,
@@ -16,8 +16,8 @@ import type { ObjectReading } from "../client/object-reading.ts";
  * apply. Updating an object without them leaves the server's unchanged. Informers recognize this transform and apply it
  * without decoding, so it is nearly free.
  */
-export function dropManagedFields<T extends KubeObject>(object: T): T {
-  const { managedFields: _, ...metadata } = object.metadata;
+export function dropManagedFields<T extends ObjectLike = KubeObject>(object: T): T {
+  const { managedFields: _, ...metadata } = metadataOf(object);
   return { ...object, metadata };
 }
 

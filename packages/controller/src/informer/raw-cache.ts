@@ -1,4 +1,11 @@
-import { apiVersionOf, freeze, objectKey, type KubeObject, type ResourceType } from "@meridian/kube";
+import {
+  apiVersionOf,
+  freeze,
+  metadataOf,
+  objectKey,
+  type ObjectLike,
+  type ResourceType,
+} from "@meridian/kube";
 import { compactVersion, readingOf, type ObjectReading } from "../client/object-reading.ts";
 import { JsonManagedFieldsRemover, dropManagedFields } from "./managed-fields.ts";
 import { ObjectStore, type OnIndexError } from "./object-store.ts";
@@ -13,7 +20,7 @@ export interface RawCacheOptions<T> {
 }
 
 /** An informer's cache: the indexed store and the arena that holds the objects' bytes. */
-export class RawCache<T extends KubeObject> {
+export class RawCache<T extends ObjectLike> {
   readonly store: ObjectStore<T>;
   readonly #options: RawCacheOptions<T>;
   readonly #arena: SlabArena<T>;
@@ -97,9 +104,9 @@ export class RawCache<T extends KubeObject> {
   ): { readonly value: T; readonly reading: ObjectReading } | undefined {
     try {
       const value = transform(this.#decode(reading));
-      const { uid = "", resourceVersion = "" } = value.metadata;
+      const { uid = "", resourceVersion = "" } = metadataOf(value);
       const same =
-        objectKey(value.metadata) === reading.key &&
+        objectKey(metadataOf(value)) === reading.key &&
         compactVersion(resourceVersion) === reading.version &&
         uid === reading.octets.toString("utf8", reading.uidStart, reading.uidEnd);
       if (!same) throw new Error("a transform must not change name, namespace, uid or resourceVersion");

@@ -1,4 +1,4 @@
-import { objectKey, type KubeObject, type ResourceType } from "@meridian/kube";
+import { objectKey, type KubeObject, type ObjectLike, type ResourceType } from "@meridian/kube";
 import { absentIfNotFound } from "../client/absent-if-not-found.ts";
 import type { KubeClient } from "../client/kube-client.ts";
 import { describeTarget, refOf } from "../client/resource-path.ts";
@@ -7,7 +7,7 @@ import { deadlineSignal } from "../deadline-signal.ts";
 import { Informer, type InformerRuntime } from "../informer/informer.ts";
 
 /** Options for `waitFor`. */
-export interface WaitForOptions<T extends KubeObject> {
+export interface WaitForOptions<T extends ObjectLike = KubeObject> {
   readonly type: ResourceType<T>;
   readonly namespace?: string;
   readonly name: string;
@@ -30,7 +30,7 @@ export interface WaitForOptions<T extends KubeObject> {
  * @throws ControllerError `DeadlineExceeded`; ApiError if the object cannot be read; any error from `until`; the
  * signal's reason
  */
-export async function waitFor<T extends KubeObject = KubeObject>(
+export async function waitFor<T extends ObjectLike = KubeObject>(
   runtime: InformerRuntime,
   client: Pick<KubeClient, "get"> & ConstructorParameters<typeof Informer<T>>[1]["client"],
   options: WaitForOptions<T>,

@@ -1,5 +1,12 @@
-import { ownerReferenceTo, parseApiVersion } from "@meridian/kube";
-import type { KubeObject, OwnerReference, ResourceType } from "@meridian/kube";
+import {
+  metadataOf,
+  ownerReferenceTo,
+  parseApiVersion,
+  type KubeObject,
+  type ObjectLike,
+  type OwnerReference,
+  type ResourceType,
+} from "@meridian/kube";
 import { ControllerError } from "../controller-error.ts";
 
 /**
@@ -10,13 +17,13 @@ import { ControllerError } from "../controller-error.ts";
  * @throws ControllerError `AlreadyOwned` if the object has another controller; `InvalidOwner` if the owner is in
  * another namespace or has no UID
  */
-export function setControllerReference<T extends KubeObject>(
+export function setControllerReference<T extends ObjectLike = KubeObject>(
   object: T,
-  owner: Pick<KubeObject, "metadata">,
+  owner: ObjectLike,
   ownerType: ResourceType,
 ): T {
-  const { metadata } = object;
-  const { name = "", uid = "", namespace = "" } = owner.metadata;
+  const metadata = metadataOf(object);
+  const { name = "", uid = "", namespace = "" } = metadataOf(owner);
   if (name === "" || uid === "") {
     throw invalidOwner(
       object,
@@ -38,8 +45,8 @@ export function setControllerReference<T extends KubeObject>(
 }
 
 /** @throws ControllerError `AlreadyOwned` if the object has a different controller */
-export function throwIfControlledByAnother(object: KubeObject, controller: OwnerReference): void {
-  const { ownerReferences = [] } = object.metadata;
+export function throwIfControlledByAnother(object: ObjectLike, controller: OwnerReference): void {
+  const { ownerReferences = [] } = metadataOf(object);
   const other = ownerReferences.find(
     (owner) => owner.controller === true && !referToSameObject(owner, controller),
   );
@@ -67,13 +74,13 @@ function referToSameObject(a: OwnerReference, b: OwnerReference): boolean {
   return a.kind === b.kind && a.name === b.name && groupOf(a) === groupOf(b);
 }
 
-function invalidOwner(object: KubeObject, problem: string): ControllerError {
+function invalidOwner(object: ObjectLike, problem: string): ControllerError {
   return new ControllerError(
     "InvalidOwner",
     `cannot set the controller reference on ${textOf(object)}: ${problem}`,
   );
 }
 
-function textOf({ kind, metadata: { namespace = "", name = "" } }: KubeObject): string {
+function textOf({ kind = "object", metadata: { namespace = "", name = "" } = {} }: ObjectLike): string {
   return `${kind} ${namespace === "" ? "" : `${namespace}/`}${name}`;
 }

@@ -1,5 +1,15 @@
-import { controllerOf, deepEqual, isAlreadyExists, isConflict, isNotFound } from "@meridian/kube";
-import type { KubeObject, ObjectMeta, ResourceType } from "@meridian/kube";
+import {
+  controllerOf,
+  deepEqual,
+  isAlreadyExists,
+  isConflict,
+  isNotFound,
+  metadataOf,
+  type KubeObject,
+  type ObjectLike,
+  type ObjectMeta,
+  type ResourceType,
+} from "@meridian/kube";
 import { absentIfNotFound } from "../client/absent-if-not-found.ts";
 import { refOf } from "../client/resource-path.ts";
 import { isFullyDecoded } from "../client/unknown-fields.ts";
@@ -8,7 +18,7 @@ import { throwIfControlledByAnother, withOwners } from "./controller-reference.t
 import { WriteCache, contentOf, writeKey } from "./write-cache.ts";
 
 /** Options for `createOrUpdate`. */
-export interface CreateOrUpdateOptions<T extends KubeObject> {
+export interface CreateOrUpdateOptions<T extends ObjectLike = KubeObject> {
   /** The object to create if it does not exist. Its name and namespace identify the object. */
   readonly desired: T;
   /** Returns the desired object without modifying `current`. Default: `withDesired(current, desired)`. */
@@ -22,7 +32,7 @@ export interface CreateOrUpdateOptions<T extends KubeObject> {
 }
 
 /** The outcome of `createOrUpdate` and the resulting object. */
-export interface CreateOrUpdateResult<T extends KubeObject> {
+export interface CreateOrUpdateResult<T extends ObjectLike = KubeObject> {
   readonly outcome: "created" | "updated" | "unchanged";
   readonly object: T;
 }
@@ -42,17 +52,17 @@ const attemptsMax = 5;
  *
  * @throws ControllerError `AlreadyOwned`; ApiError if the server rejects the request
  */
-export async function createOrUpdate<T extends KubeObject>(
+export async function createOrUpdate<T extends ObjectLike = KubeObject>(
   client: Pick<KubeClient, "get" | "create" | "update">,
   type: ResourceType<T>,
   options: CreateOrUpdateOptions<NoInfer<T>>,
 ): Promise<CreateOrUpdateResult<T>> {
   const { desired, signal } = options;
   const mutate = options.mutate ?? ((current: T): T => withDesired(current, desired));
-  const ref = refOf(desired.metadata);
+  const ref = refOf(metadataOf(desired));
 
   const controller = controllerOf(desired);
-  const key = writeKey(type, desired.metadata, "content");
+  const key = writeKey(type, metadataOf(desired), "content");
   const writes = WriteCache.of(client);
   const write = async (wanted: T | undefined): Promise<CreateOrUpdateResult<T>> => {
     const object =
@@ -92,9 +102,9 @@ export async function createOrUpdate<T extends KubeObject>(
  * Merges `desired` into `current`. Labels, annotations, finalizers and owner references are added to the existing ones,
  * and other top-level fields are replaced. The status and the remaining metadata are kept.
  */
-export function withDesired<T extends KubeObject>(current: T, desired: T): T {
+export function withDesired<T extends ObjectLike = KubeObject>(current: T, desired: T): T {
   const {
-    metadata,
+    metadata: _metadata,
     apiVersion: _apiVersion,
     kind: _kind,
     status: _status,
@@ -102,7 +112,7 @@ export function withDesired<T extends KubeObject>(current: T, desired: T): T {
   } = desired as T & {
     readonly status?: unknown;
   };
-  return { ...current, ...fields, metadata: withDesiredMetadata(current.metadata, metadata) };
+  return { ...current, ...fields, metadata: withDesiredMetadata(metadataOf(current), metadataOf(desired)) };
 }
 
 function withDesiredMetadata(current: ObjectMeta, desired: ObjectMeta): ObjectMeta {
@@ -121,6 +131,6 @@ function withDesiredMetadata(current: ObjectMeta, desired: ObjectMeta): ObjectMe
 }
 
 /** For types without a status subresource, a status that `mutate` changes is written with the rest. */
-function statusOf(object: KubeObject & { readonly status?: unknown }): unknown {
+function statusOf(object: ObjectLike & { readonly status?: unknown }): unknown {
   return object.status;
 }

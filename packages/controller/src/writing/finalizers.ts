@@ -1,10 +1,18 @@
-import { isConflict, isNotFound, type KubeObject, type ResourceType } from "@meridian/kube";
+import {
+  isConflict,
+  isNotFound,
+  metadataOf,
+  type KubeObject,
+  type ObjectLike,
+  type ObjectMeta,
+  type ResourceType,
+} from "@meridian/kube";
 import { absentIfNotFound } from "../client/absent-if-not-found.ts";
 import type { KubeClient } from "../client/kube-client.ts";
 import { refOf } from "../client/resource-path.ts";
 
 /** Options for `ensureFinalizer` and `removeFinalizer`. */
-export interface FinalizerOptions<T extends KubeObject> {
+export interface FinalizerOptions<T extends ObjectLike = KubeObject> {
   /** The object, which may come from a lister. */
   readonly object: T;
   /** A qualified name, for example `example.com/records`. */
@@ -20,7 +28,7 @@ const attemptsMax = 5;
  * external resources that need cleanup. Writes nothing if the finalizer is present or the object is being deleted, when
  * new finalizers are forbidden.
  */
-export function ensureFinalizer<T extends KubeObject>(
+export function ensureFinalizer<T extends ObjectLike = KubeObject>(
   client: Pick<KubeClient, "get" | "patch">,
   type: ResourceType,
   options: FinalizerOptions<T>,
@@ -39,7 +47,7 @@ export function ensureFinalizer<T extends KubeObject>(
  * Removes a finalizer and returns the object, or `undefined` if it was deleted or recreated. Call this after cleaning
  * up external resources. Writes nothing if the finalizer is absent.
  */
-export function removeFinalizer<T extends KubeObject>(
+export function removeFinalizer<T extends ObjectLike = KubeObject>(
   client: Pick<KubeClient, "get" | "patch">,
   type: ResourceType,
   options: FinalizerOptions<T>,
@@ -53,22 +61,22 @@ export function removeFinalizer<T extends KubeObject>(
 }
 
 /** Patches the finalizers with a resource version precondition, so that concurrent changes are not overwritten. */
-async function changeFinalizers<T extends KubeObject>(
+async function changeFinalizers<T extends ObjectLike>(
   client: Pick<KubeClient, "get" | "patch">,
   type: ResourceType,
   options: FinalizerOptions<T> & {
     /** Returns the new list, or `undefined` for no change. */
-    readonly change: (metadata: T["metadata"]) => readonly string[] | undefined;
+    readonly change: (metadata: ObjectMeta) => readonly string[] | undefined;
   },
 ): Promise<T | undefined> {
   const { object, change, signal } = options;
-  const { uid } = object.metadata;
-  const ref = refOf(object.metadata);
+  const { uid } = metadataOf(object);
+  const ref = refOf(metadataOf(object));
   let current = object;
   for (let attempt = 1; ; attempt++) {
-    const finalizers = change(current.metadata);
+    const finalizers = change(metadataOf(current));
     if (finalizers === undefined) return current;
-    const { resourceVersion } = current.metadata;
+    const { resourceVersion } = metadataOf(current);
     try {
       const body = { metadata: { resourceVersion, finalizers } };
       return await client.patch<T>(type, ref, { type: "merge", body, signal });
@@ -77,7 +85,7 @@ async function changeFinalizers<T extends KubeObject>(
       if (!isConflict(error) || attempt >= attemptsMax) throw error;
     }
     const newest = await absentIfNotFound(client.get<T>(type, ref, { signal }));
-    if (newest === undefined || newest.metadata.uid !== uid) return undefined;
+    if (newest === undefined || metadataOf(newest).uid !== uid) return undefined;
     current = newest;
   }
 }

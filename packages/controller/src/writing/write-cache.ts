@@ -1,4 +1,11 @@
-import { deepEqual, objectKey, type KubeObject, type ObjectMeta, type ResourceType } from "@meridian/kube";
+import {
+  deepEqual,
+  objectKey,
+  type KubeObject,
+  type ObjectLike,
+  type ObjectMeta,
+  type ResourceType,
+} from "@meridian/kube";
 
 /** The desired and the stored state of an object after a write. */
 interface CachedWrite {
@@ -48,7 +55,7 @@ export class WriteCache {
 const byClient = new WeakMap<object, WriteCache>();
 
 /** An object without its status, resource version, generation and managed fields. */
-export function contentOf(object: KubeObject): object {
+export function contentOf(object: ObjectLike): object {
   const { status: _status, metadata, ...fields } = object as KubeObject & { readonly status?: unknown };
   const {
     resourceVersion: _resourceVersion,

@@ -1,4 +1,11 @@
-import { isConflict, isNotFound, type KubeObject, type ResourceType } from "@meridian/kube";
+import {
+  isConflict,
+  isNotFound,
+  metadataOf,
+  type KubeObject,
+  type ObjectLike,
+  type ResourceType,
+} from "@meridian/kube";
 import { absentIfNotFound } from "../client/absent-if-not-found.ts";
 import { refOf } from "../client/resource-path.ts";
 import { isFullyDecoded } from "../client/unknown-fields.ts";
@@ -9,7 +16,7 @@ import { WriteCache, writeKey } from "./write-cache.ts";
 export type WithStatus = KubeObject & { readonly status?: unknown };
 
 /** Options for `writeStatus`. */
-export interface WriteStatusOptions<T extends WithStatus> {
+export interface WriteStatusOptions<T extends ObjectLike & { readonly status?: unknown }> {
   /** The object, which may come from a lister. */
   readonly object: T;
   /** Returns the desired status without modifying the object. Called again after a conflict. */
@@ -29,19 +36,19 @@ const attemptsMax = 5;
  * Updates an object's status subresource, and skips the write if nothing would change. After a conflict, it rereads the
  * object and retries.
  */
-export async function writeStatus<T extends WithStatus>(
+export async function writeStatus<T extends ObjectLike & { readonly status?: unknown }>(
   client: Pick<KubeClient, "get" | "updateStatus">,
   type: ResourceType,
   options: WriteStatusOptions<T>,
 ): Promise<WriteStatusResult<T>> {
   const { object, status, signal } = options;
-  const { uid } = object.metadata;
-  const ref = refOf(object.metadata);
-  const key = writeKey(type, object.metadata, "status");
+  const { uid } = metadataOf(object);
+  const ref = refOf(metadataOf(object));
+  const key = writeKey(type, metadataOf(object), "status");
   const writes = WriteCache.of(client);
   const newest = async (): Promise<T | undefined> => {
     const read = await absentIfNotFound(client.get<T>(type, ref, { signal }));
-    return read?.metadata.uid === uid ? read : undefined;
+    return read?.metadata?.uid === uid ? read : undefined;
   };
   // Reread a cached object that has unknown fields, because an update would delete them.
   let current = isFullyDecoded(object) ? object : await newest();

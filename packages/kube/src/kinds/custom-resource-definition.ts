@@ -1,3 +1,4 @@
+import type { ResourceType } from "../group-version.ts";
 import type { KubeObject } from "../metadata.ts";
 import type { StructuralSchema } from "../schema/structural-schema.ts";
 
@@ -48,6 +49,7 @@ export interface CustomResourceDefinitionCondition {
   readonly lastTransitionTime?: string;
   readonly reason?: string;
   readonly message?: string;
+  readonly observedGeneration?: number;
 }
 
 /** A CRD (apiextensions.k8s.io/v1). */
@@ -67,5 +69,15 @@ export interface CustomResourceDefinition extends KubeObject {
     readonly conditions?: readonly CustomResourceDefinitionCondition[];
     readonly acceptedNames?: CustomResourceNames;
     readonly storedVersions?: readonly string[];
+    readonly observedGeneration?: number;
   };
 }
+
+/** The resource `customresourcedefinitions` (apiextensions.k8s.io/v1). */
+export const customResourceDefinitionType: ResourceType<CustomResourceDefinition> = {
+  group: "apiextensions.k8s.io",
+  version: "v1",
+  plural: "customresourcedefinitions",
+  kind: "CustomResourceDefinition",
+  namespaced: false,
+};

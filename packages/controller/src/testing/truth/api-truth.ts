@@ -16,8 +16,10 @@ import {
   successStatus,
   tooLargeResourceVersion,
   unknownPath,
+  type KubeObject,
+  type ObjectLike,
+  type ResourceType,
 } from "@meridian/kube";
-import type { KubeObject, ResourceType } from "@meridian/kube";
 import type { Clock, HttpHandler, HttpResponse } from "@meridian/runtime";
 import { refOf } from "../../client/resource-path.ts";
 import { TruthHistory, type TruthChange } from "./truth-history.ts";
@@ -87,7 +89,8 @@ export class ApiTruth {
   }
 
   /** Creates or replaces an object without validation, setting only its version, UID and creation time. */
-  put<T extends KubeObject>(object: T): T {
+  put<T extends ObjectLike = KubeObject>(given: T): T {
+    const object = given as T & KubeObject;
     const type = this.#typeOf(object);
     const before = this.#history.get(type, objectKey(object.metadata));
     const nowMs = this.#clock.now();
@@ -101,7 +104,7 @@ export class ApiTruth {
     this.#history.remove(type, objectKey(ref));
   }
 
-  get<T extends KubeObject>(
+  get<T extends ObjectLike = KubeObject>(
     type: ResourceType<T>,
     ref: { readonly namespace?: string; readonly name: string },
   ): T | undefined {
@@ -109,7 +112,7 @@ export class ApiTruth {
   }
 
   /** All objects of a kind as they are now, or as they were at a version, sorted by key. */
-  list<T extends KubeObject>(type: ResourceType<T>, version: number = Infinity): readonly T[] {
+  list<T extends ObjectLike = KubeObject>(type: ResourceType<T>, version: number = Infinity): readonly T[] {
     return [...this.#history.stateAt(type, version).values()] as T[];
   }
 
