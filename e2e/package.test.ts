@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
-import { mkdir, mkdtemp, readFile, readdir, rm, writeFile } from "node:fs/promises";
+import { existsSync } from "node:fs";
+import { cp, mkdir, mkdtemp, readFile, readdir, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import path from "node:path";
 import { after, before, describe, test } from "node:test";
@@ -16,6 +17,18 @@ after(() => rm(scratch, { recursive: true }));
 // npm's default, whatever the user's own configuration says.
 const env = { ...process.env, npm_config_ignore_scripts: "false", npm_config_prefer_offline: "true" };
 const meridian = "node_modules/.bin/meridian";
+const tsc = `${root}/node_modules/.bin/tsc`;
+const tscFlags = [
+  ..."--strict --module nodenext --types node --typeRoots".split(" "),
+  `${root}/node_modules/@types`,
+];
+
+/** What a controller's author installs beside Meridian. vitest 5 needs Node 22. */
+const authorsPackages = ["vitest@4.1.12", "kubernetes-types@1.30.0", "@kubernetes/client-node@2.0.2"];
+/** This Node, and the current LTS, which .ci/run installs. */
+const nodes = [process.execPath, `${root}/.cache/node-lts/node_modules/node/bin/node`].filter(
+  (node) => process.env["CI"] === "true" || existsSync(node),
+);
 
 async function pack(cwd: string, folder: string, ...args: string[]): Promise<string[]> {
   const names = await output("npm", ["pack", "--silent", `--pack-destination=${folder}`, ...args], {
@@ -65,7 +78,11 @@ for (const name of await readdir(path.join(root, "packages"))) {
 }
 
 const routes = [
-  { name: "the root tarball", scope: "meridian", sources: packFreshClone },
+  {
+    name: "the root tarball",
+    scope: "meridian",
+    sources: async (folder: string) => [...(await packFreshClone(folder)), ...authorsPackages],
+  },
   { name: "git", scope: "meridian", sources: async () => [`git+file://${repository}`] },
   {
     name: "the workspace tarballs",
@@ -105,6 +122,25 @@ for (const [index, { name, scope, sources }] of routes.entries()) {
         assert.deepEqual(missing, []);
       });
 
+    if (name === "the root tarball")
+      test("a controller is typed and tested with vitest, node:test and other libraries' types", async () => {
+        await cp(path.join(root, "e2e/testdata/website-operator"), folder, { recursive: true });
+        await output("sh", ["-c", `${meridian} types - < crd.yaml > website.ts`], inProject);
+        const run =
+          'import { websiteGetsDeployment } from "./website-case.js"; test("a", websiteGetsDeployment);';
+        for (const [file, runner] of Object.entries({ "a.test.ts": "vitest", "node-test.ts": "node:test" }))
+          await writeFile(path.join(folder, file), `import { test } from "${runner}"; ${run}`);
+        const compile = "--target es2022 --lib esnext --skipLibCheck --outDir out".split(" ");
+        await output(tsc, [...tscFlags, ...compile, "node-test.ts", "other-libraries.ts"], inProject);
+        for (const node of nodes) {
+          await output(node, ["node_modules/vitest/vitest.mjs", "run", "--testTimeout=60000"], inProject);
+          // Without this variable, Node would take itself for a child of this test run and skip the file.
+          const alone = { ...inProject, env: { ...env, NODE_TEST_CONTEXT: undefined } };
+          assert.match(await output(node, ["--test", "out/node-test.js"], alone), /pass 1\n/);
+          await output(node, ["out/other-libraries.js"], inProject);
+        }
+      });
+
     test("the lab serves its page and script", async () => {
       await using lab = start("lab --listen 127.0.0.1:0");
       await lab.read(/http:\S+\n/);
@@ -116,7 +152,7 @@ for (const [index, { name, scope, sources }] of routes.entries()) {
 
     test("every library imports, with its types and all its exports", async () => {
       const specifiers = entryPoints.map((entry) =>
-        `${scope}/${entry}`.replace(/^meridian\/meridian$/, "meridian"),
+        `${scope}/${entry}`.replace(/^meridian\/meridian/, "meridian"),
       );
       const program = [
         ...specifiers.map((specifier) => `console.log(Object.keys(await import("${specifier}")).join());`),
@@ -125,16 +161,7 @@ for (const [index, { name, scope, sources }] of routes.entries()) {
         `export const random: ConstructorParameters<typeof Authority>[0]["random"] = 1;`,
       ];
       await writeFile(path.join(folder, "main.ts"), program.join("\n"));
-      const flags = [
-        "--strict",
-        "--module",
-        "nodenext",
-        "--types",
-        "node",
-        "--typeRoots",
-        `${root}/node_modules/@types`,
-      ];
-      await output(`${root}/node_modules/.bin/tsc`, [...flags, "main.ts"], inProject);
+      await output(tsc, [...tscFlags, "main.ts"], inProject);
       const expected = await Promise.all(
         entryPoints.map(async (entry) => Object.keys((await import(`@meridian/${entry}`)) as object).join()),
       );

@@ -8,3 +8,4 @@ export type { Addressing, ClusterPlace, FleetLayout, LayoutOptions } from "./pla
 export type { FleetFile, FleetFileCluster } from "./playground/fleet-file.ts";
 export { MeridianError } from "./meridian-error.ts";
 export type { MeridianErrorCode } from "./meridian-error.ts";
+export * from "./testing/index.ts";

@@ -2,7 +2,7 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createApiServer, requestBodyBytesMax } from "@meridian/apiserver";
-import { formatEndpoint, untilAborted, type ClosingStack } from "@meridian/runtime";
+import { formatEndpoint, untilAborted, type ClosingStack, type Logger } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
 import type { Terminal } from "../cli/terminal.ts";
 import { prepareAuthority, prepareClusterFolder } from "../data-folder/cluster-folder.ts";
@@ -19,9 +19,29 @@ export async function serveApiserver(
   options: ApiserverOptions,
   closing: ClosingStack,
 ): Promise<number> {
+  const log = pinoLogger({ format: terminal.interactive ? "pretty" : "json", level: "info" });
+  const { server, kubeconfigPath, last } = await startApiserver(options, { log, closing });
+  terminal.print(`API server ready at ${server}`);
+  if (last !== undefined) terminal.print(lastPortText(last));
+  terminal.print(`kubeconfig: ${kubeconfigPath}`);
+  await untilAborted(terminal.stopping);
+  return 0;
+}
+
+export interface StartedApiserver {
+  /** `https://address:port` */
+  readonly server: string;
+  readonly kubeconfigPath: string;
+  readonly last: ChosenPort["last"];
+}
+
+/** Starts an API server and resolves when it is ready. Cleanup is registered with `closing`. @throws MeridianError */
+export async function startApiserver(
+  options: ApiserverOptions,
+  { log, closing }: { readonly log: Logger; readonly closing: ClosingStack },
+): Promise<StartedApiserver> {
   const folder = options.folder ?? (await temporaryFolder(closing));
   closing.use(await FolderLock.acquire(folder, "meridian apiserver"));
-  const log = pinoLogger({ format: terminal.interactive ? "pretty" : "json", level: "info" });
   const runtime = nodeRuntime({ dataFolder: folder, log });
   const given = options.tokenFile === undefined ? [] : await readTokenFile(options.tokenFile);
   const givenToken = given.find(({ groups }) => groups?.includes(mastersGroup))?.token;
@@ -60,11 +80,7 @@ export async function serveApiserver(
     }),
   );
   await apiServer.ready;
-  terminal.print(`API server ready at ${server}`);
-  if (last !== undefined) terminal.print(lastPortText(last));
-  terminal.print(`kubeconfig: ${prepared.kubeconfigPath}`);
-  await untilAborted(terminal.stopping);
-  return 0;
+  return { server, kubeconfigPath: prepared.kubeconfigPath, last };
 }
 
 async function temporaryFolder(closing: ClosingStack): Promise<string> {

@@ -12,6 +12,7 @@ const loaders: readonly (readonly [string, () => Promise<Command>])[] = [
   ["drain", async () => (await import("../drain/drain-commands.ts")).drainCommand],
   ["undrain", async () => (await import("../drain/drain-commands.ts")).undrainCommand],
   ["crds", async () => (await import("../operator/crds-command.ts")).crdsCommand],
+  ["types", async () => (await import("../crds/types-command.ts")).typesCommand],
   // Subcommands come before their parent command, because the first match wins.
   ["dns", async () => (await import("../dns/check-command.ts")).dnsCheckCommand],
   ["dns", async () => (await import("../dns/keygen-command.ts")).dnsKeygenCommand],

@@ -97,7 +97,7 @@ function positionalError(command: Command, given: readonly string[]): string | u
   const wanted = command.positionals;
   if (given.length < wanted.length)
     return usageError(command, `missing argument ${wanted.slice(given.length).join(" ")}`);
-  if (given.length > wanted.length)
+  if (given.length > wanted.length && wanted.at(-1)?.endsWith("...") !== true)
     return usageError(command, `unexpected argument "${given.slice(wanted.length).join(" ")}"`);
   return undefined;
 }
