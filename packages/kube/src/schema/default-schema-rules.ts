@@ -1,7 +1,6 @@
 import { deepEqual } from "../deep-equal.ts";
 import { invalidValue } from "../field-error.ts";
 import type { StatusCause } from "../status.ts";
-import { applyDefaults } from "./apply-defaults.ts";
 import { compileRules } from "./cel/rule-node.ts";
 import { validateRules } from "./cel/validate-rules.ts";
 import { prune } from "./prune.ts";
@@ -29,11 +28,10 @@ function validateDefault(schema: StructuralSchema, path: string): StatusCause[] 
   const node = compileNode(schema);
   const pruned = prune(value, { node, path, isResource: node.embedsResource });
   if (!deepEqual(pruned, value)) return [invalidValue(path, value, "must not have unknown fields")];
-  const complete = applyDefaults(value, node);
   const causes = [
-    ...validateValue(complete, node, { path }),
-    ...validateEmbedded(complete, node, path),
-    ...validateLists(complete, node, { path }),
+    ...validateValue(value, node, { path }),
+    ...validateEmbedded(value, node, path),
+    ...validateLists(value, node, { path }),
   ];
   if (causes.length > 0) return causes;
   // `validateRuleSchemas` reports the rules that do not compile.

@@ -24,7 +24,7 @@ export function* validateNodeSchema(
   if (schema.additionalProperties !== undefined) {
     if (level === "root")
       yield forbiddenField(`${path}.additionalProperties`, "must not be used at the root");
-    if (Object.keys(schema.properties ?? {}).length > 0) {
+    if (schema.additionalProperties !== true && Object.keys(schema.properties ?? {}).length > 0) {
       const detail = "additionalProperties and properties are mutual exclusive";
       yield forbiddenField(`${path}.additionalProperties`, detail);
     }
@@ -85,9 +85,6 @@ function* validateExtensions(schema: StructuralSchema, path: string): Iterable<S
   const intOrString = schema["x-kubernetes-int-or-string"] === true;
   const embeds = schema["x-kubernetes-embedded-resource"] === true;
   const preserves = schema["x-kubernetes-preserve-unknown-fields"];
-  if (intOrString && schema.type !== undefined) {
-    yield forbiddenField(`${path}.type`, "must be empty if x-kubernetes-int-or-string is true");
-  }
   for (const extension of [
     "x-kubernetes-preserve-unknown-fields",
     "x-kubernetes-embedded-resource",

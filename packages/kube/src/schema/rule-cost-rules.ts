@@ -50,7 +50,7 @@ function* expressionCosts(
     yield { path: `${at}.${field}`, field, cost: estimateCost(message.ast, variables) };
   }
   const times = (count: number | undefined): number | undefined =>
-    occurrences === undefined || count === undefined ? undefined : occurrences * count;
+    occurrences === undefined || count === undefined ? undefined : occurrences * Number(count);
   for (const [name, child] of properties) {
     yield* expressionCosts(child, `${path}.properties[${name}]`, occurrences);
   }

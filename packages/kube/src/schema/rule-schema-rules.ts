@@ -95,6 +95,11 @@ function validateTransitions(
       const detail = `oldSelf cannot be used on the uncorrelatable portion of the schema within ${path}`;
       return invalidValue(`${path}.x-kubernetes-validations[${index}].rule`, rule.rule, detail);
     });
+  for (const { rule, index, usesOldSelf } of rules) {
+    if (rule.optionalOldSelf === undefined || usesOldSelf) continue;
+    const at = `${path}.x-kubernetes-validations[${index}].optionalOldSelf`;
+    own.push(invalidValue(at, rule.optionalOldSelf, "may not be set if oldSelf is not used in rule"));
+  }
   const isMapList = node.schema["x-kubernetes-list-type"] === "map";
   return [
     ...own,

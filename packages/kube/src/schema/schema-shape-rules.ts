@@ -31,9 +31,7 @@ export function validateSchemaShape(schema: unknown, path: string, depth: number
       case "texts":
         return isStringList(value) ? [] : [wrongType(at, value, "array of strings")];
       case "count":
-        return Number.isInteger(value) && Number(value) >= 0
-          ? []
-          : [wrongType(at, value, "non-negative integer")];
+        return jsonTypeOf(value) === "integer" ? [] : [wrongType(at, value, "integer")];
       case "list":
         return isJsonArray(value) ? [] : [wrongType(at, value, "array")];
       case "rules":

@@ -53,11 +53,6 @@ const invalidCases: readonly [name: string, schema: unknown, expected: string][]
     "s.additionalProperties: Forbidden: must not be used at the root",
   ],
   [
-    "additionalProperties: false",
-    object({ a: { type: "object", additionalProperties: false } }),
-    "s.properties[a].additionalProperties: Forbidden: additionalProperties cannot be set to false",
-  ],
-  [
     "additionalProperties beside properties",
     object({ a: object({ b: { type: "string" } }, { additionalProperties: { type: "string" } }) }),
     "s.properties[a].additionalProperties: Forbidden: additionalProperties and properties are mutual exclusive",
@@ -199,7 +194,7 @@ const invalidCases: readonly [name: string, schema: unknown, expected: string][]
   [
     "a malformed keyword",
     object({ a: { type: "string", maxLength: "5" } }),
-    's.properties[a].maxLength: Invalid value: "string": must be of type non-negative integer',
+    's.properties[a].maxLength: Invalid value: "string": must be of type integer',
   ],
   [
     "properties that are not an object",

@@ -1,4 +1,4 @@
-import { forbiddenField, invalidValue } from "../field-error.ts";
+import { invalidValue } from "../field-error.ts";
 import type { StatusCause } from "../status.ts";
 import { validateJunctorSchemas } from "./junctor-schema-rules.ts";
 import { validateListSchema } from "./list-schema-rules.ts";
@@ -50,8 +50,6 @@ function* walk(schema: StructuralSchema, place: SchemaPosition): Iterable<Status
   }
   if (typeof schema.additionalProperties === "object") {
     yield* walk(schema.additionalProperties, { path: `${path}.additionalProperties`, level: "field" });
-  } else if (schema.additionalProperties === false) {
-    yield forbiddenField(`${path}.additionalProperties`, "additionalProperties cannot be set to false");
   }
   if (schema.items !== undefined) yield* walk(schema.items, { path: `${path}.items`, level: "item" });
 }

@@ -12,6 +12,12 @@ import {
 
 /** Library functions that are unbounded or differ from Kubernetes. Their replacements have the prefix `__`. */
 const replaced = new Set(["matches", "duration", "lowerAscii", "upperAscii"]);
+/** The values of identifiers that contain a dot. */
+const qualifiedNames: ReadonlyMap<string, string> = new Map([
+  ["authorizer.requestResource", "authorizer.__requestResource()"],
+  ["net.IP", 'type(ip("::"))'],
+  ["net.CIDR", 'type(cidr("::/0"))'],
+]);
 /** Functions that do not read the items of a list or map argument. */
 const shallow = new Set(["size", "dyn", "type", "first", "last", "or", "orValue", "optional.of"]);
 
@@ -38,10 +44,11 @@ export function rewriteExpression(root: ASTNode, strict: boolean): string {
         return identifier(node.args);
       case ".":
       case ".?":
-        if (node.args[1] === "requestResource" && node.args[0].args === "authorizer") {
-          return "authorizer.__requestResource()";
-        }
-        return `${text(node.args[0])}${node.op}${node.args[1]}`;
+        return (
+          (node.args[0].op === "id"
+            ? qualifiedNames.get(`${node.args[0].args}.${node.args[1]}`)
+            : undefined) ?? `${text(node.args[0])}${node.op}${node.args[1]}`
+        );
       case "[]":
       case "[?]":
         return `${text(node.args[0])}${node.op.slice(0, -1)}${text(node.args[1])}]`;

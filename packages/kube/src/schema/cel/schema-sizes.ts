@@ -13,6 +13,11 @@ const formatSizes: ReadonlyMap<string | undefined, readonly [number, number]> = 
 
 /** The most bytes, items or entries that a string, list or map can have. It is 0 for other values. */
 export function maxSizeOf(node: SchemaNode): number {
+  // A limit may be negative, or a `bigint`.
+  return Math.max(0, Number(sizeLimitOf(node)));
+}
+
+function sizeLimitOf(node: SchemaNode): number {
   const { type, format, maxLength, maxItems, maxProperties, enum: values = [] } = node.schema;
   const room = requestBytesMax - 2;
   if (node.items !== undefined) return maxItems ?? Math.floor(room / (minJsonSize(node.items) + 1));
@@ -23,7 +28,7 @@ export function maxSizeOf(node: SchemaNode): number {
   const formatSize = formatSizes.get(format);
   if (formatSize !== undefined) return formatSize[1];
   // `maxLength` counts characters, which have up to four bytes.
-  if (maxLength !== undefined) return format === "byte" ? maxLength : maxLength * 4;
+  if (maxLength !== undefined) return format === "byte" ? maxLength : Number(maxLength) * 4;
   if (values.length === 0) return room;
   return values.reduce<number>(
     (max, value) => Math.max(max, typeof value === "string" ? utf8Length(value) : 0),
