@@ -83,5 +83,6 @@ const scalars: Readonly<Record<ScalarType, readonly unknown[]>> = {
   Quantity: ["0", "100m", "1Gi", "1500M", "0.1", "1e3"],
   IntOrString: [0, 8080, "http", "25%"],
   Json: [{}, { "f:a": { ".": {}, 'k:{"name":"b"}': {} } }, { kind: "Any", list: [1, null, "größer"] }],
-  Strings: [[], ["one"], ["one", ""]],
+  // Protobuf cannot tell an empty list from null.
+  Strings: [["one"], ["one", ""]],
 };
