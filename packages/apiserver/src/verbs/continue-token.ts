@@ -7,11 +7,18 @@ export interface ContinuePoint {
   readonly revision: Revision | undefined;
   /** Key of the last item sent, relative to the collection's prefix. */
   readonly after: string;
+  /** When the first page at `revision` was read, in milliseconds since the epoch. */
+  readonly startedAt?: number | undefined;
 }
 
 /** Encodes an opaque, URL-safe continue token. */
 export function formatContinue(point: ContinuePoint): string {
-  const token = { v: "meta.k8s.io/v1", rv: point.revision ?? -1, start: `${point.after}\0` };
+  const token = {
+    v: "meta.k8s.io/v1",
+    rv: point.revision ?? -1,
+    start: `${point.after}\0`,
+    at: point.startedAt,
+  };
   return Buffer.from(JSON.stringify(token)).toString("base64url");
 }
 
@@ -23,7 +30,7 @@ export function formatContinue(point: ContinuePoint): string {
 export function parseContinue(token: string): ContinuePoint {
   const value = decodeToken(token);
   if (!isJsonObject(value)) throw notValid("not a JSON object");
-  const { v, rv, start } = value;
+  const { v, rv, start, at } = value;
   if (v !== "meta.k8s.io/v1") throw notValid("version must be meta.k8s.io/v1");
   if (typeof rv !== "number" || !Number.isSafeInteger(rv) || rv === 0 || rv < -1)
     throw notValid("invalid resourceVersion");
@@ -32,7 +39,11 @@ export function parseContinue(token: string): ContinuePoint {
   if (after.startsWith("/") || after.split("/").some((part) => part === ".." || part === ".")) {
     throw notValid("start key is outside the collection");
   }
-  return { revision: rv === -1 ? undefined : (rv as Revision), after };
+  return {
+    revision: rv === -1 ? undefined : (rv as Revision),
+    after,
+    startedAt: typeof at === "number" ? at : undefined,
+  };
 }
 
 function decodeToken(token: string): unknown {

@@ -62,6 +62,18 @@ test("limit counts only the objects that match the selector", async () => {
   assert.equal(first.body["metadata"]?.["remainingItemCount"], undefined);
 });
 
+test("a continue token expires five minutes after the first page, once the store has changed", async () => {
+  await using api = await TestApi.start();
+  for (const name of ["a", "b"]) await api.given(configMapsPath, { metadata: { name } });
+  const first = await api.get(`${configMapsPath}?limit=1`);
+  const next = `${configMapsPath}?limit=1&continue=${String(first.body["metadata"]?.["continue"])}`;
+  await api.given(configMapsPath, { metadata: { name: "c" } });
+  await api.advance(299_000);
+  assert.equal((await api.get(next)).status, 200);
+  await api.advance(2_000);
+  assert.equal((await api.get(next)).status, 410);
+});
+
 test("an expired continue token yields a new one that resumes at the latest version", async () => {
   await using api = await apiWith(["a", "b", "c"]);
   const first = await api.get(`${configMapsPath}?limit=1`);

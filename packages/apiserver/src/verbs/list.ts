@@ -61,22 +61,33 @@ export async function listPage(
   if (revision !== undefined && revision > context.objects.storage.revision()) {
     throw tooLarge(context, revision);
   }
+  const now = context.runtime.clock.now();
+  const startedAt = point?.startedAt ?? now;
+  const isStale = now - startedAt > continueLifetimeMs && revision !== context.objects.storage.revision();
+  if (point !== undefined && isStale) throw continueExpired(point);
   try {
     return await readPage(context, resource, {
       collection,
       prefix: narrowedPrefix(resource, list) ?? collection,
-      point: { after: point?.after ?? "", revision },
+      point: { after: point?.after ?? "", revision, startedAt },
       selection,
       limit: query.limit,
     });
   } catch (error) {
     if (!(error instanceof StorageError) || error.code !== "Compacted") throw error;
     if (point === undefined) throw expired(`The resourceVersion for the provided list is too old.`);
-    throw expired(
-      "The provided continue parameter is too old to display a consistent list result. You can start a new list without the continue parameter, or use the continue token in this response to retrieve the remainder of the results. Continuing with the provided token results in an inconsistent list - objects that were created, modified, or deleted between the time the first chunk was returned and now may show up in the list.",
-      { continueToken: formatContinue({ after: point.after, revision: undefined }) },
-    );
+    throw continueExpired(point);
   }
+}
+
+/** A token expires as in kube-apiserver, even though a quiet store keeps its history for longer. */
+const continueLifetimeMs = 5 * 60_000;
+
+function continueExpired({ after }: ContinuePoint): Error {
+  return expired(
+    "The provided continue parameter is too old to display a consistent list result. You can start a new list without the continue parameter, or use the continue token in this response to retrieve the remainder of the results. Continuing with the provided token results in an inconsistent list - objects that were created, modified, or deleted between the time the first chunk was returned and now may show up in the list.",
+    { continueToken: formatContinue({ after, revision: undefined }) },
+  );
 }
 
 interface PageRead {
@@ -112,6 +123,7 @@ async function readPage(context: ApiContext, resource: ServedResource, read: Pag
       const remaining = result.remaining + result.objects.length - index - 1;
       return pageOf(objects, {
         revision,
+        startedAt: read.point.startedAt,
         after: record.key.slice(collection.length),
         remaining,
         exact: selection.everything,
@@ -131,17 +143,18 @@ function pageOf(
   objects: readonly ApiObject[],
   end: {
     readonly revision: Revision;
+    readonly startedAt: number | undefined;
     readonly after: string;
     readonly remaining: number;
     readonly exact: boolean;
   },
 ): ListPage {
-  const { after, exact, remaining, revision } = end;
+  const { after, exact, remaining, revision, startedAt } = end;
   return {
     objects,
     metadata: {
       resourceVersion: resourceVersionOf(revision),
-      ...(remaining > 0 && { continue: formatContinue({ revision, after }) }),
+      ...(remaining > 0 && { continue: formatContinue({ revision, after, startedAt }) }),
       ...(remaining > 0 && exact && { remainingItemCount: remaining }),
     },
   };
