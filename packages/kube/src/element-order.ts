@@ -2,7 +2,7 @@ import { canonicalJson } from "./canonical-json.ts";
 import { type Json, isJsonObject, ownField } from "./json.ts";
 
 export interface ElementOrder {
-  /** The patch's `$setElementOrder`: items, or objects that contain only the merge key. */
+  /** The patch's `$setElementOrder`, or else its items. */
   readonly order: readonly Json[];
   /** The list before the merge. */
   readonly old: readonly Json[];

@@ -65,8 +65,8 @@ const cases: readonly { name: string; target: Json; patch: Json; result: Json }[
     result: containers({
       name: "a",
       env: [
-        { name: "X", value: "1" },
         { name: "Y", value: "2" },
+        { name: "X", value: "1" },
       ],
     }),
   },
@@ -95,7 +95,13 @@ const cases: readonly { name: string; target: Json; patch: Json; result: Json }[
     name: "$deleteFromPrimitiveList removes scalars",
     target: { metadata: { finalizers: ["a", "b"] } },
     patch: { metadata: { "$deleteFromPrimitiveList/finalizers": ["a"], finalizers: ["c"] } },
-    result: { metadata: { finalizers: ["b", "c"] } },
+    result: { metadata: { finalizers: ["c", "b"] } },
+  },
+  {
+    name: "without $setElementOrder, items follow the order of the patch",
+    target: containers({ name: "a" }, { name: "x" }, { name: "b" }),
+    patch: containers({ name: "b" }, { name: "new" }, { name: "a" }),
+    result: containers({ name: "x" }, { name: "b" }, { name: "new" }, { name: "a" }),
   },
   {
     name: "$retainKeys drops the other members of a union",

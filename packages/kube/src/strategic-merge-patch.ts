@@ -31,7 +31,8 @@ export interface PatchSchema {
  * `$deleteFromPrimitiveList/FIELD` and `$setElementOrder/FIELD`. The target is not modified.
  *
  * For example, with containers merged by `name`, `{containers: [{name: "a", image: "v2"}]}` changes one field of one
- * container, and `{containers: [{name: "a", $patch: "delete"}]}` removes that container.
+ * container, and `{containers: [{name: "a", $patch: "delete"}]}` removes that container. Without `$setElementOrder`,
+ * the patch's items give the order, so a new item comes first.
  *
  * @throws StatusError 400 BadRequest if a directive is unknown or a list item lacks its merge key.
  */
@@ -112,9 +113,8 @@ function mergeList(old: readonly Json[], change: readonly Json[], field: FieldPa
     mergeKey === undefined
       ? mergeScalars(old, change, field.removed ?? [])
       : mergeItems(old, change, { mergeKey, field });
-  if (field.order === undefined) return merged;
-  checkOrderCovers(change, field.order, mergeKey);
-  return orderElements(merged, { order: field.order, old, mergeKey });
+  if (field.order !== undefined) checkOrderCovers(change, field.order, mergeKey);
+  return orderElements(merged, { order: field.order ?? change, old, mergeKey });
 }
 
 function mergeScalars(old: readonly Json[], change: readonly Json[], removed: readonly Json[]): Json[] {

@@ -7,10 +7,10 @@ import {
 } from "@meridian/kube";
 import { decodeTrustedJson, encodeJson } from "../json/json-text.ts";
 import { type ApiObject, asJson, asObject, type ServedResource } from "../resource/definition.ts";
-import { compareFields, fieldsOf, mergeFields, removeFields } from "./field-ownership.ts";
+import { compareFields, fieldsOf, mergeFields, removeFields, withoutResetFields } from "./field-ownership.ts";
 import { FieldSet } from "./field-set.ts";
 import { type ManagerEntry, parseManagedFields, sameManager } from "./managed-fields.ts";
-import { withEntries } from "./record-update.ts";
+import { recordUpdate, withEntries } from "./record-update.ts";
 import { checkDistinct, pathText, withObjectMeta } from "./typed-value.ts";
 
 export interface ApplyRequest {
@@ -42,7 +42,7 @@ export function applyConfiguration(
   const schema = withObjectMeta(resource.version.schema.schema);
   const configuration = writablePart(resource, application.configuration, application.subresource);
   checkDistinct(asJson(configuration), schema, "");
-  const entries = trackedEntries(live, { ...application, schema });
+  const entries = trackedEntries(resource, live, application.time);
   const own: Omit<ManagerEntry, "time" | "fields"> = {
     manager: application.manager,
     operation: "Apply",
@@ -51,10 +51,15 @@ export function applyConfiguration(
   };
   const ownBefore = entries.find((entry) => sameManager(entry, own));
   const others = entries.filter((entry) => entry !== ownBefore);
-  const fields = fieldsOf(configuration, schema);
+  const fields = withoutResetFields(fieldsOf(configuration, schema), resource, application.subresource);
 
-  const merged = asObject(mergeFields(asJson(live), asJson(withoutServerFields(configuration)), schema));
-  const contested = compareFields(live, merged, schema).set;
+  const merged = mergeFields(asJson(live), asJson(withoutServerFields(configuration)), schema);
+  const owned = others.reduce((set, entry) => set.union(entry.fields), fields.union(metadataField));
+  const pruned = asObject(
+    removeFields(merged, schema, { applied: ownBefore?.fields ?? FieldSet.empty, owned }),
+  );
+  const { set, removed } = compareFields(live, pruned, schema);
+  const contested = withoutResetFields(set, resource, application.subresource);
   const tolerated = application.manager === "kubectl" ? lastAppliedFields(live, schema) : FieldSet.empty;
   const conflicts = others.flatMap((entry) => {
     const overlap = entry.fields.intersection(contested).difference(tolerated);
@@ -62,16 +67,15 @@ export function applyConfiguration(
   });
   if (conflicts.length > 0 && !application.force) throw conflictError(conflicts);
 
-  const kept = others.reduce((set, entry) => set.union(entry.fields.difference(contested)), fields);
-  const gone = (ownBefore?.fields ?? FieldSet.empty).difference(kept);
-  const owned = asObject(removeFields(asJson(merged), schema, { gone, kept }));
-  const result = withLastApplied(owned, live, application);
-  const unchanged = ownBefore !== undefined && fields.equals(ownBefore.fields) && deepEqual(result, live);
-  return withEntries({ ...result, metadata: { ...result.metadata } }, [
-    ...others.map((entry) => ({ ...entry, fields: entry.fields.difference(contested).difference(gone) })),
-    { ...own, fields, time: unchanged ? ownBefore.time : application.time },
+  const result = withLastApplied(pruned, live, application);
+  return withEntries(result, [
+    ...others.map((entry) => ({ ...entry, fields: entry.fields.difference(contested).difference(removed) })),
+    { ...own, fields, time: deepEqual(result, live) ? (ownBefore?.time ?? "") : application.time },
   ]);
 }
+
+/** No manager owns `metadata` itself, but it is never removed. */
+const metadataField = new FieldSet(new Set(["f:metadata"]), new Map());
 
 /** Returns the part of a configuration that the request may set: the status, or everything else. */
 function writablePart(resource: ServedResource, configuration: ApiObject, subresource: string): ApiObject {
@@ -84,22 +88,11 @@ function writablePart(resource: ServedResource, configuration: ApiObject, subres
 }
 
 /** Returns the live object's managers. If it has none, its fields are attributed to `before-first-apply`. */
-function trackedEntries(
-  live: ApiObject,
-  application: ApplyRequest & { readonly schema: StructuralSchema },
-): readonly ManagerEntry[] {
+function trackedEntries(resource: ServedResource, live: ApiObject, time: string): readonly ManagerEntry[] {
   const entries = parseManagedFields(live.metadata.managedFields) ?? [];
   if (entries.length > 0 || live.metadata.uid === undefined) return entries;
-  return [
-    {
-      manager: untrackedManager,
-      operation: "Update",
-      apiVersion: live.apiVersion,
-      subresource: "",
-      time: application.time,
-      fields: fieldsOf(live, application.schema),
-    },
-  ];
+  const tracked = recordUpdate(resource, live, { old: undefined, manager: untrackedManager, time });
+  return parseManagedFields(tracked.metadata.managedFields) ?? [];
 }
 
 /** Keeps kubectl's last-applied annotation up to date, without an owner, so that client-side apply still works. */
@@ -159,8 +152,8 @@ function conflictError(
   );
 }
 
-function managerText({ apiVersion, manager, operation, subresource, time }: ManagerEntry): string {
+function managerText({ apiVersion, manager, operation, subresource }: ManagerEntry): string {
   const via = subresource === "" ? "" : ` with subresource "${subresource}"`;
   if (operation === "Apply") return `"${manager}"${via}`;
-  return `"${manager}"${via} using ${apiVersion}${time === "" ? "" : ` at ${time}`}`;
+  return `"${manager}"${via} using ${apiVersion}`;
 }

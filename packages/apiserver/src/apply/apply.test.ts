@@ -89,7 +89,7 @@ test("an update takes ownership of the fields that it sets", async () => {
   const { body } = await api.get(path);
   assert.deepEqual(managersOf(body), { "hand/Update": { "f:data": { "f:a": {} } } });
   const refused = await as(api, "one", config({ a: "1" }));
-  assert.match(String(refused.body["message"]), /conflict with "hand" using v1 at 2026-.*Z: \.data\.a$/);
+  assert.match(String(refused.body["message"]), /conflict with "hand" using v1: \.data\.a$/);
 });
 
 test("items of a list-map are owned individually", async () => {
@@ -159,11 +159,18 @@ const refusals: readonly (readonly [
   ["without a kind", "?fieldManager=x", { metadata: { name: "a" } }, 400, /apiVersion and kind/],
   ["of a stale version", "?fieldManager=x", config({}, { resourceVersion: "1" }), 409, /./],
   [
-    "with unknown fields, strictly",
-    "?fieldManager=x&fieldValidation=Strict",
+    "with unknown fields, whatever the field validation,",
+    "?fieldManager=x&fieldValidation=Ignore",
     { ...(config({}) as object), foo: 1 },
     400,
-    /unknown field "foo"/,
+    /\.foo: field not declared in schema/,
+  ],
+  [
+    "with a duplicate key, strictly",
+    "?fieldManager=x&fieldValidation=Strict",
+    "apiVersion: v1\nkind: ConfigMap\ndata:\n  k: a\n  k: b\n",
+    400,
+    /line 5: key "k" already set in map/,
   ],
   ["that is not YAML", "?fieldManager=x", "a: [", 400, /YAML/],
 ];
@@ -176,6 +183,15 @@ for (const [name, query, body, status, message] of refusals) {
   });
 }
 
+test("cleared managedFields stay cleared until the next apply", async () => {
+  await using api = await TestApi.start();
+  await api.given(configMapsPath, config({ a: "1" }));
+  await api.merge(path, { metadata: { managedFields: [{}] } });
+  assert.deepEqual(managersOf((await api.merge(path, { data: { b: "1" } })).body), {});
+  const { body } = await as(api, "one", config({ c: "1" }));
+  assert.deepEqual(Object.keys(managersOf(body)), ["one/Apply", "before-first-apply/Update"]);
+});
+
 test("force is for apply only", async () => {
   await using api = await TestApi.start();
   await api.given(configMapsPath, config({}));
@@ -184,7 +200,7 @@ test("force is for apply only", async () => {
 
 test("the number of Update entries in managedFields is capped", async () => {
   await using api = await TestApi.start();
-  await api.given(configMapsPath, config({}));
+  await api.given(configMapsPath, config({ k: "v" }));
   for (let index = 0; index < 15; index++) {
     await api.merge(`${path}?fieldManager=m${index}`, { data: { [`k${index}`]: "v" } });
     await api.advance(1_000);
@@ -231,8 +247,100 @@ test("kubectl takes over the fields of its client-side apply, except those chang
   assert.equal(refused.status, 409);
   assert.equal(
     refused.body["message"],
-    'Apply failed with 1 conflict: conflict with "other" using v1 at 2026-01-01T00:00:00Z: .data.b',
+    'Apply failed with 1 conflict: conflict with "other" using v1: .data.b',
   );
   const taken = await as(api, "kubectl", config({ a: "3", b: "2" }));
   assert.deepEqual(taken.body["data"], { a: "3", b: "2" });
+});
+
+const deploymentPath = "/apis/apps/v1/namespaces/default/deployments/a";
+
+function deployment(...containers: readonly object[]): object {
+  const labels = { app: "a" };
+  const spec = { containers: containers.map((container) => ({ image: "a", ...container })) };
+  return {
+    apiVersion: "apps/v1",
+    kind: "Deployment",
+    spec: { selector: { matchLabels: labels }, template: { metadata: { labels }, spec } },
+  };
+}
+
+function containersOf({ body, text }: TestResponse): readonly Readonly<Record<string, unknown>>[] {
+  const containers: unknown = body["spec"]?.["template"]?.["spec"]?.["containers"];
+  return Array.isArray(containers) ? containers : assert.fail(text);
+}
+
+test("applied list items take the applied order, and the others keep their place", async () => {
+  await using api = await TestApi.start();
+  const apply = async (manager: string, names: string): Promise<string> => {
+    const body = deployment(...names.split("").map((name) => ({ name })));
+    const containers = containersOf(await api.apply(`${deploymentPath}?fieldManager=${manager}`, body));
+    return containers.map(({ name }) => name).join("");
+  };
+  await apply("one", "ab");
+  assert.equal(await apply("two", "x"), "abx");
+  assert.equal(await apply("one", "cba"), "cbxa");
+});
+
+test("a field or item that is no longer applied goes with its defaults and with changes by others", async () => {
+  await using api = await TestApi.start();
+  const target = `${deploymentPath}?fieldManager=one`;
+  await api.apply(
+    target,
+    deployment({ name: "a", livenessProbe: { tcpSocket: { port: 80 } } }, { name: "b" }),
+  );
+  await api.request("PATCH", deploymentPath, {
+    body: [{ op: "replace", path: "/spec/template/spec/containers/1/image", value: "b" }],
+    contentType: "application/json-patch+json",
+  });
+  const containers = containersOf(await api.apply(target, deployment({ name: "a" })));
+  assert.deepEqual(
+    containers.map(({ name, livenessProbe }) => [name, livenessProbe]),
+    [["a", undefined]],
+  );
+});
+
+test("an apply keeps the repeated keys of a live list", async () => {
+  await using api = await TestApi.start();
+  const env = ["1", "2"].map((value) => ({ name: "X", value }));
+  await api.given(deploymentPath.slice(0, -2), {
+    ...deployment({ name: "a", env }),
+    metadata: { name: "a" },
+  });
+  const applied = deployment({ name: "a", env: [{ name: "Y" }] });
+  const [container] = containersOf(await api.apply(`${deploymentPath}?fieldManager=one`, applied));
+  assert.deepEqual(container?.["env"], [...env, { name: "Y" }]);
+});
+
+test("an apply to the scale subresource owns the replica count", async () => {
+  await using api = await TestApi.start();
+  await api.apply(`${deploymentPath}?fieldManager=one`, deployment({ name: "a" }));
+  const scale = (replicas: number) => ({ apiVersion: "autoscaling/v1", kind: "Scale", spec: { replicas } });
+  assert.equal((await api.apply(`${deploymentPath}/scale?fieldManager=two`, scale(3))).status, 200);
+  const refused = await api.apply(`${deploymentPath}/scale?fieldManager=three`, scale(4));
+  assert.match(
+    String(refused.body["message"]),
+    /conflict with "two" with subresource "scale": .spec.replicas/,
+  );
+});
+
+test("the creator of an object does not own its defaulted status", async () => {
+  await using api = await TestApi.start();
+  const status = { type: "object", default: { phase: "Pending" }, properties: { phase: { type: "string" } } };
+  const schema = { openAPIV3Schema: { type: "object", properties: { status } } };
+  await api.given("/apis/apiextensions.k8s.io/v1/customresourcedefinitions", {
+    metadata: { name: "things.example.com" },
+    spec: {
+      group: "example.com",
+      scope: "Cluster",
+      names: { plural: "things", kind: "Thing" },
+      versions: [{ name: "v1", served: true, storage: true, schema, subresources: { status: {} } }],
+    },
+  });
+  await api.advance(0);
+  const thing = { apiVersion: "example.com/v1", kind: "Thing", metadata: { name: "a" } };
+  await api.given("/apis/example.com/v1/things", thing);
+  const ready = { ...thing, status: { phase: "Ready" } };
+  const { body } = await api.apply("/apis/example.com/v1/things/a/status?fieldManager=controller", ready);
+  assert.deepEqual(managersOf(body), { "controller/Apply": { "f:status": { "f:phase": {} } } });
 });

@@ -1,5 +1,12 @@
-import { deepEqual, type Json, type JsonObject, isJsonObject, type StructuralSchema } from "@meridian/kube";
-import { type ApiObject, asJson } from "../resource/definition.ts";
+import {
+  deepEqual,
+  isJsonArray,
+  isJsonObject,
+  type Json,
+  type JsonObject,
+  type StructuralSchema,
+} from "@meridian/kube";
+import { type ApiObject, asJson, type ServedResource } from "../resource/definition.ts";
 import { FieldSet, FieldSetBuilder, type PathElement } from "./field-set.ts";
 import { isNamedField, partsOf, valueKind } from "./typed-value.ts";
 
@@ -31,10 +38,23 @@ const unmanaged: FieldSet = new FieldSet(
 );
 
 /** Removes the server-owned fields from a set. */
-export function managed(set: FieldSet): FieldSet {
+function managed(set: FieldSet): FieldSet {
   const below = set.child("f:metadata").differenceBelow(unmanaged.child("f:metadata"));
   const without = set.differenceBelow(unmanaged);
   return below.isEmpty ? without : without.union(new FieldSet(new Set(), new Map([["f:metadata", below]])));
+}
+
+/**
+ * Removes the fields that a write to the object (`""`) or to a subresource resets. Its manager does not own them, even if
+ * the request or a default set them.
+ */
+export function withoutResetFields(set: FieldSet, resource: ServedResource, subresource: string): FieldSet {
+  const reset = new Set<PathElement>();
+  if (subresource === "status") {
+    reset.add("f:spec");
+    if (!resource.definition.rules.statusTakesMetadata) reset.add("f:metadata");
+  } else if (resource.version.hasStatus && subresource === "") reset.add("f:status");
+  return set.differenceBelow(new FieldSet(reset, new Map()));
 }
 
 /** Returns the fields that an applied configuration sets. */
@@ -48,7 +68,7 @@ function collect(value: Json, schema: StructuralSchema | undefined, into: FieldS
   const listed = valueKind(value, schema).kind === "keyed items";
   for (const [element, part, below] of partsOf(value, schema)) {
     const whole = valueKind(part, below).kind === "whole";
-    const empty = typeof part === "object" && part !== null && Object.keys(part).length === 0;
+    const empty = isJsonObject(part) && Object.keys(part).length === 0;
     const entry = element.startsWith("f:") && !isNamedField(schema, element.slice(2));
     if (whole || empty || listed || entry) into.add(element);
     if (!whole) collect(part, below, into.below(element));
@@ -75,22 +95,42 @@ interface Comparison {
   readonly set: FieldSetBuilder;
 }
 
-function compare(old: Json, now: Json, comparison: Comparison): void {
-  const { removed, schema, set } = comparison;
-  const before = new Map(partsOf(old, schema).map(([element, part, below]) => [element, { part, below }]));
-  const after = partsOf(now, schema);
-  for (const [element, part, below] of after) {
+function compare(old: Json, now: Json, { removed, schema, set }: Comparison): void {
+  const before = partsByElement(old, schema);
+  for (const [element, { part, below }] of partsByElement(now, schema)) {
     const earlier = before.get(element)?.part;
     before.delete(element);
-    if (earlier === undefined) {
-      addAll(element, part, { schema: below, into: set });
-    } else if (valueKind(part, below).kind === "whole" || valueKind(earlier, below).kind === "whole") {
-      if (!deepEqual(earlier, part)) addAll(element, part, { schema: below, into: set });
-    } else {
+    if (earlier === part) continue;
+    if (earlier === undefined) addAll(element, part, { schema: below, into: set });
+    else if (areGranular(earlier, part, below)) {
       compare(earlier, part, { schema: below, removed: removed.below(element), set: set.below(element) });
-    }
+    } else if (!deepEqual(earlier, part)) addAll(element, part, { schema: below, into: set });
   }
   for (const [element, { part, below }] of before) addAll(element, part, { schema: below, into: removed });
+}
+
+/** Whether two values are compared part by part. Go writes an empty list or map as null. */
+function areGranular(a: Json, b: Json, schema: StructuralSchema | undefined): boolean {
+  const { kind } = valueKind(a ?? b, schema);
+  return kind !== "whole" && kind === valueKind(b ?? a, schema).kind;
+}
+
+/** Some built-in lists, such as a container's `env`, can repeat a key. Those items become one atomic value. */
+function partsByElement(
+  value: Json,
+  schema: StructuralSchema | undefined,
+): Map<PathElement, { readonly part: Json; readonly below: StructuralSchema | undefined }> {
+  const parts = new Map<PathElement, { part: Json; below: StructuralSchema | undefined; repeats?: Json[] }>();
+  for (const [element, part, below] of partsOf(value, schema)) {
+    const known = parts.get(element);
+    if (known === undefined) parts.set(element, { part, below });
+    else {
+      const repeats = known.repeats ?? [known.part];
+      repeats.push(part);
+      parts.set(element, { part: repeats, below: undefined, repeats });
+    }
+  }
+  return parts;
 }
 
 /** Adds an element and all its descendants. */
@@ -122,34 +162,60 @@ export function mergeFields(
     }
     return merged;
   }
-  const items = new Map(partsOf(live, schema).map(([element, part]) => [element, part]));
-  for (const [element, part, below] of partsOf(applied, schema)) {
-    items.set(element, kind.kind === "members" ? part : mergeFields(items.get(element), part, below));
-  }
-  return [...items.values()];
+  return mergeItems(live, applied, schema);
 }
 
-/** Removes the paths in `gone`, except for those that are in `kept` or have a descendant in it. */
+/** The applied items come in their order. Each other item stays ahead of the applied items that it preceded. */
+function mergeItems(live: Json, applied: Json, schema: StructuralSchema | undefined): Json[] {
+  const liveParts = partsByElement(live, schema);
+  const pending = partsOf(applied, schema).toReversed();
+  const appliedElements = new Set(pending.map(([element]) => element));
+  const shared = [...appliedElements].filter((element) => liveParts.has(element));
+  const merged: Json[] = [];
+  const mergeUpTo = (last: PathElement | undefined): void => {
+    for (let next = pending.pop(); next !== undefined; next = pending.pop()) {
+      const [element, part, below] = next;
+      merged.push(mergeFields(liveParts.get(element)?.part, part, below));
+      if (element === last) return;
+    }
+  };
+  for (const [element, part] of partsOf(live, schema)) {
+    if (!appliedElements.has(element)) merged.push(part);
+    else if (element === shared.at(-1)) mergeUpTo(shared.pop());
+  }
+  mergeUpTo(undefined);
+  return merged;
+}
+
+/**
+ * Removes what a manager `applied` before and no manager `owns` now. Owning a part of a declared field counts as owning
+ * that field, so a probe goes with its defaults once its last owned field goes. That is not so for list and map items.
+ */
 export function removeFields(
   value: Json,
   schema: StructuralSchema | undefined,
-  paths: { readonly gone: FieldSet; readonly kept: FieldSet },
+  { applied, owned }: { readonly applied: FieldSet; readonly owned: FieldSet },
 ): Json {
-  const { gone, kept } = paths;
-  if (gone.isEmpty) return value;
+  const parts = applied.isEmpty ? [] : partsOf(value, schema);
+  if (parts.length === 0) return value;
   const left: (readonly [PathElement, Json])[] = [];
-  for (const [element, part, below] of partsOf(value, schema)) {
-    if (gone.members.has(element) && kept.child(element).isEmpty && !kept.members.has(element)) continue;
-    const child = gone.child(element);
-    const remaining = removeFields(part, below, { gone: child, kept: kept.child(element) });
-    // Drop an object that the removal left empty, unless a manager owns the object itself.
-    const emptied = isJsonObject(remaining) && Object.keys(remaining).length === 0 && remaining !== part;
-    if (emptied && !kept.members.has(element)) continue;
-    left.push([element, remaining]);
+  for (const [element, part, below] of parts) {
+    const isDeclared = element.startsWith("f:") && isNamedField(schema, element.slice(2));
+    const isIn = (set: FieldSet): boolean =>
+      set.members.has(element) || (isDeclared && set.children.has(element));
+    if (isIn(applied) && !isIn(owned)) continue;
+    const remaining = removeFields(part, below, {
+      applied: applied.child(element),
+      owned: owned.child(element),
+    });
+    if (!isEmpty(remaining) || isEmpty(part) || (isIn(owned) && isJsonObject(part)))
+      left.push([element, remaining]);
   }
-  return isJsonObject(value)
-    ? Object.fromEntries(left.map(([element, part]) => [element.slice(2), part]))
-    : Array.isArray(value)
-      ? left.map(([, part]) => part)
-      : value;
+  return isJsonArray(value)
+    ? left.map(([, part]) => part)
+    : Object.fromEntries(left.map(([element, part]) => [element.slice(2), part]));
+}
+
+function isEmpty(value: Json): boolean {
+  return typeof value === "object" && value !== null && Object.keys(value).length === 0;
 }

@@ -1,5 +1,5 @@
-import type { ApiObject, ServedResource } from "../resource/definition.ts";
-import { compareFields } from "./field-ownership.ts";
+import { type ApiObject, asObject, type ServedResource } from "../resource/definition.ts";
+import { compareFields, withoutResetFields } from "./field-ownership.ts";
 import { FieldSet } from "./field-set.ts";
 import {
   composeManagedFields,
@@ -22,32 +22,32 @@ export interface UpdateRecord {
  * Updates `managedFields` for a write other than an apply. The manager takes the fields that it set, and other managers
  * lose the fields that were set or removed. Pure.
  *
- * Starts from the `managedFields` of `object`, which are either the stored ones or those that the client sent.
+ * Starts from the `managedFields` of `object`, which are either the stored ones or those that the client sent. An
+ * existing object that has none, or whose entries the client clears, is not tracked until the next apply.
  */
 export function recordUpdate(resource: ServedResource, object: ApiObject, record: UpdateRecord): ApiObject {
-  const schema = withObjectMeta(resource.version.schema.schema);
-  const before: ApiObject = record.old ?? { apiVersion: object.apiVersion, kind: object.kind, metadata: {} };
-  const entries =
-    parseManagedFields(object.metadata.managedFields) ??
-    parseManagedFields(before.metadata.managedFields) ??
-    [];
-  const { removed, set } = compareFields(before, object, schema);
-  if (removed.isEmpty && set.isEmpty) return withEntries(object, entries);
+  const { old, manager, time, subresource = "" } = record;
+  const stored = old?.metadata.managedFields;
+  const sent = subresource === "" ? object.metadata.managedFields : stored;
+  const entries = parseManagedFields(sent) ?? parseManagedFields(stored) ?? [];
+  if (old !== undefined && entries.length === 0) return withEntries(object, []);
 
-  const own: Omit<ManagerEntry, "time" | "fields"> = {
-    manager: record.manager,
-    operation: "Update",
-    apiVersion: object.apiVersion,
-    subresource: record.subresource ?? "",
-  };
-  const gone = removed.union(set);
-  const others = entries
-    .filter((entry) => !sameManager(entry, own))
-    .map((entry) => ({ ...entry, fields: entry.fields.difference(gone) }));
-  const ownBefore = entries.find((entry) => sameManager(entry, own));
-  const fields = (ownBefore?.fields ?? FieldSet.empty).difference(removed).union(set);
-  const unchanged = ownBefore !== undefined && fields.equals(ownBefore.fields);
-  return withEntries(object, [...others, { ...own, fields, time: unchanged ? ownBefore.time : record.time }]);
+  const schema = withObjectMeta(resource.version.schema.schema);
+  const changes = compareFields(old ?? emptyObject(resource), object, schema);
+  const set = withoutResetFields(changes.set, resource, subresource);
+  const gone = withoutResetFields(changes.removed, resource, subresource).union(set);
+  const left = entries.map((entry) => ({ ...entry, fields: entry.fields.difference(gone) }));
+  if (set.isEmpty) return withEntries(object, left);
+
+  const own = { manager, operation: "Update", apiVersion: object.apiVersion, subresource } as const;
+  const before = left.find((entry) => sameManager(entry, own));
+  const fields = (before?.fields ?? FieldSet.empty).union(set);
+  return withEntries(object, [...left.filter((entry) => entry !== before), { ...own, fields, time }]);
+}
+
+/** A built-in object has its structs and zero values from the start, so no manager owns them. */
+function emptyObject({ version }: ServedResource): ApiObject {
+  return asObject(version.schema.prune({ metadata: {} }));
 }
 
 export function withEntries(object: ApiObject, entries: readonly ManagerEntry[]): ApiObject {

@@ -1,12 +1,13 @@
-import { badRequest, conflict, formatTime, isAlreadyExists, isNotFound } from "@meridian/kube";
+import { badRequest, conflict, formatTime, isAlreadyExists, isNotFound, type Json } from "@meridian/kube";
 import type { HttpResponse } from "@meridian/runtime";
 import type { ApiRequest } from "../http/api-request.ts";
 import { bodyText, decodeYamlText } from "../http/body.ts";
+import type { DecodedJson } from "../json/json-text.ts";
 import { type ApiObject, groupResourceOf } from "../resource/definition.ts";
 import type { ApiContext } from "../verbs/api-context.ts";
 import { updateObject } from "../verbs/update-object.ts";
 import { createObject } from "../verbs/create.ts";
-import { checkFields, objectOfBody } from "../verbs/decode-object.ts";
+import { duplicateProblems, objectOfBody } from "../verbs/decode-object.ts";
 import { respondObject } from "../verbs/respond-object.ts";
 import { refOfPath, writeTargetOf } from "../verbs/update.ts";
 import type { WriteOptions } from "../verbs/write-options.ts";
@@ -23,8 +24,8 @@ export async function serveApply(
 ): Promise<HttpResponse> {
   const { resource } = request;
   const decoded = decodeYamlText(bodyText(request.http));
-  checkFields(request, decoded, options);
   const configuration = configurationOf(request, decoded.value);
+  checkDuplicates(request, decoded, options);
   const target = writeTargetOf(request);
   const application: ApplyRequest = {
     configuration,
@@ -97,7 +98,21 @@ function configurationOf(request: ApiRequest, value: unknown): ApiObject {
   if (object.metadata.managedFields !== undefined && object.metadata.managedFields.length > 0) {
     throw badRequest("metadata.managedFields must be nil");
   }
+  // A manager cannot own a field that would be pruned, so `fieldValidation` does not apply.
+  const unknown = request.resource.version.schema.unknownFields(value as Json);
+  if (unknown.length > 0) {
+    const problems = unknown.map((path) => `.${path}: field not declared in schema`);
+    throw badRequest(`failed to create typed patch object (${object.metadata.name}): ${problems.join(", ")}`);
+  }
   return object;
+}
+
+function checkDuplicates(request: ApiRequest, decoded: DecodedJson, { fieldValidation }: WriteOptions): void {
+  const problems = fieldValidation === "Ignore" ? [] : duplicateProblems(decoded);
+  if (problems.length > 0 && fieldValidation === "Strict") {
+    throw badRequest(`error strict decoding YAML: ${problems.join(", ")}`);
+  }
+  for (const problem of problems) request.warnings.add(problem);
 }
 
 async function isNamespaceMissing(context: ApiContext, request: ApiRequest): Promise<boolean> {

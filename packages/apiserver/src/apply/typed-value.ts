@@ -41,6 +41,7 @@ export function fieldSchema(
   schema: StructuralSchema | undefined,
   field: string,
 ): StructuralSchema | undefined {
+  if (field === "metadata" && schema?.["x-kubernetes-embedded-resource"] === true) return objectMetaSchema;
   const { additionalProperties, properties } = schema ?? {};
   if (properties !== undefined && Object.hasOwn(properties, field)) return properties[field];
   return typeof additionalProperties === "object" ? additionalProperties : undefined;
@@ -126,6 +127,7 @@ function elementText(element: PathElement): string {
 const objectMetaSchema: StructuralSchema = {
   type: "object",
   properties: {
+    generateName: { type: "string" },
     labels: { type: "object", additionalProperties: { type: "string" } },
     annotations: { type: "object", additionalProperties: { type: "string" } },
     finalizers: { type: "array", items: { type: "string" }, "x-kubernetes-list-type": "set" },

@@ -1,6 +1,6 @@
 import { badRequest, requestEntityTooLarge, unsupportedMediaType } from "@meridian/kube";
 import type { HttpRequest } from "@meridian/runtime";
-import { readYaml, YamlError, yamlToJson } from "@meridian/runtime/yaml";
+import { readYaml, type YamlEntry, YamlError, type YamlNode, yamlToJson } from "@meridian/runtime/yaml";
 import { type DecodedJson, decodeJson, encodeJson, JsonTextError } from "../json/json-text.ts";
 import { parseMediaType } from "./media-type.ts";
 import { decodeProtobufBody } from "./protobuf-body.ts";
@@ -73,10 +73,22 @@ export function decodeYamlText(text: string): DecodedJson {
     }
   }
   try {
+    const root = readYaml(text, { keepDuplicateKeys: true });
     // Round-trip through JSON to apply the same limits as for a JSON body.
-    return decodeJsonText(encodeJson(yamlToJson(readYaml(text, { keepDuplicateKeys: true }))));
+    return { ...decodeJsonText(encodeJson(yamlToJson(root))), duplicateKeys: duplicateKeys(root) };
   } catch (error) {
     if (error instanceof YamlError) throw badRequest(`error decoding YAML: ${error.message}`);
     throw error;
   }
+}
+
+function duplicateKeys(node: YamlNode): YamlEntry[] {
+  if (node.kind === "scalar") return [];
+  if (node.kind === "list") return node.items.flatMap(duplicateKeys);
+  const seen = new Set<string>();
+  return node.entries.flatMap((entry) => {
+    const repeated = seen.has(entry.key) ? [entry] : [];
+    seen.add(entry.key);
+    return [...repeated, ...duplicateKeys(entry.value)];
+  });
 }

@@ -9,6 +9,8 @@ export interface DecodedJson {
   readonly value: unknown;
   /** Paths of fields that were given more than once, such as `spec.foo`; the last one wins. */
   readonly duplicates: readonly string[];
+  /** The same for a YAML body, whose errors give the line instead of the path. */
+  readonly duplicateKeys?: readonly { readonly key: string; readonly line: number }[];
 }
 
 /** The maximum nesting depth. Recursive code elsewhere relies on this limit. */

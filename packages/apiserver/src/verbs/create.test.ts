@@ -178,6 +178,15 @@ test("dryRun processes the request without persisting it", async () => {
   assert.equal(wrong.status, 422);
 });
 
+test("strict decoding errors are in the order of the body", async () => {
+  await using api = await TestApi.start();
+  const { body } = await api.post(
+    `${configMapsPath}?fieldValidation=Strict`,
+    '{"a":1,"data":{},"data":{},"b":1}',
+  );
+  assert.match(String(body["message"]), /: unknown field "a", duplicate field "data", unknown field "b"$/);
+});
+
 test("fieldValidation rejects, warns about or ignores unknown and duplicate fields", async () => {
   await using api = await TestApi.start();
   const body =

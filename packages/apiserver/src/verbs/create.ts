@@ -24,7 +24,7 @@ import type { ApiContext } from "./api-context.ts";
 import { checkFields, objectOfBody } from "./decode-object.ts";
 import { warnAboutFinalizers } from "./finalizer-warnings.ts";
 import { respondObject } from "./respond-object.ts";
-import { checkTypes, defaultObject, prepareObject, validateObject } from "./prepare-object.ts";
+import { checkTypes, completeObject, defaultObject, validateObject } from "./prepare-object.ts";
 import { withManagedFieldsOf } from "./update-object.ts";
 import { parseWriteOptions } from "./write-options.ts";
 
@@ -130,9 +130,9 @@ async function newObject(
   const time = formatTime(context.runtime.clock.now());
   const identity = { name, uid: context.runtime.random.uuid(), creationTimestamp: time };
   const prepared = prepareNew(resource, mutated, identity);
-  let object = await admission.allocate(prepared);
+  let object = await admission.allocate(completeObject(resource, prepared, undefined));
   if (manager !== undefined) {
-    // The manager does not own the fields that admission plugins set.
+    // The manager does not own the fields that admission plugins or the server set.
     const sent = mutated === step.object ? prepared : prepareNew(resource, step.object, identity);
     object = withManagedFieldsOf(object, recordUpdate(resource, sent, { old: undefined, manager, time }));
   }
@@ -154,17 +154,13 @@ function prepareNew(resource: ServedResource, object: ApiObject, identity: Objec
     ...given
   } = object.metadata;
   const { status, ...specified } = object;
-  return prepareObject(
-    resource,
-    {
-      ...specified,
-      apiVersion: object.apiVersion,
-      kind: object.kind,
-      metadata: { ...given, ...identity, ...(definition.rules.tracksGeneration && { generation: 1 }) },
-      ...(!version.hasStatus && status !== undefined && { status }),
-    },
-    undefined,
-  );
+  return defaultObject(resource, {
+    ...specified,
+    apiVersion: object.apiVersion,
+    kind: object.kind,
+    metadata: { ...given, ...identity, ...(definition.rules.tracksGeneration && { generation: 1 }) },
+    ...(!version.hasStatus && status !== undefined && { status }),
+  });
 }
 
 /** Checks that the namespace exists and is not terminating (API concepts, "Namespaces"). */

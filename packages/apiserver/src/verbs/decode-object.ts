@@ -82,11 +82,27 @@ export function checkFields(request: ApiRequest, decoded: DecodedJson, options: 
 
 /** Returns one message per unknown or duplicate field. */
 export function fieldProblems(resource: ServedResource, decoded: DecodedJson): readonly string[] {
+  const unknown = resource.version.schema.unknownFields(decoded.value as JsonObject);
+  const problems = [...duplicateProblems(decoded), ...unknown.map((path) => `unknown field "${path}"`)];
+  if (resource.definition.custom || unknown.length === 0 || decoded.duplicates.length === 0) return problems;
+  // Go reports the problems of a built-in kind in the order of the body.
+  const order = new Map(Array.from(fieldPaths(decoded.value, ""), (path, index) => [`"${path}"`, index]));
+  const position = (problem: string): number => order.get(problem.slice(problem.indexOf('"'))) ?? 0;
+  return problems.sort((a, b) => position(a) - position(b));
+}
+
+function* fieldPaths(value: unknown, path: string): Iterable<string> {
+  yield path;
+  if (typeof value !== "object" || value === null) return;
+  for (const [key, part] of Object.entries(value)) {
+    yield* fieldPaths(part, Array.isArray(value) ? `${path}[${key}]` : childPath(path, key));
+  }
+}
+
+export function duplicateProblems({ duplicates, duplicateKeys = [] }: DecodedJson): readonly string[] {
   return [
-    ...decoded.duplicates.map((path) => `duplicate field "${path}"`),
-    ...resource.version.schema
-      .unknownFields(decoded.value as JsonObject)
-      .map((path) => `unknown field "${path}"`),
+    ...duplicates.map((path) => `duplicate field "${path}"`),
+    ...duplicateKeys.map(({ key, line }) => `line ${line}: key "${key}" already set in map`),
   ];
 }
 

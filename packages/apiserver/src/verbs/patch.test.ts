@@ -180,8 +180,8 @@ test("a strategic patch merges finalizers and owner references for every kind", 
     body: { metadata: { finalizers: ["example.com/b"], ownerReferences: [owner("elm")] } },
     contentType: strategic,
   });
-  assert.deepEqual(added.body["metadata"]?.["finalizers"], ["example.com/a", "example.com/b"]);
-  assert.deepEqual(added.body["metadata"]?.["ownerReferences"], [owner("oak"), owner("elm")]);
+  assert.deepEqual(added.body["metadata"]?.["finalizers"], ["example.com/b", "example.com/a"]);
+  assert.deepEqual(added.body["metadata"]?.["ownerReferences"], [owner("elm"), owner("oak")]);
   const removed = await api.request("PATCH", path, {
     body: {
       metadata: {

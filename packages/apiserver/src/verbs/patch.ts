@@ -15,7 +15,7 @@ import {
 import type { HttpResponse } from "@meridian/runtime";
 import { serveApply } from "../apply/serve-apply.ts";
 import type { ApiRequest } from "../http/api-request.ts";
-import { bodyText, decodeJsonText } from "../http/body.ts";
+import { bodyText, decodeJsonText, decodeYamlText } from "../http/body.ts";
 import { parseMediaType } from "../http/media-type.ts";
 import type { DecodedJson } from "../json/json-text.ts";
 import { type ApiObject, asJson, type ServedResource } from "../resource/definition.ts";
@@ -26,7 +26,7 @@ import { respondObject } from "./respond-object.ts";
 import { refOfPath, writeTargetOf } from "./update.ts";
 import { parseWriteOptions, type WriteOptions } from "./write-options.ts";
 
-type PatchType = "json" | "merge" | "strategic" | "apply";
+export type PatchType = "json" | "merge" | "strategic" | "apply";
 
 const patchTypes = new Map<string, PatchType>([
   ["application/json-patch+json", "json"],
@@ -55,7 +55,7 @@ export async function servePatch(context: ApiContext, request: ApiRequest): Prom
 }
 
 /** @throws StatusError 415, listing the patch types that the resource supports. */
-function patchTypeOf(request: ApiRequest): PatchType {
+export function patchTypeOf(request: ApiRequest): PatchType {
   const type = patchTypes.get(parseMediaType(request.http.headers["content-type"] ?? "").type);
   const { custom } = request.resource.definition;
   if (type === undefined || (type === "strategic" && custom)) {
@@ -68,12 +68,10 @@ function patchTypeOf(request: ApiRequest): PatchType {
 
 /** Applies the request's patch to a `Scale`, which is not a stored object. */
 export function applyPatchBody(request: ApiRequest, target: JsonObject): Json {
-  const type = patchTypes.get(parseMediaType(request.http.headers["content-type"] ?? "").type);
-  const patch = decodeJsonText(bodyText(request.http)).value as Json;
-  if (type === "json") return applyJsonPatch(target, patch);
-  // A Scale has no lists, so a strategic merge of one is a plain merge.
-  if (type === "merge" || type === "strategic") return applyMergePatch(target, patch);
-  throw unsupportedMediaType(["application/json-patch+json", "application/merge-patch+json"]);
+  const type = patchTypeOf(request);
+  const patch = (type === "apply" ? decodeYamlText : decodeJsonText)(bodyText(request.http)).value as Json;
+  // A Scale has no lists, so the other patch types are a plain merge.
+  return type === "json" ? applyJsonPatch(target, patch) : applyMergePatch(target, patch);
 }
 
 interface PatchStep {

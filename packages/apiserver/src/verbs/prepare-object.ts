@@ -19,14 +19,13 @@ import {
 } from "../resource/definition.ts";
 import { decodeErrorPrefix } from "./decode-object.ts";
 
-/** Prunes and defaults an incoming object, and sets its server-owned fields. `old` is undefined on create. Pure. */
-export function prepareObject(
+/** Sets the server-owned fields of a defaulted object. `old` is undefined on create. Pure. */
+export function completeObject(
   resource: ServedResource,
   object: ApiObject,
   old: ApiObject | undefined,
 ): ApiObject {
-  const defaulted = defaultObject(resource, object);
-  return resource.definition.rules.complete?.(defaulted, old) ?? defaulted;
+  return resource.definition.rules.complete?.(object, old) ?? object;
 }
 
 /** Prunes and defaults an object, as decoding does in kube-apiserver. Pure and idempotent. */

@@ -1,6 +1,7 @@
 import {
   badRequest,
   formatLabelSelector,
+  formatTime,
   isJsonObject,
   type Json,
   type JsonObject,
@@ -9,6 +10,7 @@ import {
   ownField,
 } from "@meridian/kube";
 import type { HttpResponse } from "@meridian/runtime";
+import { applyConfiguration } from "../apply/apply-configuration.ts";
 import type { ApiRequest } from "../http/api-request.ts";
 import { decodeBody } from "../http/body.ts";
 import { respond } from "../http/respond.ts";
@@ -20,9 +22,9 @@ import {
   type ScalePaths,
 } from "../resource/definition.ts";
 import type { ApiContext } from "./api-context.ts";
-import { updateObject } from "./update-object.ts";
+import { updateObject, withManagedFieldsOf } from "./update-object.ts";
 import { serveGet } from "./get.ts";
-import { applyPatchBody } from "./patch.ts";
+import { applyPatchBody, patchTypeOf } from "./patch.ts";
 import { refOfPath } from "./update.ts";
 import { parseWriteOptions } from "./write-options.ts";
 
@@ -43,20 +45,34 @@ export async function serveScale(
     return respond(200, scaleOf(stored.object, paths), { form: request.form });
   }
 
-  const options = parseWriteOptions(request, verb);
+  const isApply = verb === "patch" && patchTypeOf(request) === "apply";
+  const options = parseWriteOptions(request, isApply ? "apply" : verb);
+  const applyTo = (object: ApiObject, scale: ApiObject): ApiObject => {
+    const scaled = withScale(object, scale, paths);
+    if (!isApply) return scaled;
+    const replicas = numberAt(scaled, paths.specReplicas);
+    const applied = applyConfiguration(resource, object, {
+      configuration: asObject(withValueAt({ metadata: {} }, paths.specReplicas, replicas)),
+      manager: options.fieldManager,
+      force: options.force,
+      time: formatTime(context.runtime.clock.now()),
+      subresource: "scale",
+    });
+    return withManagedFieldsOf(scaled, applied);
+  };
   const changed = await updateObject(context, resource, {
     ref: refOfPath(request),
     target: "object",
     view: {
       subresource: "scale",
       of: (object) => asObject(scaleOf(object, paths)),
-      applyTo: (object, scale) => withScale(object, scale, paths),
+      applyTo,
     },
     change: (scale) =>
       asObject(verb === "update" ? decodeBody(request.http).value : applyPatchBody(request, asJson(scale))),
     needsVersion: false,
     dryRun: options.dryRun,
-    fieldManager: options.fieldManager,
+    ...(!isApply && { fieldManager: options.fieldManager }),
   });
   return respond(200, scaleOf(changed, paths), { form: request.form, warnings: request.warnings });
 }

@@ -16,7 +16,7 @@ import type { ObjectRef, StoredObject } from "../objects/object-store.ts";
 import { type ApiObject, groupResourceOf, type ServedResource } from "../resource/definition.ts";
 import type { ApiContext } from "./api-context.ts";
 import { warnAboutFinalizers } from "./finalizer-warnings.ts";
-import { checkTypes, defaultObject, prepareObject, validateObject } from "./prepare-object.ts";
+import { checkTypes, completeObject, defaultObject, validateObject } from "./prepare-object.ts";
 
 /** Which part of an object a write may change: `object`, `status`, or one of the kind's own subresources. */
 export type WriteTarget = string;
@@ -96,19 +96,20 @@ async function attemptUpdate(
   const prepare = (given: ApiObject): ApiObject => {
     const wanted = view?.applyTo(old, given) ?? given;
     checkPreconditions(resource, wanted, { old, needsVersion: step.needsVersion === true });
-    return prepareObject(resource, combine(resource, wanted, { old, target }), old);
+    return defaultObject(resource, combine(resource, wanted, { old, target }));
   };
 
   const wanted = step.change(view?.of(old) ?? old);
   if (view === undefined) checkTypes(resource, wanted, { old, patched: step.needsVersion !== true });
   const sent = prepare(wanted);
   const mutated = await admission.mutate(wanted, (given) => (view ? given : defaultObject(resource, given)));
-  const allocated = await admission.allocate(mutated === wanted ? sent : prepare(mutated));
+  const completed = completeObject(resource, mutated === wanted ? sent : prepare(mutated), old);
+  const allocated = await admission.allocate(completed);
   let next = withGeneration(resource, allocated, old);
   if (manager !== undefined) {
-    // The manager does not own the fields that admission plugins set.
+    // The manager does not own the fields that admission plugins or the server set.
     const time = formatTime(runtime.clock.now());
-    const subresource = target === "object" ? "" : target;
+    const subresource = view?.subresource ?? (target === "object" ? "" : target);
     next = withManagedFieldsOf(next, recordUpdate(resource, sent, { old, manager, time, subresource }));
   }
 
