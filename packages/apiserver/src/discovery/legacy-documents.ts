@@ -1,4 +1,5 @@
-import { apiVersionOf } from "@meridian/kube";
+import { createHash } from "node:crypto";
+import { apiVersionOf, parseApiVersion } from "@meridian/kube";
 import type { GroupEntry, ResourceEntry } from "./resource-entries.ts";
 
 /** `/api`: the versions of the core group. */
@@ -33,6 +34,12 @@ export function apiResourceList(groupVersion: string, resources: readonly Resour
   return { kind: "APIResourceList", apiVersion: "v1", groupVersion, resources: resources.flatMap(linesOf) };
 }
 
+/** Storage version migrators watch this hash for changes. */
+function versionHash(apiVersion: string, kind: string): string {
+  const { group, version } = parseApiVersion(apiVersion);
+  return createHash("sha256").update(`${group}/${version}/${kind}`).digest().toString("base64", 0, 8);
+}
+
 /** Subresources are separate entries, with a group and version only if their group differs from the parent's. */
 function linesOf(entry: ResourceEntry): readonly unknown[] {
   const { categories, kind, namespaced, plural, shortNames, singular, subresources, verbs } = entry;
@@ -45,6 +52,9 @@ function linesOf(entry: ResourceEntry): readonly unknown[] {
       verbs,
       ...(shortNames.length > 0 && { shortNames }),
       ...(categories.length > 0 && { categories }),
+      ...(entry.storedVersion !== undefined && {
+        storageVersionHash: versionHash(entry.storedVersion, kind.kind),
+      }),
     },
     ...subresources.map((sub) => ({
       name: `${plural}/${sub.name}`,

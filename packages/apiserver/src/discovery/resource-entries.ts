@@ -1,5 +1,5 @@
 import { parseApiVersion } from "@meridian/kube";
-import type { ServedResource, Verb } from "../resource/definition.ts";
+import { type ServedResource, subresourcesOf, type Verb } from "../resource/definition.ts";
 import type { ApiGroup, ResourceRegistry } from "../resource/registry.ts";
 
 export interface ResourceEntry {
@@ -10,6 +10,8 @@ export interface ResourceEntry {
   readonly verbs: readonly Verb[];
   readonly shortNames: readonly string[];
   readonly categories: readonly string[];
+  /** The `apiVersion` of the stored objects. Unset if the resource is not stored. */
+  readonly storedVersion: string | undefined;
   readonly subresources: readonly SubresourceEntry[];
 }
 
@@ -44,7 +46,6 @@ function entryOf(group: ApiGroup): GroupEntry {
 function resourceEntry(resource: ServedResource): ResourceEntry {
   const { definition, version } = resource;
   const kind = { group: definition.group, version: version.name, kind: definition.kind };
-  const verbs: readonly Verb[] = ["get", "patch", "update"];
   return {
     plural: definition.plural,
     singular: definition.singular,
@@ -53,15 +54,11 @@ function resourceEntry(resource: ServedResource): ResourceEntry {
     verbs: definition.rules.verbs,
     shortNames: definition.shortNames,
     categories: definition.categories,
-    subresources: version.subresources?.map((of) => ({
+    storedVersion: definition.rules.verbs.includes("watch") ? definition.stored.apiVersion : undefined,
+    subresources: subresourcesOf(resource).map((of) => ({
       name: of.name,
       kind: { ...parseApiVersion(of.apiVersion), kind: of.kind },
       verbs: of.verbs,
-    })) ?? [
-      ...(version.scale === undefined
-        ? []
-        : [{ name: "scale", kind: { group: "autoscaling", version: "v1", kind: "Scale" }, verbs }]),
-      ...(version.hasStatus ? [{ name: "status", kind, verbs }] : []),
-    ],
+    })),
   };
 }

@@ -5,8 +5,8 @@ import { respond, respondText } from "./respond.ts";
 /** The Kubernetes release whose API this server follows. */
 export const serverVersion = {
   major: "1",
-  minor: "33",
-  gitVersion: "v1.33.0+meridian",
+  minor: "36",
+  gitVersion: "v1.36.0+meridian",
   gitCommit: "0000000000000000000000000000000000000000",
   gitTreeState: "clean",
   buildDate: "2026-01-01T00:00:00Z",

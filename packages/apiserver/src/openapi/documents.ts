@@ -1,15 +1,11 @@
 import { createHash } from "node:crypto";
+import { serverVersion } from "../http/health.ts";
 import type { ServedResource } from "../resource/definition.ts";
 import type { ResourceRegistry } from "../resource/registry.ts";
+import type { OpenApiNode } from "./built-in-schemas.ts";
 import { pathItems } from "./path-items.ts";
-import {
-  kindSchema,
-  listSchema,
-  listSchemaName,
-  type OpenApiNode,
-  schemaName,
-  sharedSchemas,
-} from "./schema-document.ts";
+import { schemasOf } from "./schema-document.ts";
+import { swaggerSchema } from "./swagger-schema.ts";
 
 /** A serialized document and its hash, which clients use as a cache key. */
 export interface OpenApiDocument {
@@ -17,7 +13,7 @@ export interface OpenApiDocument {
   readonly hash: string;
 }
 
-/** The OpenAPI documents for a registry. They are built lazily and invalidated when the registry changes. */
+/** The OpenAPI documents for a registry. They are built lazily and rebuilt when their resources change. */
 export class OpenApiDocuments {
   readonly #registry: ResourceRegistry;
   #generation = -1;
@@ -60,22 +56,39 @@ export class OpenApiDocuments {
   #refresh(): void {
     if (this.#generation === this.#registry.generation) return;
     this.#generation = this.#registry.generation;
-    this.#built.clear();
+    const before = this.#byPath;
     this.#byPath = new Map();
     for (const { name: group, versions } of this.#registry.groups()) {
       for (const { name, resources } of versions) {
         this.#byPath.set(group === "" ? `api/${name}` : `apis/${group}/${name}`, resources);
       }
     }
+    for (const key of this.#built.keys()) {
+      if (!sameResources(before.get(key), this.#byPath.get(key))) this.#built.delete(key);
+    }
   }
 }
 
-const info = { title: "Kubernetes", version: "v1.33.0" };
+function sameResources(
+  a: readonly ServedResource[] | undefined,
+  b: readonly ServedResource[] | undefined,
+): boolean {
+  return (
+    a !== undefined &&
+    a.length === b?.length &&
+    a.every(({ definition }, index) => definition === b[index]?.definition)
+  );
+}
+
+export const apiInfo: { readonly title: string; readonly version: string } = {
+  title: "Kubernetes",
+  version: `v${serverVersion.major}.${serverVersion.minor}.0`,
+};
 
 function v3Document(resources: readonly ServedResource[]): OpenApiNode {
   return {
     openapi: "3.0.0",
-    info,
+    info: apiInfo,
     paths: pathsOf(resources),
     components: { schemas: schemasOf(resources) },
   };
@@ -85,40 +98,14 @@ function pathsOf(resources: readonly ServedResource[]): OpenApiNode {
   return Object.assign({}, ...resources.map(pathItems)) as OpenApiNode;
 }
 
-function schemasOf(resources: readonly ServedResource[]): OpenApiNode {
-  return {
-    ...sharedSchemas,
-    ...Object.fromEntries(
-      resources.flatMap((resource) => [
-        [schemaName(resource), kindSchema(resource)],
-        [listSchemaName(resource), listSchema(resource)],
-      ]),
-    ),
-  };
-}
-
 /** Contains only the definitions, reduced to what Swagger 2.0 can express. That is enough for older clients. */
 function v2Document(resources: readonly ServedResource[]): OpenApiNode {
   return {
     swagger: "2.0",
-    info,
+    info: apiInfo,
     paths: {},
-    definitions: downgrade(schemasOf(resources)),
+    definitions: Object.fromEntries(
+      Object.entries(schemasOf(resources)).map(([name, schema]) => [name, swaggerSchema(schema)]),
+    ),
   };
-}
-
-const v3Only = new Set(["oneOf", "anyOf", "not", "nullable", "example", "externalDocs"]);
-
-function downgrade(value: unknown, key = ""): unknown {
-  if (Array.isArray(value)) return value.map((item) => downgrade(item));
-  if (typeof value !== "object" || value === null) {
-    return key === "$ref" && typeof value === "string"
-      ? value.replace("#/components/schemas/", "#/definitions/")
-      : value;
-  }
-  return Object.fromEntries(
-    Object.entries(value)
-      .filter(([field]) => !v3Only.has(field))
-      .map(([field, content]) => [field, downgrade(content, field)]),
-  );
 }

@@ -50,7 +50,10 @@ test("the documents have the kinds, validation parameters and merge keys that ku
   assert.deepEqual(service?.["x-kubernetes-group-version-kind"], [
     { group: "", version: "v1", kind: "Service" },
   ]);
-  assert.match(JSON.stringify(service), /"x-kubernetes-patch-merge-key":"port"/);
+  assert.match(
+    JSON.stringify(core.components.schemas["io.k8s.api.core.v1.ServiceSpec"]),
+    /"x-kubernetes-patch-merge-key":"port"/,
+  );
   const patch = core.paths["/api/v1/namespaces/{namespace}/services/{name}"]?.patch;
   const names = patch?.parameters.map(({ name }) => name) ?? [];
   assert.ok(names.includes("fieldValidation") && names.includes("dryRun"));
@@ -99,7 +102,7 @@ for (const accept of [
     // Field 1 is the Swagger version, 2 is the API's title and version, and 8 is the empty paths.
     assert.deepEqual(
       [status, text],
-      [200, "\u000a\u00032.0\u0012\u0015\u000a\u000aKubernetes\u0012\u0007v1.33.0\u0042\u0000"],
+      [200, "\u000a\u00032.0\u0012\u0015\u000a\u000aKubernetes\u0012\u0007v1.36.0\u0042\u0000"],
     );
     const both = await api.get("/openapi/v2", { accept: `application/json,${accept}` });
     assert.equal((JSON.parse(both.text) as { readonly swagger: string }).swagger, "2.0");

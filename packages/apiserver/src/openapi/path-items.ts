@@ -1,5 +1,8 @@
-import type { ServedResource } from "../resource/definition.ts";
-import { listSchemaName, metaPrefix, type OpenApiNode, schemaName, schemaRef } from "./schema-document.ts";
+import { parseApiVersion } from "@meridian/kube";
+import { builtInKinds, type SubresourceDescription } from "@meridian/kube/built-in";
+import { type ServedResource, servedApiVersion, subresourcesOf } from "../resource/definition.ts";
+import { messageSchemaName, metaPrefix, type OpenApiNode, schemaRef } from "./built-in-schemas.ts";
+import { listSchemaName, schemaName } from "./schema-document.ts";
 
 /** Returns the OpenAPI paths and operations of a resource. Clients use them to discover the supported parameters. */
 export function pathItems(resource: ServedResource): Readonly<Record<string, OpenApiNode>> {
@@ -9,77 +12,79 @@ export function pathItems(resource: ServedResource): Readonly<Record<string, Ope
     ? `${root}/namespaces/{namespace}/${definition.plural}`
     : `${root}/${definition.plural}`;
   const item = `${collection}/{name}`;
+  const { verbs } = definition.rules;
+  const subresources = subresourcesOf(resource).filter(
+    ({ name }) =>
+      name === "status" || name === "scale" || definition.rules.subresources?.[name] !== undefined,
+  );
   return {
     [collection]: collectionItem(resource),
-    [item]: objectItem(resource),
-    ...(version.hasStatus && { [`${item}/status`]: statusItem(resource) }),
-    ...(definition.namespaced && {
-      [`${root}/${definition.plural}`]: {
-        get: listOperation(resource, "ForAllNamespaces"),
-        parameters: listParameters,
-      },
-    }),
+    ...(verbs.includes("get") && { [item]: objectItem(resource) }),
+    ...Object.fromEntries(subresources.map((of) => [`${item}/${of.name}`, objectItem(resource, of)])),
+    ...(definition.namespaced &&
+      verbs.includes("list") && {
+        [`${root}/${definition.plural}`]: {
+          get: listOperation(resource, "ForAllNamespaces"),
+          parameters: listParameters,
+        },
+      }),
   };
 }
 
 function collectionItem(resource: ServedResource): OpenApiNode {
+  const { verbs } = resource.definition.rules;
   return {
     parameters: pathParameters(resource, { named: false }),
-    get: { ...listOperation(resource, ""), parameters: listParameters },
-    post: operation(resource, {
-      action: "post",
-      name: "create",
-      body: schemaRef(schemaName(resource)),
-      parameters: writeParameters,
-    }),
-    delete: operation(resource, {
-      action: "deletecollection",
-      name: "deletecollection",
-      body: schemaRef(`${metaPrefix}.DeleteOptions`),
-      answer: `${metaPrefix}.Status`,
-      parameters: listParameters,
+    ...(verbs.includes("list") && { get: { ...listOperation(resource, ""), parameters: listParameters } }),
+    ...(verbs.includes("create") && { post: writeOperation(resource, { action: "post", name: "create" }) }),
+    ...(verbs.includes("deletecollection") && {
+      delete: deleteOperation(resource, "deletecollection", listParameters),
     }),
   };
 }
 
-function objectItem(resource: ServedResource): OpenApiNode {
+function objectItem(resource: ServedResource, subresource?: SubresourceDescription): OpenApiNode {
+  const verbs: readonly string[] = (subresource ?? resource.definition.rules).verbs;
   return {
     parameters: pathParameters(resource, { named: true }),
-    get: operation(resource, { action: "get", name: "read" }),
-    put: operation(resource, {
-      action: "put",
-      name: "replace",
-      body: schemaRef(schemaName(resource)),
-      parameters: writeParameters,
+    ...(verbs.includes("get") && { get: operation(resource, { action: "get", name: "read", subresource }) }),
+    ...(subresource?.verbs.includes("create") && {
+      post: writeOperation(resource, { action: "post", name: "create", subresource }),
     }),
-    patch: patchOperation(resource, "patch"),
-    delete: operation(resource, {
-      action: "delete",
-      name: "delete",
-      body: schemaRef(`${metaPrefix}.DeleteOptions`),
-      answer: `${metaPrefix}.Status`,
-      parameters: deleteParameters,
+    ...(verbs.includes("update") && {
+      put: writeOperation(resource, { action: "put", name: "replace", subresource }),
     }),
+    ...(verbs.includes("patch") && { patch: patchOperation(resource, subresource) }),
+    ...(verbs.includes("delete") && { delete: deleteOperation(resource, "delete", deleteParameters) }),
   };
 }
 
-function statusItem(resource: ServedResource): OpenApiNode {
-  return {
-    parameters: pathParameters(resource, { named: true }),
-    get: operation(resource, { action: "get", name: "readStatus" }),
-    put: operation(resource, {
-      action: "put",
-      name: "replaceStatus",
-      body: schemaRef(schemaName(resource)),
-      parameters: writeParameters,
-    }),
-    patch: patchOperation(resource, "patchStatus"),
-  };
+function writeOperation(resource: ServedResource, of: Operation): OpenApiNode {
+  return operation(resource, {
+    ...of,
+    body: schemaRef(kindSchemaName(resource, of.subresource)),
+    parameters: writeParameters,
+  });
+}
+
+function deleteOperation(
+  resource: ServedResource,
+  action: string,
+  parameters: readonly OpenApiNode[],
+): OpenApiNode {
+  const body = schemaRef(`${metaPrefix}.DeleteOptions`);
+  return operation(resource, { action, name: action, body, answer: `${metaPrefix}.Status`, parameters });
+}
+
+function kindSchemaName(resource: ServedResource, subresource: SubresourceDescription | undefined): string {
+  const message = subresource && builtInKinds.ofKind(subresource.apiVersion, subresource.kind);
+  return message === undefined ? schemaName(resource) : messageSchemaName(message);
 }
 
 interface Operation {
   readonly action: string;
   readonly name: string;
+  readonly subresource?: SubresourceDescription | undefined;
   readonly body?: OpenApiNode;
   readonly bodyTypes?: readonly string[];
   /** The name of the response schema. Defaults to the kind's schema. */
@@ -89,7 +94,8 @@ interface Operation {
 
 function operation(resource: ServedResource, of: Operation): OpenApiNode {
   const { definition, version } = resource;
-  const answer = schemaRef(of.answer ?? schemaName(resource));
+  const { subresource } = of;
+  const answer = schemaRef(of.answer ?? kindSchemaName(resource, subresource));
   const response = {
     description: "OK",
     content: { "application/json": { schema: answer }, "application/yaml": { schema: answer } },
@@ -98,7 +104,7 @@ function operation(resource: ServedResource, of: Operation): OpenApiNode {
   const groupText = `${definition.group === "" ? "core" : definition.group}.${version.name}`;
   return {
     description: `${of.name} ${definition.kind}`,
-    operationId: `${of.name}${camel(groupText)}${scope}${definition.kind}`,
+    operationId: `${of.name}${camel(groupText)}${scope}${definition.kind}${camel(subresource?.name ?? "")}`,
     tags: [groupText.replace(/[.]/g, "_")],
     ...(of.parameters !== undefined && { parameters: of.parameters }),
     ...(of.body !== undefined && {
@@ -115,9 +121,8 @@ function operation(resource: ServedResource, of: Operation): OpenApiNode {
     },
     "x-kubernetes-action": of.action,
     "x-kubernetes-group-version-kind": {
-      group: definition.group,
-      version: version.name,
-      kind: definition.kind,
+      ...parseApiVersion(subresource?.apiVersion ?? servedApiVersion(resource)),
+      kind: (subresource ?? definition).kind,
     },
   };
 }
@@ -126,10 +131,14 @@ function listOperation(resource: ServedResource, suffix: string): OpenApiNode {
   return operation(resource, { action: "list", name: `list${suffix}`, answer: listSchemaName(resource) });
 }
 
-function patchOperation(resource: ServedResource, name: string): OpenApiNode {
+function patchOperation(
+  resource: ServedResource,
+  subresource: SubresourceDescription | undefined,
+): OpenApiNode {
   return operation(resource, {
     action: "patch",
-    name,
+    name: "patch",
+    subresource,
     body: schemaRef(`${metaPrefix}.Patch`),
     bodyTypes: [
       "application/apply-patch+yaml",

@@ -4,7 +4,7 @@ import { parseAccept } from "../http/media-type.ts";
 import { respond, respondText } from "../http/respond.ts";
 import type { ResourceRegistry } from "../resource/registry.ts";
 import type { ApiContext } from "../verbs/api-context.ts";
-import { type OpenApiDocument, OpenApiDocuments } from "./documents.ts";
+import { apiInfo, type OpenApiDocument, OpenApiDocuments } from "./documents.ts";
 
 const documentsOf = new WeakMap<ResourceRegistry, OpenApiDocuments>();
 
@@ -91,7 +91,7 @@ function emptySwagger(): HttpResponse {
   const field = (number: number, bytes: Uint8Array): Uint8Array =>
     Buffer.concat([Uint8Array.of((number << 3) | 2, bytes.length), bytes]);
   const text = (number: number, value: string): Uint8Array => field(number, new TextEncoder().encode(value));
-  const info = Buffer.concat([text(1, "Kubernetes"), text(2, "v1.33.0")]);
+  const info = Buffer.concat([text(1, apiInfo.title), text(2, apiInfo.version)]);
   const body = new Uint8Array(Buffer.concat([text(1, "2.0"), field(2, info), field(8, new Uint8Array())]));
   return { status: 200, headers: { "content-type": swaggerProtobuf, vary: "Accept" }, body };
 }

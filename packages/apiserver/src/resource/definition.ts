@@ -168,6 +168,20 @@ export function servedApiVersion(resource: ServedResource): string {
   return group === "" ? resource.version.name : `${group}/${resource.version.name}`;
 }
 
+/** The subresources that discovery lists. */
+export function subresourcesOf(resource: ServedResource): readonly SubresourceDescription[] {
+  const { definition, version } = resource;
+  const verbs = ["get", "patch", "update"];
+  return (
+    version.subresources ?? [
+      ...(version.hasStatus
+        ? [{ name: "status", apiVersion: servedApiVersion(resource), kind: definition.kind, verbs }]
+        : []),
+      ...(version.scale ? [{ name: "scale", apiVersion: "autoscaling/v1", kind: "Scale", verbs }] : []),
+    ]
+  );
+}
+
 export function groupResourceOf(definition: ResourceDefinition): {
   readonly group: string;
   readonly plural: string;
