@@ -41,6 +41,7 @@ test("legacy discovery lists groups, preferred versions and resources", async ()
       kind: "Service",
       verbs: ["create", "delete", "deletecollection", "get", "list", "patch", "update", "watch"],
       shortNames: ["svc"],
+      storageVersionHash: "0/CO1lhkEBI=",
       categories: ["all"],
     },
   );

@@ -102,8 +102,12 @@ function base64(text: string): string | undefined {
   return joined.length % 4 === 0 && /^[A-Za-z0-9+/]*={0,2}$/.test(joined) ? joined : undefined;
 }
 
+/** Most times are already canonical. Days after the 28th need the calendar. */
+const plainTime = /^[12]\d{3}-(?:0[1-9]|1[0-2])-(?:0[1-9]|1\d|2[0-8])T(?:[01]\d|2[0-3]):[0-5]\d:[0-5]\dZ$/;
+
 /** Go's zero time is encoded as `null`. */
 function wholeSeconds(text: string): string | null | undefined {
+  if (plainTime.test(text)) return text;
   if (text.startsWith("0001-01-01T00:00:00")) return null;
   const ms = parseTime(text);
   return ms === undefined ? undefined : formatTime(ms);

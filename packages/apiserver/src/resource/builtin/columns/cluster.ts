@@ -2,7 +2,6 @@ import { humanDuration, isJsonObject } from "@meridian/kube";
 import type { ApiObject } from "../../definition.ts";
 import { nameColumn } from "../../table.ts";
 import { at, numberAt, objectsAt, sizeAt, textAt, textOf } from "../cells.ts";
-import { lastSeenOf } from "../events.ts";
 import {
   age,
   type Column,
@@ -53,7 +52,7 @@ export const clusterColumns: Readonly<Record<string, Columns>> = {
     "Container-Runtime": wide(text("status.nodeInfo.containerRuntimeVersion", "<unknown>")),
   },
   Event: {
-    "Last Seen": (event, now) => since(lastSeenOf(event), now),
+    "Last Seen": ageOfFirst("series.lastObservedTime", "lastTimestamp", "firstTimestamp", "eventTime"),
     Type: text("type"),
     Reason: text("reason"),
     Object: (event) =>
@@ -67,9 +66,7 @@ export const clusterColumns: Readonly<Record<string, Columns>> = {
       return instance === "" ? component : `${component}, ${instance}`;
     }),
     Message: (event) => textAt(event, "message").trim(),
-    "First Seen": wide((event, now) =>
-      since(textAt(event, "firstTimestamp") || textAt(event, "eventTime"), now),
-    ),
+    "First Seen": wide(ageOfFirst("firstTimestamp", "eventTime")),
     Count: wide((event) => numberAt(event, "series", "count") || numberAt(event, "count") || 1),
     Name: wide(nameColumn),
   },
@@ -122,6 +119,11 @@ export const clusterColumns: Readonly<Record<string, Columns>> = {
     Age: age,
   },
 };
+
+/** The age of the first of these times that is set. Different reporters of Events set different fields. */
+function ageOfFirst(...paths: readonly string[]): Column {
+  return (event, now) => since(paths.flatMap((path) => textsAt(event, path))[0] ?? "", now);
+}
 
 function subjects(kind: string): Column {
   return wide((of) =>
