@@ -2,7 +2,12 @@ import assert from "node:assert/strict";
 import { readFileSync, readdirSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
 import { after, before, describe, test } from "node:test";
-import { customResourceDefinitions, parseOperatorConfig, settingDefinitions } from "@meridian/gslb";
+import {
+  customResourceDefinitions,
+  operatorPermissions,
+  parseOperatorConfig,
+  settingDefinitions,
+} from "@meridian/gslb";
 import { parse, parseAllDocuments } from "yaml";
 import { chartFolder, helmAbsence, renderChart } from "./harness/chart.ts";
 import { output, run } from "./harness/command.ts";
@@ -95,10 +100,14 @@ describe("the rendered chart", { skip }, () => {
     assert.deepEqual(find("PodDisruptionBudget").spec.selector, find("Deployment").spec.selector);
   });
 
-  test("has the current CRDs; if not, run node dist/scripts/chart-crds.js", async () => {
+  test("has the current CRDs and RBAC rules; if not, run node dist/scripts/chart-files.js", async () => {
     const { find } = await render(allOptions);
     for (const { metadata, spec } of customResourceDefinitions)
       assert.deepEqual(find("CustomResourceDefinition", metadata.name).spec, spec);
+    const { namespace, ...clusterWide } = operatorPermissions("k8gb");
+    assert.deepEqual(find("Role").rules, namespace);
+    const { rules } = (await render({ openshift: { enabled: true } })).find("ClusterRole");
+    assert.deepEqual(rules, Object.values(clusterWide).flat());
   });
 
   test("takes a k8gb values file, and reports the keys that it ignores", async () => {

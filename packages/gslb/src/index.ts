@@ -13,6 +13,8 @@ export type { ConfigProblem, ServerAddress, SettingOrigins } from "./config/envi
 export type { TracingConfig } from "./config/tracing-config.ts";
 export type { ConfiguredZone } from "./config/dns-zones.ts";
 export { customResourceDefinitions } from "./resources/custom-resource-definitions.ts";
+export { operatorPermissions } from "./resources/operator-permissions.ts";
+export type { OperatorPermissions, PermissionRule } from "./resources/operator-permissions.ts";
 export { dnsEndpointType, gslbType, legacyGslbType, zoneDelegationType } from "./resources/resource-types.ts";
 export type { DnsEndpoint, DnsEndpointRecord } from "./resources/dns-endpoint.ts";
 export type { ExplainedChallenge, ExplainedPeer, ExplainedService, Explanation } from "./decide/index.ts";

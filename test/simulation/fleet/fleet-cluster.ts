@@ -213,6 +213,7 @@ export class FleetCluster implements Member {
     current.cluster = await startCluster(current.runtime, {
       storage: current.storage,
       token: tokenOf(tag),
+      rbac: true,
       apiServer: place.apiServer,
       operator: place.operator,
       dns: place.dns,

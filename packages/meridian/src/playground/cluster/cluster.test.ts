@@ -17,7 +17,7 @@ const failover = { namespace: "demo", name: "failover" };
 const untilMs = 600_000;
 
 async function failoverAndBack(seed: number): Promise<string> {
-  const { simulation, clusters, answers } = await simulatedFleet(seed);
+  const { simulation, clusters, answers } = await simulatedFleet(seed, { rbac: true });
   const eu = clusters.get("eu");
   assert(eu !== undefined);
   await simulation.complete(Promise.all([...clusters.values()].map((cluster) => cluster.ready)), { untilMs });
@@ -141,4 +141,14 @@ test("a restarted cluster publishes its peers' keys in its first answer", async 
   const zone = (): ReturnType<Cluster["authority"]["zone"]> => eu.authority.zone("cloud.example.com");
   while (zone()?.ready !== true) await simulation.run({ untilMs: simulation.nowMs + 1 });
   assert.equal(keysOf(eu).length, 2);
+});
+
+test("with RBAC, the operator runs as the chart's ServiceAccount", async () => {
+  const { simulation, clusters, registries, answers } = await simulatedFleet(5, { rbac: true });
+  await answers(["192.0.2.1", "192.0.2.2"]);
+  const counts = await simulation.complete(clusters.get("eu")!.client.getRaw("/meridian/requests"));
+  const { requests } = counts as { readonly requests: readonly { user: string; verb: string }[] };
+  const watchers = new Set(requests.filter(({ verb }) => verb === "watch").map(({ user }) => user));
+  assert.deepEqual([...watchers], ["system:serviceaccount:k8gb:meridian"]);
+  assert.doesNotMatch(await registries.get("eu")!.metrics(), /code="403"/);
 });

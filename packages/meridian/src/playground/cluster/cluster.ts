@@ -17,6 +17,7 @@ import { startBalancer, type BalancerOptions } from "../../operator/balancer.ts"
 import { defaultCrds } from "../../operator/default-crds.ts";
 import { installCrds } from "./install-crds.ts";
 import { installPeerKey } from "./install-peer-key.ts";
+import { installRbac, operatorUser } from "./install-rbac.ts";
 import { operatorEndpoint } from "./operator-endpoint.ts";
 
 /** The options of `startCluster`. */
@@ -26,8 +27,10 @@ export interface ClusterOptions extends Pick<
 > {
   /** The API server's storage. The caller opens and closes it. */
   readonly storage: Storage;
-  /** The bearer token of the cluster's administrator; the operator uses it too. */
+  /** The bearer token of the cluster's administrator. */
   readonly token: string;
+  /** Whether the operator runs under the Helm chart's RBAC rules. By default, it uses the administrator's client. */
+  readonly rbac?: boolean;
   readonly apiServer: Endpoint;
   /** Where the operator serves `/explain`, its metrics and its health checks. */
   readonly operator: Endpoint;
@@ -46,6 +49,7 @@ export interface ClusterOptions extends Pick<
 
 /** One running cluster: API server, operator and authoritative DNS server. */
 export interface Cluster extends AsyncDisposable {
+  /** The administrator's client. */
   readonly client: KubeClient;
   readonly authority: Authority;
   readonly operator: Operator;
@@ -74,9 +78,13 @@ export async function startCluster(runtime: Runtime, options: ClusterOptions): P
 async function assemble(runtime: Runtime, options: ClusterOptions, closing: ClosingStack): Promise<Cluster> {
   const config = parseConfig(options);
 
+  const operatorToken = runtime.random.uuid();
   const apiServer = createApiServer(runtime, {
     storage: options.storage,
-    tokens: [{ token: options.token, username: "admin", groups: ["system:masters"] }],
+    tokens: [
+      { token: options.token, username: "admin", groups: ["system:masters"] },
+      { token: operatorToken, ...operatorUser(config.podNamespace) },
+    ],
   });
   closing.use(apiServer);
   closing.use(await serve(runtime, options, { at: options.apiServer, handler: apiServer.handler }));
@@ -84,11 +92,15 @@ async function assemble(runtime: Runtime, options: ClusterOptions, closing: Clos
 
   const { registry = new Registry() } = options;
   const network = meterRequests(runtime, registry);
-  const client = closing.use(new KubeClient({ clock: runtime.clock, network }, clientOptions(options)));
-  await installCrds(runtime, client, defaultCrds());
+  const connect = (token: string): KubeClient =>
+    closing.use(new KubeClient({ clock: runtime.clock, network }, clientOptions(options, token)));
+  const admin = connect(options.token);
+  await installCrds(runtime, admin, defaultCrds());
+  if (options.rbac) await installRbac(admin, config.podNamespace);
   if (options.peerKey !== undefined)
-    await installPeerKey(client, { namespace: config.podNamespace, keyFile: options.peerKey });
+    await installPeerKey(admin, { namespace: config.podNamespace, keyFile: options.peerKey });
 
+  const client = options.rbac ? connect(operatorToken) : admin;
   const balancer = await startBalancer(
     runtime,
     { ...options, client, config, registry, dns: [options.dns], from: options.dns.address },
@@ -99,7 +111,7 @@ async function assemble(runtime: Runtime, options: ClusterOptions, closing: Clos
   closing.use(await serve(runtime, options, { at: options.operator, handler }));
 
   return {
-    client,
+    client: admin,
     authority,
     operator,
     ready: operator.ready,
@@ -131,8 +143,8 @@ function serve(
   });
 }
 
-function clientOptions(options: ClusterOptions): ConstructorParameters<typeof KubeClient>[1] {
+function clientOptions(options: ClusterOptions, token: string): ConstructorParameters<typeof KubeClient>[1] {
   const origin = `${options.tls === undefined ? "http" : "https"}://${formatEndpoint(options.apiServer)}`;
-  const common = { origin, token: options.token, userAgent: "meridian-operator" };
+  const common = { origin, token, userAgent: "meridian-operator" };
   return options.tls === undefined ? common : { ...common, tls: { caPem: options.tls.caPem } };
 }

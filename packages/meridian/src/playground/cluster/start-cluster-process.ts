@@ -30,6 +30,7 @@ export async function startClusterProcess(
     const cluster = await startCluster(runtime, {
       storage,
       token,
+      rbac: true,
       apiServer: role.apiServer,
       operator: role.operator,
       dns: role.dns,
