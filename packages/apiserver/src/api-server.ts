@@ -15,11 +15,11 @@ import { WriteLedger } from "./admin/write-ledger.ts";
 import type { AdmissionPlugin } from "./admission/plugin.ts";
 import { admissionPlugins } from "./admission/plugins.ts";
 import { accessControl } from "./auth/access-control.ts";
-import { authenticate, tokenIdentifier } from "./auth/authenticate.ts";
+import { authenticate, staticTokens } from "./auth/authenticate.ts";
 import type { Authorizer, TokenIdentity } from "./auth/identity.ts";
 import { type TokenAlgorithm, TokenSigner } from "./auth/service-accounts/token-signer.ts";
 import { startBackground, type BackgroundController } from "./background/start-background.ts";
-import { dispatch, type Frontend } from "./http/dispatch.ts";
+import { dispatch } from "./http/dispatch.ts";
 import { servePublicPath } from "./http/health.ts";
 import { respondStatus, respondText } from "./http/respond.ts";
 import { ObjectStore } from "./objects/object-store.ts";
@@ -76,6 +76,7 @@ export function createApiServer(runtime: Runtime, options: ApiServerOptions): Ap
   const context: ApiContext = {
     runtime,
     ...store,
+    userOfStaticToken: staticTokens(options.tokens),
     access: accessControl(store, options.authorizer),
     signer: new TokenSigner(options.storage, runtime.random, options.tokenAlgorithm ?? "EdDSA"),
     streams: new OpenStreams(closing.signal),
@@ -87,7 +88,7 @@ export function createApiServer(runtime: Runtime, options: ApiServerOptions): Ap
   const background = startBackground(context, { disabled: options.disabledControllers ?? [] });
   const ready = background.ready;
   ready.catch(() => {});
-  const server: Server = { frontend: { context, identify: tokenIdentifier(context, options.tokens) }, ready };
+  const server: Server = { context, ready };
   return {
     ready,
     handler: (request) => serve(server, request),
@@ -99,13 +100,13 @@ export function createApiServer(runtime: Runtime, options: ApiServerOptions): Ap
 }
 
 interface Server {
-  readonly frontend: Frontend;
+  readonly context: ApiContext;
   readonly ready: Promise<void>;
 }
 
 /** Handles one request and converts any error to a `Status`. Unexpected errors are logged only here. */
 async function serve(server: Server, request: HttpRequest): Promise<HttpResponse> {
-  const { runtime } = server.frontend.context;
+  const { runtime } = server.context;
   let response: HttpResponse;
   try {
     response = await handle(server, request);
@@ -124,15 +125,15 @@ async function serve(server: Server, request: HttpRequest): Promise<HttpResponse
 }
 
 async function handle(server: Server, request: HttpRequest): Promise<HttpResponse> {
-  const { context } = server.frontend;
+  const { context } = server;
   if (context.closing.aborted) throw serviceUnavailable("the server is shutting down");
   const publicResponse = await servePublicPath(request, server);
   if (publicResponse !== undefined) return publicResponse;
 
-  const user = await authenticate(request, server.frontend.identify);
+  const user = await authenticate(context, request);
   if (user === undefined) throw unauthorized();
   await server.ready;
-  const response = await dispatch(server.frontend, request, user);
+  const response = await dispatch(context, request, user);
   return response ?? respondText(404, "404 page not found\n", { contentType: "text/plain; charset=utf-8" });
 }
 

@@ -1,4 +1,5 @@
 import { preventEscalation } from "../auth/rbac/escalation.ts";
+import { serviceAccountAdmission } from "../auth/service-accounts/pod-admission.ts";
 import type { ApiContext } from "../verbs/api-context.ts";
 import type { AdmissionPlugin } from "./plugin.ts";
 
@@ -7,5 +8,5 @@ import type { AdmissionPlugin } from "./plugin.ts";
  * plugins, then policies and webhooks, and ResourceQuota last so that a rejected write is not charged.
  */
 export function admissionPlugins(context: ApiContext): readonly AdmissionPlugin[] {
-  return [preventEscalation(context.access)];
+  return [serviceAccountAdmission(context), preventEscalation(context.access)];
 }

@@ -4,23 +4,30 @@ import type { ApiContext } from "../verbs/api-context.ts";
 import { authenticatedGroup, type TokenIdentity, type UserInfo } from "./identity.ts";
 import { issuer, type TokenVerdict, verifyToken } from "./service-accounts/tokens.ts";
 
-/** Finds the user of a bearer token that is meant for one of `audiences`, by default for this server. */
-export type IdentifyToken = (token: string, audiences?: readonly string[]) => Promise<TokenVerdict>;
-
-/** Accepts the static `tokens` and ServiceAccount tokens. */
-export function tokenIdentifier(context: ApiContext, tokens: readonly TokenIdentity[]): IdentifyToken {
-  const known = tokens.map(({ token, username, uid, groups = [] }) => ({
+/** Returns a function that finds the user of one of `tokens`. */
+export function staticTokens(tokens: readonly TokenIdentity[]): (token: string) => UserInfo | undefined {
+  const known = tokens.map(({ token, username, groups = [] }) => ({
     digest: digestOf(token),
-    user: { ...userOf(username, groups), ...(uid && { uid }) },
+    user: userOf(username, groups),
   }));
-  return async (token, audiences = [issuer]) => {
+  return (token) => {
     // Compare fixed-length digests, and always all of them, so that timing reveals nothing about the tokens.
     const digest = digestOf(token);
     let user: UserInfo | undefined;
     for (const identity of known) if (timingSafeEqual(identity.digest, digest)) user = identity.user;
-    if (user === undefined) return verifyToken(context, token, audiences);
-    return audiences.includes(issuer) ? { user, audiences: [issuer] } : {};
+    return user;
   };
+}
+
+/** Finds the user of a static or ServiceAccount token that is meant for one of `audiences`, by default this server. */
+export async function identifyToken(
+  context: ApiContext,
+  token: string,
+  audiences: readonly string[] = [issuer],
+): Promise<TokenVerdict> {
+  const user = context.userOfStaticToken(token);
+  if (user === undefined) return verifyToken(context, token, audiences);
+  return audiences.includes(issuer) ? { user, audiences: [issuer] } : {};
 }
 
 /**
@@ -28,14 +35,14 @@ export function tokenIdentifier(context: ApiContext, tokens: readonly TokenIdent
  * `undefined` if the request has no valid credentials.
  */
 export async function authenticate(
+  context: ApiContext,
   { clientCertificate, headers }: HttpRequest,
-  identify: IdentifyToken,
 ): Promise<UserInfo | undefined> {
   if (clientCertificate !== undefined && clientCertificate.commonName !== "") {
     return userOf(clientCertificate.commonName, clientCertificate.organizations);
   }
   const token = /^bearer +(\S+) *$/i.exec(headers["authorization"] ?? "")?.[1];
-  return token === undefined ? undefined : (await identify(token)).user;
+  return token === undefined ? undefined : (await identifyToken(context, token)).user;
 }
 
 function digestOf(token: string): Uint8Array {

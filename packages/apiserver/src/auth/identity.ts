@@ -11,7 +11,6 @@ export interface UserInfo {
 export interface TokenIdentity {
   readonly token: string;
   readonly username: string;
-  readonly uid?: string;
   readonly groups?: readonly string[];
 }
 

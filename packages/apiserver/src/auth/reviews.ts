@@ -1,144 +1,52 @@
-import {
-  badRequest,
-  invalid,
-  isJsonObject,
-  type JsonObject,
-  methodNotAllowed,
-  type StatusCause,
-  unknownPath,
-} from "@meridian/kube";
-import type { HttpRequest, HttpResponse } from "@meridian/runtime";
-import type { ApiPath } from "../http/api-path.ts";
+import { badRequest, invalid, type Json, type StatusCause } from "@meridian/kube";
+import type { HttpResponse } from "@meridian/runtime";
+import type { ApiRequest } from "../http/api-request.ts";
 import { decodeBody } from "../http/body.ts";
-import { negotiate } from "../http/negotiation.ts";
 import { respond } from "../http/respond.ts";
+import { decodeKind } from "../resource/builtin/message-schema.ts";
+import { asJson, servedApiVersion } from "../resource/definition.ts";
 import { Field } from "../resource/rules/field.ts";
+import type { ApiContext } from "../verbs/api-context.ts";
 import type { AccessControl } from "./access-control.ts";
-import type { IdentifyToken } from "./authenticate.ts";
+import { identifyToken } from "./authenticate.ts";
 import type { Authorizer, RequestAttributes, UserInfo } from "./identity.ts";
 
-/** A virtual resource that is never stored. Creating one returns the request with its `status` filled in. */
-export interface Review {
-  readonly group: string;
-  readonly version: string;
-  readonly plural: string;
-  readonly singular: string;
-  readonly kind: string;
-  readonly namespaced: boolean;
+/** Creates a review of any kind. It is not stored, but returned with a `status`. @throws StatusError 400, 422. */
+export async function serveReview(context: ApiContext, request: ApiRequest): Promise<HttpResponse> {
+  const { kind } = request.resource.definition;
+  const apiVersion = servedApiVersion(request.resource);
+  const { spec } = asJson(decodeKind(apiVersion, kind, decodeBody(request.http).value));
+  const status = await statusOf(context, request, spec);
+  return respond(
+    201,
+    { kind, apiVersion, metadata: { namespace: request.path.namespace }, spec, status },
+    request,
+  );
 }
 
-const authorization = { group: "authorization.k8s.io", version: "v1" };
-
-export const reviews: readonly Review[] = [
-  {
-    group: "authentication.k8s.io",
-    version: "v1",
-    plural: "selfsubjectreviews",
-    singular: "selfsubjectreview",
-    kind: "SelfSubjectReview",
-    namespaced: false,
-  },
-  {
-    group: "authentication.k8s.io",
-    version: "v1",
-    plural: "tokenreviews",
-    singular: "tokenreview",
-    kind: "TokenReview",
-    namespaced: false,
-  },
-  {
-    ...authorization,
-    plural: "localsubjectaccessreviews",
-    singular: "localsubjectaccessreview",
-    kind: "LocalSubjectAccessReview",
-    namespaced: true,
-  },
-  {
-    ...authorization,
-    plural: "selfsubjectaccessreviews",
-    singular: "selfsubjectaccessreview",
-    kind: "SelfSubjectAccessReview",
-    namespaced: false,
-  },
-  {
-    ...authorization,
-    plural: "selfsubjectrulesreviews",
-    singular: "selfsubjectrulesreview",
-    kind: "SelfSubjectRulesReview",
-    namespaced: false,
-  },
-  {
-    ...authorization,
-    plural: "subjectaccessreviews",
-    singular: "subjectaccessreview",
-    kind: "SubjectAccessReview",
-    namespaced: false,
-  },
-];
-
-export function reviewOf(path: Extract<ApiPath, { kind: "resource" }>): Review | undefined {
-  return reviews.find(({ group, plural, version }) => {
-    return group === path.group && version === path.version && plural === path.plural;
-  });
-}
-
-interface ReviewRequest {
-  readonly review: Review;
-  readonly user: UserInfo;
-  readonly path: Extract<ApiPath, { kind: "resource" }>;
-}
-
-interface Reviewers {
-  readonly access: AccessControl;
-  readonly identify: IdentifyToken;
-}
-
-/** Handles a review request. @throws StatusError 400, 404, 405, 406, 422. */
-export async function serveReview(
-  reviewers: Reviewers,
-  http: HttpRequest,
-  request: ReviewRequest,
-): Promise<HttpResponse> {
-  const { group, kind, namespaced, plural, version } = request.review;
-  const { name, namespace } = request.path;
-  // Otherwise a Role would authorize a cluster-scoped review.
-  if (namespaced !== (namespace !== undefined)) throw unknownPath();
-  if (http.method !== "POST" || name !== undefined)
-    throw methodNotAllowed({ group, plural }, http.method.toLowerCase());
-  const form = negotiate(http.headers["accept"], false);
-  const body = decodeBody(http).value;
-  if (!isJsonObject(body)) throw badRequest("the body of the request must be a JSON object");
-  const spec = body["spec"] ?? {};
-  if (!isJsonObject(spec)) throw badRequest("spec must be an object");
-  const status = await statusOf(reviewers, request, spec);
-  const review = { kind, apiVersion: `${group}/${version}`, metadata: { namespace } };
-  return respond(201, { ...review, ...(kind !== "SelfSubjectReview" && { spec }), status }, { form });
-}
-
-async function statusOf(
-  { access, identify }: Reviewers,
-  request: ReviewRequest,
-  value: JsonObject,
-): Promise<object> {
-  const { review, user, path } = request;
+async function statusOf(context: ApiContext, request: ApiRequest, value: Json | undefined): Promise<object> {
+  const { access } = context;
+  const { user, path } = request;
+  const { definition } = request.resource;
   const causes: StatusCause[] = [];
   const spec = new Field({ causes, isUpdate: false }, "spec", { value, old: undefined });
-  if (review.kind === "SelfSubjectReview") return { userInfo: user };
-  if (review.kind === "TokenReview") return tokenStatus(identify, spec);
-  if (review.kind === "SelfSubjectRulesReview") return rulesStatus(access, user, spec.at("namespace").text);
+  if (definition.kind === "SelfSubjectReview") return { userInfo: user };
+  if (definition.kind === "TokenReview") return tokenStatus(context, spec);
+  if (definition.kind === "SelfSubjectRulesReview")
+    return rulesStatus(access, user, spec.at("namespace").text);
 
   const attributes = attributesOf(spec, path.namespace);
-  const subject = review.kind === "SelfSubjectAccessReview" ? user : subjectOf(spec);
-  if (causes.length > 0) throw invalid(review, "", causes);
+  const subject = definition.kind === "SelfSubjectAccessReview" ? user : subjectOf(spec);
+  if (causes.length > 0) throw invalid(definition, "", causes);
   const { allowed, reason } = (await access.authorizerFor(subject)).authorize(subject, attributes);
   return { allowed, reason };
 }
 
-async function tokenStatus(identify: IdentifyToken, spec: Field): Promise<object> {
+async function tokenStatus(context: ApiContext, spec: Field): Promise<object> {
   const token = spec.at("token").text;
   if (token === "") throw badRequest("token is required for TokenReview in authentication");
   const wanted = spec.at("audiences").ifPresent;
-  const { user, audiences, error } = await identify(token, wanted && textsOf(wanted));
+  const { user, audiences, error } = await identifyToken(context, token, wanted && textsOf(wanted));
   if (user !== undefined) return { authenticated: true, user, audiences };
   return {
     user: {},

@@ -2,10 +2,8 @@ import { methodNotAllowed, methodNotAllowedHere, unknownPath } from "@meridian/k
 import type { HttpRequest, HttpResponse } from "@meridian/runtime";
 import { serveAdmin } from "../admin/serve-admin.ts";
 import { requireAccess } from "../auth/access-control.ts";
-import type { IdentifyToken } from "../auth/authenticate.ts";
 import type { UserInfo } from "../auth/identity.ts";
 import { impersonate } from "../auth/impersonate.ts";
-import { serveReview, reviewOf } from "../auth/reviews.ts";
 import { serveOpenId } from "../auth/service-accounts/serve-openid.ts";
 import { serveDiscovery } from "../discovery/serve-discovery.ts";
 import { serveOpenApi } from "../openapi/serve-openapi.ts";
@@ -27,30 +25,25 @@ import { fieldManagerOf } from "../verbs/write-options.ts";
 import { negotiate } from "./negotiation.ts";
 import { Warnings } from "./warnings.ts";
 
-export interface Frontend {
-  readonly context: ApiContext;
-  readonly identify: IdentifyToken;
-}
-
 /** Authorizes and routes an authenticated request. Returns `undefined` if no handler serves the path. */
 export async function dispatch(
-  frontend: Frontend,
+  context: ApiContext,
   http: HttpRequest,
   sender: UserInfo,
 ): Promise<HttpResponse | undefined> {
-  const user = await impersonate(sender, http.headers, frontend.context.access);
+  const user = await impersonate(sender, http.headers, context.access);
   const mark = http.target.indexOf("?");
   const pathText = mark < 0 ? http.target : http.target.slice(0, mark);
   const query = new URLSearchParams(mark < 0 ? "" : http.target.slice(mark + 1));
   const path = parseApiPath(pathText);
   if (path === undefined) return undefined;
   if (path.kind === "other")
-    return dispatchOther(frontend, http, { user, path: pathText, segments: path.segments, query });
-  return dispatchResource(frontend, http, { user, path, query });
+    return dispatchOther(context, http, { user, path: pathText, segments: path.segments, query });
+  return dispatchResource(context, http, { user, path, query });
 }
 
 async function dispatchOther(
-  frontend: Frontend,
+  context: ApiContext,
   http: HttpRequest,
   request: {
     readonly user: UserInfo;
@@ -61,13 +54,13 @@ async function dispatchOther(
 ): Promise<HttpResponse | undefined> {
   const { path, query, segments, user } = request;
   const verb = http.method === "HEAD" ? "get" : http.method.toLowerCase();
-  requireAccess(await frontend.context.access.authorizerFor(user), user, { kind: "path", verb, path });
-  const admin = serveAdmin(frontend.context, http, { segments, query });
+  requireAccess(await context.access.authorizerFor(user), user, { kind: "path", verb, path });
+  const admin = serveAdmin(context, http, { segments, query });
   if (admin !== undefined) return admin;
   const response =
-    serveDiscovery(frontend.context, http, segments) ??
-    serveOpenApi(frontend.context, http, { segments, query }) ??
-    (await serveOpenId(frontend.context.signer, http, segments));
+    serveDiscovery(context, http, segments) ??
+    serveOpenApi(context, http, { segments, query }) ??
+    (await serveOpenId(context.signer, http, segments));
   if (response !== undefined && verb !== "get") throw methodNotAllowedHere();
   return response;
 }
@@ -79,7 +72,7 @@ interface ResourceRequest {
 }
 
 async function dispatchResource(
-  frontend: Frontend,
+  context: ApiContext,
   http: HttpRequest,
   request: ResourceRequest,
 ): Promise<HttpResponse | undefined> {
@@ -88,16 +81,12 @@ async function dispatchResource(
   const verb = request.path.watchPrefix ? "watch" : verbOf(http.method, path, query);
   if (verb === undefined)
     throw methodNotAllowed({ group: path.group, plural: path.plural }, http.method.toLowerCase());
-  const { access } = frontend.context;
-  const authorizer = await access.authorizerFor(user);
+  const authorizer = await context.access.authorizerFor(user);
   const requireVerb = (needed: string): void =>
     requireAccess(authorizer, user, attributesOf(path, needed, query));
   requireVerb(verb);
 
-  const review = reviewOf(path);
-  if (review !== undefined)
-    return serveReview({ access, identify: frontend.identify }, http, { review, user, path });
-  const resource = frontend.context.registry.served(path);
+  const resource = context.registry.served(path);
   if (resource === undefined) return undefined;
   checkScope(resource, path, verb);
 
@@ -106,11 +95,11 @@ async function dispatchResource(
   const { deprecationWarning } = resource.version;
   if (deprecationWarning !== undefined) warnings.add(deprecationWarning);
   const { group, plural } = resource.definition;
-  frontend.context.requests.count({ user: user.username, verb, group, resource: plural });
-  const context = writing.has(verb)
-    ? { ...withWriteRecording(frontend.context, { http, query, user }), requester: { user, warnings } }
-    : frontend.context;
-  return serveVerb(context, { http, query, path, resource, user, form, warnings, requireVerb }, verb);
+  context.requests.count({ user: user.username, verb, group, resource: plural });
+  const scoped = writing.has(verb)
+    ? { ...withWriteRecording(context, { http, query, user }), requester: { user, warnings } }
+    : context;
+  return serveVerb(scoped, { http, query, path, resource, user, form, warnings, requireVerb }, verb);
 }
 
 const writing = new Set(["create", "update", "patch", "delete", "deletecollection"]);

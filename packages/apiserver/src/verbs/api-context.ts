@@ -20,6 +20,7 @@ export interface ApiContext {
   readonly streams: OpenStreams;
   readonly requests: RequestCounts;
   readonly ledger: WriteLedger;
+  readonly userOfStaticToken: (token: string) => UserInfo | undefined;
   readonly access: AccessControl;
   readonly signer: TokenSigner;
   readonly admission: readonly AdmissionPlugin[];

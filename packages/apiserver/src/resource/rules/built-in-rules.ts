@@ -1,4 +1,6 @@
 import { duplicate } from "@meridian/kube";
+import { serveReview } from "../../auth/reviews.ts";
+import { serveTokenRequest } from "../../auth/service-accounts/token-request.ts";
 import { at, textAt } from "../builtin/cells.ts";
 import { textsAt } from "../builtin/columns/column.ts";
 import { configMapRules, secretRules } from "../builtin/config.ts";
@@ -6,6 +8,7 @@ import { customResourceDefinitionRules } from "../builtin/custom-resource-defini
 import { namespaceRules } from "../builtin/namespace.ts";
 import type { ApiObject, ResourceRules } from "../definition.ts";
 import { defaulter, each } from "./defaults.ts";
+import { rbacRules } from "./rbac.ts";
 
 const oneReplica = { defaults: defaulter({ spec: { replicas: 1 } }) };
 
@@ -17,6 +20,8 @@ function podGrace(pod: ApiObject, requested: number | undefined): number {
   const own = at(pod, "spec", "terminationGracePeriodSeconds");
   return typeof own === "number" ? own : 30;
 }
+
+const review = { serve: serveReview };
 
 /** The defaults, validation and special subresources of the built-in kinds, by group and kind. */
 export const builtInRules: Readonly<Record<string, Readonly<Record<string, Partial<ResourceRules>>>>> = {
@@ -41,7 +46,16 @@ export const builtInRules: Readonly<Record<string, Readonly<Record<string, Parti
         },
       }),
     },
+    ServiceAccount: { subresources: { token: { serve: serveTokenRequest } } },
   },
   "apiextensions.k8s.io": { CustomResourceDefinition: customResourceDefinitionRules },
   apps: { Deployment: oneReplica, ReplicaSet: oneReplica, StatefulSet: oneReplica },
+  "authentication.k8s.io": { SelfSubjectReview: review, TokenReview: review },
+  "authorization.k8s.io": {
+    LocalSubjectAccessReview: review,
+    SelfSubjectAccessReview: review,
+    SelfSubjectRulesReview: review,
+    SubjectAccessReview: review,
+  },
+  "rbac.authorization.k8s.io": rbacRules,
 };

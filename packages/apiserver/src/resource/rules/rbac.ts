@@ -1,0 +1,71 @@
+import { validateDns1123Subdomain, validatePathSegmentName } from "@meridian/kube";
+import { rbacGroup } from "../../auth/rbac/rbac-objects.ts";
+import type { ResourceRules } from "../definition.ts";
+import { checkLabelSelector } from "./checks.ts";
+import { defaulter, each, when } from "./defaults.ts";
+import { type Field, validator } from "./field.ts";
+
+const bindingDefaults = defaulter({
+  roleRef: { apiGroup: rbacGroup },
+  subjects: each({ apiGroup: when(({ kind }) => kind === "User" || kind === "Group", rbacGroup) }),
+});
+
+/** The rules of the kinds in rbac.authorization.k8s.io. */
+export const rbacRules: Readonly<Record<string, Partial<ResourceRules>>> = {
+  Role: { validate: validator((role) => checkRules(role, { namespaced: true })) },
+  ClusterRole: { validate: validator(checkClusterRole) },
+  RoleBinding: {
+    defaults: bindingDefaults,
+    validate: validator((binding) => checkBinding(binding, { namespaced: true })),
+  },
+  ClusterRoleBinding: {
+    defaults: bindingDefaults,
+    validate: validator((binding) => checkBinding(binding, { namespaced: false })),
+  },
+};
+
+interface Scope {
+  readonly namespaced: boolean;
+}
+
+function checkRules(role: Field, { namespaced }: Scope): void {
+  for (const rule of role.at("rules").items) {
+    rule.at("verbs").require("verbs must contain at least one value");
+    const urls = rule.at("nonResourceURLs");
+    if (urls.isEmpty) {
+      rule.at("apiGroups").require("resource rules must supply at least one api group");
+      rule.at("resources").require("resource rules must supply at least one resource");
+      continue;
+    }
+    if (namespaced) urls.invalid("namespaced rules cannot apply to non-resource URLs");
+    if (["apiGroups", "resources", "resourceNames"].some((field) => !rule.at(field).isEmpty))
+      urls.invalid("rules cannot apply to both regular resources and non-resource URLs");
+  }
+}
+
+function checkClusterRole(role: Field): void {
+  checkRules(role, { namespaced: false });
+  if (!role.at("aggregationRule").isSet) return;
+  const selectors = role.at("aggregationRule.clusterRoleSelectors");
+  selectors.require("at least one clusterRoleSelector required if aggregationRule is non-nil");
+  for (const selector of selectors.items) checkLabelSelector(selector);
+}
+
+function checkBinding(binding: Field, { namespaced }: Scope): void {
+  const roleRef = binding.at("roleRef");
+  roleRef.at("apiGroup").oneOf([rbacGroup]);
+  roleRef.at("kind").oneOf(namespaced ? ["Role", "ClusterRole"] : ["ClusterRole"]);
+  if (roleRef.at("name").require()) roleRef.at("name").matches(validatePathSegmentName);
+  if (roleRef.changed) roleRef.invalid("cannot change roleRef");
+
+  for (const subject of binding.at("subjects").items) {
+    const [kind, name, apiGroup] = [subject.at("kind"), subject.at("name"), subject.at("apiGroup")];
+    name.require();
+    kind.oneOf(["ServiceAccount", "User", "Group"]);
+    if (kind.text === "User" || kind.text === "Group") apiGroup.oneOf([rbacGroup]);
+    if (kind.text !== "ServiceAccount") continue;
+    name.ifPresent?.matches(validateDns1123Subdomain);
+    apiGroup.oneOf([""]);
+    if (!namespaced) subject.at("namespace").require();
+  }
+}
