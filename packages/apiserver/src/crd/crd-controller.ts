@@ -1,6 +1,7 @@
 import {
   deepEqual,
   isConditionTrue,
+  isConflict,
   isNotFound,
   setCondition,
   type Condition,
@@ -20,7 +21,7 @@ import { definitionOfCrd } from "./definition-of-crd.ts";
 
 /** The polling interval while the custom resources of a terminating CRD are being deleted. */
 const retryMs = 250;
-/** The delay before retrying their deletion after an error. */
+/** The delay before a retry after an error. */
 const failureRetryMs = 1_000;
 
 /** Starts the CRD controller, which registers stored CRDs for serving, updates their status and finalizes them. */
@@ -52,25 +53,28 @@ export function startCrdController(context: ApiContext): {
 class CrdController {
   readonly #context: ApiContext;
   readonly #crds: ServedResource;
-  /** Stored CRDs by name. */
+  /** Stored CRDs by name, with any status that is still being written. */
   readonly #cache = new Map<string, ApiObject>();
   /** The inputs that each CRD was last registered with, so that a status change does not register it again. */
   readonly #served = new Map<string, { readonly spec: unknown; readonly terminating: boolean }>();
-  readonly #finalizing = new Map<string, Promise<void>>();
+  /** The UIDs of the CRDs that are being finalized. */
+  readonly #finalizing = new Set<string | undefined>();
+  readonly #tasks = new Set<Promise<void>>();
 
   constructor(context: ApiContext, crds: ServedResource) {
     this.#context = context;
     this.#crds = crds;
   }
 
+  /** The loop never waits for a write, so a request that can read a CRD also finds it served. */
   async run(loaded: () => void): Promise<void> {
     for await (const step of listAndWatch(this.#context, collectionPrefix(this.#crds.definition))) {
       this.#apply(step);
       // Reconcile all CRDs, because a name that one has released may resolve another's conflict.
-      for (const name of [...this.#cache.keys()]) await this.#reconcile(name);
+      for (const name of [...this.#cache.keys()]) this.#reconcile(name);
       loaded();
     }
-    await Promise.all(this.#finalizing.values());
+    await Promise.all(this.#tasks);
   }
 
   #apply(step: StoreStep): void {
@@ -108,7 +112,7 @@ class CrdController {
     this.#context.registry.delete({ group, plural: names.plural });
   }
 
-  async #reconcile(name: string): Promise<void> {
+  #reconcile(name: string): void {
     const object = this.#cache.get(name);
     if (object === undefined) return;
     const crd = asDefinition(object);
@@ -128,7 +132,11 @@ class CrdController {
       conditions: conditionsOf(crd, { decision, established, now }),
     };
     if (deepEqual(status, crd.status)) return;
-    await this.#writeStatus(name, status);
+    // Update the cache immediately, so that the next CRD sees these names as taken.
+    const decided = asObject({ ...object, status });
+    this.#cache.set(name, decided);
+    // This keeps the resource version as a precondition. After a conflict, the newer CRD is reconciled in turn.
+    void this.#retry(name, "update CRD status", () => this.#update(crd, "status", () => decided));
   }
 
   #serve(name: string, crd: CustomResourceDefinition, terminating: boolean): void {
@@ -162,63 +170,65 @@ class CrdController {
     return { resources, kinds };
   }
 
-  async #writeStatus(name: string, status: NonNullable<CustomResourceDefinition["status"]>): Promise<void> {
-    try {
-      const written = await updateObject(this.#context, this.#crds, {
-        ref: { name },
-        target: "status",
-        change: (current) =>
-          asObject({ ...current, status: { ...(current["status"] as object | undefined), ...status } }),
-      });
-      // Update the cache immediately, so that the next CRD sees these names as taken.
-      this.#cache.set(name, written);
-    } catch (error) {
-      if (!isNotFound(error)) {
-        this.#context.runtime.log.warn("failed to update CRD status", {
-          definition: name,
-          error,
-        });
-      }
-    }
+  /** Does nothing if the CRD was deleted or recreated, perhaps by another server, or if a precondition fails. */
+  async #update(
+    crd: CustomResourceDefinition,
+    target: "object" | "status",
+    change: (current: ApiObject) => ApiObject,
+  ): Promise<void> {
+    const { name = "", uid } = crd.metadata;
+    await updateObject(this.#context, this.#crds, {
+      ref: { name },
+      target,
+      change: (current) => (current.metadata.uid === uid ? change(current) : current),
+    }).catch((error: unknown) => {
+      if (!isNotFound(error) && !isConflict(error)) throw error;
+    });
   }
 
   #finalize(name: string, crd: CustomResourceDefinition): void {
-    if (this.#finalizing.has(name) || !(crd.metadata.finalizers ?? []).includes(cleanupFinalizer)) return;
-    const task = this.#deleteContentsWithRetry(name, crd).finally(() => this.#finalizing.delete(name));
-    this.#finalizing.set(name, task);
+    const { finalizers = [], uid } = crd.metadata;
+    if (this.#finalizing.has(uid) || !finalizers.includes(cleanupFinalizer)) return;
+    this.#finalizing.add(uid);
+    void this.#retry(name, "delete the custom resources of a terminating CRD", () =>
+      this.#deleteInstances(name, crd),
+    ).finally(() => this.#finalizing.delete(uid));
   }
 
-  /** Retries until done and never rejects, so that a transient storage error cannot leave a CRD stuck terminating. */
-  async #deleteContentsWithRetry(name: string, crd: CustomResourceDefinition): Promise<void> {
+  /** Retries until done and never rejects, so that a transient storage error cannot leave a CRD stuck. */
+  async #retry(name: string, action: string, step: () => Promise<void>): Promise<void> {
     const { closing, runtime } = this.#context;
-    while (!closing.aborted) {
-      try {
-        return await this.#deleteInstances(name, crd);
-      } catch (error) {
-        if (closing.aborted) return;
-        runtime.log.warn("failed to delete the custom resources of a terminating CRD; retrying", {
-          definition: name,
-          error,
-        });
-        await runtime.clock.sleep(failureRetryMs, closing).catch(() => {});
+    const run = async (): Promise<void> => {
+      while (!closing.aborted) {
+        try {
+          return await step();
+        } catch (error) {
+          if (closing.aborted) return;
+          runtime.log.warn(`failed to ${action}; retrying`, { definition: name, error });
+          await runtime.clock.sleep(failureRetryMs, closing).catch(() => {});
+        }
       }
-    }
+    };
+    const task = run();
+    this.#tasks.add(task);
+    await task;
+    this.#tasks.delete(task);
   }
 
   async #deleteInstances(name: string, crd: CustomResourceDefinition): Promise<void> {
     const { group, names } = crd.spec;
     const { clock } = this.#context.runtime;
-    const terminating = (reason: string, message: string): NewCondition => ({
+    const terminating: NewCondition = {
       type: "Terminating",
-      status: reason === "InstanceDeletionCompleted" ? "False" : "True",
-      reason,
-      message,
-    });
-    const writeCondition = async (condition: NewCondition): Promise<void> => {
-      const conditions = setCondition(conditionsNow(crd), condition, clock.now());
-      await this.#writeStatus(name, { conditions });
+      status: "True",
+      reason: "InstanceDeletionInProgress",
+      message: "CustomResource deletion is in progress",
     };
-    await writeCondition(terminating("InstanceDeletionInProgress", "CustomResource deletion is in progress"));
+    await this.#update(crd, "status", (current) => {
+      const stored = asDefinition(current);
+      const conditions = setCondition(conditionsNow(stored), terminating, clock.now());
+      return asObject({ ...current, status: { ...stored.status, conditions } });
+    });
     for (;;) {
       const definition = this.#context.registry.get({ group, plural: names.plural });
       const version = definition?.versions[0];
@@ -227,12 +237,14 @@ class CrdController {
       const { objects } = await this.#context.objects.list(resource, {
         prefix: collectionPrefix(definition),
       });
+      // Another server may have finished this deletion, and the objects may belong to a new CRD of the same name.
+      const stored = await this.#context.objects.read(this.#crds, { name });
+      if (stored?.object.metadata.uid !== crd.metadata.uid) return;
       if (objects.length === 0) break;
       for (const { object } of objects) {
         if (object.metadata.deletionTimestamp !== undefined) continue;
-        await ignoreNotFound(
-          deleteObject(this.#context, resource, { ref: refOf(object), options: defaultDeleteOptions }),
-        );
+        const options = { ...defaultDeleteOptions, preconditions: { uid: object.metadata.uid ?? "" } };
+        await ignoreNotFound(deleteObject(this.#context, resource, { ref: refOf(object), options }));
       }
       const { remaining, records } = await this.#context.objects.list(resource, {
         prefix: collectionPrefix(definition),
@@ -241,21 +253,10 @@ class CrdController {
       if (remaining + records.length === 0) break;
       await clock.sleep(retryMs, this.#context.closing);
     }
-    await ignoreNotFound(
-      updateObject(this.#context, this.#crds, {
-        ref: { name },
-        target: "object",
-        change: (current) => ({
-          ...current,
-          metadata: {
-            ...current.metadata,
-            finalizers: (current.metadata.finalizers ?? []).filter(
-              (finalizer) => finalizer !== cleanupFinalizer,
-            ),
-          },
-        }),
-      }),
-    );
+    await this.#update(crd, "object", (current) => {
+      const finalizers = (current.metadata.finalizers ?? []).filter((other) => other !== cleanupFinalizer);
+      return { ...current, metadata: { ...current.metadata, finalizers } };
+    });
   }
 }
 
