@@ -1,20 +1,21 @@
 import { type Revision, type StorageEvent, StorageError } from "./storage.ts";
 
 /**
- * The events after the compacted revision, oldest first, with exactly one per revision.
+ * The events after the compacted revision, oldest first. A revision has at most one event, and none if etcd used it for
+ * another prefix.
  *
  * ```text
- * compacted = 4     events:  5 put a   6 put b   7 delete a     revision = 7
- * after(5, …)  ->            6 put b   7 delete a
- * compact(6)   ->                      7 delete a               compacted = 6
+ * compacted = 4     events:  5 put a   6 put b   9 delete a     newest = 9
+ * countUpTo(7) = 2
+ * compact(6)   ->                      9 delete a               compacted = 6
  * ```
  *
  * Events share their records with the tree and with each other, so the history retains only the superseded values.
  * `sizeBytes` counts those.
- * `sizeBytes` counts those.
  */
 export class History {
-  #compacted: number;
+  #compacted: Revision;
+  #newest: Revision;
   #events: StorageEvent[] = [];
   /** When each event was appended, by the caller's clock. */
   #times: number[] = [];
@@ -24,15 +25,15 @@ export class History {
 
   constructor(compacted: Revision) {
     this.#compacted = compacted;
+    this.#newest = compacted;
   }
 
   get compacted(): Revision {
-    return this.#compacted as Revision;
+    return this.#compacted;
   }
 
-  /** The latest revision. Equals `compacted` if there are no events. */
   get newest(): Revision {
-    return (this.#compacted + this.length) as Revision;
+    return this.#newest;
   }
 
   get length(): number {
@@ -45,29 +46,37 @@ export class History {
   }
 
   append(event: StorageEvent, atMs: number): void {
-    if (event.revision !== this.newest + 1) {
+    if (event.revision <= this.#newest) {
       throw new Error(`history is out of sequence: revision ${event.revision} follows ${this.newest}`);
     }
+    this.#newest = event.revision;
     this.#events.push(event);
     this.#times.push(atMs);
     this.#sizeBytes += costOf(event);
   }
 
-  /** The event of a revision in (compacted, newest]. */
-  at(revision: number): StorageEvent {
-    const event = this.#events[this.#head + revision - this.#compacted - 1];
-    if (event === undefined || event.revision !== revision)
-      throw new Error(`revision ${revision} not found in history`);
-    return event;
+  /** Records that there are no more events up to `revision`. */
+  advance(revision: Revision): void {
+    if (revision > this.#newest) this.#newest = revision;
+  }
+
+  /** The event at an index below `length`. The oldest has index 0. */
+  at(index: number): StorageEvent {
+    return this.#events[this.#head + index]!;
+  }
+
+  /** The number of events up to and including a revision, which is also the index of the next one. */
+  countUpTo(revision: Revision): number {
+    return this.#countWhile((index) => this.at(index).revision <= revision);
+  }
+
+  /** The number of events that were appended before a time. */
+  countBefore(atMs: number): number {
+    return this.#countWhile((index) => this.#times[this.#head + index]! < atMs);
   }
 
   all(): readonly StorageEvent[] {
     return this.#events.slice(this.#head);
-  }
-
-  /** Returns when the event of a revision in (compacted, newest] was appended. */
-  timeAt(revision: number): number {
-    return this.#times[this.#head + revision - this.#compacted - 1]!;
   }
 
   /** @throws StorageError `Compacted` or `FutureRevision` if `revision` is outside the history. */
@@ -89,10 +98,10 @@ export class History {
 
   /** Discards the events up to and including `revision`, which must be within the history. */
   compact(revision: Revision): void {
-    while (this.#compacted < revision) {
+    this.#compacted = revision;
+    while (this.length > 0 && this.at(0).revision <= revision) {
       this.#sizeBytes -= costOf(this.#events[this.#head]!);
       this.#head += 1;
-      this.#compacted += 1;
     }
     // Copy the arrays only when over half of the slots are dead, for amortized constant cost per event.
     if (this.#head > 1_024 && this.#head * 2 > this.#events.length) {
@@ -103,6 +112,18 @@ export class History {
       // Release the values now. The slots are removed later.
       for (let i = this.#head - 1; i >= 0 && this.#events[i] !== tombstone; i--) this.#events[i] = tombstone;
     }
+  }
+
+  /** Binary search for the first index at which `holds` is false. */
+  #countWhile(holds: (index: number) => boolean): number {
+    let low = 0;
+    let high = this.length;
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if (holds(middle)) low = middle + 1;
+      else high = middle;
+    }
+    return low;
   }
 }
 

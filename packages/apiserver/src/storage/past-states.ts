@@ -22,8 +22,8 @@ const readStatesMax = 64;
 export class PastStates {
   readonly #history: History;
   /** In LRU order. */
-  readonly #read = new Map<number, RecordTree>();
-  readonly #checkpoints = new Map<number, RecordTree>();
+  readonly #read = new Map<Revision, RecordTree>();
+  readonly #checkpoints = new Map<Revision, RecordTree>();
 
   constructor(history: History) {
     this.#history = history;
@@ -53,7 +53,7 @@ export class PastStates {
       this.keep(revision, kept);
       return kept;
     }
-    let from: number = this.#history.newest;
+    let from = this.#history.newest;
     let tree = newest;
     for (const states of [this.#read, this.#checkpoints]) {
       for (const [candidate, state] of states) {
@@ -63,8 +63,9 @@ export class PastStates {
         }
       }
     }
-    for (let undone = from; undone > revision; undone--) {
-      const event = this.#history.at(undone);
+    const oldest = this.#history.countUpTo(revision);
+    for (let index = this.#history.countUpTo(from) - 1; index >= oldest; index--) {
+      const event = this.#history.at(index);
       if (event.previous !== undefined) tree = tree.with(event.previous);
       else if (event.type === "put") tree = tree.without(event.record.key);
     }

@@ -36,28 +36,17 @@ export function chooseCompaction(
   policy: RetentionPolicy,
   nowMs: number,
 ): Revision | undefined {
-  const { compacted, newest } = history;
-  let target: number = compacted;
+  const { length, sizeBytes } = history;
+  let count = Math.min(history.countBefore(nowMs - policy.ageMs), length - policy.revisionsMin);
 
-  if (history.length > policy.revisionsMax) target = newest - withHeadroom(policy.revisionsMax);
+  if (length > policy.revisionsMax) count = Math.max(count, length - withHeadroom(policy.revisionsMax));
 
-  if (history.sizeBytes > policy.bytesMax) {
-    const share = withHeadroom(policy.bytesMax) / history.sizeBytes;
-    target = Math.max(target, newest - Math.floor(history.length * share));
+  if (sizeBytes > policy.bytesMax) {
+    const share = withHeadroom(policy.bytesMax) / sizeBytes;
+    count = Math.max(count, length - Math.floor(length * share));
   }
 
-  // Binary search for the newest expired revision.
-  let low: number = compacted;
-  let high = Math.max(newest - policy.revisionsMin, low);
-  while (low < high) {
-    const middle = Math.ceil((low + high) / 2);
-    if (nowMs - history.timeAt(middle) > policy.ageMs) low = middle;
-    else high = middle - 1;
-  }
-  target = Math.max(target, low);
-
-  target = Math.min(target, compacted + stepRevisionsMax);
-  return target > compacted ? (target as Revision) : undefined;
+  return count > 0 ? history.at(Math.min(count, stepRevisionsMax) - 1).revision : undefined;
 }
 
 function withHeadroom(limit: number): number {

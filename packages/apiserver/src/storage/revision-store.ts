@@ -1,9 +1,7 @@
 import type { Logger, Runtime } from "@meridian/runtime";
 import { CommitQueue, queuedBytesMax } from "./commit-queue.ts";
-import { History } from "./history.ts";
 import type { CommitGroup, Journal, RecoveredState } from "./journal.ts";
-import { checkKey, compareKeys } from "./key-order.ts";
-import { PastStates } from "./past-states.ts";
+import { checkKey } from "./key-order.ts";
 import type { RecordTree } from "./record-tree.ts";
 import { type RetentionPolicy, chooseCompaction } from "./retention.ts";
 import {
@@ -17,13 +15,10 @@ import {
   type WriteResult,
   StorageError,
 } from "./storage.ts";
-import { WatchHub } from "./watch-hub.ts";
+import { progressEveryMs, WatchCache } from "./watch-cache.ts";
 
 /** The maximum size of a value, comfortably above etcd's request size limit. */
 const valueBytesMax: number = 4 * 1_024 * 1_024;
-
-/** The interval between progress notifications to idle watchers. */
-const progressEveryMs = 5_000;
 
 export interface RevisionStoreOptions {
   readonly journal: Journal;
@@ -32,10 +27,10 @@ export interface RevisionStoreOptions {
 }
 
 /**
- * Implements `Storage` on top of any journal, with two immutable trees, a history and the watchers.
+ * Implements `Storage` on top of any journal.
  *
- * `pending` is the state after all accepted writes, and `visible` is the state after the durable ones. Writes are
- * checked against `pending`, so that many can share one sync. Readers and watchers see only `visible`. A conflict is
+ * `pending` is the state after all accepted writes, and the cache holds the state after the durable ones. Writes are
+ * checked against `pending`, so that many can share one sync. Readers and watchers see only the cache. A conflict is
  * reported only once the winning write is durable, so that callers never act on state that a crash could undo.
  */
 export class RevisionStore implements Storage {
@@ -44,10 +39,7 @@ export class RevisionStore implements Storage {
   readonly #journal: Journal;
   readonly #retention: RetentionPolicy;
   readonly #queue: CommitQueue;
-  readonly #history: History;
-  readonly #past: PastStates;
-  readonly #hub: WatchHub;
-  #visible: RecordTree;
+  readonly #cache: WatchCache;
   #pending: RecordTree;
   #pendingRevision: Revision;
   #compacting = false;
@@ -61,14 +53,11 @@ export class RevisionStore implements Storage {
     this.#log = runtime.log.child({ component: "storage" });
     this.#journal = options.journal;
     this.#retention = options.retention;
-    this.#history = new History(recovered.compacted);
+    this.#cache = new WatchCache(recovered.compacted, recovered.tree);
     const now = runtime.clock.monotonicMs();
-    for (const event of recovered.events) this.#history.append(event, now);
-    this.#past = new PastStates(this.#history);
-    this.#hub = new WatchHub(this.#history);
-    this.#visible = recovered.tree;
+    for (const event of recovered.events) this.#cache.history.append(event, now);
     this.#pending = recovered.tree;
-    this.#pendingRevision = this.#history.newest;
+    this.#pendingRevision = this.#cache.history.newest;
     this.#queue = new CommitQueue(options.journal, {
       onDurable: (group, tree) => this.#publish(group, tree),
       onFailure: (error) => this.#fail(error),
@@ -77,33 +66,21 @@ export class RevisionStore implements Storage {
   }
 
   revision(): Revision {
-    return this.#history.newest;
+    return this.#cache.history.newest;
   }
 
   compactedRevision(): Revision {
-    return this.#history.compacted;
+    return this.#cache.history.compacted;
   }
 
   async get(key: string): Promise<StoredRecord | undefined> {
     this.#checkOpen();
-    return this.#visible.get(key);
+    return this.#cache.tree.get(key);
   }
 
   async list(options: ListOptions): Promise<ListResult> {
     this.#checkOpen();
-    const { prefix, after, limit } = options;
-    const newest = this.#history.newest;
-    const revision = options.revision ?? newest;
-    this.#history.checkReadable(revision);
-    const tree = revision === newest ? this.#visible : this.#past.at(revision, this.#visible);
-
-    const start = tree.countBelow((key) => {
-      return compareKeys(key, prefix) < 0 || (after !== undefined && compareKeys(key, after) <= 0);
-    });
-    const end = tree.countBelow((key) => compareKeys(key, prefix) < 0 || key.startsWith(prefix));
-    const cut = limit === undefined ? end : Math.min(end, start + Math.max(limit, 0));
-    if (cut < end && revision === newest) this.#past.keep(revision, tree);
-    return { records: tree.slice(start, cut), revision, remaining: Math.max(end - cut, 0) };
+    return this.#cache.list(options);
   }
 
   async create(key: string, value: Uint8Array): Promise<WriteResult> {
@@ -142,14 +119,14 @@ export class RevisionStore implements Storage {
     readonly signal: AbortSignal;
   }): AsyncIterable<WatchBatch> {
     this.#checkOpen();
-    return this.#hub.watch(options);
+    return this.#cache.hub.watch(options);
   }
 
   async compact(revision: Revision): Promise<void> {
     this.#checkOpen();
     if (this.#failure !== undefined) throw this.#failure;
-    if (revision > this.#history.newest) this.#history.checkReadable(revision);
-    if (revision <= this.#history.compacted) return;
+    if (revision > this.#cache.history.newest) this.#cache.history.checkReadable(revision);
+    if (revision <= this.#cache.history.compacted) return;
     await this.#queue.compact(revision);
   }
 
@@ -161,7 +138,7 @@ export class RevisionStore implements Storage {
   async #close(): Promise<void> {
     this.#cancelTick();
     await this.#queue.drained();
-    this.#hub.endAll();
+    this.#cache.hub.endAll();
     await this.#journal[Symbol.asyncDispose]();
   }
 
@@ -174,35 +151,27 @@ export class RevisionStore implements Storage {
   }
 
   async #conflict(current: StoredRecord | undefined, key = current?.key ?? ""): Promise<WriteResult> {
-    if (this.#visible.get(key) !== current) await this.#queue.settled();
+    if (this.#cache.tree.get(key) !== current) await this.#queue.settled();
     return { outcome: "conflict", current };
   }
 
   /** Makes a durable group visible to readers, then to watchers. The writers resume afterwards. */
-  #publish(group: CommitGroup, tree: RecordTree = this.#visible): void {
-    const before = this.#history.newest;
+  #publish(group: CommitGroup, tree: RecordTree = this.#cache.tree): void {
     const now = this.#runtime.clock.monotonicMs();
-    for (const event of group.events) this.#history.append(event, now);
-    this.#visible = tree;
-    this.#past.advance(before, this.#history.newest, tree);
-    this.#hub.publish(group.events);
-
-    if (group.compacted !== undefined && group.compacted > this.#history.compacted) {
-      this.#history.compact(group.compacted);
-      this.#past.compact(group.compacted);
-    }
+    this.#cache.publish(group.events, tree, now);
+    if (group.compacted !== undefined) this.#cache.compact(group.compacted);
     this.#compactIfDue(now);
     this.#journal.committed({
-      compacted: this.#history.compacted,
-      revision: this.#history.newest,
-      baseTree: () => this.#past.at(this.#history.compacted, this.#visible),
-      events: () => this.#history.all(),
+      compacted: this.#cache.history.compacted,
+      revision: this.#cache.history.newest,
+      baseTree: () => this.#cache.treeAt(this.#cache.history.compacted),
+      events: () => this.#cache.history.all(),
     });
   }
 
   #compactIfDue(now: number): void {
     if (this.#compacting || this.#closing !== undefined || this.#failure !== undefined) return;
-    const revision = chooseCompaction(this.#history, this.#retention, now);
+    const revision = chooseCompaction(this.#cache.history, this.#retention, now);
     if (revision === undefined) return;
     this.#compacting = true;
     this.#queue.compact(revision).then(
@@ -213,8 +182,8 @@ export class RevisionStore implements Storage {
 
   #fail(error: StorageError): void {
     // Roll back the writes that were accepted but are not durable. None of them was acknowledged.
-    this.#pending = this.#visible;
-    this.#pendingRevision = this.#history.newest;
+    this.#pending = this.#cache.tree;
+    this.#pendingRevision = this.#cache.history.newest;
     if (error.code === "Full") {
       this.#log.error("storage is full", { error: error.message });
       return;
@@ -258,7 +227,7 @@ export class RevisionStore implements Storage {
 
   #tick(): void {
     this.#cancelTick = this.#runtime.clock.after(progressEveryMs, () => {
-      this.#hub.notifyProgress();
+      this.#cache.hub.notifyProgress();
       this.#compactIfDue(this.#runtime.clock.monotonicMs());
       this.#tick();
     });

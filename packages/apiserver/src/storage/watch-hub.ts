@@ -85,6 +85,10 @@ export class WatchHub implements WatchSource {
     for (const watcher of this.#watchers()) watcher.end();
   }
 
+  expireAll(): void {
+    for (const watcher of this.#watchers()) watcher.expire();
+  }
+
   #watchers(): Watcher[] {
     const all: Watcher[] = [];
     for (const groups of this.#groups.values()) {

@@ -4,9 +4,9 @@ import { type Revision, type StorageEvent, type WatchBatch, StorageError } from 
 /** A watcher that falls further behind is closed. Its client then watches again from its last revision. */
 export const bufferedEventsMax = 4_096;
 
-/** Limits on the events returned and the revisions scanned per batch while catching up. */
+/** Limits on the events returned and scanned per batch while catching up. */
 const catchUpEventsMax = 512;
-const catchUpRevisionsMax = 8_192;
+const catchUpScannedMax = 8_192;
 
 type State =
   /** Reading from the history. No events are buffered in this state. */
@@ -15,7 +15,11 @@ type State =
   | { readonly at: "ahead"; readonly after: Revision }
   /** Receiving live events from the hub. */
   | { readonly at: "following" }
+  /** The cache was replaced. The next read fails, so that the consumer lists again. */
+  | { readonly at: "expired" }
   | { readonly at: "ended" };
+
+type Step = IteratorResult<WatchBatch, undefined>;
 
 /** The part of the hub that a watcher uses. */
 export interface WatchSource {
@@ -35,7 +39,7 @@ export class Watcher implements AsyncIterableIterator<WatchBatch> {
   #buffered = 0;
   /** The last progress revision reported to the consumer. Never decreases. */
   #progress: Revision;
-  #waiting: ((result: IteratorResult<WatchBatch, undefined>) => void) | undefined;
+  #waiting: ((result: Step | Promise<Step>) => void) | undefined;
 
   constructor(source: WatchSource, options: { prefix: string; after: Revision; signal: AbortSignal }) {
     this.prefix = options.prefix;
@@ -58,7 +62,7 @@ export class Watcher implements AsyncIterableIterator<WatchBatch> {
     return this;
   }
 
-  next(): Promise<IteratorResult<WatchBatch, undefined>> {
+  next(): Promise<Step> {
     if (this.#waiting !== undefined) {
       return Promise.reject(
         new Error("concurrent next() calls on a watch are not supported: await the previous call first"),
@@ -67,6 +71,9 @@ export class Watcher implements AsyncIterableIterator<WatchBatch> {
     switch (this.#state.at) {
       case "ended":
         return Promise.resolve({ done: true, value: undefined });
+      case "expired":
+        this.end();
+        return Promise.reject(watchCompactedError(this.#progress, this.#source.history.newest));
       case "catching up":
         return this.#catchUp(this.#state.delivered);
       case "following":
@@ -80,7 +87,7 @@ export class Watcher implements AsyncIterableIterator<WatchBatch> {
     });
   }
 
-  return(): Promise<IteratorResult<WatchBatch, undefined>> {
+  return(): Promise<Step> {
     this.end();
     return Promise.resolve({ done: true, value: undefined });
   }
@@ -124,6 +131,14 @@ export class Watcher implements AsyncIterableIterator<WatchBatch> {
     waiting?.({ done: true, value: undefined });
   }
 
+  /** Fails the watch with `Compacted`. */
+  expire(): void {
+    const waiting = this.#waiting;
+    this.#waiting = undefined;
+    this.#state = { at: "expired" };
+    waiting?.(this.next());
+  }
+
   #accept(events: readonly StorageEvent[], newest: Revision): void {
     if (this.#waiting !== undefined) {
       if (events.length > 0) this.#resolve({ events, progress: newest });
@@ -154,24 +169,23 @@ export class Watcher implements AsyncIterableIterator<WatchBatch> {
     return { events, progress: this.#progress };
   }
 
-  #catchUp(delivered: Revision): Promise<IteratorResult<WatchBatch, undefined>> {
+  #catchUp(delivered: Revision): Promise<Step> {
     const { history } = this.#source;
     if (delivered < history.compacted) {
       this.end();
       return Promise.reject(watchCompactedError(delivered, history.compacted));
     }
     const events: StorageEvent[] = [];
-    const last = Math.min(history.newest, delivered + catchUpRevisionsMax);
-    let revision: number = delivered;
-    while (revision < last && events.length < catchUpEventsMax) {
-      revision += 1;
-      const event = history.at(revision);
+    let index = history.countUpTo(delivered);
+    const end = Math.min(history.length, index + catchUpScannedMax);
+    while (index < end && events.length < catchUpEventsMax) {
+      const event = history.at(index++);
       if (keyOf(event).startsWith(this.prefix)) events.push(event);
     }
-    this.#progress = revision as Revision;
+    const caughtUp = index === history.length;
+    this.#progress = caughtUp ? history.newest : history.at(index - 1).revision;
     // There is no await between reading the latest revision and switching state, so no event can be missed.
-    this.#state =
-      revision === history.newest ? { at: "following" } : { at: "catching up", delivered: this.#progress };
+    this.#state = caughtUp ? { at: "following" } : { at: "catching up", delivered: this.#progress };
     return Promise.resolve({ done: false, value: { events, progress: this.#progress } });
   }
 }
