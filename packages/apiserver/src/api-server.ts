@@ -112,7 +112,7 @@ async function serve(server: Server, request: HttpRequest): Promise<HttpResponse
     response = await handle(server, request);
   } catch (error) {
     const failure = statusErrorOf(error);
-    if (failure === undefined) {
+    if (failure === undefined || (error instanceof StorageError && error.code === "Indeterminate")) {
       runtime.log.error("request failed", {
         method: request.method,
         path: request.target.split("?")[0],
@@ -130,6 +130,9 @@ async function handle(server: Server, request: HttpRequest): Promise<HttpRespons
   const publicResponse = await servePublicPath(request, server);
   if (publicResponse !== undefined) return publicResponse;
 
+  // Everything below reads this server's cache, which must include the writes of other servers.
+  const { storage } = context.objects;
+  if (storage.sync !== undefined) await storage.sync();
   const user = await authenticate(context, request);
   if (user === undefined) throw unauthorized();
   await server.ready;
@@ -158,11 +161,20 @@ function statusErrorOf(error: unknown): StatusError | undefined {
       return internalError(
         "storage is read-only after a failed write: check the disk, then restart the server",
       );
+    case "Unavailable":
+      return serviceUnavailable("etcd is unavailable; see the server log");
+    case "Indeterminate":
+      // No Retry-After, because clients would then repeat the write automatically.
+      return timeout(
+        "etcd did not confirm the write, which may or may not be stored; read the object before retrying, and see the server log",
+      );
     case "Compacted":
     case "FutureRevision":
     case "Corrupt":
     case "Locked":
     case "NoAccess":
+    case "PrefixInUse":
+    case "EtcdTooOld":
       return undefined;
   }
 }

@@ -21,10 +21,20 @@ export type {
 
 export type { TokenAlgorithm } from "./auth/service-accounts/token-signer.ts";
 
-export { StorageError, defaultRetention, openLmdbStorage, openMemoryStorage } from "./storage/index.ts";
+export {
+  StorageError,
+  defaultRetention,
+  migrateToEtcd,
+  openEtcdStorage,
+  openLmdbStorage,
+  openMemoryStorage,
+} from "./storage/index.ts";
 export type {
+  EtcdOptions,
+  EtcdStorageOptions,
   LmdbStorageOptions,
   MemoryStorageOptions,
+  MigrationResult,
   RetentionPolicy,
   Storage,
   StorageErrorCode,

@@ -66,13 +66,14 @@ export type WriteResult =
  *
  * - A write is acknowledged, and becomes visible to readers and watchers, only when it is durable. A conflict is
  *   reported only when the winning write is durable.
- * - Each write increases the revision by one. A revision is never reused, even after a crash.
+ * - Each write gets a new, higher revision. A revision is never reused, even after a crash.
+ * - Reads are served from memory. They include the writes of other processes only after `sync`.
  * - All pages of a list can be read at one revision while writes continue.
  * - A watch has no gaps or duplicates, and its progress never runs ahead of its events.
- * - A key is at most 1,024 bytes of well-formed Unicode, and a value at most 4 MiB. At most 64 MiB of values are queued
- *   for the disk.
+ * - A key is at most 1,024 bytes of well-formed Unicode, and a value at most 4 MiB, or etcd's request size limit.
+ *   At most 64 MiB of values are queued for the disk.
  *
- * There are no multi-key transactions, leases or replication.
+ * There are no multi-key transactions or leases.
  *
  * ```ts
  * const result = await storage.create("/registry/gslbs/default/app", new TextEncoder().encode("{}"));
@@ -91,13 +92,20 @@ export interface Storage extends AsyncDisposable {
    * equals `revision()`.
    */
   compactedRevision(): Revision;
+  /**
+   * Only on storage that several processes share. Resolves when reads and watches include every write that any process
+   * acknowledged before the call. Concurrent calls share one round trip.
+   * @throws StorageError `Unavailable`, `Closed`.
+   */
+  sync?(): Promise<void>;
 
   get(key: string): Promise<StoredRecord | undefined>;
   /** @throws StorageError `Compacted`, `FutureRevision`, `Closed`. */
   list(options: ListOptions): Promise<ListResult>;
   /**
    * Creates a key if it does not exist. `value` is not copied, so the caller must not modify it afterwards.
-   * @throws StorageError `Closed`, `Full`, `Broken`, `Busy`, `TooLarge` or `InvalidKey`, as do `update` and `delete`.
+   * @throws StorageError `Closed`, `Full`, `Broken`, `Busy`, `TooLarge`, `InvalidKey`, `Unavailable` or `Indeterminate`,
+   * as do `update` and `delete`.
    */
   create(key: string, value: Uint8Array): Promise<WriteResult>;
   /** Writes only if the key's `modRevision` is `expected`. */
@@ -113,7 +121,7 @@ export interface Storage extends AsyncDisposable {
    * batch is available immediately and may be empty. While only other prefixes are written, an empty batch reports
    * progress every few seconds. Concurrent `next` calls are not supported.
    * @throws StorageError `Compacted` or `Closed`. `next` rejects with `Compacted` if a compaction overtakes a consumer
-   * that is still catching up.
+   * that is still catching up, or if the cache of etcd had to be reloaded.
    */
   watch(options: {
     readonly prefix: string;
@@ -145,14 +153,22 @@ export type StorageErrorCode =
   | "Full"
   /** A disk write or sync failed, so pending writes may or may not be stored and new ones are rejected (HTTP 500). Check the disk, then restart. */
   | "Broken"
-  /** More than 64 MiB of writes would be queued for the disk (HTTP 504 with `Retry-After`). Retry later. */
+  /** More than 64 MiB of writes would be queued for the disk, or etcd is overloaded (HTTP 504 with `Retry-After`). Retry later. */
   | "Busy"
-  /** The value exceeds 4 MiB (HTTP 413). Split the object. */
+  /** The value exceeds 4 MiB, or etcd's request size limit (HTTP 413). Split the object. */
   | "TooLarge"
   /** The key is empty, longer than 1,024 bytes or not well-formed Unicode (HTTP 400). Correct the object's name. */
   | "InvalidKey"
   /** The data directory cannot be created, read or written. Give the user access, or use another directory. */
-  | "NoAccess";
+  | "NoAccess"
+  /** etcd is unreachable or has no leader, and nothing was written (HTTP 503). Check etcd, then retry. */
+  | "Unavailable"
+  /** etcd did not confirm a write, which may or may not be stored (HTTP 504). Read the object before you retry. */
+  | "Indeterminate"
+  /** The etcd prefix holds other data, or an unfinished migration. Use another `--etcd-prefix`, or finish the migration. */
+  | "PrefixInUse"
+  /** This version of etcd can report watch progress ahead of its events. Upgrade to 3.4.31, 3.5.13 or later. */
+  | "EtcdTooOld";
 
 /** A storage failure. `code` identifies the cause. */
 export class StorageError extends Error {

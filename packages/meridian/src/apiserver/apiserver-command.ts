@@ -1,6 +1,7 @@
 import { ClosingStack } from "@meridian/runtime";
 import { commandGroups, type Command } from "../cli/command.ts";
 import { backgroundControllers, parseApiserverOptions } from "./apiserver-options.ts";
+import { etcdCompactionOption, etcdOptions } from "./etcd-options.ts";
 import { storageOption } from "./storage-option.ts";
 
 export const apiserverCommand: Command = {
@@ -23,8 +24,12 @@ export const apiserverCommand: Command = {
       description: "Run a throwaway server on a free port, for tests",
       command: "meridian apiserver --ephemeral --port 0",
     },
+    {
+      description: "Keep objects in etcd, which other API servers can share",
+      command: "meridian apiserver --data api --etcd-servers http://127.0.0.1:2379",
+    },
   ],
-  docs: ["docs/libraries/api-server.md"],
+  docs: ["docs/libraries/api-server.md", "docs/libraries/api-server-storage.md"],
   options: [
     {
       name: "data",
@@ -38,6 +43,8 @@ export const apiserverCommand: Command = {
       help: "Keep objects in memory, and other files in a temporary folder",
     },
     storageOption,
+    ...etcdOptions,
+    etcdCompactionOption,
     {
       name: "address",
       value: "ADDR",
@@ -73,7 +80,11 @@ export const apiserverCommand: Command = {
     try {
       // Loaded lazily, so that the help does not load the server.
       const { serveApiserver } = await import("./serve-apiserver.ts");
-      return await serveApiserver(terminal, options, closing);
+      return await serveApiserver(terminal, { ...options, signal: terminal.stopping }, closing);
+    } catch (error) {
+      // Being stopped while waiting for etcd is not a failure.
+      if (terminal.stopping.aborted && error === terminal.stopping.reason) return 0;
+      throw error;
     } finally {
       await closing.close();
     }

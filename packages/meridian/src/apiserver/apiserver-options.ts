@@ -3,7 +3,8 @@ import { resolve } from "node:path";
 import type { BackgroundController } from "@meridian/apiserver";
 import { lastText, type Invocation } from "../cli/command.ts";
 import { OptionReader } from "../cli/option-values.ts";
-import type { StorageKind } from "./open-storage.ts";
+import { parseEtcdFlags } from "./etcd-options.ts";
+import type { EtcdChoice, StorageKind } from "./open-storage.ts";
 import { parseStorageKind } from "./storage-option.ts";
 
 /** The background controllers that can be switched off. */
@@ -15,7 +16,7 @@ export const backgroundControllers: readonly BackgroundController[] = [
   "serviceaccount-token",
 ];
 
-export interface ApiserverOptions {
+export interface ApiserverOptions extends EtcdChoice {
   /** Default: a temporary folder. */
   readonly folder?: string | undefined;
   readonly storage: StorageKind;
@@ -34,6 +35,9 @@ export function parseApiserverOptions(invocation: Invocation): ApiserverOptions 
   if ((folder === undefined) !== ephemeral)
     reader.problem("specify exactly one of --data DIR and --ephemeral");
   const storage = parseStorageKind(invocation, reader);
+  const etcd = parseEtcdFlags(invocation, reader);
+  if (etcd !== undefined && (ephemeral || invocation.text.has("storage")))
+    reader.problem("--etcd-servers cannot be combined with --ephemeral or --storage");
   const address = lastText(invocation, "address") ?? "127.0.0.1";
   if (isIP(address) === 0)
     reader.problem(`--address ${address}: must be an IP address, for example 127.0.0.1`);
@@ -54,6 +58,7 @@ export function parseApiserverOptions(invocation: Invocation): ApiserverOptions 
   reader.finish();
   return {
     storage,
+    etcd,
     address,
     port,
     disabledControllers,

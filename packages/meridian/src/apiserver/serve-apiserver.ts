@@ -47,7 +47,7 @@ export async function startApiserver(
   const givenToken = given.find(({ groups }) => groups?.includes(mastersGroup))?.token;
   const authority = await prepareAuthority(runtime, folder);
 
-  const storage = closing.use(await openStorage(runtime, { kind: options.storage, folder }));
+  const storage = closing.use(await openStorage(runtime, { ...options, kind: options.storage, folder }));
 
   const { address } = options;
   const { port, last } =

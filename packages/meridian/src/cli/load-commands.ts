@@ -17,6 +17,7 @@ const loaders: readonly (readonly [string, () => Promise<Command>])[] = [
   ["dns", async () => (await import("../dns/check-command.ts")).dnsCheckCommand],
   ["dns", async () => (await import("../dns/keygen-command.ts")).dnsKeygenCommand],
   ["dns", async () => (await import("../dns/dns-command.ts")).dnsCommand],
+  ["apiserver", async () => (await import("../apiserver/migrate-command.ts")).migrateCommand],
   ["apiserver", async () => (await import("../apiserver/apiserver-command.ts")).apiserverCommand],
   ["lab", async () => (await import("../lab/lab-command.ts")).labCommand],
   ["cluster", async () => (await import("../playground/commands/child-commands.ts")).clusterCommand],

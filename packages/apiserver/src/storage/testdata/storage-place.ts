@@ -6,6 +6,8 @@ export interface StorageSubject {
   readonly name: string;
   /** Whether data outlives `close` and a new `open`. */
   readonly persistent: boolean;
+  /** Whether concurrent writes commit in the order of the calls. Defaults to true. etcd does not promise it. */
+  readonly ordered?: boolean;
   /** Runs a test with an empty fixture, then closes any stores left open. */
   run(body: (fixture: StorageFixture) => Promise<void>): Promise<void>;
 }

@@ -39,23 +39,21 @@ export const watches: ContractTests = {
     const store = await fixture.open();
     const start = store.revision();
     const watchers: Follower[] = [];
+    const revisions: Revision[] = [];
     const count = 60;
     for (let i = 0; i < count; i++) {
       const results = Promise.all([store.create(`a/${i}`, bytes("v")), store.create(`b/${i}`, bytes("v"))]);
       watchers.push(follow(store, { prefix: "a/", after: store.revision() }));
-      await results;
+      revisions.push(written((await results)[0]));
       watchers.push(follow(store, { prefix: "a/", after: store.revision() }));
       watchers.push(follow(store, { prefix: "a/", after: start }));
     }
-    const last = store.revision();
+    const last = written(await store.create("a/last", bytes("v")));
     for (const watcher of watchers) {
       await watcher.until(last);
-      const expected: number[] = [];
-      for (let revision = start + 1; revision < last; revision += 2)
-        if (revision > watcher.after) expected.push(revision);
       assert.deepEqual(
-        watcher.events.map((event) => Number(event.revision)),
-        expected,
+        watcher.events.map((event) => event.revision),
+        [...revisions, last].filter((revision) => revision > watcher.after),
       );
       await watcher.stop();
     }
@@ -67,7 +65,7 @@ export const watches: ContractTests = {
     for (let i = 0; i < 30; i++) {
       await Promise.all([store.create(`b/${i}`, bytes("v")), store.create(`a/${i}`, bytes("v"))]);
     }
-    await watch.until(store.revision());
+    await watch.take(30);
     let progress = 0;
     for (const batch of watch.batches) {
       for (const event of batch.events)

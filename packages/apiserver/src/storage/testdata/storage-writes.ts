@@ -69,23 +69,25 @@ export const writes: ContractTests = {
 
   "a conflict is reported only once the winning write is durable and readable": async (fixture) => {
     const store = await fixture.open();
-    const first = store.create("a/1", bytes("one"));
-    const second = store.create("a/1", bytes("two"));
-    assert.equal((await second).outcome, "conflict");
-    assert.equal(text((await store.get("a/1"))?.value), "one");
-    written(await first);
+    const create = async (value: string): Promise<readonly string[]> => {
+      const { outcome } = await store.create("a/1", bytes(value));
+      return [outcome, text((await store.get("a/1"))?.value)];
+    };
+    const results = await Promise.all([create("one"), create("two")]);
+    const winner = results[0][0] === "written" ? "one" : "two";
+    assert.deepEqual(results.toSorted(), [
+      ["conflict", winner],
+      ["written", winner],
+    ]);
   },
 
-  "concurrent writes get consecutive revisions in the order of the calls": async (fixture) => {
+  "concurrent writes get distinct revisions": async (fixture) => {
     const store = await fixture.open();
-    const start = store.revision();
     const results = await Promise.all(
       Array.from({ length: 300 }, (_, i) => store.create(`k/${i}`, bytes("v"))),
     );
-    assert.deepEqual(
-      results.map(written),
-      results.map((_, i) => start + 1 + i),
-    );
+    assert.equal(new Set(results.map(written)).size, 300);
+    assert.equal(store.revision(), Math.max(...results.map(written)));
   },
 
   "values of every size round-trip": async (fixture) => {
@@ -105,5 +107,20 @@ export const writes: ContractTests = {
     await rejectsWith(store.create("a", new Uint8Array(4 * 1_024 * 1_024 + 1)), "TooLarge");
     written(await store.create("é".repeat(512), bytes("x")));
     written(await store.create("a\u{10000}b", bytes("x")));
+  },
+};
+
+/** Contract tests for the backends that order writes themselves. */
+export const orderedWrites: ContractTests = {
+  "concurrent writes get consecutive revisions in the order of the calls": async (fixture) => {
+    const store = await fixture.open();
+    const start = store.revision();
+    const results = await Promise.all(
+      Array.from({ length: 300 }, (_, i) => store.create(`k/${i}`, bytes("v"))),
+    );
+    assert.deepEqual(
+      results.map(written),
+      results.map((_, i) => start + 1 + i),
+    );
   },
 };
