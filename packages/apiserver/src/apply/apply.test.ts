@@ -53,6 +53,13 @@ test("a field that is no longer applied is removed, unless another manager also 
   });
 });
 
+test("a manager that applies nothing gives up its entry", async () => {
+  await using api = await TestApi.start();
+  await as(api, "one", config({ a: "1" }));
+  const { body } = await as(api, "one", { apiVersion: "v1", kind: "ConfigMap" });
+  assert.deepEqual([body["data"], managersOf(body)], [undefined, {}]);
+});
+
 test("changing another manager's field is a conflict, unless forced", async () => {
   await using api = await TestApi.start();
   await as(api, "one", config({ a: "1", b: "1" }));

@@ -42,6 +42,7 @@ export async function serveApply(
           ref: refOfPath(request),
           target,
           change: (current) => applyConfiguration(resource, current, application),
+          isApply: true,
           dryRun: options.dryRun,
           warnings: request.warnings,
         });

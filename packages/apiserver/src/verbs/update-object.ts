@@ -45,6 +45,8 @@ export interface UpdateStep {
   readonly dryRun?: boolean;
   /** The manager to record in `managedFields`. If unset, they are not updated. */
   readonly fieldManager?: string;
+  /** Whether `change` computes `managedFields`, so that a result without any clears them. */
+  readonly isApply?: boolean;
   readonly warnings?: Warnings;
 }
 
@@ -106,7 +108,8 @@ async function attemptUpdate(
   const completed = completeObject(resource, mutated === wanted ? sent : prepare(mutated), old);
   const allocated = await admission.allocate(completed);
   let next = withGeneration(resource, allocated, old);
-  if (manager !== undefined) {
+  if (step.isApply === true) next = withManagedFieldsOf(next, wanted);
+  else if (manager !== undefined) {
     // The manager does not own the fields that admission plugins or the server set.
     const time = formatTime(runtime.clock.now());
     const subresource = view?.subresource ?? (target === "object" ? "" : target);
