@@ -233,10 +233,10 @@ const fieldSet = fieldSetOf(2);
 test("field sets round-trip through fieldsV1 and obey set laws", () => {
   fc.assert(
     fc.property(fieldSet, fieldSet, (a, b) => {
-      assert.ok(parseFieldsV1(JSON.parse(JSON.stringify(composeFieldsV1(a))))?.equals(a));
-      assert.ok(a.union(b).equals(b.union(a)));
+      assert.deepEqual(parseFieldsV1(JSON.parse(JSON.stringify(composeFieldsV1(a)))), a);
+      assert.deepEqual(a.union(b), b.union(a));
       assert.ok(a.difference(b).intersection(b).isEmpty);
-      assert.ok(a.difference(b).union(a.intersection(b)).equals(a));
+      assert.deepEqual(a.difference(b).union(a.intersection(b)), a);
     }),
   );
 });

@@ -66,10 +66,6 @@ export class FieldSet {
     );
   }
 
-  equals(other: FieldSet): boolean {
-    return this.difference(other).isEmpty && other.difference(this).isEmpty;
-  }
-
   /** Yields all paths in sorted order. */
   *paths(prefix: readonly PathElement[] = []): Generator<readonly PathElement[]> {
     for (const element of [...new Set([...this.members, ...this.children.keys()])].sort()) {

@@ -8,7 +8,6 @@ import {
   isJsonObject,
   type Json,
   type JsonObject,
-  type PatchSchema,
   unsupportedMediaType,
   jsonText,
 } from "@meridian/kube";
@@ -98,19 +97,9 @@ function applyPatch(resource: ServedResource, { current, patch, type }: PatchSte
     case "merge":
       return applyMergePatch(target, change);
     case "strategic":
-      return applyStrategicMergePatch(target, change, {
-        properties: { ...resource.version.schema.schema.properties, metadata: metadataPatchSchema },
-      });
+      return applyStrategicMergePatch(target, change, resource.version.schema.schema);
   }
 }
-
-/** The lists that merge in the metadata of every kind. */
-const metadataPatchSchema: PatchSchema = {
-  properties: {
-    finalizers: { "x-kubernetes-patch-strategy": "merge" },
-    ownerReferences: { "x-kubernetes-patch-strategy": "merge", "x-kubernetes-patch-merge-key": "uid" },
-  },
-};
 
 /** Applies `fieldValidation`: finds unknown fields in the patched object and duplicate fields in the patch. */
 function checkPatchedFields(request: ApiRequest, step: PatchStep, result: JsonObject): void {

@@ -18,6 +18,7 @@ for (const [text, outcome] of [
   ["object.spec.ports.exists(p, p == 'http') && 'a' in object.metadata.labels", { value: true }],
   ["object.metadata.labels.transformList(k, v, k + '=' + v)", { value: ["a=b"] }],
   ["object.?spec.?paused.orValue(false)", { value: false }],
+  [`[0]${".map(a, [a, a])".repeat(40)}`, { error: "operation cancelled: actual cost limit exceeded" }],
   ["object.spec.paused", { error: "no such key: paused" }],
   [
     "Object{spec: Object.spec{a: true ? 1 : 2, b: {'c': 'Object{'}}}",

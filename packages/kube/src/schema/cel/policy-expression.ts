@@ -4,12 +4,12 @@ import { celEnvironment } from "./cel-environment.ts";
 import { dynamicType } from "./cel-type.ts";
 import { celValue } from "./cel-value.ts";
 import { type Expression, compileExpression, errorMessage } from "./compile-expression.ts";
-import { CostMeter } from "./cost-meter.ts";
+import { CostMeter, charge, textCost } from "./cost-meter.ts";
 import { type PolicyAuthorizer, celAuthorizer } from "./libraries/authorizer.ts";
 
 /** A compiled CEL expression of an admission policy or a webhook's match condition. */
 export interface PolicyExpression {
-  /** @internal */
+  /** Use `PolicyScope.evaluate` instead. */
   readonly run: Expression["run"];
 }
 
@@ -68,7 +68,8 @@ export class PolicyScope {
 
   evaluate(expression: PolicyExpression): { readonly value: Json } | { readonly error: string } {
     try {
-      return { value: jsonOf(expression.run(this.#bindings, this.#meter)) };
+      const value = expression.run(this.#bindings, this.#meter);
+      return { value: this.#meter.run(() => jsonOf(value)) as Json };
     } catch (error) {
       return { error: errorMessage(error) };
     }
@@ -93,7 +94,9 @@ function defineLazy(target: object, name: string, compute: () => unknown): void 
   Object.defineProperty(target, name, { get, enumerable: true });
 }
 
+/** Charges for each value, because a list can contain the same list many times. */
 function jsonOf(value: unknown): Json {
+  charge(1 + textCost(value));
   if (typeof value === "bigint") return Number(value);
   if (typeof value !== "object" || value === null) return value as Json;
   if (Array.isArray(value)) return value.map(jsonOf);

@@ -63,9 +63,9 @@ export function comprehensionOf({ name, isMethod, operands }: Call): Comprehensi
 
 const optionalMark = "__optional";
 
-/** A comment, a string literal, the start of an object literal, a word or a symbol. */
+/** A comment, a string literal (even if unterminated), the start of an object literal, a word or a symbol. */
 const token =
-  /\/\/.*|[rR]("""|'''|"|')[^]*?\1|("""|'''|"|')(?:\\[^]|[^\\])*?\2|(?:Object|JSONPatch)(?:\.\w+){0,99}\s*\{|\w+|\S/g;
+  /\/\/.*|[rR]("""|'''|"|')[^]*?(?:\1|$)|("""|'''|"|')(?:\\[^]?|[^\\])*?(?:\2|$)|(?:Object|JSONPatch)(?:\.\w+){0,99}\s*\{|\w+|\S/g;
 
 /**
  * Replaces the syntax that the library cannot parse. The `?` in `[?a]` and `{?k: v}` becomes the start of a conditional,

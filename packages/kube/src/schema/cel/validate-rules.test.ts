@@ -104,6 +104,7 @@ const holding: readonly string[] = [
   "self.items.filter(i, i.tags.size() > 0).size() == 1",
   "self.items.map(i, i.port).sum() == 3",
   "self.items.map(i, i.port).max() == 2 && self.tags.isSorted()",
+  "[self.ratio].filter(r, false).sum() + 1.0 == 1.0 && [self.every, self.every].sum() == duration('3h')",
   "self.tags.indexOf('b') == 1",
   "self.items[0] == self.items[0] && self.items[0] != self.items[1]",
   "self.items[0] in self.items",

@@ -11,7 +11,11 @@ export const listLibrary: CelLibrary = {
   functions: {
     "list<A>.isSorted(): bool": (list: List) =>
       list.every((item, at) => at === 0 || compare(list[at - 1], item) <= 0n),
-    "list<A>.sum(): A": (list: List) => (list.length === 0 ? 0n : list.reduce(add)),
+    "list<int>.sum(): int": (list: List) => list.reduce(add, 0n),
+    "list<uint>.sum(): uint": (list: List) => list.reduce(add, new UnsignedInt(0n)),
+    "list<double>.sum(): double": (list: List) => list.reduce(add, 0),
+    "list<google.protobuf.Duration>.sum(): google.protobuf.Duration": (list: List) =>
+      list.reduce(add, new Duration(0n, 0)),
     "list<A>.min(): A": (list: List) => extreme(list, "min"),
     "list<A>.max(): A": (list: List) => extreme(list, "max"),
     "list<A>.indexOf(A): int": (list: List, item: unknown) =>
