@@ -2,11 +2,18 @@ import { preventEscalation } from "../auth/rbac/escalation.ts";
 import { serviceAccountAdmission } from "../auth/service-accounts/pod-admission.ts";
 import type { ApiContext } from "../verbs/api-context.ts";
 import type { AdmissionPlugin } from "./plugin.ts";
+import { defaultTolerationSeconds, priority, runtimeClass } from "./pod-plugins.ts";
 
 /**
  * Creates the admission plugins of one server. Each phase calls them in this order, which is kube-apiserver's: built-in
  * plugins, then policies and webhooks, and ResourceQuota last so that a rejected write is not charged.
  */
 export function admissionPlugins(context: ApiContext): readonly AdmissionPlugin[] {
-  return [serviceAccountAdmission(context), preventEscalation(context.access)];
+  return [
+    serviceAccountAdmission(context),
+    priority(context),
+    defaultTolerationSeconds,
+    runtimeClass(context),
+    preventEscalation(context.access),
+  ];
 }

@@ -67,6 +67,14 @@ export class ResourceRegistry {
     return undefined;
   }
 
+  /** Returns a `v1` resource that is always served. */
+  builtIn(group: string, plural: string): ServedResource {
+    const resource = this.served({ group, version: "v1", plural });
+    if (resource === undefined)
+      throw new RangeError(`${plural} is not a built-in resource of group "${group}"`);
+    return resource;
+  }
+
   all(): readonly ResourceDefinition[] {
     return [...this.#byKey.values()];
   }

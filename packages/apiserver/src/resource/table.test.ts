@@ -92,7 +92,7 @@ const kinds: readonly {
   },
   {
     path: `${ns}/pods`,
-    body: { metadata: { name: "p" }, spec: { containers: [{ name: "c" }] } },
+    body: { metadata: { name: "p" }, spec: { containers: [{ name: "c", image: "i" }] } },
     columns: [
       "Name",
       "Ready",

@@ -278,13 +278,18 @@ test("a pod may list a port for two protocols and set an environment variable tw
   const pods = "/api/v1/namespaces/default/pods";
   const created = await api.given(pods, {
     metadata: { name: "dns" },
-    spec: { containers: [{ name: "c", ports, env }] },
+    spec: { containers: [{ name: "c", image: "i", ports, env }] },
   });
   assert.deepEqual(created["spec"]?.["containers"]?.[0]?.["ports"], ports);
   assert.deepEqual(created["spec"]?.["containers"]?.[0]?.["env"], env);
   const twice = await api.post(pods, {
     metadata: { name: "twins" },
-    spec: { containers: [{ name: "c" }, { name: "c" }] },
+    spec: {
+      containers: [
+        { name: "c", image: "i" },
+        { name: "c", image: "i" },
+      ],
+    },
   });
   assert.equal(twice.status, 422);
 });

@@ -34,7 +34,17 @@ export const defaultDeleteOptions: DeleteOptions = { dryRun: false, precondition
  * @throws StatusError 400, 415, 422.
  */
 export function parseDeleteOptions(request: ApiRequest): DeleteOptions {
-  const given = request.http.body.length > 0 ? fromBody(request) : fromQuery(request.query);
+  const { http, query } = request;
+  const given = http.body.length > 0 ? fromBody(decodeBody(http).value) : fromQuery(query);
+  return validated(given, request.resource.definition.rules.orphansByDefault);
+}
+
+/** Reads a DeleteOptions object. @throws StatusError 400, 422. */
+export function deleteOptionsOf(body: unknown): DeleteOptions {
+  return validated(fromBody(body));
+}
+
+function validated(given: GivenOptions, orphansByDefault?: boolean): DeleteOptions {
   const { dryRun, gracePeriodSeconds, orphanDependents, propagationPolicy } = given;
   const causes: StatusCause[] = [];
   if (dryRun.some((value) => value !== "All")) causes.push(notSupported("dryRun", dryRun.join(","), ["All"]));
@@ -48,7 +58,7 @@ export function parseDeleteOptions(request: ApiRequest): DeleteOptions {
   }
   if (causes.length > 0) throw invalid({ group: "meta.k8s.io", kind: "DeleteOptions" }, "", causes);
 
-  const orphans = orphanDependents ?? request.resource.definition.rules.orphansByDefault;
+  const orphans = orphanDependents ?? orphansByDefault;
   const policy = propagationPolicy ?? (orphans === undefined ? undefined : orphans ? "Orphan" : "Background");
   return {
     dryRun: dryRun.length > 0,
@@ -87,8 +97,7 @@ function fromQuery(query: URLSearchParams): GivenOptions {
   };
 }
 
-function fromBody(request: ApiRequest): GivenOptions {
-  const body = decodeBody(request.http).value;
+function fromBody(body: unknown): GivenOptions {
   if (!isJsonObject(body)) throw badRequest("the body of a delete request must be a DeleteOptions object");
   const { kind } = body;
   if (kind !== undefined && kind !== "" && kind !== "DeleteOptions") {

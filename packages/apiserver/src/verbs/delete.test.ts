@@ -78,8 +78,9 @@ test("options can be passed in the query, and a dry run deletes nothing", async 
 test("a scheduled pod gets its grace period, and an unscheduled pod is deleted immediately", async () => {
   await using api = await TestApi.start();
   const pods = "/api/v1/namespaces/default/pods";
-  await api.given(pods, { metadata: { name: "idle" }, spec: {} });
-  await api.given(pods, { metadata: { name: "busy" }, spec: { nodeName: "n1" } });
+  const containers = [{ name: "c", image: "i" }];
+  await api.given(pods, { metadata: { name: "idle" }, spec: { containers } });
+  await api.given(pods, { metadata: { name: "busy" }, spec: { containers, nodeName: "n1" } });
   await api.delete(`${pods}/idle`);
   assert.equal((await api.get(`${pods}/idle`)).status, 404);
   const { body } = await api.delete(`${pods}/busy`);

@@ -75,7 +75,7 @@ export async function deleteObject(
   for (let attempt = 0; attempt < attemptsMax; attempt++) {
     const stored = await context.objects.read(resource, step.ref);
     if (stored === undefined) throw notFound(groupResource, step.ref.name);
-    checkPreconditions(resource, stored.object, step.options);
+    checkPreconditions(resource, stored.object, step.options.preconditions);
     const { dryRun, gracePeriodSeconds, propagationPolicy } = step.options;
     const attributes = {
       operation: "DELETE",
@@ -106,15 +106,21 @@ async function attemptDelete(
 ): Promise<Deletion | undefined> {
   const marked = markDeleted(resource, stored.object, { options, now: runtime.clock.now() });
   const gone = canBeRemoved(resource, marked);
-  if (options.dryRun) return { object: gone ? stored.object : marked, gone };
-  if (gone) return (await objects.remove(resource, stored)) ? { object: stored.object, gone } : undefined;
+  // A kind with a grace period is reported as terminating even if that period is 0.
+  const object = gone && resource.definition.rules.gracePeriodSeconds === undefined ? stored.object : marked;
+  if (options.dryRun) return { object, gone };
+  if (gone) return (await objects.remove(resource, stored)) ? { object, gone } : undefined;
   if (marked === stored.object) return { object: marked, gone };
   const written = await objects.update(resource, marked, stored.record.modRevision);
   return written === undefined ? undefined : { object: written, gone };
 }
 
-function checkPreconditions(resource: ServedResource, object: ApiObject, options: DeleteOptions): void {
-  const { uid, resourceVersion } = options.preconditions;
+/** @throws StatusError 409. */
+export function checkPreconditions(
+  resource: ServedResource,
+  object: ApiObject,
+  { uid, resourceVersion }: DeleteOptions["preconditions"],
+): void {
   const { metadata } = object;
   const problem =
     uid !== undefined && uid !== metadata.uid

@@ -180,7 +180,10 @@ test("field selectors match the name, the namespace and the kind's selectable fi
     [],
   );
   const pods = "/api/v1/namespaces/default/pods";
-  await api.given(pods, { metadata: { name: "p" }, spec: { nodeName: "n1" } });
+  await api.given(pods, {
+    metadata: { name: "p" },
+    spec: { containers: [{ name: "c", image: "i" }], nodeName: "n1" },
+  });
   assert.deepEqual(namesOf((await api.get(`${pods}?fieldSelector=spec.nodeName%3Dn1`)).body), ["p"]);
   assert.deepEqual(namesOf((await api.get(`${pods}?fieldSelector=status.phase%3DRunning`)).body), []);
 });

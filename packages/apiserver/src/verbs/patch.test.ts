@@ -140,7 +140,10 @@ test("a workload is scaled through its scale subresource", async () => {
   const deployments = "/apis/apps/v1/namespaces/default/deployments";
   await api.given(deployments, {
     metadata: { name: "d" },
-    spec: { selector: { matchLabels: { a: "b" } }, template: {} },
+    spec: {
+      selector: { matchLabels: { a: "b" } },
+      template: { metadata: { labels: { a: "b" } }, spec: { containers: [{ name: "c", image: "i" }] } },
+    },
   });
   const scale = await api.get(`${deployments}/d/scale`);
   assert.equal(scale.body["kind"], "Scale");
@@ -199,7 +202,10 @@ test("a strategic patch of a cron job's container leaves the others alone", asyn
   await using api = await TestApi.start();
   const jobs = "/apis/batch/v1/namespaces/default/cronjobs";
   const spec = (containers: readonly unknown[]) => ({
-    spec: { jobTemplate: { spec: { template: { spec: { containers } } } } },
+    spec: {
+      schedule: "@daily",
+      jobTemplate: { spec: { template: { spec: { containers, restartPolicy: "Never" } } } },
+    },
   });
   const both = [
     { name: "a", image: "1" },

@@ -99,10 +99,13 @@ function scaleOf(object: ApiObject, paths: ScalePaths): JsonObject {
   };
 }
 
-/** The selector is a string in custom resources and a LabelSelector in built-in ones. */
+/** The selector is a string in custom resources, a label map in a ReplicationController, and otherwise a LabelSelector. */
 function selectorText(selector: Json): string {
   if (typeof selector === "string") return selector;
-  return isJsonObject(selector) ? formatLabelSelector(labelSelectorFromSpec(selector)) : "";
+  if (!isJsonObject(selector)) return "";
+  const isMap = Object.values(selector).every((value) => typeof value === "string");
+  const spec = isMap ? { matchLabels: selector as Record<string, string> } : selector;
+  return formatLabelSelector(labelSelectorFromSpec(spec));
 }
 
 function withScale(current: ApiObject, scale: unknown, paths: ScalePaths): ApiObject {

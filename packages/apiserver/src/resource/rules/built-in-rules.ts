@@ -1,41 +1,46 @@
-import { duplicate } from "@meridian/kube";
+import { serveBinding } from "../../pods/binding.ts";
+import { serveEviction } from "../../pods/eviction.ts";
 import { serveReview } from "../../auth/reviews.ts";
 import { serveTokenRequest } from "../../auth/service-accounts/token-request.ts";
-import { at, textAt } from "../builtin/cells.ts";
-import { textsAt } from "../builtin/columns/column.ts";
 import { configMapRules, secretRules } from "../builtin/config.ts";
 import { customResourceDefinitionRules } from "../builtin/custom-resource-definitions.ts";
 import { namespaceRules } from "../builtin/namespace.ts";
-import type { ApiObject, ResourceRules } from "../definition.ts";
+import type { ResourceRules } from "../definition.ts";
 import { defaulter, each } from "./defaults.ts";
 import { rbacRules } from "./rbac.ts";
-
-const oneReplica = { defaults: defaulter({ spec: { replicas: 1 } }) };
-
-/** A pod that is unscheduled or has finished needs no grace period. */
-function podGrace(pod: ApiObject, requested: number | undefined): number {
-  const phase = textAt(pod, "status", "phase");
-  if (textAt(pod, "spec", "nodeName") === "" || phase === "Succeeded" || phase === "Failed") return 0;
-  if (requested !== undefined) return requested;
-  const own = at(pod, "spec", "terminationGracePeriodSeconds");
-  return typeof own === "number" ? own : 30;
-}
+import {
+  controllerRevisionRules,
+  daemonSetRules,
+  deploymentRules,
+  replicaSetRules,
+  replicationControllerRules,
+  statefulSetRules,
+} from "./workloads/apps.ts";
+import { autoscalerRules } from "./workloads/autoscaling.ts";
+import { cronJobRules, jobRules } from "./workloads/batch.ts";
+import { ephemeralContainers, resize } from "./workloads/pod-subresources.ts";
+import { podRules, podTemplateRules } from "./workloads/pods.ts";
+import { disruptionBudgetRules } from "./workloads/policy.ts";
 
 const review = { serve: serveReview };
 
 /** The defaults, validation and special subresources of the built-in kinds, by group and kind. */
 export const builtInRules: Readonly<Record<string, Readonly<Record<string, Partial<ResourceRules>>>>> = {
   "": {
+    Binding: { serve: serveBinding },
     ConfigMap: configMapRules,
     Namespace: namespaceRules,
     Pod: {
-      complete: (pod, old) => (old === undefined ? { ...pod, status: { phase: "Pending" } } : pod),
-      gracePeriodSeconds: podGrace,
-      validate: (pod) =>
-        textsAt(pod, "spec.containers.*.name").flatMap((name, index, names) =>
-          names.indexOf(name) < index ? [duplicate(`spec.containers[${index}].name`, name)] : [],
-        ),
+      ...podRules,
+      subresources: {
+        binding: { serve: serveBinding },
+        ephemeralcontainers: ephemeralContainers,
+        eviction: { serve: serveEviction },
+        resize,
+      },
     },
+    PodTemplate: podTemplateRules,
+    ReplicationController: replicationControllerRules,
     Secret: secretRules,
     Service: {
       defaults: defaulter({
@@ -49,7 +54,16 @@ export const builtInRules: Readonly<Record<string, Readonly<Record<string, Parti
     ServiceAccount: { subresources: { token: { serve: serveTokenRequest } } },
   },
   "apiextensions.k8s.io": { CustomResourceDefinition: customResourceDefinitionRules },
-  apps: { Deployment: oneReplica, ReplicaSet: oneReplica, StatefulSet: oneReplica },
+  apps: {
+    ControllerRevision: controllerRevisionRules,
+    DaemonSet: daemonSetRules,
+    Deployment: deploymentRules,
+    ReplicaSet: replicaSetRules,
+    StatefulSet: statefulSetRules,
+  },
+  autoscaling: { HorizontalPodAutoscaler: autoscalerRules },
+  batch: { CronJob: cronJobRules, Job: jobRules },
+  policy: { PodDisruptionBudget: disruptionBudgetRules },
   "authentication.k8s.io": { SelfSubjectReview: review, TokenReview: review },
   "authorization.k8s.io": {
     LocalSubjectAccessReview: review,

@@ -27,6 +27,11 @@ export function validator(
   };
 }
 
+/** Wraps a value for reading only. */
+export function fieldOf(value: Json | undefined): Field {
+  return new Field({ causes: [], isUpdate: false }, "", { value, old: undefined });
+}
+
 interface Validation {
   readonly causes: StatusCause[];
   readonly isUpdate: boolean;
