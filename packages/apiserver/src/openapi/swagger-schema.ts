@@ -9,8 +9,11 @@ export function swaggerSchema(schema: OpenApiNode): OpenApiNode {
     return { ...result, $ref: reference.replace("components/schemas", "definitions") };
   if (nullable === true) return result;
   // Clients reject the fields that a schema with `properties` does not list.
-  if (schema["x-kubernetes-preserve-unknown-fields"] === true)
+  if (schema["x-kubernetes-preserve-unknown-fields"] === true) {
+    const kinds = schema["x-kubernetes-group-version-kind"];
+    if (kinds !== undefined) return { type: "object", "x-kubernetes-group-version-kind": kinds };
     return { ...result, ...(type === "object" && { type }) };
+  }
   const fields = Object.entries((properties ?? {}) as Readonly<Record<string, OpenApiNode>>);
   return {
     ...result,
