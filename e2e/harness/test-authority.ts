@@ -1,4 +1,5 @@
 import { readFile, writeFile } from "node:fs/promises";
+import { isIP } from "node:net";
 import path from "node:path";
 import { output } from "./command.ts";
 
@@ -33,9 +34,12 @@ export class TestAuthority {
     return new TestAuthority(folder, await readFile(certificate, "utf8"));
   }
 
-  /** Issues a server certificate for these IP addresses and localhost. */
+  /** Issues a server certificate for these IP addresses or DNS names, and localhost. */
   issueServer(name: string, addresses: readonly string[]): Promise<IssuedIdentity> {
-    const names = [...addresses.map((address) => `IP:${address}`), "DNS:localhost"].join(",");
+    const names = [
+      ...addresses.map((address) => `${isIP(address) ? "IP" : "DNS"}:${address}`),
+      "DNS:localhost",
+    ].join(",");
     return this.#issue(name, {
       subject: `/CN=${name}`,
       usage: "serverAuth",

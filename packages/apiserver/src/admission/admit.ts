@@ -1,5 +1,6 @@
 import type { UserInfo } from "../auth/identity.ts";
 import type { ApiObject } from "../resource/definition.ts";
+import { StorageError } from "../storage/storage.ts";
 import type { ApiContext } from "../verbs/api-context.ts";
 import type { AdmissionAttributes, AdmissionHooks, AdmissionRequest } from "./plugin.ts";
 
@@ -20,7 +21,7 @@ export async function admit<T>(
     ...attributes,
     user: context.requester?.user ?? apiServerUser,
     internal: context.requester === undefined,
-    warn: (text) => context.requester?.warnings.add(text),
+    warn: (text) => context.requester?.warnings?.add(text),
     onFailure: (undo) => undos.unshift(undo),
     onSuccess: (finish) => finishes.push(finish),
   };
@@ -34,6 +35,10 @@ export async function admit<T>(
     }
     result = await write(new Admission(hooks));
     return result;
+  } catch (error) {
+    // The write may have been stored, so its reservations must stay.
+    if (error instanceof StorageError && error.code === "Indeterminate") undos.length = 0;
+    throw error;
   } finally {
     for (const callback of result === undefined ? undos : finishes) {
       await callback().catch((error: unknown) => {

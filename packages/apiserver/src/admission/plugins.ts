@@ -1,8 +1,11 @@
 import { preventEscalation } from "../auth/rbac/escalation.ts";
 import { serviceAccountAdmission } from "../auth/service-accounts/pod-admission.ts";
 import type { ApiContext } from "../verbs/api-context.ts";
+import { dynamicAdmission } from "./dynamic/dynamic-admission.ts";
+import { limitRanger } from "./limit-ranger.ts";
 import type { AdmissionPlugin } from "./plugin.ts";
 import { defaultTolerationSeconds, priority, runtimeClass } from "./pod-plugins.ts";
+import { resourceQuota } from "./quota/resource-quota.ts";
 
 /**
  * Creates the admission plugins of one server. Each phase calls them in this order, which is kube-apiserver's: built-in
@@ -10,10 +13,13 @@ import { defaultTolerationSeconds, priority, runtimeClass } from "./pod-plugins.
  */
 export function admissionPlugins(context: ApiContext): readonly AdmissionPlugin[] {
   return [
+    limitRanger(context),
     serviceAccountAdmission(context),
     priority(context),
     defaultTolerationSeconds,
     runtimeClass(context),
     preventEscalation(context.access),
+    dynamicAdmission(context),
+    resourceQuota(context),
   ];
 }

@@ -55,6 +55,19 @@ export function serviceAccountGroups(namespace: string): readonly string[] {
   return ["system:serviceaccounts", `system:serviceaccounts:${namespace}`];
 }
 
+export function serviceAccountUser({
+  name,
+  namespace,
+}: {
+  readonly namespace: string;
+  readonly name: string;
+}): UserInfo {
+  return {
+    username: serviceAccountUsername(namespace, name),
+    groups: serviceAccountGroups(namespace),
+  };
+}
+
 /** Formats a list as kube-apiserver's messages do: `["a" "b"]`. */
 export function listText(values: readonly string[]): string {
   return `[${values.map((value) => JSON.stringify(value)).join(" ")}]`;

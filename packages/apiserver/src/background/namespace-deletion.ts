@@ -1,6 +1,6 @@
 import { setCondition, type Condition } from "@meridian/kube";
 import { collectionPrefix, refOf, type StoredObject } from "../objects/object-store.ts";
-import { type ApiObject, asObject, type ServedResource } from "../resource/definition.ts";
+import { type ApiObject, asObject, type ServedResource, storedResource } from "../resource/definition.ts";
 import type { ApiContext } from "../verbs/api-context.ts";
 import { updateObject } from "../verbs/update-object.ts";
 import { deleteObject } from "../verbs/delete.ts";
@@ -123,10 +123,9 @@ async function deleteAll(
 function namespacedResources(context: ApiContext): readonly ServedResource[] {
   const byFolder = new Map<string, ServedResource>();
   for (const definition of context.registry.all()) {
-    const version = definition.versions[0];
-    if (!definition.namespaced || version === undefined || byFolder.has(definition.stored.folder)) continue;
+    if (!definition.namespaced || byFolder.has(definition.stored.folder)) continue;
     if (definition.rules.verbs.includes("list"))
-      byFolder.set(definition.stored.folder, { definition, version });
+      byFolder.set(definition.stored.folder, storedResource(definition));
   }
   return [...byFolder.values()];
 }

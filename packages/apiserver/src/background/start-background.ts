@@ -1,4 +1,5 @@
 import type { ApiContext } from "../verbs/api-context.ts";
+import { serviceAccountUser } from "../auth/identity.ts";
 import { runClusterRoleAggregation } from "../auth/rbac/aggregation.ts";
 import { reconcileDefaultRoles } from "../auth/rbac/reconcile-default-roles.ts";
 import { runTokenSecrets } from "../auth/service-accounts/token-secrets.ts";
@@ -7,18 +8,30 @@ import { createPermanentNamespaces } from "./permanent-namespaces.ts";
 import { runEventExpiry } from "./event-expiry.ts";
 import { runGarbageCollection } from "./garbage-collection.ts";
 import { runNamespaceDeletion } from "./namespace-deletion.ts";
+import { runQuotaStatus } from "./quota-status.ts";
 
 /** The name of a controller that runs inside the API server. */
 export type BackgroundController =
-  "garbage-collection" | "namespaces" | "event-expiry" | "clusterrole-aggregation" | "serviceaccount-token";
+  | "garbage-collection"
+  | "namespaces"
+  | "event-expiry"
+  | "clusterrole-aggregation"
+  | "serviceaccount-token"
+  | "resourcequota";
 
 const controllers: Readonly<Record<BackgroundController, (context: ApiContext) => Promise<void>>> = {
-  "garbage-collection": runGarbageCollection,
-  namespaces: runNamespaceDeletion,
+  "garbage-collection": (context) => runGarbageCollection(actingAs(context, "generic-garbage-collector")),
+  namespaces: (context) => runNamespaceDeletion(actingAs(context, "namespace-controller")),
   "event-expiry": runEventExpiry,
   "clusterrole-aggregation": runClusterRoleAggregation,
   "serviceaccount-token": runTokenSecrets,
+  resourcequota: runQuotaStatus,
 };
+
+/** Subjects a controller's writes to webhooks and policies, under the ServiceAccount that it has in Kubernetes. */
+function actingAs(context: ApiContext, name: string): ApiContext {
+  return { ...context, requester: { user: serviceAccountUser({ namespace: "kube-system", name }) } };
+}
 
 /** Starts the background controllers. They stop when `context.closing` aborts. */
 export function startBackground(

@@ -7,16 +7,18 @@ import {
   type Condition,
   type CustomResourceDefinition,
 } from "@meridian/kube";
+import { WebhookClient } from "../admission/webhook-client.ts";
 import { listAndWatch, type StoreStep } from "../background/list-and-watch.ts";
 import { ignoreNotFound } from "../background/ignore-not-found.ts";
 import { collectionPrefix, refOf } from "../objects/object-store.ts";
 import { asDefinition, cleanupFinalizer } from "../resource/builtin/custom-resource-definitions.ts";
-import { type ApiObject, asObject, type ServedResource } from "../resource/definition.ts";
+import { type ApiObject, asObject, type ServedResource, storedResource } from "../resource/definition.ts";
 import type { ApiContext } from "../verbs/api-context.ts";
 import { updateObject } from "../verbs/update-object.ts";
 import { deleteObject } from "../verbs/delete.ts";
 import { defaultDeleteOptions } from "../verbs/delete-options.ts";
 import { decideNames, heldNames, type TakenNames } from "./accepted-names.ts";
+import { webhookConversion } from "./conversion-webhook.ts";
 import { definitionOfCrd } from "./definition-of-crd.ts";
 
 /** The polling interval while the custom resources of a terminating CRD are being deleted. */
@@ -53,6 +55,7 @@ export function startCrdController(context: ApiContext): {
 class CrdController {
   readonly #context: ApiContext;
   readonly #crds: ServedResource;
+  readonly #webhooks: WebhookClient;
   /** Stored CRDs by name, with any status that is still being written. */
   readonly #cache = new Map<string, ApiObject>();
   /** The inputs that each CRD was last registered with, so that a status change does not register it again. */
@@ -64,6 +67,7 @@ class CrdController {
   constructor(context: ApiContext, crds: ServedResource) {
     this.#context = context;
     this.#crds = crds;
+    this.#webhooks = new WebhookClient(context);
   }
 
   /** The loop never waits for a write, so a request that can read a CRD also finds it served. */
@@ -144,7 +148,11 @@ class CrdController {
     if (before !== undefined && before.terminating === terminating && deepEqual(before.spec, crd.spec))
       return;
     try {
-      this.#context.registry.set(definitionOfCrd(crd, { terminating }));
+      const convert = webhookConversion(crd, {
+        client: this.#webhooks,
+        random: this.#context.runtime.random,
+      });
+      this.#context.registry.set({ ...definitionOfCrd(crd, { terminating }), convert });
       this.#served.set(name, { spec: crd.spec, terminating });
     } catch (error) {
       // Validation rejects such schemas, but one stored by an older server must not block the other CRDs.
@@ -231,9 +239,8 @@ class CrdController {
     });
     for (;;) {
       const definition = this.#context.registry.get({ group, plural: names.plural });
-      const version = definition?.versions[0];
-      if (definition === undefined || version === undefined || !definition.custom) break;
-      const resource = { definition, version };
+      if (definition === undefined || !definition.custom) break;
+      const resource = storedResource(definition);
       const { objects } = await this.#context.objects.list(resource, {
         prefix: collectionPrefix(definition),
       });

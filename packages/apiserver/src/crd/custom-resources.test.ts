@@ -239,12 +239,12 @@ const refusals: readonly (readonly [name: string, definition: unknown, message: 
     /x-kubernetes-validations/,
   ],
   [
-    "conversion by a webhook",
+    "a conversion webhook without an address",
     widgetDefinition(
       {},
       { conversion: { strategy: "Webhook", webhook: { conversionReviewVersions: ["v1"] } } },
     ),
-    /spec.conversion.strategy: Unsupported value: "Webhook": supported values: "None"/,
+    /spec.conversion.webhook.clientConfig: Required value: exactly one of url or service/,
   ],
 ];
 for (const [name, definition, message] of refusals) {

@@ -8,6 +8,7 @@ import type {
   StoredRecord,
   WatchBatch,
 } from "../storage/storage.ts";
+import { convertForWrite, convertObject, convertRecords } from "./conversion.ts";
 import { encodeStored, ObjectCodec } from "./object-codec.ts";
 import { resourceVersionOf } from "./resource-version.ts";
 
@@ -56,22 +57,46 @@ export class ObjectStore {
     return new ObjectStore(this.storage, { codec: this.#codec, onWrite });
   }
 
+  /** Does not call a conversion webhook, so with one only the metadata is reliable unless the record was converted. */
   decode(resource: ServedResource, record: StoredRecord): ApiObject {
     return this.#codec.decode(resource, record);
   }
 
   async read(resource: ServedResource, ref: ObjectRef): Promise<StoredObject | undefined> {
     const record = await this.storage.get(objectKeyOf(resource.definition, ref));
-    return record === undefined ? undefined : { object: this.decode(resource, record), record };
+    if (record === undefined) return undefined;
+    const [converted = record] = resource.definition.convert ? await convertRecords(resource, [record]) : [];
+    return { object: this.decode(resource, converted), record };
+  }
+
+  /** Converts an object to another version or group that serves the same stored objects. */
+  async convert(
+    object: ApiObject,
+    { from, to }: { readonly from: ServedResource; readonly to: ServedResource },
+  ): Promise<ApiObject> {
+    if (to.definition.custom) return convertObject(to, object);
+    const revision = this.storage.revision();
+    const value = encodeStored(from.definition, object);
+    const converted = this.decode(to, { key: "", value, modRevision: revision, createRevision: revision });
+    const { resourceVersion: _, ...metadata } = converted.metadata;
+    const { resourceVersion } = object.metadata;
+    return {
+      ...converted,
+      metadata: { ...metadata, ...(resourceVersion !== undefined && { resourceVersion }) },
+    };
   }
 
   /** Returns the stored object, or `undefined` if the name is taken. */
   async create(resource: ServedResource, object: ApiObject): Promise<ApiObject | undefined> {
     const key = objectKeyOf(resource.definition, refOf(object));
-    const written = await this.storage.create(key, encodeStored(resource.definition, object));
+    const forms = resource.definition.convert && (await convertForWrite(resource, object));
+    const written = await this.storage.create(
+      key,
+      encodeStored(resource.definition, forms?.stored ?? object),
+    );
     if (written.outcome !== "written") return undefined;
     this.#onWrite(written.revision);
-    return withRevision(object, written.revision);
+    return withRevision(forms?.served ?? object, written.revision);
   }
 
   /** Returns the stored object, or `undefined` if its revision is no longer `expected`. */
@@ -81,10 +106,15 @@ export class ObjectStore {
     expected: Revision,
   ): Promise<ApiObject | undefined> {
     const key = objectKeyOf(resource.definition, refOf(object));
-    const written = await this.storage.update(key, encodeStored(resource.definition, object), expected);
+    const forms = resource.definition.convert && (await convertForWrite(resource, object));
+    const written = await this.storage.update(
+      key,
+      encodeStored(resource.definition, forms?.stored ?? object),
+      expected,
+    );
     if (written.outcome !== "written") return undefined;
     this.#onWrite(written.revision);
-    return withRevision(object, written.revision);
+    return withRevision(forms?.served ?? object, written.revision);
   }
 
   /** Deletes the object. Returns false if it has changed since it was read. */
@@ -101,7 +131,10 @@ export class ObjectStore {
     options: ListOptions,
   ): Promise<ListResult & { readonly objects: readonly StoredObject[] }> {
     const result = await this.storage.list(options);
-    const objects = result.records.map((record) => ({ record, object: this.decode(resource, record) }));
+    const records = resource.definition.convert
+      ? await convertRecords(resource, result.records)
+      : result.records;
+    const objects = records.map((record) => ({ record, object: this.decode(resource, record) }));
     return { ...result, objects };
   }
 

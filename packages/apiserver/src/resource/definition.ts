@@ -32,10 +32,17 @@ export interface ResourceDefinition {
   /** In order of preference. */
   readonly versions: readonly ResourceVersion[];
   readonly stored: StoredForm;
+  /** Calls a CRD's conversion webhook. If unset, versions of a custom resource differ only in `apiVersion`. */
+  readonly convert?: ConvertObjects | undefined;
   /** Set while the CRD is being deleted. New objects are then rejected. */
   readonly terminating?: boolean;
   readonly rules: ResourceRules;
 }
+
+export type ConvertObjects = (
+  objects: readonly ApiObject[],
+  apiVersion: string,
+) => Promise<readonly ApiObject[]>;
 
 export interface ResourceVersion {
   readonly name: string;
@@ -180,6 +187,16 @@ export function subresourcesOf(resource: ServedResource): readonly SubresourceDe
       ...(version.scale ? [{ name: "scale", apiVersion: "autoscaling/v1", kind: "Scale", verbs }] : []),
     ]
   );
+}
+
+/** Returns the resource in its storage version, which can be read without calling a conversion webhook. */
+export function storedResource(definition: ResourceDefinition): ServedResource {
+  const resources = definition.versions.map((version) => ({ definition, version }));
+  const resource =
+    resources.find((candidate) => servedApiVersion(candidate) === definition.stored.apiVersion) ??
+    resources[0];
+  if (resource === undefined) throw new Error(`resource ${definition.plural} has no versions`);
+  return resource;
 }
 
 export function groupResourceOf(definition: ResourceDefinition): {

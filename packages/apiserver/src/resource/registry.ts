@@ -1,5 +1,5 @@
 import { compareKubeVersions } from "@meridian/kube";
-import type { ResourceDefinition, ServedResource } from "./definition.ts";
+import { type ResourceDefinition, type ServedResource, storedResource } from "./definition.ts";
 
 /**
  * The currently served resources. Definitions are immutable and are replaced as a whole, so a holder always sees a
@@ -58,11 +58,10 @@ export class ResourceRegistry {
     return undefined;
   }
 
-  /** Looks up a resource by storage folder, in its preferred version. */
+  /** Looks up a resource by storage folder, in its storage version. */
   ofFolder(folder: string): ServedResource | undefined {
     for (const definition of this.#byKey.values()) {
-      const version = definition.versions[0];
-      if (definition.stored.folder === folder && version !== undefined) return { definition, version };
+      if (definition.stored.folder === folder) return storedResource(definition);
     }
     return undefined;
   }

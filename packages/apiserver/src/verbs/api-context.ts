@@ -25,5 +25,5 @@ export interface ApiContext {
   readonly signer: TokenSigner;
   readonly admission: readonly AdmissionPlugin[];
   /** The client whose write request is being served. Unset for the server's own writes. */
-  readonly requester?: { readonly user: UserInfo; readonly warnings: Warnings };
+  readonly requester?: { readonly user: UserInfo; readonly warnings?: Warnings };
 }

@@ -142,7 +142,7 @@ const metadataFields = new Map<string, MetadataField>([
  *
  * @throws StatusError 400 if a field has the wrong type.
  */
-function parseMetadata(value: unknown): { -readonly [Field in keyof ObjectMeta]: ObjectMeta[Field] } {
+export function parseMetadata(value: unknown): { -readonly [Field in keyof ObjectMeta]: ObjectMeta[Field] } {
   if (value === undefined || value === null) return {};
   if (!isJsonObject(value)) throw badRequest("metadata must be an object");
   const metadata: Record<string, unknown> = {};

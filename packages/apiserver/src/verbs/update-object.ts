@@ -12,6 +12,7 @@ import {
 import { type Admission, admit } from "../admission/admit.ts";
 import { recordUpdate } from "../apply/record-update.ts";
 import type { Warnings } from "../http/warnings.ts";
+import { needsMigration } from "../objects/conversion.ts";
 import type { ObjectRef, StoredObject } from "../objects/object-store.ts";
 import { type ApiObject, groupResourceOf, type ServedResource } from "../resource/definition.ts";
 import type { ApiContext } from "./api-context.ts";
@@ -124,7 +125,8 @@ async function attemptUpdate(
     });
   }
   await admission.validate(view?.of(next) ?? next);
-  if (unchanged) return old;
+  // Rewriting an unchanged object is how clients migrate it to a new storage version.
+  if (unchanged && !needsMigration(resource.definition, stored.record)) return old;
   if (step.warnings !== undefined) warnAboutFinalizers(resource, { object: next, old }, step.warnings);
   if (step.dryRun === true) return next;
   if (canBeRemoved(resource, next)) return (await objects.remove(resource, stored)) ? next : undefined;

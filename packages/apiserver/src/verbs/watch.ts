@@ -1,6 +1,7 @@
 import { StatusError, tooOldResourceVersion } from "@meridian/kube";
 import { type HttpResponse, Wakeup } from "@meridian/runtime";
 import type { ApiRequest } from "../http/api-request.ts";
+import { convertEvents } from "../objects/conversion.ts";
 import { collectionPrefix, objectKeyOf } from "../objects/object-store.ts";
 import { resourceVersionOf } from "../objects/resource-version.ts";
 import { parseSelection, type Selection } from "../objects/selection.ts";
@@ -143,9 +144,10 @@ async function* followChanges(
         if (arrived.done === true) return;
         const batch = arrived.value;
         arrived = undefined;
-        yield* chunksOf(batch.events, (event) =>
-          watch.encoder.change(context.objects.change(resource, event)),
-        );
+        const events = resource.definition.convert
+          ? await convertEvents(resource, batch.events)
+          : batch.events;
+        yield* chunksOf(events, (event) => watch.encoder.change(context.objects.change(resource, event)));
         if (batch.progress > progress) progress = batch.progress;
         if (batch.events.length > 0) lastSent = progress;
         continue;

@@ -1,32 +1,41 @@
 import {
   type CustomResourceDefinition,
   defaultCustomResourceDefinition,
-  notSupported,
-  type StatusCause,
   validateCustomResourceDefinition,
 } from "@meridian/kube";
 import { type ApiObject, asObject, type ResourceRules } from "../definition.ts";
+import { defaulter, ifSet } from "../rules/defaults.ts";
+import { validator } from "../rules/field.ts";
+import {
+  checkClientConfig,
+  checkReviewVersions,
+  clientConfigDefaults,
+} from "../rules/webhook-client-config.ts";
 
 /** Blocks the deletion of a CRD until its custom resources are gone. */
 export const cleanupFinalizer = "customresourcecleanup.apiextensions.k8s.io";
 
 /** CRDs (apiextensions.k8s.io/v1). */
 export const customResourceDefinitionRules: Partial<ResourceRules> = {
+  defaults: defaulter({
+    spec: ifSet({ conversion: ifSet({ webhook: ifSet({ clientConfig: clientConfigDefaults }) }) }),
+  }),
   complete: completeDefinition,
   validate: (definition, old) => [
     ...validateCustomResourceDefinition(
       asDefinition(definition),
       old === undefined ? undefined : asDefinition(old),
     ),
-    ...conversionProblems(asDefinition(definition)),
+    ...validateConversionWebhook(definition, old),
   ],
 };
 
-/** This server does not call webhooks, so reject webhook conversion rather than serve unconverted objects. */
-function conversionProblems(definition: CustomResourceDefinition): readonly StatusCause[] {
-  const strategy = definition.spec.conversion?.strategy;
-  return strategy === "Webhook" ? [notSupported("spec.conversion.strategy", strategy, ["None"])] : [];
-}
+const validateConversionWebhook = validator((definition) => {
+  const webhook = definition.at("spec.conversion.webhook");
+  if (!webhook.isSet || definition.at("spec.conversion.strategy").text !== "Webhook") return;
+  checkClientConfig(webhook.at("clientConfig"));
+  checkReviewVersions(webhook.at("conversionReviewVersions"));
+});
 
 /** Casts an object to a CRD. It must have been validated, or be validated before its fields are relied on. */
 export function asDefinition(object: ApiObject): CustomResourceDefinition {

@@ -6,6 +6,7 @@ import { configMapRules, secretRules } from "../builtin/config.ts";
 import { customResourceDefinitionRules } from "../builtin/custom-resource-definitions.ts";
 import { namespaceRules } from "../builtin/namespace.ts";
 import type { ResourceRules } from "../definition.ts";
+import { admissionRegistrationRules } from "./admission-registration.ts";
 import { defaulter, each } from "./defaults.ts";
 import { rbacRules } from "./rbac.ts";
 import {
@@ -53,6 +54,7 @@ export const builtInRules: Readonly<Record<string, Readonly<Record<string, Parti
     },
     ServiceAccount: { subresources: { token: { serve: serveTokenRequest } } },
   },
+  "admissionregistration.k8s.io": admissionRegistrationRules,
   "apiextensions.k8s.io": { CustomResourceDefinition: customResourceDefinitionRules },
   apps: {
     ControllerRevision: controllerRevisionRules,

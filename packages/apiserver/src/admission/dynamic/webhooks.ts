@@ -1,0 +1,150 @@
+import {
+  applyJsonPatch,
+  forbidden,
+  internalError,
+  isJsonArray,
+  isJsonObject,
+  type Json,
+  type JsonObject,
+  type Status,
+  StatusError,
+} from "@meridian/kube";
+import { messageOf } from "@meridian/runtime";
+import { decodeJson } from "../../json/json-text.ts";
+import { type ApiObject, groupResourceOf } from "../../resource/definition.ts";
+import { responseOf, reviewVersionOf, type WebhookClient } from "../webhook-client.ts";
+import type { Webhook } from "./configuration.ts";
+import { Evaluation } from "./evaluation.ts";
+import type { Review, Reviewer } from "./review.ts";
+
+/** Leaves room for a Base64 patch that replaces an object of the maximum size. */
+const responseBytesMax = 8 * 1024 * 1024;
+
+/** Calls admission webhooks for one attempt to write. */
+export class WebhookDispatcher {
+  readonly #reviewer: Reviewer;
+  readonly #client: WebhookClient;
+
+  constructor(reviewer: Reviewer, client: WebhookClient) {
+    this.#reviewer = reviewer;
+    this.#client = client;
+  }
+
+  /** Returns the patched object, or `undefined` if the webhook does not match. */
+  async mutate(webhook: Webhook, object: ApiObject): Promise<ApiObject | undefined> {
+    const review = await this.#reviewFor(webhook, object);
+    if (review === undefined) return undefined;
+    const patch = await this.#call(webhook, review, patchOf);
+    if (patch === undefined || patch.length === 0) return object;
+    const subject = `admission webhook "${webhook.name}"`;
+    if (review.object === null)
+      throw internalError(
+        `${subject} attempted to modify the object, which is not supported for this operation`,
+      );
+    try {
+      return await this.#reviewer.adopt(applyJsonPatch(review.object, patch), review, object);
+    } catch (error) {
+      throw internalError(`${subject} returned a patch that cannot be applied: ${messageOf(error)}`);
+    }
+  }
+
+  /** Calls the webhooks concurrently. If several reject the write, reports the first in the list. */
+  async validate(webhooks: readonly Webhook[], object: ApiObject): Promise<void> {
+    const results = await Promise.allSettled(
+      webhooks.map(async (webhook) => {
+        const review = await this.#reviewFor(webhook, object);
+        if (review !== undefined) await this.#call(webhook, review, noPatchOf);
+      }),
+    );
+    for (const result of results) if (result.status === "rejected") throw result.reason;
+  }
+
+  async #reviewFor(webhook: Webhook, object: ApiObject): Promise<Review | undefined> {
+    const reviewer = this.#reviewer;
+    const resource = reviewer.match({ ...webhook, resourceRules: webhook.rules ?? [] }, object);
+    if (resource === undefined) return undefined;
+    const review = await reviewer.review(resource, object);
+    if (webhook.matchConditions === undefined) return review;
+    const evaluation = await Evaluation.start(reviewer, review);
+    try {
+      return evaluation.matches(webhook.matchConditions) ? review : undefined;
+    } catch (error) {
+      if (webhook.failurePolicy === "Ignore") return undefined;
+      throw forbidden(groupResourceOf(resource.definition), reviewer.nameOf(object), messageOf(error));
+    }
+  }
+
+  /**
+   * Returns the patch of a webhook that allows the write, or `undefined` after a failure that its policy ignores.
+   *
+   * @throws StatusError if the webhook denies the write or the call fails.
+   */
+  async #call(
+    webhook: Webhook,
+    { object, oldObject, request }: Review,
+    readPatch: (response: JsonObject) => readonly Json[],
+  ): Promise<readonly Json[] | undefined> {
+    const { runtime } = this.#reviewer.context;
+    const review = {
+      kind: "AdmissionReview",
+      apiVersion: `admission.k8s.io/${reviewVersionOf(webhook.admissionReviewVersions)}`,
+      request: { uid: runtime.random.uuid(), ...request, object, oldObject },
+    };
+    let stage = "failed to call webhook";
+    let response: JsonObject;
+    let patch: readonly Json[];
+    try {
+      const { clientConfig, timeoutSeconds } = webhook;
+      const received = await this.#client.call({ clientConfig, timeoutSeconds, review, responseBytesMax });
+      stage = "received invalid webhook response";
+      response = responseOf(received, review);
+      const isLegacy = review.apiVersion.endsWith("/v1beta1");
+      patch = readPatch(isLegacy && response["patch"] ? { ...response, patchType: "JSONPatch" } : response);
+    } catch (error) {
+      const message = `failed calling webhook "${webhook.name}": ${stage}: ${messageOf(error)}`;
+      if (webhook.failurePolicy !== "Ignore") throw internalError(message);
+      runtime.log.warn("admission webhook failed; ignored by its failurePolicy", { error: message });
+      return undefined;
+    }
+    const { allowed, status, warnings = [] } = response;
+    for (const warning of isJsonArray(warnings) ? warnings : [])
+      if (typeof warning === "string" && warning !== "") this.#reviewer.request.warn(warning);
+    if (allowed !== true) throw denial(webhook, isJsonObject(status) ? status : {});
+    return patch;
+  }
+}
+
+function patchOf({ patch, patchType }: JsonObject): readonly Json[] {
+  if (!patch && !patchType) return [];
+  if (!patchType) throw new Error("webhook returned response.patch but not response.patchType");
+  if (!patch) throw new Error("webhook returned response.patchType but not response.patch");
+  if (patchType !== "JSONPatch") throw new Error("response.patchType must be JSONPatch");
+  const operations =
+    typeof patch === "string" && (decodeJson(Buffer.from(patch, "base64").toString()).value ?? []);
+  if (!Array.isArray(operations))
+    throw new Error("response.patch must be the Base64 encoding of a JSON array");
+  return operations as readonly Json[];
+}
+
+function noPatchOf({ patch, patchType }: JsonObject): readonly Json[] {
+  if (patch || patchType)
+    throw new Error(`validating webhook may not return response.${patch ? "patch" : "patchType"}`);
+  return [];
+}
+
+/** Passes the webhook's status on to the client, with a code of at least 400. */
+function denial(webhook: Webhook, { code, details, message, reason }: JsonObject): StatusError {
+  const explanation = [message, reason].find(
+    (text): text is string => typeof text === "string" && text !== "",
+  );
+  return new StatusError({
+    kind: "Status",
+    apiVersion: "v1",
+    metadata: {},
+    status: "Failure",
+    message: `admission webhook "${webhook.name}" denied the request${explanation === undefined ? " without explanation" : `: ${explanation}`}`,
+    ...(typeof reason === "string" && reason !== "" && { reason }),
+    ...(isJsonObject(details) && { details }),
+    code: typeof code === "number" && Number.isInteger(code) && code >= 400 && code <= 599 ? code : 400,
+  } as Status);
+}
