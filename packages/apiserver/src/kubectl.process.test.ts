@@ -167,16 +167,22 @@ describe("kubectl", { skip }, () => {
   test("lists, explains and finds every kind that is served", async () => {
     const lines = (await kubectl.out("api-resources --verbs=list --no-headers")).trim().split("\n");
     assert.ok(lines.length > 25, lines.join("\n"));
+    const resources: string[] = [];
     for (const line of lines) {
       const [name = "", ...columns] = line.split(/ +/);
       const [apiVersion = "", , kind = ""] = columns.slice(-3);
       const [version = "", group = ""] = apiVersion.split("/").reverse();
-      await kubectl.out("get -A", group === "" ? name : `${name}.${version}.${group}`);
+      resources.push(group === "" ? name : `${name}.${version}.${group}`);
       const explained = await kubectl.out(`explain --api-version=${apiVersion}`, name);
       assert.match(explained, new RegExp(`^KIND: +${kind}$`, "m"));
     }
+    await kubectl.out("get -A", resources.join(","));
     assert.match(await kubectl.out("api-versions"), /^discovery\.k8s\.io\/v1$/m);
-    assert.match(await kubectl.out("explain service.spec.ports.targetPort"), /FIELD: targetPort/);
+    assert.match(
+      await kubectl.out("explain service.spec.ports.targetPort"),
+      /FIELD: targetPort <IntOrString>/,
+    );
+    assert.match(await kubectl.out("explain pod.spec.containers.livenessProbe"), /httpGet\s+<HTTPGetAction>/);
   });
 
   test("applies manifests, and reports them unchanged the second time", async () => {
@@ -201,6 +207,23 @@ describe("kubectl", { skip }, () => {
     assert.match(await kubectl.out("apply -f", kubectl.file("changed.json", changed)), /configured/);
     assert.equal(await kubectl.out("get svc web -n demo -o jsonpath={.spec.ports[*].port}"), "443");
     await kubectl.out("apply -f", manifest);
+  });
+
+  test("replaces a probe on a second apply, without a warning", async () => {
+    const apply = (livenessProbe: object) => {
+      const spec = { containers: [{ name: "web", image: "nginx", livenessProbe }] };
+      const template = {
+        apiVersion: "v1",
+        kind: "PodTemplate",
+        metadata: { name: "probed" },
+        template: { spec },
+      };
+      return kubectl.run(["apply", "-f", kubectl.file("probed.json", template)]);
+    };
+    await apply({ tcpSocket: { port: 80 } });
+    const { stderr, stdout } = await apply({ exec: { command: ["true"] } });
+    assert.deepEqual([stdout, stderr], ["podtemplate/probed configured\n", ""]);
+    assert.doesNotMatch(await kubectl.out("get podtemplate probed -o jsonpath={.template}"), /tcpSocket/);
   });
 
   test("diffs manifests before applying them", async () => {
