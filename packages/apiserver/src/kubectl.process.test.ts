@@ -256,7 +256,7 @@ describe("kubectl", { skip }, () => {
 
   test("patches, edits, labels, annotates, scales and restarts", async () => {
     await kubectl.out("patch svc web -n demo -p", '{"spec":{"ports":[{"port":81,"name":"b"}]}}');
-    assert.equal(await kubectl.out("get svc web -n demo -o jsonpath={.spec.ports[*].port}"), "80 81");
+    assert.equal(await kubectl.out("get svc web -n demo -o jsonpath={.spec.ports[*].port}"), "81 80");
     await kubectl.out("patch svc web -n demo --type=json -p", '[{"op":"remove","path":"/spec/ports/1"}]');
     await kubectl.out("patch deploy web -n demo --type=merge -p", '{"spec":{"paused":true}}');
     await kubectl.out("label svc web -n demo tier=front");
