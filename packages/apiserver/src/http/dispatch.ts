@@ -23,6 +23,7 @@ import type { ApiRequest } from "./api-request.ts";
 import { attributesOf, verbOf } from "./attributes.ts";
 import { fieldManagerOf } from "../verbs/write-options.ts";
 import { negotiate } from "./negotiation.ts";
+import { ownHandler } from "./own-handlers.ts";
 import { Warnings } from "./warnings.ts";
 
 /** Authorizes and routes an authenticated request. Returns `undefined` if no handler serves the path. */
@@ -118,15 +119,18 @@ async function serveVerb(context: ApiContext, request: ApiRequest, verb: string)
   const { path, resource } = request;
   const { definition, version } = resource;
   if (path.subresource === "scale" && version.scale !== undefined) return serveScale(context, request, verb);
+  const own = ownHandler(definition, path.subresource);
   if (path.subresource !== undefined) {
-    const { subresources = {} } = definition.rules;
-    const own = Object.hasOwn(subresources, path.subresource) ? subresources[path.subresource] : undefined;
-    if (own === undefined && !(path.subresource === "status" && version.hasStatus)) throw unknownPath();
-    if (own !== undefined && "serve" in own) {
+    if (own !== undefined) {
       const listed = version.subresources?.find(({ name }) => name === path.subresource);
       if (listed?.verbs.includes(verb) !== true) throw methodNotAllowed(groupResourceOf(definition), verb);
-      return own.serve(context, request, verb);
+      return own(context, request, verb);
     }
+    const known =
+      path.subresource === "status"
+        ? version.hasStatus
+        : Object.hasOwn(definition.rules.subresources ?? {}, path.subresource);
+    if (!known) throw unknownPath();
     if (verb !== "get" && verb !== "update" && verb !== "patch")
       throw methodNotAllowed(groupResourceOf(definition), verb);
   } else if (!definition.rules.verbs.some((allowed) => allowed === verb)) {
@@ -136,7 +140,7 @@ async function serveVerb(context: ApiContext, request: ApiRequest, verb: string)
   if (path.name === undefined && (verb === "update" || verb === "patch")) {
     throw methodNotAllowed(groupResourceOf(definition), verb);
   }
-  if (definition.rules.serve !== undefined) return definition.rules.serve(context, request, verb);
+  if (own !== undefined) return own(context, request, verb);
   switch (verb) {
     case "get":
       return serveGet(context, request);

@@ -1,5 +1,6 @@
 import { parseApiVersion } from "@meridian/kube";
 import { builtInKinds, type SubresourceDescription } from "@meridian/kube/built-in";
+import { ownHandler } from "../http/own-handlers.ts";
 import { type ServedResource, servedApiVersion, subresourcesOf } from "../resource/definition.ts";
 import { messageSchemaName, metaPrefix, type OpenApiNode, schemaRef } from "./built-in-schemas.ts";
 import { listSchemaName, schemaName } from "./schema-document.ts";
@@ -15,7 +16,9 @@ export function pathItems(resource: ServedResource): Readonly<Record<string, Ope
   const { verbs } = definition.rules;
   const subresources = subresourcesOf(resource).filter(
     ({ name }) =>
-      name === "status" || name === "scale" || definition.rules.subresources?.[name] !== undefined,
+      name === "status" ||
+      name === "scale" ||
+      (definition.rules.subresources?.[name] ?? ownHandler(definition, name)) !== undefined,
   );
   return {
     [collection]: collectionItem(resource),

@@ -1,6 +1,7 @@
 import { conflict, invalid, notFound, notSupported, required, serverTimeout } from "@meridian/kube";
 import { refOf } from "../objects/object-store.ts";
-import type { ApiObject, VerbHandler } from "../resource/definition.ts";
+import type { ApiObject } from "../resource/definition.ts";
+import type { VerbHandler } from "../verbs/verb-handler.ts";
 import type { ApiContext } from "../verbs/api-context.ts";
 import { checkPreconditions } from "../verbs/delete.ts";
 import { attemptsMax } from "../verbs/update-object.ts";

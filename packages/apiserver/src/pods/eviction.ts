@@ -9,7 +9,8 @@ import {
   tooManyRequests,
 } from "@meridian/kube";
 import { collectionPrefix, refOf } from "../objects/object-store.ts";
-import type { ApiObject, VerbHandler } from "../resource/definition.ts";
+import type { ApiObject } from "../resource/definition.ts";
+import type { VerbHandler } from "../verbs/verb-handler.ts";
 import { specOf } from "../resource/rules/workloads/object-spec.ts";
 import { selects } from "../resource/rules/workloads/pod-selector.ts";
 import type { ApiContext } from "../verbs/api-context.ts";

@@ -5,7 +5,8 @@ import type { ApiRequest } from "../http/api-request.ts";
 import { decodeBody } from "../http/body.ts";
 import { respond } from "../http/respond.ts";
 import { decodeKind } from "../resource/builtin/message-schema.ts";
-import type { ApiObject, VerbHandler } from "../resource/definition.ts";
+import type { ApiObject } from "../resource/definition.ts";
+import type { VerbHandler } from "../verbs/verb-handler.ts";
 import type { ApiContext } from "../verbs/api-context.ts";
 import { parseWriteOptions } from "../verbs/write-options.ts";
 

@@ -1,8 +1,5 @@
 import type { CompiledSchema, JsonObject, KubeObject, StatusCause } from "@meridian/kube";
 import type { SubresourceDescription } from "@meridian/kube/built-in";
-import type { HttpResponse } from "@meridian/runtime";
-import type { ApiRequest } from "../http/api-request.ts";
-import type { ApiContext } from "../verbs/api-context.ts";
 
 /** An API object of any kind. Objects are shared between requests and must not be mutated. */
 export type ApiObject = KubeObject & { readonly [field: string]: unknown };
@@ -97,18 +94,13 @@ export interface StoredView {
   readonly fromStored: (object: ApiObject) => ApiObject;
 }
 
-export type VerbHandler = (context: ApiContext, request: ApiRequest, verb: string) => Promise<HttpResponse>;
-
-/** A subresource other than `status` and `scale`. */
-export type Subresource =
-  /** Has its own kind, such as Eviction. Gets only the verbs that discovery lists. */
-  | { readonly serve: VerbHandler }
-  /** Reads and writes the parent object. `merge` returns `old` with the fields that the subresource may change. */
-  | {
-      readonly merge: (wanted: ApiObject, old: ApiObject) => ApiObject;
-      /** Replaces the kind's validation. */
-      readonly validate?: (object: ApiObject, old: ApiObject) => readonly StatusCause[];
-    };
+/** A subresource, other than `status`, that reads and writes the parent object. */
+export interface Subresource {
+  /** Returns `old` with the fields that the subresource may change. */
+  readonly merge: (wanted: ApiObject, old: ApiObject) => ApiObject;
+  /** Replaces the kind's validation. */
+  readonly validate?: (object: ApiObject, old: ApiObject) => readonly StatusCause[];
+}
 
 export type NameRule = "subdomain" | "label" | "label-1035" | "path-segment";
 
@@ -130,8 +122,6 @@ export interface ResourceRules {
   /** Whether a delete request without a propagation policy orphans the dependents. */
   readonly orphansByDefault?: boolean;
   readonly verbs: readonly Verb[];
-  /** Replaces the standard handlers, for a resource that is not stored. */
-  readonly serve?: VerbHandler;
   readonly subresources?: Readonly<Record<string, Subresource>>;
   /** Sets defaults on each write, and on each read because an older version may have stored the object without them. */
   readonly defaults?: (object: ApiObject) => ApiObject;

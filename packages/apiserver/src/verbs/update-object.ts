@@ -207,7 +207,7 @@ function combine(
     }
     default: {
       const subresource = definition.rules.subresources?.[target];
-      if (subresource === undefined || !("merge" in subresource)) throw unknownPath();
+      if (subresource === undefined) throw unknownPath();
       return withManagedFieldsOf(subresource.merge({ ...wanted, metadata }, old), { ...wanted, metadata });
     }
   }
@@ -216,8 +216,7 @@ function combine(
 /** Replaces the kind's validation if the subresource has its own. */
 function withValidationOf(resource: ServedResource, target: WriteTarget): ServedResource {
   const { definition } = resource;
-  const subresource = definition.rules.subresources?.[target];
-  const own = subresource !== undefined && "merge" in subresource ? subresource.validate : undefined;
+  const own = definition.rules.subresources?.[target]?.validate;
   if (own === undefined) return resource;
   const validate = (object: ApiObject, old: ApiObject | undefined) => own(object, old ?? object);
   return { ...resource, definition: { ...definition, rules: { ...definition.rules, validate } } };

@@ -1,12 +1,4 @@
-import {
-  isJsonArray,
-  isJsonObject,
-  type Json,
-  type JsonObject,
-  jsonTypeOf,
-  setField,
-  type StatusCause,
-} from "@meridian/kube";
+import { isJsonArray, isJsonObject, type Json, jsonTypeOf, setField, type StatusCause } from "@meridian/kube";
 import type { FieldDescription, MessageDescription } from "@meridian/kube/built-in";
 import { scalars } from "./scalars.ts";
 
@@ -132,7 +124,5 @@ function unsetValuesOf(message: MessageDescription): readonly (readonly [string,
 }
 
 function zeroOf(type: FieldDescription["type"]): Json {
-  return typeof type === "string"
-    ? scalars[type].zero
-    : (Object.fromEntries(unsetValuesOf(type)) as JsonObject);
+  return typeof type === "string" ? scalars[type].zero : Object.fromEntries(unsetValuesOf(type));
 }
