@@ -42,7 +42,7 @@ export function applyConfiguration(
   const schema = withObjectMeta(resource.version.schema.schema);
   const configuration = writablePart(resource, application.configuration, application.subresource);
   checkDistinct(asJson(configuration), schema, "");
-  const entries = trackedEntries(resource, live, application.time);
+  const entries = trackedEntries(resource, live, application);
   const own: Omit<ManagerEntry, "time" | "fields"> = {
     manager: application.manager,
     operation: "Apply",
@@ -88,10 +88,10 @@ function writablePart(resource: ServedResource, configuration: ApiObject, subres
 }
 
 /** Returns the live object's managers. If it has none, its fields are attributed to `before-first-apply`. */
-function trackedEntries(resource: ServedResource, live: ApiObject, time: string): readonly ManagerEntry[] {
+function trackedEntries(resource: ServedResource, live: ApiObject, { time, subresource }: ApplyRequest): readonly ManagerEntry[] {
   const entries = parseManagedFields(live.metadata.managedFields) ?? [];
   if (entries.length > 0 || live.metadata.uid === undefined) return entries;
-  const tracked = recordUpdate(resource, live, { old: undefined, manager: untrackedManager, time });
+  const tracked = recordUpdate(resource, live, { old: undefined, manager: untrackedManager, time, subresource });
   return parseManagedFields(tracked.metadata.managedFields) ?? [];
 }
 

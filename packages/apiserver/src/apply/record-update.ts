@@ -28,7 +28,10 @@ export interface UpdateRecord {
 export function recordUpdate(resource: ServedResource, object: ApiObject, record: UpdateRecord): ApiObject {
   const { old, manager, time, subresource = "" } = record;
   const stored = old?.metadata.managedFields;
-  const sent = subresource === "" ? object.metadata.managedFields : stored;
+  const given = object.metadata.managedFields;
+  // `[{}]` clears the entries. So does `[]`, but only for a built-in kind.
+  const isIgnored = subresource !== "" || (resource.definition.custom && given?.length === 0);
+  const sent = isIgnored ? stored : given;
   const entries = parseManagedFields(sent) ?? parseManagedFields(stored) ?? [];
   if (old !== undefined && entries.length === 0) return withEntries(object, []);
 
