@@ -88,10 +88,19 @@ function writablePart(resource: ServedResource, configuration: ApiObject, subres
 }
 
 /** Returns the live object's managers. If it has none, its fields are attributed to `before-first-apply`. */
-function trackedEntries(resource: ServedResource, live: ApiObject, { time, subresource }: ApplyRequest): readonly ManagerEntry[] {
+function trackedEntries(
+  resource: ServedResource,
+  live: ApiObject,
+  { time, subresource }: ApplyRequest,
+): readonly ManagerEntry[] {
   const entries = parseManagedFields(live.metadata.managedFields) ?? [];
   if (entries.length > 0 || live.metadata.uid === undefined) return entries;
-  const tracked = recordUpdate(resource, live, { old: undefined, manager: untrackedManager, time, subresource });
+  const tracked = recordUpdate(resource, live, {
+    old: undefined,
+    manager: untrackedManager,
+    time,
+    subresource,
+  });
   return parseManagedFields(tracked.metadata.managedFields) ?? [];
 }
 

@@ -351,3 +351,21 @@ test("the creator of an object does not own its defaulted status", async () => {
   const { body } = await api.apply("/apis/example.com/v1/things/a/status?fieldManager=controller", ready);
   assert.deepEqual(managersOf(body), { "controller/Apply": { "f:status": { "f:phase": {} } } });
 });
+
+test("an apply to a Deployment's status can set finalizers, but not labels", async () => {
+  await using api = await TestApi.start();
+  await api.apply(`${deploymentPath}?fieldManager=one`, deployment({ name: "a" }));
+  const metadata = { labels: { a: "b" }, finalizers: ["example.com/a"] };
+  const { body } = await api.apply(`${deploymentPath}/status?fieldManager=two`, {
+    apiVersion: "apps/v1",
+    kind: "Deployment",
+    metadata,
+  });
+  assert.deepEqual(
+    [body["metadata"]?.["labels"], body["metadata"]?.["finalizers"]],
+    [undefined, ["example.com/a"]],
+  );
+  assert.deepEqual(managersOf(body)["two/Apply"], {
+    "f:metadata": { "f:finalizers": { 'v:"example.com/a"': {} } },
+  });
+});

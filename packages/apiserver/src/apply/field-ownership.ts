@@ -49,12 +49,14 @@ function managed(set: FieldSet): FieldSet {
  * the request or a default set them.
  */
 export function withoutResetFields(set: FieldSet, resource: ServedResource, subresource: string): FieldSet {
-  const reset = new Set<PathElement>();
+  const { statusTakesMetadata, statusKeepsMetadata } = resource.definition.rules;
+  const reset = new FieldSetBuilder();
   if (subresource === "status") {
     reset.add("f:spec");
-    if (!resource.definition.rules.statusTakesMetadata) reset.add("f:metadata");
+    if (!statusTakesMetadata) reset.add("f:metadata");
+    if (statusKeepsMetadata !== undefined) reset.below("f:metadata").add(`f:${statusKeepsMetadata}`);
   } else if (resource.version.hasStatus && subresource === "") reset.add("f:status");
-  return set.differenceBelow(new FieldSet(reset, new Map()));
+  return set.differenceBelow(reset.build());
 }
 
 /** Returns the fields that an applied configuration sets. */
@@ -140,7 +142,7 @@ function addAll(
   to: { readonly schema: StructuralSchema | undefined; readonly into: FieldSetBuilder },
 ): void {
   to.into.add(element);
-  for (const [next, inner, below] of partsOf(part, to.schema)) {
+  for (const [next, { part: inner, below }] of partsByElement(part, to.schema)) {
     addAll(next, inner, { schema: below, into: to.into.below(element) });
   }
 }

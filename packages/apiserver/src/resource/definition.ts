@@ -117,8 +117,10 @@ export interface ResourceRules {
   readonly allowsCreateOnUpdate: boolean;
   /** Whether a delete responds with the deleted object rather than a `Status`. */
   readonly returnsDeleted: boolean;
-  /** Whether a status update can also change labels and annotations. */
+  /** Whether a status update can also change the metadata. */
   readonly statusTakesMetadata: boolean;
+  /** A metadata field that a status update cannot change even so. */
+  readonly statusKeepsMetadata?: "labels" | "ownerReferences";
   /** Whether a delete request without a propagation policy orphans the dependents. */
   readonly orphansByDefault?: boolean;
   readonly verbs: readonly Verb[];

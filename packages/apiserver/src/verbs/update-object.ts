@@ -195,13 +195,9 @@ function combine(
       return definition.rules.keepOnUpdate?.(kept, old) ?? kept;
     }
     case "status": {
-      const kept = definition.rules.statusTakesMetadata
-        ? {
-            ...old.metadata,
-            ...pick(metadata, "labels"),
-            ...pick(metadata, "annotations"),
-            ...pick(metadata, "managedFields"),
-          }
+      const { statusTakesMetadata, statusKeepsMetadata = "name" } = definition.rules;
+      const kept = statusTakesMetadata
+        ? { ...metadata, ...pick(old.metadata, "name"), ...pick(old.metadata, statusKeepsMetadata) }
         : { ...old.metadata, ...pick(metadata, "managedFields") };
       return withField({ ...old, metadata: kept }, "status", wanted["status"]);
     }
@@ -271,6 +267,6 @@ function withField(object: ApiObject, field: string, value: unknown): ApiObject 
   return { ...(rest as ApiObject), ...(value !== undefined && value !== null && { [field]: value }) };
 }
 
-function pick(metadata: ObjectMeta, field: "labels" | "annotations" | "managedFields"): Partial<ObjectMeta> {
+function pick(metadata: ObjectMeta, field: keyof ObjectMeta): Partial<ObjectMeta> {
   return { [field]: metadata[field] };
 }

@@ -30,7 +30,11 @@ export const strategies: Readonly<Record<string, Partial<ResourceRules>>> = {
   CSIStorageCapacity: conditional,
   CustomResourceDefinition: { ...generation, ...conditional },
   DaemonSet: generation,
-  Deployment: { ...generation, generationFields: ({ metadata, spec }) => [spec, metadata.annotations] },
+  Deployment: {
+    ...generation,
+    statusKeepsMetadata: "labels",
+    generationFields: ({ metadata, spec }) => [spec, metadata.annotations],
+  },
   DeviceClass: { ...generation, ...returnsDeleted },
   Endpoints: upsert,
   EndpointSlice: {
@@ -52,7 +56,7 @@ export const strategies: Readonly<Record<string, Partial<ResourceRules>>> = {
   NetworkPolicy: generation,
   PersistentVolume: returnsDeleted,
   PersistentVolumeClaim: returnsDeleted,
-  Pod: { ...generation, ...returnsDeleted },
+  Pod: { ...generation, ...returnsDeleted, statusKeepsMetadata: "ownerReferences" },
   PodDisruptionBudget: { ...generation, ...conditional, ...anyName },
   PodTemplate: { ...generation, ...returnsDeleted },
   PriorityClass: { ...generation, generationFields: () => null },
