@@ -334,7 +334,7 @@ test("an apply to the scale subresource owns the replica count", async () => {
 test("the creator of an object does not own its defaulted status", async () => {
   await using api = await TestApi.start();
   const status = { type: "object", default: { phase: "Pending" }, properties: { phase: { type: "string" } } };
-  const schema = { openAPIV3Schema: { type: "object", properties: { status } } };
+  const schema = { openAPIV3Schema: { type: "object", properties: { spec: { type: "object" }, status } } };
   await api.given("/apis/apiextensions.k8s.io/v1/customresourcedefinitions", {
     metadata: { name: "things.example.com" },
     spec: {
@@ -346,10 +346,13 @@ test("the creator of an object does not own its defaulted status", async () => {
   });
   await api.advance(0);
   const thing = { apiVersion: "example.com/v1", kind: "Thing", metadata: { name: "a" } };
-  await api.given("/apis/example.com/v1/things", thing);
+  await api.given("/apis/example.com/v1/things?fieldManager=creator", { ...thing, spec: {} });
   const ready = { ...thing, status: { phase: "Ready" } };
   const { body } = await api.apply("/apis/example.com/v1/things/a/status?fieldManager=controller", ready);
-  assert.deepEqual(managersOf(body), { "controller/Apply": { "f:status": { "f:phase": {} } } });
+  assert.deepEqual(managersOf(body), {
+    "creator/Update": { "f:spec": {} },
+    "controller/Apply": { "f:status": { "f:phase": {} } },
+  });
 });
 
 test("an apply to a Deployment's status can set finalizers, but not labels", async () => {
