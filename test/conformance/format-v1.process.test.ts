@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { after, describe, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { clientFromKubeconfig, type KubeClient } from "@meridian/controller";
-import { configMapType, type ConfigMap, type KubeObject } from "@meridian/kube";
+import { configMapType, isJsonObject, type ConfigMap, type KubeObject } from "@meridian/kube";
 import { formatEndpoint, silentLogger, type Endpoint } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
 import { installed, output } from "../../e2e/harness/command.ts";
@@ -65,10 +65,28 @@ function withoutType({ apiVersion: _apiVersion, kind: _kind, ...rest }: KubeObje
   return rest;
 }
 
+/** Removes the fields that `stored` does not have, which are the defaults that the server adds on reading. */
+function withoutDefaults(found: unknown, stored: unknown): unknown {
+  if (Array.isArray(found) && Array.isArray(stored))
+    return found.map((item, at) => withoutDefaults(item, stored[at]));
+  if (!isJsonObject(found) || !isJsonObject(stored)) return found;
+  return Object.fromEntries(
+    Object.keys(stored).map((field) => [field, withoutDefaults(found[field], stored[field])]),
+  );
+}
+
+/** Ignores the objects that the server has created since, such as default roles and ServiceAccounts. */
 async function assertStored(client: KubeClient, stored: StoredLists): Promise<void> {
-  for (const [path, { kind, items }] of Object.entries(stored)) {
-    const found = await listAt(client, path, kind);
-    assert.deepEqual({ [path]: found.map(withoutType) }, { [path]: items.map(withoutType) });
+  for (const [path, { kind, items, metadata: list }] of Object.entries(stored)) {
+    const uids = new Set(items.map(({ metadata }) => metadata.uid));
+    const found = (await listAt(client, path, kind))
+      .filter(
+        ({ metadata }) =>
+          uids.has(metadata.uid) || Number(metadata.resourceVersion) <= Number(list.resourceVersion),
+      )
+      .map(withoutType);
+    const expected = items.map(withoutType);
+    assert.deepEqual({ [path]: withoutDefaults(found, expected) }, { [path]: expected });
   }
 }
 
@@ -114,6 +132,7 @@ async function unreachableServer(): Promise<AsyncDisposable & { readonly at: str
 
 const stores = [
   { fixture: "apiserver", path: "data", storage: "memory", objects: "objects.json" },
+  { fixture: "unvalidated", path: "data", storage: "memory", objects: "objects.json" },
   { fixture: "playground", path: "data/eu", storage: "lmdb", objects: "eu.json" },
   { fixture: "playground", path: "data/us", storage: "lmdb", objects: "us.json" },
 ];

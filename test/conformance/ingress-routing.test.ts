@@ -199,7 +199,6 @@ const cases: Record<string, readonly [Given, Outcome]> = {
     { paths: up, addresses: [{ ip: "192.0.2.1", hostname: "lb.example.net" }] },
     [served, "ExposedAddressesUnresolved", /lb\.example\.net/],
   ],
-  "an address in the hostname field": [{ paths: up, addresses: [{ hostname: "192.0.2.1" }] }, [served]],
 };
 
 for (const [index, [name, [given, outcome]]] of Object.entries(cases).entries())

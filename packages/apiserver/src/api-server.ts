@@ -9,7 +9,7 @@ import {
   timeout,
   unauthorized,
 } from "@meridian/kube";
-import type { HttpHandler, HttpRequest, HttpResponse, Runtime } from "@meridian/runtime";
+import type { Endpoint, HttpHandler, HttpRequest, HttpResponse, Runtime } from "@meridian/runtime";
 import { RequestCounts } from "./admin/request-counts.ts";
 import { WriteLedger } from "./admin/write-ledger.ts";
 import type { AdmissionPlugin } from "./admission/plugin.ts";
@@ -25,11 +25,12 @@ import { respondStatus, respondText } from "./http/respond.ts";
 import { ObjectStore } from "./objects/object-store.ts";
 import { builtInResources } from "./resource/builtin/built-in-resources.ts";
 import { ResourceRegistry } from "./resource/registry.ts";
+import { type ServiceRangeOptions, serviceRangesOf } from "./services/ranges.ts";
 import type { ApiContext } from "./verbs/api-context.ts";
 import { OpenStreams } from "./verbs/open-streams.ts";
 
 /** Options for `createApiServer`. */
-export interface ApiServerOptions {
+export interface ApiServerOptions extends ServiceRangeOptions {
   /** The store for all objects. The caller opens and closes it. */
   readonly storage: Storage;
   /** Static bearer tokens. ServiceAccount tokens, and client certificates that the HTTP server has verified, work too. */
@@ -41,6 +42,10 @@ export interface ApiServerOptions {
    * from the runtime's random source. More verifiers accept `RS256`, but it makes a simulation nondeterministic.
    */
   readonly tokenAlgorithm?: TokenAlgorithm;
+  /** The CA bundle for each namespace's `kube-root-ca.crt` ConfigMap. Without it, the ConfigMap is not created. */
+  readonly rootCaPem?: string | undefined;
+  /** Where clients reach this server. It is listed in the endpoints of the Service `default/kubernetes`. */
+  readonly advertise?: Endpoint | undefined;
   /** Background controllers to turn off. All run by default. */
   readonly disabledControllers?: readonly BackgroundController[];
 }
@@ -49,7 +54,7 @@ export interface ApiServerOptions {
 export interface ApiServer extends AsyncDisposable {
   /** Pass this to `runtime.network.serveHttp`. API requests that arrive before `ready` resolves wait for it. */
   readonly handler: HttpHandler;
-  /** Resolves when stored CRDs are served and the default namespaces exist. */
+  /** Resolves when stored CRDs are served and the default namespaces and other provided objects exist. */
   readonly ready: Promise<void>;
 }
 
@@ -79,13 +84,14 @@ export function createApiServer(runtime: Runtime, options: ApiServerOptions): Ap
     userOfStaticToken: staticTokens(options.tokens),
     access: accessControl(store, options.authorizer),
     signer: new TokenSigner(options.storage, runtime.random, options.tokenAlgorithm ?? "EdDSA"),
+    serviceRanges: serviceRangesOf(options),
     streams: new OpenStreams(closing.signal),
     requests: new RequestCounts(),
     ledger: new WriteLedger(),
     admission,
   };
   admission.push(...admissionPlugins(context));
-  const background = startBackground(context, { disabled: options.disabledControllers ?? [] });
+  const background = startBackground(context, options);
   const ready = background.ready;
   ready.catch(() => {});
   const server: Server = { context, ready };

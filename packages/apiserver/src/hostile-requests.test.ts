@@ -15,11 +15,21 @@ test("null is ignored in built-in kinds and is defaulted in custom ones", async 
   await using api = await TestApi.start();
   const service = await api.post("/api/v1/namespaces/default/services", {
     metadata: { name: "s", labels: null, creationTimestamp: null },
-    spec: { ports: null, selector: null, type: null },
+    spec: {
+      ports: null,
+      selector: null,
+      type: "ExternalName",
+      externalName: "a.test",
+      sessionAffinity: null,
+    },
     status: null,
   });
   assert.equal(service.status, 201, service.text);
-  assert.deepEqual(service.body["spec"], { type: "ClusterIP", sessionAffinity: "None" });
+  assert.deepEqual(service.body["spec"], {
+    type: "ExternalName",
+    externalName: "a.test",
+    sessionAffinity: "None",
+  });
   await api.given(definitionsPath, widgetDefinition());
   await api.advance(10);
   const custom = await api.post(widgetsPath, { ...widget("w"), spec: { color: null } });

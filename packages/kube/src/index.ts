@@ -146,7 +146,15 @@ export { parseGoDuration } from "./schema/go-duration.ts";
 export { ageOf, compileTableCell, tableCell } from "./table-cell.ts";
 export type { TableCell, TableColumn } from "./table-cell.ts";
 
-export { cidrContains, isCidr, isIpv4, isIpv6, parseCidr, parseIpAddress } from "./ip-address.ts";
+export {
+  cidrContains,
+  formatIpAddress,
+  isCidr,
+  isIpv4,
+  isIpv6,
+  parseCidr,
+  parseIpAddress,
+} from "./ip-address.ts";
 export type { Cidr } from "./ip-address.ts";
 export { canonicalQuantity, formatQuantity } from "./canonical-quantity.ts";
 export type { QuantityFormat } from "./canonical-quantity.ts";

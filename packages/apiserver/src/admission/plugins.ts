@@ -1,11 +1,16 @@
 import { preventEscalation } from "../auth/rbac/escalation.ts";
 import { serviceAccountAdmission } from "../auth/service-accounts/pod-admission.ts";
+import { serviceAllocation } from "../services/service-allocation.ts";
 import type { ApiContext } from "../verbs/api-context.ts";
+import { certificateRequests } from "./certificate-requests.ts";
+import { classDefaults } from "./class-defaults.ts";
 import { dynamicAdmission } from "./dynamic/dynamic-admission.ts";
 import { limitRanger } from "./limit-ranger.ts";
+import { nodeTaints } from "./node-taints.ts";
 import type { AdmissionPlugin } from "./plugin.ts";
 import { defaultTolerationSeconds, priority, runtimeClass } from "./pod-plugins.ts";
 import { resourceQuota } from "./quota/resource-quota.ts";
+import { storageFinalizers, volumePhaseTimes } from "./volumes.ts";
 
 /**
  * Creates the admission plugins of one server. Each phase calls them in this order, which is kube-apiserver's: built-in
@@ -18,6 +23,12 @@ export function admissionPlugins(context: ApiContext): readonly AdmissionPlugin[
     priority(context),
     defaultTolerationSeconds,
     runtimeClass(context),
+    nodeTaints,
+    classDefaults(context),
+    storageFinalizers,
+    volumePhaseTimes(context),
+    certificateRequests(context),
+    serviceAllocation(context),
     preventEscalation(context.access),
     dynamicAdmission(context),
     resourceQuota(context),

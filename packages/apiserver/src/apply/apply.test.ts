@@ -140,7 +140,10 @@ test("the status is applied separately and has its own managers", async () => {
     metadata: { name: "i" },
     ...fields,
   });
-  await api.apply(`${ingresses}/i?fieldManager=one`, ingress({ spec: { ingressClassName: "nginx" } }));
+  await api.apply(
+    `${ingresses}/i?fieldManager=one`,
+    ingress({ spec: { ingressClassName: "nginx", rules: [{ host: "example.com" }] } }),
+  );
   const status = ingress({ status: { loadBalancer: { ingress: [{ ip: "10.0.0.1" }] } } });
   const { body } = await api.apply(`${ingresses}/i/status?fieldManager=two`, status);
   assert.deepEqual(body["status"]?.["loadBalancer"]?.["ingress"], [{ ip: "10.0.0.1" }]);

@@ -212,6 +212,7 @@ test("the default namespaces exist and cannot be deleted", async () => {
   await using api = await TestApi.start();
   assert.deepEqual(namesOf((await api.get("/api/v1/namespaces")).body), [
     "default",
+    "kube-node-lease",
     "kube-public",
     "kube-system",
   ]);

@@ -31,6 +31,10 @@ class Collector {
   readonly #queue = new Set<string>();
   /** Keys of objects whose owners could not be resolved. They are requeued when the served resources change. */
   readonly #unresolved = new Set<string>();
+  /** Records of resources that are not served. With etcd, an object can arrive before its CRD is registered. */
+  readonly #unserved = new Map<string, StepRecord>();
+  /** Keys of objects that were created after their namespace was removed. */
+  readonly #stranded = new Set<string>();
   readonly #wakeup = new Wakeup();
 
   constructor(context: ApiContext) {
@@ -47,6 +51,7 @@ class Collector {
     registry.onChange(() => {
       for (const key of this.#unresolved) this.#add(key);
       this.#unresolved.clear();
+      for (const [key, record] of [...this.#unserved]) this.#put(key, record);
     });
     while (!closing.aborted) {
       const key = this.#queue.values().next().value;
@@ -71,18 +76,21 @@ class Collector {
       for (const event of step.events) {
         if (event.type === "put") this.#put(event.record.key, event.record);
         else this.#delete(event.key);
+        if (event.type === "put" && event.previous === undefined) this.#checkNamespace(event.record.key);
       }
       return;
     }
     const present = new Set(step.records.map(({ key }) => key));
-    for (const key of [...this.#graph.keys()]) if (!present.has(key)) this.#delete(key);
+    for (const key of [...this.#graph.keys(), ...this.#unserved.keys()])
+      if (!present.has(key)) this.#delete(key);
     for (const record of step.records) this.#put(record.key, record);
   }
 
   #put(key: string, record: StepRecord): void {
     const folder = folderOf(key);
     const resource = this.#resourceOf(folder);
-    if (resource === undefined) return;
+    if (resource === undefined) return void this.#unserved.set(key, record);
+    this.#unserved.delete(key);
     const node = nodeOf(this.#context.objects.decode(resource, record), { key, folder });
     const replaced = this.#graph.at(key);
     if (replaced !== undefined && replaced.uid !== node.uid) this.#delete(key);
@@ -97,7 +105,17 @@ class Collector {
     this.#wakeOwners(replaced);
   }
 
+  #checkNamespace(key: string): void {
+    const namespace = this.#graph.at(key)?.namespace;
+    if (namespace === undefined || this.#graph.at(`${rootKey}core/namespaces/${namespace}`) !== undefined)
+      return;
+    this.#stranded.add(key);
+    this.#add(key);
+  }
+
   #delete(key: string): void {
+    this.#unserved.delete(key);
+    this.#stranded.delete(key);
     const node = this.#graph.delete(key);
     this.#queue.delete(key);
     this.#unresolved.delete(key);
@@ -122,6 +140,16 @@ class Collector {
     const node = this.#graph.at(key);
     const resource = node && this.#resourceOf(node.folder);
     if (node === undefined || resource === undefined) return;
+    if (this.#stranded.has(key)) {
+      const options = {
+        dryRun: false,
+        propagationPolicy: "Background",
+        preconditions: { uid: node.uid },
+      } as const;
+      await ignoreNotFound(deleteObject(this.#context, resource, { ref: refOf(node), options }));
+      this.#stranded.delete(key);
+      return;
+    }
     switch (node.deleting) {
       case "foreground":
         if (!this.#graph.dependentsOf(node.uid).some((dependent) => blocks(dependent, node.uid))) {

@@ -1,14 +1,14 @@
 import { setCondition, type Condition } from "@meridian/kube";
-import { collectionPrefix, refOf, type StoredObject } from "../objects/object-store.ts";
+import { collectionPrefix, refOf } from "../objects/object-store.ts";
 import { type ApiObject, asObject, type ServedResource, storedResource } from "../resource/definition.ts";
+import { finalizersOf, namespaceFinalizer, withFinalizers } from "../resource/rules/namespace.ts";
 import type { ApiContext } from "../verbs/api-context.ts";
 import { updateObject } from "../verbs/update-object.ts";
 import { deleteObject } from "../verbs/delete.ts";
+import { resourceOf } from "./ensure-object.ts";
 import { listAndWatch } from "./list-and-watch.ts";
 import { ignoreNotFound } from "./ignore-not-found.ts";
 
-/** The namespace controller's own finalizer, in `spec.finalizers`. */
-const namespaceFinalizer = "kubernetes";
 /** The polling interval while a namespace's contents are waiting for their finalizers. */
 const retryMs = 250;
 const failureRetryMs = 1_000;
@@ -58,65 +58,81 @@ async function deleteContentsWithRetry(
  * Repeats until the namespace is empty, because objects may be waiting for finalizers or may have been created late.
  */
 async function emptyNamespace(context: ApiContext, namespaces: ServedResource, name: string): Promise<void> {
-  let barrier = false;
+  let finalized = false;
   for (;;) {
-    const namespace = await context.objects.read(namespaces, { name });
-    if (namespace?.object.metadata.deletionTimestamp === undefined) return;
-    const left = await deleteContent(context, name);
-    await ignoreNotFound(
-      updateObject(context, namespaces, {
-        ref: { name },
-        target: "status",
-        change: (current) => withConditions(current, left, context.runtime.clock.now()),
-      }),
-    );
-    // A create that was admitted before the namespace began terminating may not have been durable yet. The status write
-    // above was queued after it, so one more iteration is sure to see it.
-    if (left.length === 0 && barrier) break;
-    barrier = true;
-    if (left.length > 0) await context.runtime.clock.sleep(retryMs, context.closing);
+    const namespace = (await context.objects.read(namespaces, { name }))?.object;
+    // Another server may have finished the deletion, and a user may have reused the name.
+    if (namespace === undefined ? !finalized : namespace.metadata.deletionTimestamp === undefined) return;
+    const left = await deleteContent(context, name, namespace?.metadata.uid);
+    // The last sweep finds creates that were admitted before the deletion began. The garbage collector finds later ones.
+    if (finalized) return;
+    const update = (target: "status" | "finalize", change: (current: ApiObject) => ApiObject) =>
+      ignoreNotFound(
+        updateObject(context, namespaces, {
+          ref: { name },
+          target,
+          change: (current) => (current.metadata.uid === namespace?.metadata.uid ? change(current) : current),
+        }),
+      );
+    await update("status", (current) => withConditions(current, left, context.runtime.clock.now()));
+    if (left.length > 0) {
+      await context.runtime.clock.sleep(retryMs, context.closing);
+    } else if ((await contentOf(context, name, namespacedResources(context))).length === 0) {
+      await update("finalize", (current) =>
+        withFinalizers(
+          current,
+          finalizersOf(current).filter((finalizer) => finalizer !== namespaceFinalizer),
+        ),
+      );
+      finalized = true;
+    }
   }
-  await ignoreNotFound(
-    updateObject(context, namespaces, {
-      ref: { name },
-      target: "finalize",
-      change: (current) => {
-        const spec = current["spec"] as { readonly finalizers?: readonly string[] } | undefined;
-        const finalizers = (spec?.finalizers ?? []).filter((finalizer) => finalizer !== namespaceFinalizer);
-        return { ...current, spec: { ...spec, finalizers } };
-      },
-    }),
-  );
 }
 
 /** Deletes all objects in a namespace, pods first. Returns the objects that remain. */
-async function deleteContent(context: ApiContext, namespace: string): Promise<readonly StoredObject[]> {
-  const resources = namespacedResources(context);
-  const pods = resources.filter(({ definition }) => definition.group === "" && definition.plural === "pods");
-  const podsLeft = await deleteAll(context, namespace, pods);
-  if (podsLeft.length > 0) return podsLeft;
-  return deleteAll(context, namespace, resources);
+async function deleteContent(
+  context: ApiContext,
+  namespace: string,
+  uid: string | undefined,
+): Promise<readonly Content[]> {
+  const namespaces = resourceOf(context, { apiVersion: "v1", kind: "Namespace" });
+  const all = namespacedResources(context);
+  const pods = all.filter(({ definition }) => definition.group === "" && definition.plural === "pods");
+  for (const resources of [pods, all]) {
+    const content = await contentOf(context, namespace, resources);
+    // The objects are listed before the namespace is read, so that none of a recreated namespace are deleted.
+    const current = await context.objects.read(namespaces, { name: namespace });
+    if (current?.object.metadata.uid !== uid) return [];
+    for (const { object, resource } of content) {
+      const preconditions = { uid: object.metadata.uid ?? "" };
+      const options = { dryRun: false, propagationPolicy: "Background", preconditions } as const;
+      await ignoreNotFound(deleteObject(context, resource, { ref: refOf(object), options }));
+    }
+    const left = await contentOf(context, namespace, resources);
+    if (left.length > 0) return left;
+  }
+  return [];
 }
 
-async function deleteAll(
+interface Content {
+  readonly resource: ServedResource;
+  readonly object: ApiObject;
+}
+
+async function contentOf(
   context: ApiContext,
   namespace: string,
   resources: readonly ServedResource[],
-): Promise<readonly StoredObject[]> {
-  const left: StoredObject[] = [];
-  for (const resource of resources) {
-    const prefix = collectionPrefix(resource.definition, namespace);
-    for (const { object } of (await context.objects.list(resource, { prefix })).objects) {
-      await ignoreNotFound(
-        deleteObject(context, resource, {
-          ref: refOf(object),
-          options: { dryRun: false, propagationPolicy: "Background", preconditions: {} },
-        }),
-      );
-    }
-    left.push(...(await context.objects.list(resource, { prefix })).objects);
-  }
-  return left;
+): Promise<Content[]> {
+  const lists = await Promise.all(
+    resources.map(async (resource) => {
+      const { objects } = await context.objects.list(resource, {
+        prefix: collectionPrefix(resource.definition, namespace),
+      });
+      return objects.map(({ object }) => ({ resource, object }));
+    }),
+  );
+  return lists.flat();
 }
 
 /** Returns one resource per storage folder, because two API groups can serve the same objects. */
@@ -130,7 +146,7 @@ function namespacedResources(context: ApiContext): readonly ServedResource[] {
   return [...byFolder.values()];
 }
 
-function withConditions(namespace: ApiObject, left: readonly StoredObject[], now: number): ApiObject {
+function withConditions(namespace: ApiObject, left: readonly Content[], now: number): ApiObject {
   const status = (namespace["status"] ?? {}) as { readonly conditions?: readonly Condition[] };
   const waiting = left.filter(({ object }) => (object.metadata.finalizers ?? []).length > 0);
   const wanted: readonly NewCondition[] = [

@@ -1,3 +1,4 @@
+import type { Endpoint } from "@meridian/runtime";
 import type { ApiContext } from "../verbs/api-context.ts";
 import { serviceAccountUser } from "../auth/identity.ts";
 import { runClusterRoleAggregation } from "../auth/rbac/aggregation.ts";
@@ -9,6 +10,11 @@ import { runEventExpiry } from "./event-expiry.ts";
 import { runGarbageCollection } from "./garbage-collection.ts";
 import { runNamespaceDeletion } from "./namespace-deletion.ts";
 import { runQuotaStatus } from "./quota-status.ts";
+import { runAllocationRepair } from "./allocation-repair.ts";
+import { defaultServiceAccounts, rootCaConfigMaps } from "./namespace-objects.ts";
+import { reconcileAtStart, type Reconciler, runReconciler } from "./reconciler.ts";
+import { storageProtection } from "./storage-protection.ts";
+import { systemObjects } from "./system-objects.ts";
 
 /** The name of a controller that runs inside the API server. */
 export type BackgroundController =
@@ -17,16 +23,45 @@ export type BackgroundController =
   | "event-expiry"
   | "clusterrole-aggregation"
   | "serviceaccount-token"
-  | "resourcequota";
+  | "resourcequota"
+  | "system-objects"
+  | "serviceaccount"
+  | "root-ca"
+  | "storage-protection"
+  | "service-allocations";
 
-const controllers: Readonly<Record<BackgroundController, (context: ApiContext) => Promise<void>>> = {
-  "garbage-collection": (context) => runGarbageCollection(actingAs(context, "generic-garbage-collector")),
-  namespaces: (context) => runNamespaceDeletion(actingAs(context, "namespace-controller")),
-  "event-expiry": runEventExpiry,
-  "clusterrole-aggregation": runClusterRoleAggregation,
-  "serviceaccount-token": runTokenSecrets,
-  resourcequota: runQuotaStatus,
-};
+interface BackgroundOptions {
+  readonly disabledControllers?: readonly BackgroundController[];
+  readonly rootCaPem?: string | undefined;
+  readonly advertise?: Endpoint | undefined;
+}
+
+type Controller = Reconciler | ((context: ApiContext) => Promise<void>);
+
+function enabledControllers(
+  context: ApiContext,
+  options: BackgroundOptions,
+): (readonly [string, Controller])[] {
+  const { advertise, disabledControllers = [], rootCaPem } = options;
+  const controllers: Readonly<Record<BackgroundController, Controller | undefined>> = {
+    "garbage-collection": (context) => runGarbageCollection(actingAs(context, "generic-garbage-collector")),
+    namespaces: (context) => runNamespaceDeletion(actingAs(context, "namespace-controller")),
+    "event-expiry": runEventExpiry,
+    "clusterrole-aggregation": runClusterRoleAggregation,
+    "serviceaccount-token": runTokenSecrets,
+    resourcequota: runQuotaStatus,
+    "system-objects": systemObjects(context, advertise),
+    serviceaccount: defaultServiceAccounts(context),
+    "root-ca": rootCaPem === undefined ? undefined : rootCaConfigMaps(context, rootCaPem),
+    "storage-protection": storageProtection(context),
+    "service-allocations": runAllocationRepair,
+  };
+  return Object.entries(controllers).flatMap(([name, controller]) =>
+    controller === undefined || disabledControllers.includes(name as BackgroundController)
+      ? []
+      : [[name, controller] as const],
+  );
+}
 
 /** Subjects a controller's writes to webhooks and policies, under the ServiceAccount that it has in Kubernetes. */
 function actingAs(context: ApiContext, name: string): ApiContext {
@@ -36,24 +71,30 @@ function actingAs(context: ApiContext, name: string): ApiContext {
 /** Starts the background controllers. They stop when `context.closing` aborts. */
 export function startBackground(
   context: ApiContext,
-  options: { readonly disabled: readonly BackgroundController[] },
+  options: BackgroundOptions,
 ): { readonly ready: Promise<void>; readonly stopped: Promise<void> } {
+  const controllers = enabledControllers(context, options);
   const definitions = startCrdController(context);
   const ready = definitions.ready
     .then(() => createPermanentNamespaces(context))
-    .then(() => reconcileDefaultRoles(context));
-  const running = Object.entries(controllers)
-    .filter(([name]) => !options.disabled.includes(name as BackgroundController))
-    .map(([name, run]) =>
-      ready
-        .then(() => run(context))
-        .catch((error: unknown) => {
-          if (!context.closing.aborted)
-            context.runtime.log.error("background controller failed and has stopped", {
-              controller: name,
-              error,
-            });
-        }),
-    );
+    .then(() => reconcileDefaultRoles(context))
+    .then(async () => {
+      // In order, because `system-objects` creates a namespace.
+      for (const [, controller] of controllers)
+        if (typeof controller !== "function") await reconcileAtStart(controller);
+    });
+  const running = controllers.map(([name, controller]) =>
+    ready
+      .then(() =>
+        typeof controller === "function" ? controller(context) : runReconciler(context, controller),
+      )
+      .catch((error: unknown) => {
+        if (!context.closing.aborted)
+          context.runtime.log.error("background controller failed and has stopped", {
+            controller: name,
+            error,
+          });
+      }),
+  );
   return { ready, stopped: Promise.allSettled([definitions.stopped, ...running]).then(() => {}) };
 }

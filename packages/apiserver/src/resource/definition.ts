@@ -115,6 +115,8 @@ export interface ResourceRules {
   readonly allowsUnconditionalUpdate: boolean;
   /** Whether an update of a missing object creates it. */
   readonly allowsCreateOnUpdate: boolean;
+  /** Whether a create keeps the `status`, although that has its own subresource. */
+  readonly createsWithStatus?: boolean;
   /** Whether a delete responds with the deleted object rather than a `Status`. */
   readonly returnsDeleted: boolean;
   /** Whether a status update can also change the metadata. */

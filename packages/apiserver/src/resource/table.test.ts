@@ -51,6 +51,9 @@ const kinds: readonly {
     body: {
       metadata: { name: "s" },
       spec: {
+        type: "LoadBalancer",
+        clusterIP: "10.96.0.9",
+        allocateLoadBalancerNodePorts: false,
         ports: [
           { name: "a", port: 80, nodePort: 30_080 },
           { name: "b", port: 53, protocol: "UDP" },
@@ -59,7 +62,7 @@ const kinds: readonly {
       },
     },
     columns: ["Name", "Type", "Cluster-IP", "External-IP", "Port(s)", "Age", "Selector"],
-    cells: ["s", "ClusterIP", "<none>", "<none>", "80:30080/TCP,53/UDP", "0s", "a=b"],
+    cells: ["s", "LoadBalancer", "10.96.0.9", "<pending>", "80:30080/TCP,53/UDP", "0s", "a=b"],
   },
   {
     path: "/apis/discovery.k8s.io/v1/namespaces/default/endpointslices",
@@ -140,7 +143,7 @@ const kinds: readonly {
 
 for (const { body, cells, columns, path } of kinds) {
   test(`${path.split("/").at(-1)} are shown with their columns`, async () => {
-    await using api = await TestApi.start();
+    await using api = await TestApi.start({ disabledControllers: ["system-objects"] });
     await api.given(path, body);
     const shown = tableOf((await api.get(path, table)).body);
     assert.equal(shown.kind, "Table");

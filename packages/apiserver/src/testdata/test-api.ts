@@ -63,6 +63,11 @@ export class TestApi implements AsyncDisposable {
     return new TestApi({ simulation, runtime, storage, server });
   }
 
+  /** Returns a client for another server on the same storage. Only the original needs disposing. */
+  through(server: ApiServer): TestApi {
+    return new TestApi({ simulation: this.simulation, runtime: this.runtime, storage: this.storage, server });
+  }
+
   async request(method: string, target: string, request: TestRequest = {}): Promise<TestResponse> {
     const response = await this.send(method, target, request);
     const text = await readAll(response);

@@ -8,6 +8,7 @@ import type { TokenSigner } from "../auth/service-accounts/token-signer.ts";
 import type { Warnings } from "../http/warnings.ts";
 import type { ObjectStore } from "../objects/object-store.ts";
 import type { ResourceRegistry } from "../resource/registry.ts";
+import type { ServiceRanges } from "../services/ranges.ts";
 import type { OpenStreams } from "./open-streams.ts";
 
 /** The dependencies shared by request handlers and background controllers. */
@@ -23,6 +24,7 @@ export interface ApiContext {
   readonly userOfStaticToken: (token: string) => UserInfo | undefined;
   readonly access: AccessControl;
   readonly signer: TokenSigner;
+  readonly serviceRanges: ServiceRanges;
   readonly admission: readonly AdmissionPlugin[];
   /** The client whose write request is being served. Unset for the server's own writes. */
   readonly requester?: { readonly user: UserInfo; readonly warnings?: Warnings };

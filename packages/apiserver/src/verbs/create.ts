@@ -159,7 +159,8 @@ function prepareNew(resource: ServedResource, object: ApiObject, identity: Objec
     apiVersion: object.apiVersion,
     kind: object.kind,
     metadata: { ...given, ...identity, ...(definition.rules.tracksGeneration && { generation: 1 }) },
-    ...(!version.hasStatus && status !== undefined && { status }),
+    ...((!version.hasStatus || definition.rules.createsWithStatus === true) &&
+      status !== undefined && { status }),
   });
 }
 

@@ -17,7 +17,7 @@ test("a delete returns Success with the UID that kubectl waits for", async () =>
 test("some kinds return the deleted object", async () => {
   await using api = await TestApi.start();
   const services = "/api/v1/namespaces/default/services";
-  await api.given(services, { metadata: { name: "s" }, spec: {} });
+  await api.given(services, { metadata: { name: "s" }, spec: { ports: [{ port: 80 }] } });
   const { body } = await api.delete(`${services}/s`);
   assert.equal(body["kind"], "Service");
 });

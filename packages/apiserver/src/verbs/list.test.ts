@@ -218,8 +218,11 @@ test("the same events are listed in both API groups", async () => {
   assert.equal(body["note"], "hello");
   assert.deepEqual(body["regarding"], { kind: "Pod", name: "p" });
   assert.equal(body["message"], undefined);
-  await api.merge(`${events.newer}/e`, { note: "changed" });
-  assert.equal((await api.get(`${events.core}/e`)).body["message"], "changed");
+  assert.match((await api.merge(`${events.newer}/e`, { note: "changed" })).text, /field is immutable/);
+  await api.merge(`${events.newer}/e`, { metadata: { labels: { seen: "true" } } });
+  assert.equal((await api.get(`${events.core}/e`)).body["message"], "hello");
+  await api.merge(`${events.core}/e`, { message: "changed" });
+  assert.equal((await api.get(`${events.newer}/e`)).body["note"], "changed");
   const selected = await api.get(`${events.newer}?fieldSelector=regarding.name%3Dp`);
   assert.deepEqual(namesOf(selected.body), ["e"]);
 });

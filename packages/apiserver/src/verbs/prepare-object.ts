@@ -101,9 +101,8 @@ function introducedErrors(resource: ServedResource, object: ApiObject, stored: A
   const errors = errorsOf(resource, object, { old });
   const isCorrection = withoutExisting(existing, errors).length > 0;
   if (!isCorrection) return withoutExisting(errors, existing);
-  // The error may be in an immutable field, so a correction is validated like a new object.
-  const asNew = { old: undefined };
-  return withoutExisting(errorsOf(resource, object, asNew), errorsOf(resource, old, asNew));
+  // The error may be in an immutable field, so no field of a correction counts as changed.
+  return withoutExisting(errorsOf(resource, object, { old: object }), existing);
 }
 
 /** Each existing error excuses one equal error. List indexes are ignored, because an update may move an item. */

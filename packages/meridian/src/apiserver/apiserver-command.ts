@@ -2,6 +2,7 @@ import { ClosingStack } from "@meridian/runtime";
 import { commandGroups, type Command } from "../cli/command.ts";
 import { backgroundControllers, parseApiserverOptions } from "./apiserver-options.ts";
 import { etcdCompactionOption, etcdOptions } from "./etcd-options.ts";
+import { networkOptions } from "./network-options.ts";
 import { storageOption } from "./storage-option.ts";
 
 export const apiserverCommand: Command = {
@@ -73,6 +74,7 @@ export const apiserverCommand: Command = {
       group: "Server options",
       help: `Disable a background controller: ${backgroundControllers.join(", ")}`,
     },
+    ...networkOptions,
   ],
   async run(invocation, terminal) {
     const options = parseApiserverOptions(invocation);

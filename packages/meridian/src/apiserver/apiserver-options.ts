@@ -4,6 +4,7 @@ import type { BackgroundController } from "@meridian/apiserver";
 import { lastText, type Invocation } from "../cli/command.ts";
 import { OptionReader } from "../cli/option-values.ts";
 import { parseEtcdFlags } from "./etcd-options.ts";
+import { type NetworkOptions, parseNetworkOptions } from "./network-options.ts";
 import type { EtcdChoice, StorageKind } from "./open-storage.ts";
 import { parseStorageKind } from "./storage-option.ts";
 
@@ -14,6 +15,11 @@ export const backgroundControllers: readonly BackgroundController[] = [
   "event-expiry",
   "clusterrole-aggregation",
   "serviceaccount-token",
+  "system-objects",
+  "serviceaccount",
+  "root-ca",
+  "storage-protection",
+  "service-allocations",
 ];
 
 export interface ApiserverOptions extends EtcdChoice {
@@ -23,6 +29,7 @@ export interface ApiserverOptions extends EtcdChoice {
   readonly address: string;
   readonly port: number;
   readonly tokenFile?: string | undefined;
+  readonly network?: NetworkOptions;
   readonly disabledControllers: readonly BackgroundController[];
 }
 
@@ -55,8 +62,10 @@ export function parseApiserverOptions(invocation: Invocation): ApiserverOptions 
       fallback: "garbage-collection",
     }),
   );
+  const network = parseNetworkOptions(invocation, reader);
   reader.finish();
   return {
+    network,
     storage,
     etcd,
     address,

@@ -1,9 +1,10 @@
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { createApiServer, requestBodyBytesMax } from "@meridian/apiserver";
+import { createApiServer, requestBodyBytesMax, serviceRangeProblems } from "@meridian/apiserver";
 import { formatEndpoint, untilAborted, type ClosingStack, type Logger } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
+import { OptionReader } from "../cli/option-values.ts";
 import type { Terminal } from "../cli/terminal.ts";
 import { prepareAuthority, prepareClusterFolder } from "../data-folder/cluster-folder.ts";
 import { FolderLock } from "../data-folder/folder-lock.ts";
@@ -19,6 +20,9 @@ export async function serveApiserver(
   options: ApiserverOptions,
   closing: ClosingStack,
 ): Promise<number> {
+  const reader = new OptionReader();
+  for (const problem of serviceRangeProblems(options.network ?? {})) reader.problem(problem);
+  reader.finish();
   const log = pinoLogger({ format: terminal.interactive ? "pretty" : "json", level: "info" });
   const { server, kubeconfigPath, last } = await startApiserver(options, { log, closing });
   terminal.print(`API server ready at ${server}`);
@@ -67,6 +71,12 @@ export async function startApiserver(
       storage,
       tokens,
       tokenAlgorithm: "RS256",
+      ...options.network,
+      advertise: {
+        address: options.network?.advertiseAddress ?? (/^[0.:]+$/.test(address) ? "127.0.0.1" : address),
+        port,
+      },
+      rootCaPem: prepared.caPem,
       disabledControllers: options.disabledControllers,
     }),
   );

@@ -33,7 +33,15 @@ export async function startLab(runtime: Runtime, place: LabOptions): Promise<Run
         storage,
         tokens: identities,
         authorizer: labAuthorizer,
-        disabledControllers: ["garbage-collection", "namespaces", "event-expiry"],
+        disabledControllers: [
+          "garbage-collection",
+          "namespaces",
+          "event-expiry",
+          "system-objects",
+          "serviceaccount",
+          "storage-protection",
+          "service-allocations",
+        ],
       }),
     );
     const api = closing.use(

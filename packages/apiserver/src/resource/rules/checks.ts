@@ -7,6 +7,7 @@ import {
   parseQuantity,
   validateLabels,
   validateLabelSelectorSpec,
+  validateQualifiedName,
 } from "@meridian/kube";
 import type { Field } from "./field.ts";
 
@@ -90,4 +91,9 @@ export function nanosOf({ value }: Field): bigint | undefined {
 
 export function checkNonNegativeQuantity(quantity: Field): void {
   if ((nanosOf(quantity) ?? 0n) < 0n) quantity.invalid("must be greater than or equal to 0");
+}
+
+/** Checks the name of a storage or device driver. */
+export function checkDriverName(name: Field): void {
+  if (name.require()) name.matches((text) => validateQualifiedName(text.toLowerCase()));
 }

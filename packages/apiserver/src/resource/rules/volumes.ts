@@ -1,9 +1,10 @@
 /** PersistentVolume and PersistentVolumeClaim. */
 import { deepEqual, isJsonObject, type JsonObject, validateDns1123Subdomain } from "@meridian/kube";
 import { asJson, asObject, type ResourceRules } from "../definition.ts";
-import { checkLabelSelector, nanosOf } from "./checks.ts";
+import { checkDriverName, checkLabelSelector, nanosOf } from "./checks.ts";
 import { defaulter, type Defaults, derived, ifSet, withDefaults } from "./defaults.ts";
 import { type Field, validator } from "./field.ts";
+import { checkNodeSelector } from "./workloads/pod-scheduling.ts";
 
 export const volumeSpecDefaults: Defaults = {
   hostPath: ifSet({ type: "" }),
@@ -27,7 +28,7 @@ const volumeSettings = new Set([
 ]);
 
 const requiredSourceFields: ReadonlyMap<string, readonly string[]> = new Map([
-  ["csi", ["driver", "volumeHandle"]],
+  ["csi", ["volumeHandle"]],
   ["hostPath", ["path"]],
   ["local", ["path"]],
   ["nfs", ["server", "path"]],
@@ -49,6 +50,7 @@ export const volumeRules: Partial<ResourceRules> = {
     const affinity = spec.at("nodeAffinity");
     if (affinity.isSet) affinity.at("required").require("must specify required node constraints");
     else if (spec.at("local").isSet) affinity.required("Local volume requires node affinity");
+    if (affinity.at("required").isSet) checkNodeSelector(affinity.at("required"));
     if (affinity.old.isSet) affinity.reportedAt("nodeAffinity").immutable();
     checkVolumeSource(spec);
   }),
@@ -59,6 +61,7 @@ function checkVolumeSource(spec: Field): void {
   if (source === undefined) return spec.required("must specify a volume type");
   for (const other of others) spec.at(other).forbidden("may not specify more than 1 volume type");
   for (const name of requiredSourceFields.get(source) ?? []) spec.at(source).at(name).require();
+  if (source === "csi") checkDriverName(spec.at("csi.driver"));
   const nfsPath = spec.at("nfs.path");
   if (!nfsPath.text.startsWith("/")) nfsPath.ifPresent?.invalid("must be an absolute path");
 

@@ -85,6 +85,8 @@ async function assemble(runtime: Runtime, options: ClusterOptions, closing: Clos
       { token: options.token, username: "admin", groups: ["system:masters"] },
       { token: operatorToken, ...operatorUser(config.podNamespace) },
     ],
+    rootCaPem: options.tls?.caPem,
+    advertise: options.apiServer,
   });
   closing.use(apiServer);
   closing.use(await serve(runtime, options, { at: options.apiServer, handler: apiServer.handler }));

@@ -1,0 +1,72 @@
+import { deepEqual, forbidden, formatTime, type JsonObject } from "@meridian/kube";
+import type { ApiObject } from "../resource/definition.ts";
+import type { ApiContext } from "../verbs/api-context.ts";
+import type { AdmissionPlugin, AdmissionRequest } from "./plugin.ts";
+
+const group = "certificates.k8s.io";
+const plural = "certificatesigningrequests";
+
+interface RequestStatus {
+  readonly conditions?: readonly JsonObject[];
+  readonly certificate?: string;
+}
+
+/** Records who made a CertificateSigningRequest, and checks that whoever approves or signs it may use its signer. */
+export function certificateRequests(context: ApiContext): AdmissionPlugin {
+  return (request) => {
+    const { oldObject: old, operation, resource, subresource, user } = request;
+    if (resource.definition.plural !== plural || resource.definition.group !== group) return undefined;
+    if (operation === "CREATE") {
+      return {
+        allocate: (object) => {
+          const {
+            username: _name,
+            uid: _uid,
+            groups: _groups,
+            extra: _extra,
+            ...spec
+          } = object["spec"] as JsonObject;
+          return { ...object, spec: { ...spec, ...user } };
+        },
+      };
+    }
+    if (subresource === "" || old === undefined) return undefined;
+    return {
+      allocate: (object) => withConditionTimes(object, old, formatTime(context.runtime.clock.now())),
+      validate: async (object) => {
+        if (subresource === "approval") await requireSigner(context, request, "approve");
+        else if (!deepEqual(object["status"], old["status"])) await requireSigner(context, request, "sign");
+      },
+    };
+  };
+}
+
+function withConditionTimes(object: ApiObject, old: ApiObject, now: string): ApiObject {
+  const status = object["status"] as RequestStatus;
+  const { conditions: previous = [] } = old["status"] as RequestStatus;
+  const conditions = status.conditions?.map((condition) => {
+    const same = previous.find(
+      ({ type, status }) => type === condition["type"] && status === condition["status"],
+    );
+    return {
+      ...condition,
+      lastUpdateTime: condition["lastUpdateTime"] ?? now,
+      lastTransitionTime: condition["lastTransitionTime"] ?? same?.["lastTransitionTime"] ?? now,
+    };
+  });
+  return conditions === undefined ? object : { ...object, status: { ...status, conditions } };
+}
+
+/** The permission is for the resource `signers`, named by the signer or by its domain and `/*`. */
+async function requireSigner(context: ApiContext, request: AdmissionRequest, verb: string): Promise<void> {
+  const { signerName = "" } = (request.oldObject?.["spec"] ?? {}) as { readonly signerName?: string };
+  const authorizer = await context.access.authorizerFor(request.user);
+  const action = { kind: "resource", verb, group, version: "*", resource: "signers" } as const;
+  const names = [signerName, signerName.replace(/\/.*/, "/*")];
+  if (names.some((name) => authorizer.authorize(request.user, { ...action, name }).allowed)) return;
+  throw forbidden(
+    { group, plural },
+    request.name,
+    `user not permitted to ${verb} requests with signerName "${signerName}"`,
+  );
+}
