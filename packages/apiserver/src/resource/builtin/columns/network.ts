@@ -67,6 +67,7 @@ export const networkColumns: Readonly<Record<string, Columns>> = {
       );
       return `${resource}${group && `.${group}`}/${namespace && `${namespace}/`}${name}`;
     },
+    Age: age,
   },
 };
 

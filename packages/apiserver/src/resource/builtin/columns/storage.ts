@@ -55,7 +55,6 @@ export const storageColumns: Readonly<Record<string, Columns>> = {
     Modes: list("spec.volumeLifecycleModes.*", none),
     Age: age,
   },
-  CSIStorageCapacity: { StorageClassName: text("storageClassName"), Capacity: text("capacity", unset) },
   DeviceClass: { Age: age },
   ResourceClaim: { State: claimState, Age: age },
   ResourceClaimTemplate: { Age: age },
