@@ -10,7 +10,14 @@ import {
   parseKubeconfig,
   type UntypedObject,
 } from "@meridian/controller";
-import { configMapType, secretType, type KubeObject, type ResourceType, type Secret } from "@meridian/kube";
+import {
+  configMapType,
+  secretType,
+  selfSubjectReviewType,
+  serviceAccountType,
+  type KubeObject,
+  type Secret,
+} from "@meridian/kube";
 import { silentLogger, type LocalSystem, type Runtime } from "@meridian/runtime";
 import { nodeLocalSystem, nodeRuntime } from "@meridian/runtime/node";
 import { realControlPlaneAbsence, startRealControlPlane } from "./harness/real-control-plane.ts";
@@ -18,29 +25,6 @@ import type { RealControlPlane } from "./harness/real-control-plane.ts";
 
 // Authentication against a real kube-apiserver: in-cluster with a rotated and revoked token, and with an exec plugin.
 
-const serviceAccountType: ResourceType = {
-  group: "",
-  version: "v1",
-  plural: "serviceaccounts",
-  kind: "ServiceAccount",
-  namespaced: true,
-};
-const selfReviewType: ResourceType<SelfReview> = {
-  group: "authentication.k8s.io",
-  version: "v1",
-  plural: "selfsubjectreviews",
-  kind: "SelfSubjectReview",
-  namespaced: false,
-};
-interface SelfReview extends KubeObject {
-  readonly status?: {
-    readonly userInfo?: {
-      readonly username?: string;
-      readonly groups?: readonly string[];
-      readonly extra?: Readonly<Record<string, readonly string[]>>;
-    };
-  };
-}
 interface TokenRequest extends KubeObject {
   readonly status?: { readonly token?: string };
 }
@@ -52,7 +36,7 @@ const absence = await realControlPlaneAbsence();
 async function whoAmI(
   client: KubeClient,
 ): Promise<{ readonly username: string; readonly credential: string }> {
-  const { status } = await client.create<SelfReview>(selfReviewType, {
+  const { status } = await client.create(selfSubjectReviewType, {
     apiVersion: "authentication.k8s.io/v1",
     kind: "SelfSubjectReview",
     metadata: {},

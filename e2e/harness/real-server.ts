@@ -1,5 +1,5 @@
 import { clientFromKubeconfig, type KubeClient } from "@meridian/controller";
-import type { KubeObject, ResourceType } from "@meridian/kube";
+import { roleBindingType, roleType } from "@meridian/kube";
 import { silentLogger } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
 import type {
@@ -12,19 +12,6 @@ import type {
 import type { TcpProxy } from "../../test/conformance/tcp-proxy.ts";
 import { startRealControlPlane } from "./real-control-plane.ts";
 import type { RealControlPlane, RealControlPlaneOptions } from "./real-control-plane.ts";
-
-const rbac = { group: "rbac.authorization.k8s.io", version: "v1", namespaced: true } as const;
-const roles: ResourceType = { ...rbac, plural: "roles", kind: "Role" };
-const roleBindings: ResourceType = { ...rbac, plural: "rolebindings", kind: "RoleBinding" };
-
-interface Role extends KubeObject {
-  readonly rules: readonly object[];
-}
-
-interface RoleBinding extends KubeObject {
-  readonly roleRef: object;
-  readonly subjects: readonly object[];
-}
 
 /** Adapts a real kube-apiserver and etcd to the controller library's conformance suite. */
 export class RealServer implements ServerUnderTest {
@@ -62,13 +49,13 @@ export class RealServer implements ServerUnderTest {
 
   async allow({ namespace, group, resource, verbs }: AllowedAccess): Promise<void> {
     const name = `allowed-${++this.#roles}`;
-    await this.#client.create<Role>(roles, {
+    await this.#client.create(roleType, {
       apiVersion: "rbac.authorization.k8s.io/v1",
       kind: "Role",
       metadata: { name, namespace },
       rules: [{ apiGroups: [group], resources: [resource], verbs }],
     });
-    await this.#client.create<RoleBinding>(roleBindings, {
+    await this.#client.create(roleBindingType, {
       apiVersion: "rbac.authorization.k8s.io/v1",
       kind: "RoleBinding",
       metadata: { name, namespace },

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
-import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
+import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { createServer as createHttpServer, type RequestListener } from "node:http";
 import { createServer as createHttpsServer } from "node:https";
 import { createServer, type AddressInfo, type Server, type Socket } from "node:net";
@@ -8,19 +8,19 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import type { TLSSocket } from "node:tls";
-import { clientFromKubeconfig, type KubeClient } from "@meridian/controller";
+import type { KubeClient } from "@meridian/controller";
 import { DnsClient } from "@meridian/dns";
 import { customResourceDefinitions, dnsEndpointType, gslbType } from "@meridian/gslb";
 import { findCondition, ingressType, namespaceType, type Condition, type KubeObject } from "@meridian/kube";
 import { silentLogger } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
 import { createCertificateAuthority, createServerIdentity } from "../data-folder/certificate-authority.ts";
-import { installCrds } from "../playground/cluster/install-crds.ts";
 import { queryAddresses } from "../playground/probe.ts";
 import { createBackend, createIngress } from "../testdata/demo-objects.ts";
 import { eventually } from "../testdata/eventually.ts";
 import { freePort } from "../testdata/loopback-fleet.ts";
 import { startCommand, type StartedCommand } from "../testdata/started-command.ts";
+import { startTestCluster } from "../testing/index.ts";
 
 // Two `meridian operator` processes. Only eu runs checks, and only of 127.0.0.1.
 
@@ -51,15 +51,9 @@ after(async () => {
 });
 
 async function startCluster(tag: Tag): Promise<void> {
-  const api = await startCommand(
-    ["apiserver", "--data", join(root, tag), "--port", "0"],
-    /kubeconfig: (\S+)\n/,
-  );
-  const kubeconfig = api.match[1]!;
-  const client = clientFromKubeconfig(runtime, await readFile(kubeconfig, "utf8"));
-  cleanUps.push(api.kill, () => client[Symbol.asyncDispose]());
+  const { client, kubeconfig, stop } = await startTestCluster({ crds: customResourceDefinitions });
+  cleanUps.push(stop);
   clusters.set(tag, { client, kubeconfig });
-  await installCrds(runtime, client, customResourceDefinitions);
   await client.create(namespaceType, { apiVersion: "v1", kind: "Namespace", metadata: { name: "k8gb" } });
   await createBackend(client, "app");
   await startOperator(tag);

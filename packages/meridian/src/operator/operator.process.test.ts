@@ -1,14 +1,13 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { once } from "node:events";
-import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
+import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { createServer, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { fileURLToPath } from "node:url";
-import { clientFromKubeconfig, type KubeClient } from "@meridian/controller";
 import { DnsClient } from "@meridian/dns";
 import { customResourceDefinitions } from "@meridian/gslb";
 import type { KubeObject } from "@meridian/kube";
@@ -20,6 +19,7 @@ import { createMissing } from "../playground/create-missing.ts";
 import { examplesFolder, readExampleObjects } from "../playground/example-objects.ts";
 import { eventually } from "../testdata/eventually.ts";
 import { startCommand } from "../testdata/started-command.ts";
+import { startTestCluster } from "../testing/index.ts";
 
 const main = fileURLToPath(new URL("../main.js", import.meta.url));
 const root = await mkdtemp(join(tmpdir(), "meridian-operator-"));
@@ -95,12 +95,8 @@ for (const { name, args, says } of [
   });
 
 test("missing CRDs are logged with the remedy, and the operator continues once they are installed", async () => {
-  const api = await startCommand(
-    ["apiserver", "--data", join(root, "bare"), "--port", "0"],
-    /kubeconfig: (\S+)\n/,
-  );
-  running.push(api);
-  const kubeconfig = api.match[1] ?? "";
+  await using cluster = await startTestCluster();
+  const { kubeconfig, client } = cluster;
   const metrics = `127.0.0.1:${await freePort()}`;
   const operator = await startCommand(
     [
@@ -127,11 +123,9 @@ test("missing CRDs are logged with the remedy, and the operator continues once t
     printed.map(({ metadata }) => metadata.name),
     missing,
   );
-  await using client = clientFromKubeconfig(runtime, await readFile(kubeconfig, "utf8"));
   await installCrds(runtime, client, printed);
   await until("ready", async () => ((await fetch(`http://${metrics}/readyz`)).ok ? true : undefined));
   assert.equal(await operator.stop(), 0);
-  assert.equal(await api.stop(), 0);
 });
 
 test("an operator that is waiting for its cluster still reloads its configuration and stops on request", async () => {
@@ -229,26 +223,12 @@ async function freePort(): Promise<number> {
   return port;
 }
 
-async function clusterWithExamples(): Promise<{
-  kubeconfig: string;
-  client: KubeClient;
-  stop: () => Promise<unknown>;
-}> {
-  const started = await startCommand(
-    ["apiserver", "--data", join(root, "cluster"), "--port", "0"],
-    /kubeconfig: (\S+)\n/,
-  );
-  running.push(started);
-  const kubeconfig = started.match[1] ?? "";
-  const client = clientFromKubeconfig(runtime, await readFile(kubeconfig, "utf8"));
-  await installCrds(runtime, client, customResourceDefinitions);
-  const examples = await readExampleObjects(examplesFolder, ["eu"]);
-  await createMissing(client, examples.byCluster.get("eu") ?? [], { signal: new AbortController().signal });
-  return { kubeconfig, client, stop: () => started.stop() };
-}
-
 test("meridian operator serves DNS, metrics and traces, reloads without dropping queries, and reveals no secret", async () => {
-  const cluster = await clusterWithExamples();
+  await using cluster = await startTestCluster({ crds: customResourceDefinitions });
+  const examples = await readExampleObjects(examplesFolder, ["eu"]);
+  await createMissing(cluster.client, examples.byCluster.get("eu") ?? [], {
+    signal: new AbortController().signal,
+  });
   const collector = new Collector();
   const endpoint = await collector.listen();
   const tunnels = new Set<string>();
@@ -340,8 +320,6 @@ test("meridian operator serves DNS, metrics and traces, reloads without dropping
   assert.deepEqual([...tunnels], [`grid.localhost:9 Basic ${btoa("me:hunter2-of-the-proxy")}`]);
 
   assert.equal(await operator.stop(), 0);
-  await cluster.client[Symbol.asyncDispose]();
-  await cluster.stop();
   collector.close();
 
   const lines = operator.streams.output
