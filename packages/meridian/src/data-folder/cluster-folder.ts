@@ -10,7 +10,6 @@ import {
 } from "./certificate-authority.ts";
 import { kubeconfigText } from "./kubeconfig.ts";
 import { makePrivateFolder } from "./make-folder.ts";
-import { peerKeyFileName } from "./peer-key.ts";
 import { readTextIfPresent, replacePrivateFile } from "./private-file.ts";
 
 export interface ClusterIdentity {
@@ -36,6 +35,9 @@ export interface ClusterFolderOptions {
   /** The fleet's TSIG key in key file format. */
   readonly peerKey?: string | undefined;
 }
+
+/** The file with the fleet's TSIG key, in the data folder and in each cluster's folder. */
+export const peerKeyFileName = "peers.key";
 
 const tokenBytes = 32;
 

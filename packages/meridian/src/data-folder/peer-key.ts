@@ -4,10 +4,8 @@ import { tsigKeyText } from "@meridian/dns/service/node";
 import { peerKeyName } from "@meridian/gslb";
 import type { Random } from "@meridian/runtime";
 import { MeridianError } from "../meridian-error.ts";
+import { peerKeyFileName } from "./cluster-folder.ts";
 import { readTextIfPresent, replacePrivateFile } from "./private-file.ts";
-
-/** The file with the fleet's TSIG key, in the data folder and in each cluster's folder. */
-export const peerKeyFileName = "peers.key";
 
 /**
  * Reads or generates the TSIG key with which the clusters authenticate to each other. Returns it in key file format.
