@@ -25,10 +25,10 @@ const tscFlags = [
 
 /** What a controller's author installs beside Meridian. vitest 5 needs Node 22. */
 const authorsPackages = ["vitest@4.1.12", "kubernetes-types@1.30.0", "@kubernetes/client-node@2.0.2"];
-/** This Node, and the current LTS, which .ci/run installs. */
-const nodes = [process.execPath, `${root}/.cache/node-lts/node_modules/node/bin/node`].filter(
-  (node) => process.env["CI"] === "true" || existsSync(node),
-);
+/** The current LTS, which .ci/run installs. */
+const nodeLts = `${root}/.cache/node-lts/node_modules/node/bin/node`;
+const nodes =
+  process.env["CI"] === "true" || existsSync(nodeLts) ? [process.execPath, nodeLts] : [process.execPath];
 
 async function pack(cwd: string, folder: string, ...args: string[]): Promise<string[]> {
   const names = await output("npm", ["pack", "--silent", `--pack-destination=${folder}`, ...args], {
@@ -137,7 +137,8 @@ for (const [index, { name, scope, sources }] of routes.entries()) {
           // Without this variable, Node would take itself for a child of this test run and skip the file.
           const alone = { ...inProject, env: { ...env, NODE_TEST_CONTEXT: undefined } };
           assert.match(await output(node, ["--test", "out/node-test.js"], alone), /pass 1\n/);
-          await output(node, ["out/other-libraries.js"], inProject);
+          // @kubernetes/client-node does not load on Node 20.
+          if (node === nodeLts) await output(node, ["out/other-libraries.js"], inProject);
         }
       });
 

@@ -24,7 +24,8 @@ export async function fits({ client, informers, events }: ControllerDependencies
   await controller.writeStatus(client, deployments, { object: deployment, status: () => ({ replicas: 1 }) });
   await controller.ensureFinalizer(client, deployments, { object: deployment, finalizer: "example.com/a" });
   await controller.waitFor(api.runtime, client, { ...ref, type: pods, until: (each) => !each?.status?.podIP });
-  for (const object of [pod, deployment]) events.record(object, { type: "Normal", reason: "A", message: "" });
+  events.record(pod, { type: "Normal", reason: "A", message: "" });
+  events.record(deployment, { type: "Normal", reason: "A", message: "" });
   ownerReferenceTo(deployment, deployments);
   controllerOf(pod);
   api.truth.put(deployment) satisfies V1Deployment;
