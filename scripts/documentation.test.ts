@@ -46,6 +46,7 @@ test("every documentation link points to an existing file and heading", () => {
 
 test("every API that docs/from-client-go.md names exists", () => {
   const sources = tracked(
+    "packages/meridian/src/testing/*.ts",
     "packages/controller/src/*.ts",
     "packages/kube/src/*.ts",
     "packages/runtime/src/*.ts",
