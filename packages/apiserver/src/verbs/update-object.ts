@@ -195,9 +195,13 @@ function combine(
       return definition.rules.keepOnUpdate?.(kept, old) ?? kept;
     }
     case "status": {
-      const { statusTakesMetadata, statusKeepsMetadata = "name" } = definition.rules;
+      const { statusTakesMetadata, statusKeepsMetadata } = definition.rules;
       const kept = statusTakesMetadata
-        ? { ...metadata, ...pick(old.metadata, "name"), ...pick(old.metadata, statusKeepsMetadata) }
+        ? {
+            ...metadata,
+            ...pick(old.metadata, "name"),
+            ...(statusKeepsMetadata && pick(old.metadata, statusKeepsMetadata)),
+          }
         : { ...old.metadata, ...pick(metadata, "managedFields") };
       return withField({ ...old, metadata: kept }, "status", wanted["status"]);
     }

@@ -33,7 +33,7 @@ export class CostMeter {
   /** Evaluates one expression, which may evaluate others. @throws CostError if it exceeds either limit. */
   run(evaluate: () => unknown): unknown {
     const outer = { meter: running, left: this.#expressionLeft };
-    // oxlint-disable-next-line typescript/no-this-alias
+    // oxlint-disable-next-line typescript/no-this-alias -- the library gives functions no context
     running = this;
     this.#expressionLeft = expressionCostMax;
     try {
