@@ -10,7 +10,6 @@ import type { RealControlPlane } from "./harness/real-control-plane.ts";
 
 // RBAC and ServiceAccounts as kubectl and helm see them, compared with kube-apiserver.
 
-const issuer = "https://kubernetes.default.svc.cluster.local";
 const bot = "system:serviceaccount:default:bot";
 
 const setUp = `
@@ -87,7 +86,7 @@ describe("access control", { skip }, () => {
   }
 
   before(async () => {
-    const apiserverArgs = [`--api-audiences=${issuer}`];
+    const apiserverArgs = ["--feature-gates=ConstrainedImpersonation=false"];
     [plane, meridian] = await Promise.all([
       startRealControlPlane({ apiserverArgs }),
       startMeridianApiserver(),
@@ -122,31 +121,27 @@ describe("access control", { skip }, () => {
   });
 
   test("reviews are kube-apiserver's", async (t) => {
-    const pods = { verb: "get", resource: "pods", namespace: "default" };
+    const resourceAttributes = { verb: "get", resource: "pods", namespace: "default" };
+    const access = "authorization.k8s.io/v1";
     const reviews = [
-      ["authorization", "subjectaccessreviews", { user: bot, resourceAttributes: pods }],
+      [access, "SubjectAccessReview", { user: bot, resourceAttributes }],
       [
-        "authorization",
-        "subjectaccessreviews",
+        access,
+        "SubjectAccessReview",
         { user: "ada", nonResourceAttributes: { verb: "get", path: "/logs/" } },
       ],
-      ["authorization", "subjectaccessreviews", {}],
-      [
-        "authorization",
-        "namespaces/default/localsubjectaccessreviews",
-        { user: "cy", resourceAttributes: pods },
-      ],
-      [
-        "authorization",
-        "namespaces/other/localsubjectaccessreviews",
-        { user: "cy", resourceAttributes: pods },
-      ],
-      ["authentication", "tokenreviews", { token: "unknown" }],
+      [access, "SubjectAccessReview", {}],
+      [`${access}/namespaces/default`, "LocalSubjectAccessReview", { user: "cy", resourceAttributes }],
+      [`${access}/namespaces/other`, "LocalSubjectAccessReview", { user: "cy", resourceAttributes }],
+      ["authentication.k8s.io/v1", "TokenReview", { token: "unknown" }],
     ] as const;
-    for (const [group, resource, spec] of reviews) {
-      await t.test(`${resource} ${JSON.stringify(spec)}`, () =>
-        compare(`create --raw /apis/${group}.k8s.io/v1/${resource} -f -`, { spec }, (text) =>
-          text.startsWith("{") ? (JSON.parse(text) as { status: unknown }).status : text,
+    // kube-apiserver omits the kind in front of "is invalid".
+    for (const [prefix, kind, spec] of reviews) {
+      await t.test(`${prefix} ${kind} ${JSON.stringify(spec)}`, () =>
+        compare(`create --raw /apis/${prefix}/${kind.toLowerCase()}s -f -`, { spec }, (text) =>
+          text.startsWith("{")
+            ? (JSON.parse(text) as { status: unknown }).status
+            : (text.split("is invalid:")[1] ?? text),
         ),
       );
     }

@@ -57,7 +57,7 @@ function checkBinding(check: Check, binding: Binding): void {
   const { kind = "", name = "" } = binding.roleRef ?? {};
   if (mayUseVerb(check, "bind", { kind, name })) return;
   const role = check.policy.roleOf(binding);
-  if (role === undefined) throw notFound({ group: rbacGroup, plural: pluralOf(kind) }, name);
+  if (role === undefined) throw notFound(groupResourceOf(check.request.resource.definition), name);
   requireHeld(check, role.rules ?? []);
 }
 

@@ -220,3 +220,51 @@ test("each part of an impersonated identity needs its own permission", async () 
     assert.match(String(body["message"]), new RegExp(`cannot impersonate resource "${resource}"`));
   }
 });
+
+test("invalid roles and bindings are rejected, and roleRef is immutable", async () => {
+  await using api = await TestApi.start();
+  const fieldsOf = ({ body }: TestResponse): unknown =>
+    [...body["details"]!["causes"]!].map((cause) => cause["field"]);
+  const role = await api.post(`${local}/roles`, {
+    metadata: { name: "r" },
+    rules: [{ nonResourceURLs: ["/a"] }],
+  });
+  assert.deepEqual(fieldsOf(role), ["rules[0].verbs", "rules[0].nonResourceURLs"]);
+  const account = { kind: "ServiceAccount", name: "a" };
+  const wide = await api.post(`${rbac}/clusterrolebindings`, binding("b", "Role", "r", account));
+  assert.deepEqual(fieldsOf(wide), ["roleRef.kind", "subjects[0].namespace"]);
+
+  const created = await api.given(
+    `${local}/rolebindings`,
+    binding("b", "Role", "r", { kind: "User", name: "guest" }),
+  );
+  assert.deepEqual(created["subjects"], [guest]);
+  assert.deepEqual(fieldsOf(await api.merge(`${local}/rolebindings/b`, { roleRef: { name: "s" } })), [
+    "roleRef",
+  ]);
+});
+
+test("stored roles and bindings that predate validation grant nothing, and can be corrected", async () => {
+  await using api = await TestApi.start();
+  const store = (key: string, kind: string, fields: object): Promise<unknown> => {
+    const metadata = { name: "old", uid: key, ...(kind === "RoleBinding" && { namespace: "default" }) };
+    const text = JSON.stringify({ apiVersion: `${group}/v1`, kind, metadata, ...fields });
+    return api.storage.create(`/registry/${group}/${key}`, new TextEncoder().encode(text));
+  };
+  await store("clusterroles/old", "ClusterRole", {
+    rules: [{}],
+    aggregationRule: { clusterRoleSelectors: "x" },
+  });
+  await store("clusterrolebindings/old", "ClusterRoleBinding", {
+    roleRef: { kind: "ClusterRole", name: "old" },
+    subjects: [{}, guest],
+  });
+  await store("rolebindings/default/old", "RoleBinding", { subjects: [guest] });
+  await api.advance(1);
+  assert.equal((await asGuest(api, `GET ${pods}`)).status, 403);
+  const corrected = await api.merge(`${local}/rolebindings/old`, {
+    roleRef: { kind: "ClusterRole", name: "view" },
+  });
+  assert.equal(corrected.status, 200, corrected.text);
+  assert.equal((await asGuest(api, `GET ${pods}`)).status, 200);
+});

@@ -64,7 +64,6 @@ function specOf(request: ApiObject): TokenSpec {
 }
 
 function checkRequest(request: ApiObject, account: ApiObject): void {
-  const { name = "" } = account.metadata;
   const causes: StatusCause[] = [];
   for (const field of ["name", "namespace"] as const) {
     const value = request.metadata[field];
@@ -78,7 +77,7 @@ function checkRequest(request: ApiObject, account: ApiObject): void {
     seconds < 600 ? "less than 10 minutes" : seconds > 2 ** 32 ? "larger than 2^32 seconds" : undefined;
   if (limit !== undefined)
     causes.push(invalidValue("spec.expirationSeconds", seconds, `may not specify a duration ${limit}`));
-  if (causes.length > 0) throw invalid({ group: "authentication.k8s.io", kind: type.kind }, name, causes);
+  if (causes.length > 0) throw invalid({ group: "authentication.k8s.io", kind: type.kind }, "", causes);
   checkUid(account, request.metadata.uid);
 }
 
