@@ -96,6 +96,7 @@ test("an invalid CRD is reported with its field, and nothing is generated", () =
     [yaml.replace("integer", "int"), /standard input:1: CRD widgets.example.com .*properties\[size\].type/],
     [yaml.replace("versions:", "version:"), /spec.versions must be a list/],
     [yaml.replace("kind: Widget", "kind: 7"), /spec.names.kind must be a string/],
+    [yaml.replace("served: true", "served: 'false'"), /served must be a boolean/],
     [yaml.replace("served: true", "served: false"), /no served version/],
   ] as const) {
     const { status, stdout, stderr } = run("../main.js", ["types", "-"], input);

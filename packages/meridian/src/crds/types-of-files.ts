@@ -5,7 +5,6 @@ import {
   causesText,
   defaultCustomResourceDefinition,
   generateCrdTypes,
-  isJsonArray,
   isJsonObject,
   validateCustomResourceDefinition,
   type CustomResourceDefinition,
@@ -13,9 +12,8 @@ import {
 import { MeridianError } from "../meridian-error.ts";
 import { crdError, distinctCrds, parseCrds, readCrds, type FoundCrd } from "./read-crds.ts";
 
-/** The fields that decide the generated code. A fault elsewhere, such as in a CEL rule, is left to the API server. */
-const relevantFields =
-  /^spec\.(group|scope|names|versions$|versions\[\d+\]\.(name|schema))(?!.*\.(x-kubernetes-validations|pattern$|default\b))/;
+/** Faults in these fields do not affect the generated code, and are left to the API server. */
+const irrelevantFields = /^metadata\.|\.(x-kubernetes-validations|pattern$|default\b)/;
 
 /** Generates the types of the CRDs in files, folders or standard input (`-`). @throws MeridianError `BadFile` */
 export async function typesOfFiles(
@@ -35,26 +33,40 @@ async function readStandardInput(): Promise<FoundCrd[]> {
   return parseCrds(await buffer(process.stdin), "standard input");
 }
 
+/** Returns the parts of a CRD that decide the generated code. */
 function validated(found: FoundCrd): CustomResourceDefinition {
-  const { spec } = found.crd;
-  const { versions } = spec;
-  if (!isJsonArray(versions) || !versions.every(isJsonObject))
+  const { group, scope, names, versions } = found.crd.spec;
+  const check = (field: string, value: unknown, type: "string" | "boolean"): void => {
+    if (typeof value !== type) throw crdError(found, `is invalid: ${field} must be a ${type}`);
+  };
+  check("spec.group", group, "string");
+  check("spec.names.kind", names?.kind, "string");
+  check("spec.names.plural", names?.plural, "string");
+  if (!isListOfObjects(versions))
     throw crdError(found, "is invalid: spec.versions must be a list of objects");
-  const texts = [
-    ["spec.group", spec.group],
-    ["spec.names.kind", spec.names?.kind],
-    ["spec.names.plural", spec.names?.plural],
-    ...spec.versions.map(({ name }, index) => [`spec.versions[${index}].name`, name]),
-  ];
-  for (const [field, value] of texts)
-    if (typeof value !== "string") throw crdError(found, `is invalid: ${field} must be a string`);
+  const spec = {
+    group,
+    scope,
+    names: { kind: names.kind, plural: names.plural },
+    versions: versions.map(({ name, served, storage, schema = {} }, index) => {
+      check(`spec.versions[${index}].name`, name, "string");
+      check(`spec.versions[${index}].served`, served ?? false, "boolean");
+      return { name, served, storage, schema };
+    }),
+  };
 
-  const crd = defaultCustomResourceDefinition(found.crd);
-  const causes = validateCustomResourceDefinition(crd).filter(({ field = "" }) => relevantFields.test(field));
+  const crd = defaultCustomResourceDefinition({ ...found.crd, spec });
+  const causes = validateCustomResourceDefinition(crd).filter(
+    ({ field = "" }) => !irrelevantFields.test(field),
+  );
   if (causes.length > 0) throw crdError(found, `is invalid: ${causesText(causes)}`);
-  if (!spec.versions.some(({ served }) => served))
+  if (!versions.some(({ served }) => served))
     throw crdError(found, "has no served version; set served: true in spec.versions");
   return crd;
+}
+
+function isListOfObjects(value: unknown): boolean {
+  return Array.isArray(value) && value.every(isJsonObject);
 }
 
 /** A project has either the separate packages or the single package `meridian`. */
