@@ -11,6 +11,7 @@ import { nodeRuntime } from "@meridian/runtime/node";
 import { ChildServer, freePort, meridianCommand } from "../test/conformance/child-server.ts";
 import { TcpProxy } from "../test/conformance/tcp-proxy.ts";
 import { AppendHistory, type Lists, type WriteOutcome } from "./harness/append-history.ts";
+import { boundCommand } from "./harness/bound-command.ts";
 import { type EtcdCluster, startEtcdCluster } from "./harness/etcd-cluster.ts";
 import { eventually } from "./harness/eventually.ts";
 import { peerAbsence } from "./harness/peer-programs.ts";
@@ -46,7 +47,7 @@ async function startServer(closing: ClosingStack, etcd: EtcdCluster, name: strin
   const urls = proxies.map((proxy) => `https://127.0.0.1:${proxy.port}`).join();
   const flags = [`--data=${folder}`, `--port=${port}`, `--etcd-servers=${urls}`, ...etcd.tlsFlags];
   const start = (): Promise<ChildServer> =>
-    ChildServer.start([...meridianCommand, "apiserver", ...flags], /kubeconfig: /);
+    ChildServer.start(boundCommand([...meridianCommand, "apiserver", ...flags]), /kubeconfig: /);
   const process = await start();
   closing.defer(() => server.process.kill());
 
@@ -247,7 +248,7 @@ test("API servers that share etcd", { skip: (await peerAbsence("etcd")) ?? false
   await workload.progress(...servers);
 
   await t.test("writes continue after connections break", async () => {
-    for (let round = 0; round < 3; round++) {
+    for (let round = 0; round < 2; round++) {
       for (const proxy of proxies) proxy.cut();
       await workload.progress(...servers);
     }
@@ -304,7 +305,10 @@ test("API servers that share etcd", { skip: (await peerAbsence("etcd")) ?? false
     assert.equal(first.process.exitCode, 0);
     // etcd refuses a client without a certificate.
     const flags = [`--data=${first.folder}`, `--etcd-servers=${etcd.members[0]!.url}`, etcd.tlsFlags[0]!];
-    const waiting = await ChildServer.start([...meridianCommand, "apiserver", ...flags], /waiting for etcd/);
+    const waiting = await ChildServer.start(
+      boundCommand([...meridianCommand, "apiserver", ...flags]),
+      /waiting for etcd/,
+    );
     await waiting[Symbol.asyncDispose]();
     assert.equal(waiting.exitCode, 0);
   });

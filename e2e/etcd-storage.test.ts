@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import {
+  createApiServer,
   type EtcdStorageOptions,
   migrateToEtcd,
   openEtcdStorage,
@@ -18,7 +19,7 @@ import { ChildServer, freePort, meridianCommand } from "../test/conformance/chil
 import { TcpProxy } from "../test/conformance/tcp-proxy.ts";
 import { output, run } from "./harness/command.ts";
 import { type EtcdCluster, type EtcdMember, startEtcdCluster } from "./harness/etcd-cluster.ts";
-import { eventually } from "./harness/eventually.ts";
+import { eventually, throughout } from "./harness/eventually.ts";
 import { peerAbsence } from "./harness/peer-programs.ts";
 
 // The package does not export its test helpers.
@@ -120,6 +121,20 @@ describe("storage in etcd", { skip: (await peerAbsence("etcd")) ?? false }, () =
     await using late = await open(prefix);
     for (const [revision, state] of states) assert.equal(await stateOf(late, revision), state);
     assert.deepEqual(await follow(late, { prefix: "a/", after: start }).take(30), expected);
+  });
+
+  test("two API servers start at once on an empty prefix, and then stop writing", async () => {
+    const prefix = newPrefix();
+    const stores = await Promise.all([open(prefix), open(prefix)]);
+    await using first = stores[0];
+    await using second = stores[1];
+    await using one = createApiServer(runtime, { storage: first, tokens: [] });
+    await using other = createApiServer(runtime, { storage: second, tokens: [] });
+    await Promise.all([one.ready, other.ready]);
+    await eventually("the controllers are done", async () => {
+      const revision = first.revision();
+      await throughout("nothing is written", () => assert.equal(first.revision(), revision), { forMs: 500 });
+    });
   });
 
   test("a write whose response is lost is indeterminate, and is not repeated", async () => {
