@@ -6,9 +6,10 @@ import { createInterface } from "node:readline";
 import { Readable } from "node:stream";
 import { text } from "node:stream/consumers";
 import { test } from "node:test";
+import { fileURLToPath } from "node:url";
 import { ClosingStack, type HttpClientResponse, silentLogger } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
-import { ChildServer, freePort, meridianCommand } from "../test/conformance/child-server.ts";
+import { ChildServer, freePort } from "../test/conformance/child-server.ts";
 import { TcpProxy } from "../test/conformance/tcp-proxy.ts";
 import { AppendHistory, type Lists, type WriteOutcome } from "./harness/append-history.ts";
 import { boundCommand } from "./harness/bound-command.ts";
@@ -17,6 +18,11 @@ import { eventually } from "./harness/eventually.ts";
 import { peerAbsence } from "./harness/peer-programs.ts";
 
 const runtime = nodeRuntime({ dataFolder: ".", log: silentLogger });
+/** The bundle, so that this also checks that gRPC works in it. */
+const packagedCommand = [
+  process.execPath,
+  fileURLToPath(new URL("../package/cli/dist/main.js", import.meta.url)),
+];
 const configMaps = "/api/v1/namespaces/default/configmaps";
 const lists = ["a", "b", "c", "d"];
 const selector = "labelSelector=list";
@@ -47,7 +53,7 @@ async function startServer(closing: ClosingStack, etcd: EtcdCluster, name: strin
   const urls = proxies.map((proxy) => `https://127.0.0.1:${proxy.port}`).join();
   const flags = [`--data=${folder}`, `--port=${port}`, `--etcd-servers=${urls}`, ...etcd.tlsFlags];
   const start = (): Promise<ChildServer> =>
-    ChildServer.start(boundCommand([...meridianCommand, "apiserver", ...flags]), /kubeconfig: /);
+    ChildServer.start(boundCommand([...packagedCommand, "apiserver", ...flags]), /kubeconfig: /);
   const process = await start();
   closing.defer(() => server.process.kill());
 
@@ -306,7 +312,7 @@ test("API servers that share etcd", { skip: (await peerAbsence("etcd")) ?? false
     // etcd refuses a client without a certificate.
     const flags = [`--data=${first.folder}`, `--etcd-servers=${etcd.members[0]!.url}`, etcd.tlsFlags[0]!];
     const waiting = await ChildServer.start(
-      boundCommand([...meridianCommand, "apiserver", ...flags]),
+      boundCommand([...packagedCommand, "apiserver", ...flags]),
       /waiting for etcd/,
     );
     await waiting[Symbol.asyncDispose]();
