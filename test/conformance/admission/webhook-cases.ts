@@ -231,6 +231,13 @@ export const webhookCases: readonly AdmissionCase[] = [
         ]),
         [["Scale", "scale", 5, 1]],
       );
+      await accepted(
+        send("PUT", `${deploymentsPath(setting)}/a/scale`, named("a", { spec: { replicas: 7 } })),
+      );
+      assert.deepEqual(
+        [reviews[1].kind.kind, reviews[1].object.metadata.namespace],
+        ["Scale", setting.namespace],
+      );
     },
   },
   {

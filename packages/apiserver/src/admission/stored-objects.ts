@@ -8,18 +8,16 @@ export async function readCore<T extends KubeObject>(
   plural: string,
   ref: { readonly namespace?: string; readonly name: string },
 ): Promise<T | undefined> {
-  const resource = registry.served({ group: "", version: "v1", plural });
-  return resource && ((await objects.read(resource, ref))?.object as T | undefined);
+  return (await objects.read(registry.builtIn("", plural), ref))?.object as T | undefined;
 }
 
-/** Lists the objects of a built-in `v1` resource in one namespace, by name. The cast to `T` is unchecked. */
+/** Lists the objects of a built-in resource in one namespace, by name. The cast to `T` is unchecked. */
 export async function listInNamespace<T extends KubeObject>(
   { objects, registry }: ApiContext,
   { group = "", plural }: { readonly group?: string; readonly plural: string },
   namespace: string,
 ): Promise<T[]> {
-  const resource = registry.served({ group, version: "v1", plural });
-  if (resource === undefined) return [];
+  const resource = registry.builtIn(group, plural);
   const list = await objects.list(resource, { prefix: collectionPrefix(resource.definition, namespace) });
   return list.objects.map(({ object }) => object as unknown as T);
 }

@@ -19,14 +19,14 @@ const retryMs = 1_000;
  * kube-controller-manager, so both can run together.
  */
 export async function runQuotaStatus(context: ApiContext): Promise<void> {
-  const quotas = context.registry.served({ group: "", version: "v1", plural: "resourcequotas" });
-  if (quotas === undefined) return;
+  const quotas = context.registry.builtIn("", "resourcequotas");
   const prefix = collectionPrefix(quotas.definition);
   // Until the first quota exists, other writes need not be watched.
   for await (const step of listAndWatch(context, prefix))
     if (step.kind === "changes" || step.records.length > 0) break;
 
   const { closing, registry, runtime } = context;
+  /** The namespaces that have quotas. */
   const namespaces = new Set<string>();
   const queue = new Set<string>();
   const wakeup = new Wakeup();
@@ -58,14 +58,15 @@ export async function runQuotaStatus(context: ApiContext): Promise<void> {
       for (const namespace of [...queue]) {
         queue.delete(namespace);
         try {
-          for (const quota of await listInNamespace<ResourceQuota>(context, quotas.definition, namespace))
-            await updateStatus(context, quotas, quota);
+          const found = await listInNamespace<ResourceQuota>(context, quotas.definition, namespace);
+          if (found.length === 0 && !queue.has(namespace)) namespaces.delete(namespace);
+          for (const quota of found) await updateStatus(context, quotas, quota);
         } catch (error) {
           if (closing.aborted) return;
-          failed = !isConflict(error) && !isNotFound(error);
-          if (failed)
-            runtime.log.warn("failed to update ResourceQuota status; retrying", { namespace, error });
           enqueue(namespace);
+          if (isConflict(error) || isNotFound(error)) continue;
+          failed = true;
+          runtime.log.warn("failed to update ResourceQuota status; retrying", { namespace, error });
         }
       }
       await runtime.clock.sleep(failed ? retryMs : throttleMs, closing).catch(() => {});

@@ -2,7 +2,6 @@ import {
   conflict,
   forbidden,
   formatTime,
-  type JsonObject,
   notFound,
   parseTime,
   serverTimeout,
@@ -85,7 +84,10 @@ export async function deleteObject(
       name: step.ref.name,
       oldObject: stored.object,
       dryRun,
-      options: { gracePeriodSeconds, propagationPolicy } as JsonObject,
+      options: {
+        ...(gracePeriodSeconds !== undefined && { gracePeriodSeconds }),
+        ...(propagationPolicy && { propagationPolicy }),
+      },
     } as const;
     const deletion = await admit(context, attributes, async (admission) => {
       await admission.mutate(stored.object);

@@ -23,6 +23,7 @@ import {
 } from "../resource/definition.ts";
 import type { ApiContext } from "./api-context.ts";
 import { updateObject, withManagedFieldsOf } from "./update-object.ts";
+import { parseMetadata } from "./decode-object.ts";
 import { serveGet } from "./get.ts";
 import { applyPatchBody, patchTypeOf } from "./patch.ts";
 import { refOfPath } from "./update.ts";
@@ -68,8 +69,13 @@ export async function serveScale(
       of: (object) => asObject(scaleOf(object, paths)),
       applyTo,
     },
-    change: (scale) =>
-      asObject(verb === "update" ? decodeBody(request.http).value : applyPatchBody(request, asJson(scale))),
+    change: (scale) => {
+      const sent =
+        verb === "update" ? decodeBody(request.http).value : applyPatchBody(request, asJson(scale));
+      if (!isJsonObject(sent)) throw badRequest("the body of the request must be a Scale");
+      const metadata = { ...refOfPath(request), ...parseMetadata(sent["metadata"]) };
+      return { ...sent, apiVersion: scale.apiVersion, kind: scale.kind, metadata };
+    },
     needsVersion: false,
     dryRun: options.dryRun,
     ...(!isApply && { fieldManager: options.fieldManager }),
@@ -108,24 +114,21 @@ function selectorText(selector: Json): string {
   return formatLabelSelector(labelSelectorFromSpec(spec));
 }
 
-function withScale(current: ApiObject, scale: unknown, paths: ScalePaths): ApiObject {
-  if (!isJsonObject(scale)) throw badRequest("the body of the request must be a Scale");
-  const spec = ownField(scale, "spec") ?? {};
+function withScale(current: ApiObject, scale: ApiObject, paths: ScalePaths): ApiObject {
+  const spec = scale["spec"] ?? {};
   const replicas = (isJsonObject(spec) ? ownField(spec, "replicas") : undefined) ?? 0;
   if (typeof replicas !== "number" || !Number.isInteger(replicas) || replicas < 0) {
     throw badRequest("spec.replicas of a Scale must be a non-negative integer");
   }
-  const metadata = ownField(scale, "metadata");
-  const seen = isJsonObject(metadata) ? ownField(metadata, "resourceVersion") : undefined;
-  const uid = isJsonObject(metadata) ? ownField(metadata, "uid") : undefined;
+  const { resourceVersion, uid } = scale.metadata;
   const object = withValueAt(asJson(current), paths.specReplicas, replicas) as unknown as ApiObject;
   const { resourceVersion: _, ...rest } = object.metadata;
   return {
     ...object,
     metadata: {
       ...rest,
-      ...(typeof seen === "string" && seen !== "" && { resourceVersion: seen }),
-      ...(typeof uid === "string" && uid !== "" && { uid }),
+      ...(resourceVersion && { resourceVersion }),
+      ...(uid && { uid }),
     },
   };
 }

@@ -1,4 +1,11 @@
-import { badRequest, deepEqual, type Json, type JsonObject, parseApiVersion } from "@meridian/kube";
+import {
+  badRequest,
+  deepEqual,
+  isJsonObject,
+  type Json,
+  type JsonObject,
+  parseApiVersion,
+} from "@meridian/kube";
 import { type ApiObject, asJson, asObject, type ServedResource } from "../../resource/definition.ts";
 import type { ApiContext } from "../../verbs/api-context.ts";
 import { parseMetadata } from "../../verbs/decode-object.ts";
@@ -82,13 +89,14 @@ export class Reviewer {
    */
   async adopt(patched: Json, review: Review, object: ApiObject): Promise<ApiObject> {
     if (deepEqual(patched, review.object)) return object;
-    const given = asObject(patched);
-    let result: ApiObject = { ...given, metadata: parseMetadata(given?.metadata) };
+    if (!isJsonObject(patched)) throw badRequest("the result of the patch must be a JSON object");
+    let result = asObject({ ...patched, metadata: parseMetadata(patched["metadata"]) });
     const before = asObject(review.object);
     const identities = [before, result].map(({ apiVersion, kind, metadata }) => [
       apiVersion,
       kind,
       metadata.namespace,
+      // A webhook may name an object that has only `generateName`.
       this.request.name === "" || metadata.name,
     ]);
     if (!deepEqual(identities[0], identities[1]))
