@@ -85,8 +85,6 @@ function errorsOf(resource: ServedResource, object: ApiObject, options: Validate
     custom && old !== undefined ? asJson(old) : undefined,
     statusOnly ? { onlyFields: ["status"] } : {},
   );
-  // The other checks of a built-in kind may assume that its fields have the declared types.
-  if (!custom && schemaCauses.some(({ reason }) => reason === "FieldValueTypeInvalid")) return schemaCauses;
   return [
     ...validateObjectMeta(object.metadata, { namespaced, validateName: nameValidators[rules.nameRule] }),
     ...schemaCauses,
@@ -94,15 +92,19 @@ function errorsOf(resource: ServedResource, object: ApiObject, options: Validate
   ];
 }
 
-function introducedErrors(resource: ServedResource, object: ApiObject, stored: ApiObject): StatusCause[] {
-  // Pruning an unknown field of the stored object must not count as a change to an immutable field.
-  const old = defaultObject(resource, stored);
+function introducedErrors(resource: ServedResource, object: ApiObject, old: ApiObject): StatusCause[] {
   const existing = errorsOf(resource, old, { old });
   const errors = errorsOf(resource, object, { old });
   const isCorrection = withoutExisting(existing, errors).length > 0;
   if (!isCorrection) return withoutExisting(errors, existing);
   // The error may be in an immutable field, so no field of a correction counts as changed.
-  return withoutExisting(errorsOf(resource, object, { old: object }), existing);
+  const remaining = withoutExisting(errorsOf(resource, object, { old: object }), existing);
+  // An existing error on the parent of a mistyped value quotes that value, so its message changes with the correction.
+  const mistyped = existing.filter(({ reason }) => reason === "FieldValueTypeInvalid");
+  const isRequoted = ({ field }: StatusCause): boolean =>
+    existing.some((error) => error.field === field) &&
+    mistyped.some((error) => error.field?.startsWith(`${field}.`));
+  return remaining.filter((error) => !isRequoted(error));
 }
 
 /** Each existing error excuses one equal error. List indexes are ignored, because an update may move an item. */

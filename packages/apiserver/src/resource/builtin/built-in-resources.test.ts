@@ -80,6 +80,24 @@ test("a stored object with mistyped and unknown fields can be read, finalized, c
   assert.equal((await api.delete(`${pods}/p`)).status, 200);
 });
 
+test("a stored Job with a mistyped label and no selector can be corrected", async () => {
+  await using api = await TestApi.start();
+  const template = (version: unknown) => ({ ...pod({}), metadata: { labels: { version } } });
+  const metadata = { name: "j", namespace: "default", uid: "u" };
+  const stored = JSON.stringify({
+    apiVersion: "batch/v1",
+    kind: "Job",
+    metadata,
+    spec: { template: template(1) },
+  });
+  await api.storage.create("/registry/batch/jobs/default/j", new TextEncoder().encode(stored));
+  const { status, text } = await api.request("PATCH", "/apis/batch/v1/namespaces/default/jobs/j", {
+    body: { spec: { template: template("1") } },
+    contentType: merge,
+  });
+  assert.equal(status, 200, text);
+});
+
 test("a field selector matches the zero value of an unset field", async () => {
   await using api = await TestApi.start();
   await api.given("/api/v1/nodes", { metadata: { name: "open" } });

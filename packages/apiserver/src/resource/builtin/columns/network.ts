@@ -67,7 +67,6 @@ export const networkColumns: Readonly<Record<string, Columns>> = {
       );
       return `${resource}${group && `.${group}`}/${namespace && `${namespace}/`}${name}`;
     },
-    Age: age,
   },
 };
 

@@ -78,7 +78,9 @@ export const podTemplateDefaults: Defaults = { spec: podSpec };
 /** The default for the `metadata` of a controller that takes its template's labels if it has none. */
 export function labelsFromTemplate(metadata: Json | undefined, controller: JsonObject): Json | undefined {
   const labels = fieldOf(controller).at("spec.template.metadata.labels").ifPresent?.value;
-  const needsLabels = labels !== undefined && isJsonObject(metadata) && fieldOf(metadata["labels"]).isEmpty;
+  // A stored template may have mistyped labels, which would make the object impossible to update.
+  const usable = isJsonObject(labels) && Object.values(labels).every((value) => typeof value === "string");
+  const needsLabels = usable && isJsonObject(metadata) && fieldOf(metadata["labels"]).isEmpty;
   return needsLabels ? { ...metadata, labels } : metadata;
 }
 
