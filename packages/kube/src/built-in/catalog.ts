@@ -149,7 +149,7 @@ class Message implements MessageDescription {
 }
 
 /** The verbs of a resource whose line names none. */
-export const standardVerbs: readonly string[] = [
+const standardVerbs: readonly string[] = [
   "create",
   "delete",
   "deletecollection",
