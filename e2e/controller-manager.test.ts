@@ -52,7 +52,12 @@ describe(
       server = await startMeridianApiserver();
       const runtime = nodeRuntime({ dataFolder: server.folder, log: silentLogger });
       client = clientFromKubeconfig(runtime, await readFile(server.kubeconfigFile, "utf8"));
-      const flags = ["--secure-port=0", "--use-service-account-credentials", "--kube-api-qps=200"];
+      const flags = [
+        "--secure-port=0",
+        "--use-service-account-credentials",
+        "--kube-api-qps=200",
+        `--flex-volume-plugin-dir=${server.folder}/plugins`,
+      ];
       manager = LoggedProcess.start(
         ["kube-controller-manager", `--kubeconfig=${server.kubeconfigFile}`, ...flags],
         logFile(),

@@ -156,7 +156,12 @@ export const statefulSetRules: Partial<ResourceRules> = {
     for (const event of ["whenDeleted", "whenScaled"]) {
       spec.at(`persistentVolumeClaimRetentionPolicy.${event}`).oneOf(["Retain", "Delete"]);
     }
-    for (const claim of spec.at("volumeClaimTemplates").items) checkClaimSpec(claim.at("spec"));
+    for (const [index, claim] of spec.at("volumeClaimTemplates").items.entries()) {
+      // Each claim becomes a volume, and kube-apiserver reports a bad name there.
+      const name = claim.at("metadata.name").reportedAt(`spec.template.spec.volumes[${index}].name`);
+      if (name.require("set metadata.name in volumeClaimTemplates")) name.matches(validateDns1123Label);
+      checkClaimSpec(claim.at("spec"));
+    }
     const changed = changedExcept(spec, mutableInStatefulSet);
     if (changed.length > 0) {
       spec.forbidden(

@@ -1,4 +1,4 @@
-import { validateQualifiedName } from "@meridian/kube";
+import { validateDns1123Label, validateQualifiedName } from "@meridian/kube";
 import { type ApiObject, asJson, asObject, type ResourceRules } from "../../definition.ts";
 import { checkUnique } from "../checks.ts";
 import { defaulter, derived, each, ifSet, when, withDefaults } from "../defaults.ts";
@@ -34,6 +34,10 @@ export const jobRules: Partial<ResourceRules> = {
   validate: validator((job) => {
     const spec = job.at("spec");
     checkJobSpec(spec);
+    if (spec.at("completionMode").text === "Indexed" && spec.at("completions").number > 0) {
+      const lastHostname = (name: string): string => `${name}-${spec.at("completions").number - 1}`;
+      job.at("metadata.name").matches((name) => validateDns1123Label(lastHostname(name)));
+    }
     checkPodSelector(spec);
     if (spec.at("manualSelector").isEmpty && spec.at("selector").isSet) checkGeneratedSelector(job);
     if (spec.changed) checkJobUpdate(job);
@@ -135,12 +139,12 @@ function checkCompletionMode(spec: Field): void {
   if (failedMax.isSet && !spec.at("backoffLimitPerIndex").isSet) {
     spec.at("backoffLimitPerIndex").required("when maxFailedIndexes is specified");
   }
-  if (mode.text !== "Indexed") {
+  if (!mode.isSet || mode.text === "NonIndexed") {
     for (const field of [spec.at("backoffLimitPerIndex"), failedMax, spec.at("successPolicy")]) {
       if (field.isSet) field.invalid("requires `completionMode: Indexed`");
     }
-    return;
   }
+  if (mode.text !== "Indexed") return;
   if (!completions.isSet) return completions.required("when completionMode is Indexed");
   if (failedMax.isSet && failedMax.number > completions.number)
     failedMax.invalid("must not exceed completions");

@@ -1,4 +1,4 @@
-import { validateDns1123Label } from "@meridian/kube";
+import { validateDns1123Label, validateDns1123Subdomain } from "@meridian/kube";
 import { checkUnique } from "../checks.ts";
 import type { Field } from "../field.ts";
 import { checkClaimSpec } from "../volumes.ts";
@@ -42,7 +42,10 @@ const sourceChecks: Readonly<Record<string, (source: Field) => void>> = {
   configMap: (source) => checkKeyFiles(source, "name"),
   downwardAPI: checkDownwardFiles,
   persistentVolumeClaim: (source) => source.at("claimName").require(),
-  csi: (source) => source.at("driver").require(),
+  csi(source) {
+    if (source.at("driver").require())
+      source.at("driver").matches((name) => validateDns1123Subdomain(name.toLowerCase()));
+  },
   nfs(source) {
     source.at("server").require();
     source.at("path").require();
@@ -55,6 +58,13 @@ const sourceChecks: Readonly<Record<string, (source: Field) => void>> = {
   },
   projected(source) {
     checkMode(source.at("defaultMode"));
+    const paths = source
+      .at("sources")
+      .items.flatMap((projection) =>
+        ["secret", "configMap", "downwardAPI"].flatMap((type) => projection.at(`${type}.items`).items),
+      )
+      .flatMap((file) => file.at("path").ifPresent?.text ?? []);
+    if (new Set(paths).size < paths.length) source.invalid("conflicting duplicate paths", paths);
     for (const projection of source.at("sources").items) {
       for (const keys of [projection.at("secret"), projection.at("configMap")]) {
         if (keys.isSet) checkKeyFiles(keys, "name");
