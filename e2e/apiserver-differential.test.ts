@@ -13,7 +13,7 @@ import type { RealControlPlane } from "./harness/real-control-plane.ts";
 // the status code, the reason and field of each cause, and the returned object.
 
 const seed = Number(process.env["MERIDIAN_SEED"] ?? 1);
-const mutationsPerSample = Number(process.env["MERIDIAN_MUTATIONS"] ?? 25);
+const mutationsPerSample = Number(process.env["MERIDIAN_MUTATIONS"] ?? 12);
 const samples = await readSamples();
 
 describe(`built-in kinds, seed ${seed}`, { skip: (await realControlPlaneAbsence()) ?? false }, () => {

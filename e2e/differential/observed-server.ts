@@ -70,11 +70,17 @@ export class ObservedServer implements Disposable {
       }),
     );
     const created = await record("create", this.#send("POST", collection, sample));
+    const update = async (mutation: Mutation) => {
+      let response = await this.#send("PUT", path + dryRun, mutate(created, mutation));
+      // The server's own controllers write the status of some kinds after they are created.
+      for (let retries = 0; response.code === 409 && retries < 5; retries++) {
+        const { body: current } = await this.#send("GET", path);
+        response = await this.#send("PUT", path + dryRun, mutate(current, mutation));
+      }
+      return response;
+    };
     await Promise.all(
-      mutations.map((mutation) => {
-        const sent = this.#send("PUT", path + dryRun, mutate(created, mutation));
-        return record(`update with ${mutationText(mutation)}`, sent);
-      }),
+      mutations.map((mutation) => record(`update with ${mutationText(mutation)}`, update(mutation))),
     );
     await record("delete", this.#send("DELETE", path));
     return outcomes;
