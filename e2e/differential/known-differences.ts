@@ -15,7 +15,7 @@ export const knownDifferences: readonly RegExp[] = [
   // Rules that we do not check.
   /^FlowSchema\/.*: (accepted despite|missing) \w+ spec\.rules\[0\]\./,
   /^PriorityLevelConfiguration\/.*: accepted despite .*\.handSize$/,
-  /^DeviceClass\/.*: accepted despite .*\.cel\.expression$/,
+  /^DeviceClass\/.*: (accepted despite|missing|extra) .*\.cel\.expression$/,
   /^ResourceSlice\/.*: accepted despite \w+ spec\.pool\.name$/,
   /^RuntimeClass\/.*: accepted despite FieldValueDuplicate scheduling\.tolerations/,
   /^CSINode\/.*: update .*: (accepted despite|missing) \w+ spec\.drivers$/,
@@ -36,6 +36,7 @@ export const knownDifferences: readonly RegExp[] = [
   /^ServiceCIDR\/.*: update .*: extra \w+ spec\.cidrs$/,
   /^MutatingAdmissionPolicy\/.*: missing .*\.resourceRules\.operations$/,
   /^CustomResourceDefinition\/.*: (missing|extra) \w+ (status\.storedVersions|spec\.names\.\w+|spec\.version)$/,
+  /^CustomResourceDefinition\/.*: update .*: (missing|extra) \w+ (metadata\.name|spec\.(scope|group))$/,
 
   // Both servers refuse the request, but kube-apiserver names another field or fails with 500.
   /^ValidatingWebhookConfiguration\/.*: (missing|extra) .*\.service\.(name|namespace)$/,

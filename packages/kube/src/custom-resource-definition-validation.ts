@@ -233,7 +233,7 @@ function validateUpdate(definition: CustomResourceDefinition, old: CustomResourc
   }
   keep("spec.group", [spec.group, old.spec.group]);
   keep("spec.names.plural", [spec.names.plural, old.spec.names.plural]);
-  const names = new Set(spec.versions.map(({ name }) => name));
+  const names = new Set((spec.versions ?? []).map(({ name }) => name));
   (definition.status?.storedVersions ?? old.status?.storedVersions ?? []).forEach((version, index) => {
     if (names.has(version)) return;
     const detail = `missing from spec.versions; ${version} was previously a storage version, and must remain in spec.versions until a storage migration ensures no data remains persisted in ${version} and removes ${version} from status.storedVersions`;

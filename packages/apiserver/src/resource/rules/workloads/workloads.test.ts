@@ -93,6 +93,32 @@ describe("workload defaults", () => {
   }
 });
 
+describe("objects that were stored without validation", () => {
+  const cases: readonly (readonly [Plural, string, JsonObject, JsonObject])[] = [
+    ["pods", "core", withContainer({ resources: { limits: { cpu: "lots" } } }), template.spec],
+    ["pods", "core", {}, template.spec],
+    ["deployments", "apps", { template }, selected],
+    ["jobs", "batch", { template }, { ...selected, manualSelector: true, template: jobSpec.template }],
+  ];
+  for (const [plural, group, spec, correction] of cases) {
+    it(`${plural} with ${JSON.stringify(spec)} can be labeled, corrected and deleted`, async () => {
+      await using api = await TestApi.start();
+      const metadata = { name: "web", namespace: "default", uid: "1", generation: 1 };
+      const { apiVersion, kind } = (
+        await api.post(`${pathOf(plural)}?dryRun=All`, { metadata, spec: kinds[plural].spec })
+      ).body;
+      const stored = new TextEncoder().encode(JSON.stringify({ apiVersion, kind, metadata, spec }));
+      await api.storage.create(`/registry/${group}/${plural}/default/web`, stored);
+      const path = `${pathOf(plural)}/web`;
+      for (const patch of [{ metadata: { labels: { seen: "yes" } } }, { spec: correction }]) {
+        const { status, text } = await api.merge(path, patch);
+        assert.equal(status, 200, text);
+      }
+      assert.equal((await api.delete(path)).status, 200);
+    });
+  }
+});
+
 describe("workload validation", () => {
   const creates: readonly (readonly [Plural, JsonObject, string])[] = [
     ["pods", { containers: [] }, "spec.containers"],
