@@ -38,7 +38,8 @@ export const knownDifferences: readonly RegExp[] = [
   /^CustomResourceDefinition\/.*: (missing|extra) \w+ (status\.storedVersions|spec\.names\.\w+|spec\.version)$/,
   /^CustomResourceDefinition\/.*: update .*: (missing|extra) \w+ (metadata\.name|spec\.(scope|group))$/,
 
-  // Both servers refuse the request, but kube-apiserver names another field or fails with 500.
+  // Both servers refuse the request, but kube-apiserver gives another field or reason, or fails with 500.
+  /: (missing FieldValueInvalid|extra FieldValueNotSupported) .*[sS]elector\.matchExpressions\[\d+\]\.operator$/,
   /^ValidatingWebhookConfiguration\/.*: (missing|extra) .*\.service\.(name|namespace)$/,
   /^CustomResourceDefinition\/.*: (missing|extra) .*\.openAPIV3Schema/,
   /^Service\/.*: update with spec\.ports = .*: status 422, expected 500$/,

@@ -1,4 +1,4 @@
-import { forbiddenField, invalidValue, required } from "./field-error.ts";
+import { forbiddenField, invalidValue, notSupported, required } from "./field-error.ts";
 import { validateLabelValue, validateQualifiedName } from "./names.ts";
 import { type LabelRequirement, parseLabelRequirements } from "./label-selector-parser.ts";
 import type { StatusCause } from "./status.ts";
@@ -68,8 +68,7 @@ export function validateLabelSelectorSpec(spec: LabelSelectorSpec, path: string)
     const item = at(`matchExpressions[${index}]`);
     const operator = specOperators.get(expression.operator);
     if (operator === undefined) {
-      const detail = `must be one of ${[...specOperators.keys()].join(", ")}`;
-      causes.push(invalidValue(`${item}.operator`, expression.operator, detail));
+      causes.push(notSupported(`${item}.operator`, expression.operator, [...specOperators.keys()]));
       return;
     }
     const values = expression.values ?? [];
