@@ -132,7 +132,7 @@ describe("updates through a subresource", () => {
     assert.deepEqual(body["spec"]?.["containers"]?.[0]?.["resources"], { requests: { cpu: "2" } });
     assert.equal(body["metadata"]?.["generation"], 2);
     assert.match(
-      (await resize(`${pods}/a/resize`, { requests: { "ephemeral-storage": "1Gi" } })).text,
+      (await resize(`${pods}/a/resize`, { limits: { "example.com/gpu": "1" } })).text,
       /only cpu and memory/,
     );
     assert.match(

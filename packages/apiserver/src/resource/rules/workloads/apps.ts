@@ -194,7 +194,7 @@ function checkLongRunning(workload: Field): void {
   const spec = workload.at("spec");
   checkNonNegative(spec, ["replicas", "minReadySeconds"]);
   const claimNames = spec.at("volumeClaimTemplates").items.map((claim) => claim.at("metadata.name").text);
-  checkPodTemplate(spec.at("template"), claimNames);
+  checkPodTemplate(spec.at("template"), workload.at("kind").text === "StatefulSet" ? claimNames : undefined);
   spec.at("template.spec.restartPolicy").oneOf(["Always"]);
   spec.at("template.spec.activeDeadlineSeconds").ifPresent?.forbidden("only supported in Jobs and Pods");
 

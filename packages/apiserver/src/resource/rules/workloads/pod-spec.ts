@@ -7,8 +7,8 @@ import { checkScheduling } from "./pod-scheduling.ts";
 import { checkPodSecurity } from "./security-context.ts";
 import { checkVolumes } from "./volumes.ts";
 
-/** `claimNames` are the volumes that a StatefulSet adds to each Pod. */
-export function checkPodTemplate(template: Field, claimNames: readonly string[] = []): void {
+/** `claimNames` is given for a StatefulSet, which sets these volumes, the hostname and the subdomain of each Pod. */
+export function checkPodTemplate(template: Field, claimNames?: readonly string[]): void {
   // kube-apiserver omits `metadata` from these paths.
   const metadata = template.at("metadata").reportedAt(template.path);
   checkLabels(metadata.at("labels"));
@@ -20,15 +20,19 @@ export function checkPodTemplate(template: Field, claimNames: readonly string[] 
   template.at("spec.ephemeralContainers").ifPresent?.forbidden("not allowed in a Pod template");
 }
 
-export function checkPodSpec(spec: Field, claimNames: readonly string[] = []): void {
+export function checkPodSpec(spec: Field, claimNames?: readonly string[]): void {
   // A claim template replaces the volume of the same name.
-  const volumes = spec.at("volumes").items.filter((volume) => !claimNames.includes(volume.at("name").text));
+  const volumes = spec.at("volumes").items.filter((volume) => !claimNames?.includes(volume.at("name").text));
   checkVolumes(volumes);
-  checkContainers(spec, new Set([...claimNames, ...volumes.map((volume) => volume.at("name").text)]));
+  checkContainers(spec, new Set([...(claimNames ?? []), ...volumes.map((volume) => volume.at("name").text)]));
   checkResources(spec.at("resources"));
   checkScheduling(spec);
   checkPodSecurity(spec.at("securityContext"));
   checkNetworking(spec);
+  if (claimNames === undefined) {
+    spec.at("hostname").ifPresent?.matches(validateDns1123Label);
+    spec.at("subdomain").ifPresent?.matches(validateDns1123Label);
+  }
   spec.at("restartPolicy").oneOf(["Always", "OnFailure", "Never"]);
   spec.at("preemptionPolicy").oneOf(["PreemptLowerPriority", "Never"]);
   spec.at("activeDeadlineSeconds").between(1, 2 ** 31 - 1);
@@ -41,8 +45,6 @@ export function checkPodSpec(spec: Field, claimNames: readonly string[] = []): v
 }
 
 function checkNetworking(spec: Field): void {
-  spec.at("hostname").ifPresent?.matches(validateDns1123Label);
-  spec.at("subdomain").ifPresent?.matches(validateDns1123Label);
   for (const alias of spec.at("hostAliases").items) {
     alias.at("ip").matches(validateIp);
     for (const hostname of alias.at("hostnames").items) hostname.matches(validateDns1123Subdomain);

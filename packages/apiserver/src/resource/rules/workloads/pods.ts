@@ -20,7 +20,8 @@ export const podRules: Partial<ResourceRules> = {
     }
     if (pod.isUpdate) {
       if (spec.changed) checkSpecUpdate(spec);
-      pod.at("status.qosClass").immutable();
+      const qosClass = pod.at("status.qosClass");
+      if (qosClass.old.isSet) qosClass.immutable();
       return;
     }
     spec

@@ -39,7 +39,7 @@ export function checkCountOrPercent(amount: Field, percentMax = 100): void {
 /** Returns the paths of the fields that an update changes, other than the mutable ones, which may be dotted paths. */
 export function changedExcept(object: Field, mutable: readonly string[]): readonly string[] {
   return [...new Set([...object.keys, ...object.old.keys])].flatMap((name) => {
-    const field = object.at(name);
+    const field = object.item(name).reportedAt(`${object.path}.${name}`);
     if (mutable.includes(name) || !field.changed) return [];
     const inner = mutable
       .filter((path) => path.startsWith(`${name}.`))
