@@ -213,7 +213,7 @@ test("a host with two rules gets its health from the Services of both", async ()
   await fixture.serve("twice-b", { ready: false });
   const rules = [
     ...ingressRules({ [hostOf("twice")]: "twice-a" }),
-    ...ingressRules({ [hostOf("Twice")]: "twice-b" }),
+    ...ingressRules({ [hostOf("twice")]: "twice-b" }),
   ];
   await fixture.ingress("twice", {}, { spec: { rules } });
   await fixture.gslb("twice", { apiVersion: "networking.k8s.io/v1", kind: "Ingress", name: "twice" });

@@ -131,13 +131,15 @@ async function createSlice(name: string, service: string, ready: boolean): Promi
 async function createGslb(name: string, hosts: readonly (readonly string[])[], spec: object): Promise<void> {
   const rules = hosts.map((backends, index) => ({
     host: `${name}-${index}.${zone}`,
-    http: {
-      paths: backends.map((service, at) => ({
-        path: `/${at}`,
-        pathType: "Prefix",
-        backend: { service: { name: service, port: { name: "http" } } },
-      })),
-    },
+    ...(backends.length > 0 && {
+      http: {
+        paths: backends.map((service, at) => ({
+          path: `/${at}`,
+          pathType: "Prefix",
+          backend: { service: { name: service, port: { name: "http" } } },
+        })),
+      },
+    }),
   }));
   await create(ingresses, name, { spec: { rules } });
   const body = { status: { loadBalancer: { ingress: [{ ip: ingressAddress }] } } };

@@ -80,7 +80,7 @@ test("a host that only resembles the zone's name is reported, and a host in a ne
     assert.equal(await fixture.condition(name, "Accepted"), "False HostOutsideZones");
     assert.equal(await fixture.endpoint(name), undefined);
   }
-  await app("deep", undefined, `Deep.Inner.${zone}`);
+  await app("deep", undefined, `deep.inner.${zone}`);
   assert.equal(await fixture.condition("deep", "Accepted"), "True Accepted");
   assert.equal(await fixture.dig(`deep.inner.${zone}`), `data ${address}`);
   assert.match(await fixture.dig(`inner.${zone}`, "SOA"), / 77$/, "the inner zone answers");

@@ -208,6 +208,19 @@ test("dependents are kept if the garbage collector is disabled", async () => {
   assert.deepEqual(await configMaps(api), ["child"]);
 });
 
+test("an object whose create is admitted before its namespace is removed is deleted", async () => {
+  await using api = await TestApi.start();
+  const late = {
+    apiVersion: "v1",
+    kind: "ConfigMap",
+    metadata: { name: "late", namespace: "gone", uid: "1" },
+  };
+  await api.advance(100);
+  await api.storage.create("/registry/core/configmaps/gone/late", Buffer.from(JSON.stringify(late)));
+  await api.advance(100);
+  assert.equal((await api.get("/api/v1/namespaces/gone/configmaps/late")).status, 404);
+});
+
 test("the default namespaces exist and cannot be deleted", async () => {
   await using api = await TestApi.start();
   assert.deepEqual(namesOf((await api.get("/api/v1/namespaces")).body), [

@@ -11,7 +11,7 @@ import { collectionPrefix, type ObjectRef, refOf } from "../objects/object-store
 import type { ApiObject } from "../resource/definition.ts";
 import { familyOf } from "../resource/rules/addresses.ts";
 import type { ApiContext } from "../verbs/api-context.ts";
-import { validateObject } from "../verbs/prepare-object.ts";
+import { defaultObject, validateObject } from "../verbs/prepare-object.ts";
 import { Claims } from "./claims.ts";
 import { candidates, familiesOf, ipRange, portRange, type Range } from "./ranges.ts";
 import {
@@ -21,7 +21,6 @@ import {
   carryOver,
   defaultFamilies,
   defaultFamilyPolicy,
-  isWellTyped,
   missingFamilies,
   needsClusterIps,
   needsHealthCheckPort,
@@ -65,13 +64,14 @@ interface Attempt {
 
 async function allocate(context: ApiContext, service: ApiObject, attempt: Attempt): Promise<ApiObject> {
   const { oldObject, resource } = attempt.request;
-  if (!isWellTyped(service)) return service;
   const spec = specOf(service);
-  const old = oldObject && specOf(oldObject);
+  // An older version may have stored zero values, such as `nodePort: 0`.
+  const stored = oldObject && defaultObject(resource, oldObject);
+  const old = stored && specOf(stored);
   if (old !== undefined) carryOver(spec, old);
   const carried = withSpec(service, spec);
   // A Service that was stored without allocations gets them when its spec changes, so that other writes cannot fail.
-  if (deepEqual(carried["spec"], oldObject?.["spec"])) return { ...service, spec: carried["spec"] };
+  if (deepEqual(carried["spec"], stored?.["spec"])) return { ...service, spec: carried["spec"] };
 
   defaultFamilyPolicy(spec);
   const requested = withSpec(service, spec);

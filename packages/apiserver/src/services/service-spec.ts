@@ -1,13 +1,5 @@
 /** The parts of a Service's spec that depend on its previous state or on the cluster's IP families. Pure. */
-import {
-  deepEqual,
-  invalidValue,
-  isJsonArray,
-  isJsonObject,
-  formatIpAddress,
-  parseIpAddress,
-  type StatusCause,
-} from "@meridian/kube";
+import { deepEqual, invalidValue, formatIpAddress, parseIpAddress, type StatusCause } from "@meridian/kube";
 import type { ApiObject } from "../resource/definition.ts";
 import { familyOf } from "../resource/rules/addresses.ts";
 import { isExternal } from "../resource/rules/service.ts";
@@ -42,15 +34,6 @@ export function specOf(service: ApiObject): ServiceSpec {
   return spec;
 }
 
-/** Whether `specOf` can read the Service, which has not been validated yet. */
-export function isWellTyped({ spec }: ApiObject): boolean {
-  if (!isJsonObject(spec)) return false;
-  const { ports = [], clusterIPs = [], ipFamilies = [] } = spec;
-  const isTexts = (list: unknown): boolean =>
-    isJsonArray(list) && list.every((item) => typeof item === "string");
-  return isJsonArray(ports) && ports.every(isJsonObject) && isTexts(clusterIPs) && isTexts(ipFamilies);
-}
-
 export function withSpec(service: ApiObject, spec: ServiceSpec): ApiObject {
   const withoutUnset = (fields: object): object =>
     Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined));
@@ -68,8 +51,8 @@ export function canonicalIp(text: string): string | undefined {
 
 /** The cluster IPs and node ports that a stored Service uses. */
 export function allocationsOf(service: ApiObject | undefined): readonly Allocation[] {
-  if (service === undefined || !isWellTyped(service)) return [];
-  const { clusterIPs = [], ports = [], healthCheckNodePort } = service["spec"] as ServiceSpec;
+  if (service === undefined) return [];
+  const { clusterIPs = [], ports = [], healthCheckNodePort } = specOf(service);
   const values = [
     ...clusterIPs.map(canonicalIp),
     ...ports.map(({ nodePort }) => nodePort),

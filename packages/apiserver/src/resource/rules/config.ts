@@ -26,9 +26,10 @@ export const configMapRules: Partial<ResourceRules> = {
   }),
 };
 
+const withType = defaulter({ type: "Opaque" });
+
 export const secretRules: Partial<ResourceRules> = {
-  defaults: defaulter({ type: "Opaque" }),
-  complete: moveStringData,
+  defaults: (secret) => withType(moveStringData(secret)),
   validate: validator((secret) => {
     const data = secret.at("data");
     checkMaps(secret, [data]);

@@ -1,6 +1,6 @@
 import { validateFinalizerName } from "@meridian/kube";
 import type { ApiObject, ResourceRules } from "../definition.ts";
-import { defaulter } from "./defaults.ts";
+import { defaulter, withDefaults } from "./defaults.ts";
 import { validator } from "./field.ts";
 
 /** Namespaces that the server creates at startup and that cannot be deleted. */
@@ -9,16 +9,19 @@ export const permanentNamespaces: readonly string[] = ["default", "kube-system",
 /** The namespace controller's own finalizer, in `spec.finalizers`. */
 export const namespaceFinalizer = "kubernetes";
 
+const nameLabel = "kubernetes.io/metadata.name";
+
 export const namespaceRules: Partial<ResourceRules> = {
-  defaults: defaulter({ status: { phase: "Active" } }),
-  complete: (namespace, old) => {
-    const { labels, name = "" } = namespace.metadata;
-    const metadata = { ...namespace.metadata, labels: { ...labels, "kubernetes.io/metadata.name": name } };
-    const labeled = { ...namespace, metadata };
-    return old
-      ? labeled
-      : withFinalizers(labeled, [...new Set([...finalizersOf(namespace), namespaceFinalizer])]);
-  },
+  defaults: defaulter({
+    metadata: {
+      labels: (labels, { name }) => (name ? withDefaults(labels ?? {}, { [nameLabel]: () => name }) : labels),
+    },
+    status: { phase: "Active" },
+  }),
+  complete: (namespace, old) =>
+    old
+      ? namespace
+      : withFinalizers(namespace, [...new Set([...finalizersOf(namespace), namespaceFinalizer])]),
   keepOnUpdate: (namespace, old) => withFinalizers(namespace, finalizersOf(old)),
   subresources: {
     finalize: {

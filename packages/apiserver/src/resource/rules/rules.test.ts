@@ -57,6 +57,14 @@ test("common mistakes are refused with kube-apiserver's field paths and reasons"
   }
 });
 
+test("a namespace is labeled with its name, even a generated one", async () => {
+  await using api = await TestApi.start();
+  const { metadata: created } = await api.given("/api/v1/namespaces", {
+    metadata: { generateName: "team-" },
+  });
+  assert.deepEqual(created?.["labels"], { "kubernetes.io/metadata.name": created?.["name"] });
+});
+
 test("an error about a Secret does not contain its value", async () => {
   await using api = await TestApi.start();
   const secret = {

@@ -47,6 +47,11 @@ const cases: readonly Case[] = [
     expect: ["198.51.100.1", "2001:db8::1"],
   },
   {
+    name: "an address in the hostname field",
+    sources: { addresses: [{ hostname: "192.0.2.1" }] },
+    expect: ["192.0.2.1"],
+  },
+  {
     name: "an entry with both an address and a host name",
     sources: {
       addresses: [
