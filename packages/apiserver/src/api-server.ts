@@ -25,7 +25,7 @@ import { respondStatus, respondText } from "./http/respond.ts";
 import { ObjectStore } from "./objects/object-store.ts";
 import { builtInResources } from "./resource/builtin/built-in-resources.ts";
 import { ResourceRegistry } from "./resource/registry.ts";
-import { type ServiceRangeOptions, serviceRangesOf } from "./services/ranges.ts";
+import { type ServiceRangeOptions, serviceRangesOf } from "./service-allocation/ranges.ts";
 import type { ApiContext } from "./verbs/api-context.ts";
 import { OpenStreams } from "./verbs/open-streams.ts";
 

@@ -10,8 +10,8 @@
 export { createApiServer } from "./api-server.ts";
 export type { ApiServer, ApiServerOptions } from "./api-server.ts";
 export { requestBodyBytesMax } from "./http/body.ts";
-export { serviceRangeProblems } from "./services/ranges.ts";
-export type { ServiceRangeOptions } from "./services/ranges.ts";
+export { serviceRangeProblems } from "./service-allocation/ranges.ts";
+export type { ServiceRangeOptions } from "./service-allocation/ranges.ts";
 export type { BackgroundController } from "./background/start-background.ts";
 export type {
   AuthorizationDecision,

@@ -1,6 +1,6 @@
 import { preventEscalation } from "../auth/rbac/escalation.ts";
 import { serviceAccountAdmission } from "../auth/service-accounts/pod-admission.ts";
-import { serviceAllocation } from "../services/service-allocation.ts";
+import { serviceAllocation } from "../service-allocation/service-allocation.ts";
 import type { ApiContext } from "../verbs/api-context.ts";
 import { certificateRequests } from "./certificate-requests.ts";
 import { classDefaults } from "./class-defaults.ts";

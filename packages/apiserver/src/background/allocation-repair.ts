@@ -1,4 +1,4 @@
-import { Claims } from "../services/claims.ts";
+import { Claims } from "../service-allocation/claims.ts";
 import type { ApiContext } from "../verbs/api-context.ts";
 import { resourceOf } from "./ensure-object.ts";
 import { retrying } from "./retrying.ts";

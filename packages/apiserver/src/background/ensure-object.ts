@@ -1,7 +1,7 @@
 import { deepEqual, isAlreadyExists, parseApiVersion } from "@meridian/kube";
 import { objectKeyOf, refOf } from "../objects/object-store.ts";
 import type { ApiObject, ServedResource } from "../resource/definition.ts";
-import { serviceAllocation } from "../services/service-allocation.ts";
+import { serviceAllocation } from "../service-allocation/service-allocation.ts";
 import type { ApiContext } from "../verbs/api-context.ts";
 import { createObject } from "../verbs/create.ts";
 import { updateObject } from "../verbs/update-object.ts";

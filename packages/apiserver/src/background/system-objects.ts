@@ -4,7 +4,7 @@ import type { Endpoint } from "@meridian/runtime";
 import type { ApiObject } from "../resource/definition.ts";
 import { familyOf } from "../resource/rules/addresses.ts";
 import { systemPriorities } from "../resource/rules/nodes.ts";
-import { ipRange } from "../services/ranges.ts";
+import { ipRange } from "../service-allocation/ranges.ts";
 import type { ApiContext } from "../verbs/api-context.ts";
 import { updateObject } from "../verbs/update-object.ts";
 import { ensureObject, type ProvidedObject, resourceOf, storageKeyOf } from "./ensure-object.ts";

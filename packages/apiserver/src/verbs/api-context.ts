@@ -8,7 +8,7 @@ import type { TokenSigner } from "../auth/service-accounts/token-signer.ts";
 import type { Warnings } from "../http/warnings.ts";
 import type { ObjectStore } from "../objects/object-store.ts";
 import type { ResourceRegistry } from "../resource/registry.ts";
-import type { ServiceRanges } from "../services/ranges.ts";
+import type { ServiceRanges } from "../service-allocation/ranges.ts";
 import type { OpenStreams } from "./open-streams.ts";
 
 /** The dependencies shared by request handlers and background controllers. */

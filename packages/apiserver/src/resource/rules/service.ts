@@ -26,7 +26,7 @@ export function isExternal(spec: { readonly type?: unknown; readonly externalIPs
 
 const isLoadBalancer = (spec: JsonObject): boolean => spec["type"] === "LoadBalancer";
 
-/** Cluster IPs, IP families and node ports are assigned by the admission plugin in `services/`. */
+/** Cluster IPs, IP families and node ports are assigned by the admission plugin in `service-allocation/`. */
 export const serviceRules: Partial<ResourceRules> = {
   defaults: defaulter({
     spec: {
