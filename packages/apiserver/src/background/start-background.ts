@@ -1,9 +1,9 @@
 import type { Endpoint } from "@meridian/runtime";
 import type { ApiContext } from "../verbs/api-context.ts";
 import { serviceAccountUser } from "../auth/identity.ts";
-import { runClusterRoleAggregation } from "../auth/rbac/aggregation.ts";
+import { clusterRoleAggregation } from "../auth/rbac/aggregation.ts";
 import { reconcileDefaultRoles } from "../auth/rbac/reconcile-default-roles.ts";
-import { runTokenSecrets } from "../auth/service-accounts/token-secrets.ts";
+import { tokenSecrets } from "../auth/service-accounts/token-secrets.ts";
 import { startCrdController } from "../crd/crd-controller.ts";
 import { createPermanentNamespaces } from "./permanent-namespaces.ts";
 import { runEventExpiry } from "./event-expiry.ts";
@@ -47,8 +47,8 @@ function enabledControllers(
     "garbage-collection": (context) => runGarbageCollection(actingAs(context, "generic-garbage-collector")),
     namespaces: (context) => runNamespaceDeletion(actingAs(context, "namespace-controller")),
     "event-expiry": runEventExpiry,
-    "clusterrole-aggregation": runClusterRoleAggregation,
-    "serviceaccount-token": runTokenSecrets,
+    "clusterrole-aggregation": clusterRoleAggregation(context),
+    "serviceaccount-token": tokenSecrets(context),
     resourcequota: runQuotaStatus,
     "system-objects": systemObjects(context, advertise),
     serviceaccount: defaultServiceAccounts(context),

@@ -1,36 +1,50 @@
-import { type LabelSelector, labelSelectorFromSpec, matchesLabels } from "@meridian/kube";
-import { listAndWatch } from "../../background/list-and-watch.ts";
-import { retrying } from "../../background/retrying.ts";
+import {
+  isConflict,
+  isNotFound,
+  type LabelSelector,
+  labelSelectorFromSpec,
+  matchesLabels,
+} from "@meridian/kube";
+import type { Reconciler } from "../../background/reconciler.ts";
 import { collectionPrefix } from "../../objects/object-store.ts";
 import type { ApiContext } from "../../verbs/api-context.ts";
 import { updateObject } from "../../verbs/update-object.ts";
 import { type PolicyRule, rbacResource, type Role, ruleKey } from "./rbac-objects.ts";
 
 /**
- * Keeps the rules of aggregated ClusterRoles up to date, until the server closes. It leaves the order of rules alone,
+ * Keeps the rules of aggregated ClusterRoles up to date. It leaves the order of rules alone,
  * so it never undoes a write of kube-controller-manager's controller of the same name.
  */
-export async function runClusterRoleAggregation(context: ApiContext): Promise<void> {
+export function clusterRoleAggregation(context: ApiContext): Reconciler {
   const resource = rbacResource(context.registry, "ClusterRole");
   const prefix = collectionPrefix(resource.definition);
-  for await (const _ of listAndWatch(context, prefix)) {
-    const roles: readonly Role[] = (await context.objects.list(resource, { prefix })).objects.map(
-      ({ object }) => object,
-    );
-    for (const role of roles) {
-      const rules = aggregatedRules(role, roles);
-      if (rules === undefined || sameRules(rules, role.rules ?? [])) continue;
-      const { name = "" } = role.metadata;
-      await retrying(context, `${prefix}${name}`, () =>
-        updateObject(context, resource, {
-          ref: { name },
-          target: "object",
-          change: () => ({ ...role, rules }),
-          fieldManager: "clusterrole-aggregation-controller",
-        }),
-      );
-    }
+
+  async function aggregate(role: Role, roles: readonly Role[]): Promise<void> {
+    const rules = aggregatedRules(role, roles);
+    if (rules === undefined || sameRules(rules, role.rules ?? [])) return;
+    await updateObject(context, resource, {
+      ref: { name: role.metadata.name ?? "" },
+      target: "object",
+      change: () => ({ ...role, rules }),
+      fieldManager: "clusterrole-aggregation-controller",
+    }).catch((error: unknown) => {
+      // The concurrent write triggers another reconcile.
+      if (!isConflict(error) && !isNotFound(error)) throw error;
+    });
   }
+
+  // Any ClusterRole can affect any other, so they form a single item.
+  return {
+    prefixes: [prefix],
+    itemOf: () => prefix,
+    allItems: async () => [prefix],
+    async reconcile(_, atStart) {
+      if (atStart) return "done";
+      const roles = (await context.objects.list(resource, { prefix })).objects.map(({ object }) => object);
+      await Promise.all(roles.map((role) => aggregate(role, roles)));
+      return "done";
+    },
+  };
 }
 
 /**

@@ -8,8 +8,14 @@ export const autoUpdateAnnotation = "rbac.authorization.kubernetes.io/autoupdate
 /** The name of a group, and of its role: access to the admin routes, but not to any object. */
 const history = "meridian:history";
 
+let defaults: readonly (Role | Binding)[] | undefined;
+
 /** Kubernetes' default roles and bindings, and those of `meridian:history`. Aggregated roles have their rules. */
 export function defaultRolesAndBindings(): readonly (Role | Binding)[] {
+  return (defaults ??= expandTables());
+}
+
+function expandTables(): readonly (Role | Binding)[] {
   const roles = Object.entries({ ...roleTable, [history]: ["* /meridian/*"] })
     .sort(([a], [b]) => (a < b ? -1 : 1))
     .map(([key, rules]) => roleOf(key, rules));

@@ -1,5 +1,5 @@
-import { listAndWatch } from "../../background/list-and-watch.ts";
-import { retrying } from "../../background/retrying.ts";
+import { isConflict, isNotFound } from "@meridian/kube";
+import type { Reconciler } from "../../background/reconciler.ts";
 import { collectionPrefix, refOf } from "../../objects/object-store.ts";
 import type { ApiObject } from "../../resource/definition.ts";
 import type { StoredRecord } from "../../storage/storage.ts";
@@ -14,52 +14,51 @@ const secretType = "kubernetes.io/service-account-token";
 const nameAnnotation = "kubernetes.io/service-account.name";
 const uidAnnotation = "kubernetes.io/service-account.uid";
 
-/** Fills in ServiceAccount token Secrets and deletes them with their account, until the server closes. */
-export async function runTokenSecrets(context: ApiContext): Promise<void> {
-  await Promise.all([followSecrets(context), followAccounts(context)]);
-}
+/**
+ * Fills in ServiceAccount token Secrets, and deletes them with their account. An item is the storage key of one Secret,
+ * or the key prefix of a namespace's Secrets.
+ */
+export function tokenSecrets(context: ApiContext): Reconciler {
+  const { storage } = context.objects;
+  const secrets = coreResource(context, "secrets");
+  const secretPrefix = collectionPrefix(secrets.definition);
+  const accountPrefix = collectionPrefix(coreResource(context, "serviceaccounts").definition);
 
-async function followSecrets(context: ApiContext): Promise<void> {
-  const { definition } = coreResource(context, "secrets");
-  for await (const step of listAndWatch(context, collectionPrefix(definition))) {
-    await reconcileAll(
-      context,
-      step.kind === "state"
-        ? step.records
-        : step.events.flatMap((event) => (event.type === "put" ? event.record : [])),
-    );
+  async function recordsOf(item: string): Promise<readonly StoredRecord[]> {
+    const records = item.endsWith("/")
+      ? (await storage.list({ prefix: item })).records
+      : [await storage.get(item)];
+    return records.filter((record) => record !== undefined).filter(mayBeTokenSecret);
   }
+
+  return {
+    prefixes: [secretPrefix, accountPrefix],
+    itemOf: (key) =>
+      key.startsWith(secretPrefix)
+        ? key
+        : secretPrefix + key.slice(accountPrefix.length, key.lastIndexOf("/") + 1),
+    allItems: async () => (await recordsOf(secretPrefix)).map(({ key }) => key),
+    async reconcile(item, atStart) {
+      // Generating the key or calling a webhook must not delay start-up.
+      if (atStart) return "done";
+      for (const record of await recordsOf(item)) {
+        await reconcileSecret(context, context.objects.decode(secrets, record)).catch((error: unknown) => {
+          // The concurrent write triggers another reconcile.
+          if (!isConflict(error) && !isNotFound(error)) throw error;
+        });
+      }
+      return "done";
+    },
+  };
 }
 
-async function followAccounts(context: ApiContext): Promise<void> {
-  const accounts = collectionPrefix(coreResource(context, "serviceaccounts").definition);
-  const { definition } = coreResource(context, "secrets");
-  for await (const step of listAndWatch(context, accounts)) {
-    // A relist may have skipped a deletion in any namespace.
-    const namespaces =
-      step.kind === "state"
-        ? [undefined]
-        : step.events.map(
-            (event) => (event.type === "put" ? event.record : event).key.slice(accounts.length).split("/")[0],
-          );
-    for (const namespace of new Set(namespaces)) {
-      const prefix = collectionPrefix(definition, namespace);
-      await reconcileAll(context, (await context.objects.storage.list({ prefix })).records);
-    }
-  }
+/** Most Secrets are of another type, and need not be decoded. */
+function mayBeTokenSecret({ value }: StoredRecord): boolean {
+  return Buffer.from(value.buffer, value.byteOffset, value.byteLength).includes(secretType);
 }
 
-async function reconcileAll(context: ApiContext, records: readonly StoredRecord[]): Promise<void> {
-  for (const record of records) {
-    // Most Secrets are of another type, and need not be decoded.
-    const { buffer, byteOffset, byteLength } = record.value;
-    if (!Buffer.from(buffer, byteOffset, byteLength).includes(secretType)) continue;
-    const secret = context.objects.decode(coreResource(context, "secrets"), record);
-    if (secret["type"] === secretType) await retrying(context, record.key, () => reconcile(context, secret));
-  }
-}
-
-async function reconcile(context: ApiContext, secret: ApiObject): Promise<void> {
+async function reconcileSecret(context: ApiContext, secret: ApiObject): Promise<void> {
+  if (secret["type"] !== secretType) return;
   const secrets = coreResource(context, "secrets");
   const { namespace = "", name = "", annotations = {}, resourceVersion = "" } = secret.metadata;
   const ref = refOf(secret);

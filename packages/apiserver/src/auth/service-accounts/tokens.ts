@@ -4,7 +4,7 @@ import type { ApiContext } from "../../verbs/api-context.ts";
 import {
   authenticatedGroup,
   listText,
-  serviceAccountGroups,
+  serviceAccountUser,
   serviceAccountUsername,
   type UserInfo,
 } from "../identity.ts";
@@ -164,6 +164,6 @@ async function liveObject(
 }
 
 function accountUser(namespace: string, { name, uid = "" }: Reference): UserInfo {
-  const groups = [...serviceAccountGroups(namespace), authenticatedGroup];
-  return { username: serviceAccountUsername(namespace, name), uid, groups };
+  const { username, groups } = serviceAccountUser({ namespace, name });
+  return { username, uid, groups: [...groups, authenticatedGroup] };
 }
