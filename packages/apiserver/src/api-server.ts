@@ -14,7 +14,7 @@ import { RequestCounts } from "./admin/request-counts.ts";
 import { WriteLedger } from "./admin/write-ledger.ts";
 import type { AdmissionPlugin } from "./admission/plugin.ts";
 import { admissionPlugins } from "./admission/plugins.ts";
-import { accessControl } from "./auth/access-control.ts";
+import { createAccessControl } from "./auth/create-access-control.ts";
 import { authenticate, staticTokens } from "./auth/authenticate.ts";
 import type { Authorizer, TokenIdentity } from "./auth/identity.ts";
 import { type TokenAlgorithm, TokenSigner } from "./auth/service-accounts/token-signer.ts";
@@ -82,7 +82,7 @@ export function createApiServer(runtime: Runtime, options: ApiServerOptions): Ap
     runtime,
     ...store,
     userOfStaticToken: staticTokens(options.tokens),
-    access: accessControl(store, options.authorizer),
+    access: createAccessControl(store, options.authorizer),
     signer: new TokenSigner(options.storage, runtime.random, options.tokenAlgorithm ?? "EdDSA"),
     serviceRanges: serviceRangesOf(options),
     streams: new OpenStreams(closing.signal),

@@ -1,7 +1,6 @@
 import { accessDenied } from "@meridian/kube";
-import { type Authorizer, isMaster, type RequestAttributes, type UserInfo } from "./identity.ts";
-import { Policy } from "./rbac/policy.ts";
-import { PolicyCache, type StoreContext } from "./rbac/policy-cache.ts";
+import type { Authorizer, RequestAttributes, UserInfo } from "./identity.ts";
+import type { Policy } from "./rbac/policy.ts";
 
 /** The server's authorizer: RBAC, unless the `authorizer` option replaces it. */
 export interface AccessControl {
@@ -9,17 +8,6 @@ export interface AccessControl {
   authorizerFor(user: UserInfo): Promise<Authorizer>;
   /** Returns the current roles and bindings. Absent if a custom authorizer replaces RBAC. */
   readonly policy?: () => Promise<Policy>;
-}
-
-export function accessControl(context: StoreContext, custom: Authorizer | undefined): AccessControl {
-  if (custom !== undefined) return { authorizerFor: async () => custom };
-  const cache = new PolicyCache(context);
-  // Members of system:masters need no roles, so their requests do not wait for the cache.
-  const empty = new Policy();
-  return {
-    authorizerFor: async (user) => (isMaster(user) ? empty : cache.current()),
-    policy: () => cache.current(),
-  };
 }
 
 /** @throws StatusError 403 unless `user` may perform the action. */

@@ -9,8 +9,8 @@ const local = `${rbac}/namespaces/default`;
 const group = "rbac.authorization.k8s.io";
 const guest = { kind: "User", apiGroup: group, name: "guest" };
 
-function binding(name: string, kind: string, role: string, subject: object = guest): object {
-  return { metadata: { name }, roleRef: { apiGroup: group, kind, name: role }, subjects: [subject] };
+function binding(name: string, kind: string, role: string): object {
+  return { metadata: { name }, roleRef: { apiGroup: group, kind, name: role }, subjects: [guest] };
 }
 
 /** Grants rules to the user `guest`, in the namespace `default` or, with `scope: rbac`, everywhere. */
@@ -20,13 +20,13 @@ async function grant(api: TestApi, rules: readonly PolicyRule[], scope = local):
   await api.given(`${scope}/${plural}`, binding("granted", "ClusterRole", "granted"));
 }
 
-function asGuest(api: TestApi, request: string, body?: unknown, headers: object = {}): Promise<TestResponse> {
+function asGuest(api: TestApi, request: string, body?: unknown): Promise<TestResponse> {
   const [method = "", path = ""] = request.split(" ");
   const contentType = method === "PATCH" ? "application/merge-patch+json" : "application/json";
   return api.request(method, path, {
     body,
     contentType,
-    headers: { authorization: "Bearer guest-token", ...headers },
+    headers: { authorization: "Bearer guest-token" },
   });
 }
 
@@ -202,7 +202,10 @@ test("each part of an impersonated identity needs its own permission", async () 
   const extras = { ...core("impersonate", "userextras/a.b/c", "x"), apiGroups: ["authentication.k8s.io"] };
   await grant(api, [core("impersonate", "serviceaccounts", "bot"), extras], rbac);
   const whoami = (headers: object): Promise<TestResponse> =>
-    asGuest(api, "POST /apis/authentication.k8s.io/v1/selfsubjectreviews", {}, headers);
+    api.request("POST", "/apis/authentication.k8s.io/v1/selfsubjectreviews", {
+      body: {},
+      headers: { authorization: "Bearer guest-token", ...headers },
+    });
   const username = "system:serviceaccount:default:bot";
   const headers = { "impersonate-user": username, "impersonate-extra-a.b%2fc": "x" };
   assert.deepEqual((await whoami(headers)).body["status"]?.["userInfo"], {
@@ -224,20 +227,23 @@ test("each part of an impersonated identity needs its own permission", async () 
 test("invalid roles and bindings are rejected, and roleRef is immutable", async () => {
   await using api = await TestApi.start();
   const fieldsOf = ({ body }: TestResponse): unknown =>
-    [...body["details"]!["causes"]!].map((cause) => cause["field"]);
+    [...body["details"]!["causes"]].map((cause) => cause["field"]);
   const role = await api.post(`${local}/roles`, {
     metadata: { name: "r" },
     rules: [{ nonResourceURLs: ["/a"] }],
   });
   assert.deepEqual(fieldsOf(role), ["rules[0].verbs", "rules[0].nonResourceURLs"]);
   const account = { kind: "ServiceAccount", name: "a" };
-  const wide = await api.post(`${rbac}/clusterrolebindings`, binding("b", "Role", "r", account));
+  const wide = await api.post(`${rbac}/clusterrolebindings`, {
+    ...binding("b", "Role", "r"),
+    subjects: [account],
+  });
   assert.deepEqual(fieldsOf(wide), ["roleRef.kind", "subjects[0].namespace"]);
 
-  const created = await api.given(
-    `${local}/rolebindings`,
-    binding("b", "Role", "r", { kind: "User", name: "guest" }),
-  );
+  const created = await api.given(`${local}/rolebindings`, {
+    ...binding("b", "Role", "r"),
+    subjects: [{ kind: "User", name: "guest" }],
+  });
   assert.deepEqual(created["subjects"], [guest]);
   assert.deepEqual(fieldsOf(await api.merge(`${local}/rolebindings/b`, { roleRef: { name: "s" } })), [
     "roleRef",

@@ -18,7 +18,7 @@ async function start(options: Parameters<typeof TestApi.start>[0] = {}): Promise
 }
 
 async function tokenFor(api: TestApi, spec: object = {}): Promise<string> {
-  return (await api.given(`${bot}/token`, { spec }))["status"]!["token"]!;
+  return (await api.given(`${bot}/token`, { spec }))["status"]!["token"];
 }
 
 async function review(api: TestApi, token: string, audiences?: string[]): Promise<TestJson> {
@@ -151,7 +151,7 @@ test("a token Secret is filled in, and is revoked by deleting it or its ServiceA
     const metadata = { name, annotations: { "kubernetes.io/service-account.name": "bot" } };
     await api.given(`${core}/secrets`, { metadata, type: "kubernetes.io/service-account-token", data });
     await api.advance(1);
-    return atob((await api.get(`${core}/secrets/${name}`)).body["data"]!["token"]!);
+    return atob((await api.get(`${core}/secrets/${name}`)).body["data"]!["token"]);
   }
   const [a, b] = [await create("a"), await create("b")];
   assert.equal(await create("foreign", { token: btoa("kept") }), "kept");
