@@ -28,12 +28,7 @@ const hasDnsTools = (await installed("dig")) && (await installed("nsupdate"));
 const skip = !hasDnsTools && process.env["CI"] !== "true" && "apt-get install bind9-dnsutils";
 
 const read = (...path: readonly string[]): Promise<string> => readFile(join(...path), "utf8");
-/** The misspelled fields in unvalidated.yaml. Like kube-apiserver, the server drops them on reading. */
-const unknownFields = ["imagePullPolicyy", "replicaz"];
-const readJson = async <T>(...path: readonly string[]): Promise<T> =>
-  JSON.parse(await read(...path), (field, value: unknown) =>
-    unknownFields.includes(field) ? undefined : value,
-  ) as T;
+const readJson = async <T>(...path: readonly string[]): Promise<T> => JSON.parse(await read(...path)) as T;
 
 async function unpack(name: string): Promise<string> {
   const archive = new URL(`../../../test/fixtures/format-v1/${name}.tar.gz`, import.meta.url);

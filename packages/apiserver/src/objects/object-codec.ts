@@ -56,9 +56,9 @@ export class ObjectCodec {
   }
 }
 
-/** Prunes and defaults on each read, because the object may have been stored under another schema. */
+/** Applies the schema on each read, because the object may have been stored under another schema. */
 function decodeStored(resource: ServedResource, record: StoredRecord): ApiObject {
-  const { rules, stored: form } = resource.definition;
+  const { custom, rules, stored: form } = resource.definition;
   const { schema } = resource.version;
   const apiVersion = servedApiVersion(resource);
   const stored = decodeTrustedJson(decoder.decode(record.value)) as ApiObject;
@@ -70,6 +70,7 @@ function decodeStored(resource: ServedResource, record: StoredRecord): ApiObject
   } = form.view?.apiVersion === apiVersion ? form.view.fromStored(stored) : stored;
   const resourceVersion = resourceVersionOf(record.modRevision);
   const object: ApiObject = { apiVersion, kind, metadata: { ...metadata, resourceVersion }, ...fields };
-  const pruned = asObject(schema.applyDefaults(schema.prune(asJson(object))));
-  return rules.defaults?.(pruned) ?? pruned;
+  // A built-in object keeps the unknown fields that an older version accepted, until its next update.
+  const defaulted = asObject(schema.applyDefaults(custom ? schema.prune(asJson(object)) : asJson(object)));
+  return rules.defaults?.(defaulted) ?? defaulted;
 }

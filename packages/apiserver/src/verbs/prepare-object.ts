@@ -31,8 +31,10 @@ export function completeObject(
 /** Prunes and defaults an object, as decoding does in kube-apiserver. Pure and idempotent. */
 export function defaultObject(resource: ServedResource, object: ApiObject): ApiObject {
   const { schema } = resource.version;
-  const pruned = asObject(schema.applyDefaults(schema.prune(asJson(object))));
-  return resource.definition.rules.defaults?.(pruned) ?? pruned;
+  const { custom, rules } = resource.definition;
+  const pruned = schema.prune(asJson(object));
+  const defaulted = asObject(custom ? schema.applyDefaults(pruned) : pruned);
+  return rules.defaults?.(defaulted) ?? defaulted;
 }
 
 /**
@@ -92,7 +94,9 @@ function errorsOf(resource: ServedResource, object: ApiObject, options: Validate
   ];
 }
 
-function introducedErrors(resource: ServedResource, object: ApiObject, old: ApiObject): StatusCause[] {
+function introducedErrors(resource: ServedResource, object: ApiObject, stored: ApiObject): StatusCause[] {
+  // Pruning an unknown field of the stored object must not count as a change to an immutable field.
+  const old = defaultObject(resource, stored);
   const existing = errorsOf(resource, old, { old });
   const errors = errorsOf(resource, object, { old });
   const isCorrection = withoutExisting(existing, errors).length > 0;

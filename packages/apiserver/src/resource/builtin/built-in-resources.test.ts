@@ -66,9 +66,13 @@ test("a stored object with mistyped and unknown fields can be read, finalized, c
   const cpu = "spec.containers.*.resources.limits.cpu";
   const { body } = await api.get(`${pods}/p`);
   assert.deepEqual(textsAt(body, cpu), ["lots"]);
+  assert.deepEqual(textsAt(body, "spec.containers.*.imag"), ["x"]);
+  const label = { body: { metadata: { labels: { a: "b" } } }, contentType: merge };
+  const labelled = await api.request("PATCH", `${pods}/p?fieldValidation=Strict&dryRun=All`, label);
+  assert.equal(labelled.status, 200, labelled.text);
   assert.equal((await api.get(pods, { accept: "application/json;as=Table;v=v1;g=meta.k8s.io" })).status, 200);
 
-  const finalized = await api.put(`${pods}/p?fieldValidation=Strict`, { ...body, metadata: { name: "p" } });
+  const finalized = await api.put(`${pods}/p`, { ...body, metadata: { name: "p" } });
   assert.equal(finalized.status, 200, finalized.text);
   const patch = (limits: object) =>
     api.request("PATCH", `${pods}/p?fieldValidation=Strict`, {

@@ -5,7 +5,7 @@ import { scalars } from "./scalars.ts";
 /** The result of `decodeMessage`. */
 export interface Decoded {
   readonly value: Json;
-  /** The paths of the fields that were dropped. */
+  /** The paths of the fields that the message does not have. */
   readonly unknownFields: string[];
   /** The values that Go could not decode. They stay in `value`, and the errors omit them, because they may be secret. */
   readonly typeErrors: StatusCause[];
@@ -16,8 +16,12 @@ export interface Decoded {
  * fields, with canonical quantities and times, and with zero values dropped or added according to each field's presence.
  * Also sets the few defaults that OpenAPI publishes, such as a port's protocol.
  */
-export function decodeMessage(message: MessageDescription, value: Json): Decoded {
-  const decoder = new JsonDecoder();
+export function decodeMessage(
+  message: MessageDescription,
+  value: Json,
+  { keepUnknown = false }: { readonly keepUnknown?: boolean } = {},
+): Decoded {
+  const decoder = new JsonDecoder(keepUnknown);
   const { unknownFields, typeErrors } = decoder;
   return { value: decoder.message(message, value), unknownFields, typeErrors };
 }
@@ -26,6 +30,11 @@ class JsonDecoder {
   readonly unknownFields: string[] = [];
   readonly typeErrors: StatusCause[] = [];
   readonly #path: (string | number)[] = [];
+  readonly #keepUnknown: boolean;
+
+  constructor(keepUnknown: boolean) {
+    this.#keepUnknown = keepUnknown;
+  }
 
   message(message: MessageDescription, value: Json): Json {
     if (message.union) return this.#union(message, value);
@@ -38,7 +47,10 @@ class JsonDecoder {
       const given = value[name] ?? null;
       this.#path.push(name);
       if (field === undefined) {
-        if (typeMeta === undefined || !Object.hasOwn(result, name)) this.unknownFields.push(this.#pathText());
+        if (typeMeta === undefined || !Object.hasOwn(result, name)) {
+          this.unknownFields.push(this.#pathText());
+          if (this.#keepUnknown) setField(result, name, given);
+        }
       } else if (name === "managedFields" && this.#path.length === 2 && given !== null) {
         result[name] = given; // The field manager checks them, and an empty list has a meaning.
       } else if (given !== null) {

@@ -12,7 +12,7 @@ import { scalars } from "./scalars.ts";
 
 /**
  * The schema of a built-in kind, which is looked up on first use. It checks types only: as in kube-apiserver, enums and
- * required fields are checked by each kind's validation.
+ * required fields are checked by each kind's validation. `prune` includes the work of `applyDefaults`.
  */
 export function builtInSchema(apiVersion: string, kind: string): CompiledSchema {
   let found: MessageDescription | undefined;
@@ -23,7 +23,7 @@ export function builtInSchema(apiVersion: string, kind: string): CompiledSchema 
     },
     prune: (value) => decodeMessage(message(), value).value,
     unknownFields: (value) => decodeMessage(message(), value).unknownFields,
-    applyDefaults: (value) => value,
+    applyDefaults: (value) => decodeMessage(message(), value, { keepUnknown: true }).value,
     validate: (value) => decodeMessage(message(), value).typeErrors,
   };
 }
