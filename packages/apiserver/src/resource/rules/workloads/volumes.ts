@@ -1,5 +1,5 @@
-import { validateDns1123Label, validateDns1123Subdomain } from "@meridian/kube";
-import { checkUnique } from "../checks.ts";
+import { validateDns1123Label } from "@meridian/kube";
+import { checkDriverName, checkUnique } from "../checks.ts";
 import type { Field } from "../field.ts";
 import { checkClaimSpec } from "../volumes.ts";
 import { checkDownwardApi } from "./downward-api.ts";
@@ -42,10 +42,7 @@ const sourceChecks: Readonly<Record<string, (source: Field) => void>> = {
   configMap: (source) => checkKeyFiles(source, "name"),
   downwardAPI: checkDownwardFiles,
   persistentVolumeClaim: (source) => source.at("claimName").require(),
-  csi(source) {
-    if (source.at("driver").require())
-      source.at("driver").matches((name) => validateDns1123Subdomain(name.toLowerCase()));
-  },
+  csi: (source) => checkDriverName(source.at("driver")),
   nfs(source) {
     source.at("server").require();
     source.at("path").require();
