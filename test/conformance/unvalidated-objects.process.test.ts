@@ -121,6 +121,8 @@ test("objects are read with their defaults, which do not count as a change", asy
     /"generation":1\b/,
   );
   await api.expect(200, `PATCH ${path}`, { spec: { replicas: 3 } });
+  const job = await api.expect(200, "GET /apis/batch/v1/namespaces/default/jobs/minimal");
+  assert.match(job, /"matchLabels":\{"batch.kubernetes.io\/controller-uid"/);
 });
 
 test("the cluster IPs and node ports of stored Services stay theirs", async () => {

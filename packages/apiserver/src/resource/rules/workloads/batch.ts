@@ -11,25 +11,32 @@ import { changedInPodSpec, checkNonNegative, requireOneOf } from "./workload-che
 
 const podFailurePolicy = ifSet({ rules: each({ onPodConditions: each({ status: "True" }) }) });
 
+const withJobDefaults = defaulter({
+  spec: {
+    completions: when(({ parallelism }) => parallelism === undefined, 1),
+    parallelism: 1,
+    backoffLimit: derived(({ backoffLimitPerIndex }) =>
+      backoffLimitPerIndex === undefined ? 6 : 2 ** 31 - 1,
+    ),
+    manualSelector: false,
+    template: podTemplateDefaults,
+    completionMode: "NonIndexed",
+    suspend: false,
+    podFailurePolicy,
+    podReplacementPolicy: derived((spec) => ("podFailurePolicy" in spec ? "Failed" : "TerminatingOrFailed")),
+  },
+  metadata: labelsFromTemplate,
+});
+
+/** Older versions stored Jobs without a selector, and the Job controller cannot find the Pods of such a Job. */
+function lacksSelector(job: ApiObject): boolean {
+  const spec = fieldOf(asJson(job)).at("spec");
+  const isStored = Boolean(job.metadata.resourceVersion && job.metadata.uid);
+  return isStored && spec.at("template.spec.containers").isSet && !spec.at("selector").isSet;
+}
+
 export const jobRules: Partial<ResourceRules> = {
-  defaults: defaulter({
-    spec: {
-      completions: when(({ parallelism }) => parallelism === undefined, 1),
-      parallelism: 1,
-      backoffLimit: derived(({ backoffLimitPerIndex }) =>
-        backoffLimitPerIndex === undefined ? 6 : 2 ** 31 - 1,
-      ),
-      manualSelector: false,
-      template: podTemplateDefaults,
-      completionMode: "NonIndexed",
-      suspend: false,
-      podFailurePolicy,
-      podReplacementPolicy: derived((spec) =>
-        "podFailurePolicy" in spec ? "Failed" : "TerminatingOrFailed",
-      ),
-    },
-    metadata: labelsFromTemplate,
-  }),
+  defaults: (job) => withJobDefaults(lacksSelector(job) ? withGeneratedSelector(job) : job),
   complete: (job, old) => (old === undefined ? withGeneratedSelector(job) : job),
   validate: validator((job) => {
     const spec = job.at("spec");
