@@ -1,5 +1,6 @@
 import { createHash } from "node:crypto";
 import { serverVersion } from "../http/health.ts";
+import { encodeJson } from "../json/json-text.ts";
 import type { ServedResource } from "../resource/definition.ts";
 import type { ResourceRegistry } from "../resource/registry.ts";
 import type { OpenApiNode } from "./built-in-schemas.ts";
@@ -46,7 +47,7 @@ export class OpenApiDocuments {
   #build(key: string, build: () => OpenApiNode): OpenApiDocument {
     let document = this.#built.get(key);
     if (document === undefined) {
-      const text = JSON.stringify(build());
+      const text = encodeJson(build());
       document = { text, hash: createHash("sha256").update(text).digest("hex").toUpperCase() };
       this.#built.set(key, document);
     }

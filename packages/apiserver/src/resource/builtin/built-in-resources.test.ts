@@ -31,6 +31,44 @@ test("a value that Go cannot decode is a bad request that names the field", asyn
   assert.doesNotMatch(text, /987654/);
 });
 
+/** Encodes a body, with `integer` in place of each `"BIG"`. */
+function withInteger(body: object, integer: string): string {
+  return JSON.stringify(body).replaceAll('"BIG"', integer);
+}
+
+test("an int64 field keeps the largest value, and refuses one that Go clients could not read", async () => {
+  await using api = await TestApi.start();
+  const jobs = "/apis/batch/v1/namespaces/default/jobs";
+  const containers = [{ name: "c", image: "i", resources: { limits: { memory: "BIG" } } }];
+  const spec = { activeDeadlineSeconds: "BIG", template: { spec: { restartPolicy: "Never", containers } } };
+  const job = { metadata: { name: "j" }, spec };
+  assert.equal((await api.post(jobs, withInteger(job, "9223372036854775808"))).status, 400);
+  const negative = await api.post(jobs, withInteger(job, "-9223372036854775807"));
+  assert.match(negative.text, /spec\.activeDeadlineSeconds: Invalid value: -9223372036854775807/);
+  await api.given(jobs, withInteger(job, "9223372036854775807"));
+  const { text } = await api.get(`${jobs}/j`);
+  assert.match(text, /"activeDeadlineSeconds":9223372036854775807/);
+  assert.match(text, /"memory":"9223372036854775807"/);
+});
+
+test("a CRD may have 64-bit integers in its schema, and OpenAPI publishes them", async () => {
+  await using api = await TestApi.start();
+  const properties = { size: { type: "integer", maximum: "BIG", default: "BIG" } };
+  const schema = { openAPIV3Schema: { type: "object", properties } };
+  const spec = {
+    group: "example.com",
+    scope: "Cluster",
+    names: { plural: "disks", kind: "Disk" },
+    versions: [{ name: "v1", served: true, storage: true, schema }],
+  };
+  const crd = { metadata: { name: "disks.example.com" }, spec };
+  await api.given(definitionsPath, withInteger(crd, "9223372036854775807"));
+  await api.advance(100);
+  for (const path of ["/openapi/v2", "/openapi/v3/apis/example.com/v1"]) {
+    assert.match((await api.get(path)).text, /"default":9223372036854775807/, path);
+  }
+});
+
 test("strict field validation reaches every field", async () => {
   await using api = await TestApi.start();
   const { body } = await api.post(

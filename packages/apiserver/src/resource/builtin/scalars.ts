@@ -1,4 +1,11 @@
-import { canonicalQuantity, formatTime, type Json, parseTime, type StructuralSchema } from "@meridian/kube";
+import {
+  canonicalQuantity,
+  formatTime,
+  type Json,
+  jsonText,
+  parseTime,
+  type StructuralSchema,
+} from "@meridian/kube";
 import type { ScalarType } from "@meridian/kube/built-in";
 
 /** How a scalar type of the built-in kinds appears in JSON. */
@@ -37,14 +44,13 @@ export const scalars: Readonly<Record<ScalarType, Scalar>> = {
     schema: { type: "integer", format: "int32" },
   },
   int64: {
-    canonical: (value) =>
-      Number.isInteger(value) && Math.abs(value as number) <= 2 ** 63 ? value : undefined,
+    canonical: int64,
     zero: 0,
     expected: "of type integer (int64)",
     schema: { type: "integer", format: "int64" },
   },
   double: {
-    canonical: (value) => (typeof value === "number" ? value : undefined),
+    canonical: (value) => (isNumeric(value) ? Number(value) : undefined),
     zero: 0,
     expected: "of type number",
     schema: { type: "number", format: "double" },
@@ -58,10 +64,7 @@ export const scalars: Readonly<Record<ScalarType, Scalar>> = {
   Time: { ...time, canonical: ifString(wholeSeconds) },
   MicroTime: { ...time, canonical: ifString(microseconds) },
   Quantity: {
-    canonical: (value) =>
-      typeof value === "string" || typeof value === "number"
-        ? canonicalQuantity(String(value).trim())
-        : undefined,
+    canonical: (value) => canonicalQuantity(typeof value === "string" ? value.trim() : jsonText(value)),
     zero: "0",
     expected:
       "a quantity, such as 500m or 2Gi: quantities must match the regular expression '^([+-]?[0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)$'",
@@ -94,6 +97,18 @@ function ifString(canonical: (text: string) => Json | undefined): Scalar["canoni
 
 function int32(value: Json): number | undefined {
   return typeof value === "number" && (value | 0) === value ? value : undefined;
+}
+
+/** A `bigint` from the parser is within the range. */
+function int64(value: Json): Json | undefined {
+  const fits =
+    typeof value === "number" ? Number.isInteger(value) && Math.abs(value) < 2 ** 63 : isNumeric(value);
+  return fits ? value : undefined;
+}
+
+/** Integers beyond 2^53 are parsed as `bigint`. */
+function isNumeric(value: unknown): boolean {
+  return typeof value === "number" || typeof value === "bigint";
 }
 
 /** Go ignores line breaks in base64, and requires padding. */

@@ -98,7 +98,8 @@ export class Field {
   }
 
   get number(): number {
-    return typeof this.value === "number" ? this.value : 0;
+    const value: unknown = this.value; // An integer beyond 2^53 is a `bigint`.
+    return typeof value === "number" || typeof value === "bigint" ? Number(value) : 0;
   }
 
   get isSet(): boolean {
