@@ -8,7 +8,8 @@ export function deepEqual(a: unknown, b: unknown): boolean {
   const aIsArray = Array.isArray(a);
   if (aIsArray !== Array.isArray(b)) return false;
   // Objects typed by @kubernetes/client-node hold Dates, which have no keys to compare.
-  if (a instanceof Date || b instanceof Date) return a.valueOf() === b.valueOf();
+  if (a instanceof Date || b instanceof Date)
+    return a instanceof Date && b instanceof Date && a.getTime() === b.getTime();
   return aIsArray
     ? equalArrays(a, b as readonly unknown[])
     : equalObjects(a as Record<string, unknown>, b as Record<string, unknown>);
