@@ -276,6 +276,7 @@ const expensive: readonly string[] = [
   "lists.range(1000000000000).size() > 0",
   "sets.contains(self.l, self.l.reverse())",
   "self.s.replace('a', self.digits) != ''",
+  "self.l.map(x, 'a').join(self.digits) != ''",
 ];
 
 for (const rule of expensive) {

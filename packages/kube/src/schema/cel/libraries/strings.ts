@@ -13,6 +13,8 @@ export const stringLibrary: CelLibrary = {
     },
     "string.__lowerAscii(): string": (text: string) => text.replace(/[A-Z]+/g, (part) => part.toLowerCase()),
     "string.__upperAscii(): string": (text: string) => text.replace(/[a-z]+/g, (part) => part.toUpperCase()),
+    "list<string>.__join(): string": join,
+    "list<string>.__join(string): string": join,
     "string.replace(string, string): string": replace,
     "string.replace(string, string, int): string": replace,
     "string.reverse(): string": (text: string) => Array.from(text).toReversed().join(""),
@@ -26,6 +28,13 @@ export const stringLibrary: CelLibrary = {
     "string.findAll(string, int): list<string>": findAll,
   },
 };
+
+function join(items: readonly unknown[], separator: string = ""): string {
+  if (items.some((item) => typeof item !== "string")) throw new Error("join: list must contain only strings");
+  // The separator is repeated for each item.
+  charge((items.length * separator.length) / 10);
+  return items.join(separator);
+}
 
 function replace(...[text, from, to, max = -1n]: readonly [string, string, string, bigint?]): string {
   const parts = from === "" ? ["", ...Array.from(text), ""] : text.split(from);
