@@ -147,6 +147,11 @@ class CrdController {
     const before = this.#served.get(name);
     if (before !== undefined && before.terminating === terminating && deepEqual(before.spec, crd.spec))
       return;
+    // A CRD can be established despite this conflict: by a write to its status, or before the kind was built in.
+    if (
+      this.#context.registry.get({ group: crd.spec.group, plural: crd.spec.names.plural })?.custom === false
+    )
+      return;
     try {
       const convert = webhookConversion(crd, {
         client: this.#webhooks,
