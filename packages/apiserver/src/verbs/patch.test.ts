@@ -153,6 +153,8 @@ test("a workload is scaled through its scale subresource", async () => {
   assert.deepEqual(patched.body["spec"], { replicas: 3 });
   const stale = await api.put(`${deployments}/d/scale`, { ...scale.body, spec: { replicas: 5 } });
   assert.equal(stale.status, 409);
+  for (const metadata of [{ name: "other" }, { namespace: "other" }])
+    assert.equal((await api.put(`${deployments}/d/scale`, { metadata, spec: { replicas: 5 } })).status, 400);
   const { body } = await api.get(`${deployments}/d`);
   assert.equal(body["spec"]?.["replicas"], 3);
   assert.equal(body["metadata"]?.["generation"], 2);

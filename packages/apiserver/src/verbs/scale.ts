@@ -73,7 +73,15 @@ export async function serveScale(
       const sent =
         verb === "update" ? decodeBody(request.http).value : applyPatchBody(request, asJson(scale));
       if (!isJsonObject(sent)) throw badRequest("the body of the request must be a Scale");
-      const metadata = { ...refOfPath(request), ...parseMetadata(sent["metadata"]) };
+      const ref = refOfPath(request);
+      const metadata = { ...ref, ...parseMetadata(sent["metadata"]) };
+      // Admission policies and webhooks identify the object by these fields.
+      for (const field of ["name", "namespace"] as const) {
+        if (ref[field] !== undefined && metadata[field] !== ref[field])
+          throw badRequest(
+            `the ${field} of the object (${metadata[field]}) does not match the ${field} on the URL (${ref[field]})`,
+          );
+      }
       return { ...sent, apiVersion: scale.apiVersion, kind: scale.kind, metadata };
     },
     needsVersion: false,
