@@ -28,6 +28,7 @@ export function certificateRequests(context: ApiContext): AdmissionPlugin {
           } = object["spec"] as JsonObject;
           return { ...object, spec: { ...spec, ...user } };
         },
+        validate: refuseMastersCertificate,
       };
     }
     if (subresource === "" || old === undefined) return undefined;
@@ -39,6 +40,29 @@ export function certificateRequests(context: ApiContext): AdmissionPlugin {
       },
     };
   };
+}
+
+const clientSigner = "kubernetes.io/kube-apiserver-client";
+
+/** A client certificate for system:masters bypasses RBAC and cannot be revoked. */
+function refuseMastersCertificate({ metadata, spec }: ApiObject): void {
+  const { request = "", signerName } = spec as { readonly request?: string; readonly signerName?: string };
+  if (signerName !== clientSigner || !namesMasters(Buffer.from(request, "base64").toString())) return;
+  const problem = `use of ${clientSigner} signer with system:masters group is not allowed`;
+  throw forbidden({ group, plural }, metadata.name ?? "", problem);
+}
+
+/** Searches every PEM block for the DER encoding of `O=system:masters`, in any ASN.1 string type. */
+function namesMasters(pem: string): boolean {
+  const organizationOid = "060355040a";
+  const text = Buffer.from("system:masters").toString("hex");
+  const bmpText = text.replace(/../g, "00$&");
+  const attribute = new RegExp(`${organizationOid}(..0e${text}|1e1c${bmpText})`);
+  return pem.split("-----BEGIN ").some((block) => {
+    // Skips the rest of the BEGIN line, and any PEM headers.
+    const lines = block.split("\n").filter((line, index) => index > 0 && !line.includes(":"));
+    return attribute.test(Buffer.from(lines.join(""), "base64").toString("hex"));
+  });
 }
 
 function withConditionTimes(object: ApiObject, old: ApiObject, now: string): ApiObject {
