@@ -5,6 +5,7 @@ import type { ApiContext } from "../verbs/api-context.ts";
 import { certificateRequests } from "./certificate-requests.ts";
 import { classDefaults } from "./class-defaults.ts";
 import { dynamicAdmission } from "./dynamic/dynamic-admission.ts";
+import { paramAccess } from "./dynamic/param-access.ts";
 import { limitRanger } from "./limit-ranger.ts";
 import { nodeTaints } from "./node-taints.ts";
 import type { AdmissionPlugin } from "./plugin.ts";
@@ -30,6 +31,7 @@ export function admissionPlugins(context: ApiContext): readonly AdmissionPlugin[
     certificateRequests(context),
     serviceAllocation(context),
     preventEscalation(context.access),
+    paramAccess(context),
     dynamicAdmission(context),
     resourceQuota(context),
   ];

@@ -99,7 +99,7 @@ function configurationOf(
   const all = records.flatMap((record) => {
     const plural = record.key.split("/")[3] ?? "";
     const resource = registry.served({ group: configurationGroup, version: "v1", plural });
-    return resource === undefined ? [] : [objects.decode(resource, record)];
+    return resource === undefined || resource.definition.custom ? [] : [objects.decode(resource, record)];
   });
   const ofKind = <T>(kind: string): T[] => all.filter((object) => object.kind === kind) as T[];
   const phase = (prefix: string): Phase => {

@@ -61,6 +61,8 @@ export async function validateWithPolicy(
     for (const message of messages) reviewer.request.warn(`Validation failed for ${subject}: ${message}`);
   const audited = actions.includes("Audit") ? messages : [];
   if (audited.length > 0 || Object.keys(annotations).length > 0) {
+    // Expressions can quote the data of the object and of the parameters.
+    const readsSecret = object.kind === "Secret" || policy.spec.paramKind?.kind === "Secret";
     reviewer.context.runtime.log.info("admission policy audit", {
       policy: policy.metadata.name,
       binding: binding.metadata.name,
@@ -68,8 +70,7 @@ export async function validateWithPolicy(
       kind: object.kind,
       namespace: reviewer.request.namespace,
       name: reviewer.nameOf(object),
-      // Expressions can quote the object's data.
-      ...(object.kind !== "Secret" && { failures: audited.join("; "), ...annotations }),
+      ...(!readsSecret && { failures: audited.join("; "), ...annotations }),
     });
   }
   return actions.includes("Deny") && failures[0] !== undefined ? deny(failures[0]) : undefined;

@@ -22,7 +22,8 @@ const everything: readonly PolicyRule[] = [
 export function preventEscalation(access: AccessControl): AdmissionPlugin {
   return (request) => {
     const { operation, resource, user, oldObject } = request;
-    if (resource.definition.group !== rbacGroup || operation === "DELETE" || isMaster(user)) return undefined;
+    const { custom, group } = resource.definition;
+    if (group !== rbacGroup || custom || operation === "DELETE" || isMaster(user)) return undefined;
     return {
       async validate(object) {
         // The garbage collector and finalizers' controllers hold none of the role's permissions.

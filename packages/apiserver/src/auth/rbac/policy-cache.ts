@@ -1,4 +1,4 @@
-import { type KubeObject, serviceUnavailable } from "@meridian/kube";
+import { serviceUnavailable } from "@meridian/kube";
 import { listAndWatch } from "../../background/list-and-watch.ts";
 import { rootKey } from "../../objects/object-store.ts";
 import type { StoredRecord } from "../../storage/storage.ts";
@@ -37,22 +37,22 @@ export class PolicyCache {
     for await (const step of listAndWatch(this.#context, prefix)) {
       if (step.kind === "state") {
         policy.clear();
-        for (const record of step.records) policy.set(this.#decode(record));
+        for (const record of step.records) this.#apply(policy, "set", record);
         onListed(policy);
         continue;
       }
       for (const event of step.events) {
-        if (event.type === "put") policy.set(this.#decode(event.record));
-        else policy.delete(this.#decode(event.previous));
+        if (event.type === "put") this.#apply(policy, "set", event.record);
+        else this.#apply(policy, "delete", event.previous);
       }
     }
   }
 
-  #decode(record: StoredRecord): KubeObject {
+  #apply(policy: Policy, change: "set" | "delete", record: StoredRecord): void {
     const { objects, registry } = this.#context;
     const [plural = ""] = record.key.slice(prefix.length).split("/", 1);
     const resource = registry.served({ group: rbacGroup, version: "v1", plural });
-    if (resource === undefined) throw new Error(`unexpected storage key ${record.key}`);
-    return objects.decode(resource, record);
+    // A CRD can add other resources to the group.
+    if (resource?.definition.custom === false) policy[change](objects.decode(resource, record));
   }
 }

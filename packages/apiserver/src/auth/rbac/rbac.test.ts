@@ -1,7 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { createApiServer } from "../../api-server.ts";
-import { configMap, configMapsPath, TestApi, type TestResponse } from "../../testdata/test-api.ts";
+import {
+  configMap,
+  configMapsPath,
+  definitionsPath,
+  TestApi,
+  type TestResponse,
+} from "../../testdata/test-api.ts";
 import type { PolicyRule } from "./rbac-objects.ts";
 
 const rbac = "/apis/rbac.authorization.k8s.io/v1";
@@ -274,3 +280,89 @@ test("stored roles and bindings that predate validation grant nothing, and can b
   assert.equal(corrected.status, 200, corrected.text);
   assert.equal((await asGuest(api, `GET ${pods}`)).status, 200);
 });
+
+function crdInRbacGroup(plural: string, kind: string, version: string): object {
+  const schema = { openAPIV3Schema: { type: "object" } };
+  return {
+    metadata: { name: `${plural}.${group}`, annotations: { "api-approved.kubernetes.io": "unapproved" } },
+    spec: {
+      group,
+      scope: "Namespaced",
+      names: { plural, kind },
+      versions: [{ name: version, served: true, storage: true, schema }],
+    },
+  };
+}
+
+for (const version of ["v1", "v2"]) {
+  test(`a custom resource in ${group}/${version} does not affect authorization`, async () => {
+    await using api = await TestApi.start();
+    await grant(api, [core("list", "pods")]);
+    await api.given(definitionsPath, crdInRbacGroup("notes", "Note", version));
+    await api.advance(10);
+    const note = { apiVersion: `${group}/${version}`, kind: "Note", metadata: { name: "granted" } };
+    await api.given(`/apis/${note.apiVersion}/namespaces/default/notes`, note);
+    assert.equal((await asGuest(api, `GET ${pods}`)).status, 200);
+  });
+}
+
+test("an established CRD neither replaces nor deletes a built-in resource of the same name", async () => {
+  await using api = await TestApi.start();
+  await grant(api, [core("list", "pods")]);
+  await api.given(definitionsPath, crdInRbacGroup("rolebindings", "RoleBinding", "v1"));
+  await api.advance(10);
+  const path = `${definitionsPath}/rolebindings.${group}`;
+  const conditions = [{ type: "Established", status: "True" }];
+  assert.equal((await api.merge(`${path}/status`, { status: { conditions } })).status, 200);
+  await api.advance(10);
+  await api.delete(path);
+  await api.advance(1_000);
+  assert.equal((await api.get(path)).status, 404);
+  assert.deepEqual((await api.get(`${local}/rolebindings/granted`)).body["subjects"], [guest]);
+});
+
+for (const phase of ["validating", "mutating"]) {
+  test(`the author of a ${phase} admission policy or binding must be able to read its parameters`, async () => {
+    await using api = await TestApi.start();
+    const admission = "admissionregistration.k8s.io";
+    const author = { verbs: ["*"], apiGroups: [admission], resources: ["*"] };
+    await grant(api, [author, core("get", "configmaps")], rbac);
+    const policies = `/apis/${admission}/v1/${phase}admissionpolicies`;
+    const bindings = `/apis/${admission}/v1/${phase}admissionpolicybindings`;
+    const isValidating = phase === "validating";
+    const rule = { operations: ["CREATE"], apiGroups: [""], apiVersions: ["v1"], resources: ["pods"] };
+    const mutation = { patchType: "JSONPatch", jsonPatch: { expression: "[]" } };
+    const policy = (kind: string): object => ({
+      metadata: { name: kind.toLowerCase() },
+      spec: {
+        paramKind: { apiVersion: "v1", kind },
+        matchConstraints: { resourceRules: [rule] },
+        ...(isValidating
+          ? { validations: [{ expression: "true" }] }
+          : { mutations: [mutation], reinvocationPolicy: "Never" }),
+      },
+    });
+    const bind = (policyName: string, paramRef: object): Promise<TestResponse> =>
+      asGuest(api, `POST ${bindings}`, {
+        metadata: { generateName: "b" },
+        spec: {
+          policyName,
+          paramRef: { ...paramRef, parameterNotFoundAction: "Deny" },
+          ...(isValidating && { validationActions: ["Deny"] }),
+        },
+      });
+
+    assert.equal((await asGuest(api, `POST ${policies}`, policy("ConfigMap"))).status, 201);
+    assert.match((await asGuest(api, `POST ${policies}`, policy("Secret"))).text, /paramKind: Forbidden/);
+    const toSecret = { spec: { paramKind: { kind: "Secret" } } };
+    assert.match((await asGuest(api, `PATCH ${policies}/configmap`, toSecret)).text, /paramKind: Forbidden/);
+    await api.given(policies, policy("Secret"));
+    const label = { metadata: { labels: { a: "b" } } };
+    assert.equal((await asGuest(api, `PATCH ${policies}/secret`, label)).status, 200);
+
+    assert.equal((await bind("configmap", { name: "a" })).status, 201);
+    assert.match((await bind("configmap", { selector: {} })).text, /paramRef: Forbidden/);
+    assert.match((await bind("secret", { name: "a" })).text, /paramRef: Forbidden/);
+    assert.match((await bind("missing", { name: "a" })).text, /paramRef: Forbidden/);
+  });
+}
