@@ -1,9 +1,10 @@
 import type { KubeObject } from "@meridian/kube";
 import { collectionPrefix } from "../objects/object-store.ts";
+import type { ApiObject } from "../resource/definition.ts";
 import type { ApiContext } from "../verbs/api-context.ts";
 
 /** Reads a built-in object of the core group. The cast to `T` is unchecked. */
-export async function readCore<T extends KubeObject>(
+export async function readCore<T extends KubeObject = ApiObject>(
   { objects, registry }: ApiContext,
   plural: string,
   ref: { readonly namespace?: string; readonly name: string },

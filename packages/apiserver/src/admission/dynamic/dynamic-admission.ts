@@ -30,7 +30,7 @@ export function dynamicAdmission(context: ApiContext): AdmissionPlugin {
     const namespace =
       request.namespace === ""
         ? undefined
-        : await readCore<ApiObject>(context, "namespaces", { name: request.namespace });
+        : await readCore(context, "namespaces", { name: request.namespace });
     const reviewer = new Reviewer(context, request, namespace);
     const dispatcher = new WebhookDispatcher(reviewer, client);
     const { mutating, validating } = configurationOf(context, records);

@@ -46,9 +46,7 @@ export function pluralOf(kind: string): string {
 
 /** Returns the resource of one of the four RBAC kinds. */
 export function rbacResource(registry: ResourceRegistry, kind: string): ServedResource {
-  const resource = registry.served({ group: rbacGroup, version: "v1", plural: pluralOf(kind) });
-  if (resource === undefined) throw new Error(`the kind ${kind} is not served`);
-  return resource;
+  return registry.builtIn(rbacGroup, pluralOf(kind));
 }
 
 /** Equal for rules with the same content. */

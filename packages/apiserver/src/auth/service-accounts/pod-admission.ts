@@ -1,8 +1,8 @@
 import { forbidden, generatedName } from "@meridian/kube";
 import { type AdmissionPlugin, isFor } from "../../admission/plugin.ts";
+import { readCore } from "../../admission/stored-objects.ts";
 import type { ApiObject } from "../../resource/definition.ts";
 import type { ApiContext } from "../../verbs/api-context.ts";
-import { readCoreObject } from "./core-objects.ts";
 
 const volumePrefix = "kube-api-access-";
 const mountPath = "/var/run/secrets/kubernetes.io/serviceaccount";
@@ -55,7 +55,7 @@ export function serviceAccountAdmission(context: ApiContext): AdmissionPlugin {
         return undefined;
       }
       const name = given || "default";
-      const account = await readCoreObject(context, "serviceaccounts", { namespace, name });
+      const account = await readCore(context, "serviceaccounts", { namespace, name });
       // A controller creates the default account shortly after its namespace, with nothing to inherit.
       if (account !== undefined || name === "default") return (account ?? {}) as Inherited;
       throw refusal(

@@ -9,6 +9,7 @@ import {
 } from "@meridian/kube";
 import type { HttpResponse } from "@meridian/runtime";
 import { admit } from "../../admission/admit.ts";
+import { readCore } from "../../admission/stored-objects.ts";
 import type { ApiRequest } from "../../http/api-request.ts";
 import { decodeBody } from "../../http/body.ts";
 import { respond } from "../../http/respond.ts";
@@ -16,7 +17,7 @@ import { decodeKind } from "../../resource/builtin/message-schema.ts";
 import type { ApiObject } from "../../resource/definition.ts";
 import type { ApiContext } from "../../verbs/api-context.ts";
 import { parseWriteOptions } from "../../verbs/write-options.ts";
-import { type CorePlural, readCoreObject } from "./core-objects.ts";
+import { type CorePlural } from "./core-objects.ts";
 import { type BoundObjects, issuer, issueToken } from "./tokens.ts";
 
 const type = { apiVersion: "authentication.k8s.io/v1", kind: "TokenRequest" };
@@ -104,7 +105,7 @@ async function boundObjects(
     );
   }
   if (!spec.nodeName) return bound;
-  const node = await readCoreObject(context, "nodes", { name: spec.nodeName });
+  const node = await readCore(context, "nodes", { name: spec.nodeName });
   return { ...bound, node: { name: spec.nodeName, uid: node?.metadata.uid } };
 }
 
@@ -113,7 +114,7 @@ async function existing(
   plural: CorePlural,
   ref: { readonly namespace: string; readonly name: string },
 ): Promise<ApiObject> {
-  const object = await readCoreObject(context, plural, ref);
+  const object = await readCore(context, plural, ref);
   if (object === undefined) throw notFound({ group: "", plural }, ref.name);
   return object;
 }

@@ -1,4 +1,5 @@
 import { isConflict, isNotFound } from "@meridian/kube";
+import { readCore } from "../../admission/stored-objects.ts";
 import type { Reconciler } from "../../background/reconciler.ts";
 import { collectionPrefix, refOf } from "../../objects/object-store.ts";
 import type { ApiObject } from "../../resource/definition.ts";
@@ -7,7 +8,7 @@ import type { ApiContext } from "../../verbs/api-context.ts";
 import { defaultDeleteOptions } from "../../verbs/delete-options.ts";
 import { deleteObject } from "../../verbs/delete.ts";
 import { updateObject } from "../../verbs/update-object.ts";
-import { coreResource, dataOf, readCoreObject } from "./core-objects.ts";
+import { dataOf } from "./core-objects.ts";
 import { issueLegacyToken } from "./tokens.ts";
 
 const secretType = "kubernetes.io/service-account-token";
@@ -20,9 +21,9 @@ const uidAnnotation = "kubernetes.io/service-account.uid";
  */
 export function tokenSecrets(context: ApiContext): Reconciler {
   const { storage } = context.objects;
-  const secrets = coreResource(context, "secrets");
+  const secrets = context.registry.builtIn("", "secrets");
   const secretPrefix = collectionPrefix(secrets.definition);
-  const accountPrefix = collectionPrefix(coreResource(context, "serviceaccounts").definition);
+  const accountPrefix = collectionPrefix(context.registry.builtIn("", "serviceaccounts").definition);
 
   async function recordsOf(item: string): Promise<readonly StoredRecord[]> {
     const records = item.endsWith("/")
@@ -59,10 +60,10 @@ function mayBeTokenSecret({ value }: StoredRecord): boolean {
 
 async function reconcileSecret(context: ApiContext, secret: ApiObject): Promise<void> {
   if (secret["type"] !== secretType) return;
-  const secrets = coreResource(context, "secrets");
+  const secrets = context.registry.builtIn("", "secrets");
   const { namespace = "", name = "", annotations = {}, resourceVersion = "" } = secret.metadata;
   const ref = refOf(secret);
-  const account = await readCoreObject(context, "serviceaccounts", {
+  const account = await readCore(context, "serviceaccounts", {
     namespace,
     name: annotations[nameAnnotation] ?? "",
   });
@@ -75,7 +76,7 @@ async function reconcileSecret(context: ApiContext, secret: ApiObject): Promise<
     const options = { ...defaultDeleteOptions, preconditions: { resourceVersion } };
     await deleteObject(context, secrets, { ref, options });
   } else if (!token) {
-    const rootCa = await readCoreObject(context, "configmaps", {
+    const rootCa = await readCore(context, "configmaps", {
       namespace: "kube-system",
       name: "kube-root-ca.crt",
     });

@@ -1,4 +1,5 @@
 import { parseTime } from "@meridian/kube";
+import { readCore } from "../../admission/stored-objects.ts";
 import type { ApiObject } from "../../resource/definition.ts";
 import type { ApiContext } from "../../verbs/api-context.ts";
 import {
@@ -8,7 +9,7 @@ import {
   serviceAccountUsername,
   type UserInfo,
 } from "../identity.ts";
-import { type CorePlural, dataOf, readCoreObject } from "./core-objects.ts";
+import { type CorePlural, dataOf } from "./core-objects.ts";
 
 /** The issuer of ServiceAccount tokens, and the audience that this server accepts. */
 export const issuer = "https://kubernetes.default.svc.cluster.local";
@@ -157,7 +158,7 @@ async function liveObject(
   plural: CorePlural,
   reference: Reference & { readonly namespace: string },
 ): Promise<ApiObject | undefined> {
-  const object = await readCoreObject(context, plural, reference);
+  const object = await readCore(context, plural, reference);
   if (reference.uid !== undefined && object?.metadata.uid !== reference.uid) return undefined;
   const deletedAt = parseTime(object?.metadata.deletionTimestamp ?? "") ?? Infinity;
   return context.runtime.clock.now() > deletedAt + deletionLeewayMs ? undefined : object;
