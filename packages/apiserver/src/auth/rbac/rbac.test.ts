@@ -298,6 +298,7 @@ for (const version of ["v1", "v2"]) {
   test(`a custom resource in ${group}/${version} does not affect authorization`, async () => {
     await using api = await TestApi.start();
     await grant(api, [core("list", "pods")]);
+    assert.equal((await asGuest(api, `GET ${pods}`)).status, 200);
     await api.given(definitionsPath, crdInRbacGroup("notes", "Note", version));
     await api.advance(10);
     const note = { apiVersion: `${group}/${version}`, kind: "Note", metadata: { name: "granted" } };
