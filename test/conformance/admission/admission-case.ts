@@ -14,7 +14,9 @@ export interface Response {
 /** The API server under test, and the test's webhook server. */
 export interface Cluster {
   /** A path that does not start with a slash is a core resource in the case's namespace. PATCH sends a merge patch. */
-  send(method: string, path: string, body?: object, headers?: HttpHeaders): Promise<Response>;
+  readonly send: (
+    ...request: [method: string, path: string, body?: object, headers?: HttpHeaders]
+  ) => Promise<Response>;
   /** The `request` of each review that the webhook server has received for the case, with the webhook's `path`. */
   readonly reviews: readonly Loose[];
 }

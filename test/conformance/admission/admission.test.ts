@@ -35,8 +35,9 @@ function simulate(
   const simulation = new Simulation({ seed: 1 });
   const { runtime } = simulation.node({ name: "api", addresses: ["10.0.0.1"] });
   const { network } = simulation.node({ name: "webhook", addresses: ["10.0.0.2"] }).runtime;
-  const closing = new ClosingStack();
   const scenario = async (): Promise<void> => {
+    const closing = new ClosingStack();
+    await using _cleanup = { [Symbol.asyncDispose]: () => closing.close() };
     const server = new WebhookServer();
     await network.serveHttp({
       address: "10.0.0.2",
@@ -62,7 +63,7 @@ function simulate(
     const addServer = async () => (await prepare(await start(6444), "other", () => [])).cluster;
     await run({ ...cluster, addServer, settle: () => runtime.clock.sleep(3_000) }, setting);
   };
-  return simulation.complete(scenario().finally(() => closing.close()));
+  return simulation.complete(scenario());
 }
 
 describe("admission, as in kube-apiserver", () => {

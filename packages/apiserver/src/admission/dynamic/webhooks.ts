@@ -6,7 +6,6 @@ import {
   isJsonObject,
   type Json,
   type JsonObject,
-  type Status,
   StatusError,
 } from "@meridian/kube";
 import { messageOf } from "@meridian/runtime";
@@ -146,5 +145,5 @@ function denial(webhook: Webhook, { code, details, message, reason }: JsonObject
     ...(typeof reason === "string" && reason !== "" && { reason }),
     ...(isJsonObject(details) && { details }),
     code: typeof code === "number" && Number.isInteger(code) && code >= 400 && code <= 599 ? code : 400,
-  } as Status);
+  });
 }
