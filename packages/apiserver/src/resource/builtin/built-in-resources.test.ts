@@ -51,6 +51,18 @@ test("an int64 field keeps the largest value, and refuses one that Go clients co
   assert.match(text, /"memory":"9223372036854775807"/);
 });
 
+test("a Pod with the largest grace period can be deleted, and its deletionTimestamp is valid", async () => {
+  await using api = await TestApi.start();
+  const spec = {
+    nodeName: "n",
+    terminationGracePeriodSeconds: "BIG",
+    containers: [{ name: "c", image: "i" }],
+  };
+  await api.given(pods, withInteger({ metadata: { name: "p" }, spec }, "9223372036854775807"));
+  const { text } = await api.delete(`${pods}/p`);
+  assert.match(text, /"deletionTimestamp":"\d{4}-[^"]*:\d\d:\d\dZ"/);
+});
+
 test("a CRD may have 64-bit integers in its schema, and OpenAPI publishes them", async () => {
   await using api = await TestApi.start();
   const properties = { size: { type: "integer", maximum: "BIG", default: "BIG" } };

@@ -126,10 +126,13 @@ function checkSpecUpdate(spec: Field): void {
   }
 }
 
+/** About 300 years. It keeps `deletionTimestamp` within the four-digit years that clients can parse. */
+const graceSecondsMax = 10_000_000_000;
+
 /** A Pod that is unscheduled or has finished has no containers to stop. */
 function gracePeriodSeconds(object: ApiObject, requested: number | undefined): number {
   const pod = fieldOf(asJson(object));
   if (pod.at("spec.nodeName").isEmpty || ["Succeeded", "Failed"].includes(pod.at("status.phase").text))
     return 0;
-  return requested ?? pod.at("spec.terminationGracePeriodSeconds").number;
+  return Math.min(requested ?? pod.at("spec.terminationGracePeriodSeconds").number, graceSecondsMax);
 }
