@@ -9,7 +9,10 @@ import type { ResourceType } from "meridian/kube";
 import { startTestCluster, type ControllerDependencies } from "meridian/testing";
 
 /** Only compiled: the types of both libraries fit wherever the controller library takes or returns an object. */
-export async function fits({ client, informers, events }: ControllerDependencies, api: TestApi): Promise<void> {
+export async function fits(
+  { client, informers, events }: ControllerDependencies,
+  api: TestApi,
+): Promise<void> {
   const ref = { namespace: "default", name: "web" };
   const deployments: ResourceType<V1Deployment> = deploymentType;
   const pods: ResourceType<Pod> = podType;
@@ -23,7 +26,11 @@ export async function fits({ client, informers, events }: ControllerDependencies
   await controller.createOrUpdate(client, pods, { desired: pod });
   await controller.writeStatus(client, deployments, { object: deployment, status: () => ({ replicas: 1 }) });
   await controller.ensureFinalizer(client, deployments, { object: deployment, finalizer: "example.com/a" });
-  await controller.waitFor(api.runtime, client, { ...ref, type: pods, until: (each) => !each?.status?.podIP });
+  await controller.waitFor(api.runtime, client, {
+    ...ref,
+    type: pods,
+    until: (each) => !each?.status?.podIP,
+  });
   events.record(pod, { type: "Normal", reason: "A", message: "" });
   events.record(deployment, { type: "Normal", reason: "A", message: "" });
   ownerReferenceTo(deployment, deployments);
@@ -42,7 +49,9 @@ export async function fits({ client, informers, events }: ControllerDependencies
     sources: [
       controller.watchObjects(informer, { predicate: controller.generationChanged() }),
       controller.watchOwned(informers.informer(pods), { owner: deployments }),
-      controller.watchMapped(informers.informer<V1Pod>(podType), { keysOf: ({ spec }) => [spec?.nodeName ?? ""] }),
+      controller.watchMapped(informers.informer<V1Pod>(podType), {
+        keysOf: ({ spec }) => [spec?.nodeName ?? ""],
+      }),
     ],
     reconcile: async () => {},
   });

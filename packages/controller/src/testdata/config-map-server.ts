@@ -1,4 +1,10 @@
-import { configMapType as configMaps, expired, internalError, serviceUnavailable, tooManyRequests } from "@meridian/kube";
+import {
+  configMapType as configMaps,
+  expired,
+  internalError,
+  serviceUnavailable,
+  tooManyRequests,
+} from "@meridian/kube";
 import type { ConfigMap, StatusError } from "@meridian/kube";
 import type { HttpHandler, Runtime } from "@meridian/runtime";
 import { FaultyHttp } from "../testing/faults/faulty-http.ts";
@@ -87,7 +93,8 @@ export class ConfigMapServer {
   }
 
   readonly handler: HttpHandler = async (request) => {
-    const refusal = this.refusals.shift() ?? (this.isUnavailable ? serviceUnavailable("the server is away") : undefined);
+    const refusal =
+      this.refusals.shift() ?? (this.isUnavailable ? serviceUnavailable("the server is away") : undefined);
     if (refusal === undefined) return this.api.handler(request);
     const body = new TextEncoder().encode(JSON.stringify(refusal.status));
     return { status: refusal.status.code, headers: { "content-type": "application/json" }, body };

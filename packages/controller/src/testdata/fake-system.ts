@@ -48,7 +48,12 @@ export function fakeSystem(options: FakeSystemOptions = {}): FakeSystem {
       ran.push(command);
       if (options.run === undefined) throw missing(command.file);
       const result = await options.run(command, ran.length - 1);
-      return { exitCode: 0, stderr: "", stdout: "", ...(typeof result === "string" ? { stdout: result } : result) };
+      return {
+        exitCode: 0,
+        stderr: "",
+        stdout: "",
+        ...(typeof result === "string" ? { stdout: result } : result),
+      };
     },
   };
 }

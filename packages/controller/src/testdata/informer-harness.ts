@@ -56,7 +56,8 @@ export async function informerHarness(
     },
     pass: (ms) => simulation.run({ untilMs: simulation.nowMs + ms }),
     isEqual: () => textOf(informer.lister.list()) === textOf(truth.objects.values()),
-    isConsistent: () => textOf(informer.lister.list()) === textOf(truth.stateAt(Number(informer.version)).values()),
+    isConsistent: () =>
+      textOf(informer.lister.list()) === textOf(truth.stateAt(Number(informer.version)).values()),
   };
 }
 

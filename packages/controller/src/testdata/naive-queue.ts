@@ -17,7 +17,11 @@ export class NaiveQueue {
   #turn = 0;
 
   add(key: string, priority: number, afterMs: number): void {
-    const before = this.#pendingAdds.find((each) => each.key === key) ?? { key, priority, readyAtMs: Infinity };
+    const before = this.#pendingAdds.find((each) => each.key === key) ?? {
+      key,
+      priority,
+      readyAtMs: Infinity,
+    };
     const pending = {
       key,
       priority: Math.max(before.priority, priority),
@@ -44,7 +48,8 @@ export class NaiveQueue {
   }
 
   get delayed(): number {
-    return this.#pendingAdds.filter(({ key, readyAtMs }) => readyAtMs > this.nowMs && !this.held.has(key)).length;
+    return this.#pendingAdds.filter(({ key, readyAtMs }) => readyAtMs > this.nowMs && !this.held.has(key))
+      .length;
   }
 
   take(): string | undefined {
@@ -67,7 +72,8 @@ export class NaiveQueue {
     this.held.delete(key);
     // The key starts waiting only now, so it goes after other keys that are due at the same time.
     const pending = this.#pendingAdds.find((each) => each.key === key);
-    if (pending !== undefined) this.#pendingAdds = [...this.#pendingAdds.filter((each) => each !== pending), pending];
+    if (pending !== undefined)
+      this.#pendingAdds = [...this.#pendingAdds.filter((each) => each !== pending), pending];
     this.#update([key]);
   }
 

@@ -34,6 +34,8 @@ export interface RecordedResponses {
   readonly refusal: RecordedResponse<object>;
 }
 
-export const recordedResponses: RecordedResponses = JSON.parse(recordedResponsesText, (name, value: unknown) =>
-  name === "protobuf" ? new Uint8Array(Buffer.from(value as string, "base64")) : value,
+export const recordedResponses: RecordedResponses = JSON.parse(
+  recordedResponsesText,
+  (name, value: unknown) =>
+    name === "protobuf" ? new Uint8Array(Buffer.from(value as string, "base64")) : value,
 ) as RecordedResponses;

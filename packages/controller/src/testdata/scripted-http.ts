@@ -1,5 +1,12 @@
 import { silentLogger } from "@meridian/runtime";
-import type { HttpClient, HttpClientOptions, HttpClientRequest, HttpClientResponse, HttpHeaders, Runtime } from "@meridian/runtime";
+import type {
+  HttpClient,
+  HttpClientOptions,
+  HttpClientRequest,
+  HttpClientResponse,
+  HttpHeaders,
+  Runtime,
+} from "@meridian/runtime";
 import { Simulation } from "@meridian/runtime/sim";
 
 /** One step of a scripted response body. */
@@ -49,11 +56,18 @@ export function scriptedHarness(script: Script): ScriptedHarness {
       requests.push(request);
       if (answer instanceof Error) throw answer;
       if (answer.delayMs !== undefined) await node.clock.sleep(answer.delayMs, request.signal);
-      return { status: answer.status ?? 200, headers: answer.headers ?? {}, body: body(answer, request.signal) };
+      return {
+        status: answer.status ?? 200,
+        headers: answer.headers ?? {},
+        body: body(answer, request.signal),
+      };
     },
     async [Symbol.asyncDispose]() {},
   };
-  async function* body(answer: ScriptedResponse, signal: AbortSignal | undefined): AsyncGenerator<Uint8Array, void> {
+  async function* body(
+    answer: ScriptedResponse,
+    signal: AbortSignal | undefined,
+  ): AsyncGenerator<Uint8Array, void> {
     openBodies++;
     try {
       for (const step of answer.steps ?? []) {
@@ -77,9 +91,11 @@ export function scriptedHarness(script: Script): ScriptedHarness {
     runtime: { ...node, log: silentLogger, network: { ...node.network, httpClient } },
     requests,
     queries: (part) =>
-      requests.filter(({ target }) => target.includes(part)).map(({ target }) => {
-        return Object.fromEntries(new URLSearchParams(target.split("?")[1] ?? ""));
-      }),
+      requests
+        .filter(({ target }) => target.includes(part))
+        .map(({ target }) => {
+          return Object.fromEntries(new URLSearchParams(target.split("?")[1] ?? ""));
+        }),
     clientOptions,
     openBodies: () => openBodies,
   };

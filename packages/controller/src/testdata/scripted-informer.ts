@@ -38,7 +38,8 @@ export function scriptedInformer(
     onAdd: (object, { initial }) => void observed.push(`add ${nameOf(object)}${initial ? " initial" : ""}`),
     onUpdate: (old, object, { resync }) =>
       void observed.push(`update ${nameOf(old)} ${nameOf(object)}${resync ? " resync" : ""}`),
-    onDelete: (object, { missed }) => void observed.push(`delete ${nameOf(object)}${missed ? " missed" : ""}`),
+    onDelete: (object, { missed }) =>
+      void observed.push(`delete ${nameOf(object)}${missed ? " missed" : ""}`),
   });
   const stopping = new AbortController();
   const running = informer.run(stopping.signal);

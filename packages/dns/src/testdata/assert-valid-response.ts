@@ -9,7 +9,11 @@ const optOctets = 11;
  * and TC. It has at most one question, copied exactly. It has OPT only if the query did, respects the UDP size limit,
  * and uses the zone's negative TTL.
  */
-export function assertValidResponse(asked: Uint8Array, reply: Uint8Array, transport: "udp" | "tcp" = "udp"): void {
+export function assertValidResponse(
+  asked: Uint8Array,
+  reply: Uint8Array,
+  transport: "udp" | "tcp" = "udp",
+): void {
   const message = parseMessage(reply);
   const octetsMax = message.edns === undefined ? 512 : 1232;
   assert.ok(transport === "tcp" || reply.length <= octetsMax, `${reply.length} octets`);

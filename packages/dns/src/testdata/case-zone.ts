@@ -91,7 +91,11 @@ const output = new Uint8Array(65_535);
 /**
  * Returns the raw response, or `undefined` if the query is dropped. Passes the query at an offset, as a batch would.
  */
-export function exchange(authority: Authority, message: Uint8Array, client: Partial<DatagramClient> = {}): Uint8Array | undefined {
+export function exchange(
+  authority: Authority,
+  message: Uint8Array,
+  client: Partial<DatagramClient> = {},
+): Uint8Array | undefined {
   const input = new Uint8Array(message.length + 20).fill(0xee);
   input.set(message, 10);
   output.fill(0xdd);
@@ -125,7 +129,9 @@ export function question(
 export function describe(octets: Uint8Array | undefined, order: "as sent" | "sorted" = "as sent"): string {
   if (octets === undefined) return "silence";
   const message = parseMessage(octets);
-  const rcode = ["NOERROR", "FORMERR", "SERVFAIL", "NXDOMAIN", "NOTIMP", "REFUSED", "YXDOMAIN"][message.rcode] ?? `${message.rcode}`;
+  const rcode =
+    ["NOERROR", "FORMERR", "SERVFAIL", "NXDOMAIN", "NOTIMP", "REFUSED", "YXDOMAIN"][message.rcode] ??
+    `${message.rcode}`;
   const flags = `${message.authoritative ? " aa" : ""}${message.truncated ? " tc" : ""}`;
   const section = (title: string, records: Message["answers"]): string => {
     const texts = records.map(({ name, type, data }) => `${name} ${type} ${data}`);

@@ -18,7 +18,11 @@ export interface NaiveAnswer {
  * A literal, slow implementation of RFC 1034 §4.3.2 and RFC 4592, which the server must agree with. The apex has only
  * SOA and NS records, and they are never queried.
  */
-export function naiveAnswer(records: readonly NaiveRecord[], asked: readonly string[], type: string): NaiveAnswer {
+export function naiveAnswer(
+  records: readonly NaiveRecord[],
+  asked: readonly string[],
+  type: string,
+): NaiveAnswer {
   const answer: string[] = [];
   const seen: string[] = [];
   let name = asked;
@@ -47,7 +51,9 @@ export function naiveAnswer(records: readonly NaiveRecord[], asked: readonly str
 }
 
 function lines(owner: readonly string[], set: readonly NaiveRecord[]): string[] {
-  return [...new Set(set.map((record) => `${owner.join(".")} ${record.type} ${record.data.join(".")}`))].sort();
+  return [
+    ...new Set(set.map((record) => `${owner.join(".")} ${record.type} ${record.data.join(".")}`)),
+  ].sort();
 }
 
 function same(left: readonly string[], right: readonly string[]): boolean {
@@ -71,7 +77,10 @@ function topmostCut(records: readonly NaiveRecord[], name: readonly string[]): r
   return undefined;
 }
 
-function wildcardFor(records: readonly NaiveRecord[], name: readonly string[]): readonly string[] | undefined {
+function wildcardFor(
+  records: readonly NaiveRecord[],
+  name: readonly string[],
+): readonly string[] | undefined {
   for (let drop = 1; drop <= name.length; drop++) {
     const encloser = name.slice(drop);
     if (!exists(records, encloser)) continue;

@@ -19,7 +19,8 @@ const manyServers = Array.from({ length: 12 }, (_, index) => `ns${index}.sub`)
 const addresses = (count: number): string =>
   Array.from({ length: count }, (_, index) => `h A 192.0.2.${index + 1}`).join("\n");
 
-export const regressionApex = "$ORIGIN p.\n$TTL 60\n@ SOA ns.example. h.example. 1 2 3 4 30\n@ NS ns.example.\n";
+export const regressionApex =
+  "$ORIGIN p.\n$TTL 60\n@ SOA ns.example. h.example. 1 2 3 4 30\n@ NS ns.example.\n";
 const soa = "p SOA ns.example. h.example. 1 2 3 4 30";
 const nxdomain = `NXDOMAIN aa ns: ${soa}`;
 const nodata = `NOERROR aa ns: ${soa}`;
@@ -110,13 +111,15 @@ export const zoneRegressions: readonly ZoneRegression[] = [
     id: "two DNAMEs whose targets are below each other",
     zone: "a DNAME x.b\nb DNAME y.a",
     ask: ["c.a.p", "A"],
-    expect: "NOERROR aa an: a.p DNAME x.b.p., c.a.p CNAME c.x.b.p., b.p DNAME y.a.p., c.x.b.p CNAME c.x.y.a.p.",
+    expect:
+      "NOERROR aa an: a.p DNAME x.b.p., c.a.p CNAME c.x.b.p., b.p DNAME y.a.p., c.x.b.p CNAME c.x.y.a.p.",
   },
   {
     id: "a DNAME that shortens the name applies repeatedly",
     zone: "a.b DNAME b\nc.b A 192.0.2.1",
     ask: ["c.a.a.b.p", "A"],
-    expect: "NOERROR aa an: a.b.p DNAME b.p., c.a.a.b.p CNAME c.a.b.p., c.a.b.p CNAME c.b.p., c.b.p A 192.0.2.1",
+    expect:
+      "NOERROR aa an: a.b.p DNAME b.p., c.a.a.b.p CNAME c.a.b.p., c.a.b.p CNAME c.b.p., c.b.p A 192.0.2.1",
   },
   {
     id: "a DNAME applies again to a longer name after a CNAME",
@@ -163,7 +166,12 @@ export const zoneRegressions: readonly ZoneRegression[] = [
     ask: ["a.p", "A"],
     expect: "NOERROR ns: a.p NS ns.b.p. ar: ns.b.p A 192.0.2.1",
   },
-  { id: "C4 an unhandled type at a nonexistent name", zone: "b A 192.0.2.1", ask: ["nope.p", "HINFO"], expect: nxdomain },
+  {
+    id: "C4 an unhandled type at a nonexistent name",
+    zone: "b A 192.0.2.1",
+    ask: ["nope.p", "HINFO"],
+    expect: nxdomain,
+  },
   {
     id: "C5 CNAME of an alias",
     zone: "b CNAME c",
@@ -308,7 +316,11 @@ export const packetRegressions: readonly ResponseCase[] = [
   ["E11 UPDATE", question("p.test", "SOA", { opcode: 5 }), "REFUSED"],
   ["E14 a response", question("www.p.test", "A", { response: true, answers: [] }), "silence"],
   ["E14 a NOTIFY response", question("p.test", "SOA", { response: true, opcode: 4 }), "silence"],
-  ["E14 a response with an unknown opcode", question("p.test", "SOA", { response: true, opcode: 15 }), "silence"],
+  [
+    "E14 a response with an unknown opcode",
+    question("p.test", "SOA", { response: true, opcode: 15 }),
+    "silence",
+  ],
   ["F2 a signature of an unknown key", unknownSignature[1], unknownSignature[2]],
   ["E18 two questions", raw("0000", "0002000000000000", wwwQuestion, wwwQuestion), "FORMERR"],
   ["E18 a header without its question", raw("0000", "0001000000000000"), "FORMERR"],

@@ -161,7 +161,11 @@ export const udpCases: readonly ResponseCase[] = [
     question("dangling.p.test", "A"),
     `NXDOMAIN aa an: dangling.p.test CNAME nope.p.test. ns: ${soa}`,
   ],
-  ["39 a chain that leaves the zone", question("ext.p.test", "A"), "NOERROR aa an: ext.p.test CNAME www.example.org."],
+  [
+    "39 a chain that leaves the zone",
+    question("ext.p.test", "A"),
+    "NOERROR aa an: ext.p.test CNAME www.example.org.",
+  ],
   [
     "40 a chain into a delegation",
     question("deepcn.p.test", "A"),

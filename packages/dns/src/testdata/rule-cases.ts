@@ -59,7 +59,11 @@ export const ruleCases: readonly ResponseCase[] = [
     concat(raw("0000", "0001000000000001", wwwQuestion, anOpt), hex("0102")),
     `${answered} opt`,
   ],
-  ["an OPT record that ARCOUNT omits is ignored", concat(raw("0000", "0001000000000000", wwwQuestion), anOpt), answered],
+  [
+    "an OPT record that ARCOUNT omits is ignored",
+    concat(raw("0000", "0001000000000000", wwwQuestion), anOpt),
+    answered,
+  ],
 
   // Classes and types.
   ["class ANY at a nonexistent name", question("nx.p.test", "A", { class: 255 }), `NXDOMAIN ns: ${soa}`],

@@ -80,7 +80,11 @@ const signedEdns: Edns = { payloadSize: 1232, version: 0, dnssecOk: true, option
 export function askSigned(
   authority: Authority,
   [name, type]: readonly [string, string],
-  more: { readonly compactOk?: boolean; readonly payloadSize?: number; readonly client?: Partial<DatagramClient> } = {},
+  more: {
+    readonly compactOk?: boolean;
+    readonly payloadSize?: number;
+    readonly client?: Partial<DatagramClient>;
+  } = {},
 ): Message & { readonly octets: Uint8Array } {
   const payloadSize = more.payloadSize ?? 1232;
   const octets = question(name, type, { edns: { ...signedEdns, payloadSize } });

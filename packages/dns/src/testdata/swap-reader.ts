@@ -41,9 +41,13 @@ while (Atomics.load(stop, 0) === 0) {
   const said = parseMessage(output.slice(0, Math.max(12, length)))
     .answers.map(({ type, data }) => `${type} ${data}`)
     .join(", ");
-  const [, number, ...octets] = /^CNAME t(\d+)\.z\., A 10\.(\d+)\.(\d+)\.(\d+)$/.exec(said)?.map(Number) ?? [];
+  const [, number, ...octets] =
+    /^CNAME t(\d+)\.z\., A 10\.(\d+)\.(\d+)\.(\d+)$/.exec(said)?.map(Number) ?? [];
   if (number !== undefined && number === octets.reduce((sum, octet) => sum * 256 + octet, 0)) seen.add(said);
   else if (torn.length < 5) torn.push(said);
 }
-const faults = new Float64Array(start.shared.counters).reduce((sum, value, index) => sum + (index % 64 === 4 ? value : 0), 0);
+const faults = new Float64Array(start.shared.counters).reduce(
+  (sum, value, index) => sum + (index % 64 === 4 ? value : 0),
+  0,
+);
 parentPort?.postMessage({ answers, generations: seen.size, faults, torn } satisfies SwapReaderReport);

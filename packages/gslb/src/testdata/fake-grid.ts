@@ -52,7 +52,10 @@ export class FakeGrid {
       request: async ({ method, target, headers = {}, body = new Uint8Array(), signal }) => {
         signal?.throwIfAborted();
         const response = await this.handler({
-          method, target, body, headers: headers as Record<string, string>,
+          method,
+          target,
+          body,
+          headers: headers as Record<string, string>,
           client: { address: "192.0.2.1", port: 1 },
           signal: signal ?? new AbortController().signal,
         });
@@ -96,8 +99,7 @@ export class FakeGrid {
     if (method === "GET" && path === "zone_delegated") return json(200, this.#find(query));
     if (method === "POST" && path === "zone_delegated") return this.#create(given);
     const present = this.zones.get(path);
-    if (present === undefined)
-      return failure(404, "AdmConDataNotFoundError", `Reference ${path} not found`);
+    if (present === undefined) return failure(404, "AdmConDataNotFoundError", `Reference ${path} not found`);
     if (method === "PUT") this.zones.set(path, { ...present, ...given });
     else if (method === "DELETE") this.zones.delete(path);
     this.onWrite();

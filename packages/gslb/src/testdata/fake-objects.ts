@@ -1,5 +1,13 @@
 import type { KubeClient } from "@meridian/controller";
-import { alreadyExists, conflict, metadataOf, notFound, type KubeObject, type ObjectLike, type ResourceType } from "@meridian/kube";
+import {
+  alreadyExists,
+  conflict,
+  metadataOf,
+  notFound,
+  type KubeObject,
+  type ObjectLike,
+  type ResourceType,
+} from "@meridian/kube";
 
 /** A fake API client backed by a map. It enforces unique names and checks `resourceVersion` on updates. */
 export class FakeObjects {
@@ -9,14 +17,21 @@ export class FakeObjects {
   failure: Error | undefined;
 
   readonly client: Pick<KubeClient, "get" | "list" | "create" | "update" | "delete"> = {
-    get: async <T extends ObjectLike>(type: ResourceType, ref: { readonly namespace?: string; readonly name: string }): Promise<T> => {
+    get: async <T extends ObjectLike>(
+      type: ResourceType,
+      ref: { readonly namespace?: string; readonly name: string },
+    ): Promise<T> => {
       const found = this.#find(type, ref);
       if (found === undefined) throw notFound(type, ref.name);
       return found as T;
     },
-    list: async <T extends ObjectLike>(type: ResourceType): Promise<{ apiVersion: string; kind: string; metadata: object; items: readonly T[] }> => {
+    list: async <T extends ObjectLike>(
+      type: ResourceType,
+    ): Promise<{ apiVersion: string; kind: string; metadata: object; items: readonly T[] }> => {
       if (this.failure !== undefined) throw this.failure;
-      const items = [...this.objects].flatMap(([key, object]) => (key.startsWith(`${type.plural} `) ? [object as T] : []));
+      const items = [...this.objects].flatMap(([key, object]) =>
+        key.startsWith(`${type.plural} `) ? [object as T] : [],
+      );
       return { apiVersion: "v1", kind: "List", metadata: {}, items };
     },
     create: async <T extends ObjectLike>(type: ResourceType, object: T): Promise<T> => {
@@ -28,7 +43,8 @@ export class FakeObjects {
       const name = metadataOf(object).name ?? "";
       const found = this.#find(type, { ...metadataOf(object), name });
       if (found === undefined) throw notFound(type, name);
-      if (found.metadata.resourceVersion !== metadataOf(object).resourceVersion) throw conflict(type, name, "it was changed");
+      if (found.metadata.resourceVersion !== metadataOf(object).resourceVersion)
+        throw conflict(type, name, "it was changed");
       return this.#put(type, object);
     },
     delete: async (type, ref) => {
@@ -40,7 +56,10 @@ export class FakeObjects {
     },
   };
 
-  #find(type: ResourceType, ref: { readonly namespace?: string; readonly name: string }): KubeObject | undefined {
+  #find(
+    type: ResourceType,
+    ref: { readonly namespace?: string; readonly name: string },
+  ): KubeObject | undefined {
     if (this.failure !== undefined) throw this.failure;
     return this.objects.get(keyOf(type, ref));
   }
@@ -48,11 +67,17 @@ export class FakeObjects {
   #put<T extends ObjectLike>(type: ResourceType, object: T): T {
     this.writes += 1;
     const stored = { ...object, metadata: { ...metadataOf(object), resourceVersion: String(this.writes) } };
-    this.objects.set(keyOf(type, { ...metadataOf(object), name: metadataOf(object).name ?? "" }), stored as KubeObject);
+    this.objects.set(
+      keyOf(type, { ...metadataOf(object), name: metadataOf(object).name ?? "" }),
+      stored as KubeObject,
+    );
     return stored;
   }
 }
 
-function keyOf(type: ResourceType, { namespace = "", name }: { readonly namespace?: string; readonly name: string }): string {
+function keyOf(
+  type: ResourceType,
+  { namespace = "", name }: { readonly namespace?: string; readonly name: string },
+): string {
   return `${type.plural} ${namespace}/${name}`;
 }

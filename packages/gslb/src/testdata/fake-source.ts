@@ -16,14 +16,15 @@ export function fakeSource(
     ) as T[];
   return {
     state: (kind) => states[kindName(kind)] ?? { is: "complete" },
-    get: (kind, key) =>
-      ofKind(kind).find(({ metadata }) => objectKey(metadata) === key),
-    slicesOf: (serviceKey) => objects.filter(
+    get: (kind, key) => ofKind(kind).find(({ metadata }) => objectKey(metadata) === key),
+    slicesOf: (serviceKey) =>
+      objects.filter(
         ({ kind, metadata }) =>
           kind === "EndpointSlice" &&
           `${metadata.namespace}/${metadata.labels?.["kubernetes.io/service-name"]}` === serviceKey,
       ) as readonly KubeObject[] as readonly EndpointSlice[],
-    exposedServices: (indexKey) => ofKind(serviceObjects).filter((each) => exposedServiceKeys(each).includes(indexKey)),
+    exposedServices: (indexKey) =>
+      ofKind(serviceObjects).filter((each) => exposedServiceKeys(each).includes(indexKey)),
     list: (kind, namespace) =>
       ofKind(kind).filter(({ metadata }) => namespace === undefined || metadata.namespace === namespace),
   };

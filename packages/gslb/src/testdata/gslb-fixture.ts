@@ -42,7 +42,14 @@ export interface GslbFixture extends TestApi {
 /** Creates a fixture whose only zone is `cloud.example.com`. */
 export function createGslbFixture(): GslbFixture {
   const types: ResourceType[] = [
-gslbType, zoneDelegationType, dnsEndpointType, customResourceDefinitionType, ingressType, serviceType, endpointSliceType, configMapType,
+    gslbType,
+    zoneDelegationType,
+    dnsEndpointType,
+    customResourceDefinitionType,
+    ingressType,
+    serviceType,
+    endpointSliceType,
+    configMapType,
   ];
   const api = testApi({ types });
   const tasks = new TaskScope(api.runtime.log);
@@ -54,7 +61,9 @@ gslbType, zoneDelegationType, dnsEndpointType, customResourceDefinitionType, ing
   let trackingChanges: string[] = [];
   const servedZones = () => ["cloud.example.com"];
   const gslbs = new GslbController(api.runtime, {
-    client: api.client, cache, zones: servedZones,
+    client: api.client,
+    cache,
+    zones: servedZones,
     events: { record: (_about, { reason }) => void reasons.push(reason) },
     peers: {
       addHost(host) {
@@ -66,16 +75,21 @@ gslbType, zoneDelegationType, dnsEndpointType, customResourceDefinitionType, ing
       },
     },
     snapshots: new SnapshotBuilder(api.runtime.clock, {
-    cache, zones: servedZones, geoTag: "eu", geoTags: () => ["eu"], exposedOverride: [], addressGraceSeconds: 300,
-    views: { of: () => [] },
-    addresses: {
-      forget() {},
-      reading(key, read) {
-        reconciled.push(key);
-        return read((name) => names.get(name) ?? { state: "pending" });
+      cache,
+      zones: servedZones,
+      geoTag: "eu",
+      geoTags: () => ["eu"],
+      exposedOverride: [],
+      addressGraceSeconds: 300,
+      views: { of: () => [] },
+      addresses: {
+        forget() {},
+        reading(key, read) {
+          reconciled.push(key);
+          return read((name) => names.get(name) ?? { state: "pending" });
+        },
       },
-    },
-}),
+    }),
   });
   const definition = (kind: ObjectKind, served: readonly string[]): KubeObject =>
     ({
@@ -86,7 +100,11 @@ gslbType, zoneDelegationType, dnsEndpointType, customResourceDefinitionType, ing
       status: { conditions: [{ type: "Established", status: "True" }] },
     }) as KubeObject;
   return {
-...api, gslbs, cache, reasons, names,
+    ...api,
+    gslbs,
+    cache,
+    reasons,
+    names,
     takeReconciled() {
       const taken = reconciled.toSorted();
       reconciled = [];

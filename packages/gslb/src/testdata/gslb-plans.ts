@@ -49,32 +49,38 @@ export function plan(given: Given = {}): GslbPlan {
     apiVersion: "k8gb.io/v1beta1",
     kind: "Gslb",
     metadata: {
-name: "app", namespace: "demo", generation: 3, annotations: given.annotations ?? {},
+      name: "app",
+      namespace: "demo",
+      generation: 3,
+      annotations: given.annotations ?? {},
       ...(given.madeAtMs === undefined ? {} : { creationTimestamp: new Date(given.madeAtMs).toISOString() }),
     },
     spec: { strategy: given.strategy ?? { type: "failover", primaryGeoTag: "eu", dnsTtlSeconds: 5 } },
     ...(given.status === undefined ? {} : { status: given.status }),
   };
-  return planGslb({
-    gslb,
-    geoTag: "eu",
-    geoTags: ["eu", "us", "za"],
-    reference: given.reference ?? { kind: "resolved", servers: given.servers ?? [server(host)] },
-    exposed: given.exposed ?? { targets: { A: ["192.0.2.2", "192.0.2.1"], AAAA: [] }, source: "test" },
-    zones: given.zones ?? ["cloud.example.com"],
-    otherHolder: () => given.holder,
-    backend: () => {
-      given.onBackend?.();
-      return { state: given.health ?? "healthy", readyEndpoints: given.health === undefined ? 1 : 0 };
+  return planGslb(
+    {
+      gslb,
+      geoTag: "eu",
+      geoTags: ["eu", "us", "za"],
+      reference: given.reference ?? { kind: "resolved", servers: given.servers ?? [server(host)] },
+      exposed: given.exposed ?? { targets: { A: ["192.0.2.2", "192.0.2.1"], AAAA: [] }, source: "test" },
+      zones: given.zones ?? ["cloud.example.com"],
+      otherHolder: () => given.holder,
+      backend: () => {
+        given.onBackend?.();
+        return { state: given.health ?? "healthy", readyEndpoints: given.health === undefined ? 1 : 0 };
+      },
+      views: () => given.views ?? [view("us", "fresh", "198.51.100.1"), view("za", "empty")],
+      stored: given.stored,
+      fleet: () => given.fleet ?? steadyFleet,
+      recordRefusals: given.recordRefusals,
+      ...(given.endpointProblem === undefined ? {} : { endpointProblem: given.endpointProblem }),
+      ...(given.geo === undefined ? {} : { geo: given.geo }),
+      now: given.now ?? now,
     },
-    views: () => given.views ?? [view("us", "fresh", "198.51.100.1"), view("za", "empty")],
-    stored: given.stored,
-    fleet: () => given.fleet ?? steadyFleet,
-    recordRefusals: given.recordRefusals,
-    ...(given.endpointProblem === undefined ? {} : { endpointProblem: given.endpointProblem }),
-    ...(given.geo === undefined ? {} : { geo: given.geo }),
-    now: given.now ?? now,
-  }, given.before);
+    given.before,
+  );
 }
 
 /** A host with one Service behind it. */

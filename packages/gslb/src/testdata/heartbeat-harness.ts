@@ -12,10 +12,14 @@ import {
   type PeerHarness,
 } from "./peer-harness.ts";
 
-export type PeerKind = "a peer with the key" | "a peer without the key" | "a peer in a fleet without a key" | "a k8gb peer";
+export type PeerKind =
+  "a peer with the key" | "a peer without the key" | "a peer in a fleet without a key" | "a k8gb peer";
 
 /** The kinds of peer, with whether this cluster has the key. */
-export const peerKinds: Record<PeerKind, { readonly hasOwnKey: boolean; readonly peer: ConstructorParameters<typeof PeerReplica>[1] }> = {
+export const peerKinds: Record<
+  PeerKind,
+  { readonly hasOwnKey: boolean; readonly peer: ConstructorParameters<typeof PeerReplica>[1] }
+> = {
   "a peer with the key": { hasOwnKey: true, peer: { key: fleetKey() } },
   "a peer without the key": { hasOwnKey: true, peer: {} },
   "a peer in a fleet without a key": { hasOwnKey: false, peer: {} },
@@ -49,7 +53,10 @@ export function assertWithin(ms: number, min: number, max: number): void {
 /** Returns once the view is fresh, with `changed` and `packets` empty. */
 export async function openHeartbeatHarness(
   kind: PeerKind,
-  options: Parameters<typeof openPeerHarness>[1] & { readonly hostCount?: number; readonly isDown?: boolean } = {},
+  options: Parameters<typeof openPeerHarness>[1] & {
+    readonly hostCount?: number;
+    readonly isDown?: boolean;
+  } = {},
 ): Promise<HeartbeatHarness> {
   const hosts = hostNames(options.hostCount ?? 3);
   const key = peerKinds[kind].hasOwnKey ? fleetKey() : undefined;
@@ -67,7 +74,8 @@ export async function openHeartbeatHarness(
       sourcePort: client.port,
     });
     if (action === "drop") return 0;
-    if (action !== "truncate") return (action ?? peer).authority.answer(input, offset, length, client, output);
+    if (action !== "truncate")
+      return (action ?? peer).authority.answer(input, offset, length, client, output);
     output.set(query);
     output[2]! |= 0x82; // QR and TC
     return length;
@@ -77,7 +85,9 @@ export async function openHeartbeatHarness(
     peer = new PeerReplica(peerNode, peerKinds[as].peer);
     peer.publish(new Map(hosts.map((host) => [host, ["192.0.2.1"]])));
     peer.isReady = isReady;
-    await simulation.complete(serveDns(peerNode.runtime, { authority: peer.authority, listen: [peerServer], answer }));
+    await simulation.complete(
+      serveDns(peerNode.runtime, { authority: peer.authority, listen: [peerServer], answer }),
+    );
   };
   const timeUntil = async (state: string, limitMs = 60_000): Promise<number> => {
     for (let waitedMs = 0; waitedMs <= limitMs; waitedMs += 20) {
@@ -91,5 +101,13 @@ export async function openHeartbeatHarness(
   await advance(10_000 + 137 * (options.seed ?? 0));
   harness.changed.length = 0;
   harness.packets.length = 0;
-  return { ...harness, hosts, peerNode, peer: () => peer, restart, intercept: (next) => (interceptor = next), timeUntil };
+  return {
+    ...harness,
+    hosts,
+    peerNode,
+    peer: () => peer,
+    restart,
+    intercept: (next) => (interceptor = next),
+    timeUntil,
+  };
 }

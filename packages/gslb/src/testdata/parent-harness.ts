@@ -14,7 +14,10 @@ import {
 import { silentLogger } from "@meridian/runtime";
 import { Simulation, type SimNode } from "@meridian/runtime/sim";
 import type { DelegatedZone } from "../delegation/providers/delegation-provider.ts";
-import { Rfc2136Provider, type Rfc2136ProviderOptions } from "../delegation/providers/rfc2136/rfc2136-provider.ts";
+import {
+  Rfc2136Provider,
+  type Rfc2136ProviderOptions,
+} from "../delegation/providers/rfc2136/rfc2136-provider.ts";
 
 const parentAddress = "10.0.0.53";
 const child = "cloud.example.com";
@@ -23,8 +26,12 @@ const child = "cloud.example.com";
 export function delegated(geoTag: string, own: Partial<DelegatedZone> = {}): DelegatedZone {
   const ownNameServer = `gslb-ns-${geoTag}-${child.split(".")[0]}.example.com`;
   return {
-    loadBalancedZone: child, parentZone: "example.com", ttlSeconds: 30,
-    ownNameServer, nameServers: [ownNameServer], isLast: false,
+    loadBalancedZone: child,
+    parentZone: "example.com",
+    ttlSeconds: 30,
+    ownNameServer,
+    nameServers: [ownNameServer],
+    isLast: false,
     ownAddresses: { A: ["192.0.2.1"], AAAA: [] },
     ...own,
   };
@@ -71,7 +78,10 @@ ${options.records ?? ""}
     UpdateServer.open(runtime, { authority, zones: [{ zone, journal: "example.com", rules }] }),
   );
   authority.requests = createRequestPipeline({
-    clock: runtime.clock, log: silentLogger, authority, update: updates.handle,
+    clock: runtime.clock,
+    log: silentLogger,
+    authority,
+    update: updates.handle,
     keyring: new TsigKeyring(["k", "other"].map(keyOf)),
   });
   await sim.complete(serveDns(runtime, { authority, listen: [{ address: parentAddress, port: 53 }] }));
@@ -84,7 +94,9 @@ ${options.records ?? ""}
     return own;
   };
   return {
-    sim, parent, zone,
+    sim,
+    parent,
+    zone,
     setOf: (name, type) => {
       const set = zone.recordSetsOf(name).find((each) => each.type === type);
       return set === undefined ? [] : [String(set.ttl), ...set.data.toSorted()];

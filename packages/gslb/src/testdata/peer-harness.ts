@@ -56,7 +56,9 @@ export class PeerReplica {
     this.keyring.replace(options.key === undefined ? [] : [options.key]);
     const zone = (origin: string, serial: number): Zone =>
       new Zone({
-        origin, nameServers: ["ns.example.com"], nameServerTtl: 30,
+        origin,
+        nameServers: ["ns.example.com"],
+        nameServerTtl: 30,
         soa: { mname: "ns.example.com", rname: "h.example.com", serial, ...soaTimes },
       });
     this.#zone = zone(zoneName, 1);
@@ -65,7 +67,10 @@ export class PeerReplica {
     if (this.#hasView) this.authority.setZone(this.#view);
     this.transfers = viewTransferServer({ clock: runtime.clock, authority: this.authority });
     this.authority.requests = createRequestPipeline({
-      clock: runtime.clock, log: silentLogger, keyring: this.keyring, authority: this.authority,
+      clock: runtime.clock,
+      log: silentLogger,
+      keyring: this.keyring,
+      authority: this.authority,
       transfer: this.transfers.answer,
     });
   }
@@ -105,7 +110,12 @@ export class PeerReplica {
       const isServed = addresses !== undefined && addresses.length > 0;
       own.set(local, isServed ? [set(local, "A", addresses)] : []);
       const served = isServed ? [set(name, "A", addresses)] : [];
-      viewRecords.set(name, addresses === undefined ? [] : [...served, set(name, "TXT", [publishedText(host, zoneName, policyText)])]);
+      viewRecords.set(
+        name,
+        addresses === undefined
+          ? []
+          : [...served, set(name, "TXT", [publishedText(host, zoneName, policyText)])],
+      );
     }
     this.#zone.replace(own);
     this.#view.replace(viewRecords);
@@ -171,17 +181,22 @@ export function openPeerHarness(
   const declaredHostsChanges: boolean[] = [];
   const authentications = { count: 0 };
   const views = new PeerViews(runtime.clock, { get: () => undefined, set() {} });
-  views.on("change", (host) =>
-    changed.push(host));
+  views.on("change", (host) => changed.push(host));
   views.setPeers(zoneName, ["us"]);
   for (const host of hosts) views.add(host, { zone: zoneName, thresholdSeconds: 0 });
   const from = "10.0.0.1";
   const session: PeerSession = new PeerSession(runtime, {
-    zone: zoneName, geoTag: "us", deadlineMs, periodMs: options.periodMs ?? periodMs, views,
+    zone: zoneName,
+    geoTag: "us",
+    deadlineMs,
+    periodMs: options.periodMs ?? periodMs,
+    views,
     dnsClient: new DnsClient(runtime, { from }),
     transfers: new ZoneTransferClient(runtime, { from, idleMs: deadlineMs }),
     tasks: new TaskScope(silentLogger),
-    heartbeatMs: options.heartbeatMs, followsSerial: options.followsSerial, restartWindowSeconds: 30,
+    heartbeatMs: options.heartbeatMs,
+    followsSerial: options.followsSerial,
+    restartWindowSeconds: 30,
     requiresAuthentication: options.requiresAuthentication ?? false,
     onDeclaredHostsChange: () => declaredHostsChanges.push(session.areDeclaredHostsKnown),
     onAuthenticated: () => (authentications.count += 1),
@@ -192,7 +207,18 @@ export function openPeerHarness(
     return `${view?.state} ${view?.targets.join(" ")}`.trim();
   };
   const advance = (ms: number): Promise<void> => simulation.run({ untilMs: simulation.nowMs + ms });
-  return { simulation, node, session, views, changed, packets, declaredHostsChanges, authentications, seen, advance };
+  return {
+    simulation,
+    node,
+    session,
+    views,
+    changed,
+    packets,
+    declaredHostsChanges,
+    authentications,
+    seen,
+    advance,
+  };
 }
 
 export const peerServer: Endpoint = { address: peerAddress, port: 53 };

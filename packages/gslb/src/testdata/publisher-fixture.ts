@@ -68,7 +68,9 @@ export function createPublisherFixture(answerModes?: AnswerModes): PublisherFixt
       };
       return {
         source: {
-key, since: "2026-01-01T00:00:00Z", records,
+          key,
+          since: "2026-01-01T00:00:00Z",
+          records,
           ...(key.startsWith("own")
             ? { isOwn: true, policyText: '"v=1" "strategy=roundRobin"' }
             : { isOwn: false }),

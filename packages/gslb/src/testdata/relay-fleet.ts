@@ -38,7 +38,11 @@ export class RelayFleet {
 
   constructor(tags: readonly string[], options: Partial<SimulationOptions> = {}) {
     this.#tags = tags;
-    this.simulation = new Simulation({ seed: 1, onLog: (line) => this.logs.push(JSON.stringify(line)), ...options });
+    this.simulation = new Simulation({
+      seed: 1,
+      onLog: (line) => this.logs.push(JSON.stringify(line)),
+      ...options,
+    });
   }
 
   /** Starts all clusters and lets them settle. */
@@ -68,8 +72,17 @@ export class RelayFleet {
     const transfers = new ZoneTransferClient(runtime, { from: address, idleMs: deadlineMs });
     const peerGeoTags = this.#tags.filter((other) => other !== tag);
     const peers = new Peers(runtime, {
-      geoTag: tag, peerGeoTags, nameServerPrefix: "gslb-ns-", deadlineMs, periodMs, heartbeatMs, restartWindowSeconds: 30,
-      views, dnsClient, transfers, tasks: new TaskScope(runtime.log),
+      geoTag: tag,
+      peerGeoTags,
+      nameServerPrefix: "gslb-ns-",
+      deadlineMs,
+      periodMs,
+      heartbeatMs,
+      restartWindowSeconds: 30,
+      views,
+      dnsClient,
+      transfers,
+      tasks: new TaskScope(runtime.log),
     });
     const relay = new RelayServer({
       clock: runtime.clock,
@@ -85,7 +98,8 @@ export class RelayFleet {
     peers.setKeys(key === undefined ? [] : [key]);
     peers.addZone({ loadBalancedZone: zoneName, parentZone: "example.com" });
     peers.addHost(appHost, 0);
-    for (const other of peerGeoTags) peers.setServers(zoneName, other, [{ address: this.#addressOf(other), port: 53 }]);
+    for (const other of peerGeoTags)
+      peers.setServers(zoneName, other, [{ address: this.#addressOf(other), port: 53 }]);
     this.#members.set(tag, { address, replica, peers, views, relay, dnsClient, transfers, relayQueries });
   }
 
@@ -94,12 +108,16 @@ export class RelayFleet {
   }
 
   session(tag: string, peer: string): PeerSession {
-    return this.at(tag).peers.sessions(zoneName).find(({ geoTag }) => geoTag === peer)!;
+    return this.at(tag)
+      .peers.sessions(zoneName)
+      .find(({ geoTag }) => geoTag === peer)!;
   }
 
   /** `state targets` of one cluster's A view of a peer. */
   seen(tag: string, peer: string, host: string = appHost): string {
-    const view = this.at(tag).views.of(host).find(({ geoTag, family }) => geoTag === peer && family === "A");
+    const view = this.at(tag)
+      .views.of(host)
+      .find(({ geoTag, family }) => geoTag === peer && family === "A");
     return `${view?.state} ${view?.targets.join(" ")}`.trim();
   }
 
@@ -120,7 +138,9 @@ export class RelayFleet {
 
   /** Replaces the records at a name in a cluster's view. */
   setInView(tag: string, name: string, sets: readonly RecordSet[]): void {
-    this.at(tag).replica.authority.zone(localTargetsZone(zoneName))!.replace(new Map([[name, sets]]));
+    this.at(tag)
+      .replica.authority.zone(localTargetsZone(zoneName))!
+      .replace(new Map([[name, sets]]));
   }
 
   /** The total number of requests for relayed zones that the clusters have received. */

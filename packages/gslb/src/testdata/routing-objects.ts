@@ -44,7 +44,10 @@ export const virtualService = (spec: object, version = "v1"): KubeObject =>
   object(`${istio}/${version}`, "VirtualService", { name: "app", spec });
 /** One VirtualService HTTP route per destination host. */
 export const toHosts = (...hosts: readonly string[]): object => ({
-  http: hosts.map((host) => ({ match: [{ uri: { prefix: `/${host}` } }], route: [{ destination: { host } }] })),
+  http: hosts.map((host) => ({
+    match: [{ uri: { prefix: `/${host}` } }],
+    route: [{ destination: { host } }],
+  })),
 });
 export const istioGateway = (
   name: string,
@@ -94,7 +97,9 @@ export function serversText(outcome: ResolvedReference["outcome"]): string {
   if (outcome.kind === "failed") return `${outcome.reason}${outcome.gone ? " gone" : ""}: ${outcome.message}`;
   return outcome.servers
     .map(({ host, services }) => {
-      const names = services.map(({ namespace, name, isRefused = false }) => `${isRefused ? "-" : ""}${namespace}/${name}`);
+      const names = services.map(
+        ({ namespace, name, isRefused = false }) => `${isRefused ? "-" : ""}${namespace}/${name}`,
+      );
       return `${host}=${names.join("+")}`;
     })
     .join(" ");
@@ -139,12 +144,17 @@ export function endpointSlice(
   nodes: Readonly<Record<string, boolean>>,
 ): KubeObject {
   const endpoints = Object.entries(nodes).map(([nodeName, ready]) => ({
-    addresses: ["10.1.0.1"], conditions: { ready }, nodeName,
+    addresses: ["10.1.0.1"],
+    conditions: { ready },
+    nodeName,
   }));
   return {
-    apiVersion: "discovery.k8s.io/v1", kind: "EndpointSlice", endpoints,
+    apiVersion: "discovery.k8s.io/v1",
+    kind: "EndpointSlice",
+    endpoints,
     metadata: {
-      name: `${service}-${number}`, namespace: "demo",
+      name: `${service}-${number}`,
+      namespace: "demo",
       labels: { "kubernetes.io/service-name": service },
     },
   } as KubeObject;

@@ -13,8 +13,21 @@ export function answersFrom(answers: ZoneAnswers): NonNullable<ZoneHarnessOption
     const server = servers[0];
     const data = answers.get(`${name} ${type}`);
     if (server === undefined || data === "fail") return { state: "unreachable", reason: "no reply in time" };
-    const records: readonly ResourceRecord[] = (data ?? []).map((each) => ({ name, type, ttl: 30, data: each }));
+    const records: readonly ResourceRecord[] = (data ?? []).map((each) => ({
+      name,
+      type,
+      ttl: 30,
+      data: each,
+    }));
     const outcome = data === undefined ? "nxdomain" : records.length > 0 ? "data" : "nodata";
-    return { state: "answered", outcome, authoritative: true, records, authority: [], additional: [], server };
+    return {
+      state: "answered",
+      outcome,
+      authoritative: true,
+      records,
+      authority: [],
+      additional: [],
+      server,
+    };
   };
 }

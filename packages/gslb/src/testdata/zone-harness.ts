@@ -19,7 +19,11 @@ export interface ZoneHarnessOptions {
   readonly settings?: Readonly<Record<string, string>>;
   readonly provider?: DelegationProvider;
   /** Answers queries to edge servers and peers. By default they are unreachable. */
-  readonly answer?: (question: { readonly name: string; readonly type: string; readonly servers: readonly Endpoint[] }) => Verdict;
+  readonly answer?: (question: {
+    readonly name: string;
+    readonly type: string;
+    readonly servers: readonly Endpoint[];
+  }) => Verdict;
   /** Prunes a written status, as the API server would. */
   readonly keep?: (status: ZoneDelegationStatus | undefined) => ZoneDelegationStatus | undefined;
 }
@@ -68,7 +72,11 @@ export function openZoneHarness(options: ZoneHarnessOptions = {}): ZoneHarness {
   const lister = { get: (name: string) => objects.get(name), list: () => [...objects.values()] };
   const { geoTag, peerGeoTags, nameServerPrefix, areGeoTagsDynamic: areDynamic } = config;
   const members = new ZoneMembers({ geoTag, peerGeoTags, nameServerPrefix, areDynamic });
-  const served = new ServedZones({ peers: { addZone() {}, removeZone() {}, setPeers() {} }, members, config });
+  const served = new ServedZones({
+    peers: { addZone() {}, removeZone() {}, setPeers() {} },
+    members,
+    config,
+  });
   served.on("serve", ({ loadBalancedZone: zone }) => answered.set(zone, answered.get(zone) ?? []));
   served.on("remove", (zone) => answered.delete(zone));
   served.on("nameServers", (zone, names) => answered.set(zone, names));
@@ -77,7 +85,10 @@ export function openZoneHarness(options: ZoneHarnessOptions = {}): ZoneHarness {
   };
   const fleet = new FleetLookup({
     edgeServers: () => [{ address: "192.0.2.53", port: 53 }],
-    config, dnsClient, members, provider,
+    config,
+    dnsClient,
+    members,
+    provider,
   });
   const put = (kind: string, zone: ZoneDelegation): void => {
     const name = zone.metadata.name!;
@@ -108,7 +119,11 @@ export function openZoneHarness(options: ZoneHarnessOptions = {}): ZoneHarness {
     cache: { zones: { lister } },
     peers: { setServers() {}, sessions: () => [] },
     events: { record: (_about, note) => void notes.push(note) },
-    served, config, members, fleet, provider,
+    served,
+    config,
+    members,
+    fleet,
+    provider,
     ownAddresses: () => own.addresses,
     isAnswering: () => own.isAnswering,
     announce: (_zone: ZonePair, servers) => void announcedTo.push(...servers.map(({ address }) => address)),
@@ -125,8 +140,19 @@ export function openZoneHarness(options: ZoneHarnessOptions = {}): ZoneHarness {
     controller.controller.enqueue(name);
   };
   return {
-    controller, served, members, objects, writes, notes, answered, announcedTo, own, informer, change,
-    settle: (ms = 1000) => simulation.complete(runtime.clock.sleep(ms), { untilMs: simulation.nowMs + ms + 1000 }),
+    controller,
+    served,
+    members,
+    objects,
+    writes,
+    notes,
+    answered,
+    announcedTo,
+    own,
+    informer,
+    change,
+    settle: (ms = 1000) =>
+      simulation.complete(runtime.clock.sleep(ms), { untilMs: simulation.nowMs + ms + 1000 }),
     remove: (name) =>
       change(name, (zone) => {
         if ((zone.metadata.finalizers ?? []).length === 0) return undefined;

@@ -43,7 +43,10 @@ export class DrainTestFleet {
   }
 
   /** Starts the clusters, each with the hosts `app` (round robin) and `main` (failover to `eu`). */
-  static async open(kinds: Readonly<Record<string, ClusterKind>>, mainAnnotations: Readonly<Record<string, string>> = {}): Promise<DrainTestFleet> {
+  static async open(
+    kinds: Readonly<Record<string, ClusterKind>>,
+    mainAnnotations: Readonly<Record<string, string>> = {},
+  ): Promise<DrainTestFleet> {
     const fleet = new DrainTestFleet(kinds);
     for (const tag of fleet.#tags) {
       fleet.#nodes.set(tag, fleet.simulation.node({ name: tag, addresses: [fleet.#address(tag)] }));
@@ -52,7 +55,10 @@ export class DrainTestFleet {
     for (const tag of fleet.clusters.keys()) {
       if (kinds[tag] === "replica") continue;
       await fleet.addHost(tag, "app");
-      await fleet.addHost(tag, "main", { strategy: { type: "failover", primaryGeoTag: "eu" }, annotations: mainAnnotations });
+      await fleet.addHost(tag, "main", {
+        strategy: { type: "failover", primaryGeoTag: "eu" },
+        annotations: mainAnnotations,
+      });
     }
     await fleet.pass(40_000);
     return fleet;
@@ -78,7 +84,10 @@ export class DrainTestFleet {
     const dns = { address, port: 53 };
     if (this.#kinds[tag] === "static") {
       const authority = new Authority(runtime);
-      authority.setZone(parseZoneFile(`$ORIGIN ${zone}.\n@ 30 SOA ns.example.com. h 1 1 1 1 1\n@ 30 NS ns.example.com.\n`).zone!);
+      authority.setZone(
+        parseZoneFile(`$ORIGIN ${zone}.\n@ 30 SOA ns.example.com. h 1 1 1 1 1\n@ 30 NS ns.example.com.\n`)
+          .zone!,
+      );
       await this.complete(serveDns(runtime, { authority, listen: [dns] }));
       return;
     }
@@ -114,7 +123,14 @@ export class DrainTestFleet {
     this.clusters.delete(tag);
   }
 
-  async addHost(tag: string, name: string, { strategy = { type: "roundRobin" }, annotations = {} }: { readonly strategy?: object; readonly annotations?: Readonly<Record<string, string>> } = {}): Promise<void> {
+  async addHost(
+    tag: string,
+    name: string,
+    {
+      strategy = { type: "roundRobin" },
+      annotations = {},
+    }: { readonly strategy?: object; readonly annotations?: Readonly<Record<string, string>> } = {},
+  ): Promise<void> {
     const { client } = this.clusters.get(tag)!;
     const exposed = { "k8gb.io/exposed-ip-addresses": `192.0.2.${this.#tags.indexOf(tag) + 1}` };
     await this.complete(createBackend(client, name));
@@ -149,8 +165,13 @@ export class DrainTestFleet {
 
   /** The events on ConfigMaps, as `reason: message`. */
   async events(tag: string): Promise<readonly string[]> {
-    const { items } = await this.complete(this.clusters.get(tag)!.client.list(seriesEventType, { namespace: "k8gb" }));
-    return items.filter(({ regarding }) => regarding?.kind === "ConfigMap").map(({ reason, note }) => `${reason}: ${note}`).sort();
+    const { items } = await this.complete(
+      this.clusters.get(tag)!.client.list(seriesEventType, { namespace: "k8gb" }),
+    );
+    return items
+      .filter(({ regarding }) => regarding?.kind === "ConfigMap")
+      .map(({ reason, note }) => `${reason}: ${note}`)
+      .sort();
   }
 
   /** Does what `meridian drain --context <tag>` does. */

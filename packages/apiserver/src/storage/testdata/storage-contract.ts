@@ -29,4 +29,3 @@ export function describeStorage(subject: StorageSubject): void {
     for (const [name, body] of Object.entries(reopenings)) test(name, () => subject.run(body));
   });
 }
-

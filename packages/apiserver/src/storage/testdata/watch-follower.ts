@@ -75,4 +75,3 @@ function described(event: StorageEvent): string {
     ? `put ${event.revision} ${event.record.key}=${text(event.record.value)}, was ${was}`
     : `delete ${event.revision} ${event.key}, was ${was}`;
 }
-

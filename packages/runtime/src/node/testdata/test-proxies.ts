@@ -22,7 +22,10 @@ export async function startConnectProxy(
       ? createHttpServer()
       : createHttpsServer({ cert: options.tls.certificatePem, key: options.tls.privateKeyPem });
   server.on("connect", (request, near: Socket) => {
-    const login = Buffer.from(String(request.headers["proxy-authorization"] ?? "").slice(6), "base64").toString();
+    const login = Buffer.from(
+      String(request.headers["proxy-authorization"] ?? "").slice(6),
+      "base64",
+    ).toString();
     requested.push(`${login === "" ? "" : `${login}@`}${request.url ?? ""}`);
     near.on("error", () => {});
     if (options.login !== undefined && login !== options.login) {
