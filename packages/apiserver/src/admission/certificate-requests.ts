@@ -11,7 +11,7 @@ interface RequestStatus {
   readonly certificate?: string;
 }
 
-/** Records who made a CertificateSigningRequest, and checks that whoever approves or signs it may use its signer. */
+/** Records the requester of a CertificateSigningRequest, and authorizes approving or signing it for its signer. */
 export function certificateRequests(context: ApiContext): AdmissionPlugin {
   return (request) => {
     const { oldObject: old, operation, resource, subresource, user } = request;

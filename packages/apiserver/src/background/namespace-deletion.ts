@@ -5,7 +5,6 @@ import { finalizersOf, namespaceFinalizer, withFinalizers } from "../resource/ru
 import type { ApiContext } from "../verbs/api-context.ts";
 import { updateObject } from "../verbs/update-object.ts";
 import { deleteObject } from "../verbs/delete.ts";
-import { resourceOf } from "./ensure-object.ts";
 import { listAndWatch } from "./list-and-watch.ts";
 import { ignoreNotFound } from "./ignore-not-found.ts";
 
@@ -95,7 +94,7 @@ async function deleteContent(
   namespace: string,
   uid: string | undefined,
 ): Promise<readonly Content[]> {
-  const namespaces = resourceOf(context, { apiVersion: "v1", kind: "Namespace" });
+  const namespaces = context.registry.builtIn("", "namespaces");
   const all = namespacedResources(context);
   const pods = all.filter(({ definition }) => definition.group === "" && definition.plural === "pods");
   for (const resources of [pods, all]) {

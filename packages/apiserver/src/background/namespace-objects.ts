@@ -34,7 +34,7 @@ export function rootCaConfigMaps(context: ApiContext, caPem: string): Reconciler
 
 function inEveryNamespace(context: ApiContext, template: ProvidedObject): Reconciler {
   const { objects } = context;
-  const namespaces = resourceOf(context, { apiVersion: "v1", kind: "Namespace" });
+  const namespaces = context.registry.builtIn("", "namespaces");
   const namespacePrefix = collectionPrefix(namespaces.definition);
   const prefix = collectionPrefix(resourceOf(context, template.object).definition);
   const suffix = `/${template.object.metadata.name}`;

@@ -119,7 +119,7 @@ function subsetsOf(endpoints: ApiObject): readonly Subset[] {
 
 /** kube-controller-manager sets the condition of other ServiceCIDRs, and of this one while it is being deleted. */
 async function markCidrReady(context: ApiContext): Promise<void> {
-  const resource = resourceOf(context, { apiVersion: "networking.k8s.io/v1", kind: "ServiceCIDR" });
+  const resource = context.registry.builtIn("networking.k8s.io", "servicecidrs");
   const stored = await context.objects.read(resource, { name });
   if (stored === undefined || (stored.object["status"] as JsonObject | undefined)?.["conditions"]) return;
   const lastTransitionTime = formatTime(context.runtime.clock.now());

@@ -23,11 +23,16 @@ const coreNames = new Map([
   ["deprecatedCount", "count"],
 ]);
 
+/** The name in events.k8s.io/v1 of each core/v1 field that has another name there. */
+export const seriesNames: ReadonlyMap<string, string> = new Map(
+  [...coreNames].map(([name, coreName]) => [coreName, name]),
+);
+
 /** Events of events.k8s.io/v1 are stored as core/v1 Events. */
 export const eventView: StoredView = {
   apiVersion: "events.k8s.io/v1",
   toStored: renamer(coreNames),
-  fromStored: renamer(new Map([...coreNames].map(([name, coreName]) => [coreName, name]))),
+  fromStored: renamer(seriesNames),
 };
 
 function renamer(names: ReadonlyMap<string, string>): (event: ApiObject) => ApiObject {

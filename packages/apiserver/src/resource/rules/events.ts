@@ -1,4 +1,5 @@
 import { utf8Length, validateDns1123Subdomain, validateQualifiedName } from "@meridian/kube";
+import { seriesNames } from "../builtin/events.ts";
 import type { ResourceRules } from "../definition.ts";
 import { type Field, validator } from "./field.ts";
 
@@ -6,39 +7,22 @@ export const coreEventRules: Partial<ResourceRules> = {
   validate: validator((event) => checkEvent(event, (name) => event.at(name))),
 };
 
-/** The fields that events.k8s.io renames. Errors are reported under the core name, which is the key. */
-const seriesNames: Readonly<Record<string, string>> = {
-  involvedObject: "regarding",
-  message: "note",
-  source: "deprecatedSource",
-  firstTimestamp: "deprecatedFirstTimestamp",
-  lastTimestamp: "deprecatedLastTimestamp",
-  count: "deprecatedCount",
-};
-
 /** In events.k8s.io, only the metadata and `series` of an Event can change. */
 export const seriesEventRules: Partial<ResourceRules> = {
   validate: validator((event) => {
-    const fieldOf = (name: string): Field =>
-      name === "reportingComponent"
-        ? event.at("reportingController")
-        : event.at(seriesNames[name] ?? name).reportedAt(name);
+    // Errors are reported under a field's core name, except for `reportingController`.
+    const fieldOf = (name: string): Field => {
+      const field = event.at(seriesNames.get(name) ?? name);
+      return name === "reportingComponent" ? field : field.reportedAt(name);
+    };
     checkEvent(event, fieldOf);
     if (event.at("series").isSet) {
       if (event.at("series.count").number < 2) event.at("series.count").invalid("should be at least 2");
       event.at("series.lastObservedTime").require();
     }
     if (event.isUpdate) {
-      const shared = [
-        "reason",
-        "type",
-        "eventTime",
-        "action",
-        "related",
-        "reportingComponent",
-        "reportingInstance",
-      ];
-      for (const name of [...Object.keys(seriesNames), ...shared]) fieldOf(name).immutable();
+      const shared = ["reason", "type", "eventTime", "action", "related", "reportingInstance"];
+      for (const name of [...seriesNames.keys(), ...shared]) fieldOf(name).immutable();
       return;
     }
     event.at("metadata.name").matches(validateDns1123Subdomain);
