@@ -1,5 +1,5 @@
 import { rateLimitRanges, tcpLimitRanges, type OptionRange } from "@meridian/dns";
-import { settingDefinitions, settingKey, type SettingDefinition } from "@meridian/gslb";
+import { settingDefinitions, settingKey } from "@meridian/gslb";
 import { blocks, code, plain, table } from "./markdown.ts";
 
 const rateLimitOptions: Readonly<Record<keyof typeof rateLimitRanges, string>> = {
@@ -101,7 +101,7 @@ The operator reports all invalid settings at once, each with its variable, flag 
 changes or on SIGHUP, and keeps answering queries meanwhile. If the new file is invalid, the old settings stay in effect.
 Changes to \`rateLimit\`, \`tcp\`, \`proxies\`, \`shutdownDelaySeconds\` and the [monitoring](#monitoring) settings need a restart.`;
 
-function row(setting: SettingDefinition): readonly string[] {
+function row(setting: (typeof settingDefinitions)[number]): readonly string[] {
   const { variable, flag, value, description } = setting;
   return [
     [variable, `--${flag} ${value}`, settingKey(setting)].map(code).join("<br>"),

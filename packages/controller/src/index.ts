@@ -127,7 +127,7 @@ export type { FinalizerOptions } from "./writing/finalizers.ts";
 export { retryOnConflict } from "./writing/retry-on-conflict.ts";
 export type { ConflictRetryOptions } from "./writing/retry-on-conflict.ts";
 export { EventRecorder } from "./events/event-recorder.ts";
-export type { EventSubject, EventRecorderOptions } from "./events/event-recorder.ts";
+export type { EventRecorderOptions } from "./events/event-recorder.ts";
 export type { EventNote } from "./events/event-correlation.ts";
 export { LeaderElector } from "./leader/leader-elector.ts";
 export type { LeaderElectionRuntime, LeaderStatus } from "./leader/leader-elector.ts";

@@ -13,7 +13,15 @@
  */
 
 export { metadataOf } from "./metadata.ts";
-export type { KubeList, KubeObject, ListMeta, ObjectLike, ObjectMeta, OwnerReference } from "./metadata.ts";
+export type {
+  KubeList,
+  KubeObject,
+  ListMeta,
+  AcceptedObject,
+  ObjectLike,
+  ObjectMeta,
+  OwnerReference,
+} from "./metadata.ts";
 export { controllerOf, ownerReferenceTo } from "./owner-reference.ts";
 export { apiVersionOf, objectKey, parseApiVersion, parseObjectKey } from "./group-version.ts";
 export type { GroupVersionResource, ResourceType } from "./group-version.ts";

@@ -47,6 +47,14 @@ export interface ObjectLike {
   };
 }
 
+/**
+ * The object type of a method that users may fake or override. The method declares `Use extends string = "call"`. A call
+ * resolves `Use` to that default, and so may pass `InCalls`. In an implementation `Use` stays generic, which leaves
+ * `KubeObject`. Overloads could do the first, but would leave the parameters of a fake untyped.
+ */
+export type AcceptedObject<Use extends string, InCalls = ObjectLike> =
+  KubeObject | (Use extends unknown ? (string extends Use ? KubeObject : InCalls) : never);
+
 /** Returns an object's metadata, which is empty if it has none. */
 export function metadataOf(object: ObjectLike): ObjectMeta {
   return (object.metadata ?? {}) as ObjectMeta;

@@ -4,6 +4,7 @@ import {
   configMapType,
   secretType,
   type ConfigMap,
+  type KubeObject,
   type ObjectLike,
   type ResourceType,
   type Secret,
@@ -370,4 +371,13 @@ test("a write fills in a missing apiVersion and kind, except for a subresource o
     requests.map(({ body }) => JSON.parse(new TextDecoder().decode(body)) as unknown),
     [complete, complete, complete, { metadata: web }],
   );
+});
+
+test("a fake client receives KubeObjects, whether it declares or infers its parameter types", async () => {
+  const fake: Pick<KubeClient, "create" | "update" | "apply"> = {
+    create: async <T extends KubeObject>(_type: ResourceType<T>, object: T) => object,
+    update: async (_type, object) => ({ ...object, kind: object.metadata.name }),
+    apply: (_type, object) => Promise.reject(new Error(object.metadata.name)),
+  };
+  assert.equal((await fake.update<ObjectLike>(gslbs, { metadata: web })).kind, web.name);
 });

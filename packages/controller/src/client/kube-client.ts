@@ -4,6 +4,7 @@ import {
   type KubeList,
   type KubeObject,
   type ListMeta,
+  type AcceptedObject,
   type ObjectLike,
   type ResourceType,
   type Status,
@@ -72,7 +73,7 @@ export class KubeClient implements AsyncDisposable {
   }
 
   /** Gets an object or one of its subresources. */
-  async get<T extends ObjectLike = KubeObject>(
+  async get<T extends AcceptedObject<Use> = KubeObject, Use extends string = "call">(
     type: ResourceType<T>,
     ref: ObjectRef,
     options: GetOptions = {},
@@ -85,7 +86,7 @@ export class KubeClient implements AsyncDisposable {
   }
 
   /** Lists a collection, or one page of it. Fills in `apiVersion` and `kind` on items if the server omits them. */
-  async list<T extends ObjectLike = KubeObject>(
+  async list<T extends AcceptedObject<Use> = KubeObject, Use extends string = "call">(
     type: ResourceType<T>,
     options: ListOptions = {},
   ): Promise<KubeList<T>> {
@@ -119,7 +120,7 @@ export class KubeClient implements AsyncDisposable {
   }
 
   /** Opens a watch and resolves when the server responds. Does not retry or reconnect. */
-  async watch<T extends ObjectLike = KubeObject>(
+  async watch<T extends AcceptedObject<Use> = KubeObject, Use extends string = "call">(
     type: ResourceType<T>,
     options: WatchOptions = {},
   ): Promise<WatchStream<T>> {
@@ -135,7 +136,7 @@ export class KubeClient implements AsyncDisposable {
    * Creates an object and returns it as the server stored it. With a `subresource` such as `eviction`, posts the body
    * to that subresource of the object with the same name.
    */
-  async create<T extends ObjectLike = KubeObject>(
+  async create<T extends AcceptedObject<Use> = KubeObject, Use extends string = "call">(
     type: ResourceType<T>,
     object: NoInfer<T>,
     options: WriteOptions = {},
@@ -158,7 +159,7 @@ export class KubeClient implements AsyncDisposable {
    * Replaces an object. If it has a `resourceVersion`, the update conflicts when the stored version differs. Rejects a
    * cached object that has `unknownFields`.
    */
-  async update<T extends ObjectLike = KubeObject>(
+  async update<T extends AcceptedObject<Use> = KubeObject, Use extends string = "call">(
     type: ResourceType<T>,
     object: NoInfer<T>,
     options: WriteOptions = {},
@@ -174,7 +175,7 @@ export class KubeClient implements AsyncDisposable {
   }
 
   /** Replaces an object's status subresource. */
-  updateStatus<T extends ObjectLike = KubeObject>(
+  updateStatus<T extends AcceptedObject<Use> = KubeObject, Use extends string = "call">(
     type: ResourceType<T>,
     object: NoInfer<T>,
     options: Omit<WriteOptions, "subresource"> = {},
@@ -183,7 +184,7 @@ export class KubeClient implements AsyncDisposable {
   }
 
   /** Patches an object. */
-  async patch<T extends ObjectLike = KubeObject>(
+  async patch<T extends AcceptedObject<Use> = KubeObject, Use extends string = "call">(
     type: ResourceType<T>,
     ref: ObjectRef,
     patch: PatchOptions,
@@ -203,12 +204,12 @@ export class KubeClient implements AsyncDisposable {
    * Server-side apply. Makes the field manager own exactly the fields in `object`, and creates the object if needed.
    * Unless `force` is set, conflicts with other managers fail with a 409 that has one cause per field.
    */
-  apply<T extends ObjectLike = KubeObject>(
+  apply<T extends AcceptedObject<Use> = KubeObject, Use extends string = "call">(
     type: ResourceType<T>,
-    object: ObjectLike | NoInfer<PartialObject<T>>,
+    object: AcceptedObject<Use, ObjectLike | NoInfer<PartialObject<T>>>,
     options: ApplyOptions,
   ): Promise<T> {
-    const body = withTypeMeta(type, object as ObjectLike, options);
+    const body = withTypeMeta(type, object, options);
     return this.patch<T>(type, refOf(metadataOf(body)), { ...options, type: "apply", body });
   }
 

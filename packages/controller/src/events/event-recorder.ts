@@ -3,8 +3,7 @@ import {
   isNotFound,
   isStatusError,
   seriesEventType,
-  type KubeObject,
-  type ObjectLike,
+  type AcceptedObject,
   type SeriesEvent,
 } from "@meridian/kube";
 import { Wakeup, type Clock, type Logger, type Random } from "@meridian/runtime";
@@ -70,8 +69,7 @@ export class EventRecorder {
   }
 
   /** Records an event for an object. Never throws; invalid arguments are logged and counted in `dropped`. */
-  record<T extends ObjectLike>(object: EventSubject<T>, note: EventNote): void {
-    const about = object as KubeObject; // `validateEvent` rejects an incomplete one.
+  record<Use extends string = "call">(about: AcceptedObject<Use>, note: EventNote): void {
     const problem = validateEvent(about, note);
     if (problem !== undefined) {
       this.#dropped++;
@@ -163,7 +161,3 @@ export class EventRecorder {
 function isPermanent(error: unknown): boolean {
   return isStatusError(error) && error.code >= 400 && error.code < 500 && error.code !== 429;
 }
-
-/** A `KubeObject`, or an object of another library's type. Unlike `ObjectLike`, it gives a mock of `record` a `KubeObject`. */
-export type EventSubject<T> =
-  KubeObject | (T extends unknown ? (ObjectLike extends T ? KubeObject : T) : never);

@@ -1,5 +1,5 @@
 import { setMaxListeners } from "node:events";
-import type { KubeObject, ObjectLike, ResourceType } from "@meridian/kube";
+import type { KubeObject, AcceptedObject, ResourceType } from "@meridian/kube";
 import { untilAborted } from "@meridian/runtime";
 import { deadlineSignal } from "../deadline-signal.ts";
 import type { CollectionClient } from "../reflector/reflector-options.ts";
@@ -46,7 +46,7 @@ export class InformerFactory {
   }
 
   /** Returns the shared informer for a type and selection. If the factory is running, a new informer starts at once. */
-  informer<T extends ObjectLike = KubeObject>(
+  informer<T extends AcceptedObject<Use> = KubeObject, Use extends string = "call">(
     type: ResourceType<T>,
     selection: InformerSelection = {},
   ): Informer<T> {

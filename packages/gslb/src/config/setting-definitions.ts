@@ -6,9 +6,6 @@ export interface SettingDefinition {
   readonly flag: string;
   /** The placeholder for the value in the help. */
   readonly value: string;
-  /** The heading under which the setting is listed. */
-  readonly group: string;
-  readonly description: string;
   /** Absent if the setting has no default, or the default depends on other settings. */
   readonly default?: string;
   /** The description followed by the default. */
@@ -17,6 +14,12 @@ export interface SettingDefinition {
   readonly isSecret?: true;
   /** Accepted for compatibility with k8gb, and has no effect. */
   readonly isIgnored?: true;
+}
+
+interface DocumentedSetting extends SettingDefinition {
+  /** The heading under which the setting is listed. */
+  readonly group: string;
+  readonly description: string;
 }
 
 type Row = readonly [variable: string, flag: string, value: string, description: string, fallback?: string];
@@ -367,7 +370,7 @@ const groups: Readonly<Record<string, readonly Row[]>> = {
 const secretVariables: readonly string[] = ["INFOBLOX_WAPI_PASSWORD"];
 
 /** Every setting of the operator, ordered by group. */
-export const settingDefinitions: readonly SettingDefinition[] = Object.entries(groups).flatMap(
+export const settingDefinitions: readonly DocumentedSetting[] = Object.entries(groups).flatMap(
   ([group, rows]) =>
     rows.map(([variable, flag, value, description, fallback]) => ({
       variable,

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { notFound, unprocessable } from "@meridian/kube";
+import { notFound, unprocessable, type KubeObject } from "@meridian/kube";
 import { gslbType } from "../resources/resource-types.ts";
 import { createGslbFixture } from "../testdata/gslb-fixture.ts";
 import { AnnotatedIngressController } from "./annotated-ingress-controller.ts";
@@ -26,7 +26,7 @@ test("a rejected Gslb is retried without any change to the Ingress", async () =>
       get: async () => {
         throw notFound(gslbType, "app");
       },
-      apply: async <T>(_type: unknown, object: unknown): Promise<T> => {
+      apply: async <T extends KubeObject>(_type: unknown, object: KubeObject): Promise<T> => {
         tries += 1;
         if (tries === 1) throw unprocessable("a quota");
         return object as T;

@@ -8,7 +8,7 @@ import type { Gslb } from "../resources/gslb.ts";
 import { GslbController, type GslbControllerOptions } from "./gslb-controller.ts";
 import { SnapshotBuilder, type SnapshotSources } from "./snapshot-builder.ts";
 
-const echo = async <T>(_type: unknown, object: T): Promise<T> => object;
+const echo = async <T extends KubeObject>(_type: unknown, object: T): Promise<T> => object;
 
 /** A controller with one Gslb and no peers. */
 function controllerFixture(
@@ -122,7 +122,7 @@ for (const order of ["the watch event precedes the response", "the response prec
       async updateStatus(_type, object) {
         version += 1;
         const written = { ...object, metadata: { ...object.metadata, resourceVersion: String(version) } };
-        if (order.startsWith("the watch event")) cached = written as KubeObject;
+        if (order.startsWith("the watch event")) cached = written;
         return written;
       },
       onPlan() {},
@@ -159,7 +159,7 @@ test("when k8gb's CRD prunes conditions, the status is written once and each eve
   const reasons: string[] = [];
   const gslbs = controllerFixture(runtime, {
     cached: () => gslb,
-    updateStatus: async <T>(_type: unknown, object: T): Promise<T> => {
+    updateStatus: async <T extends KubeObject>(_type: unknown, object: T): Promise<T> => {
       writes += 1;
       const { conditions: _pruned, observedGeneration: _too, ...status } = (object as Gslb).status!;
       gslb = { ...gslb, status };

@@ -1,13 +1,5 @@
 import type { KubeClient } from "@meridian/controller";
-import {
-  alreadyExists,
-  conflict,
-  metadataOf,
-  notFound,
-  type KubeObject,
-  type ObjectLike,
-  type ResourceType,
-} from "@meridian/kube";
+import { alreadyExists, conflict, notFound, type KubeObject, type ResourceType } from "@meridian/kube";
 
 /** A fake API client backed by a map. It enforces unique names and checks `resourceVersion` on updates. */
 export class FakeObjects {
@@ -17,7 +9,7 @@ export class FakeObjects {
   failure: Error | undefined;
 
   readonly client: Pick<KubeClient, "get" | "list" | "create" | "update" | "delete"> = {
-    get: async <T extends ObjectLike>(
+    get: async <T extends KubeObject>(
       type: ResourceType,
       ref: { readonly namespace?: string; readonly name: string },
     ): Promise<T> => {
@@ -25,7 +17,7 @@ export class FakeObjects {
       if (found === undefined) throw notFound(type, ref.name);
       return found as T;
     },
-    list: async <T extends ObjectLike>(
+    list: async <T extends KubeObject>(
       type: ResourceType,
     ): Promise<{ apiVersion: string; kind: string; metadata: object; items: readonly T[] }> => {
       if (this.failure !== undefined) throw this.failure;
@@ -34,16 +26,16 @@ export class FakeObjects {
       );
       return { apiVersion: "v1", kind: "List", metadata: {}, items };
     },
-    create: async <T extends ObjectLike>(type: ResourceType, object: T): Promise<T> => {
-      const name = metadataOf(object).name ?? "";
-      if (this.#find(type, { ...metadataOf(object), name }) !== undefined) throw alreadyExists(type, name);
+    create: async <T extends KubeObject>(type: ResourceType, object: T): Promise<T> => {
+      const name = object.metadata.name ?? "";
+      if (this.#find(type, { ...object.metadata, name }) !== undefined) throw alreadyExists(type, name);
       return this.#put(type, object);
     },
-    update: async <T extends ObjectLike>(type: ResourceType, object: T): Promise<T> => {
-      const name = metadataOf(object).name ?? "";
-      const found = this.#find(type, { ...metadataOf(object), name });
+    update: async <T extends KubeObject>(type: ResourceType, object: T): Promise<T> => {
+      const name = object.metadata.name ?? "";
+      const found = this.#find(type, { ...object.metadata, name });
       if (found === undefined) throw notFound(type, name);
-      if (found.metadata.resourceVersion !== metadataOf(object).resourceVersion)
+      if (found.metadata.resourceVersion !== object.metadata.resourceVersion)
         throw conflict(type, name, "it was changed");
       return this.#put(type, object);
     },
@@ -64,13 +56,10 @@ export class FakeObjects {
     return this.objects.get(keyOf(type, ref));
   }
 
-  #put<T extends ObjectLike>(type: ResourceType, object: T): T {
+  #put<T extends KubeObject>(type: ResourceType, object: T): T {
     this.writes += 1;
-    const stored = { ...object, metadata: { ...metadataOf(object), resourceVersion: String(this.writes) } };
-    this.objects.set(
-      keyOf(type, { ...metadataOf(object), name: metadataOf(object).name ?? "" }),
-      stored as KubeObject,
-    );
+    const stored = { ...object, metadata: { ...object.metadata, resourceVersion: String(this.writes) } };
+    this.objects.set(keyOf(type, { ...object.metadata, name: object.metadata.name ?? "" }), stored);
     return stored;
   }
 }

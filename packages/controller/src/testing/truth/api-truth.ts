@@ -17,7 +17,7 @@ import {
   tooLargeResourceVersion,
   unknownPath,
   type KubeObject,
-  type ObjectLike,
+  type AcceptedObject,
   type ResourceType,
 } from "@meridian/kube";
 import type { Clock, HttpHandler, HttpResponse } from "@meridian/runtime";
@@ -89,7 +89,7 @@ export class ApiTruth {
   }
 
   /** Creates or replaces an object without validation, setting only its version, UID and creation time. */
-  put<T extends ObjectLike = KubeObject>(given: T): T {
+  put<T extends AcceptedObject<Use> = KubeObject, Use extends string = "call">(given: T): T {
     const object = given as T & KubeObject;
     const type = this.#typeOf(object);
     const before = this.#history.get(type, objectKey(object.metadata));
@@ -104,7 +104,7 @@ export class ApiTruth {
     this.#history.remove(type, objectKey(ref));
   }
 
-  get<T extends ObjectLike = KubeObject>(
+  get<T extends AcceptedObject<Use> = KubeObject, Use extends string = "call">(
     type: ResourceType<T>,
     ref: { readonly namespace?: string; readonly name: string },
   ): T | undefined {
@@ -112,7 +112,10 @@ export class ApiTruth {
   }
 
   /** All objects of a kind as they are now, or as they were at a version, sorted by key. */
-  list<T extends ObjectLike = KubeObject>(type: ResourceType<T>, version: number = Infinity): readonly T[] {
+  list<T extends AcceptedObject<Use> = KubeObject, Use extends string = "call">(
+    type: ResourceType<T>,
+    version: number = Infinity,
+  ): readonly T[] {
     return [...this.#history.stateAt(type, version).values()] as T[];
   }
 
