@@ -21,6 +21,7 @@ export async function admit<T>(
     ...attributes,
     user: context.requester?.user ?? apiServerUser,
     internal: context.requester === undefined,
+    urlName: context.requester?.urlName,
     warn: (text) => context.requester?.warnings?.add(text),
     onFailure: (undo) => undos.unshift(undo),
     onSuccess: (finish) => finishes.push(finish),

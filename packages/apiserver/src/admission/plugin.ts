@@ -24,6 +24,8 @@ export interface AdmissionRequest extends AdmissionAttributes {
   readonly user: UserInfo;
   /** Whether this is one of the server's own writes. */
   readonly internal: boolean;
+  /** The object name in the request's URL. A `POST` to a collection has none. */
+  readonly urlName: string | undefined;
   /** Adds a warning to the response. */
   readonly warn: (text: string) => void;
   /** Registers a function that releases a reservation. It runs if this attempt is rejected or loses a write conflict. */

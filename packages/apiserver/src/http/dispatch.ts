@@ -98,7 +98,10 @@ async function dispatchResource(
   const { group, plural } = resource.definition;
   context.requests.count({ user: user.username, verb, group, resource: plural });
   const scoped = writing.has(verb)
-    ? { ...withWriteRecording(context, { http, query, user }), requester: { user, warnings } }
+    ? {
+        ...withWriteRecording(context, { http, query, user }),
+        requester: { user, warnings, urlName: path.name },
+      }
     : context;
   return serveVerb(scoped, { http, query, path, resource, user, form, warnings, requireVerb }, verb);
 }

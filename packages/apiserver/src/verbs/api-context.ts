@@ -27,5 +27,9 @@ export interface ApiContext {
   readonly serviceRanges: ServiceRanges;
   readonly admission: readonly AdmissionPlugin[];
   /** The client whose write request is being served. Unset for the server's own writes. */
-  readonly requester?: { readonly user: UserInfo; readonly warnings?: Warnings };
+  readonly requester?: {
+    readonly user: UserInfo;
+    readonly warnings?: Warnings;
+    readonly urlName?: string | undefined;
+  };
 }

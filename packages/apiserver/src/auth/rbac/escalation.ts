@@ -46,7 +46,8 @@ interface Check {
 }
 
 function checkRole(check: Check, role: Role): void {
-  if (mayUseVerb(check, "escalate", { kind: role.kind, name: check.name })) return;
+  // As for any verb, `resourceNames` is matched against the URL, so it never allows a POST.
+  if (mayUseVerb(check, "escalate", { kind: role.kind, name: check.request.urlName ?? "" })) return;
   requireHeld(check, role.rules ?? []);
   // A selector can match any ClusterRole.
   const aggregates = role.aggregationRule ?? check.request.oldObject?.["aggregationRule"];

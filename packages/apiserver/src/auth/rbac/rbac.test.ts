@@ -136,14 +136,28 @@ test("users can grant only the permissions that they hold", async () => {
 
 test("the verbs escalate and bind lift the escalation check for the named roles", async () => {
   await using api = await TestApi.start();
-  await grant(api, [onRoles(["create"]), onRoles(["bind"], "view"), onRoles(["escalate"], "r")], rbac);
+  await grant(
+    api,
+    [onRoles(["create", "update"]), onRoles(["bind"], "view"), onRoles(["escalate"], "r")],
+    rbac,
+  );
   const status = async (path: string, body: object): Promise<number> =>
     (await asGuest(api, `POST ${path}`, body)).status;
   assert.equal(await status(`${local}/rolebindings`, binding("a", "ClusterRole", "view")), 201);
   assert.equal(await status(`${local}/rolebindings`, binding("b", "ClusterRole", "edit")), 403);
   const aggregationRule = { clusterRoleSelectors: [{}] };
-  assert.equal(await status(`${rbac}/clusterroles`, { metadata: { name: "s" }, aggregationRule }), 403);
-  assert.equal(await status(`${rbac}/clusterroles`, { metadata: { name: "r" }, aggregationRule }), 201);
+  const write = async (request: string, name: string): Promise<number> =>
+    (await asGuest(api, request, { metadata: { name }, aggregationRule })).status;
+  assert.equal(await write(`PUT ${rbac}/clusterroles/s`, "s"), 403);
+  assert.equal(await write(`POST ${rbac}/clusterroles`, "r"), 403, "the URL of a POST names no role");
+  assert.equal(await write(`PUT ${rbac}/clusterroles/r`, "r"), 201);
+});
+
+test("the verb escalate without resourceNames also allows a POST", async () => {
+  await using api = await TestApi.start();
+  await grant(api, [onRoles(["create", "escalate"])]);
+  const role = { metadata: { name: "r" }, rules: [core("get", "secrets")] };
+  assert.equal((await asGuest(api, `POST ${local}/roles`, role)).status, 201);
 });
 
 test("a custom authorizer replaces RBAC and its escalation check", async () => {
