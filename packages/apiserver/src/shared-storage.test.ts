@@ -34,3 +34,23 @@ test("a write with an unknown outcome gets 504 without Retry-After, and is sent 
   assert.match(response.text, /may or may not be stored/);
   assert.equal((await api.get(configMaps)).text.match(/"name":"once-/g)?.length, 1);
 });
+
+test("a quota is not checked against a cache that lacks the write's own reservation", async () => {
+  await using api = await TestApi.start();
+  const quota = { metadata: { name: "q" }, spec: { hard: { configmaps: "1" } } };
+  await api.given("/api/v1/namespaces/default/resourcequotas", quota);
+  const { storage } = api;
+  const [create, list] = [storage.create.bind(storage), storage.list.bind(storage)];
+  storage.create = async (key, value) => {
+    // The cache stops here, and another server uses up the quota.
+    const revision = storage.revision();
+    storage.create = create;
+    await api.given(configMaps, { metadata: { name: "first" } });
+    storage.revision = () => revision;
+    storage.list = (options) => list({ ...options, revision });
+    storage.sync = () => Promise.reject(new StorageError("Unavailable", "the watch cache did not catch up"));
+    return create(key, value);
+  };
+  assert.equal((await api.post(configMaps, { metadata: { name: "second" } })).status, 503);
+  assert.deepEqual((await list({ prefix: "/meridian/quota-reservations/" })).records, []);
+});

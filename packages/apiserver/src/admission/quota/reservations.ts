@@ -43,6 +43,8 @@ export async function earlierReservations(
   namespace: string,
   before: Revision,
 ): Promise<{ readonly reservations: readonly Reservation[]; readonly revision: Revision }> {
+  // A write to etcd succeeds even if this server's cache lags, and an older snapshot could lack earlier reservations.
+  if (storage.revision() < before) await storage.sync?.();
   const { records, revision } = await storage.list({ prefix: prefixOf(namespace) });
   const reservations: Reservation[] = [];
   for (const record of records.filter(({ createRevision }) => createRevision < before)) {
