@@ -9,8 +9,6 @@ export const knownDifferences: readonly RegExp[] = [
   /(Policy|Mode|[pP]rotocol|pathType|hostname|apiGroup|nodeName|VolumeName|maxUnavailable|expression) = "": /,
   /^HorizontalPodAutoscaler\/.*\.policies(\[0\] removed| = \[\]): accepted despite/,
   /^HorizontalPodAutoscaler\/.*targetCPUUtilizationPercentage = 0: accepted despite/,
-  // A LimitRange needs a name. kube-apiserver generates one.
-  /^LimitRange\/.*: refused for FieldValueRequired metadata\.name$/,
 
   // Rules that we do not check.
   /^FlowSchema\/.*: (accepted despite|missing) \w+ spec\.rules\[0\]\./,

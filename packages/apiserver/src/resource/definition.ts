@@ -107,6 +107,8 @@ export type NameRule = "subdomain" | "label" | "label-1035" | "path-segment";
 /** Per-resource behavior, similar to a REST strategy in kube-apiserver. */
 export interface ResourceRules {
   readonly nameRule: NameRule;
+  /** Whether an object without `name` and `generateName` is named with a UUID instead of being refused. */
+  readonly defaultsNameToUuid?: boolean;
   /** Whether `metadata.generation` increases when the spec changes. */
   readonly tracksGeneration: boolean;
   /** Returns the fields whose change increases the generation. By default, all but `metadata` and `status`. */

@@ -116,7 +116,8 @@ function nameOf(context: ApiContext, resource: ServedResource, object: ApiObject
   const { name, generateName } = object.metadata;
   if (name !== undefined) return name;
   if (generateName !== undefined) return generatedName(generateName, () => context.runtime.random.float());
-  const { group, kind } = resource.definition;
+  const { group, kind, rules } = resource.definition;
+  if (rules.defaultsNameToUuid === true) return context.runtime.random.uuid();
   throw invalid({ group, kind }, "", [required("metadata.name", "name or generateName is required")]);
 }
 

@@ -48,7 +48,7 @@ export const strategies: Readonly<Record<string, Partial<ResourceRules>>> = {
   IPAddress: anyName,
   Job: { ...generation, ...orphans },
   Lease: { ...upsert, ...conditional },
-  LimitRange: upsert,
+  LimitRange: { ...upsert, defaultsNameToUuid: true },
   MutatingAdmissionPolicy: { ...generation, ...conditional },
   MutatingAdmissionPolicyBinding: { ...generation, ...conditional },
   MutatingWebhookConfiguration: { ...generation, ...conditional },

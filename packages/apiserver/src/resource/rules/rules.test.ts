@@ -161,3 +161,11 @@ test("a certificate request records its requester, and is approved only through 
   const withdrawn = await api.merge(`${path}/a/approval`, { status: { conditions: null } });
   assert.deepEqual(causesOf(withdrawn), ["Forbidden status.conditions"]);
 });
+
+test("a LimitRange without a name is named with a UUID", async () => {
+  await using api = await TestApi.start();
+  for (const unnamed of [{}, { name: "" }]) {
+    const created = await api.given(`${core}/limitranges`, { metadata: unnamed, spec: { limits: [] } });
+    assert.match(String(created["metadata"]?.["name"]), /^[\da-f-]{36}$/);
+  }
+});
