@@ -2,12 +2,12 @@ import assert from "node:assert/strict";
 import { chmod, mkdtemp, readFile, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { after, before, describe, test } from "node:test";
+import { meridianMain } from "../test/conformance/child-server.ts";
 import { applicationManifest, hostOf } from "./harness/application.ts";
 import { output } from "./harness/command.ts";
 import { startContainer } from "./harness/container.ts";
 import { dig } from "./harness/dig.ts";
 import { eventually } from "./harness/eventually.ts";
-import { meridianMain } from "./harness/fleet.ts";
 import { buildImage, imageAbsence, type Image } from "./harness/image.ts";
 import { Terminal } from "./harness/terminal.ts";
 

@@ -1,10 +1,11 @@
 import assert from "node:assert/strict";
 import { existsSync, readFileSync } from "node:fs";
-import { mkdtemp, rm, symlink } from "node:fs/promises";
+import { mkdir, mkdtemp, rm, symlink, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import path from "node:path";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
+import { meridianMain } from "../test/conformance/child-server.ts";
 import { output } from "./harness/command.ts";
 import { eventually } from "./harness/eventually.ts";
 import { enterNamespace } from "./harness/namespace.ts";
@@ -21,7 +22,11 @@ const tutorial = "docs/your-first-controller.md";
 async function followPage(markdown: string, folder: string): Promise<void> {
   for (const name of ["bin", "deploy", "examples", "node_modules", "package.json"])
     await symlink(path.join(root, name), path.join(folder, name));
-  const environment = { PATH: `${path.join(root, "node_modules/.bin")}:${process.env["PATH"]}` };
+  // Pages get the bundled command. The quick start puts the workspace's command before it.
+  const commands = path.join(folder, ".commands");
+  await mkdir(commands);
+  await writeFile(`${commands}/meridian`, `#!/bin/sh\nexec node "${meridianMain}" "$@"\n`, { mode: 0o755 });
+  const environment = { PATH: `${commands}:${path.join(root, "node_modules/.bin")}:${process.env["PATH"]}` };
   await using reader = new TutorialReader({ folder, environment });
   if (/^<!-- requires: playground -->$/m.test(markdown)) {
     await reader.follow({ do: "run", terminal: "playground", command: "meridian up", shown: "" });

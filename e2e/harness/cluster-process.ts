@@ -3,9 +3,9 @@ import { randomBytes } from "node:crypto";
 import { closeSync, openSync } from "node:fs";
 import { mkdir, readFile, writeFile } from "node:fs/promises";
 import path from "node:path";
+import { meridianMain } from "../../test/conformance/child-server.ts";
 import { output, run, type CommandResult } from "./command.ts";
 import { dig, type DigAnswer } from "./dig.ts";
-import { meridianMain } from "./fleet.ts";
 import { kubeconfigText } from "./kubeconfig-text.ts";
 import type { TestAuthority } from "./test-authority.ts";
 

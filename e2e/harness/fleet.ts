@@ -3,18 +3,12 @@ import type { ChildProcess } from "node:child_process";
 import { mkdtemp, readFile, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import path from "node:path";
-import { fileURLToPath } from "node:url";
+import { meridianMain } from "../../test/conformance/child-server.ts";
 import { run } from "./command.ts";
 import type { CommandResult } from "./command.ts";
 import { dig } from "./dig.ts";
 import type { DigAnswer } from "./dig.ts";
 import { eventually } from "./eventually.ts";
-
-/** The command under test. */
-export const meridianMain: string = path.resolve(
-  path.dirname(fileURLToPath(import.meta.url)),
-  "../../../packages/meridian/dist/main.js",
-);
 
 /** One cluster of `fleet.json`. */
 export interface FleetCluster {

@@ -1,12 +1,9 @@
 import { mkdtemp, readFile, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import path from "node:path";
-import { fileURLToPath } from "node:url";
+import { meridianCommand } from "../../test/conformance/child-server.ts";
 import { eventually } from "../harness/eventually.ts";
 import { LoggedProcess } from "../harness/logged-process.ts";
-
-const root = path.resolve(path.dirname(fileURLToPath(import.meta.url)), "../../..");
-const program = path.join(root, "packages/meridian/dist/main.js");
 
 /** `meridian lab` as a process. */
 export class LabProcess implements AsyncDisposable {
@@ -24,7 +21,7 @@ export class LabProcess implements AsyncDisposable {
   static async start(port = 0): Promise<LabProcess> {
     const folder = await mkdtemp(path.join(tmpdir(), "meridian-lab-"));
     const log = path.join(folder, "log");
-    const command = [process.execPath, program, "lab", "--listen", `127.0.0.1:${port}`];
+    const command = [...meridianCommand, "lab", "--listen", `127.0.0.1:${port}`];
     const running = LoggedProcess.start(command, log);
     const url = await eventually(
       "the lab prints its URL",

@@ -1,10 +1,12 @@
 import { writeFile } from "node:fs/promises";
 import path from "node:path";
+import { fileURLToPath } from "node:url";
 import { output } from "../../../e2e/harness/command.ts";
-import { meridianMain } from "../../../e2e/harness/fleet.ts";
 import { origin } from "../bench-zone.ts";
 import type { ServerCommand, ServerDriver, ServerSettings } from "../server-driver.ts";
 import { benchKey } from "../tsig-key.ts";
+
+const meridianMain = fileURLToPath(new URL("../../../../packages/meridian/dist/main.js", import.meta.url));
 
 /** `meridian dns` with the given datapath: `mmsg` (worker threads, batched system calls) or plain `dgram`. */
 export function meridian(datapath: "mmsg" | "dgram"): ServerDriver {

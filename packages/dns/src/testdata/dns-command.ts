@@ -3,8 +3,8 @@ import { fileURLToPath } from "node:url";
 import type { Endpoint, Runtime } from "@meridian/runtime";
 import { mmsgAvailability } from "@meridian/runtime/node";
 
-/** The `meridian` executable. Its package is built before any test runs. */
-const command = fileURLToPath(new URL("../../../meridian/bin/meridian.js", import.meta.url));
+/** The bundled `meridian` command, which is built before any test runs. */
+const command = fileURLToPath(new URL("../../../../dist/package/cli/dist/main.js", import.meta.url));
 
 const mmsg = mmsgAvailability();
 

@@ -17,7 +17,8 @@ import type { FleetFile } from "../fleet-file.ts";
 import { fleetLayout } from "../fleet-layout.ts";
 import { clusterClient } from "../open-fleet.ts";
 
-const main = fileURLToPath(new URL("../../main.js", import.meta.url));
+/** The bundle, because these tests start many processes and it loads fastest. */
+const main = fileURLToPath(new URL("../../../../../dist/package/cli/dist/main.js", import.meta.url));
 const root = await mkdtemp(join(tmpdir(), "meridian-up-"));
 const runtime = nodeRuntime({ dataFolder: root, log: silentLogger });
 const linux = process.platform === "linux";
