@@ -102,7 +102,7 @@ export interface Subresource {
   readonly validate?: (object: ApiObject, old: ApiObject) => readonly StatusCause[];
 }
 
-export type NameRule = "subdomain" | "label" | "label-1035" | "path-segment";
+export type NameRule = "subdomain" | "label" | "path-segment";
 
 /** Per-resource behavior, similar to a REST strategy in kube-apiserver. */
 export interface ResourceRules {

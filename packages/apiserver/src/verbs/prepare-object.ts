@@ -3,7 +3,6 @@ import {
   causesText,
   invalid,
   type StatusCause,
-  validateDns1035Label,
   validateDns1123Label,
   validateDns1123Subdomain,
   validateObjectMeta,
@@ -127,6 +126,5 @@ function withoutExisting(errors: readonly StatusCause[], existing: readonly Stat
 const nameValidators: Readonly<Record<NameRule, (name: string) => string[]>> = {
   subdomain: validateDns1123Subdomain,
   label: validateDns1123Label,
-  "label-1035": validateDns1035Label,
   "path-segment": validatePathSegmentName,
 };

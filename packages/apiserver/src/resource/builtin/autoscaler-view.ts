@@ -1,5 +1,5 @@
 import { isJsonObject, type Json, type JsonObject } from "@meridian/kube";
-import { type ApiObject, asJson, asObject, type StoredView } from "../definition.ts";
+import { type ApiObject, asObject, type StoredView } from "../definition.ts";
 import { at, objectsAt, textAt, textOf } from "./cells.ts";
 import { decodeMessage } from "./json-decoder.ts";
 import { messageOfKind } from "./message-schema.ts";
@@ -73,21 +73,19 @@ function converted(
   added: { readonly annotations: JsonObject; readonly spec: JsonObject; readonly status: JsonObject },
 ): ApiObject {
   const own = Object.entries(object.metadata.annotations ?? {}).filter(([name]) => !carried.includes(name));
-  const value = asJson(
-    asObject({
-      metadata: { ...object.metadata, annotations: { ...Object.fromEntries(own), ...added.annotations } },
-      spec: { ...(object["spec"] as JsonObject), ...added.spec },
-      status: { ...(object["status"] as JsonObject), ...added.status },
-    }),
-  );
+  const value = {
+    metadata: { ...object.metadata, annotations: { ...Object.fromEntries(own), ...added.annotations } },
+    spec: { ...(object["spec"] as JsonObject), ...added.spec },
+    status: { ...(object["status"] as JsonObject), ...added.status },
+  } as unknown as JsonObject;
   return asObject(decodeMessage(messageOfKind(apiVersion, "HorizontalPodAutoscaler"), value).value);
 }
 
 type Part = "target" | "current";
 
 function cpuUtilization(metric: JsonObject, part: Part): Json | undefined {
-  const isCpu = metric["type"] === "Resource" && textAt(asObject(metric), "resource", "name") === "cpu";
-  return isCpu ? at(asObject(metric), "resource", part, "averageUtilization") : undefined;
+  const isCpu = metric["type"] === "Resource" && textAt(metric, "resource", "name") === "cpu";
+  return isCpu ? at(metric, "resource", part, "averageUtilization") : undefined;
 }
 
 /** The fields of a metric's source, as a map from the v1 name to the v2 path. */
@@ -110,7 +108,7 @@ function convertMetric(metric: JsonObject, part: Part, to: "v1" | "v2"): JsonObj
   const result: Record<string, Json> = {};
   for (const [name, path] of Object.entries(metricFields(source, part))) {
     const [outer = "", inner] = path.split(".");
-    const value = at(asObject(metric), source, ...(to === "v1" ? path.split(".") : [name]));
+    const value = at(metric, source, ...(to === "v1" ? path.split(".") : [name]));
     if (value === undefined) continue;
     if (to === "v1") result[name] = value;
     else result[outer] = inner === undefined ? value : { ...(result[outer] as JsonObject), [inner]: value };

@@ -14,14 +14,14 @@ import { builtInRules } from "../rules/built-in-rules.ts";
 import { nameColumn } from "../table.ts";
 import { autoscalerView } from "./autoscaler-view.ts";
 import { clusterColumns } from "./columns/cluster.ts";
-import { createdAt, expand } from "./columns/column.ts";
+import { defaultColumns, expand } from "./columns/column.ts";
 import { networkColumns } from "./columns/network.ts";
 import { storageColumns } from "./columns/storage.ts";
 import { workloadColumns } from "./columns/workloads.ts";
 import { eventView } from "./events.ts";
 import { builtInSchema } from "./message-schema.ts";
 import { selectableFieldsOf } from "./selectable-fields.ts";
-import { strategies, usualStrategy } from "./strategies.ts";
+import { strategies, defaultStrategy } from "./strategies.ts";
 
 let definitions: readonly ResourceDefinition[] | undefined;
 
@@ -56,7 +56,7 @@ function definitionOf(
     versions: versions.map((version) => versionOf(version, stored)),
     stored,
     rules: {
-      ...usualStrategy,
+      ...defaultStrategy,
       ...strategies[kind],
       verbs: verbs as readonly Verb[],
       ...(stored.view === autoscalerView ? forBothVersions(own, autoscalerView) : own),
@@ -108,7 +108,7 @@ const columnsByKind = { ...workloadColumns, ...networkColumns, ...storageColumns
 
 /** Columns are written for the stored version, so a view's objects are converted first. */
 function columnsOf(kind: string, view: StoredView | undefined): readonly PrinterColumn[] {
-  const own = columnsByKind[kind] ?? createdAt;
+  const own = columnsByKind[kind] ?? defaultColumns;
   return Object.entries("Name" in own ? own : { Name: nameColumn, ...own }).map(([name, short]) => {
     const { cell, ...column } = expand(short);
     if (view === undefined || typeof cell === "string") return { ...column, name, cell };

@@ -24,7 +24,7 @@ const coreNames = new Map([
 ]);
 
 /** The name in events.k8s.io/v1 of each core/v1 field that has another name there. */
-export const seriesNames: ReadonlyMap<string, string> = new Map(
+export const eventsGroupNames: ReadonlyMap<string, string> = new Map(
   [...coreNames].map(([name, coreName]) => [coreName, name]),
 );
 
@@ -32,7 +32,7 @@ export const seriesNames: ReadonlyMap<string, string> = new Map(
 export const eventView: StoredView = {
   apiVersion: "events.k8s.io/v1",
   toStored: renamer(coreNames),
-  fromStored: renamer(seriesNames),
+  fromStored: renamer(eventsGroupNames),
 };
 
 function renamer(names: ReadonlyMap<string, string>): (event: ApiObject) => ApiObject {

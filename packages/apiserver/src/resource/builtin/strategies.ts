@@ -1,7 +1,7 @@
 import type { ResourceRules } from "../definition.ts";
 
 /** How most kinds are named, updated and deleted. */
-export const usualStrategy: Omit<ResourceRules, "verbs"> = {
+export const defaultStrategy: Omit<ResourceRules, "verbs"> = {
   nameRule: "subdomain",
   tracksGeneration: false,
   allowsUnconditionalUpdate: true,
@@ -18,7 +18,7 @@ const statusOnly = { statusTakesMetadata: false } as const;
 const anyName = { nameRule: "path-segment" } as const;
 const orphans = { orphansByDefault: true } as const;
 
-/** The kinds that differ from `usualStrategy`. */
+/** The kinds that differ from `defaultStrategy`. */
 export const strategies: Readonly<Record<string, Partial<ResourceRules>>> = {
   APIService: { ...conditional, ...anyName, ...statusOnly },
   CertificateSigningRequest: anyName,

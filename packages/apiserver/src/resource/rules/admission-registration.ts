@@ -82,11 +82,8 @@ function checkWebhooks(configuration: Field): void {
     checkSelectors(webhook);
     const sideEffects = webhook.at("sideEffects");
     if (!sideEffects.isSet) sideEffects.required("must specify one of None, NoneOnDryRun");
-
     sideEffects.oneOf(["None", "NoneOnDryRun"]);
-    const timeout = webhook.at("timeoutSeconds");
-    if (timeout.number < 1 || timeout.number > 30)
-      timeout.invalid("the timeout value must be between 1 and 30 seconds");
+    webhook.at("timeoutSeconds").between(1, 30);
     webhook.at("reinvocationPolicy").oneOf(reinvocationPolicies);
     checkClientConfig(webhook.at("clientConfig"));
     checkMatchConditions(webhook.at("matchConditions"), { variables: requestVariables });
@@ -166,7 +163,7 @@ function checkMatchConditions(conditions: Field, scope: Scope): void {
   for (const condition of conditions.items) {
     const [expression, name] = [condition.at("expression"), condition.at("name")];
     if (expression.require()) checkExpression(expression, { ...scope, type: "bool" });
-    if (name.require()) name.matches(validateQualifiedName);
+    name.require()?.matches(validateQualifiedName);
   }
   checkUnique(conditions.items.map((condition) => condition.at("name")));
 }
@@ -246,7 +243,7 @@ function checkMutatingPolicy(policy: Field): void {
   spec.at("mutations").require("mutations must contain at least one item");
   for (const mutation of spec.at("mutations").items) {
     const patchType = mutation.at("patchType");
-    if (patchType.require()) patchType.oneOf(Object.keys(patchFields));
+    patchType.require()?.oneOf(Object.keys(patchFields));
     if (!Object.hasOwn(patchFields, patchType.text)) continue;
     const condition = `when patchType is ${patchType.text}`;
     for (const [type, name] of Object.entries(patchFields)) {
@@ -257,12 +254,11 @@ function checkMutatingPolicy(policy: Field): void {
       else if (patch.at("expression").require()) checkExpression(patch.at("expression"), scope);
     }
   }
-  const reinvocation = spec.at("reinvocationPolicy");
-  if (reinvocation.require()) reinvocation.oneOf(reinvocationPolicies);
+  spec.at("reinvocationPolicy").require()?.oneOf(reinvocationPolicies);
 }
 
 function checkBinding(spec: Field, operations: readonly string[]): void {
-  if (spec.at("policyName").require()) spec.at("policyName").matches(validateDns1123Subdomain);
+  spec.at("policyName").require()?.matches(validateDns1123Subdomain);
   const paramRef = spec.at("paramRef");
   if (paramRef.isSet) {
     const [name, selector, action] = [
@@ -275,7 +271,7 @@ function checkBinding(spec: Field, operations: readonly string[]): void {
     if (name.isEmpty && !selector.isSet) paramRef.required("one of name or selector must be specified");
     if (!name.isEmpty && selector.isSet)
       for (const field of [name, selector]) field.forbidden("name and selector are mutually exclusive");
-    if (action.require()) action.oneOf(["Deny", "Allow"]);
+    action.require()?.oneOf(["Deny", "Allow"]);
   }
   checkMatchResources(spec.at("matchResources"), operations);
 }

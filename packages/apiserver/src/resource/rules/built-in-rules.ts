@@ -39,7 +39,6 @@ import {
 } from "./workloads/apps.ts";
 import { autoscalerRules } from "./workloads/autoscaling.ts";
 import { cronJobRules, jobRules } from "./workloads/batch.ts";
-import { ephemeralContainers, resize } from "./workloads/pod-subresources.ts";
 import { podRules, podTemplateRules } from "./workloads/pods.ts";
 import { disruptionBudgetRules } from "./workloads/policy.ts";
 
@@ -54,13 +53,7 @@ export const builtInRules: Readonly<Record<string, Readonly<Record<string, Parti
     Node: nodeRules,
     PersistentVolume: volumeRules,
     PersistentVolumeClaim: claimRules,
-    Pod: {
-      ...podRules,
-      subresources: {
-        ephemeralcontainers: ephemeralContainers,
-        resize,
-      },
-    },
+    Pod: podRules,
     PodTemplate: podTemplateRules,
     ReplicationController: replicationControllerRules,
     ResourceQuota: resourceQuotaRules,

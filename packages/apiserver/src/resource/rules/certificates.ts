@@ -60,7 +60,7 @@ export const certificateRequestRules: Partial<ResourceRules> = {
 function checkRequest(request: Field): void {
   const spec = request.at("spec");
   checkPem(spec.at("request"), "CERTIFICATE REQUEST");
-  if (spec.at("signerName").require()) spec.at("signerName").matches(validateSignerName);
+  spec.at("signerName").require()?.matches(validateSignerName);
   spec.at("expirationSeconds").atLeast(600);
   spec.at("usages").require();
   for (const usage of spec.at("usages").items) usage.oneOf(keyUsages);
@@ -89,8 +89,7 @@ function checkConditions(conditions: Field): void {
   for (const condition of conditions.items) {
     const [type, status] = [condition.at("type"), condition.at("status")];
     type.require();
-    if (status.require())
-      status.oneOf(finalConditions.includes(type.text) ? ["True"] : ["False", "True", "Unknown"]);
+    status.require()?.oneOf(finalConditions.includes(type.text) ? ["True"] : ["False", "True", "Unknown"]);
   }
   checkUnique(conditions.items.map((condition) => condition.at("type")));
   if (has(conditions, "Approved") && has(conditions, "Denied")) {

@@ -95,5 +95,5 @@ export function checkNonNegativeQuantity(quantity: Field): void {
 
 /** Checks the name of a storage or device driver. */
 export function checkDriverName(name: Field): void {
-  if (name.require()) name.matches((text) => validateQualifiedName(text.toLowerCase()));
+  name.require()?.matches((text) => validateQualifiedName(text.toLowerCase()));
 }

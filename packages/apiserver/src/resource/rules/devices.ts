@@ -66,8 +66,7 @@ function checkRequests(requests: Field): void {
 }
 
 function checkSelection(selection: Field): void {
-  const className = selection.at("deviceClassName");
-  if (className.require()) className.matches(validateDns1123Subdomain);
+  selection.at("deviceClassName").require()?.matches(validateDns1123Subdomain);
   checkSelectors(selection.at("selectors"));
   const mode = selection.at("allocationMode");
   mode.oneOf(["All", "ExactCount"]);
@@ -78,7 +77,7 @@ function checkSelection(selection: Field): void {
 
 function checkSelectors(selectors: Field): void {
   for (const selector of selectors.items) {
-    if (selector.at("cel").require()) selector.at("cel.expression").require();
+    selector.at("cel").require()?.at("expression").require();
   }
 }
 

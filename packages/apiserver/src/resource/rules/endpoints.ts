@@ -26,7 +26,7 @@ export const endpointSliceRules: Partial<ResourceRules> = {
   defaults: defaulter({ ports: each({ name: "", protocol: "TCP" }) }),
   validate: validator((slice) => {
     const type = slice.at("addressType");
-    if (type.require()) type.oneOf(["FQDN", "IPv4", "IPv6"]);
+    type.require()?.oneOf(["FQDN", "IPv4", "IPv6"]);
     type.immutable();
 
     const ports = slice.at("ports").items;

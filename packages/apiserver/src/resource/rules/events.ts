@@ -1,5 +1,5 @@
 import { utf8Length, validateDns1123Subdomain, validateQualifiedName } from "@meridian/kube";
-import { seriesNames } from "../builtin/events.ts";
+import { eventsGroupNames } from "../builtin/events.ts";
 import type { ResourceRules } from "../definition.ts";
 import { type Field, validator } from "./field.ts";
 
@@ -12,7 +12,7 @@ export const seriesEventRules: Partial<ResourceRules> = {
   validate: validator((event) => {
     // Errors are reported under a field's core name, except for `reportingController`.
     const fieldOf = (name: string): Field => {
-      const field = event.at(seriesNames.get(name) ?? name);
+      const field = event.at(eventsGroupNames.get(name) ?? name);
       return name === "reportingComponent" ? field : field.reportedAt(name);
     };
     checkEvent(event, fieldOf);
@@ -22,7 +22,7 @@ export const seriesEventRules: Partial<ResourceRules> = {
     }
     if (event.isUpdate) {
       const shared = ["reason", "type", "eventTime", "action", "related", "reportingInstance"];
-      for (const name of [...seriesNames.keys(), ...shared]) fieldOf(name).immutable();
+      for (const name of [...eventsGroupNames.keys(), ...shared]) fieldOf(name).immutable();
       return;
     }
     event.at("metadata.name").matches(validateDns1123Subdomain);

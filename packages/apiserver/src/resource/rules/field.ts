@@ -121,6 +121,11 @@ export class Field {
     return this.isUpdate && !deepEqual(this.value, this.#old) && !(this.isEmpty && this.old.isEmpty);
   }
 
+  /** The keys of an object or map that an update adds, changes or removes. */
+  get changedKeys(): string[] {
+    return [...new Set([...this.keys, ...this.old.keys])].filter((key) => this.item(key).changed);
+  }
+
   /** Adds errors that were built elsewhere. */
   report(...causes: readonly StatusCause[]): void {
     this.#validation.causes.push(...causes);
@@ -142,10 +147,10 @@ export class Field {
     this.report(duplicate(this.path, value));
   }
 
-  /** Reports the field as required if it is empty. Returns true if it has a value. */
-  require(detail?: string): boolean {
+  /** Reports the field as required if it is empty. Otherwise returns it, as in `field.require()?.matches(rule)`. */
+  require(detail?: string): Field | undefined {
     if (this.isEmpty) this.required(detail);
-    return !this.isEmpty;
+    return this.ifPresent;
   }
 
   /** Checks a string with a function such as `validateDns1123Label`. A missing value is checked as `""`. */

@@ -10,8 +10,10 @@ export const flowSchemaRules: Partial<ResourceRules> = {
     const spec = schema.at("spec");
     spec.at("matchingPrecedence").between(schema.at("metadata.name").text === "exempt" ? 1 : 2, 10_000);
     spec.at("distinguisherMethod.type").oneOf(["ByNamespace", "ByUser"]);
-    const level = spec.at("priorityLevelConfiguration.name");
-    if (level.require("must reference a priority level")) level.matches(validateDns1123Subdomain);
+    spec
+      .at("priorityLevelConfiguration.name")
+      .require("must reference a priority level")
+      ?.matches(validateDns1123Subdomain);
     for (const rule of spec.at("rules").items) {
       rule.at("subjects").require("subjects must contain at least one value");
       for (const subject of rule.at("subjects").items)
@@ -47,7 +49,7 @@ export const priorityLevelRules: Partial<ResourceRules> = {
     if ((type.text === "Exempt") !== (level.at("metadata.name").text === "exempt")) {
       type.invalid("must be 'Exempt' if and only if `name` is 'exempt'");
     }
-    if (type.require()) type.oneOf(["Exempt", "Limited"]);
+    type.require()?.oneOf(["Exempt", "Limited"]);
     if (type.text === "Exempt") limited.ifPresent?.forbidden("may only be set when `type` is 'Limited'");
     if (type.text === "Limited" && limited.require("must be set when `type` is 'Limited'"))
       checkLimited(limited);
@@ -60,7 +62,7 @@ function checkLimited(limited: Field): void {
   limited.at("borrowingLimitPercent").atLeast(0);
   const type = limited.at("limitResponse.type");
   const queuing = limited.at("limitResponse.queuing");
-  if (type.require()) type.oneOf(["Queue", "Reject"]);
+  type.require()?.oneOf(["Queue", "Reject"]);
   if (type.text === "Reject") queuing.ifPresent?.forbidden("may only be set when `type` is 'Queue'");
   if (type.text === "Queue" && queuing.require("must be set when `type` is 'Queue'")) {
     queuing.at("queues").atLeast(1);

@@ -47,7 +47,7 @@ export const ingressClassRules: Partial<ResourceRules> = {
   defaults: defaulter({ spec: { parameters: ifSet({ scope: "Cluster" }) } }),
   validate: validator((ingressClass) => {
     const controller = ingressClass.at("spec.controller");
-    if (controller.require()) controller.matches(validateDomainPrefixedPath);
+    controller.require()?.matches(validateDomainPrefixedPath);
     controller.immutable();
 
     const parameters = ingressClass.at("spec.parameters");
@@ -107,7 +107,7 @@ function checkBackend(backend: Field): void {
   }
   if (resource.isSet) return checkReference(resource);
 
-  if (service.at("name").require()) service.at("name").matches(validateDns1123Label);
+  service.at("name").require()?.matches(validateDns1123Label);
   const name = service.at("port.name").ifPresent;
   const number = service.at("port.number").ifPresent;
   if (name && number) backend.invalid("cannot set both port name & port number", "");
@@ -119,6 +119,6 @@ function checkBackend(backend: Field): void {
 function checkReference(reference: Field): void {
   reference.at("apiGroup").ifPresent?.matches(validateDns1123Subdomain);
   for (const field of [reference.at("kind"), reference.at("name")]) {
-    if (field.require()) field.matches(validatePathSegmentName);
+    field.require()?.matches(validatePathSegmentName);
   }
 }

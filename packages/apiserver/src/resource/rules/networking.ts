@@ -55,7 +55,7 @@ function checkPeer(peer: Field): void {
     return;
   }
   if (selectors.length > 0) peer.forbidden("may not specify both ipBlock and another peer");
-  if (block.at("cidr").require()) block.at("cidr").matches(validateCidr);
+  block.at("cidr").require()?.matches(validateCidr);
   const outer = parseCidr(block.at("cidr").text);
   if (outer === undefined) return;
   for (const except of block.at("except").items) {
@@ -75,7 +75,7 @@ export const ipAddressRules: Partial<ResourceRules> = {
     if (!parent.isSet) return parent.required();
     parent.at("group").ifPresent?.matches(validateDns1123Subdomain);
     for (const field of [parent.at("resource"), parent.at("name")]) {
-      if (field.require()) field.matches(validatePathSegmentName);
+      field.require()?.matches(validatePathSegmentName);
     }
   }),
 };

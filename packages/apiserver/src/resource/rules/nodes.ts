@@ -2,7 +2,7 @@
 import { isJsonArray, validateDns1123Label, validateLabelValue, validateQualifiedName } from "@meridian/kube";
 import type { ResourceRules } from "../definition.ts";
 import { checkOnePerFamily, validateCidr } from "./addresses.ts";
-import { checkLabels } from "./checks.ts";
+import { checkLabels, checkUnique } from "./checks.ts";
 import { defaulter, derived } from "./defaults.ts";
 import { type Field, validator } from "./field.ts";
 import { checkResourceNames, checkResourceQuantities, isContainerResource } from "./resource-names.ts";
@@ -33,22 +33,18 @@ export const nodeRules: Partial<ResourceRules> = {
 };
 
 function checkTaints(taints: Field): void {
-  const seen = new Set<string>();
   for (const taint of taints.items) {
-    const effect = taint.at("effect");
     taint.at("key").matches(validateQualifiedName);
     taint.at("value").matches(validateLabelValue);
-    if (effect.require()) effect.oneOf(["NoSchedule", "PreferNoSchedule", "NoExecute"]);
-    const identity = `${taint.at("key").text}:${effect.text}`;
-    if (seen.has(identity)) taint.duplicate();
-    seen.add(identity);
+    taint.at("effect").require()?.oneOf(["NoSchedule", "PreferNoSchedule", "NoExecute"]);
   }
+  checkUnique(taints.items, (taint) => `${taint.at("key").text}:${taint.at("effect").text}`);
 }
 
 export const runtimeClassRules: Partial<ResourceRules> = {
   validate: validator((runtimeClass) => {
     const handler = runtimeClass.at("handler");
-    if (handler.require()) handler.matches(validateDns1123Label);
+    handler.require()?.matches(validateDns1123Label);
     handler.immutable();
     const overhead = runtimeClass.at("overhead.podFixed").reportedAt("overhead.limits");
     checkResourceNames(overhead, isContainerResource);

@@ -55,7 +55,7 @@ function checkBinding(binding: Field, { namespaced }: Scope): void {
   const roleRef = binding.at("roleRef");
   roleRef.at("apiGroup").oneOf([rbacGroup]);
   roleRef.at("kind").oneOf(namespaced ? ["Role", "ClusterRole"] : ["ClusterRole"]);
-  if (roleRef.at("name").require()) roleRef.at("name").matches(validatePathSegmentName);
+  roleRef.at("name").require()?.matches(validatePathSegmentName);
   if (roleRef.changed) roleRef.invalid("cannot change roleRef");
 
   for (const subject of binding.at("subjects").items) {

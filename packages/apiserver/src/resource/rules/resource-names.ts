@@ -13,6 +13,11 @@ export function isContainerResource(name: string): boolean {
   return compute.test(name);
 }
 
+/** Extended resources, such as GPUs, are named outside the `kubernetes.io` domain. */
+export function isExtendedResource(name: string): boolean {
+  return name.includes("/") && !name.includes("kubernetes.io/") && !name.startsWith("requests.");
+}
+
 export function isQuotaResource(name: string): boolean {
   return compute.test(name) || requestsAndLimits.test(name) || objectCounts.test(name);
 }
@@ -32,10 +37,8 @@ export function checkResourceQuantities(list: Field): void {
   for (const name of list.keys) {
     const quantity = list.item(name);
     checkNonNegativeQuantity(quantity);
-    const isExtended =
-      name.includes("/") && !name.includes("kubernetes.io/") && !name.startsWith("requests.");
-    if ((isExtended || objectCounts.test(name)) && (nanosOf(quantity) ?? 0n) % 1_000_000_000n !== 0n) {
+    const isWhole = (nanosOf(quantity) ?? 0n) % 1_000_000_000n === 0n;
+    if (!isWhole && (isExtendedResource(name) || objectCounts.test(name)))
       quantity.invalid("must be an integer");
-    }
   }
 }

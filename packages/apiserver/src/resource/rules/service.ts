@@ -75,15 +75,16 @@ function checkServicePorts(spec: Field): void {
   const ports = spec.at("ports").items;
   checkNamedPorts(ports);
   checkUnique(ports.flatMap((port) => port.at("name").ifPresent ?? []));
-  const seen = new Set<string>();
-  const isRepeated = (key: string): boolean => seen.size === seen.add(key).size;
+  checkUnique(ports, (port) => `${port.at("port").number}/${port.at("protocol").text}`);
+  const nodePorts = new Set<string>();
   for (const port of ports) {
-    const protocol = port.at("protocol").text;
-    const nodePort = port.at("nodePort").ifPresent;
     checkPortOrName(port.at("targetPort"));
-    if (isRepeated(`port ${port.at("port").number}/${protocol}`)) port.duplicate();
-    if (type === "ClusterIP") nodePort?.forbidden("may not be used when `type` is 'ClusterIP'");
-    if (nodePort && isRepeated(`node port ${nodePort.number}/${protocol}`)) nodePort.duplicate();
+    const nodePort = port.at("nodePort");
+    if (nodePort.isEmpty) continue;
+    if (type === "ClusterIP") nodePort.forbidden("may not be used when `type` is 'ClusterIP'");
+    const key = `${nodePort.number}/${port.at("protocol").text}`;
+    if (nodePorts.has(key)) nodePort.duplicate();
+    nodePorts.add(key);
   }
 }
 
@@ -91,8 +92,10 @@ function checkExternalName(spec: Field): void {
   for (const name of ["clusterIPs", "ipFamilies", "ipFamilyPolicy"]) {
     spec.at(name).ifPresent?.forbidden("may not be set for ExternalName services");
   }
-  const name = spec.at("externalName");
-  if (name.require()) name.matches((text) => validateDns1123Subdomain(text.replace(/\.$/, "")));
+  spec
+    .at("externalName")
+    .require()
+    ?.matches((text) => validateDns1123Subdomain(text.replace(/\.$/, "")));
 }
 
 function checkClusterIps(spec: Field): void {

@@ -66,7 +66,7 @@ function checkVolumeSource(spec: Field): void {
   if (!nfsPath.text.startsWith("/")) nfsPath.ifPresent?.invalid("must be an absolute path");
 
   const mayChange = spec.at("csi.controllerExpandSecretRef").old.isSet ? [] : ["controllerExpandSecretRef"];
-  if (changedFields(spec.at(source)).some((name) => !mayChange.includes(name))) {
+  if (spec.at(source).changedKeys.some((name) => !mayChange.includes(name))) {
     spec.at("persistentvolumesource").forbidden("spec.persistentvolumesource is immutable after creation");
   }
 }
@@ -117,7 +117,7 @@ function checkClaimUpdate(claim: Field): void {
       return Object.keys(dataSources).some((each) => deepEqual(spec.at(each).old.value, spec.at(name).value));
     return name === "volumeAttributesClassName" && isBound;
   };
-  if (!changedFields(spec).every(mayChange)) {
+  if (!spec.changedKeys.every(mayChange)) {
     spec.forbidden(
       "spec is immutable after creation except resources.requests and volumeAttributesClassName for bound claims",
     );
@@ -146,10 +146,6 @@ function checkVolumeSettings(spec: Field): void {
 
 function checkPositiveQuantity(quantity: Field): void {
   if ((nanosOf(quantity) ?? 1n) <= 0n) quantity.invalid("must be greater than zero");
-}
-
-function changedFields(object: Field): string[] {
-  return [...new Set([...object.keys, ...object.old.keys])].filter((name) => object.at(name).changed);
 }
 
 /** The finalizers that keep an object from being deleted while it is in use. */

@@ -7,7 +7,6 @@ import {
   type Column,
   type Columns,
   conditionStatus,
-  createdAt,
   flag,
   integer,
   none,
@@ -111,7 +110,6 @@ export const clusterColumns: Readonly<Record<string, Columns>> = {
     QueueLengthLimit: queuing("queueLengthLimit"),
     Age: age,
   },
-  CustomResourceDefinition: createdAt,
   APIService: {
     Service: (of) =>
       ["namespace", "name"].flatMap((field) => textsAt(of, `spec.service.${field}`)).join("/") || "Local",

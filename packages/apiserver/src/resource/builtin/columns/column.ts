@@ -8,7 +8,7 @@ import {
 } from "@meridian/kube";
 import type { ApiObject, PrinterColumn } from "../../definition.ts";
 import { ageColumn } from "../../table.ts";
-import { at, numberAt, sizeAt, textAt, textOf } from "../cells.ts";
+import { at, numberAt, objectsAt, sizeAt, textAt, textOf } from "../cells.ts";
 
 type Cell = Exclude<PrinterColumn["cell"], string>;
 
@@ -109,11 +109,12 @@ export function since(time: string, now: number): string {
 
 /** The status of a condition, or the empty string. */
 export function conditionStatus(object: ApiObject, type: string): string {
-  const conditions = at(object, "status", "conditions");
-  const found = Array.isArray(conditions)
-    ? conditions.filter(isJsonObject).find((of) => of["type"] === type)
-    : undefined;
-  return textOf(found?.["status"]);
+  const conditions = objectsAt(object, "status", "conditions");
+  return textAt(
+    conditions.find((condition) => condition["type"] === type),
+    "status",
+  );
 }
 
-export const createdAt: Columns = { "Created At": text("metadata.creationTimestamp") };
+/** The columns of a kind that defines none, such as Role. */
+export const defaultColumns: Columns = { "Created At": text("metadata.creationTimestamp") };

@@ -1,4 +1,4 @@
-import { type ApiObject, asObject } from "../../definition.ts";
+import type { ApiObject } from "../../definition.ts";
 import { objectsAt, sizeAt, textAt, textOf } from "../cells.ts";
 import {
   age,
@@ -87,7 +87,7 @@ function readyEndpoints(endpoints: ApiObject): string {
   const subsets = objectsAt(endpoints, "subsets");
   const all = subsets.flatMap((subset) => {
     const ips = textsAt(subset, "addresses.*.ip");
-    if (sizeAt(asObject(subset), "ports") === 0) return ips;
+    if (sizeAt(subset, "ports") === 0) return ips;
     return textsAt(subset, "ports.*.port").flatMap((port) =>
       ips.map((ip) => (ip.includes(":") ? `[${ip}]:${port}` : `${ip}:${port}`)),
     );

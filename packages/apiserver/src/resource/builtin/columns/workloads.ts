@@ -1,5 +1,5 @@
 import { humanDuration, isJsonObject, type JsonObject, parseTime } from "@meridian/kube";
-import { type ApiObject, asObject } from "../../definition.ts";
+import type { ApiObject } from "../../definition.ts";
 import { at, numberAt, objectsAt, sizeAt, textAt, textOf } from "../cells.ts";
 import {
   age,
@@ -131,7 +131,7 @@ function podReadiness(pod: ApiObject): string {
 
 function podRestarts(pod: ApiObject, now: number): string {
   const statuses = longRunningStatuses(pod);
-  const count = statuses.reduce((sum, status) => sum + numberAt(asObject(status), "restartCount"), 0);
+  const count = statuses.reduce((sum, status) => sum + numberAt(status, "restartCount"), 0);
   const last = textsAt(statuses, "*.lastState.terminated.finishedAt").toSorted().at(-1);
   return count > 0 && last !== undefined ? `${count} (${since(last, now)} ago)` : String(count);
 }
@@ -145,7 +145,7 @@ function podStatus(pod: ApiObject): string {
   const inits = objectsAt(pod, "status", "initContainerStatuses");
   const pending = inits.findIndex(
     (status) =>
-      at(asObject(status), "state", "terminated", "exitCode") !== 0 &&
+      at(status, "state", "terminated", "exitCode") !== 0 &&
       !(status["started"] === true && sidecarsOf(pod).includes(status["name"])),
   );
   if (pending >= 0 && conditionStatus(pod, "Initialized") !== "True") {
@@ -163,8 +163,8 @@ function podStatus(pod: ApiObject): string {
 
 /** Why a container is not running, or the empty string. */
 function stopReason(status: JsonObject | undefined): string {
-  const terminated = at(asObject(status), "state", "terminated");
-  if (!isJsonObject(terminated)) return textAt(asObject(status), "state", "waiting", "reason");
+  const terminated = at(status, "state", "terminated");
+  if (!isJsonObject(terminated)) return textAt(status, "state", "waiting", "reason");
   const { exitCode, reason, signal } = terminated;
   return textOf(reason) || (signal ? `Signal:${textOf(signal)}` : `ExitCode:${textOf(exitCode)}`);
 }
@@ -204,11 +204,11 @@ function autoscalerTargets(autoscaler: ApiObject): string {
   const current = objectsAt(autoscaler, "status", "currentMetrics");
   const targets = objectsAt(autoscaler, "spec", "metrics").map((metric, index) => {
     const source = textOf(metric["type"]).replace(/^./, (first) => first.toLowerCase());
-    const target = (field: string) => textAt(asObject(metric), source, "target", field);
+    const target = (field: string) => textAt(metric, source, "target", field);
     const field = ["averageValue", "averageUtilization"].find((of) => target(of) !== "") ?? "value";
     const unit = field === "averageUtilization" ? "%" : "";
-    const value = textAt(asObject(current[index]), source, "current", field);
-    const resource = textAt(asObject(metric), source, "name");
+    const value = textAt(current[index], source, "current", field);
+    const resource = textAt(metric, source, "name");
     const average =
       field === "averageValue" && (source === "object" || source === "external") ? " (avg)" : "";
     return `${resource && `${resource}: `}${value ? value + unit : "<unknown>"}/${target(field)}${unit}${average}`;

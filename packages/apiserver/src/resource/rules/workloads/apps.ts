@@ -159,7 +159,7 @@ export const statefulSetRules: Partial<ResourceRules> = {
     for (const [index, claim] of spec.at("volumeClaimTemplates").items.entries()) {
       // Each claim becomes a volume, and kube-apiserver reports a bad name there.
       const name = claim.at("metadata.name").reportedAt(`spec.template.spec.volumes[${index}].name`);
-      if (name.require("set metadata.name in volumeClaimTemplates")) name.matches(validateDns1123Label);
+      name.require("set metadata.name in volumeClaimTemplates")?.matches(validateDns1123Label);
       checkClaimSpec(claim.at("spec"));
     }
     const changed = changedExcept(spec, mutableInStatefulSet);

@@ -42,7 +42,7 @@ export const autoscalerRules: Partial<ResourceRules> = {
 };
 
 function requireName(name: Field): void {
-  if (name.require()) name.matches(validatePathSegmentName);
+  name.require()?.matches(validatePathSegmentName);
 }
 
 function checkTarget(target: Field): void {

@@ -67,7 +67,7 @@ export const cronJobRules: Partial<ResourceRules> = {
     const name = cronJob.at("metadata.name");
     if (name.text.length > 52) name.invalid("must be no more than 52 characters");
     const spec = cronJob.at("spec");
-    if (spec.at("schedule").require()) spec.at("schedule").matches(validateCronSchedule);
+    spec.at("schedule").require()?.matches(validateCronSchedule);
     if (spec.at("timeZone").isSet) spec.at("timeZone").matches(validateTimeZone);
     spec.at("concurrencyPolicy").oneOf(["Allow", "Forbid", "Replace"]);
     checkNonNegative(spec, [

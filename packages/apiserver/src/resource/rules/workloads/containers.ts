@@ -59,7 +59,7 @@ function reportNotFound(name: Field): void {
 }
 
 function checkContainer(container: Field): void {
-  if (container.at("name").require()) container.at("name").matches(validateDns1123Label);
+  container.at("name").require()?.matches(validateDns1123Label);
   container.at("image").require();
   container.at("imagePullPolicy").oneOf(["Always", "IfNotPresent", "Never"]);
   container.at("restartPolicy").oneOf(["Always", "Never", "OnFailure"]);
@@ -101,7 +101,7 @@ function validateVariableName(name: string): string[] {
 const variableSources = ["fieldRef", "resourceFieldRef", "configMapKeyRef", "secretKeyRef", "fileKeyRef"];
 
 function checkVariable(variable: Field): void {
-  if (variable.at("name").require()) variable.at("name").matches(validateVariableName);
+  variable.at("name").require()?.matches(validateVariableName);
   const source = variable.at("valueFrom");
   if (!source.isSet) return;
   if (variableSources.filter((name) => source.at(name).isSet).length !== 1) {
@@ -113,7 +113,7 @@ function checkVariable(variable: Field): void {
   for (const reference of [source.at("configMapKeyRef"), source.at("secretKeyRef")]) {
     if (!reference.isSet) continue;
     reference.at("name").matches(validateDns1123Subdomain);
-    if (reference.at("key").require()) reference.at("key").matches(validateConfigMapKey);
+    reference.at("key").require()?.matches(validateConfigMapKey);
   }
 }
 
@@ -125,7 +125,7 @@ function checkEnvFrom(sources: Field): void {
       sources.invalid("each item needs exactly one of configMapRef and secretRef", "");
     for (const name of references.map((reference) => reference.at("name"))) {
       // kube-apiserver checks this name as a prefix, so it may end with a hyphen.
-      if (name.require()) name.matches((text) => validateDns1123Subdomain(text.replace(/-$/, "a")));
+      name.require()?.matches((text) => validateDns1123Subdomain(text.replace(/-$/, "a")));
     }
   }
 }

@@ -4,7 +4,12 @@ import { type ContainerResources, podTotal, resourceListOf } from "../../../admi
 import { nanosOf, textsOf } from "../checks.ts";
 import { type FieldDefault, ifSet, withDefaults } from "../defaults.ts";
 import { type Field, fieldOf } from "../field.ts";
-import { checkResourceNames, checkResourceQuantities, isContainerResource } from "../resource-names.ts";
+import {
+  checkResourceNames,
+  checkResourceQuantities,
+  isContainerResource,
+  isExtendedResource,
+} from "../resource-names.ts";
 
 const cpuAndMemory: readonly string[] = ["cpu", "memory"];
 const nanosPerMilli = 1_000_000n;
@@ -65,7 +70,7 @@ export function checkResources(resources: Field): void {
     const request = requests.item(name);
     const limit = limits.item(name);
     const excess = (nanosOf(request) ?? 0n) - (nanosOf(limit) ?? 0n);
-    const mustEqualLimit = isExtended(name) || name.startsWith("hugepages-");
+    const mustEqualLimit = isExtendedResource(name) || name.startsWith("hugepages-");
     if (!limit.isSet) {
       if (mustEqualLimit) limits.required(`${name} cannot be overcommitted, so it needs a limit`);
     } else if (mustEqualLimit && excess !== 0n) {
@@ -74,9 +79,4 @@ export function checkResources(resources: Field): void {
       requests.invalid(`must be less than or equal to ${name} limit of ${limit.text}`, request.text);
     }
   }
-}
-
-/** Extended resources, such as GPUs, are named outside the `kubernetes.io` domain. */
-function isExtended(name: string): boolean {
-  return name.includes("/") && !name.includes("kubernetes.io/");
 }

@@ -6,6 +6,7 @@ import { specOf, withSpec } from "./object-spec.ts";
 import { podDefaults, podTemplateDefaults } from "./pod-defaults.ts";
 import { qosClassOf } from "./pod-resources.ts";
 import { checkPodSpec, checkPodTemplate } from "./pod-spec.ts";
+import { ephemeralContainers, resize } from "./pod-subresources.ts";
 import { changedInPodSpec } from "./workload-checks.ts";
 
 export const podRules: Partial<ResourceRules> = {
@@ -31,6 +32,7 @@ export const podRules: Partial<ResourceRules> = {
       spec.at("nodeName").ifPresent?.forbidden("cannot be set until all schedulingGates have been cleared");
     }
   }),
+  subresources: { ephemeralcontainers: ephemeralContainers, resize },
   gracePeriodSeconds,
 };
 

@@ -16,7 +16,7 @@ export const volumeSources: readonly string[] = `
 export function checkVolumes(volumes: readonly Field[]): void {
   checkUnique(volumes.map((volume) => volume.at("name")));
   for (const volume of volumes) {
-    if (volume.at("name").require()) volume.at("name").matches(validateDns1123Label);
+    volume.at("name").require()?.matches(validateDns1123Label);
     const type = chosenMember(volume, volumeSources, "volume type");
     if (type !== undefined) sourceChecks[type]?.(volume.at(type));
   }

@@ -8,7 +8,7 @@ export function checkNonNegative(parent: Field, names: readonly string[]): void 
 
 /** Checks that the field has one of the supported values, and reports it as required if it is empty. */
 export function requireOneOf(field: Field, supported: readonly string[]): void {
-  if (field.require(`must be one of ${supported.join(", ")}`)) field.oneOf(supported);
+  field.require(`must be one of ${supported.join(", ")}`)?.oneOf(supported);
 }
 
 /** Checks that at most one of a union's members is set. Returns the name of the first that is. */
@@ -38,9 +38,9 @@ export function checkCountOrPercent(amount: Field, percentMax = 100): void {
 
 /** Returns the paths of the fields that an update changes, other than the mutable ones, which may be dotted paths. */
 export function changedExcept(object: Field, mutable: readonly string[]): readonly string[] {
-  return [...new Set([...object.keys, ...object.old.keys])].flatMap((name) => {
+  return object.changedKeys.flatMap((name) => {
     const field = object.item(name).reportedAt(`${object.path}.${name}`);
-    if (mutable.includes(name) || !field.changed) return [];
+    if (mutable.includes(name)) return [];
     const inner = mutable
       .filter((path) => path.startsWith(`${name}.`))
       .map((path) => path.slice(name.length + 1));
