@@ -75,7 +75,7 @@ function checkWebhooks(configuration: Field): void {
     if (name.require()) {
       name.matches(validateDns1123Subdomain);
       if (name.text.split(".").length < 3)
-        name.invalid("should be a domain with at least three segments separated by dots");
+        name.invalid("must have three or more labels, such as 'check.example.com'");
     }
     for (const rule of webhook.at("rules").items) checkRule(rule, allOperations);
     webhook.at("failurePolicy").oneOf(["Fail", "Ignore"]);
@@ -99,12 +99,10 @@ function checkSelectors(match: Field): void {
 }
 
 function checkRule(rule: Field, operations: readonly string[]): void {
-  const nouns = { operations: "operations", apiGroups: "API groups", apiVersions: "API versions" };
-  for (const [name, noun] of Object.entries(nouns)) {
-    const list = rule.at(name);
+  for (const list of [rule.at("operations"), rule.at("apiGroups"), rule.at("apiVersions")]) {
     list.require();
     if (list.items.length > 1 && list.items.some(({ text }) => text === "*"))
-      list.invalid(`if '*' is present, must not specify other ${noun}`);
+      list.invalid("'*' must be the only item");
   }
   for (const operation of rule.at("operations").items) operation.oneOf(operations);
   for (const version of rule.at("apiVersions").items) version.require();
@@ -123,14 +121,12 @@ function checkRuleResources(resources: Field): void {
     const [resource, subresource] = item.text.split("/");
     if (!item.require() || subresource === undefined) continue;
     for (const wildcard of [`${resource}/*`, `*/${subresource}`]) {
-      if (patterns.slice(0, index).includes(wildcard))
-        item.invalid(`if '${wildcard}' is present, must not specify ${item.text}`);
+      if (patterns.slice(0, index).includes(wildcard)) item.invalid(`'${wildcard}' already covers it`);
     }
   }
-  if (patterns.length > 1 && patterns.includes("*/*"))
-    resources.invalid("if '*/*' is present, must not specify other resources");
+  if (patterns.length > 1 && patterns.includes("*/*")) resources.invalid("'*/*' must be the only item");
   if (patterns.includes("*") && patterns.some((pattern) => pattern !== "*" && !pattern.includes("/")))
-    resources.invalid("if '*' is present, must not specify other resources without subresources");
+    resources.invalid("'*' already covers every resource, so only subresources may be listed with it");
 }
 
 function checkMatchResources(match: Field, operations: readonly string[]): void {
@@ -185,9 +181,8 @@ function checkPolicy(spec: Field, operations: readonly string[]): Scope {
   const scope = { variables: [...variables, "variables"], declared };
   for (const variable of spec.at("variables").items) {
     const [name, expression] = [variable.at("name"), variable.at("expression")];
-    if (name.require("name is not specified") && !/^[_a-zA-Z]\w*$/.test(name.text))
-      name.invalid("must be a valid CEL identifier");
-    if (expression.require("expression is not specified")) checkExpression(expression, scope);
+    if (name.require() && !/^[_a-zA-Z]\w*$/.test(name.text)) name.invalid("must be a valid CEL identifier");
+    if (expression.require()) checkExpression(expression, scope);
     declared.push(name.text);
   }
   return scope;
@@ -203,7 +198,7 @@ function checkParamKind(paramKind: Field): void {
   }
   if (!kind.require()) return;
   for (const problem of validateDns1035Label(kind.text.toLowerCase()))
-    kind.invalid(`may have mixed case, but should otherwise match: ${problem}`);
+    kind.invalid(`must be a DNS label when in lower case: ${problem}`);
 }
 
 function checkValidatingPolicy(policy: Field): void {
@@ -212,12 +207,11 @@ function checkValidatingPolicy(policy: Field): void {
   const [validations, annotations] = [spec.at("validations"), spec.at("auditAnnotations")];
   if (validations.isEmpty && annotations.isEmpty) {
     for (const list of [validations, annotations])
-      list.required("validations or auditAnnotations must contain at least one item");
+      list.required("a policy needs a validation or an audit annotation");
   }
   for (const validation of validations.items) {
     const [expression, message] = [validation.at("expression"), validation.at("message")];
-    if (expression.require("expression is not specified"))
-      checkExpression(expression, { ...scope, type: "bool" });
+    if (expression.require()) checkExpression(expression, { ...scope, type: "bool" });
     const messageExpression = validation.at("messageExpression");
     const variables = scope.variables.filter((name) => name !== "authorizer");
     if (!messageExpression.isEmpty)
@@ -230,7 +224,7 @@ function checkValidatingPolicy(policy: Field): void {
   for (const annotation of annotations.items) {
     const [key, expression] = [annotation.at("key"), annotation.at("valueExpression")];
     key.matches(validateQualifiedName);
-    if (expression.require("valueExpression is not specified")) checkExpression(expression, scope);
+    if (expression.require()) checkExpression(expression, scope);
   }
   checkUnique(annotations.items.map((annotation) => annotation.at("key")));
 }
@@ -240,7 +234,7 @@ const patchFields = { ApplyConfiguration: "applyConfiguration", JSONPatch: "json
 function checkMutatingPolicy(policy: Field): void {
   const spec = policy.at("spec");
   const scope = checkPolicy(spec, mutableOperations);
-  spec.at("mutations").require("mutations must contain at least one item");
+  spec.at("mutations").require();
   for (const mutation of spec.at("mutations").items) {
     const patchType = mutation.at("patchType");
     patchType.require()?.oneOf(Object.keys(patchFields));
@@ -268,7 +262,7 @@ function checkBinding(spec: Field, operations: readonly string[]): void {
     ];
     name.ifPresent?.matches(validatePathSegmentName);
     checkLabelSelector(selector);
-    if (name.isEmpty && !selector.isSet) paramRef.required("one of name or selector must be specified");
+    if (name.isEmpty && !selector.isSet) paramRef.required("needs a name or a selector");
     if (!name.isEmpty && selector.isSet)
       for (const field of [name, selector]) field.forbidden("name and selector are mutually exclusive");
     action.require()?.oneOf(["Deny", "Allow"]);
@@ -280,6 +274,6 @@ function checkActions(actions: Field): void {
   for (const action of actions.items) action.oneOf(["Audit", "Deny", "Warn"]);
   checkUnique(actions.items);
   if (["Deny", "Warn"].every((action) => actions.items.some(({ text }) => text === action)))
-    actions.invalid("must not contain both Deny and Warn");
-  actions.require("at least one validation action is required");
+    actions.invalid("Deny and Warn cannot be combined");
+  actions.require("needs Audit, Deny or Warn");
 }

@@ -40,9 +40,7 @@ export const certificateRequestRules: Partial<ResourceRules> = {
     const conditions = request.at("status.conditions");
     for (const type of ["Approved", "Denied"]) {
       if (has(conditions, type) && !has(conditions.old, type)) {
-        conditions.forbidden(
-          `updates may not add a condition of type "${type}"; use the approval subresource`,
-        );
+        conditions.forbidden(`only the approval subresource can add the ${type} condition`);
       }
     }
   }),
@@ -69,7 +67,7 @@ function checkRequest(request: Field): void {
   checkConditions(request.at("status.conditions"));
   const certificate = request.at("status.certificate");
   if (certificate.changed && !certificate.old.isEmpty) {
-    certificate.forbidden("updates may not modify existing certificate content");
+    certificate.forbidden("cannot be changed once it is set");
   } else if (!certificate.isEmpty) checkPem(certificate, "CERTIFICATE");
 }
 
@@ -82,7 +80,7 @@ function checkPem(field: Field, type: string): void {
 function validateSignerName(name: string): string[] {
   const domain = /^([^/]+\.[^/]+)\/[^/]+$/.exec(name)?.[1];
   if (domain !== undefined) return validateDns1123Subdomain(domain);
-  return ["must be a fully qualified domain and path of the form 'example.com/signer-name'"];
+  return ["must be a domain, a slash and a name, such as 'example.com/signer'"];
 }
 
 function checkConditions(conditions: Field): void {
@@ -93,11 +91,11 @@ function checkConditions(conditions: Field): void {
   }
   checkUnique(conditions.items.map((condition) => condition.at("type")));
   if (has(conditions, "Approved") && has(conditions, "Denied")) {
-    conditions.invalid("Approved and Denied conditions are mutually exclusive", "Denied");
+    conditions.invalid("a request cannot be both Approved and Denied", "Denied");
   }
   for (const type of finalConditions) {
     if (has(conditions.old, type) && !has(conditions, type)) {
-      conditions.forbidden(`updates may not remove a condition of type "${type}"`);
+      conditions.forbidden(`the ${type} condition cannot be removed`);
     }
   }
 }

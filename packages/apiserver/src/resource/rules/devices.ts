@@ -70,8 +70,7 @@ function checkSelection(selection: Field): void {
   checkSelectors(selection.at("selectors"));
   const mode = selection.at("allocationMode");
   mode.oneOf(["All", "ExactCount"]);
-  if (mode.text === "All")
-    selection.at("count").ifPresent?.invalid("must not be specified when allocationMode is 'All'");
+  if (mode.text === "All") selection.at("count").ifPresent?.invalid("requires `allocationMode: ExactCount`");
   else selection.at("count").atLeast(1);
 }
 

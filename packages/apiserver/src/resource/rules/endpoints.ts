@@ -74,6 +74,6 @@ function checkHost(endpoint: Field): void {
 
 function validateDomainName(text: string): string[] {
   const name = text.replace(/\.$/, "");
-  if (!name.includes(".")) return ["should be a domain with at least two segments separated by dots"];
+  if (!name.includes(".")) return ["must have two or more labels, such as 'example.com'"];
   return validateDns1123Subdomain(name);
 }

@@ -10,12 +10,9 @@ export const flowSchemaRules: Partial<ResourceRules> = {
     const spec = schema.at("spec");
     spec.at("matchingPrecedence").between(schema.at("metadata.name").text === "exempt" ? 1 : 2, 10_000);
     spec.at("distinguisherMethod.type").oneOf(["ByNamespace", "ByUser"]);
-    spec
-      .at("priorityLevelConfiguration.name")
-      .require("must reference a priority level")
-      ?.matches(validateDns1123Subdomain);
+    spec.at("priorityLevelConfiguration.name").require()?.matches(validateDns1123Subdomain);
     for (const rule of spec.at("rules").items) {
-      rule.at("subjects").require("subjects must contain at least one value");
+      rule.at("subjects").require();
       for (const subject of rule.at("subjects").items)
         subject.at("kind").oneOf(["Group", "ServiceAccount", "User"]);
       for (const resources of rule.at("resourceRules").items) {
@@ -24,7 +21,7 @@ export const flowSchemaRules: Partial<ResourceRules> = {
           resources.at("namespaces").require("must be set unless `clusterScope` is true");
       }
       if (rule.at("resourceRules").isEmpty && rule.at("nonResourceRules").isEmpty) {
-        rule.required("at least one of resourceRules and nonResourceRules has to be non-empty");
+        rule.required("needs resourceRules or nonResourceRules");
       }
     }
   }),
@@ -47,7 +44,7 @@ export const priorityLevelRules: Partial<ResourceRules> = {
     const type = level.at("spec.type");
     const limited = level.at("spec.limited");
     if ((type.text === "Exempt") !== (level.at("metadata.name").text === "exempt")) {
-      type.invalid("must be 'Exempt' if and only if `name` is 'exempt'");
+      type.invalid("must be 'Exempt' for the level named 'exempt', and 'Limited' for any other");
     }
     type.require()?.oneOf(["Exempt", "Limited"]);
     if (type.text === "Exempt") limited.ifPresent?.forbidden("may only be set when `type` is 'Limited'");

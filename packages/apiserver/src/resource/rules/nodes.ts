@@ -24,8 +24,7 @@ export const nodeRules: Partial<ResourceRules> = {
     checkOnePerFamily(node.at("spec.podCIDRs"), validateCidr);
     for (const name of ["podCIDRs", "providerID"]) {
       const field = node.at("spec").at(name);
-      if (field.changed && !field.old.isEmpty)
-        field.forbidden(`node updates may not change ${name} except from "" to valid`);
+      if (field.changed && !field.old.isEmpty) field.forbidden(`${name} cannot be changed once it is set`);
     }
     checkResourceQuantities(node.at("status.capacity"));
     checkResourceQuantities(node.at("status.allocatable"));
@@ -67,16 +66,15 @@ export const priorityClassRules: Partial<ResourceRules> = {
   validate: validator((priority) => {
     const name = priority.at("metadata.name");
     const value = priority.at("value");
-    if (value.changed) value.forbidden("may not be changed in an update.");
+    if (value.changed) value.forbidden("field is immutable");
     else if (!name.text.startsWith("system-")) {
-      if (value.number > userPriorityMax)
-        value.forbidden(`maximum allowed value of a user defined priority is ${userPriorityMax}`);
+      if (value.number > userPriorityMax) value.forbidden(`must be at most ${userPriorityMax}`);
     } else if (systemPriorities.get(name.text) !== value.number) {
-      name.forbidden("priority class names with 'system-' prefix are reserved for system use only");
+      name.forbidden("the prefix 'system-' is reserved for the built-in PriorityClasses");
     }
     priority.at("preemptionPolicy").oneOf(["PreemptLowerPriority", "Never"]);
     priority.at("preemptionPolicy").immutable();
   }),
   refuseDeletion: (name) =>
-    systemPriorities.has(name) ? "this is a system priority class and cannot be deleted" : undefined,
+    systemPriorities.has(name) ? "a built-in PriorityClass cannot be deleted" : undefined,
 };

@@ -48,10 +48,10 @@ function checkLimit(limit: Field): void {
   const isCompute = type.text === "Pod" || type.text === "Container";
   if (type.text === "PersistentVolumeClaim") {
     if (!limit.at("min.storage").isSet && !limit.at("max.storage").isSet) {
-      limit.at("limits").required("either minimum or maximum storage value is required");
+      limit.at("limits").required("needs min.storage or max.storage");
     }
   } else if (!isCompute && !type.text.includes("/"))
-    type.invalid("must be a standard limit type or fully qualified");
+    type.invalid("must be Container, Pod, PersistentVolumeClaim or a name with a domain prefix");
 
   for (const list of ["min", "max", "default", "defaultRequest", "maxLimitRequestRatio"]) {
     if (type.text === "Pod" && list.startsWith("default")) {

@@ -30,16 +30,16 @@ interface Scope {
 
 function checkRules(role: Field, { namespaced }: Scope): void {
   for (const rule of role.at("rules").items) {
-    rule.at("verbs").require("verbs must contain at least one value");
+    rule.at("verbs").require();
     const urls = rule.at("nonResourceURLs");
     if (urls.isEmpty) {
-      rule.at("apiGroups").require("resource rules must supply at least one api group");
-      rule.at("resources").require("resource rules must supply at least one resource");
+      rule.at("apiGroups").require('use "" for the core group');
+      rule.at("resources").require("a rule needs resources or nonResourceURLs");
       continue;
     }
-    if (namespaced) urls.invalid("namespaced rules cannot apply to non-resource URLs");
+    if (namespaced) urls.invalid("only a ClusterRole can grant non-resource URLs");
     if (["apiGroups", "resources", "resourceNames"].some((field) => !rule.at(field).isEmpty))
-      urls.invalid("rules cannot apply to both regular resources and non-resource URLs");
+      urls.invalid("resources and non-resource URLs need separate rules");
   }
 }
 
@@ -47,7 +47,7 @@ function checkClusterRole(role: Field): void {
   checkRules(role, { namespaced: false });
   if (!role.at("aggregationRule").isSet) return;
   const selectors = role.at("aggregationRule.clusterRoleSelectors");
-  selectors.require("at least one clusterRoleSelector required if aggregationRule is non-nil");
+  selectors.require();
   for (const selector of selectors.items) checkLabelSelector(selector);
 }
 

@@ -21,9 +21,9 @@ export const storageClassRules: Partial<ResourceRules> = {
 export const volumeAttributesClassRules: Partial<ResourceRules> = {
   validate: validator((attributes) => {
     checkDriverName(attributes.at("driverName"));
-    attributes.at("parameters").require("must contain at least one key/value pair");
+    attributes.at("parameters").require();
     for (const field of [attributes.at("driverName"), attributes.at("parameters")]) {
-      if (field.changed) field.forbidden(`updates to ${field.path} are forbidden.`);
+      if (field.changed) field.forbidden("field is immutable");
     }
   }),
 };
@@ -35,7 +35,7 @@ export const volumeAttachmentRules: Partial<ResourceRules> = {
     checkDriverName(spec.at("attacher"));
     spec.at("nodeName").matches(validateDns1123Subdomain);
     const source = spec.at("source");
-    const detail = "must specify exactly one of inlineVolumeSpec and persistentVolumeName";
+    const detail = "needs exactly one of inlineVolumeSpec and persistentVolumeName";
     if (source.require(detail) && source.keys.length > 1) source.forbidden(detail);
     source.at("persistentVolumeName").ifPresent?.matches(validateDns1123Subdomain);
     spec.immutable();

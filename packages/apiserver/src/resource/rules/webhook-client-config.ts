@@ -23,21 +23,18 @@ export function checkReviewVersions(versions: Field): void {
 
 export function checkClientConfig(config: Field): void {
   const [url, service] = [config.at("url"), config.at("service")];
-  if (url.isSet === service.isSet) config.required("exactly one of url or service is required");
+  if (url.isSet === service.isSet) config.required("needs either a url or a service");
   else if (url.isSet) checkUrl(url);
   else checkService(service);
 }
 
 function checkUrl(field: Field): void {
-  const form = "; desired format: https://host[/path]";
-  if (!URL.canParse(field.text)) return field.invalid(`must be a valid URL${form}`);
+  if (!URL.canParse(field.text)) return field.invalid("must be a URL such as https://example.com/path");
   const { hash, password, protocol, search, username } = new URL(field.text);
-  if (protocol !== "https:")
-    field.invalid(`'https' is the only allowed URL scheme${form}`, protocol.slice(0, -1));
-  if (username !== "" || password !== "")
-    field.invalid("user information is not permitted in the URL", username);
-  if (hash !== "") field.invalid("fragments are not permitted in the URL", hash.slice(1));
-  if (search !== "") field.invalid("query parameters are not permitted in the URL", search.slice(1));
+  if (protocol !== "https:") field.invalid("must use https", protocol.slice(0, -1));
+  if (username !== "" || password !== "") field.invalid("must not have a user name or password", username);
+  if (hash !== "") field.invalid("must not have a fragment", hash.slice(1));
+  if (search !== "") field.invalid("must not have a query", search.slice(1));
 }
 
 function checkService(service: Field): void {
