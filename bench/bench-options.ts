@@ -1,4 +1,5 @@
 import { parseArgs } from "node:util";
+import type { ApiserverSettings } from "./apiserver/apiserver-bench.ts";
 import { BenchUsageError } from "./bench-usage-error.ts";
 import type { ControllerSettings } from "./controller/controller-run.ts";
 import { controllerSectionNames } from "./controller/section-names.ts";
@@ -17,6 +18,8 @@ export interface BenchOptions {
   readonly failoverSettings: FailoverSettings | undefined;
   /** If unset, the footprint benchmark is skipped. */
   readonly footprintSettings: FootprintSettings | undefined;
+  /** If unset, the API server benchmark is skipped. */
+  readonly apiserverSettings: ApiserverSettings | undefined;
   readonly dnsSections: readonly SectionName[];
   readonly dnsSettings: BenchSettings;
   /** Names of the servers to measure. Default: all. */
@@ -44,21 +47,23 @@ export const benchUsage: string = `Usage: npm run bench -- [options]
 Compares Meridian with other implementations and writes the results to bench/results/.
 
 Options:
-  --only NAME      Run only this benchmark; repeatable: gslb, failover, footprint, dns, controller, or one section:
-                   ${sectionNames.join(", ")},
+  --only NAME      Run only this benchmark; repeatable: gslb, failover, footprint, dns, controller, apiserver,
+                   or one section: ${sectionNames.join(", ")},
                    ${controllerSectionNames.join(", ")}
   --smoke          Check quickly that the benchmarks run; writes only to .cache/bench-smoke
   --resume         Continue an interrupted run; pass the same options
   --sizes N,N      dns: hosts in the zone (default 10,10000,1000000)
                    controller: objects (default 20000,100000)
+                   apiserver: objects (default 10000)
                    failover: Gslbs (default 10,1000)
                    footprint: Gslbs (default 10,100,1000)
   --memory MIB     footprint: container memory limit (default 128)
   --servers A,B    dns: servers to measure (Meridian, "Meridian (dgram)", gdnsd, NSD, Knot, BIND, CoreDNS)
+                   apiserver: the same (Meridian, "Meridian + etcd", "kube-apiserver + etcd")
   --clients "A;B"  controller: clients to measure (Meridian, "client-go, JSON", "client-node 2.0.1", …)
   --fleets CxN,…   gslb: C clusters with N Gslbs each
                    (default ${defaultFleets})
-  --rounds N       Number of rounds (default 5 for dns, 50 for failover, 3 for controller and footprint)
+  --rounds N       Number of rounds (default 5 for dns, 50 for failover, 3 for the others)
   --seconds N      Duration of each dns load (default 2) or of the controller's live updates (default 60)
   --hours N        failover: simulated hours without an outage (default 24)
   --help           Show this help
@@ -71,18 +76,9 @@ root, buildah and runc. A missing dependency is reported and skipped; with CI=tr
 export function parseBenchOptions(args: readonly string[]): BenchOptions | "help" {
   const values = parsed(args);
   if (values.help) return "help";
-  const known = [
-    "gslb",
-    "failover",
-    "footprint",
-    "dns",
-    ...sectionNames,
-    "controller",
-    ...controllerSectionNames,
-  ];
-  const only = (values.only ?? ["gslb", "failover", "footprint", "dns", "controller"]).flatMap((names) =>
-    names.split(","),
-  );
+  const benchmarks = ["gslb", "failover", "footprint", "dns", "controller", "apiserver"];
+  const known = [...benchmarks, ...sectionNames, ...controllerSectionNames];
+  const only = (values.only ?? benchmarks).flatMap((names) => names.split(","));
   for (const name of only) {
     if (!known.includes(name))
       throw new BenchUsageError(`--only ${name}: unknown benchmark; must be one of ${known.join(", ")}`);
@@ -92,6 +88,7 @@ export function parseBenchOptions(args: readonly string[]): BenchOptions | "help
     gslbSettings: only.includes("gslb") ? gslbSettings(values) : undefined,
     failoverSettings: only.includes("failover") ? failoverSettings(values) : undefined,
     footprintSettings: only.includes("footprint") ? footprintSettings(values) : undefined,
+    apiserverSettings: only.includes("apiserver") ? apiserverSettings(values) : undefined,
     dnsSections: sectionNames.filter((name) => only.includes("dns") || only.includes(name)),
     dnsSettings: {
       sizes: numbers("sizes", values.sizes) ?? (smoke ? [1000] : [10, 10_000, 1_000_000]),
@@ -130,6 +127,18 @@ function footprintSettings({ smoke, sizes, rounds, memory }: Values): FootprintS
     memoryLimitMiB: numbers("memory", memory)?.[0] ?? 128,
     settleMs: smoke ? 0 : 3_000,
     idleMs: smoke ? 200 : 30_000,
+  };
+}
+
+function apiserverSettings({ smoke, sizes, rounds, servers }: Values): ApiserverSettings {
+  const objects = numbers("sizes", sizes)?.[0] ?? (smoke ? 20 : 10_000);
+  return {
+    objects: Math.ceil(objects / 10) * 10,
+    lists: smoke ? 1 : 10,
+    watchers: smoke ? 10 : 1_000,
+    watchedUpdates: Math.min(objects, 300),
+    rounds: numbers("rounds", rounds)?.[0] ?? (smoke ? 1 : 3),
+    servers: servers?.split(","),
   };
 }
 

@@ -1,6 +1,7 @@
 import { cpus, release } from "node:os";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
+import { runApiserverBench } from "./apiserver/apiserver-bench.ts";
 import { benchUsage, parseBenchOptions } from "./bench-options.ts";
 import { BenchUsageError } from "./bench-usage-error.ts";
 import { runControllerBench } from "./controller/controller-bench.ts";
@@ -97,6 +98,15 @@ async function main(args: readonly string[]): Promise<number> {
     });
     failures.push(...found);
     console.error(`results: ${path.join(resultFolder, "controller.md")}`);
+  }
+  if (options.apiserverSettings !== undefined) {
+    const found = await runApiserverBench({
+      ...shared,
+      settings: options.apiserverSettings,
+      journalFile: journalFile("apiserver"),
+    });
+    failures.push(...found);
+    console.error(`results: ${path.join(resultFolder, "apiserver.md")}`);
   }
   for (const failure of failures) console.error(`FAILED: ${failure}`);
   return failures.length === 0 ? 0 : 1;

@@ -47,6 +47,14 @@ export async function memoryOf(pids: readonly number[]): Promise<MemoryFigures> 
   return { rssMebibytes: rss / 1024, pssMebibytes: pss / 1024 };
 }
 
+/** The sum of these processes' highest resident memory since they started. */
+export async function peakMebibytes(pids: readonly number[]): Promise<number> {
+  let kibibytes = 0;
+  for (const pid of pids)
+    kibibytes += Number(/^VmHWM:\s+(\d+)/m.exec(await readFile(`/proc/${pid}/status`, "utf8"))?.[1]);
+  return kibibytes / 1024;
+}
+
 /** Datagrams that the kernel dropped since the machine started because a socket's buffer was full. */
 export async function udpBufferErrors(): Promise<number> {
   const [names, values] = (await readFile("/proc/net/snmp", "utf8"))

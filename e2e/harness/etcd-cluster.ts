@@ -11,6 +11,7 @@ export interface EtcdMember {
   readonly url: string;
   readonly port: number;
   readonly dataFolder: string;
+  pid(): number;
   /** Starts the process with the data that it had, without waiting for it. */
   start(): void;
   kill(): Promise<void>;
@@ -58,6 +59,7 @@ export async function startEtcdCluster(options: { size: number; tls: boolean }):
       url,
       port,
       dataFolder,
+      pid: () => child?.pid ?? 0,
       start: () => void (child = LoggedProcess.start(command, `${dataFolder}.log`)),
       kill: async () => child?.[Symbol.asyncDispose](),
       async probe(target) {

@@ -25,6 +25,8 @@ export interface RealControlPlaneOptions {
   readonly addressForPods?: string;
   /** Enables ServiceAccount admission. The caller must create the ServiceAccounts that its Pods use. */
   readonly serviceAccountAdmission?: boolean;
+  /** Makes etcd sync its writes to disk. Tests do not need that: they may kill etcd, but never simulate a power loss. */
+  readonly fsync?: boolean;
 }
 
 const address = "127.0.0.1";
@@ -56,6 +58,7 @@ export async function startRealControlPlane(
       apiserverArgs: options.apiserverArgs ?? [],
       addressForPods: options.addressForPods,
       serviceAccountAdmission: options.serviceAccountAdmission ?? options.addressForPods !== undefined,
+      fsync: options.fsync ?? false,
     });
     try {
       await plane.start();
@@ -74,6 +77,7 @@ interface Parts {
   readonly apiserverArgs: readonly string[];
   readonly addressForPods: string | undefined;
   readonly serviceAccountAdmission: boolean;
+  readonly fsync: boolean;
 }
 
 interface Prepared extends Parts {
@@ -93,6 +97,8 @@ export class RealControlPlane implements AsyncDisposable {
   readonly tokens: Readonly<Record<ControlPlaneUser, string>>;
   /** Holds data, keys, logs and kubeconfigs. Removed on disposal. */
   readonly folder: string;
+  /** How long kube-apiserver took to become ready, at its latest start. */
+  startMs = 0;
   readonly #parts: Prepared;
   readonly #proxies: TcpProxy[] = [];
   #etcd: LoggedProcess | undefined;
@@ -239,7 +245,7 @@ export class RealControlPlane implements AsyncDisposable {
   }
 
   async #startEtcd(): Promise<void> {
-    const { programs, ports, folder } = this.#parts;
+    const { programs, ports, folder, fsync } = this.#parts;
     const [client, peers] = [ports.etcd, ports.etcdPeers].map((port) => `http://${address}:${port}`);
     const flags = [
       `--data-dir=${path.join(folder, "etcd")}`,
@@ -248,8 +254,7 @@ export class RealControlPlane implements AsyncDisposable {
       `--listen-peer-urls=${peers}`,
       `--initial-advertise-peer-urls=${peers}`,
       `--initial-cluster=default=${peers}`,
-      // Tests may kill etcd, but never simulate a power loss.
-      "--unsafe-no-fsync",
+      `--unsafe-no-fsync=${!fsync}`,
       "--log-level=warn",
     ];
     this.#etcd = LoggedProcess.start([programs.etcd, ...flags], path.join(folder, "etcd.log"));
@@ -262,8 +267,10 @@ export class RealControlPlane implements AsyncDisposable {
   async #startApiserver(): Promise<void> {
     const { programs, apiserverFlags, folder } = this.#parts;
     const log = path.join(folder, "kube-apiserver.log");
+    const startedMs = performance.now();
     this.#apiserver = LoggedProcess.start([programs.apiserver, ...apiserverFlags], log);
     await this.#ready("kube-apiserver", this.#apiserver, () => this.#checkReady());
+    this.startMs = performance.now() - startedMs;
   }
 
   async #ready(name: string, child: LoggedProcess, check: () => Promise<void>): Promise<void> {

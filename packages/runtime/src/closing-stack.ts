@@ -1,5 +1,5 @@
 /** Closes resources in reverse order, like `AsyncDisposableStack`, which Node.js 20 does not have. */
-export class ClosingStack {
+export class ClosingStack implements AsyncDisposable {
   #closers: (() => PromiseLike<void>)[] = [];
 
   use<T extends AsyncDisposable>(opened: T): T {
@@ -24,5 +24,9 @@ export class ClosingStack {
       }
     }
     if (failures.length > 0) throw failures[0];
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
   }
 }
