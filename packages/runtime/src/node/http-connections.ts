@@ -1,7 +1,5 @@
 import type { Socket } from "node:net";
-
-/** Identifies a request's connection. With TLS and HTTP/2, the request's socket is not the accepted socket object. */
-export type ConnectionEnds = Pick<Socket, "remoteAddress" | "remotePort">;
+import type { Endpoint } from "../endpoint.ts";
 
 interface Connection {
   readonly socket: Socket;
@@ -14,7 +12,10 @@ interface Connection {
  */
 export class HttpConnections {
   readonly #max: number;
-  /** Keyed by remote address and port, least recently used first. */
+  /**
+   * Least recently used first. Keyed by remote address and port, because with TLS a request's socket is not the accepted
+   * socket object.
+   */
   readonly #connections = new Map<string, Connection>();
 
   constructor(max: number) {
@@ -26,7 +27,7 @@ export class HttpConnections {
       socket.destroy();
       return;
     }
-    const key = keyOf(socket);
+    const key = keyOf(remoteOf(socket));
     const connection = { socket, exchanges: 0 };
     this.#connections.set(key, connection);
     socket.once("close", () => {
@@ -36,13 +37,13 @@ export class HttpConnections {
   }
 
   /** The number of exchanges in flight on a connection. */
-  exchangesOn(ends: ConnectionEnds): number {
-    return this.#connections.get(keyOf(ends))?.exchanges ?? 0;
+  exchangesOn(client: Endpoint): number {
+    return this.#connections.get(keyOf(client))?.exchanges ?? 0;
   }
 
   /** Marks the start of an exchange. Call the returned function when it ends. */
-  use(ends: ConnectionEnds): () => void {
-    const key = keyOf(ends);
+  use(client: Endpoint): () => void {
+    const key = keyOf(client);
     const connection = this.#connections.get(key);
     if (connection === undefined) return () => {};
     connection.exchanges += 1;
@@ -69,6 +70,10 @@ export class HttpConnections {
   }
 }
 
-function keyOf({ remoteAddress, remotePort }: ConnectionEnds): string {
-  return `${remoteAddress} ${remotePort}`;
+export function remoteOf({ remoteAddress = "", remotePort = 0 }: Socket): Endpoint {
+  return { address: remoteAddress, port: remotePort };
+}
+
+function keyOf({ address, port }: Endpoint): string {
+  return `${address} ${port}`;
 }

@@ -9,11 +9,17 @@ import { readRequestBody, type NodeRequest } from "./request-body.ts";
 
 export type NodeResponse = ServerResponse | Http2ServerResponse;
 
+/** The client at the other end of a connection. */
+export interface Peer {
+  readonly client: Endpoint;
+  readonly clientCertificate: HttpRequest["clientCertificate"];
+}
+
 export interface ExchangeOptions {
   readonly handler: HttpHandler;
   readonly bodyBytesMax: number;
   readonly requestMs: number;
-  readonly clientCertificate: HttpRequest["clientCertificate"];
+  readonly peer: Peer;
   readonly log: Logger;
 }
 
@@ -24,7 +30,6 @@ export class HttpExchange {
   readonly #options: ExchangeOptions;
   readonly #abort = new AbortController();
   readonly #closed: Promise<void>;
-  readonly #client: Endpoint;
   #isClosed = false;
   /** Whether the complete response was passed to Node. Node's own flags also report a cancelled stream as finished. */
   #answered = false;
@@ -34,9 +39,8 @@ export class HttpExchange {
     this.#request = request;
     this.#response = response;
     this.#options = options;
-    this.#client = { address: request.socket.remoteAddress ?? "", port: request.socket.remotePort ?? 0 };
     this.#closed = new Promise((resolve) => {
-      response.once("close", () => {
+      response.on("close", () => {
         this.#isClosed = true;
         if (!this.#answered) this.#abandon();
         resolve();
@@ -66,8 +70,10 @@ export class HttpExchange {
   }
 
   async #callHandler(body: Uint8Array): Promise<HttpResponse> {
-    const { handler, log, clientCertificate } = this.#options;
+    const { handler, log, peer } = this.#options;
+    const { client, clientCertificate } = peer;
     const request = this.#request;
+    const abort = this.#abort;
     const target = request.url ?? "/";
     try {
       return await handler({
@@ -75,9 +81,12 @@ export class HttpExchange {
         target,
         headers: headersOf(request),
         body,
-        client: this.#client,
+        client,
+        // Node creates a controller's signal on first use, which is slow, and most handlers never need it.
+        get signal() {
+          return abort.signal;
+        },
         ...(clientCertificate === undefined ? {} : { clientCertificate }),
-        signal: this.#abort.signal,
       });
     } catch (error) {
       if (!this.#abort.signal.aborted)
@@ -103,7 +112,7 @@ export class HttpExchange {
       return;
     }
     if (body instanceof Uint8Array) {
-      writeHead(response, status, { ...headers, ...lengthHeader(status, body) });
+      writeHead(response, status, Object.assign({}, headers, lengthHeader(status, body)));
       this.#answered = true;
       response.end(body);
     } else {
@@ -174,7 +183,9 @@ function writeChunk(response: NodeResponse, chunk: Uint8Array): boolean {
 
 function headersOf(request: NodeRequest): HttpHeaders {
   const headers: Record<string, string> = {};
-  for (const [name, value] of Object.entries(request.headers)) {
+  const received = request.headers;
+  for (const name in received) {
+    const value = received[name];
     if (value === undefined) continue;
     // Expose HTTP/2's `:authority` as `host`, so that handlers see the same header for both protocols.
     if (name === ":authority") headers["host"] ??= String(value);

@@ -5,10 +5,10 @@ import { type SecureContextOptions, Server as TlsServer, TLSSocket } from "node:
 
 import type { Logger } from "../logger.ts";
 import type { TlsServerIdentity } from "../tls-options.ts";
-import { NetworkError, type HttpRequest, type HttpServer, type HttpServerOptions } from "../network.ts";
+import { NetworkError, type HttpServer, type HttpServerOptions } from "../network.ts";
 import { clientCertificateOf } from "./client-certificate.ts";
-import { HttpExchange, type NodeResponse } from "./http-exchange.ts";
-import { HttpConnections } from "./http-connections.ts";
+import { HttpExchange, type NodeResponse, type Peer } from "./http-exchange.ts";
+import { HttpConnections, remoteOf } from "./http-connections.ts";
 import { listenOn } from "./listening.ts";
 import { networkFailure } from "./network-failure.ts";
 import type { NodeRequest } from "./request-body.ts";
@@ -60,7 +60,7 @@ class NodeHttpServer {
   readonly #sessions = new Set<ServerHttp2Session>();
   readonly #exchanges = new Set<HttpExchange>();
   /** Keyed by the HTTP/2 session or the HTTP/1.1 socket. */
-  readonly #certificates = new WeakMap<object, { readonly found: HttpRequest["clientCertificate"] }>();
+  readonly #peers = new WeakMap<object, Peer>();
   #closing = false;
 
   constructor(options: HttpServerOptions, log: Logger) {
@@ -142,7 +142,8 @@ class NodeHttpServer {
   }
 
   #exchange(request: NodeRequest, response: NodeResponse): void {
-    if (this.#isFlood(request)) {
+    const peer = this.#peerOf(request);
+    if (this.#isFlood(request, peer)) {
       request.socket.destroy();
       return;
     }
@@ -150,12 +151,12 @@ class NodeHttpServer {
       handler: this.#options.handler,
       bodyBytesMax: this.#options.bodyBytesMax,
       requestMs: this.#options.requestMs ?? requestMs,
-      clientCertificate: this.#clientCertificate(request),
+      peer,
       log: this.#log,
     });
     this.#exchanges.add(exchange);
     if (this.#closing) exchange.abort(closingError());
-    const release = this.#connections.use(request.socket);
+    const release = this.#connections.use(peer.client);
     void exchange.run().then(() => {
       this.#exchanges.delete(exchange);
       release();
@@ -166,25 +167,27 @@ class NodeHttpServer {
    * Whether an HTTP/1.1 client has pipelined more requests than the HTTP/2 stream limit allows. Legitimate clients
    * never do this.
    */
-  #isFlood(request: NodeRequest): boolean {
+  #isFlood(request: NodeRequest, { client }: Peer): boolean {
     if ("stream" in request) return false;
-    const { socket } = request;
-    return (
-      socket.destroyed || this.#connections.exchangesOn(socket) >= (this.#options.streamsMax ?? streamsMax)
-    );
+    const limit = this.#options.streamsMax ?? streamsMax;
+    return request.socket.destroyed || this.#connections.exchangesOn(client) >= limit;
   }
 
   /** Cached per connection, because it parses a certificate. */
-  #clientCertificate(request: NodeRequest): HttpRequest["clientCertificate"] {
-    if (this.#options.tls?.clientCaPem === undefined) return undefined;
+  #peerOf(request: NodeRequest): Peer {
     const session = "stream" in request ? request.stream.session : undefined;
     const connection = session ?? request.socket;
-    const known = this.#certificates.get(connection);
-    if (known !== undefined) return known.found;
-    const socket = session?.socket ?? request.socket;
-    const found = socket instanceof TLSSocket ? clientCertificateOf(socket) : undefined;
-    this.#certificates.set(connection, { found });
-    return found;
+    let peer = this.#peers.get(connection);
+    if (peer === undefined) {
+      const socket = session?.socket ?? request.socket;
+      const verifies = this.#options.tls?.clientCaPem !== undefined && socket instanceof TLSSocket;
+      peer = {
+        client: remoteOf(socket),
+        clientCertificate: verifies ? clientCertificateOf(socket) : undefined,
+      };
+      this.#peers.set(connection, peer);
+    }
+    return peer;
   }
 
   #closeIdle(): void {

@@ -16,11 +16,14 @@ export type RequestBody =
  */
 const discardBytesMax = 16 * 1024 * 1024;
 
+const noBody: RequestBody = { kind: "complete", bytes: new Uint8Array(0) };
+
 /** Reads a request body up to a limit. Rejects if the client disconnects or takes longer than `requestMs`. */
 export function readRequestBody(
   request: NodeRequest,
   { bodyBytesMax, requestMs }: { readonly bodyBytesMax: number; readonly requestMs: number },
 ): Promise<RequestBody> {
+  if (!hasBody(request)) return Promise.resolve(noBody);
   const readBytesMax = request.httpVersionMajor === 2 ? bodyBytesMax : bodyBytesMax + discardBytesMax;
   const tooLarge: RequestBody = { kind: "too large", unread: true };
   if (Number(request.headers["content-length"] ?? 0) > readBytesMax) return Promise.resolve(tooLarge);
@@ -36,18 +39,27 @@ export function readRequestBody(
         resolve(tooLarge);
       }
     });
-    request.once("end", () => {
+    // Node's HTTP/2 server has no request timeout of its own.
+    const timer = setTimeout(() => reject(new Error("timed out reading the request")), requestMs).unref();
+    let ended = false;
+    request.on("end", () => {
+      ended = true;
+      clearTimeout(timer);
       if (sizeBytes > bodyBytesMax) return resolve({ kind: "too large", unread: false });
       const [only] = chunks;
       const bytes = only !== undefined && chunks.length === 1 ? only : Buffer.concat(chunks, sizeBytes);
       return resolve({ kind: "complete", bytes: plainBytes(bytes) });
     });
-    request.once("error", reject);
-    request.once("close", () => reject(new Error("the client disconnected before the request was complete")));
-    // Node's HTTP/2 server has no request timeout of its own.
-    const timer = setTimeout(() => reject(new Error("timed out reading the request")), requestMs);
-    timer.unref();
-    const cancel = (): void => clearTimeout(timer);
-    request.once("end", cancel).once("close", cancel);
+    request.on("error", reject);
+    request.on("close", () => {
+      if (ended) return;
+      clearTimeout(timer);
+      reject(new Error("the client disconnected before the request was complete"));
+    });
   });
+}
+
+function hasBody(request: NodeRequest): boolean {
+  if ("stream" in request) return !request.stream.endAfterHeaders;
+  return "content-length" in request.headers || "transfer-encoding" in request.headers;
 }
