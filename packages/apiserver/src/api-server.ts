@@ -85,7 +85,7 @@ export function createApiServer(runtime: Runtime, options: ApiServerOptions): Ap
     access: createAccessControl(store, options.authorizer),
     signer: new TokenSigner(options.storage, runtime.random, options.tokenAlgorithm ?? "EdDSA"),
     serviceRanges: serviceRangesOf(options),
-    streams: new OpenStreams(closing.signal),
+    streams: new OpenStreams(runtime.clock, closing.signal),
     requests: new RequestCounts(),
     ledger: new WriteLedger(),
     admission,
@@ -127,7 +127,7 @@ async function serve(server: Server, request: HttpRequest): Promise<HttpResponse
     }
     response = respondStatus((failure ?? internalError("unexpected error; see the server log")).status);
   }
-  return { ...response, headers: { ...response.headers, "audit-id": runtime.random.uuid() } };
+  return { ...response, headers: { "audit-id": runtime.random.uuid(), ...response.headers } };
 }
 
 async function handle(server: Server, request: HttpRequest): Promise<HttpResponse> {

@@ -18,13 +18,13 @@ export async function admit<T>(
   const undos: (() => Promise<unknown>)[] = [];
   const finishes: (() => Promise<unknown>)[] = [];
   const request: AdmissionRequest = {
-    ...attributes,
     user: context.requester?.user ?? apiServerUser,
     internal: context.requester === undefined,
     urlName: context.requester?.urlName,
     warn: (text) => context.requester?.warnings?.add(text),
     onFailure: (undo) => undos.unshift(undo),
     onSuccess: (finish) => finishes.push(finish),
+    ...attributes,
   };
   let result: T | undefined;
   try {

@@ -1,3 +1,4 @@
+import { extended } from "../extended.ts";
 import { type ApiObject, asObject, type ServedResource } from "../resource/definition.ts";
 import { compareFields, withoutResetFields } from "./field-ownership.ts";
 import { FieldSet } from "./field-set.ts";
@@ -45,7 +46,7 @@ export function recordUpdate(resource: ServedResource, object: ApiObject, record
   const own = { manager, operation: "Update", apiVersion: object.apiVersion, subresource } as const;
   const before = left.find((entry) => sameManager(entry, own));
   const fields = (before?.fields ?? FieldSet.empty).union(set);
-  return withEntries(object, [...left.filter((entry) => entry !== before), { ...own, fields, time }]);
+  return withEntries(object, [...left.filter((entry) => entry !== before), { fields, time, ...own }]);
 }
 
 /** A built-in object has its structs and zero values from the start, so no manager owns them. */
@@ -56,5 +57,8 @@ function emptyObject({ version }: ServedResource): ApiObject {
 export function withEntries(object: ApiObject, entries: readonly ManagerEntry[]): ApiObject {
   const { managedFields: _, ...metadata } = object.metadata;
   const managedFields = composeManagedFields(entries);
-  return { ...object, metadata: { ...metadata, ...(managedFields.length > 0 && { managedFields }) } };
+  return {
+    ...object,
+    metadata: managedFields.length === 0 ? metadata : extended(metadata, { managedFields }),
+  };
 }

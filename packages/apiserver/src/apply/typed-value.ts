@@ -140,7 +140,14 @@ const objectMetaSchema: StructuralSchema = {
   },
 };
 
+const schemasWithMetadata = new WeakMap<StructuralSchema, StructuralSchema>();
+
 /** Adds the common `metadata` schema to a kind's schema. */
 export function withObjectMeta(schema: StructuralSchema): StructuralSchema {
-  return { ...schema, properties: { ...schema.properties, metadata: objectMetaSchema } };
+  let complete = schemasWithMetadata.get(schema);
+  if (complete === undefined) {
+    complete = { ...schema, properties: { ...schema.properties, metadata: objectMetaSchema } };
+    schemasWithMetadata.set(schema, complete);
+  }
+  return complete;
 }

@@ -1,4 +1,4 @@
-import { createHash, timingSafeEqual } from "node:crypto";
+import { hash, timingSafeEqual } from "node:crypto";
 import type { HttpRequest } from "@meridian/runtime";
 import type { ApiContext } from "../verbs/api-context.ts";
 import { authenticatedGroup, type TokenIdentity, type UserInfo } from "./identity.ts";
@@ -46,7 +46,7 @@ export async function authenticate(
 }
 
 function digestOf(token: string): Uint8Array {
-  return createHash("sha256").update(token).digest();
+  return hash("sha256", token, "buffer");
 }
 
 function userOf(username: string, groups: readonly string[]): UserInfo {

@@ -1,5 +1,6 @@
 import { isConflict, parseApiVersion, type OwnerReference } from "@meridian/kube";
 import { Wakeup } from "@meridian/runtime";
+import { storedMetadata } from "../objects/object-codec.ts";
 import { type ObjectRef, rootKey } from "../objects/object-store.ts";
 import type { ApiObject, ServedResource } from "../resource/definition.ts";
 import type { ApiContext } from "../verbs/api-context.ts";
@@ -91,7 +92,7 @@ class Collector {
     const resource = this.#resourceOf(folder);
     if (resource === undefined) return void this.#unserved.set(key, record);
     this.#unserved.delete(key);
-    const node = nodeOf(this.#context.objects.decode(resource, record), { key, folder });
+    const node = nodeOf(storedMetadata(record), { key, folder });
     const replaced = this.#graph.at(key);
     if (replaced !== undefined && replaced.uid !== node.uid) this.#delete(key);
     this.#graph.put(node);

@@ -1,5 +1,4 @@
-import type { OwnerReference } from "@meridian/kube";
-import type { ApiObject } from "../resource/definition.ts";
+import type { ObjectMeta, OwnerReference } from "@meridian/kube";
 import { foregroundFinalizer, orphanFinalizer } from "../verbs/delete.ts";
 
 /** The garbage collector's view of an object. */
@@ -67,7 +66,7 @@ export class ObjectGraph {
 }
 
 export function nodeOf(
-  object: ApiObject,
+  metadata: ObjectMeta,
   place: { readonly key: string; readonly folder: string },
 ): GraphNode {
   const {
@@ -77,7 +76,7 @@ export function nodeOf(
     namespace,
     ownerReferences = [],
     uid = "",
-  } = object.metadata;
+  } = metadata;
   return {
     key: place.key,
     folder: place.folder,

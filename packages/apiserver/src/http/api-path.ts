@@ -44,7 +44,7 @@ export function parseApiPath(path: string): ApiPath | undefined {
 function decodeSegment(raw: string): string | undefined {
   let segment;
   try {
-    segment = decodeURIComponent(raw);
+    segment = raw.includes("%") ? decodeURIComponent(raw) : raw;
   } catch {
     return undefined;
   }
@@ -58,7 +58,6 @@ function parseResource(
 ): ApiPath | undefined {
   const watchPrefix = segments[0] === "watch" && segments.length > 1;
   const rest = watchPrefix ? segments.slice(1) : segments;
-  const base = { kind: "resource" as const, ...groupVersion, watchPrefix };
   const [first = "", second, third, ...more] = rest;
 
   const inNamespace =
@@ -69,7 +68,9 @@ function parseResource(
   if (!inNamespace) {
     if (more.length > 0) return undefined;
     return {
-      ...base,
+      kind: "resource",
+      ...groupVersion,
+      watchPrefix,
       plural: first,
       ...(second !== undefined && { name: second }),
       ...(third !== undefined && { subresource: third }),
@@ -79,7 +80,9 @@ function parseResource(
   const [name, subresource, ...tooMuch] = more;
   if (tooMuch.length > 0) return undefined;
   return {
-    ...base,
+    kind: "resource",
+    ...groupVersion,
+    watchPrefix,
     namespace: second,
     plural: third,
     ...(name !== undefined && { name }),

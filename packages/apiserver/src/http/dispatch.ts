@@ -1,5 +1,6 @@
 import { methodNotAllowed, methodNotAllowedHere, unknownPath } from "@meridian/kube";
 import type { HttpRequest, HttpResponse } from "@meridian/runtime";
+import { extended } from "../extended.ts";
 import { serveAdmin } from "../admin/serve-admin.ts";
 import { requireAccess } from "../auth/access-control.ts";
 import type { UserInfo } from "../auth/identity.ts";
@@ -98,10 +99,9 @@ async function dispatchResource(
   const { group, plural } = resource.definition;
   context.requests.count({ user: user.username, verb, group, resource: plural });
   const scoped = writing.has(verb)
-    ? {
-        ...withWriteRecording(context, { http, query, user }),
+    ? extended(withWriteRecording(context, { http, query, user }), {
         requester: { user, warnings, urlName: path.name },
-      }
+      })
     : context;
   return serveVerb(scoped, { http, query, path, resource, user, form, warnings, requireVerb }, verb);
 }

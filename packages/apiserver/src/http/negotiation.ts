@@ -20,6 +20,10 @@ export const plainJson: AcceptedForm = {
   contentType: "application/json",
 };
 
+export function isPlainJson({ syntax, representation }: AcceptedForm): boolean {
+  return syntax === "json" && representation === "object";
+}
+
 /**
  * Picks the first supported type in the `Accept` header. Binary types are skipped, so a client that also accepts JSON
  * or any type receives JSON.
@@ -27,6 +31,7 @@ export const plainJson: AcceptedForm = {
  * @throws StatusError 406 NotAcceptable.
  */
 export function negotiate(accept: string | undefined, tableAvailable: boolean): AcceptedForm {
+  if (accept === undefined || /^(application\/json|\*\/\*)(, ?\*\/\*)?$/.test(accept)) return plainJson;
   for (const { type, parameters } of parseAccept(accept)) {
     const syntax = syntaxes.get(type);
     if (syntax === undefined) continue;

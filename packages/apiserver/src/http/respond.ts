@@ -18,10 +18,18 @@ export function respond(
   return respondText(status, text, { contentType: form.contentType, warnings: options.warnings });
 }
 
-/** Builds a response from a string. It is marked uncacheable, because responses depend on the user. */
 export function respondText(
   status: number,
   text: string,
+  options: { readonly contentType: string; readonly warnings?: Warnings | undefined },
+): HttpResponse {
+  return respondBody(status, encoder.encode(text), options);
+}
+
+/** Builds a response that is marked uncacheable, because responses depend on the user. */
+export function respondBody(
+  status: number,
+  body: HttpResponse["body"],
   options: { readonly contentType: string; readonly warnings?: Warnings | undefined },
 ): HttpResponse {
   const warning = options.warnings?.header();
@@ -32,7 +40,7 @@ export function respondText(
       "cache-control": "no-cache, private",
       ...(warning !== undefined && { warning }),
     },
-    body: encoder.encode(text),
+    body,
   };
 }
 

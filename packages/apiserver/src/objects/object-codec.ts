@@ -1,3 +1,4 @@
+import type { ObjectMeta } from "@meridian/kube";
 import {
   type ApiObject,
   type ResourceDefinition,
@@ -6,8 +7,10 @@ import {
   asObject,
   servedApiVersion,
 } from "../resource/definition.ts";
+import { extended } from "../extended.ts";
 import { decodeTrustedJson, encodeJson } from "../json/json-text.ts";
 import type { StoredRecord } from "../storage/storage.ts";
+import { type ObjectJson, objectJsonOf } from "./object-json.ts";
 import { resourceVersionOf } from "./resource-version.ts";
 
 const encoder = new TextEncoder();
@@ -21,45 +24,83 @@ export function encodeStored(definition: ResourceDefinition, object: ApiObject):
   return encoder.encode(encodeJson({ ...stored, apiVersion, metadata }));
 }
 
+/** Reads only a record's metadata, without its `resourceVersion`. It is the same in every API version. */
+export function storedMetadata(record: StoredRecord): ObjectMeta {
+  return (JSON.parse(decoder.decode(record.value)) as ApiObject).metadata;
+}
+
 /** The cache limit, measured in encoded bytes. The decoded objects take several times as much memory. */
 const decodedBytesMax = 32 * 1024 * 1024;
 
-/**
- * Decodes stored objects into the requested API version through an LRU cache, so that watches and lists share one
- * decoded object per record and version.
- */
+type Version = ServedResource["version"];
+
+/** Converts stored values to objects or JSON in the requested API version. The caches are keyed by the value's identity. */
 export class ObjectCodec {
-  /** Keyed by the identity of the encoded value, least recently used first. */
-  readonly #decoded = new Map<Uint8Array, Map<ServedResource["version"], ApiObject>>();
-  #bytes = 0;
+  /** Oldest first. */
+  readonly #decoded = new Map<Uint8Array, Map<Version, ApiObject>>();
+  #decodedBytes = 0;
+  /** An entry shares the stored bytes, unless the API version or new defaults make the JSON differ from them. */
+  readonly #json = new WeakMap<Version, WeakMap<Uint8Array, ObjectJson>>();
 
   decode(resource: ServedResource, record: StoredRecord): ApiObject {
     const { value } = record;
-    const versions = this.#decoded.get(value);
-    const object = versions?.get(resource.version) ?? decodeStored(resource, record);
-    if (versions !== undefined) this.#decoded.delete(value);
-    else this.#bytes += value.length;
-    this.#decoded.set(
-      value,
-      (versions ?? new Map<ServedResource["version"], ApiObject>()).set(resource.version, object),
-    );
-    this.#evict();
+    let versions = this.#decoded.get(value);
+    let object = versions?.get(resource.version);
+    if (object !== undefined) return object;
+    object = decodeStored(resource, record);
+    if (versions === undefined) {
+      this.#makeRoom(value.length);
+      this.#decoded.set(value, (versions = new Map<Version, ApiObject>()));
+      this.#decodedBytes += value.length;
+    }
+    versions.set(resource.version, object);
     return object;
   }
 
-  #evict(): void {
+  json(resource: ServedResource, record: StoredRecord): ObjectJson {
+    const { value } = record;
+    const known = this.#json.get(resource.version)?.get(value);
+    if (known !== undefined) return known;
+    const object = this.#decoded.get(value)?.get(resource.version) ?? decodeStored(resource, record);
+    const json = objectJsonOf(object);
+    return this.remember(
+      resource,
+      value,
+      Buffer.compare(json.bytes, value) === 0 ? { ...json, bytes: value } : json,
+    );
+  }
+
+  /** Returns the JSON of an object that is written in its storage version. Its bytes are the value to store. */
+  encode(resource: ServedResource, object: ApiObject): ObjectJson {
+    const json = objectJsonOf(withDefaults(resource, object));
+    return this.remember(resource, json.bytes, json);
+  }
+
+  /** Records the JSON of a stored value. */
+  remember({ version }: ServedResource, value: Uint8Array, json: ObjectJson): ObjectJson {
+    let ofVersion = this.#json.get(version);
+    if (ofVersion === undefined) this.#json.set(version, (ofVersion = new WeakMap()));
+    ofVersion.set(value, json);
+    return json;
+  }
+
+  /** Drops the decoded objects of a value. */
+  evict(value: Uint8Array): void {
+    if (this.#decoded.delete(value)) this.#decodedBytes -= value.length;
+  }
+
+  /** Evicts in bulk, because finding the oldest entry of a Map has to skip the deleted ones. */
+  #makeRoom(bytes: number): void {
+    if (this.#decodedBytes + bytes <= decodedBytesMax) return;
     for (const value of this.#decoded.keys()) {
-      if (this.#bytes <= decodedBytesMax) return;
-      this.#decoded.delete(value);
-      this.#bytes -= value.length;
+      if (this.#decodedBytes + bytes <= 0.9 * decodedBytesMax) return;
+      this.evict(value);
     }
   }
 }
 
-/** Applies the schema on each read, because the object may have been stored under another schema. */
 function decodeStored(resource: ServedResource, record: StoredRecord): ApiObject {
-  const { custom, rules, stored: form } = resource.definition;
-  const { schema } = resource.version;
+  const { view } = resource.definition.stored;
   const apiVersion = servedApiVersion(resource);
   const stored = decodeTrustedJson(decoder.decode(record.value)) as ApiObject;
   const {
@@ -67,9 +108,20 @@ function decodeStored(resource: ServedResource, record: StoredRecord): ApiObject
     kind,
     metadata,
     ...fields
-  } = form.view?.apiVersion === apiVersion ? form.view.fromStored(stored) : stored;
+  } = view?.apiVersion === apiVersion ? view.fromStored(stored) : stored;
   const resourceVersion = resourceVersionOf(record.modRevision);
-  const object: ApiObject = { apiVersion, kind, metadata: { ...metadata, resourceVersion }, ...fields };
+  return withDefaults(resource, {
+    apiVersion,
+    kind,
+    metadata: extended(metadata, { resourceVersion }),
+    ...fields,
+  });
+}
+
+/** Applied on each read, because the object may have been stored under another schema. */
+function withDefaults(resource: ServedResource, object: ApiObject): ApiObject {
+  const { custom, rules } = resource.definition;
+  const { schema } = resource.version;
   // A built-in object keeps the unknown fields that an older version accepted, until its next update.
   const defaulted = asObject(schema.applyDefaults(custom ? schema.prune(asJson(object)) : asJson(object)));
   return rules.defaults?.(defaulted) ?? defaulted;

@@ -1,4 +1,10 @@
-import type { ApiObject, ResourceDefinition, ServedResource } from "../resource/definition.ts";
+import { extended } from "../extended.ts";
+import {
+  type ApiObject,
+  type ResourceDefinition,
+  type ServedResource,
+  servedApiVersion,
+} from "../resource/definition.ts";
 import type {
   ListOptions,
   ListResult,
@@ -7,9 +13,11 @@ import type {
   StorageEvent,
   StoredRecord,
   WatchBatch,
+  WriteResult,
 } from "../storage/storage.ts";
 import { convertForWrite, convertObject, convertRecords } from "./conversion.ts";
 import { encodeStored, ObjectCodec } from "./object-codec.ts";
+import type { ObjectJson } from "./object-json.ts";
 import { resourceVersionOf } from "./resource-version.ts";
 
 export interface ObjectRef {
@@ -37,6 +45,10 @@ export type WriteListener = (revision: Revision) => void;
 
 const ignoreWrite: WriteListener = () => {};
 
+/** The JSON of the objects that writes have returned, so that a response need not encode them again. */
+export const writtenJson: WeakMap<ApiObject, { readonly json: ObjectJson; readonly revision: Revision }> =
+  new WeakMap();
+
 /** The prefix of all storage keys. */
 export const rootKey = "/registry/";
 
@@ -62,11 +74,22 @@ export class ObjectStore {
     return this.#codec.decode(resource, record);
   }
 
+  /** Like `decode`, but returns the JSON, which usually needs no decoding. */
+  json(resource: ServedResource, record: StoredRecord): ObjectJson {
+    return this.#codec.json(resource, record);
+  }
+
   async read(resource: ServedResource, ref: ObjectRef): Promise<StoredObject | undefined> {
     const record = await this.storage.get(objectKeyOf(resource.definition, ref));
     if (record === undefined) return undefined;
     const [converted = record] = resource.definition.convert ? await convertRecords(resource, [record]) : [];
     return { object: this.decode(resource, converted), record };
+  }
+
+  /** Returns the record, converted if the resource has a conversion webhook. */
+  async readRecord(resource: ServedResource, ref: ObjectRef): Promise<StoredRecord | undefined> {
+    const record = await this.storage.get(objectKeyOf(resource.definition, ref));
+    return record && resource.definition.convert ? (await convertRecords(resource, [record]))[0] : record;
   }
 
   /** Converts an object to another version or group that serves the same stored objects. */
@@ -87,39 +110,45 @@ export class ObjectStore {
   }
 
   /** Returns the stored object, or `undefined` if the name is taken. */
-  async create(resource: ServedResource, object: ApiObject): Promise<ApiObject | undefined> {
-    const key = objectKeyOf(resource.definition, refOf(object));
-    const forms = resource.definition.convert && (await convertForWrite(resource, object));
-    const written = await this.storage.create(
-      key,
-      encodeStored(resource.definition, forms?.stored ?? object),
-    );
-    if (written.outcome !== "written") return undefined;
-    this.#onWrite(written.revision);
-    return withRevision(forms?.served ?? object, written.revision);
+  create(resource: ServedResource, object: ApiObject): Promise<ApiObject | undefined> {
+    return this.#write(resource, object, (key, value) => this.storage.create(key, value));
   }
 
-  /** Returns the stored object, or `undefined` if its revision is no longer `expected`. */
-  async update(
+  /** Returns the stored object, or `undefined` if it has changed since `old` was read. */
+  update(resource: ServedResource, object: ApiObject, old: StoredObject): Promise<ApiObject | undefined> {
+    this.#codec.evict(old.record.value);
+    return this.#write(resource, object, (key, value) =>
+      this.storage.update(key, value, old.record.modRevision),
+    );
+  }
+
+  async #write(
     resource: ServedResource,
     object: ApiObject,
-    expected: Revision,
+    store: (key: string, value: Uint8Array) => Promise<WriteResult>,
   ): Promise<ApiObject | undefined> {
-    const key = objectKeyOf(resource.definition, refOf(object));
-    const forms = resource.definition.convert && (await convertForWrite(resource, object));
-    const written = await this.storage.update(
-      key,
-      encodeStored(resource.definition, forms?.stored ?? object),
-      expected,
-    );
+    const { definition } = resource;
+    const key = objectKeyOf(definition, refOf(object));
+    const forms = definition.convert && (await convertForWrite(resource, object));
+    const isStorageVersion = servedApiVersion(resource) === definition.stored.apiVersion;
+    const json = isStorageVersion ? this.#codec.encode(resource, forms?.stored ?? object) : undefined;
+    const written = await store(key, json?.bytes ?? encodeStored(definition, forms?.stored ?? object));
     if (written.outcome !== "written") return undefined;
     this.#onWrite(written.revision);
-    return withRevision(forms?.served ?? object, written.revision);
+    const result = withRevision(forms?.served ?? object, written.revision);
+    if (json === undefined) return result;
+    writtenJson.set(result, { json, revision: written.revision });
+    // With etcd, the cache holds the bytes that came back through the watch.
+    const record = this.storage.sync && (await this.storage.get(key));
+    if (record?.modRevision === written.revision)
+      this.#codec.remember(resource, record.value, { ...json, bytes: record.value });
+    return result;
   }
 
   /** Deletes the object. Returns false if it has changed since it was read. */
   async remove(resource: ServedResource, stored: StoredObject): Promise<boolean> {
     const key = objectKeyOf(resource.definition, refOf(stored.object));
+    this.#codec.evict(stored.record.value);
     const written = await this.storage.delete(key, stored.record.modRevision);
     if (written.outcome !== "written") return false;
     this.#onWrite(written.revision);
@@ -130,12 +159,16 @@ export class ObjectStore {
     resource: ServedResource,
     options: ListOptions,
   ): Promise<ListResult & { readonly objects: readonly StoredObject[] }> {
+    const result = await this.listRecords(resource, options);
+    const objects = result.records.map((record) => ({ record, object: this.decode(resource, record) }));
+    return extended(result, { objects });
+  }
+
+  /** Returns the records, converted if the resource has a conversion webhook. */
+  async listRecords(resource: ServedResource, options: ListOptions): Promise<ListResult> {
     const result = await this.storage.list(options);
-    const records = resource.definition.convert
-      ? await convertRecords(resource, result.records)
-      : result.records;
-    const objects = records.map((record) => ({ record, object: this.decode(resource, record) }));
-    return { ...result, objects };
+    if (resource.definition.convert === undefined) return result;
+    return { ...result, records: await convertRecords(resource, result.records) };
   }
 
   watch(options: {
@@ -170,6 +203,6 @@ export function refOf(object: ApiObject): ObjectRef {
   return { name, namespace };
 }
 
-function withRevision(object: ApiObject, revision: Revision): ApiObject {
-  return { ...object, metadata: { ...object.metadata, resourceVersion: resourceVersionOf(revision) } };
+export function withRevision(object: ApiObject, revision: Revision): ApiObject {
+  return { ...object, metadata: extended(object.metadata, { resourceVersion: resourceVersionOf(revision) }) };
 }

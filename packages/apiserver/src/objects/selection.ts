@@ -9,6 +9,8 @@ import {
 } from "@meridian/kube";
 import { textAt } from "../resource/builtin/cells.ts";
 import type { ApiObject, ServedResource } from "../resource/definition.ts";
+import type { StoredRecord } from "../storage/storage.ts";
+import type { ObjectStore } from "./object-store.ts";
 
 export interface Selection {
   readonly labels: LabelSelector;
@@ -36,12 +38,20 @@ export function parseSelection(resource: ServedResource, query: URLSearchParams)
   };
 }
 
-export function matchesSelection(resource: ServedResource, object: ApiObject, selection: Selection): boolean {
-  if (selection.everything) return true;
-  return (
-    matchesLabels(selection.labels, object.metadata.labels) &&
-    matchesFields(selection.fields, (field) => fieldText(resource, object, field))
-  );
+/** Returns a function that tests stored objects. It decodes them only if there is a selector. */
+export function recordFilter(
+  objects: ObjectStore,
+  resource: ServedResource,
+  selection: Selection,
+): (record: StoredRecord) => boolean {
+  if (selection.everything) return () => true;
+  return (record) => {
+    const object = objects.decode(resource, record);
+    return (
+      matchesLabels(selection.labels, object.metadata.labels) &&
+      matchesFields(selection.fields, (field) => fieldText(resource, object, field))
+    );
+  };
 }
 
 function checkFieldLabel(resource: ServedResource, field: string): void {

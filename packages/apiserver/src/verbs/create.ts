@@ -13,13 +13,14 @@ import {
   required,
 } from "@meridian/kube";
 import type { HttpResponse } from "@meridian/runtime";
+import { extended } from "../extended.ts";
 import { type Admission, admit } from "../admission/admit.ts";
 import { recordUpdate } from "../apply/record-update.ts";
 import type { ApiRequest } from "../http/api-request.ts";
 import { decodeBody } from "../http/body.ts";
 import type { Warnings } from "../http/warnings.ts";
 import { refOf } from "../objects/object-store.ts";
-import { type ApiObject, groupResourceOf, type ServedResource } from "../resource/definition.ts";
+import { type ApiObject, asObject, groupResourceOf, type ServedResource } from "../resource/definition.ts";
 import type { ApiContext } from "./api-context.ts";
 import { checkFields, objectOfBody } from "./decode-object.ts";
 import { warnAboutFinalizers } from "./finalizer-warnings.ts";
@@ -94,7 +95,7 @@ export async function createObject(
       const mutated = await admission.mutate(step.object, (given) => defaultObject(resource, given));
       generated = mutated.metadata.name === undefined;
       lastName = nameOf(context, resource, mutated);
-      const object = await newObject(context, resource, { ...step, admission, mutated, name: lastName });
+      const object = await newObject(context, resource, { admission, mutated, name: lastName, ...step });
       if (step.warnings !== undefined)
         warnAboutFinalizers(resource, { object, old: undefined }, step.warnings);
       if (!dryRun) return context.objects.create(resource, object);
@@ -155,14 +156,13 @@ function prepareNew(resource: ServedResource, object: ApiObject, identity: Objec
     ...given
   } = object.metadata;
   const { status, ...specified } = object;
-  return defaultObject(resource, {
-    ...specified,
-    apiVersion: object.apiVersion,
-    kind: object.kind,
-    metadata: { ...given, ...identity, ...(definition.rules.tracksGeneration && { generation: 1 }) },
-    ...((!version.hasStatus || definition.rules.createsWithStatus === true) &&
-      status !== undefined && { status }),
-  });
+  const metadata = extended(
+    given,
+    definition.rules.tracksGeneration ? extended(identity, { generation: 1 }) : identity,
+  );
+  const keepsStatus =
+    status !== undefined && (!version.hasStatus || definition.rules.createsWithStatus === true);
+  return defaultObject(resource, asObject({ ...(keepsStatus ? object : specified), metadata }));
 }
 
 /** Checks that the namespace exists and is not terminating (API concepts, "Namespaces"). */

@@ -21,7 +21,7 @@ import type { WriteOptions } from "./write-options.ts";
 export function objectOfBody(request: ApiRequest, value: unknown): ApiObject {
   const { resource, path } = request;
   const object = objectOfKind(resource, value);
-  const metadata = { ...parseMetadata(object["metadata"]) };
+  const metadata = parseMetadata(object["metadata"]);
 
   const { namespace = "" } = metadata;
   if (!resource.definition.namespaced) delete metadata.namespace;

@@ -113,7 +113,7 @@ async function attemptDelete(
   if (options.dryRun) return { object, gone };
   if (gone) return (await objects.remove(resource, stored)) ? { object, gone } : undefined;
   if (marked === stored.object) return { object: marked, gone };
-  const written = await objects.update(resource, marked, stored.record.modRevision);
+  const written = await objects.update(resource, marked, stored);
   return written === undefined ? undefined : { object: written, gone };
 }
 

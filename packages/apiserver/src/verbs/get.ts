@@ -5,10 +5,10 @@ import { parseResourceVersion } from "../objects/resource-version.ts";
 import { groupResourceOf } from "../resource/definition.ts";
 import type { ApiContext } from "./api-context.ts";
 import { waitForRevision } from "./list.ts";
-import { respondObject } from "./respond-object.ts";
+import { respondRecord } from "./respond-object.ts";
 import { refOfPath } from "./update.ts";
 
-/** `GET` of an object. There is no watch cache, so it always returns the latest version. */
+/** `GET` of an object. It always returns the latest version. */
 export async function serveGet(context: ApiContext, request: ApiRequest): Promise<HttpResponse> {
   const resourceVersion = request.query.get("resourceVersion") ?? "";
   if (resourceVersion !== "") {
@@ -18,7 +18,7 @@ export async function serveGet(context: ApiContext, request: ApiRequest): Promis
     await waitForRevision(context, revision);
   }
   const ref = refOfPath(request);
-  const stored = await context.objects.read(request.resource, ref);
-  if (stored === undefined) throw notFound(groupResourceOf(request.resource.definition), ref.name);
-  return respondObject(context, request, { status: 200, object: stored.object });
+  const record = await context.objects.readRecord(request.resource, ref);
+  if (record === undefined) throw notFound(groupResourceOf(request.resource.definition), ref.name);
+  return respondRecord(context, request, record);
 }

@@ -1,18 +1,15 @@
 import { expired, serviceUnavailable, tooLargeResourceVersion } from "@meridian/kube";
 import type { HttpResponse } from "@meridian/runtime";
 import type { ApiRequest } from "../http/api-request.ts";
-import { respond } from "../http/respond.ts";
 import { collectionPrefix, objectKeyOf } from "../objects/object-store.ts";
-import { matchesSelection, parseSelection, type Selection } from "../objects/selection.ts";
+import { parseSelection, recordFilter, type Selection } from "../objects/selection.ts";
 import { resourceVersionOf } from "../objects/resource-version.ts";
-import { type ApiObject, type ServedResource, servedApiVersion } from "../resource/definition.ts";
-import { partialObject } from "../resource/partial-object.ts";
-import { tableOf } from "../resource/table.ts";
-import { type Revision, StorageError } from "../storage/storage.ts";
+import type { ServedResource } from "../resource/definition.ts";
+import { type Revision, StorageError, type StoredRecord } from "../storage/storage.ts";
 import type { ApiContext } from "./api-context.ts";
 import { type ContinuePoint, formatContinue, parseContinue } from "./continue-token.ts";
 import { type ListQuery, parseListQuery } from "./list-options.ts";
-import { includeObjectOf } from "./respond-object.ts";
+import { type ListPage, respondPage } from "./respond-page.ts";
 
 /** `GET` of a collection. */
 export async function serveList(context: ApiContext, request: ApiRequest): Promise<HttpResponse> {
@@ -24,15 +21,6 @@ export async function serveList(context: ApiContext, request: ApiRequest): Promi
     query,
   });
   return respondPage(context, request, page);
-}
-
-export interface ListPage {
-  readonly objects: readonly ApiObject[];
-  readonly metadata: {
-    readonly resourceVersion: string;
-    readonly continue?: string;
-    readonly remainingItemCount?: number;
-  };
 }
 
 export interface ListRequest {
@@ -104,24 +92,25 @@ interface PageRead {
  */
 async function readPage(context: ApiContext, resource: ServedResource, read: PageRead): Promise<ListPage> {
   const { collection, limit, selection } = read;
-  const objects: ApiObject[] = [];
+  const matches = recordFilter(context.objects, resource, selection);
+  const records: StoredRecord[] = [];
   let { revision } = read.point;
   let after = read.point.after === "" ? undefined : `${collection}${read.point.after}`;
   let step = limit === undefined ? undefined : Math.min(limit, scanStepMax);
   for (;;) {
-    const result = await context.objects.list(resource, {
+    const result = await context.objects.listRecords(resource, {
       prefix: read.prefix,
       limit: step,
       after,
       revision,
     });
     revision = result.revision;
-    for (const [index, { object, record }] of result.objects.entries()) {
-      if (!matchesSelection(resource, object, selection)) continue;
-      objects.push(object);
-      if (limit === undefined || objects.length < limit) continue;
-      const remaining = result.remaining + result.objects.length - index - 1;
-      return pageOf(objects, {
+    for (const [index, record] of result.records.entries()) {
+      if (!matches(record)) continue;
+      records.push(record);
+      if (limit === undefined || records.length < limit) continue;
+      const remaining = result.remaining + result.records.length - index - 1;
+      return pageOf(records, {
         revision,
         startedAt: read.point.startedAt,
         after: record.key.slice(collection.length),
@@ -131,7 +120,7 @@ async function readPage(context: ApiContext, resource: ServedResource, read: Pag
     }
     const last = result.records.at(-1);
     if (result.remaining === 0 || last === undefined)
-      return { objects, metadata: { resourceVersion: resourceVersionOf(revision) } };
+      return { records, metadata: { resourceVersion: resourceVersionOf(revision) } };
     after = last.key;
     step = step === undefined ? undefined : Math.min(step * 2, scanStepMax);
   }
@@ -140,7 +129,7 @@ async function readPage(context: ApiContext, resource: ServedResource, read: Pag
 const scanStepMax = 10_000;
 
 function pageOf(
-  objects: readonly ApiObject[],
+  records: readonly StoredRecord[],
   end: {
     readonly revision: Revision;
     readonly startedAt: number | undefined;
@@ -151,7 +140,7 @@ function pageOf(
 ): ListPage {
   const { after, exact, remaining, revision, startedAt } = end;
   return {
-    objects,
+    records,
     metadata: {
       resourceVersion: resourceVersionOf(revision),
       ...(remaining > 0 && { continue: formatContinue({ revision, after, startedAt }) }),
@@ -205,44 +194,4 @@ function tooLarge(context: ApiContext, revision: Revision): Error {
     resourceVersionOf(revision),
     resourceVersionOf(context.objects.storage.revision()),
   );
-}
-
-/** Items in lists of built-in kinds omit `apiVersion` and `kind`. */
-function withoutKind(object: ApiObject): unknown {
-  const { apiVersion: _apiVersion, kind: _kind, ...item } = object;
-  return item;
-}
-
-/** Responds with a page as a list, a PartialObjectMetadataList or a Table. */
-export function respondPage(context: ApiContext, request: ApiRequest, page: ListPage): HttpResponse {
-  const { form, warnings } = request;
-  return respond(200, representPage(context, request, page), { form, warnings });
-}
-
-function representPage(context: ApiContext, request: ApiRequest, { metadata, objects }: ListPage): unknown {
-  const { form, query, resource } = request;
-  switch (form.representation) {
-    case "object":
-      return {
-        kind: resource.definition.listKind,
-        apiVersion: servedApiVersion(resource),
-        metadata,
-        items: resource.definition.custom ? objects : objects.map(withoutKind),
-      };
-    case "partial":
-      return {
-        kind: "PartialObjectMetadataList",
-        apiVersion: `meta.k8s.io/${form.metaVersion}`,
-        metadata,
-        items: objects.map((object) => partialObject(object, form.metaVersion)),
-      };
-    case "table":
-      return tableOf(resource, objects, {
-        metaVersion: form.metaVersion,
-        includeObject: includeObjectOf(query),
-        now: context.runtime.clock.now(),
-        metadata,
-        withColumns: true,
-      });
-  }
 }

@@ -1,11 +1,20 @@
+import type { Clock } from "@meridian/runtime";
+
+/** About a millisecond of socket writes. */
+const writesPerTurn = 32;
+
 /**
- * Ends open watch streams when the server closes. There can be thousands, so they are kept in a set rather than as
- * listeners on the abort signal.
+ * Paces the open watch streams, and ends them when the server closes. There can be thousands, so they are kept in a set
+ * rather than as listeners on the abort signal.
  */
 export class OpenStreams {
+  readonly #clock: Clock;
   readonly #ends = new Set<() => void>();
+  /** The streams that wait for their next turn, oldest first. A timer is running while there are any. */
+  readonly #paused: (() => void)[] = [];
 
-  constructor(closing: AbortSignal) {
+  constructor(clock: Clock, closing: AbortSignal) {
+    this.#clock = clock;
     closing.addEventListener("abort", () => this.#endAll(), { once: true });
   }
 
@@ -15,8 +24,24 @@ export class OpenStreams {
     return () => this.#ends.delete(end);
   }
 
+  /**
+   * A stream awaits this after each write. If many streams are busy, they continue a few at a time. Requests are served
+   * in between, and each stream sends the events that arrived meanwhile in one write, which costs little more than one
+   * event.
+   */
+  nextTurn(): Promise<void> | undefined {
+    if (this.#ends.size <= writesPerTurn) return undefined;
+    if (this.#paused.length === 0) this.#clock.after(0, () => this.#resume());
+    return new Promise((resolve) => this.#paused.push(resolve));
+  }
+
+  #resume(): void {
+    for (const resume of this.#paused.splice(0, writesPerTurn)) resume();
+    if (this.#paused.length > 0) this.#clock.after(0, () => this.#resume());
+  }
+
   #endAll(): void {
-    const ends = [...this.#ends];
+    const ends = [...this.#ends, ...this.#paused.splice(0)];
     this.#ends.clear();
     for (const end of ends) end();
   }

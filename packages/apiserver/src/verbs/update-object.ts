@@ -9,6 +9,7 @@ import {
   serverTimeout,
   unknownPath,
 } from "@meridian/kube";
+import { extended } from "../extended.ts";
 import { type Admission, admit } from "../admission/admit.ts";
 import { recordUpdate } from "../apply/record-update.ts";
 import type { Warnings } from "../http/warnings.ts";
@@ -80,7 +81,7 @@ export async function updateObject(
       options: fieldManager === undefined ? {} : { fieldManager },
     } as const;
     const written = await admit(context, attributes, (admission) =>
-      attemptUpdate(context, resource, { ...step, admission, stored }),
+      attemptUpdate(context, resource, { admission, stored, ...step }),
     );
     if (written !== undefined) return written;
   }
@@ -130,13 +131,16 @@ async function attemptUpdate(
   if (step.warnings !== undefined) warnAboutFinalizers(resource, { object: next, old }, step.warnings);
   if (step.dryRun === true) return next;
   if (canBeRemoved(resource, next)) return (await objects.remove(resource, stored)) ? next : undefined;
-  return objects.update(resource, next, stored.record.modRevision);
+  return objects.update(resource, next, stored);
 }
 
 export function withManagedFieldsOf(object: ApiObject, source: ApiObject): ApiObject {
   const { managedFields: _, ...metadata } = object.metadata;
   const { managedFields } = source.metadata;
-  return { ...object, metadata: { ...metadata, ...(managedFields !== undefined && { managedFields }) } };
+  return {
+    ...object,
+    metadata: managedFields === undefined ? metadata : extended(metadata, { managedFields }),
+  };
 }
 
 /** Each conflict means that another writer succeeded, so this many in a row indicates overload. */
@@ -223,7 +227,7 @@ function withValidationOf(resource: ServedResource, target: WriteTarget): Served
 }
 
 function keepServerFields(wanted: ObjectMeta, old: ObjectMeta): ObjectMeta {
-  const kept: { -readonly [Field in keyof ObjectMeta]: ObjectMeta[Field] } = { ...wanted };
+  const kept: { -readonly [Field in keyof ObjectMeta]: ObjectMeta[Field] } = extended(wanted, {});
   for (const field of [
     "uid",
     "creationTimestamp",
@@ -268,7 +272,9 @@ function withoutTimes(object: ApiObject): unknown {
 
 function withField(object: ApiObject, field: string, value: unknown): ApiObject {
   const { [field]: _, ...rest } = object;
-  return { ...(rest as ApiObject), ...(value !== undefined && value !== null && { [field]: value }) };
+  return value === undefined || value === null
+    ? (rest as ApiObject)
+    : extended(rest as ApiObject, { [field]: value });
 }
 
 function pick(metadata: ObjectMeta, field: keyof ObjectMeta): Partial<ObjectMeta> {

@@ -1,111 +1,114 @@
 import type { Status } from "@meridian/kube";
 import type { ApiRequest } from "../http/api-request.ts";
+import { joined } from "../http/pieces.ts";
 import { encodeJson } from "../json/json-text.ts";
-import type { ObjectChange } from "../objects/object-store.ts";
+import { jsonPieces } from "../objects/object-json.ts";
+import { withRevision } from "../objects/object-store.ts";
 import { resourceVersionOf } from "../objects/resource-version.ts";
-import { matchesSelection, type Selection } from "../objects/selection.ts";
+import { recordFilter, type Selection } from "../objects/selection.ts";
 import { type ApiObject, servedApiVersion } from "../resource/definition.ts";
 import { partialObject } from "../resource/partial-object.ts";
 import { type IncludeObject, tableOf } from "../resource/table.ts";
-import type { Revision } from "../storage/storage.ts";
+import type { Revision, StorageEvent, StoredRecord } from "../storage/storage.ts";
+import type { ApiContext } from "./api-context.ts";
 import { includeObjectOf } from "./respond-object.ts";
 
-type EventType = "ADDED" | "MODIFIED" | "DELETED" | "BOOKMARK";
+const lineStart = (type: string): Uint8Array => Buffer.from(`{"type":"${type}","object":`);
+const lineStarts = {
+  ADDED: lineStart("ADDED"),
+  MODIFIED: lineStart("MODIFIED"),
+  DELETED: lineStart("DELETED"),
+  BOOKMARK: lineStart("BOOKMARK"),
+  ERROR: lineStart("ERROR"),
+};
+const lineEnd = Buffer.from("}\n");
 
-/** Caches the JSON of objects sent in events, so that watches of the same API version share one encoding. */
-const objectTexts = new WeakMap<ApiObject, string>();
+type EventType = keyof typeof lineStarts;
 
 /** Encodes watch events as JSON lines, in the negotiated representation. */
 export class WatchEncoder {
+  readonly #context: ApiContext;
   readonly #request: ApiRequest;
-  readonly #selection: Selection;
-  readonly #now: () => number;
+  readonly #matches: (record: StoredRecord) => boolean;
   readonly #includeObject: IncludeObject;
   #columnsSent = false;
 
   /** @throws StatusError 400. */
-  constructor(request: ApiRequest, options: { readonly selection: Selection; readonly now: () => number }) {
+  constructor(context: ApiContext, request: ApiRequest, selection: Selection) {
+    this.#context = context;
     this.#request = request;
-    this.#selection = options.selection;
-    this.#now = options.now;
+    this.#matches = recordFilter(context.objects, request.resource, selection);
     this.#includeObject = includeObjectOf(request.query);
   }
 
-  /** Encodes an initial ADDED event. Returns the empty string if the object does not match the selectors. */
-  initial(object: ApiObject): string {
-    return this.#matches(object) ? this.#line("ADDED", object) : "";
+  /** Returns the pieces of an initial ADDED event, or none if the object does not match the selectors. */
+  initial(record: StoredRecord): Uint8Array[] {
+    return this.#matches(record) ? this.#event("ADDED", record, record.modRevision) : [];
   }
 
   /**
-   * Encodes a change. An object that starts matching the selectors is ADDED, and one that stops matching is DELETED.
-   * Returns the empty string if it matched neither before nor after.
+   * Returns the pieces of a change. An object that starts matching the selectors is ADDED, and one that stops matching
+   * is DELETED. Returns none if it matched neither before nor after.
    */
-  change({ current, previous, revision }: ObjectChange): string {
+  change(event: StorageEvent): Uint8Array[] {
+    const { previous, revision } = event;
     const before = previous !== undefined && this.#matches(previous);
-    if (current !== undefined && this.#matches(current))
-      return this.#line(before ? "MODIFIED" : "ADDED", current);
-    if (!before) return "";
+    if (event.type === "put" && this.#matches(event.record))
+      return this.#event(before ? "MODIFIED" : "ADDED", event.record, revision);
     // Send the last matching state with this write's version, so that a client resuming there does not get the event
     // again.
-    const resourceVersion = resourceVersionOf(revision);
-    return this.#line("DELETED", { ...previous, metadata: { ...previous.metadata, resourceVersion } });
+    return before ? this.#event("DELETED", previous, revision) : [];
   }
 
   /** Encodes a bookmark at `revision`. `initialEnd` marks the end of the initial events. */
-  bookmark(revision: Revision, options: { readonly initialEnd?: boolean } = {}): string {
+  bookmark(revision: Revision, options: { readonly initialEnd?: boolean } = {}): Uint8Array {
     const { resource } = this.#request;
-    return this.#line("BOOKMARK", {
+    const object = {
       kind: resource.definition.kind,
       apiVersion: servedApiVersion(resource),
       metadata: {
         resourceVersion: resourceVersionOf(revision),
         ...(options.initialEnd === true && { annotations: { "k8s.io/initial-events-end": "true" } }),
       },
-    });
+    };
+    return joined(line("BOOKMARK", this.#represent("BOOKMARK", object)));
   }
 
-  error(status: Status): string {
-    return `{"type":"ERROR","object":${encodeJson(status)}}\n`;
+  error(status: Status): Uint8Array {
+    return joined(line("ERROR", status));
   }
 
-  #matches(object: ApiObject): boolean {
-    return matchesSelection(this.#request.resource, object, this.#selection);
+  #event(type: EventType, record: StoredRecord, revision: Revision): Uint8Array[] {
+    const { objects } = this.#context;
+    const { form, resource } = this.#request;
+    if (form.representation === "object")
+      return [lineStarts[type], ...jsonPieces(objects.json(resource, record), revision), lineEnd];
+    return line(type, this.#represent(type, withRevision(objects.decode(resource, record), revision)));
   }
 
-  #line(type: EventType, object: ApiObject): string {
-    return `{"type":"${type}","object":${this.#text(type, object)}}\n`;
-  }
-
-  #text(type: EventType, object: ApiObject): string {
+  #represent(type: EventType, object: ApiObject): unknown {
     const { form, resource } = this.#request;
     switch (form.representation) {
       case "object":
-        return objectText(object);
+        return object;
       case "partial":
-        return encodeJson(partialObject(object, form.metaVersion));
+        return partialObject(object, form.metaVersion);
       case "table": {
         const withColumns = !this.#columnsSent;
         this.#columnsSent = true;
         const { resourceVersion = "" } = object.metadata;
-        return encodeJson(
-          tableOf(resource, type === "BOOKMARK" ? [] : [object], {
-            metaVersion: form.metaVersion,
-            includeObject: this.#includeObject,
-            now: this.#now(),
-            metadata: { ...(type === "BOOKMARK" ? object.metadata : { resourceVersion }) },
-            withColumns,
-          }),
-        );
+        return tableOf(resource, type === "BOOKMARK" ? [] : [object], {
+          metaVersion: form.metaVersion,
+          includeObject: this.#includeObject,
+          now: this.#context.runtime.clock.now(),
+          metadata: { ...(type === "BOOKMARK" ? object.metadata : { resourceVersion }) },
+          withColumns,
+        });
       }
     }
   }
 }
 
-function objectText(object: ApiObject): string {
-  let text = objectTexts.get(object);
-  if (text === undefined) {
-    text = encodeJson(object);
-    objectTexts.set(object, text);
-  }
-  return text;
+function line(type: EventType, object: unknown): Uint8Array[] {
+  return [lineStarts[type], Buffer.from(encodeJson(object)), lineEnd];
 }

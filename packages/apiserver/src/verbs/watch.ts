@@ -1,6 +1,8 @@
 import { StatusError, tooOldResourceVersion } from "@meridian/kube";
 import { type HttpResponse, Wakeup } from "@meridian/runtime";
 import type { ApiRequest } from "../http/api-request.ts";
+import { chunksOf } from "../http/pieces.ts";
+import { respondBody } from "../http/respond.ts";
 import { convertEvents } from "../objects/conversion.ts";
 import { collectionPrefix, objectKeyOf } from "../objects/object-store.ts";
 import { resourceVersionOf } from "../objects/resource-version.ts";
@@ -12,8 +14,6 @@ import { parseWatchQuery, type WatchQuery } from "./list-options.ts";
 import { waitForRevision } from "./list.ts";
 import { WatchEncoder } from "./watch-encoder.ts";
 
-const encoder = new TextEncoder();
-
 /**
  * `GET` of a collection with `watch=1`.
  *
@@ -23,17 +23,9 @@ const encoder = new TextEncoder();
 export function serveWatch(context: ApiContext, request: ApiRequest): HttpResponse {
   const query = parseWatchQuery(request.query);
   const selection = parseSelection(request.resource, request.query);
-  const watchEncoder = new WatchEncoder(request, { selection, now: () => context.runtime.clock.now() });
-  const warning = request.warnings.header();
-  return {
-    status: 200,
-    headers: {
-      "content-type": "application/json",
-      "cache-control": "no-cache, private",
-      ...(warning !== undefined && { warning }),
-    },
-    body: streamWatch(context, request, { query, selection, encoder: watchEncoder }),
-  };
+  const encoder = new WatchEncoder(context, request, selection);
+  const body = streamWatch(context, request, { query, selection, encoder });
+  return respondBody(200, body, { contentType: "application/json", warnings: request.warnings });
 }
 
 interface Watch {
@@ -72,7 +64,7 @@ async function* streamWatch(
     yield* streamEvents(context, request, { ...watch, signal: ending.signal });
   } catch (error) {
     const status = error instanceof StatusError ? error.status : undefined;
-    if (status !== undefined) yield encoder.encode(watch.encoder.error(status));
+    if (status !== undefined) yield watch.encoder.error(status);
     else if (!ending.signal.aborted) throw error;
   } finally {
     end();
@@ -101,11 +93,11 @@ async function* streamEvents(
       break;
     case "state": {
       if (start.notOlderThan !== undefined) await waitForRevision(context, start.notOlderThan);
-      const state = await context.objects.list(resource, { prefix });
+      const state = await context.objects.listRecords(resource, { prefix });
       after = state.revision;
-      yield* chunksOf(state.objects, ({ object }) => watch.encoder.initial(object));
+      yield* chunksOf(state.records, (record) => watch.encoder.initial(record));
       if (start.marked && watch.query.bookmarks) {
-        yield encoder.encode(watch.encoder.bookmark(after, { initialEnd: true }));
+        yield watch.encoder.bookmark(after, { initialEnd: true });
       }
     }
   }
@@ -147,9 +139,11 @@ async function* followChanges(
         const events = resource.definition.convert
           ? await convertEvents(resource, batch.events)
           : batch.events;
-        yield* chunksOf(events, (event) => watch.encoder.change(context.objects.change(resource, event)));
+        yield* chunksOf(events, (event) => watch.encoder.change(event));
         if (batch.progress > progress) progress = batch.progress;
-        if (batch.events.length > 0) lastSent = progress;
+        if (batch.events.length === 0) continue;
+        lastSent = progress;
+        await context.streams.nextTurn();
         continue;
       }
 
@@ -157,7 +151,7 @@ async function* followChanges(
       if (now >= bookmarkAt || now >= endsAt) {
         if (watch.query.bookmarks && progress > lastSent) {
           lastSent = progress;
-          yield encoder.encode(watch.encoder.bookmark(progress));
+          yield watch.encoder.bookmark(progress);
         }
         if (now >= endsAt) return;
         bookmarkAt = nextBookmark(clock.monotonicMs(), endsAt);
@@ -218,20 +212,6 @@ const lastBookmarkMs = 2_000;
 function defaultTimeoutSeconds(context: ApiContext): number {
   return 1_800 * (1 + context.runtime.random.float());
 }
-
-/** Batches lines into chunks, to avoid one write per object. */
-function* chunksOf<T>(items: readonly T[], line: (item: T) => string): Generator<Uint8Array> {
-  let text = "";
-  for (const item of items) {
-    text += line(item);
-    if (text.length < chunkCharacters) continue;
-    yield encoder.encode(text);
-    text = "";
-  }
-  if (text !== "") yield encoder.encode(text);
-}
-
-const chunkCharacters = 64 * 1024;
 
 function watchPrefix(
   resource: ServedResource,

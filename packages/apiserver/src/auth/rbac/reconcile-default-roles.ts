@@ -39,7 +39,7 @@ async function reconcile({ objects, registry, runtime }: ApiContext, wanted: Rba
     } else {
       const object = asObject(restored(stored.object, wanted));
       if (deepEqual(object, stored.object)) return;
-      if ((await objects.update(resource, object, stored.record.modRevision)) !== undefined) return;
+      if ((await objects.update(resource, object, stored)) !== undefined) return;
     }
   }
 }

@@ -1,4 +1,5 @@
 import { isJsonArray, isJsonObject, type Json, type JsonObject, ownField } from "@meridian/kube";
+import { extended } from "../../extended.ts";
 import { type ApiObject, asJson, asObject } from "../definition.ts";
 
 /**
@@ -30,7 +31,7 @@ export function withDefaults(value: Json, table: Defaults): Json {
     const current = ownField(result, field) ?? undefined;
     const next = defaulted(current, table[field], result);
     if (next === current) continue;
-    if (next !== undefined) result = { ...result, [field]: next };
+    if (next !== undefined) result = extended(result, { [field]: next });
     else result = Object.fromEntries(Object.entries(result).filter(([name]) => name !== field));
   }
   return result;

@@ -121,5 +121,5 @@ export interface TxnRequest {
 }
 
 export function txnRequest(condition: Condition, operations: readonly Operation[]): TxnRequest {
-  return { compare: [{ ...condition, target: modRevisionTarget }], success: operations };
+  return { compare: [{ target: modRevisionTarget, ...condition }], success: operations };
 }
