@@ -315,6 +315,8 @@ describe("storage in etcd", { skip: (await peerAbsence("etcd")) ?? false }, () =
       const migrate = [command, "apiserver", "migrate", ...flags, "--storage"];
       const wrong = await run(node, [...migrate, storage === "lmdb" ? "memory" : "lmdb"]);
       assert.match(wrong.stderr, /has no \w+ store/);
+      const early = await run(node, [command, "apiserver", ...flags]);
+      assert.match(early.stderr, new RegExp(`is empty.*migrate --storage ${storage}`));
       assert.match(await output(node, [...migrate, storage]), /copied \d+ objects/);
 
       await using source = await (storage === "lmdb"
@@ -329,6 +331,11 @@ describe("storage in etcd", { skip: (await peerAbsence("etcd")) ?? false }, () =
       assert.throws(() => follow(store, { prefix: "", after: source.revision() }), { code: "Compacted" });
 
       const port = `--port=${await freePort(runtime)}`;
+      // A migrated store does not keep a server from initializing another prefix either.
+      if (storage === "lmdb") {
+        const elsewhere = [node, command, "apiserver", ...flags.with(-1, newPrefix()), port];
+        await using _empty = await ChildServer.start(elsewhere, /ready at/);
+      }
       await using server = await ChildServer.start(
         [node, command, "apiserver", ...flags, port],
         /ready at (\S+)/,

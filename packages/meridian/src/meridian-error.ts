@@ -16,6 +16,8 @@ export type MeridianErrorCode =
   | "StartFailed"
   /** A configuration, zone, key, token, manifest or `fleet.json` file is unreadable or invalid; the message names it. */
   | "BadFile"
+  /** The etcd prefix is empty, but the data folder has a local store; run `meridian apiserver migrate`, or choose another `--data`. */
+  | "NotMigrated"
   /** No playground is running in the data folder, or it lacks the examples; run `meridian up`, or check `--data`. */
   | "NotRunning"
   /** An API server is unreachable or denied a request, or the operator would not accept the change; the message has the fix. */

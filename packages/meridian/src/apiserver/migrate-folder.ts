@@ -1,5 +1,3 @@
-import { existsSync } from "node:fs";
-import { join } from "node:path";
 import { migrateToEtcd } from "@meridian/apiserver";
 import { nodeRuntime } from "@meridian/runtime/node";
 import type { Terminal } from "../cli/terminal.ts";
@@ -8,7 +6,7 @@ import { MeridianError } from "../meridian-error.ts";
 import { pinoLogger } from "../pino-logger.ts";
 import { readEtcdFiles } from "./etcd-files.ts";
 import type { EtcdFlags } from "./etcd-options.ts";
-import { openStorage, type StorageKind } from "./open-storage.ts";
+import { hasStore, markMigrated, openStorage, type StorageKind } from "./open-storage.ts";
 
 /** Copies a data folder's objects to etcd. @throws MeridianError, StorageError */
 export async function migrateFolder(
@@ -16,7 +14,7 @@ export async function migrateFolder(
   { folder, kind, etcd }: { readonly folder: string; readonly kind: StorageKind; readonly etcd: EtcdFlags },
 ): Promise<void> {
   // Opening a store that does not exist would create an empty one.
-  if (!existsSync(join(folder, kind === "lmdb" ? "lmdb/data.mdb" : "storage/manifest.json"))) {
+  if (!hasStore(folder, kind)) {
     throw new MeridianError(
       "BadFile",
       `${folder} has no ${kind} store; specify the --data and --storage that the API server ran with`,
@@ -34,6 +32,7 @@ export async function migrateFolder(
       throw new MeridianError("RequestFailed", "the migration was interrupted; run it again to finish it");
     },
   );
+  await markMigrated(folder, kind);
   terminal.print(
     alreadyComplete ? "this data has already been copied; nothing was written" : `copied ${records} objects`,
   );

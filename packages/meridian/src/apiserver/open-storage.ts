@@ -1,6 +1,9 @@
+import { existsSync } from "node:fs";
+import { rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { openEtcdStorage, openLmdbStorage, openMemoryStorage, type Storage } from "@meridian/apiserver";
 import type { Runtime } from "@meridian/runtime";
+import { MeridianError } from "../meridian-error.ts";
 import { readEtcdFiles } from "./etcd-files.ts";
 import type { EtcdFlags } from "./etcd-options.ts";
 
@@ -18,14 +21,46 @@ export async function openStorage(
   runtime: Runtime,
   wanted: EtcdChoice & { readonly kind: StorageKind; readonly folder: string },
 ): Promise<Storage> {
-  const { etcd, signal } = wanted;
-  if (etcd !== undefined) return openEtcdStorage(runtime, { ...(await readEtcdFiles(etcd)), signal });
-  switch (wanted.kind) {
+  const { etcd, folder, kind, signal } = wanted;
+  if (etcd !== undefined) {
+    const onEmptyPrefix = (prefix: string): void => requireMigration(folder, prefix);
+    return openEtcdStorage(runtime, { ...(await readEtcdFiles(etcd)), signal, onEmptyPrefix });
+  }
+  // The store may now get writes that etcd lacks.
+  if (hasStore(folder, kind)) await rm(migratedFile(folder, kind), { force: true });
+  switch (kind) {
     case "lmdb":
-      return openLmdbStorage(runtime, { path: join(wanted.folder, "lmdb") });
+      return openLmdbStorage(runtime, { path: join(folder, "lmdb") });
     case "memory":
       return openMemoryStorage(runtime, { persistent: true });
     case "ephemeral":
       return openMemoryStorage(runtime, { persistent: false });
+  }
+}
+
+export function hasStore(folder: string, kind: StorageKind): boolean {
+  const file = kind === "lmdb" ? "lmdb/data.mdb" : "storage/manifest.json";
+  return kind !== "ephemeral" && existsSync(join(folder, file));
+}
+
+/** Records that a local store was copied to etcd, until the store is next opened. */
+export function markMigrated(folder: string, kind: StorageKind): Promise<void> {
+  return writeFile(migratedFile(folder, kind), "");
+}
+
+function migratedFile(folder: string, kind: StorageKind): string {
+  return join(folder, `${kind}.migrated`);
+}
+
+/** Once a server has initialized a prefix, nothing can be migrated into it. */
+function requireMigration(folder: string, prefix: string): void {
+  for (const kind of ["lmdb", "memory"] as const) {
+    if (!hasStore(folder, kind) || existsSync(migratedFile(folder, kind))) continue;
+    throw new MeridianError(
+      "NotMigrated",
+      `the etcd prefix ${prefix}/ is empty, but ${folder} has objects in its ${kind} store; copy them first with ` +
+        `"meridian apiserver migrate --storage ${kind}" and the same --data and etcd options, ` +
+        "or use another --data to start an empty cluster",
+    );
   }
 }

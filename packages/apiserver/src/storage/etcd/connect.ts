@@ -3,6 +3,7 @@ import { defaultRetention } from "../retention.ts";
 import { type Storage, StorageError } from "../storage.ts";
 import { EtcdClient, hasCode } from "./etcd-client.ts";
 import { EtcdStore } from "./etcd-store.ts";
+import { Keyspace } from "./keyspace.ts";
 import type { EtcdOptions, EtcdStorageOptions } from "./options.ts";
 import { Reflector, retryMs } from "./reflector.ts";
 
@@ -22,6 +23,10 @@ export async function openStore(runtime: Runtime, options: EtcdStorageOptions): 
   try {
     return await withRetries(runtime, { client, options }, async () => {
       checkVersion(await client.version());
+      await Keyspace.claim(client, () => {
+        options.onEmptyPrefix?.(client.prefix);
+        return { revisionOffset: 0 };
+      });
       store ??= new EtcdStore(
         parts,
         await Reflector.start(parts),

@@ -34,12 +34,12 @@ export class Keyspace {
   }
 
   /**
-   * Reads the marker of a prefix. If the prefix is empty, first writes `initial`.
+   * Reads the marker of a prefix. If the prefix is empty, first writes the result of `initial`.
    * @throws StorageError `PrefixInUse` if the prefix has keys but no marker, `Corrupt`, and the errors of `client`.
    */
   static async claim(
     client: EtcdClient,
-    initial: Omit<Marker, "format"> = { revisionOffset: 0 },
+    initial: () => Omit<Marker, "format"> = () => ({ revisionOffset: 0 }),
   ): Promise<Keyspace> {
     const { prefix } = client;
     const key = `${prefix}/format`;
@@ -55,7 +55,7 @@ export class Keyspace {
             "it may belong to a Kubernetes cluster, whose data Meridian cannot serve: use another --etcd-prefix",
         );
       }
-      await client.txn({ ...everything, modRevision: 0 }, [{ put: { key, value: encodeMarker(initial) } }]);
+      await client.txn({ ...everything, modRevision: 0 }, [{ put: { key, value: encodeMarker(initial()) } }]);
     }
   }
 

@@ -28,7 +28,7 @@ export async function migrate(
   using client = new EtcdClient(runtime.clock, options);
   const retry = <T>(step: () => Promise<T>): Promise<T> => withRetries(runtime, { client, options }, step);
 
-  const keyspace = await retry(() => Keyspace.claim(client, markerOf(false)));
+  const keyspace = await retry(() => Keyspace.claim(client, () => markerOf(false)));
   const { migration } = keyspace.marker;
   if (migration?.source !== digest) throw prefixInUse(keyspace);
   const result = { records: state.records.length, alreadyComplete: migration.complete };

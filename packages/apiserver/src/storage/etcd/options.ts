@@ -26,6 +26,8 @@ export interface EtcdStorageOptions extends EtcdOptions {
   readonly compactionIntervalMs?: number | undefined;
   /** Overrides parts of the default history retention of this server's watch cache. */
   readonly retention?: Partial<RetentionPolicy>;
+  /** Called before an empty prefix is initialized. If it throws, opening fails and the prefix stays empty. */
+  readonly onEmptyPrefix?: ((prefix: string) => void) | undefined;
 }
 
 /** The outcome of `migrateToEtcd`. */
