@@ -7,6 +7,7 @@ import { Readable } from "node:stream";
 import { text } from "node:stream/consumers";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
+import type { Service } from "@meridian/kube";
 import { ClosingStack, type HttpClientResponse, silentLogger } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
 import { ChildServer, freePort } from "../test/conformance/child-server.ts";
@@ -52,6 +53,8 @@ async function startServer(closing: ClosingStack, etcd: EtcdCluster, name: strin
   );
   const urls = proxies.map((proxy) => `https://127.0.0.1:${proxy.port}`).join();
   const flags = [`--data=${folder}`, `--port=${port}`, `--etcd-servers=${urls}`, ...etcd.tlsFlags];
+  // Small ranges, so that the servers compete for the same values.
+  flags.push("--service-cluster-ip-range=10.96.0.0/28", "--service-node-port-range=30000-30007");
   const start = (): Promise<ChildServer> =>
     ChildServer.start(boundCommand([...packagedCommand, "apiserver", ...flags]), /kubeconfig: /);
   const process = await start();
@@ -243,6 +246,48 @@ test("API servers that share etcd", { skip: (await peerAbsence("etcd")) ?? false
     assert.equal(await isAllowed(), true);
     assert.equal(await statusOf(first.request("DELETE", `${rbac}/ann`)), 200);
     assert.equal(await isAllowed(), false);
+  });
+
+  await t.test("an admission policy that is changed through one applies on the other at once", async () => {
+    const policies = "/apis/admissionregistration.k8s.io/v1/validatingadmissionpolicies";
+    const bindings = "/apis/admissionregistration.k8s.io/v1/validatingadmissionpolicybindings";
+    const metadata = { name: "deny" };
+    const rule = { operations: ["CREATE"], apiGroups: [""], apiVersions: ["v1"], resources: ["secrets"] };
+    const policy = { matchConstraints: { resourceRules: [rule] }, validations: [{ expression: "false" }] };
+    const binding = { policyName: "deny", validationActions: ["Deny"] };
+    const createSecret = (): Promise<number> =>
+      statusOf(second.request("POST", "/api/v1/namespaces/default/secrets?dryRun=All", { metadata }));
+    assert.equal(await statusOf(first.request("POST", policies, { metadata, spec: policy })), 201);
+    assert.equal(await createSecret(), 201);
+    assert.equal(await statusOf(first.request("POST", bindings, { metadata, spec: binding })), 201);
+    assert.equal(await createSecret(), 422);
+    assert.equal(await statusOf(first.request("DELETE", `${bindings}/deny`)), 200);
+    assert.equal(await createSecret(), 201);
+  });
+
+  /** Sends 12 creates at once, alternating between the servers. */
+  const createMany = (target: string, fields: object): Promise<number[]> =>
+    Promise.all(
+      Array.from({ length: 12 }, (_, index) =>
+        statusOf(servers[index % 2]!.request("POST", target, { metadata: { name: `n${index}` }, ...fields })),
+      ),
+    );
+
+  await t.test("concurrent Services never share a cluster IP or a node port", async () => {
+    const services = "/api/v1/namespaces/default/services";
+    const statuses = await createMany(services, { spec: { type: "NodePort", ports: [{ port: 80 }] } });
+    assert.equal(statuses.filter((status) => status === 201).length, 8, statuses.join());
+    const { items } = await get<{ items: Service[] }>(second, services);
+    assert.equal(new Set(items.map(({ spec }) => spec?.clusterIP)).size, 9, "with default/kubernetes");
+    assert.equal(new Set(items.flatMap(({ spec }) => spec?.ports?.[0]?.nodePort ?? [])).size, 8);
+  });
+
+  await t.test("concurrent creates never exceed a quota", async () => {
+    const namespace = "/api/v1/namespaces/kube-public";
+    const quota = { metadata: { name: "q" }, spec: { hard: { secrets: "3" } } };
+    assert.equal(await statusOf(first.request("POST", `${namespace}/resourcequotas`, quota)), 201);
+    const statuses = await createMany(`${namespace}/secrets`, {});
+    assert.equal(statuses.filter((status) => status === 201).length, 3, statuses.join());
   });
 
   for (const name of lists) {

@@ -68,6 +68,37 @@ async function callEtcd(method: string, request: Record<string, string>): Promis
   return (await fetch(`${member.url}/v3/kv/${method}`, { method: "POST", body })).text();
 }
 
+/** Starts an API server on a prefix, for requests as an administrator. */
+async function startApi(prefix: string) {
+  const storage = await open(prefix);
+  const tokens = [{ token: "t", username: "admin", groups: ["system:masters"] }];
+  const server = createApiServer(runtime, { storage, tokens });
+  await server.ready;
+  return {
+    /** Sends `"METHOD path"`, asserts the status code, and returns the response's text. */
+    async expect(status: number, request: string, body?: object): Promise<string> {
+      const [method = "", target = ""] = request.split(" ");
+      const response = await server.handler({
+        method,
+        target,
+        headers: { authorization: "Bearer t", "content-type": "application/json" },
+        body: Buffer.from(body === undefined ? "" : JSON.stringify(body)),
+        client: { address: "127.0.0.1", port: 1 },
+        signal: new AbortController().signal,
+      });
+      const text = Buffer.from(response.body as Uint8Array).toString();
+      assert.equal(response.status, status, `${request}: ${text}`);
+      return text;
+    },
+    async [Symbol.asyncDispose]() {
+      await server[Symbol.asyncDispose]();
+      await storage[Symbol.asyncDispose]();
+    },
+  };
+}
+
+const core = "/api/v1/namespaces/default";
+
 const contentOf = async (store: Storage): Promise<unknown> =>
   (await store.list({ prefix: "" })).records.map(({ key, value }) => [key, Buffer.from(value).toString()]);
 
@@ -353,4 +384,49 @@ describe("storage in etcd", { skip: (await peerAbsence("etcd")) ?? false }, () =
       assert.equal(response.status, 200);
     });
   }
+
+  test("a server opens the keys in test/fixtures/etcd-1", async () => {
+    const prefix = newPrefix();
+    const file = new URL("../../test/fixtures/etcd-1/keys.json", import.meta.url);
+    const stored = JSON.parse(await readFile(file, "utf8")) as Record<string, string>;
+    for (const [key, value] of Object.entries(stored))
+      await callEtcd("put", { key: key.replace("/registry", prefix), value });
+    await using api = await startApi(prefix);
+
+    assert.match(await api.expect(200, `GET ${core}`), /"uid":"df6dd05f-/);
+    assert.match(await api.expect(200, "GET /apis/example.com/v1/widgets/one"), /"size":3/);
+    assert.match(await api.expect(200, "GET /openid/v1/jwks"), /"x":"ex5g8cjzd62A5i8F1EBPmwEM/);
+    const secret = await api.expect(200, `GET ${core}/secrets/greeting`);
+    assert.match(secret, /"text":"aGVsbG8="/);
+    assert.match(secret, /"resourceVersion":"1798277966\d{6}"/, "includes the marker's offset");
+
+    const claims = ["networking.k8s.io/ipaddresses/10.96.0.50", "ranges/nodeports/30080"];
+    await api.expect(200, `DELETE ${core}/services/web`);
+    for (const claim of claims)
+      assert.doesNotMatch(await callEtcd("range", { key: `${prefix}/data/registry/${claim}` }), /kvs/);
+  });
+
+  // Last, because etcd stays out of space.
+  test("when etcd is out of space, writes give the reason, and a server can start, read and delete", async () => {
+    const prefix = newPrefix();
+    {
+      await using api = await startApi(prefix);
+      await api.expect(201, `POST ${core}/services`, {
+        metadata: { name: "a" },
+        spec: { ports: [{ port: 80 }] },
+      });
+    }
+    await member.kill();
+    process.env["ETCD_QUOTA_BACKEND_BYTES"] = "1";
+    member.start();
+    await using api = await startApi(prefix);
+    // The first write raises the alarm, and the second meets it.
+    for (const name of ["b", "c"]) {
+      const refusal = await api.expect(500, `POST ${core}/configmaps`, { metadata: { name } });
+      assert.match(refusal, /database space is exceeded.*disarm/);
+    }
+    await api.expect(200, `GET ${core}/services/a`);
+    await api.expect(200, `DELETE ${core}/services/a`);
+    await api.expect(404, `GET ${core}/services/a`);
+  });
 });

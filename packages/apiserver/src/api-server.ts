@@ -1,5 +1,5 @@
 import { setMaxListeners } from "node:events";
-import { StorageError, type Storage } from "./storage/storage.ts";
+import { mayBeStored, StorageError, type Storage } from "./storage/storage.ts";
 import {
   badRequest,
   internalError,
@@ -118,7 +118,7 @@ async function serve(server: Server, request: HttpRequest): Promise<HttpResponse
     response = await handle(server, request);
   } catch (error) {
     const failure = statusErrorOf(error);
-    if (failure === undefined || (error instanceof StorageError && error.code === "Indeterminate")) {
+    if (failure === undefined || mayBeStored(error)) {
       runtime.log.error("request failed", {
         method: request.method,
         path: request.target.split("?")[0],
@@ -162,6 +162,10 @@ function statusErrorOf(error: unknown): StatusError | undefined {
     case "Full":
       return internalError(
         "storage is full: delete objects, free disk space or raise the storage size limit",
+      );
+    case "EtcdFull":
+      return internalError(
+        "etcd's database space is exceeded: delete objects, compact and defragment etcd, and disarm its NOSPACE alarm",
       );
     case "Broken":
       return internalError(

@@ -1,6 +1,6 @@
 import type { UserInfo } from "../auth/identity.ts";
 import type { ApiObject } from "../resource/definition.ts";
-import { StorageError } from "../storage/storage.ts";
+import { mayBeStored } from "../storage/storage.ts";
 import type { ApiContext } from "../verbs/api-context.ts";
 import type { AdmissionAttributes, AdmissionHooks, AdmissionRequest } from "./plugin.ts";
 
@@ -37,8 +37,8 @@ export async function admit<T>(
     result = await write(new Admission(hooks));
     return result;
   } catch (error) {
-    // The write may have been stored, so its reservations must stay.
-    if (error instanceof StorageError && error.code === "Indeterminate") undos.length = 0;
+    // A stored object must not lose its reservations.
+    if (mayBeStored(error)) undos.length = 0;
     throw error;
   } finally {
     for (const callback of result === undefined ? undos : finishes) {

@@ -104,8 +104,8 @@ export interface Storage extends AsyncDisposable {
   list(options: ListOptions): Promise<ListResult>;
   /**
    * Creates a key if it does not exist. `value` is not copied, so the caller must not modify it afterwards.
-   * @throws StorageError `Closed`, `Full`, `Broken`, `Busy`, `TooLarge`, `InvalidKey`, `Unavailable` or `Indeterminate`,
-   * as do `update` and `delete`.
+   * @throws StorageError `Closed`, `Full`, `Broken`, `Busy`, `TooLarge`, `InvalidKey`, `Unavailable`, `Indeterminate` or
+   * `EtcdFull`, as do `update` and `delete`.
    */
   create(key: string, value: Uint8Array): Promise<WriteResult>;
   /** Writes only if the key's `modRevision` is `expected`. */
@@ -165,10 +165,17 @@ export type StorageErrorCode =
   | "Unavailable"
   /** etcd did not confirm a write, which may or may not be stored (HTTP 504). Read the object before you retry. */
   | "Indeterminate"
+  /** etcd has exceeded its space quota (HTTP 500), and may have stored the write that exceeded it. Delete objects, compact and defragment etcd, and disarm its alarm. */
+  | "EtcdFull"
   /** The etcd prefix holds other data, or an unfinished migration. Use another `--etcd-prefix`, or finish the migration. */
   | "PrefixInUse"
   /** This version of etcd can report watch progress ahead of its events. Upgrade to 3.4.31, 3.5.13 or later. */
   | "EtcdTooOld";
+
+/** Whether a write that failed with this error may have been stored nevertheless. */
+export function mayBeStored(error: unknown): boolean {
+  return error instanceof StorageError && (error.code === "Indeterminate" || error.code === "EtcdFull");
+}
 
 /** A storage failure. `code` identifies the cause. */
 export class StorageError extends Error {

@@ -26,17 +26,15 @@ const probeTimeoutMs = 2_000;
 const writeTimeoutMs = 10_000;
 const readTimeoutMs = 30_000;
 
-/** The errors after which a request has certainly had no effect. */
-const rejections: readonly (readonly [RegExp, StorageErrorCode])[] = [
+/** After these errors a request has certainly had no effect, except that etcd may apply the write that exceeds its quota. */
+const errorCodes: readonly (readonly [RegExp, StorageErrorCode])[] = [
   [/required revision has been compacted/, "Compacted"],
   [/required revision is a future revision/, "FutureRevision"],
   [/request is too large|received message larger than max/, "TooLarge"],
   [/too many requests/, "Busy"],
+  [/database space exceeded/, "EtcdFull"],
   [/^No connection established|etcdserver: (no leader|permission denied|user name is empty)/, "Unavailable"],
 ];
-
-/** etcd may have applied the write that exceeded its quota, so this error is not a rejection. */
-const noSpace = /database space exceeded/;
 
 interface Connection {
   readonly url: string;
@@ -163,10 +161,9 @@ export class EtcdClient implements Disposable {
           if (error === null) return resolve(response as Result);
           const reason = cancelReason ?? error.details;
           const code =
-            rejections.find(([pattern]) => pattern.test(reason))?.[1] ??
+            errorCodes.find(([pattern]) => pattern.test(reason))?.[1] ??
             (isWrite ? "Indeterminate" : "Unavailable");
-          if ((code === "Unavailable" || code === "Indeterminate") && !noSpace.test(reason))
-            this.#disconnect(connection);
+          if (code === "Unavailable" || code === "Indeterminate") this.#disconnect(connection);
           reject(new StorageError(code, `etcd at ${url}: ${reason.replace(/\. Resolution note:.*/s, "")}`));
         },
       );
