@@ -1,6 +1,7 @@
 import { createHash } from "node:crypto";
 import { apiVersionOf, parseApiVersion } from "@meridian/kube";
-import type { GroupEntry, ResourceEntry } from "./resource-entries.ts";
+import { type ServedResource, subresourcesOf } from "../resource/definition.ts";
+import type { ApiGroup } from "../resource/registry.ts";
 
 /** `/api`: the versions of the core group. */
 export function apiVersions(): unknown {
@@ -8,20 +9,20 @@ export function apiVersions(): unknown {
 }
 
 /** `/apis`: all groups but the core group. */
-export function apiGroupList(groups: readonly GroupEntry[]): unknown {
+export function apiGroupList(groups: readonly ApiGroup[]): unknown {
   return {
     kind: "APIGroupList",
     apiVersion: "v1",
-    groups: groups.filter(({ name }) => name !== "").map((group) => groupBody(group)),
+    groups: groups.map(groupBody),
   };
 }
 
 /** `/apis/GROUP`. */
-export function apiGroup(group: GroupEntry): unknown {
+export function apiGroup(group: ApiGroup): unknown {
   return { kind: "APIGroup", apiVersion: "v1", ...groupBody(group) };
 }
 
-function groupBody({ name, versions }: GroupEntry): Readonly<Record<string, unknown>> {
+function groupBody({ name, versions }: ApiGroup): Readonly<Record<string, unknown>> {
   const all = versions.map((version) => ({
     groupVersion: apiVersionOf({ group: name, version: version.name }),
     version: version.name,
@@ -30,8 +31,8 @@ function groupBody({ name, versions }: GroupEntry): Readonly<Record<string, unkn
 }
 
 /** `/api/v1` and `/apis/GROUP/VERSION`. */
-export function apiResourceList(groupVersion: string, resources: readonly ResourceEntry[]): unknown {
-  return { kind: "APIResourceList", apiVersion: "v1", groupVersion, resources: resources.flatMap(linesOf) };
+export function apiResourceList(groupVersion: string, resources: readonly ServedResource[]): unknown {
+  return { kind: "APIResourceList", apiVersion: "v1", groupVersion, resources: resources.flatMap(entriesOf) };
 }
 
 /** Storage version migrators watch this hash for changes. */
@@ -41,28 +42,31 @@ function versionHash(apiVersion: string, kind: string): string {
 }
 
 /** Subresources are separate entries, with a group and version only if their group differs from the parent's. */
-function linesOf(entry: ResourceEntry): readonly unknown[] {
-  const { categories, kind, namespaced, plural, shortNames, singular, subresources, verbs } = entry;
+function entriesOf(resource: ServedResource): readonly unknown[] {
+  const { categories, group, kind, namespaced, plural, rules, shortNames, singular, stored } =
+    resource.definition;
+  const isStored = rules.verbs.includes("watch");
   return [
     {
       name: plural,
       singularName: singular,
       namespaced,
-      kind: kind.kind,
-      verbs,
+      kind,
+      verbs: rules.verbs,
       ...(shortNames.length > 0 && { shortNames }),
       ...(categories.length > 0 && { categories }),
-      ...(entry.storedVersion !== undefined && {
-        storageVersionHash: versionHash(entry.storedVersion, kind.kind),
-      }),
+      ...(isStored && { storageVersionHash: versionHash(stored.apiVersion, kind) }),
     },
-    ...subresources.map((sub) => ({
-      name: `${plural}/${sub.name}`,
-      singularName: "",
-      namespaced,
-      ...(sub.kind.group !== kind.group && { group: sub.kind.group, version: sub.kind.version }),
-      kind: sub.kind.kind,
-      verbs: sub.verbs,
-    })),
+    ...subresourcesOf(resource).map((subresource) => {
+      const groupVersion = parseApiVersion(subresource.apiVersion);
+      return {
+        name: `${plural}/${subresource.name}`,
+        singularName: "",
+        namespaced,
+        ...(groupVersion.group !== group && groupVersion),
+        kind: subresource.kind,
+        verbs: subresource.verbs,
+      };
+    }),
   ];
 }

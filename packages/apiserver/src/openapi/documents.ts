@@ -1,4 +1,4 @@
-import { createHash } from "node:crypto";
+import { hashed, type HashedDocument } from "../http/etag.ts";
 import { serverVersion } from "../http/health.ts";
 import { encodeJson } from "../json/json-text.ts";
 import type { ServedResource } from "../resource/definition.ts";
@@ -8,18 +8,12 @@ import { pathItems } from "./path-items.ts";
 import { schemasOf } from "./schema-document.ts";
 import { swaggerSchema } from "./swagger-schema.ts";
 
-/** A serialized document and its hash, which clients use as a cache key. */
-export interface OpenApiDocument {
-  readonly text: string;
-  readonly hash: string;
-}
-
 /** The OpenAPI documents for a registry. They are built lazily and rebuilt when their resources change. */
 export class OpenApiDocuments {
   readonly #registry: ResourceRegistry;
   #generation = -1;
   #byPath = new Map<string, readonly ServedResource[]>();
-  readonly #built = new Map<string, OpenApiDocument>();
+  readonly #built = new Map<string, HashedDocument>();
 
   constructor(registry: ResourceRegistry) {
     this.#registry = registry;
@@ -32,23 +26,22 @@ export class OpenApiDocuments {
   }
 
   /** The OpenAPI 3.0 document of one group version. */
-  v3(path: string): OpenApiDocument | undefined {
+  v3(path: string): HashedDocument | undefined {
     this.#refresh();
     const resources = this.#byPath.get(path);
     return resources && this.#build(path, () => v3Document(resources));
   }
 
   /** One Swagger 2.0 document of everything. */
-  v2(): OpenApiDocument {
+  v2(): HashedDocument {
     this.#refresh();
     return this.#build("v2", () => v2Document([...this.#byPath.values()].flat()));
   }
 
-  #build(key: string, build: () => OpenApiNode): OpenApiDocument {
+  #build(key: string, build: () => OpenApiNode): HashedDocument {
     let document = this.#built.get(key);
     if (document === undefined) {
-      const text = encodeJson(build());
-      document = { text, hash: createHash("sha256").update(text).digest("hex").toUpperCase() };
+      document = hashed(encodeJson(build()));
       this.#built.set(key, document);
     }
     return document;

@@ -76,7 +76,13 @@ function deleteOperation(
   parameters: readonly OpenApiNode[],
 ): OpenApiNode {
   const body = schemaRef(`${metaPrefix}.DeleteOptions`);
-  return operation(resource, { action, name: action, body, answer: `${metaPrefix}.Status`, parameters });
+  return operation(resource, {
+    action,
+    name: action,
+    body,
+    responseSchema: `${metaPrefix}.Status`,
+    parameters,
+  });
 }
 
 function kindSchemaName(resource: ServedResource, subresource: SubresourceDescription | undefined): string {
@@ -91,23 +97,23 @@ interface Operation {
   readonly body?: OpenApiNode;
   readonly bodyTypes?: readonly string[];
   /** The name of the response schema. Defaults to the kind's schema. */
-  readonly answer?: string;
+  readonly responseSchema?: string;
   readonly parameters?: readonly OpenApiNode[];
 }
 
 function operation(resource: ServedResource, of: Operation): OpenApiNode {
   const { definition, version } = resource;
   const { subresource } = of;
-  const answer = schemaRef(of.answer ?? kindSchemaName(resource, subresource));
+  const schema = schemaRef(of.responseSchema ?? kindSchemaName(resource, subresource));
   const response = {
     description: "OK",
-    content: { "application/json": { schema: answer }, "application/yaml": { schema: answer } },
+    content: { "application/json": { schema }, "application/yaml": { schema } },
   };
   const scope = definition.namespaced ? "Namespaced" : "";
   const groupText = `${definition.group === "" ? "core" : definition.group}.${version.name}`;
   return {
     description: `${of.name} ${definition.kind}`,
-    operationId: `${of.name}${camel(groupText)}${scope}${definition.kind}${camel(subresource?.name ?? "")}`,
+    operationId: `${of.name}${pascalCase(groupText)}${scope}${definition.kind}${pascalCase(subresource?.name ?? "")}`,
     tags: [groupText.replace(/[.]/g, "_")],
     ...(of.parameters !== undefined && { parameters: of.parameters }),
     ...(of.body !== undefined && {
@@ -131,7 +137,11 @@ function operation(resource: ServedResource, of: Operation): OpenApiNode {
 }
 
 function listOperation(resource: ServedResource, suffix: string): OpenApiNode {
-  return operation(resource, { action: "list", name: `list${suffix}`, answer: listSchemaName(resource) });
+  return operation(resource, {
+    action: "list",
+    name: `list${suffix}`,
+    responseSchema: listSchemaName(resource),
+  });
 }
 
 function patchOperation(
@@ -181,8 +191,14 @@ function queryParameter(name: string, type: string, description: string): OpenAp
   return { name, in: "query", description, schema: { type, uniqueItems: true } };
 }
 
+const dryRun = queryParameter(
+  "dryRun",
+  "string",
+  "If set to `All`, the request is processed but not persisted.",
+);
+
 const writeParameters: readonly OpenApiNode[] = [
-  queryParameter("dryRun", "string", "If set to `All`, the request is processed but not persisted."),
+  dryRun,
   queryParameter("fieldManager", "string", "Name of the field manager that makes the change."),
   queryParameter(
     "fieldValidation",
@@ -192,7 +208,7 @@ const writeParameters: readonly OpenApiNode[] = [
 ];
 
 const deleteParameters: readonly OpenApiNode[] = [
-  queryParameter("dryRun", "string", "If set to `All`, the request is processed but not persisted."),
+  dryRun,
   queryParameter("gracePeriodSeconds", "integer", "Seconds allowed for graceful termination."),
   queryParameter(
     "propagationPolicy",
@@ -218,7 +234,7 @@ const listParameters: readonly OpenApiNode[] = [
   queryParameter("watch", "boolean", "Stream changes as watch events instead of returning a list."),
 ];
 
-function camel(text: string): string {
+function pascalCase(text: string): string {
   return text
     .split(/[.-]/)
     .map((word) => word.slice(0, 1).toUpperCase() + word.slice(1))

@@ -1,10 +1,11 @@
 import { notAcceptable } from "@meridian/kube";
 import type { HttpRequest, HttpResponse } from "@meridian/runtime";
+import { type HashedDocument, respondWithEtag } from "../http/etag.ts";
 import { parseAccept } from "../http/media-type.ts";
-import { respond, respondText } from "../http/respond.ts";
+import { respond } from "../http/respond.ts";
 import type { ResourceRegistry } from "../resource/registry.ts";
 import type { ApiContext } from "../verbs/api-context.ts";
-import { apiInfo, type OpenApiDocument, OpenApiDocuments } from "./documents.ts";
+import { apiInfo, OpenApiDocuments } from "./documents.ts";
 
 const documentsOf = new WeakMap<ResourceRegistry, OpenApiDocuments>();
 
@@ -23,7 +24,7 @@ export function serveOpenApi(
   if (version === "v2" && rest.length === 0) {
     if (!isJsonAccepted(http) && accepts(http, isSwaggerProtobuf)) return emptySwagger();
     checkJsonAccepted(http);
-    return withEtag(http, documents.v2(), { vary: "Accept" });
+    return respondWithEtag(http, documents.v2());
   }
   if (version !== "v3") return undefined;
   if (rest.length === 0) return respond(200, { paths: indexOf(documents) });
@@ -32,15 +33,13 @@ export function serveOpenApi(
   if (document === undefined) return undefined;
   checkJsonAccepted(http);
   const hash = path.query.get("hash");
-  if (hash === null || hash === "") return withEtag(http, document, { vary: "Accept" });
+  if (hash === null || hash === "") return respondWithEtag(http, document);
   if (hash !== document.hash) {
     return { status: 301, headers: { location: urlOf(rest.join("/"), document) }, body: new Uint8Array() };
   }
-  return withEtag(http, document, {
-    "cache-control": "public, immutable, max-age=31536000",
-    expires: new Date(context.runtime.clock.now() + yearMs).toUTCString(),
-    vary: "Accept",
-  });
+  const expires = new Date(context.runtime.clock.now() + yearMs).toUTCString();
+  const headers = { "cache-control": "public, immutable, max-age=31536000", expires };
+  return respondWithEtag(http, document, { headers });
 }
 
 const yearMs = 365 * 24 * 60 * 60 * 1_000;
@@ -54,7 +53,7 @@ function indexOf(documents: OpenApiDocuments): unknown {
   );
 }
 
-function urlOf(path: string, document: OpenApiDocument): string {
+function urlOf(path: string, document: HashedDocument): string {
   return `/openapi/v3/${path}?hash=${document.hash}`;
 }
 
@@ -94,16 +93,4 @@ function emptySwagger(): HttpResponse {
   const info = Buffer.concat([text(1, apiInfo.title), text(2, apiInfo.version)]);
   const body = new Uint8Array(Buffer.concat([text(1, "2.0"), field(2, info), field(8, new Uint8Array())]));
   return { status: 200, headers: { "content-type": swaggerProtobuf, vary: "Accept" }, body };
-}
-
-function withEtag(
-  http: HttpRequest,
-  document: OpenApiDocument,
-  headers: Readonly<Record<string, string>>,
-): HttpResponse {
-  const etag = `"${document.hash}"`;
-  if (http.headers["if-none-match"] === etag)
-    return { status: 304, headers: { ...headers, etag }, body: new Uint8Array() };
-  const response = respondText(200, document.text, { contentType: "application/json" });
-  return { ...response, headers: { ...response.headers, ...headers, etag } };
 }
