@@ -4,6 +4,7 @@ import { serviceAllocation } from "../service-allocation/service-allocation.ts";
 import type { ApiContext } from "../verbs/api-context.ts";
 import { certificateRequests } from "./certificate-requests.ts";
 import { classDefaults } from "./class-defaults.ts";
+import { deviceTaintTimes } from "./device-taints.ts";
 import { dynamicAdmission } from "./dynamic/dynamic-admission.ts";
 import { paramAccess } from "./dynamic/param-access.ts";
 import { limitRanger } from "./limit-ranger.ts";
@@ -28,6 +29,7 @@ export function admissionPlugins(context: ApiContext): readonly AdmissionPlugin[
     classDefaults(context),
     storageFinalizers,
     volumePhaseTimes(context),
+    deviceTaintTimes(context),
     certificateRequests(context),
     serviceAllocation(context),
     preventEscalation(context.access),

@@ -104,6 +104,20 @@ test("a claim or Ingress without a class gets the newest default class", async (
   assert.equal(ingress["spec"]?.["ingressClassName"], "edge");
 });
 
+test("a device taint records when it was added, unless the client does", async () => {
+  await using api = await TestApi.start();
+  const taint = { key: "example.com/broken", effect: "NoExecute" };
+  const earlier = { ...taint, key: "example.com/old", timeAdded: "2020-01-02T03:04:05Z" };
+  const pool = { name: "a", generation: 1, resourceSliceCount: 1 };
+  const devices = [{ name: "gpu", taints: [taint, earlier] }];
+  const slice = await api.given("/apis/resource.k8s.io/v1/resourceslices", {
+    metadata,
+    spec: { driver: "example.com", pool, allNodes: true, devices },
+  });
+  const timeAdded = slice["metadata"]?.["creationTimestamp"];
+  assert.deepEqual(slice["spec"]?.["devices"]?.[0]?.["taints"], [{ ...taint, timeAdded }, earlier]);
+});
+
 test("a claim can be bound once, and can grow only when it is bound", async () => {
   await using api = await TestApi.start();
   await api.given(claims, { metadata, spec: claimSpec });
