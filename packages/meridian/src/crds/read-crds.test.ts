@@ -73,7 +73,8 @@ test("reads objects, file URLs and a folder's manifests, and drops repeated CRDs
     "._a.yaml": "\0\u0005",
     "patches/a.yaml": "a: b: c",
   });
-  const found = distinctCrds(await readCrds([folder, pathToFileURL(join(folder, "a.YML")), testCrd("Nut")]));
+  const url = pathToFileURL(join(folder, "a.YML"));
+  const found = distinctCrds(await readCrds([folder, url, testCrd("Nut"), url.href]));
   assert.deepEqual(
     found.map(({ origin }) => origin),
     [join(folder, "a.YML:1"), join(folder, "b.json:1"), "crds[2]"],

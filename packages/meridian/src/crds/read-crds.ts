@@ -30,7 +30,9 @@ export async function readCrds(sources: readonly CrdSource[]): Promise<FoundCrd[
   const found: FoundCrd[] = [];
   for (const [index, source] of sources.entries()) {
     const origin = `crds[${index}]`;
-    if (source instanceof URL) found.push(...(await readPath(fileURLToPath(source))));
+    // `import.meta.resolve` returns a URL as a string.
+    if (source instanceof URL || (typeof source === "string" && source.startsWith("file://")))
+      found.push(...(await readPath(fileURLToPath(source))));
     else if (typeof source === "string") found.push(...(await readPath(source)));
     else found.push(...atLeastOne(crdsIn(source ?? null, origin), origin));
   }
