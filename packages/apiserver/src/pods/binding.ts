@@ -32,9 +32,9 @@ async function bind(context: ApiContext, request: Binding, dryRun: boolean): Pro
     const stored = await context.objects.read(pods, ref);
     if (stored === undefined) throw notFound(pods.definition, ref.name);
     checkPreconditions(pods, stored.object, request.metadata);
-    const obstacle = obstacleTo(stored.object);
-    if (obstacle !== undefined)
-      throw conflict({ group: "", plural: "pods/binding" }, ref.name, `pod ${ref.name} ${obstacle}`);
+    const problem = whyUnbindable(stored.object);
+    if (problem !== undefined)
+      throw conflict({ group: "", plural: "pods/binding" }, ref.name, `pod ${ref.name} ${problem}`);
     const scheduled = { type: "PodScheduled", status: "True" };
     const bound = withPodCondition(onNode(stored.object, request), scheduled, context.runtime.clock.now());
     if (dryRun || (await context.objects.update(pods, bound, stored))) return;
@@ -42,7 +42,7 @@ async function bind(context: ApiContext, request: Binding, dryRun: boolean): Pro
   throw serverTimeout(pods.definition, "update");
 }
 
-function obstacleTo({ metadata, spec }: Pod): string | undefined {
+function whyUnbindable({ metadata, spec }: Pod): string | undefined {
   if (metadata.deletionTimestamp !== undefined) return "is being deleted, cannot be assigned to a host";
   if (spec?.nodeName) return `is already assigned to node "${spec.nodeName}"`;
   return spec?.schedulingGates?.length ? "has non-empty .spec.schedulingGates" : undefined;

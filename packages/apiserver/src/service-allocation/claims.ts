@@ -126,7 +126,7 @@ export class Claims {
       await this.#context.objects.storage.delete(keyOf(claim.value), claim.revision);
   }
 
-  /** The claim on a node port has the form of an IPAddress, without what only an API object needs. */
+  /** The claim on a node port has the form of an IPAddress, without a kind, name or UID. */
   #encode(value: Allocation, owner: ObjectRef): Uint8Array {
     const { clock, random } = this.#context.runtime;
     const labels = { [managedBy[0]]: managedBy[1] };

@@ -12,7 +12,7 @@ import {
 import { MeridianError } from "../meridian-error.ts";
 import { crdError, distinctCrds, parseCrds, readCrds, type FoundCrd } from "./read-crds.ts";
 
-/** Faults in these fields do not affect the generated code, and are left to the API server. */
+/** Errors in these fields do not affect the generated code, and are left to the API server. */
 const irrelevantFields = /^metadata\.|\.(x-kubernetes-validations|pattern$|default\b)/;
 
 /** Generates the types of the CRDs in files, folders or standard input (`-`). @throws MeridianError `BadFile` */

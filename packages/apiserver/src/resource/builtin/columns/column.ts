@@ -12,7 +12,7 @@ import { at, numberAt, objectsAt, sizeAt, textAt, textOf } from "../cells.ts";
 
 type Cell = Exclude<PrinterColumn["cell"], string>;
 
-/** A column without its name. A function is a text column. */
+/** A column without its name. A bare function is shorthand for a string column. */
 export type Column = Cell | Omit<PrinterColumn, "name">;
 
 /** The columns of a kind by name, in order. Name comes first unless it is listed. */
