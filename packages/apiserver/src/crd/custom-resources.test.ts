@@ -1,6 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import type { KubeObject } from "@meridian/kube";
 import { createApiServer } from "../api-server.ts";
+import { builtInResources } from "../resource/builtin/built-in-resources.ts";
 import {
   definitionsPath,
   namesOf,
@@ -309,4 +311,39 @@ test("the last of several name conflicts is reported", async () => {
   await api.advance(10);
   const { body } = await api.get(`${definitionsPath}/gadgets.example.com`);
   assert.equal(conditionOf(body, "NamesAccepted")?.reason, "ListKindConflict");
+});
+
+test("custom resources of a kind that is now built in are listed whole, whatever their version and scope", async () => {
+  await using api = await TestApi.start();
+  const fields = { spec: { own: 1 }, extra: ["a"] };
+  const added = builtInResources().filter(
+    ({ group, plural, rules }) =>
+      group.includes(".") &&
+      rules.verbs.includes("list") &&
+      !["events", "customresourcedefinitions"].includes(plural),
+  );
+  for (const { group, kind, plural } of added) {
+    for (const metadata of [{ name: "old" }, { namespace: "default", name: "old" }]) {
+      const object = { apiVersion: `${group}/v1beta1`, kind, metadata, ...fields };
+      const key = `/registry/${group}/${plural}/${Object.values(metadata).join("/")}`;
+      await api.storage.create(key, Buffer.from(JSON.stringify(object)));
+    }
+    const { items } = JSON.parse((await api.get(`/apis/${group}/v1/${plural}`)).text) as {
+      items: (KubeObject & typeof fields)[];
+    };
+    const old = items.filter(({ metadata }) => metadata.name === "old");
+    assert.deepEqual(
+      old.map(({ spec, extra }) => [spec.own, ...extra]),
+      [
+        [1, "a"],
+        [1, "a"],
+      ],
+      plural,
+    );
+  }
+  // The invalid ServiceCIDRs must not break allocation.
+  await api.given("/api/v1/namespaces/default/services", {
+    metadata: { name: "a" },
+    spec: { ports: [{ port: 80 }] },
+  });
 });

@@ -170,8 +170,10 @@ class Allocator {
     const resource = registry.served({ group: "networking.k8s.io", version: "v1", plural: "servicecidrs" });
     const stored =
       resource && (await objects.list(resource, { prefix: collectionPrefix(resource.definition) }));
+    // One that was stored as a custom resource, before the kind was built in, can be invalid.
     const added = (stored?.objects ?? []).flatMap(({ object }) =>
-      object.metadata.deletionTimestamp === undefined
+      object.metadata.deletionTimestamp === undefined &&
+      resource?.definition.rules.validate?.(object, undefined).length === 0
         ? (object["spec"] as { readonly cidrs: string[] }).cidrs
         : [],
     );
