@@ -95,8 +95,8 @@ async function compare(client: KubeClient, type: ApiResource): Promise<number> {
   const { resourceVersion = "" } = metadata;
   const objects: KubeObject[] = [];
   const exact = { resourceVersion, resourceVersionMatch: "Exact", wireFormat: protobuf } as const;
-  await client.listRaw(type, exact, ({ format, octets, start, end }) => {
-    objects.push(format.decode(octets, start, end) as KubeObject);
+  await client.listRaw(type, exact, ({ format, octets: bytes, start, end }) => {
+    objects.push(format.decode(bytes, start, end) as KubeObject);
   });
   assert.equal(objects.length, items.length);
   for (const [index, { kind: _kind, apiVersion: _apiVersion, ...item }] of items.entries()) {

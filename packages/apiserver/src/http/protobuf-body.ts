@@ -29,7 +29,7 @@ class BodyCursor extends WireCursor<Buffer> {
   override text(end: number): string {
     const start = this.at;
     const text = super.text(end);
-    if (text.includes("\ufffd") && !isUtf8(this.octets.subarray(start, end))) {
+    if (text.includes("\ufffd") && !isUtf8(this.bytes.subarray(start, end))) {
       throw this.broken("a string is not valid UTF-8");
     }
     return text;
@@ -45,7 +45,7 @@ class BodyCursor extends WireCursor<Buffer> {
     const start = this.at;
     const rounded = this.integer();
     if (Number.isSafeInteger(rounded)) return rounded;
-    const groups = this.octets.subarray(start, this.at);
+    const groups = this.bytes.subarray(start, this.at);
     return BigInt.asIntN(
       64,
       groups.reduceRight((value, byte) => (value << 7n) | BigInt(byte & 0x7f), 0n),

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseEventLine } from "./event-line.ts";
 
-const octets = (text: string): Uint8Array => new TextEncoder().encode(text);
+const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 const pod = { kind: "Pod", metadata: { name: "web-1", resourceVersion: "7" } };
 
 const lines: readonly (readonly [line: string, change: string | undefined])[] = [
@@ -18,7 +18,7 @@ const lines: readonly (readonly [line: string, change: string | undefined])[] = 
 ];
 for (const [line, change] of lines) {
   test(`${line} is parsed as ${change ?? "no event"}`, () => {
-    const event = parseEventLine(octets(`${line}\n`));
+    const event = parseEventLine(bytes(`${line}\n`));
     assert.deepEqual(
       event,
       change === undefined ? undefined : { change, name: "web-1", resourceVersion: "7" },

@@ -21,7 +21,7 @@ export interface ContainerScannerOptions {
    * Consumes the bytes between two objects. Returns the offset of the next object, or `end` if none starts in this
    * range. Throws if the bytes are invalid.
    */
-  readonly between: (octets: Uint8Array, start: number, end: number) => number;
+  readonly between: (bytes: Uint8Array, start: number, end: number) => number;
   /** Called for each object. Returning `stop` ends the scan and ignores the remaining input. */
   readonly onContainer: (span: ContainerSpan) => "stop" | void;
 }
@@ -131,7 +131,7 @@ export class ContainerScanner implements ContainerSpan {
 
   /** Scans until the object ends (true) or the input runs out (false). Never rescans earlier input. */
   #scanContainer(): boolean {
-    const octets = this.octets;
+    const bytes = this.octets;
     const words = this.#words;
     const end = this.#filled;
     let at = this.#scanned;
@@ -142,7 +142,7 @@ export class ContainerScanner implements ContainerSpan {
 
     scan: while (at < end) {
       if (!inString) {
-        const kind = kinds[octets[at++] as number];
+        const kind = kinds[bytes[at++] as number];
         if (kind === other) continue;
         if (kind === open) {
           if (depth++ === 1) {
@@ -173,7 +173,7 @@ export class ContainerScanner implements ContainerSpan {
           }
           if (at >= end) break scan;
         }
-        const byte = octets[at] as number;
+        const byte = bytes[at] as number;
         seen |= byte;
         if (byte === quoteByte) {
           at++;
@@ -213,11 +213,11 @@ export class ContainerScanner implements ContainerSpan {
   }
 
   #resize(length: number): void {
-    const octets = Buffer.allocUnsafeSlow(length);
-    this.octets.copy(octets, 0, 0, this.#filled);
-    this.octets = octets;
-    this.#words = wordsOf(octets);
+    const bytes = Buffer.allocUnsafeSlow(length);
+    this.octets.copy(bytes, 0, 0, this.#filled);
+    this.octets = bytes;
+    this.#words = wordsOf(bytes);
   }
 }
 
-const wordsOf = (octets: Buffer): Int32Array => new Int32Array(octets.buffer, 0, octets.length >> 2);
+const wordsOf = (bytes: Buffer): Int32Array => new Int32Array(bytes.buffer, 0, bytes.length >> 2);

@@ -4,17 +4,17 @@ import fc from "fast-check";
 import type { ControllerErrorCode } from "../controller-error.ts";
 import { decodeJsonStream } from "./json-stream.ts";
 
-async function* chunksOf(octets: Uint8Array, cuts: readonly number[]): AsyncGenerator<Uint8Array> {
+async function* chunksOf(bytes: Uint8Array, cuts: readonly number[]): AsyncGenerator<Uint8Array> {
   let from = 0;
   for (const cut of [...new Set(cuts)].sort((a, b) => a - b)) {
-    if (cut <= from || cut >= octets.length) continue;
+    if (cut <= from || cut >= bytes.length) continue;
     // The producer may reuse its buffer once the next chunk is requested.
-    const buffer = octets.slice(from, cut);
+    const buffer = bytes.slice(from, cut);
     yield buffer;
     buffer.fill(0x7b);
     from = cut;
   }
-  yield octets.slice(from);
+  yield bytes.slice(from);
 }
 
 async function decode(
@@ -101,6 +101,6 @@ test("delivers the documents before a truncated one", async () => {
 });
 
 test("invalid UTF-8 is MalformedResponse", async () => {
-  const octets = new Uint8Array([0x7b, 0x22, 0xff, 0x22, 0x3a, 0x31, 0x7d]);
-  await assert.rejects(decodeJsonStream(chunksOf(octets, [])).next(), { code: "MalformedResponse" });
+  const bytes = new Uint8Array([0x7b, 0x22, 0xff, 0x22, 0x3a, 0x31, 0x7d]);
+  await assert.rejects(decodeJsonStream(chunksOf(bytes, [])).next(), { code: "MalformedResponse" });
 });

@@ -20,7 +20,8 @@ export async function* decodeJsonStream(
   const scanner = new ContainerScanner({
     containerBytesMax: options.documentBytesMax ?? documentBytesMaxDefault,
     between: documentStart,
-    onContainer: ({ octets, start, end }) => void documents.push(parseDocument(octets.subarray(start, end))),
+    onContainer: ({ octets: bytes, start, end }) =>
+      void documents.push(parseDocument(bytes.subarray(start, end))),
   });
   for await (const chunk of chunks) {
     let failure: unknown;
@@ -39,9 +40,9 @@ export async function* decodeJsonStream(
 }
 
 /** Returns the offset of the next document, or `end`. Only white space (RFC 8259 §2) may separate documents. */
-export function documentStart(octets: Uint8Array, start: number, end: number): number {
+export function documentStart(bytes: Uint8Array, start: number, end: number): number {
   for (let at = start; at < end; at++) {
-    const byte = octets[at] as number;
+    const byte = bytes[at] as number;
     if (byte === 0x7b) return at;
     if (!isWhiteSpace(byte)) {
       throw new ControllerError(
@@ -56,11 +57,11 @@ export function documentStart(octets: Uint8Array, start: number, end: number): n
 const utf8 = new TextDecoder("utf-8", { fatal: true });
 
 /** @throws ControllerError `MalformedResponse` */
-export function parseDocument(octets: Uint8Array): unknown {
+export function parseDocument(bytes: Uint8Array): unknown {
   try {
-    return JSON.parse(utf8.decode(octets));
+    return JSON.parse(utf8.decode(bytes));
   } catch (cause) {
-    throw new ControllerError("MalformedResponse", `a document of ${octets.length} bytes is not valid JSON`, {
+    throw new ControllerError("MalformedResponse", `a document of ${bytes.length} bytes is not valid JSON`, {
       cause,
     });
   }

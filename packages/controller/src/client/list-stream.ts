@@ -32,7 +32,7 @@ export async function readListStream(
   const frame = new ListFrame();
   const scanner = new ContainerScanner({
     containerBytesMax: documentBytesMaxDefault,
-    between: (octets, start, end) => frame.between(octets, start, end),
+    between: (bytes, start, end) => frame.between(bytes, start, end),
     onContainer: onItem,
   });
   await readBody(chunks, (chunk) => {
@@ -48,7 +48,7 @@ export async function readListStream(
  * as, for example, `{"kind":"PodList","metadata":{"resourceVersion":"7"},"items":[]}`.
  */
 class ListFrame {
-  #octets: Buffer = Buffer.allocUnsafe(1024);
+  #bytes: Buffer = Buffer.allocUnsafe(1024);
   #length = 0;
   #depth = 0;
   #inString = false;
@@ -60,9 +60,9 @@ class ListFrame {
   #inItems = false;
 
   /** Returns where the next item starts, or `end`. */
-  between(octets: Uint8Array, start: number, end: number): number {
+  between(bytes: Uint8Array, start: number, end: number): number {
     for (let at = start; at < end; at++) {
-      const byte = octets[at] as number;
+      const byte = bytes[at] as number;
       if (!this.#inItems) {
         this.#keep(byte);
         this.#scan(byte);
@@ -84,7 +84,7 @@ class ListFrame {
     if (this.#depth > 0) {
       throw new ControllerError("TruncatedResponse", "the list ended before its closing brace");
     }
-    const list = parseDocument(this.#octets.subarray(0, this.#length));
+    const list = parseDocument(this.#bytes.subarray(0, this.#length));
     const { items, metadata } = (list ?? {}) as { readonly items?: unknown; readonly metadata?: unknown };
     // Some servers send null for an empty list. A response without an `items` field is not a list.
     const isList = items === null || (Array.isArray(items) && items.length === 0);
@@ -98,7 +98,7 @@ class ListFrame {
       else if (byte === backslash) this.#escaped = true;
       else if (byte === quote) {
         this.#inString = false;
-        this.#lastText = this.#octets.toString("latin1", this.#textStart, this.#length - 1);
+        this.#lastText = this.#bytes.toString("latin1", this.#textStart, this.#length - 1);
       }
     } else if (byte === quote) {
       this.#inString = true;
@@ -112,15 +112,15 @@ class ListFrame {
   }
 
   #keep(byte: number): void {
-    if (this.#length === this.#octets.length) {
+    if (this.#length === this.#bytes.length) {
       if (this.#length >= frameBytesMax) {
         throw new ControllerError(
           "ResponseTooLarge",
           `the list, excluding its items, exceeds the limit of ${frameBytesMax} bytes`,
         );
       }
-      this.#octets = Buffer.concat([this.#octets], this.#length * 2);
+      this.#bytes = Buffer.concat([this.#bytes], this.#length * 2);
     }
-    this.#octets[this.#length++] = byte;
+    this.#bytes[this.#length++] = byte;
   }
 }

@@ -60,8 +60,8 @@ export class ObjectReader implements ObjectReading {
    * @throws ControllerError `MalformedResponse` if it is not a Kubernetes object
    */
   read(span: JsonSpan): ObjectReading | undefined {
-    const { octets, start, end } = span;
-    this.octets = octets;
+    const { octets: bytes, start, end } = span;
+    this.octets = bytes;
     this.start = start;
     this.end = end;
     this.format = jsonFormat(span.ascii);
@@ -74,57 +74,57 @@ export class ObjectReader implements ObjectReading {
       this.key = this.#readKey();
       return this;
     }
-    const value = parseDocument(octets.subarray(start, end));
+    const value = parseDocument(bytes.subarray(start, end));
     const { kind } = value as { readonly kind?: unknown };
     return this.#kind !== undefined && kind !== this.#kind ? undefined : readingOf(value);
   }
 
   /** Scans top-level fields up to `metadata`. If the kind is checked, it must come before `metadata`. */
   #readMembers(): "metadata" | "other kind" | "unsure" {
-    const octets = this.octets;
+    const bytes = this.octets;
     let kindSeen = this.#kind === undefined;
     for (let at = this.start + 1; ;) {
-      const key = skipToKey(octets, at);
+      const key = skipToKey(bytes, at);
       if (key === unsure || key === noKey) return "unsure";
-      const keyEnd = endOfPlainText(octets, key);
+      const keyEnd = endOfPlainText(bytes, key);
       if (keyEnd === unsure) return "unsure";
-      at = skipToValue(octets, keyEnd);
+      at = skipToValue(bytes, keyEnd);
       if (at === unsure) return "unsure";
-      if (isText(octets, key, metadataName)) {
-        return kindSeen && octets[at] === openBrace && this.#readMetadata(at + 1) ? "metadata" : "unsure";
+      if (isText(bytes, key, metadataName)) {
+        return kindSeen && bytes[at] === openBrace && this.#readMetadata(at + 1) ? "metadata" : "unsure";
       }
-      if (!kindSeen && isText(octets, key, kindName)) {
-        if (octets[at] !== quote) return "unsure";
-        if (!isText(octets, at + 1, this.#kindBytes)) {
-          return endOfPlainText(octets, at + 1) === unsure ? "unsure" : "other kind";
+      if (!kindSeen && isText(bytes, key, kindName)) {
+        if (bytes[at] !== quote) return "unsure";
+        if (!isText(bytes, at + 1, this.#kindBytes)) {
+          return endOfPlainText(bytes, at + 1) === unsure ? "unsure" : "other kind";
         }
         kindSeen = true;
       }
-      at = skipValue(octets, at);
+      at = skipValue(bytes, at);
       if (at === unsure) return "unsure";
     }
   }
 
   /** Scans `metadata` until all wanted fields are found or it ends. Returns false if a full parse is needed. */
   #readMetadata(from: number): boolean {
-    const octets = this.octets;
+    const bytes = this.octets;
     let missing = this.#namespaced ? 4 : 3;
     for (let at = from; missing > 0;) {
-      const key = skipToKey(octets, at);
+      const key = skipToKey(bytes, at);
       if (key === unsure) return false;
       if (key === noKey) return true;
-      const keyEnd = endOfPlainText(octets, key);
+      const keyEnd = endOfPlainText(bytes, key);
       if (keyEnd === unsure) return false;
-      at = skipToValue(octets, keyEnd);
+      at = skipToValue(bytes, keyEnd);
       if (at === unsure) return false;
-      const field = metadataField(octets, key, keyEnd);
+      const field = metadataField(bytes, key, keyEnd);
       if (field === undefined) {
-        at = skipValue(octets, at);
+        at = skipValue(bytes, at);
         if (at === unsure) return false;
         continue;
       }
       const start = at + 1;
-      const end = octets[at] === quote ? endOfPlainText(octets, start) : unsure;
+      const end = bytes[at] === quote ? endOfPlainText(bytes, start) : unsure;
       if (end === unsure) return false;
       this.#keep(field, start, end);
       missing--;
@@ -153,44 +153,44 @@ export class ObjectReader implements ObjectReading {
   }
 
   #readKey(): string {
-    const octets = this.octets;
+    const bytes = this.octets;
     const namespace = this.#namespaceEnd - this.#namespaceStart;
-    if (namespace === 0) return octets.toString("latin1", this.#nameStart, this.#nameEnd);
+    if (namespace === 0) return bytes.toString("latin1", this.#nameStart, this.#nameEnd);
     const length = namespace + 1 + this.#nameEnd - this.#nameStart;
     const key = length <= keyBytesMax ? this.#keyBuffer : Buffer.allocUnsafe(length);
     let to = 0;
-    for (let at = this.#namespaceStart; at < this.#namespaceEnd; at++) key[to++] = octets[at] as number;
+    for (let at = this.#namespaceStart; at < this.#namespaceEnd; at++) key[to++] = bytes[at] as number;
     key[to++] = 0x2f;
-    for (let at = this.#nameStart; at < this.#nameEnd; at++) key[to++] = octets[at] as number;
+    for (let at = this.#nameStart; at < this.#nameEnd; at++) key[to++] = bytes[at] as number;
     return key.toString("latin1", 0, length);
   }
 }
 
 type MetadataField = "name" | "namespace" | "uid" | "version";
 
-function metadataField(octets: Uint8Array, from: number, end: number): MetadataField | undefined {
+function metadataField(bytes: Uint8Array, from: number, end: number): MetadataField | undefined {
   switch (end - from) {
     case 3:
-      return isText(octets, from, uidName) ? "uid" : undefined;
+      return isText(bytes, from, uidName) ? "uid" : undefined;
     case 4:
-      return isText(octets, from, nameName) ? "name" : undefined;
+      return isText(bytes, from, nameName) ? "name" : undefined;
     case 9:
-      return isText(octets, from, namespaceName) ? "namespace" : undefined;
+      return isText(bytes, from, namespaceName) ? "namespace" : undefined;
     case 15:
-      return isText(octets, from, versionName) ? "version" : undefined;
+      return isText(bytes, from, versionName) ? "version" : undefined;
     default:
       return undefined;
   }
 }
 
 /** Returns a number if the version is a safe decimal integer, and otherwise the string. */
-function versionAt(octets: Buffer, start: number, end: number): CompactVersion {
+function versionAt(bytes: Buffer, start: number, end: number): CompactVersion {
   let version = 0;
   for (let at = start; at < end; at++) {
-    const digit = (octets[at] as number) - 0x30;
-    if (digit < 0 || digit > 9 || (digit === 0 && at === start)) return octets.toString("latin1", start, end);
+    const digit = (bytes[at] as number) - 0x30;
+    if (digit < 0 || digit > 9 || (digit === 0 && at === start)) return bytes.toString("latin1", start, end);
     version = version * 10 + digit;
   }
   const exact = end > start && end - start <= 16 && version <= Number.MAX_SAFE_INTEGER;
-  return exact ? version : octets.toString("latin1", start, end);
+  return exact ? version : bytes.toString("latin1", start, end);
 }

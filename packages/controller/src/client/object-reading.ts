@@ -6,6 +6,7 @@ export type CompactVersion = number | string;
 
 /** The byte range of an encoded object. */
 export interface ObjectSpan {
+  /** The buffer that holds the bytes. */
   readonly octets: Buffer;
   readonly start: number;
   readonly end: number;
@@ -23,7 +24,7 @@ export interface ObjectFormat {
    *
    * @throws ControllerError `MalformedResponse`
    */
-  decode(octets: Buffer, start: number, end: number): unknown;
+  decode(bytes: Buffer, start: number, end: number): unknown;
   /**
    * Removes `metadata.managedFields` without decoding. The result is valid until the next call. Returns `undefined` if
    * the encoding is unusual and the object must be decoded instead. Absent for JSON, which the informer handles itself.
@@ -57,14 +58,14 @@ export function readingOf(value: unknown): ObjectReading {
   }
   const { uid, resourceVersion = "" } = metadata;
   const text = JSON.stringify(value);
-  const octets = Buffer.from(text);
+  const bytes = Buffer.from(text);
   const quoted = typeof uid === "string" ? JSON.stringify(uid) : "";
-  const uidStart = quoted.length > 2 ? octets.indexOf(quoted, 0, "utf8") + 1 : 0;
+  const uidStart = quoted.length > 2 ? bytes.indexOf(quoted, 0, "utf8") + 1 : 0;
   return {
-    octets,
+    octets: bytes,
     start: 0,
-    end: octets.length,
-    format: jsonFormat(octets.length === text.length),
+    end: bytes.length,
+    format: jsonFormat(bytes.length === text.length),
     key: objectKey(metadata),
     version: compactVersion(resourceVersion),
     uidStart,
@@ -85,10 +86,10 @@ export function jsonFormat(ascii: boolean): ObjectFormat {
 }
 
 const asciiJson: ObjectFormat = {
-  decode: (octets, start, end) => parseJson(octets.toString("latin1", start, end)),
+  decode: (bytes, start, end) => parseJson(bytes.toString("latin1", start, end)),
 };
 const utf8Json: ObjectFormat = {
-  decode: (octets, start, end) => parseJson(octets.toString("utf8", start, end)),
+  decode: (bytes, start, end) => parseJson(bytes.toString("utf8", start, end)),
 };
 
 function parseJson(text: string): unknown {

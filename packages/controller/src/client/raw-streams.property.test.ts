@@ -12,16 +12,16 @@ import { WatchEventReader } from "./watch-event-reader.ts";
 const numRuns = Number(process.env["MERIDIAN_RUNS"] ?? 300);
 
 /** Splits bytes at the given offsets, and overwrites each chunk once the next is requested. */
-async function* chunksOf(octets: Uint8Array, cuts: readonly number[]): AsyncGenerator<Uint8Array> {
+async function* chunksOf(bytes: Uint8Array, cuts: readonly number[]): AsyncGenerator<Uint8Array> {
   let from = 0;
   for (const cut of [...new Set(cuts)].sort((a, b) => a - b)) {
-    if (cut <= from || cut >= octets.length) continue;
-    const chunk = octets.slice(from, cut);
+    if (cut <= from || cut >= bytes.length) continue;
+    const chunk = bytes.slice(from, cut);
     yield chunk;
     chunk.fill(0x7b);
     from = cut;
   }
-  yield octets.slice(from);
+  yield bytes.slice(from);
 }
 
 const text = fc.oneof(
@@ -81,9 +81,9 @@ const cuts = fc.array(fc.nat(3000), { maxLength: 40 });
 
 /** Asserts that a reading matches the object. */
 function checkReading(reading: ObjectReading, object: KubeObject): void {
-  const octets = reading.octets.subarray(reading.start, reading.end);
-  assert.deepEqual(JSON.parse(octets.toString()), JSON.parse(JSON.stringify(object)));
-  assert.equal(reading.format, jsonFormat(octets.every((byte) => byte < 0x80)));
+  const bytes = reading.octets.subarray(reading.start, reading.end);
+  assert.deepEqual(JSON.parse(bytes.toString()), JSON.parse(JSON.stringify(object)));
+  assert.equal(reading.format, jsonFormat(bytes.every((byte) => byte < 0x80)));
   const { uid = "", resourceVersion = "" } = object.metadata;
   assert.equal(reading.key, objectKey(object.metadata));
   assert.equal(reading.version, compactVersion(resourceVersion));
@@ -106,10 +106,10 @@ test("list items are found with any content, layout and chunk boundaries", async
         const metadata = { resourceVersion: "7", continue: 'c"{[' };
         const { items: _, ...rest } = frame as { items?: unknown };
         const list = shuffled({ kind: "ThingList", ...rest, metadata, items }, order);
-        const octets = Buffer.from(JSON.stringify(list, undefined, spacing));
+        const bytes = Buffer.from(JSON.stringify(list, undefined, spacing));
         const reader = new ObjectReader({ namespaced: true });
         let at = 0;
-        const found = await readListStream(chunksOf(octets, cuts), (span) => {
+        const found = await readListStream(chunksOf(bytes, cuts), (span) => {
           checkReading(reader.read(span) as ObjectReading, objects[at++] as KubeObject);
         });
         assert.equal(at, objects.length);
@@ -194,9 +194,9 @@ test("a non-list is distinguished from an empty list", async () => {
 
 test("objects of other kinds are skipped, and those without a name are rejected", () => {
   const read = (object: unknown): unknown => {
-    const octets = Buffer.from(JSON.stringify(object));
+    const bytes = Buffer.from(JSON.stringify(object));
     const reader = new ObjectReader({ namespaced: false, kind: "Thing" });
-    return reader.read({ octets, start: 0, end: octets.length, ascii: true })?.key;
+    return reader.read({ octets: bytes, start: 0, end: bytes.length, ascii: true })?.key;
   };
   const metadata = { name: "a" };
   assert.equal(read({ kind: "Thing", metadata }), "a");

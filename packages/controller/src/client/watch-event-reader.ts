@@ -63,27 +63,27 @@ export class WatchEventReader {
 
 /** Fast path: returns the type of an event shaped exactly like `{"type":"MODIFIED","object":{…}}`. */
 function changeOf({
-  octets,
+  octets: bytes,
   start,
   end,
   innerCount,
   innerStart,
   innerEnd,
 }: ContainerSpan): ChangeType | undefined {
-  if (innerCount !== 1 || octets[innerStart] !== openBrace) return undefined;
-  let at = skipToKey(octets, start + 1);
-  if (at === unsure || at === noKey || !isText(octets, at, typeName)) return undefined;
-  at = skipToValue(octets, at + typeName.length - 1);
-  if (at === unsure || octets[at] !== quote) return undefined;
+  if (innerCount !== 1 || bytes[innerStart] !== openBrace) return undefined;
+  let at = skipToKey(bytes, start + 1);
+  if (at === unsure || at === noKey || !isText(bytes, at, typeName)) return undefined;
+  at = skipToValue(bytes, at + typeName.length - 1);
+  if (at === unsure || bytes[at] !== quote) return undefined;
   const typeStart = at + 1;
-  at = endOfPlainText(octets, typeStart);
+  at = endOfPlainText(bytes, typeStart);
   if (at === unsure) return undefined;
-  at = skipToKey(octets, at + 1);
-  if (at === unsure || at === noKey || !isText(octets, at, objectName)) return undefined;
-  if (skipToValue(octets, at + objectName.length - 1) !== innerStart) return undefined;
+  at = skipToKey(bytes, at + 1);
+  if (at === unsure || at === noKey || !isText(bytes, at, objectName)) return undefined;
+  if (skipToValue(bytes, at + objectName.length - 1) !== innerStart) return undefined;
   for (let rest = innerEnd; rest < end - 1; rest++)
-    if (!isWhiteSpace(octets[rest] as number)) return undefined;
-  return changeTypes.find(([, text]) => isText(octets, typeStart, text))?.[0];
+    if (!isWhiteSpace(bytes[rest] as number)) return undefined;
+  return changeTypes.find(([, text]) => isText(bytes, typeStart, text))?.[0];
 }
 
 const eventTypes: ReadonlySet<unknown> = new Set(["ADDED", "MODIFIED", "DELETED", "BOOKMARK", "ERROR"]);

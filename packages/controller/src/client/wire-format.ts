@@ -24,7 +24,7 @@ export interface WireFormatOfKind {
    */
   watchReader(onEvent: (event: RawWatchEvent | undefined) => "stop" | void): WireReader<void>;
   /** Decodes the Status in an error response. @throws ControllerError */
-  readStatus(octets: Uint8Array): unknown;
+  readStatus(bytes: Uint8Array): unknown;
 }
 
 /** An incremental reader. Chunks may be split anywhere. */

@@ -32,18 +32,18 @@ test("removing managedFields from JSON bytes matches removing them after decodin
         if (has) entries.splice(at, 0, ["managedFields", managedFields]);
         const metadata = Object.fromEntries(entries);
         const object = (last ? { ...rest, metadata } : { metadata, ...rest }) as unknown as KubeObject;
-        const octets = Buffer.from(`[${JSON.stringify(object, undefined, spacing)}]`);
+        const bytes = Buffer.from(`[${JSON.stringify(object, undefined, spacing)}]`);
         const span = {
-          octets,
+          octets: bytes,
           start: 1,
-          end: octets.length - 1,
-          ascii: octets.every((byte) => byte < 128),
+          end: bytes.length - 1,
+          ascii: bytes.every((byte) => byte < 128),
         };
         const reading = new ObjectReader({ namespaced: true }).read(span) as ObjectReading;
         const cut = remover.cut(reading);
         if (cut === undefined) {
           assert.match(
-            octets.toString(),
+            bytes.toString(),
             /\\|[^\x20-\x7e]/,
             "only escapes and non-ASCII text need a full decode",
           );

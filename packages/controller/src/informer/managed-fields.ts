@@ -29,22 +29,22 @@ const managedFieldsName: Uint8Array = bytesOf('managedFields"');
 
 /** Removes `metadata.managedFields` from encoded JSON. Each result is valid until the next call. */
 export class JsonManagedFieldsRemover {
-  #octets: Buffer = Buffer.alloc(0);
+  #bytes: Buffer = Buffer.alloc(0);
 
   /** Returns `undefined` if the JSON is unusual and the object must be decoded instead. */
   cut(reading: ObjectReading): ObjectReading | undefined {
     const span = managedFieldsOf(reading);
     if (span === "none") return reading;
     if (span === undefined) return undefined;
-    const { octets, start, end } = reading;
+    const { octets: bytes, start, end } = reading;
     const removed = span.end - span.start;
     const length = end - start - removed;
-    if (this.#octets.length < length) this.#octets = Buffer.allocUnsafeSlow(2 * length);
-    octets.copy(this.#octets, 0, start, span.start);
-    octets.copy(this.#octets, span.start - start, span.end, end);
+    if (this.#bytes.length < length) this.#bytes = Buffer.allocUnsafeSlow(2 * length);
+    bytes.copy(this.#bytes, 0, start, span.start);
+    bytes.copy(this.#bytes, span.start - start, span.end, end);
     const moved = (at: number): number => at - start - (at >= span.end ? removed : 0);
     return {
-      octets: this.#octets,
+      octets: this.#bytes,
       start: 0,
       end: length,
       format: reading.format,
@@ -58,16 +58,16 @@ export class JsonManagedFieldsRemover {
 
 /** The byte range of the field, including one adjacent comma. */
 function managedFieldsOf({
-  octets,
+  octets: bytes,
   start,
 }: ObjectReading): { readonly start: number; readonly end: number } | "none" | undefined {
-  const metadata = memberOf(octets, start + 1, metadataName);
-  if (metadata === "none" || metadata === undefined || octets[metadata.value] !== openBrace) return undefined;
-  const member = memberOf(octets, metadata.value + 1, managedFieldsName);
+  const metadata = memberOf(bytes, start + 1, metadataName);
+  if (metadata === "none" || metadata === undefined || bytes[metadata.value] !== openBrace) return undefined;
+  const member = memberOf(bytes, metadata.value + 1, managedFieldsName);
   if (member === "none" || member === undefined) return member;
-  let end = skipValue(octets, member.value);
+  let end = skipValue(bytes, member.value);
   if (end === unsure) return undefined;
-  if (member.isFirst) while (isWhiteSpace(octets[end] as number) || octets[end] === comma) end++;
+  if (member.isFirst) while (isWhiteSpace(bytes[end] as number) || bytes[end] === comma) end++;
   return { start: member.start, end };
 }
 
@@ -78,15 +78,15 @@ interface Member {
   readonly value: number;
 }
 
-function memberOf(octets: Buffer, from: number, name: Uint8Array): Member | "none" | undefined {
+function memberOf(bytes: Buffer, from: number, name: Uint8Array): Member | "none" | undefined {
   for (let at = from; ;) {
-    const key = skipToKey(octets, at);
+    const key = skipToKey(bytes, at);
     if (key === noKey) return "none";
-    const keyEnd = key === unsure ? unsure : endOfPlainText(octets, key);
-    const value = keyEnd === unsure ? unsure : skipToValue(octets, keyEnd);
+    const keyEnd = key === unsure ? unsure : endOfPlainText(bytes, key);
+    const value = keyEnd === unsure ? unsure : skipToValue(bytes, keyEnd);
     if (value === unsure) return undefined;
-    if (isText(octets, key, name)) return { start: at, isFirst: at === from, value };
-    at = skipValue(octets, value);
+    if (isText(bytes, key, name)) return { start: at, isFirst: at === from, value };
+    at = skipValue(bytes, value);
     if (at === unsure) return undefined;
   }
 }

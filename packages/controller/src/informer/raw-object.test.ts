@@ -6,8 +6,8 @@ import { SlabArena } from "./slab-arena.ts";
 import { freezeTree, type RawObject } from "./raw-object.ts";
 
 function rawObject(text: string): RawObject<KubeObject> {
-  const octets = Buffer.from(text);
-  const span = { octets, start: 0, end: octets.length, ascii: octets.length === text.length };
+  const bytes = Buffer.from(text);
+  const span = { octets: bytes, start: 0, end: bytes.length, ascii: bytes.length === text.length };
   const reading = new ObjectReader({ namespaced: true, kind: "Pod" }).read(span);
   assert.ok(reading !== undefined);
   return new SlabArena<KubeObject>((value) => value).put(reading, reading.key);

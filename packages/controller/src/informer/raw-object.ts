@@ -4,7 +4,7 @@ import type { CompactVersion, ObjectFormat, ObjectReading } from "../client/obje
 
 /** An append-only buffer of encoded objects. */
 export interface Slab {
-  readonly octets: Buffer;
+  readonly bytes: Buffer;
   readonly objects: RawObject<unknown>[];
   readonly complete: CompleteObject;
   /** Bytes written so far. */
@@ -73,8 +73,8 @@ export class RawObject<T> {
   decodeOnce(): T {
     const known = this.#memo?.deref();
     if (known !== undefined) return known as T;
-    const { octets, complete } = this.slab;
-    const decoded = this.#format.decode(octets, this.at, this.at + this.length);
+    const { bytes, complete } = this.slab;
+    const decoded = this.#format.decode(bytes, this.at, this.at + this.length);
     const value = complete(decoded) as { readonly metadata?: ObjectMeta | null };
     // With duplicate fields, the scanner takes the first and JSON.parse the last. Never confuse two objects.
     const differing = this.#differingField(value.metadata ?? {});
@@ -90,7 +90,7 @@ export class RawObject<T> {
     const { uid, resourceVersion = "" } = metadata;
     if (String(resourceVersion) !== String(this.version)) return "resourceVersion";
     const from = this.at + this.#uidAt;
-    const read = this.slab.octets.toString("utf8", from, from + this.#uidLength);
+    const read = this.slab.bytes.toString("utf8", from, from + this.#uidLength);
     const text = typeof uid === "string" ? uid : "";
     // The scanned UID is raw JSON, in which special characters are escaped.
     return read === text || `"${read}"` === JSON.stringify(text) ? undefined : "uid";
@@ -104,8 +104,8 @@ export class RawObject<T> {
   /** Whether both have the same UID, as opposed to one being recreated under the same name. */
   hasUidOf(other: RawObject<T>): boolean {
     return sameBytes(
-      { octets: this.slab.octets, start: this.at + this.#uidAt, length: this.#uidLength },
-      { octets: other.slab.octets, start: other.at + other.#uidAt, length: other.#uidLength },
+      { bytes: this.slab.bytes, start: this.at + this.#uidAt, length: this.#uidLength },
+      { bytes: other.slab.bytes, start: other.at + other.#uidAt, length: other.#uidLength },
     );
   }
 
@@ -115,22 +115,22 @@ export class RawObject<T> {
       this.version === reading.version &&
       this.version !== "" &&
       sameBytes(
-        { octets: this.slab.octets, start: this.at + this.#uidAt, length: this.#uidLength },
-        { octets: reading.octets, start: reading.uidStart, length: reading.uidEnd - reading.uidStart },
+        { bytes: this.slab.bytes, start: this.at + this.#uidAt, length: this.#uidLength },
+        { bytes: reading.octets, start: reading.uidStart, length: reading.uidEnd - reading.uidStart },
       )
     );
   }
 }
 
 interface ByteRange {
-  readonly octets: Uint8Array;
+  readonly bytes: Uint8Array;
   readonly start: number;
   readonly length: number;
 }
 
 function sameBytes(a: ByteRange, b: ByteRange): boolean {
   if (a.length !== b.length) return false;
-  for (let at = 0; at < a.length; at++) if (a.octets[a.start + at] !== b.octets[b.start + at]) return false;
+  for (let at = 0; at < a.length; at++) if (a.bytes[a.start + at] !== b.bytes[b.start + at]) return false;
   return true;
 }
 

@@ -46,11 +46,11 @@ test("referenced objects stay intact through any puts and releases", () => {
 test("memory stays close to the encoded size under constant churn", () => {
   const arena = newArena();
   const size = 700;
-  const octets = readingOf(object("o0000", size)).octets.length;
+  const bytes = readingOf(object("o0000", size)).octets.length;
   const objects = Array.from({ length: 2000 }, (_, at) =>
     arena.put(readingOf(object(`o${String(at).padStart(4, "0")}`, size))),
   );
-  const least = octets * objects.length;
+  const least = bytes * objects.length;
   assert.ok(arena.bytes < least * 1.15, `${arena.bytes} for ${least} at first`);
   let seed = 1;
   for (let round = 0; round < 20_000; round++) {

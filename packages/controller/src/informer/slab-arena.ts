@@ -38,7 +38,7 @@ export class SlabArena<T> {
     const length = reading.end - reading.start;
     const slab = this.#slabFor(length);
     const at = slab.filled;
-    reading.octets.copy(slab.octets, at, reading.start, reading.end);
+    reading.octets.copy(slab.bytes, at, reading.start, reading.end);
     const object = new RawObject<T>(reading, { key, slab, at });
     object.holders = 1;
     this.#live += length;
@@ -64,7 +64,7 @@ export class SlabArena<T> {
     for (const object of slab.objects) {
       if (object.holders === 0) continue;
       const to = this.#slabFor(object.length);
-      slab.octets.copy(to.octets, to.filled, object.at, object.at + object.length);
+      slab.bytes.copy(to.bytes, to.filled, object.at, object.at + object.length);
       object.slab = to;
       object.at = to.filled;
       this.#add(object, to);
@@ -72,8 +72,8 @@ export class SlabArena<T> {
     slab.objects.length = 0;
     slab.live = 0;
     slab.filled = 0;
-    if (slab.octets.length === slabBytesMax && this.#spare.length < sparesMax) this.#spare.push(slab.octets);
-    else this.#bytes -= slab.octets.length;
+    if (slab.bytes.length === slabBytesMax && this.#spare.length < sparesMax) this.#spare.push(slab.bytes);
+    else this.#bytes -= slab.bytes.length;
   }
 
   #add(object: RawObject<unknown>, slab: Slab): void {
@@ -90,7 +90,7 @@ export class SlabArena<T> {
   }
 
   #slabFor(length: number): Slab {
-    if (this.#open.filled + length <= this.#open.octets.length) return this.#open;
+    if (this.#open.filled + length <= this.#open.bytes.length) return this.#open;
     const full = this.#open;
     const bytes = Math.max(length, this.#usualSlabBytes());
     const spare = bytes === slabBytesMax ? this.#spare.pop() : undefined;
@@ -101,8 +101,8 @@ export class SlabArena<T> {
   }
 }
 
-const newSlab = (octets: Buffer, complete: CompleteObject): Slab => ({
-  octets,
+const newSlab = (bytes: Buffer, complete: CompleteObject): Slab => ({
+  bytes,
   objects: [],
   complete,
   filled: 0,

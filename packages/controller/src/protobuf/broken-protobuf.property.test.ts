@@ -19,16 +19,16 @@ const deploymentType: ResourceType = {
 const damages = fc.array(
   fc.record({
     at: fc.nat(),
-    octets: fc.uint8Array({ maxLength: 6 }),
+    bytes: fc.uint8Array({ maxLength: 6 }),
     removed: fc.constantFrom(0, 1, 2, 4, 100),
   }),
   { minLength: 1, maxLength: 4 },
 );
 const steps = fc.constantFrom(1, 7, 100, 4096);
 
-function damaged(octets: Uint8Array, all: readonly Damage[]): Uint8Array {
-  let result = Buffer.from(octets);
-  for (const { at, octets: added, removed } of all) {
+function damaged(bytes: Uint8Array, all: readonly Damage[]): Uint8Array {
+  let result = Buffer.from(bytes);
+  for (const { at, bytes: added, removed } of all) {
     const from = at % (result.length + 1);
     result = Buffer.concat([result.subarray(0, from), added, result.subarray(from + removed)]);
   }
@@ -37,14 +37,14 @@ function damaged(octets: Uint8Array, all: readonly Damage[]): Uint8Array {
 
 interface Damage {
   readonly at: number;
-  readonly octets: Uint8Array;
+  readonly bytes: Uint8Array;
   readonly removed: number;
 }
 
 /** Reads the whole input. Any error must be one of the expected stream errors. */
-function readAll(octets: Uint8Array, step: number, reader: WireReader<unknown>): void {
+function readAll(bytes: Uint8Array, step: number, reader: WireReader<unknown>): void {
   try {
-    for (let at = 0; at < octets.length; at += step) reader.push(octets.subarray(at, at + step));
+    for (let at = 0; at < bytes.length; at += step) reader.push(bytes.subarray(at, at + step));
     reader.finish();
   } catch (error) {
     assertBroken(error);
@@ -58,11 +58,11 @@ function assertBroken(error: unknown): void {
 
 /** Decodes a possibly corrupt object and removes its managed fields. */
 function look(reading: ObjectReading): void {
-  const { format, octets, start, end, uidStart, uidEnd } = reading;
+  const { format, octets: bytes, start, end, uidStart, uidEnd } = reading;
   assert.ok((start <= uidStart && uidStart <= uidEnd && uidEnd <= end) || uidEnd === 0);
   assert.notEqual(reading.key, "");
   for (const act of [
-    () => format.decode(octets, start, end),
+    () => format.decode(bytes, start, end),
     () => {
       const cut = format.withoutManagedFields?.(reading);
       if (cut !== undefined) format.decode(cut.octets, cut.start, cut.end);
@@ -83,10 +83,10 @@ test("a corrupt list is either read or rejected with a stream error", () => {
   ] as const) {
     fc.assert(
       fc.property(damages, steps, (all, step) => {
-        const octets = damaged(recordedResponses.lists[name].protobuf, all);
+        const bytes = damaged(recordedResponses.lists[name].protobuf, all);
         const reader = protobuf.of(type)?.listReader(look);
         assert.ok(reader !== undefined);
-        readAll(octets, step, reader);
+        readAll(bytes, step, reader);
       }),
       { numRuns: 1000 },
     );
@@ -96,12 +96,12 @@ test("a corrupt list is either read or rejected with a stream error", () => {
 test("a corrupt watch is either read or rejected with a stream error", () => {
   fc.assert(
     fc.property(damages, steps, (all, step) => {
-      const octets = damaged(recordedResponses.watch.protobuf, all);
+      const bytes = damaged(recordedResponses.watch.protobuf, all);
       const reader = protobuf.of(configMapType)?.watchReader((event) => {
         if (event !== undefined && "reading" in event) look(event.reading);
       });
       assert.ok(reader !== undefined);
-      readAll(octets, step, reader);
+      readAll(bytes, step, reader);
     }),
     { numRuns: 1000 },
   );
@@ -109,17 +109,17 @@ test("a corrupt watch is either read or rejected with a stream error", () => {
 
 test("arbitrary bytes are either read or rejected with a stream error", () => {
   fc.assert(
-    fc.property(fc.uint8Array({ maxLength: 300 }), steps, (octets, step) => {
+    fc.property(fc.uint8Array({ maxLength: 300 }), steps, (bytes, step) => {
       const format = protobuf.of(deploymentType);
       assert.ok(format !== undefined);
-      readAll(octets, step, format.listReader(look));
+      readAll(bytes, step, format.listReader(look));
       readAll(
-        octets,
+        bytes,
         step,
         format.watchReader(() => {}),
       );
       try {
-        format.readStatus(octets);
+        format.readStatus(bytes);
       } catch (error) {
         assertBroken(error);
       }

@@ -28,14 +28,14 @@ export class EnvelopeReader {
 
   /** Reads the envelope in the cursor's remaining range. @throws ControllerError `MalformedResponse` */
   open(cursor: ResponseCursor): void {
-    const { octets, at, end } = cursor;
+    const { bytes, at, end } = cursor;
     const beginning = this.#beginning;
-    if (end - at >= beginning.length && hasBytes(octets, at, beginning)) {
+    if (end - at >= beginning.length && hasBytes(bytes, at, beginning)) {
       cursor.at += beginning.length;
       this.end = cursor.delimited();
       this.start = cursor.at;
       this.isOfKind = true;
-      if (end - this.end === ending.length && hasBytes(octets, this.end, ending)) {
+      if (end - this.end === ending.length && hasBytes(bytes, this.end, ending)) {
         cursor.at = end;
         return;
       }
@@ -45,7 +45,7 @@ export class EnvelopeReader {
     this.isOfKind = apiVersion === this.#expected.apiVersion && kind === this.#expected.kind;
     this.start = cursor.at;
     this.end = cursor.end;
-    cursor.reset(octets, end, end);
+    cursor.reset(bytes, end, end);
   }
 }
 

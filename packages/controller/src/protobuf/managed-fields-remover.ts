@@ -9,7 +9,7 @@ const headBytesMax = 6;
 /** Removes `metadata.managedFields` from encoded objects. Fields are length-delimited, so nothing is decoded. */
 export class ManagedFieldsRemover {
   readonly #cursor = new ResponseCursor();
-  #octets: Buffer = Buffer.alloc(0);
+  #bytes: Buffer = Buffer.alloc(0);
 
   /**
    * The result is valid until the next call. Returns `undefined` if the entries are not contiguous, which API servers
@@ -18,9 +18,9 @@ export class ManagedFieldsRemover {
    * @throws ControllerError `MalformedResponse`
    */
   remove(reading: ObjectReading): ObjectReading | undefined {
-    const { octets, start, end } = reading;
+    const { octets: bytes, start, end } = reading;
     const cursor = this.#cursor;
-    cursor.reset(octets, start, end);
+    cursor.reset(bytes, start, end);
     for (let from = start; cursor.at < end; from = cursor.at) {
       const tag = cursor.size();
       if (tag !== metadataTag) {
@@ -39,20 +39,20 @@ export class ManagedFieldsRemover {
 
   #without(cut: Range, metadata: MetadataPlace): ObjectReading {
     const { reading, from, bodyAt, bodyEnd } = metadata;
-    const { octets, start, end, format, key, version } = reading;
-    if (this.#octets.length < end - start + headBytesMax) {
-      this.#octets = Buffer.allocUnsafeSlow(2 * (end - start + headBytesMax));
+    const { octets: bytes, start, end, format, key, version } = reading;
+    if (this.#bytes.length < end - start + headBytesMax) {
+      this.#bytes = Buffer.allocUnsafeSlow(2 * (end - start + headBytesMax));
     }
-    const to = this.#octets;
+    const to = this.#bytes;
     const removed = cut.end - cut.start;
-    let filled = octets.copy(to, 0, start, from);
+    let filled = bytes.copy(to, 0, start, from);
     to[filled++] = metadataTag;
     let length = bodyEnd - bodyAt - removed;
     for (; length >= 0x80; length = Math.floor(length / 0x80)) to[filled++] = (length & 0x7f) | 0x80;
     to[filled++] = length;
     const moved = filled - bodyAt;
-    filled += octets.copy(to, filled, bodyAt, cut.start);
-    filled += octets.copy(to, filled, cut.end, end);
+    filled += bytes.copy(to, filled, bodyAt, cut.start);
+    filled += bytes.copy(to, filled, cut.end, end);
     const uidMoved = reading.uidStart < cut.start ? moved : moved - removed;
     return {
       octets: to,

@@ -4,7 +4,7 @@ import { headBytesMax } from "./field-header.ts";
 /** Parses length-delimited messages from a byte range. */
 export interface MessageParser {
   /** Consumes the complete messages in the range. Returns the offset of the first incomplete one, or `end`. */
-  parse(octets: Buffer, start: number, end: number): number;
+  parse(bytes: Buffer, start: number, end: number): number;
   /** Total size of the incomplete message, or 0 if its header is incomplete too. */
   readonly wanted: number;
 }
@@ -28,20 +28,20 @@ export class MessageAssembler {
   }
 
   push(chunk: Uint8Array): void {
-    const octets = Buffer.from(chunk.buffer, chunk.byteOffset, chunk.length);
+    const bytes = Buffer.from(chunk.buffer, chunk.byteOffset, chunk.length);
     let at = 0;
-    while (this.#filled > 0 && at < octets.length) at = this.#complete(octets, at);
-    if (at === octets.length) return;
-    const end = this.#parser.parse(octets, at, octets.length);
-    this.#append(octets, end, octets.length - end);
+    while (this.#filled > 0 && at < bytes.length) at = this.#complete(bytes, at);
+    if (at === bytes.length) return;
+    const end = this.#parser.parse(bytes, at, bytes.length);
+    this.#append(bytes, end, bytes.length - end);
   }
 
   /** Appends to the buffered message and parses it once it is complete. Returns the offset of the unconsumed input. */
-  #complete(octets: Buffer, at: number): number {
+  #complete(bytes: Buffer, at: number): number {
     const wanted = this.#parser.wanted;
     const missing = wanted === 0 ? headBytesMax : wanted - this.#filled;
-    const taken = Math.min(missing, octets.length - at);
-    this.#append(octets, at, taken);
+    const taken = Math.min(missing, bytes.length - at);
+    this.#append(bytes, at, taken);
     if (this.#filled < wanted) return at + taken;
     const parsed = this.#parser.parse(this.#buffer, 0, this.#filled);
     if (parsed === 0) return at + taken;
@@ -52,14 +52,14 @@ export class MessageAssembler {
     return next;
   }
 
-  #append(octets: Buffer, at: number, length: number): void {
+  #append(bytes: Buffer, at: number, length: number): void {
     const filled = this.#filled + length;
     if (filled > this.#buffer.length) {
       const cut = Buffer.allocUnsafeSlow(Math.max(filled, this.#buffer.length * 2, this.#parser.wanted));
       this.#buffer.copy(cut, 0, 0, this.#filled);
       this.#buffer = cut;
     }
-    octets.copy(this.#buffer, this.#filled, at, at + length);
+    bytes.copy(this.#buffer, this.#filled, at, at + length);
     this.#filled = filled;
   }
 }

@@ -15,8 +15,8 @@ const newerField: Buffer = Buffer.from([0xa2, 0x06, 1, 0x78]);
 /** The first recorded ConfigMap, decoded with one extra unknown field. */
 function partlySeen(): ConfigMap {
   let object: unknown;
-  const reader = protobuf.of(configMapType)?.listReader(({ octets, start, end, format }) => {
-    const newer = Buffer.concat([octets.subarray(start, end), newerField]);
+  const reader = protobuf.of(configMapType)?.listReader(({ octets: bytes, start, end, format }) => {
+    const newer = Buffer.concat([bytes.subarray(start, end), newerField]);
     object = format.decode(newer, 0, newer.length);
   });
   reader?.push(recordedResponses.lists.configMaps.protobuf);

@@ -27,7 +27,7 @@ export class ProtobufKind implements WireFormatOfKind {
     this.#apiVersion = apiVersionOf(type);
     this.#message = message;
     this.#format = {
-      decode: (octets, start, end) => this.#object(octets, start, end),
+      decode: (bytes, start, end) => this.#object(bytes, start, end),
       withoutManagedFields: (reading) => remover.remove(reading),
     };
   }
@@ -38,8 +38,7 @@ export class ProtobufKind implements WireFormatOfKind {
       kind: `${this.#type.kind}List`,
       reading: this.#reading(),
       onItem,
-      readListMeta: (octets, start, end) =>
-        this.#read("meta/v1.ListMeta", { octets, start, end }) as ListMeta,
+      readListMeta: (bytes, start, end) => this.#read("meta/v1.ListMeta", { bytes, start, end }) as ListMeta,
     });
   }
 
@@ -49,28 +48,28 @@ export class ProtobufKind implements WireFormatOfKind {
       kind: this.#type.kind,
       reading: this.#reading(),
       onEvent,
-      readObject: (octets, start, end) => this.#object(octets, start, end),
-      readStatus: (octets, start, end) => this.#status({ octets, start, end }),
+      readObject: (bytes, start, end) => this.#object(bytes, start, end),
+      readStatus: (bytes, start, end) => this.#status({ bytes, start, end }),
     });
   }
 
   readStatus(body: Uint8Array): Status {
-    const octets = Buffer.from(body.buffer, body.byteOffset, body.length);
+    const bytes = Buffer.from(body.buffer, body.byteOffset, body.length);
     const cursor = this.#cursor;
-    cursor.reset(octets, 0, octets.length);
+    cursor.reset(bytes, 0, bytes.length);
     const envelope = new EnvelopeReader({ apiVersion: "v1", kind: "Status" });
     envelope.open(cursor);
     if (!envelope.isOfKind) throw new ControllerError("MalformedResponse", "the response is not a Status");
     const { start, end } = envelope;
-    return this.#status({ octets, start, end });
+    return this.#status({ bytes, start, end });
   }
 
   #reading(): ProtobufReading {
     return new ProtobufReading(this.#format, { namespaced: this.#type.namespaced });
   }
 
-  #object(octets: Buffer, start: number, end: number): KubeObject {
-    this.#cursor.reset(octets, start, end);
+  #object(bytes: Buffer, start: number, end: number): KubeObject {
+    this.#cursor.reset(bytes, start, end);
     const decoded = this.#decoder.decode(this.#message, this.#cursor);
     if (decoded.unknownFields > 0) {
       Object.assign(decoded.value, { [unknownFields]: decoded.unknownFields });
@@ -78,15 +77,15 @@ export class ProtobufKind implements WireFormatOfKind {
     return decoded.value as unknown as KubeObject;
   }
 
-  #status(place: { readonly octets: Buffer; readonly start: number; readonly end: number }): Status {
+  #status(place: { readonly bytes: Buffer; readonly start: number; readonly end: number }): Status {
     return { kind: "Status", apiVersion: "v1", ...(this.#read("meta/v1.Status", place) as object) } as Status;
   }
 
   #read(
     message: string,
-    { octets, start, end }: { readonly octets: Buffer; readonly start: number; readonly end: number },
+    { bytes, start, end }: { readonly bytes: Buffer; readonly start: number; readonly end: number },
   ): unknown {
-    this.#cursor.reset(octets, start, end);
+    this.#cursor.reset(bytes, start, end);
     return this.#decoder.decode(builtInKinds.message(message), this.#cursor).value;
   }
 }

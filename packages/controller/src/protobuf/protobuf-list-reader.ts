@@ -19,7 +19,7 @@ export interface ProtobufListOptions {
   readonly kind: string;
   readonly reading: ProtobufReading;
   readonly onItem: (item: ObjectReading) => void;
-  readonly readListMeta: (octets: Buffer, start: number, end: number) => ListMeta;
+  readonly readListMeta: (bytes: Buffer, start: number, end: number) => ListMeta;
 }
 
 /**
@@ -59,11 +59,11 @@ export class ProtobufListReader implements WireReader<ListMeta>, MessageParser {
     return this.#metadata;
   }
 
-  parse(octets: Buffer, start: number, end: number): number {
+  parse(bytes: Buffer, start: number, end: number): number {
     this.wanted = 0;
     let at = start;
     while (at < end) {
-      const next = this.#part(octets, at, end);
+      const next = this.#part(bytes, at, end);
       if (next < 0) break;
       at = next;
     }
@@ -71,10 +71,10 @@ export class ProtobufListReader implements WireReader<ListMeta>, MessageParser {
   }
 
   /** Consumes the field at `at` and returns its end, or -1 if it is incomplete. */
-  #part(octets: Buffer, at: number, end: number): number {
-    if (this.#place === "start") return this.#begin(octets, at, end);
+  #part(bytes: Buffer, at: number, end: number): number {
+    if (this.#place === "start") return this.#begin(bytes, at, end);
     const head = this.#head;
-    if (!head.read(octets, at, end)) return -1;
+    if (!head.read(bytes, at, end)) return -1;
     if (this.#place === "unknown" && head.tag === unknownTags.raw) return this.#enterList(head);
     const next = head.bodyEnd;
     checkLength(next - at, documentBytesMaxDefault);
@@ -84,18 +84,18 @@ export class ProtobufListReader implements WireReader<ListMeta>, MessageParser {
       this.wanted = next - at;
       return -1;
     }
-    if (this.#place === "unknown") this.#readEnvelopeField(octets, head);
+    if (this.#place === "unknown") this.#readEnvelopeField(bytes, head);
     else {
-      this.#readListField(octets, head);
+      this.#readListField(bytes, head);
       this.#listRest -= next - at;
       if (this.#listRest === 0) this.#place = "unknown";
     }
     return next;
   }
 
-  #begin(octets: Buffer, at: number, end: number): number {
+  #begin(bytes: Buffer, at: number, end: number): number {
     const length = Math.min(magic.length, end - at);
-    if (octets.compare(magic, 0, length, at, at + length) !== 0) {
+    if (bytes.compare(magic, 0, length, at, at + length) !== 0) {
       throw malformed("the response lacks the Kubernetes protobuf prefix");
     }
     this.wanted = magic.length;
@@ -111,19 +111,19 @@ export class ProtobufListReader implements WireReader<ListMeta>, MessageParser {
     return bodyAt;
   }
 
-  #readEnvelopeField(octets: Buffer, { tag, bodyAt, bodyEnd }: FieldHeader): void {
+  #readEnvelopeField(bytes: Buffer, { tag, bodyAt, bodyEnd }: FieldHeader): void {
     if (tag !== unknownTags.typeMeta && tag !== unknownTags.contentEncoding) return;
-    this.#cursor.reset(octets, bodyAt, bodyEnd);
+    this.#cursor.reset(bytes, bodyAt, bodyEnd);
     if (tag === unknownTags.contentEncoding) return refuseEncoding(this.#cursor);
     const { apiVersion, kind } = readTypeMeta(this.#cursor);
     this.#typed = apiVersion === this.#options.apiVersion && kind === this.#options.kind;
     if (!this.#typed) throw malformed(`expected ${this.#options.kind}, got ${apiVersion} ${kind}`);
   }
 
-  #readListField(octets: Buffer, { tag, bodyAt, bodyEnd }: FieldHeader): void {
+  #readListField(bytes: Buffer, { tag, bodyAt, bodyEnd }: FieldHeader): void {
     const { reading, onItem, readListMeta } = this.#options;
-    if (tag === itemTag) onItem(reading.read(octets, bodyAt, bodyEnd));
-    else if (tag === listMetaTag) this.#metadata = readListMeta(octets, bodyAt, bodyEnd);
+    if (tag === itemTag) onItem(reading.read(bytes, bodyAt, bodyEnd));
+    else if (tag === listMetaTag) this.#metadata = readListMeta(bytes, bodyAt, bodyEnd);
   }
 }
 

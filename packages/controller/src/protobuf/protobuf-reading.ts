@@ -41,12 +41,12 @@ export class ProtobufReading implements ObjectReading {
   }
 
   /** @throws ControllerError `MalformedResponse` if the bytes are not a Kubernetes object */
-  read(octets: Buffer, start: number, end: number): this {
-    this.octets = octets;
+  read(bytes: Buffer, start: number, end: number): this {
+    this.octets = bytes;
     this.start = start;
     this.end = end;
     const cursor = this.#cursor;
-    cursor.reset(octets, start, end);
+    cursor.reset(bytes, start, end);
     while (cursor.at < end) {
       const tag = cursor.size();
       if (tag !== metadataTag) {
@@ -82,7 +82,7 @@ export class ProtobufReading implements ObjectReading {
       } else if (tag === uidTag) {
         this.uidStart = start;
         this.uidEnd = end;
-      } else if (tag === versionTag) this.version = versionOf(cursor.octets, start, end);
+      } else if (tag === versionTag) this.version = versionOf(cursor.bytes, start, end);
       else if (this.#namespaced) {
         namespaceStart = start;
         namespaceEnd = end;
@@ -100,31 +100,31 @@ export class ProtobufReading implements ObjectReading {
     readonly namespaceStart: number;
     readonly namespaceEnd: number;
   }): string {
-    const { octets } = this;
+    const { octets: bytes } = this;
     const namespaceLength = at.namespaceEnd - at.namespaceStart;
-    if (namespaceLength === 0) return octets.toString("utf8", at.nameStart, at.nameEnd);
+    if (namespaceLength === 0) return bytes.toString("utf8", at.nameStart, at.nameEnd);
     const length = namespaceLength + 1 + at.nameEnd - at.nameStart;
     const key = length <= keyBytesMax ? this.#keyBuffer : Buffer.allocUnsafe(length);
     let filled = 0;
     let seen = 0;
     for (let from = at.namespaceStart; from < at.namespaceEnd; from++)
-      seen |= key[filled++] = octets[from] as number;
+      seen |= key[filled++] = bytes[from] as number;
     key[filled++] = slash;
-    for (let from = at.nameStart; from < at.nameEnd; from++) seen |= key[filled++] = octets[from] as number;
+    for (let from = at.nameStart; from < at.nameEnd; from++) seen |= key[filled++] = bytes[from] as number;
     return key.toString(seen < 0x80 ? "latin1" : "utf8", 0, length);
   }
 }
 
 /** Parses a resource version, usually without allocating a string. */
-function versionOf(octets: Buffer, start: number, end: number): CompactVersion {
+function versionOf(bytes: Buffer, start: number, end: number): CompactVersion {
   let value = 0;
   let at = start;
   for (; at < end && at - start < versionDigitsMax; at++) {
-    const digit = (octets[at] as number) - 0x30;
+    const digit = (bytes[at] as number) - 0x30;
     if (digit < 0 || digit > 9 || (digit === 0 && at === start)) break;
     value = value * 10 + digit;
   }
-  return at === end && value > 0 ? value : compactVersion(octets.toString("utf8", start, end));
+  return at === end && value > 0 ? value : compactVersion(bytes.toString("utf8", start, end));
 }
 
 const noName = (): ControllerError =>

@@ -21,8 +21,8 @@ export interface ProtobufWatchOptions {
   readonly kind: string;
   readonly reading: ProtobufReading;
   readonly onEvent: (event: RawWatchEvent | undefined) => "stop" | void;
-  readonly readObject: (octets: Buffer, start: number, end: number) => KubeObject;
-  readonly readStatus: (octets: Buffer, start: number, end: number) => Status;
+  readonly readObject: (bytes: Buffer, start: number, end: number) => KubeObject;
+  readonly readStatus: (bytes: Buffer, start: number, end: number) => Status;
 }
 
 /** Streams the events of a protobuf watch. */
@@ -49,18 +49,18 @@ export class ProtobufWatchReader implements WireReader<void>, MessageParser {
     throw new ControllerError("TruncatedResponse", message);
   }
 
-  parse(octets: Buffer, start: number, end: number): number {
+  parse(bytes: Buffer, start: number, end: number): number {
     this.wanted = frameHeadBytes;
     let at = start;
     while (at + frameHeadBytes <= end) {
-      const length = octets.readUInt32BE(at);
+      const length = bytes.readUInt32BE(at);
       checkLength(length, documentBytesMaxDefault);
       const next = at + frameHeadBytes + length;
       if (next > end) {
         this.wanted = next - at;
         break;
       }
-      const event = this.#event(octets, at + frameHeadBytes, next);
+      const event = this.#event(bytes, at + frameHeadBytes, next);
       if (this.#options.onEvent(event) === "stop") {
         this.#stopped = true;
         return end;
@@ -72,9 +72,9 @@ export class ProtobufWatchReader implements WireReader<void>, MessageParser {
   }
 
   /** Reads one event. Returns `undefined` for an unknown event type or an object of another kind. */
-  #event(octets: Buffer, start: number, end: number): RawWatchEvent | undefined {
+  #event(bytes: Buffer, start: number, end: number): RawWatchEvent | undefined {
     const cursor = this.#cursor;
-    cursor.reset(octets, start, end);
+    cursor.reset(bytes, start, end);
     let type: string | undefined;
     let found = false;
     while (cursor.at < end) {
@@ -86,15 +86,15 @@ export class ProtobufWatchReader implements WireReader<void>, MessageParser {
     if (!found) throw cursor.broken("the watch event has no object");
     const { reading, readObject, readStatus } = this.#options;
     const { isOfKind, start: from, end: to } = this.#envelope;
-    if (type === "ERROR") return { type, object: readStatus(octets, from, to) };
+    if (type === "ERROR") return { type, object: readStatus(bytes, from, to) };
     if (!isOfKind) return undefined;
     switch (type) {
       case "ADDED":
       case "MODIFIED":
       case "DELETED":
-        return { type, reading: reading.read(octets, from, to) };
+        return { type, reading: reading.read(bytes, from, to) };
       case "BOOKMARK":
-        return { type, object: readObject(octets, from, to) };
+        return { type, object: readObject(bytes, from, to) };
       case undefined:
       default:
         return undefined;
@@ -133,9 +133,9 @@ const eventTypes: readonly (readonly [string, Buffer])[] = [
 
 /** Reads the event type. Returns `undefined` for an unknown type, which a newer server may send. */
 function readType(cursor: ResponseCursor): string | undefined {
-  const { octets } = cursor;
+  const { bytes } = cursor;
   const end = cursor.delimited();
   const start = cursor.at;
   cursor.at = end;
-  return eventTypes.find(([, text]) => end - start === text.length && hasBytes(octets, start, text))?.[0];
+  return eventTypes.find(([, text]) => end - start === text.length && hasBytes(bytes, start, text))?.[0];
 }

@@ -29,7 +29,8 @@ function formatOf(type: ResourceType): WireFormatOfKind {
   return format;
 }
 
-const decoded = ({ format, octets, start, end }: ObjectReading): unknown => format.decode(octets, start, end);
+const decoded = ({ format, octets: bytes, start, end }: ObjectReading): unknown =>
+  format.decode(bytes, start, end);
 
 /** The fields of a reading that are available without decoding. */
 const identity = (reading: ObjectReading): object => ({
@@ -44,12 +45,12 @@ const identityOf = ({ metadata }: RecordedObject): object => {
 };
 
 function pushed(
-  octets: Uint8Array,
+  bytes: Uint8Array,
   step: number,
   reader: { readonly push: (chunk: Uint8Array) => void },
 ): void {
-  for (let at = 0; at < octets.length; at += step) {
-    const chunk = octets.slice(at, at + step);
+  for (let at = 0; at < bytes.length; at += step) {
+    const chunk = bytes.slice(at, at + step);
     reader.push(chunk);
     chunk.fill(0xff); // Exposes a reader that keeps the chunk without copying it.
   }
@@ -97,7 +98,7 @@ test("only managedFields is removed from the encoded bytes", () => {
   }
 });
 
-function eventsOf(octets: Uint8Array, step: number): readonly RecordedEvent[] {
+function eventsOf(bytes: Uint8Array, step: number): readonly RecordedEvent[] {
   const events: RecordedEvent[] = [];
   const take = (event: RawWatchEvent | undefined): void => {
     assert.ok(event !== undefined);
@@ -105,7 +106,7 @@ function eventsOf(octets: Uint8Array, step: number): readonly RecordedEvent[] {
     events.push({ type: event.type, object: object as RecordedObject });
   };
   const reader = formatOf(configMapType).watchReader(take);
-  pushed(octets, step, reader);
+  pushed(bytes, step, reader);
   reader.finish();
   return events;
 }
@@ -157,7 +158,7 @@ test("input that ends early at any offset is TruncatedResponse", () => {
     reader.push(protobuf.subarray(0, end));
     // Two empty envelope fields follow the list, and can be omitted.
     if (end === protobuf.length - 4 || end === protobuf.length - 2) continue;
-    assert.throws(() => reader.finish(), { code: "TruncatedResponse" }, `${end} octets`);
+    assert.throws(() => reader.finish(), { code: "TruncatedResponse" }, `${end} bytes`);
   }
   const events = recordedResponses.watch.protobuf;
   let whole = 0;

@@ -39,7 +39,7 @@ function readDouble(cursor: WireCursor): number {
 
 function readBase64(cursor: WireCursor): string {
   const end = cursor.delimited();
-  const text = cursor.octets.toString("base64", cursor.at, end);
+  const text = cursor.bytes.toString("base64", cursor.at, end);
   cursor.at = end;
   return text;
 }

@@ -10,17 +10,17 @@ v1 Thing demo/v1.Thing
 demo/v1.Empty
 demo/v1.Inner 1?text:string 2=always:string
 demo/v1.Inlined 7?inlined:string 8=inlinedAlways:int64
-demo/v1.Thing 1?text:string 2=number:int64 3*pointer:int64 4!nullable:string 5?list:[]int64 6=rows:[].Inner 9<:.Inlined 10?flags:{}bool 11?inners:{}.Inner 12=inner:.Inner 13?octets:{}bytes 14*port:IntOrString 15?at:Time 16*micro:MicroTime 17?sizes:{}Quantity 18*json:Json 19?lists:{}Strings 20?raw:bytes
+demo/v1.Thing 1?text:string 2=number:int64 3*pointer:int64 4!nullable:string 5?list:[]int64 6=rows:[].Inner 9<:.Inlined 10?flags:{}bool 11?inners:{}.Inner 12=inner:.Inner 13?bytes:{}bytes 14*port:IntOrString 15?at:Time 16*micro:MicroTime 17?sizes:{}Quantity 18*json:Json 19?lists:{}Strings 20?raw:bytes
 `);
 
 /** A field number and its value: a string, an integer, bytes or a nested message. */
 type Field = readonly [number, string | number | bigint | Uint8Array | readonly Field[]];
 
 const varint = (value: bigint): number[] => {
-  const octets: number[] = [];
+  const bytes: number[] = [];
   let rest = BigInt.asUintN(64, value);
-  for (; rest > 0x7fn; rest >>= 7n) octets.push(Number(rest & 0x7fn) | 0x80);
-  return [...octets, Number(rest)];
+  for (; rest > 0x7fn; rest >>= 7n) bytes.push(Number(rest & 0x7fn) | 0x80);
+  return [...bytes, Number(rest)];
 };
 
 function encoded(fields: readonly Field[]): number[] {
@@ -39,8 +39,8 @@ function encoded(fields: readonly Field[]): number[] {
 }
 
 function decode(fields: readonly Field[]): { readonly value: object; readonly unknownFields: number } {
-  const octets = Buffer.from(encoded(fields));
-  const cursor = new WireCursor(octets);
+  const bytes = Buffer.from(encoded(fields));
+  const cursor = new WireCursor(bytes);
   const schema = schemas.ofKind("v1", "Thing");
   assert.ok(schema !== undefined);
   return new MessageDecoder().decode(schema, cursor);
@@ -113,7 +113,7 @@ const cases: Readonly<Record<string, { readonly fields: readonly Field[]; readon
       ...bare,
       flags: { "": false, a: true },
       inners: JSON.parse(`{"__proto__":{"always":""},"b":{"text":"x","always":""}}`) as object,
-      octets: { none: "", some: "AP8=" },
+      bytes: { none: "", some: "AP8=" },
       sizes: { cpu: "100m" },
       lists: { k: ["x", ""] },
     },
@@ -156,8 +156,8 @@ demo/v1 Set demo/v1.Set
 demo/v1.Claim 1?name:string
 demo/v1.Set 1?claims:[].Claim
 `);
-  const octets = Buffer.from(encoded([[1, [[1, "data"]]]]));
-  const cursor = new WireCursor(octets);
+  const bytes = Buffer.from(encoded([[1, [[1, "data"]]]]));
+  const cursor = new WireCursor(bytes);
   const { value } = new MessageDecoder().decode(sets.message("demo/v1.Set"), cursor);
   assert.deepEqual(value, { claims: [{ kind: "Claim", apiVersion: "demo/v1", name: "data" }] });
 });

@@ -10,7 +10,7 @@ export const typeTags = { apiVersion: 0x0a, kind: 0x12 } as const;
 
 /** Reads the document in the cursor's remaining range, and limits the cursor to the message that it wraps. */
 export function readEnvelope(cursor: WireCursor): { apiVersion: string; kind: string; contentType: string } {
-  if (cursor.end - cursor.at < magic.length || !hasBytes(cursor.octets, cursor.at, magic)) {
+  if (cursor.end - cursor.at < magic.length || !hasBytes(cursor.bytes, cursor.at, magic)) {
     throw cursor.broken("the document lacks the Kubernetes protobuf prefix");
   }
   cursor.at += magic.length;
@@ -28,7 +28,7 @@ export function readEnvelope(cursor: WireCursor): { apiVersion: string; kind: st
     else if (tag === unknownTags.contentEncoding) cursor.within(refuseEncoding);
     else cursor.skip(tag);
   }
-  cursor.reset(cursor.octets, start, end);
+  cursor.reset(cursor.bytes, start, end);
   return envelope;
 }
 

@@ -11,18 +11,18 @@ export interface ByteBuffer extends Uint8Array {
  * override that, and how keys, strings, 64-bit integers and embedded JSON are read.
  */
 export class WireCursor<Bytes extends ByteBuffer = ByteBuffer> {
-  octets: Bytes;
+  bytes: Bytes;
   at = 0;
   /** The exclusive end of the current message. */
   end: number;
 
-  constructor(octets: Bytes) {
-    this.octets = octets;
-    this.end = octets.length;
+  constructor(bytes: Bytes) {
+    this.bytes = bytes;
+    this.end = bytes.length;
   }
 
-  reset(octets: Bytes, start: number, end: number): void {
-    this.octets = octets;
+  reset(bytes: Bytes, start: number, end: number): void {
+    this.bytes = bytes;
     this.at = start;
     this.end = end;
   }
@@ -30,7 +30,7 @@ export class WireCursor<Bytes extends ByteBuffer = ByteBuffer> {
   /** Reads a tag or a length. */
   size(): number {
     if (this.at < this.end) {
-      const byte = this.octets[this.at] as number;
+      const byte = this.bytes[this.at] as number;
       if (byte < 0x80) {
         this.at++;
         return byte;
@@ -71,7 +71,7 @@ export class WireCursor<Bytes extends ByteBuffer = ByteBuffer> {
 
   double(): number {
     this.#pass(8);
-    return new DataView(this.octets.buffer, this.octets.byteOffset + this.at - 8, 8).getFloat64(0, true);
+    return new DataView(this.bytes.buffer, this.bytes.byteOffset + this.at - 8, 8).getFloat64(0, true);
   }
 
   /** Reads a length prefix and returns the end offset of the field. */
@@ -113,9 +113,9 @@ export class WireCursor<Bytes extends ByteBuffer = ByteBuffer> {
 
   /** Reads a string up to `end`. */
   text(end: number): string {
-    const { octets, at } = this;
+    const { bytes, at } = this;
     this.at = end;
-    return octets.toString(isShortAscii(octets, at, end) ? "latin1" : "utf8", at, end);
+    return bytes.toString(isShortAscii(bytes, at, end) ? "latin1" : "utf8", at, end);
   }
 
   /** Reads a map key up to `end`. */
@@ -138,26 +138,26 @@ export class WireCursor<Bytes extends ByteBuffer = ByteBuffer> {
 
   #readByte(): number {
     if (this.at >= this.end) throw this.broken("the message ends in the middle of a number");
-    return this.octets[this.at++] as number;
+    return this.bytes[this.at++] as number;
   }
 
-  #pass(octets: number): void {
-    if (octets > this.end - this.at) throw this.broken("the message ends in the middle of a number");
-    this.at += octets;
+  #pass(bytes: number): void {
+    if (bytes > this.end - this.at) throw this.broken("the message ends in the middle of a number");
+    this.at += bytes;
   }
 }
 
 /** Whether the bytes at `at` start with `expected`. */
-export function hasBytes(octets: Uint8Array, at: number, expected: Uint8Array): boolean {
+export function hasBytes(bytes: Uint8Array, at: number, expected: Uint8Array): boolean {
   for (let index = 0; index < expected.length; index++)
-    if (octets[at + index] !== expected[index]) return false;
+    if (bytes[at + index] !== expected[index]) return false;
   return true;
 }
 
 /** Most strings are short ASCII, and checking for that is cheaper than UTF-8 decoding. */
-function isShortAscii(octets: Uint8Array, start: number, end: number): boolean {
+function isShortAscii(bytes: Uint8Array, start: number, end: number): boolean {
   if (end - start > 64) return false;
   let seen = 0;
-  for (let at = start; at < end; at++) seen |= octets[at] as number;
+  for (let at = start; at < end; at++) seen |= bytes[at] as number;
   return seen < 0x80;
 }
