@@ -2,7 +2,12 @@ import { writeFile } from "node:fs/promises";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
 import type { Json } from "@meridian/kube";
-import { type FieldDescription, KindCatalog, type MessageDescription } from "@meridian/kube/built-in";
+import {
+  type FieldDescription,
+  KindCatalog,
+  type MessageDescription,
+  standardVerbs,
+} from "@meridian/kube/built-in";
 import { output } from "../e2e/harness/command.ts";
 import { peerProgram } from "../e2e/harness/peer-programs.ts";
 import { type RealControlPlane, startRealControlPlane } from "../e2e/harness/real-control-plane.ts";
@@ -70,8 +75,6 @@ interface Entry {
   readonly verbs: readonly string[];
 }
 
-const allVerbs = "create,delete,deletecollection,get,list,patch,update,watch";
-
 function resourceLinesOf(apiVersion: string, entries: readonly Entry[]): readonly string[] {
   return entries
     .filter(({ name }) => !name.includes("/"))
@@ -82,7 +85,7 @@ function resourceLinesOf(apiVersion: string, entries: readonly Entry[]): readonl
         namespaced,
         short: shortNames,
         categories,
-        verbs: verbsText !== allVerbs && verbsText,
+        verbs: verbsText !== standardVerbs.join() && verbsText,
       });
       const subresources = entries
         .filter((entry) => entry.name.startsWith(`${name}/`))

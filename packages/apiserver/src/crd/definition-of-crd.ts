@@ -4,11 +4,12 @@ import {
   type CustomResourceDefinition,
   type StructuralSchema,
 } from "@meridian/kube";
+import { standardVerbs } from "@meridian/kube/built-in";
 import {
-  allVerbs,
   type PrinterColumn,
   type ResourceDefinition,
   type ResourceVersion,
+  type Verb,
 } from "../resource/definition.ts";
 
 type CustomVersion = CustomResourceDefinition["spec"]["versions"][number];
@@ -43,7 +44,7 @@ export function definitionOfCrd(
       allowsCreateOnUpdate: false,
       returnsDeleted: false,
       statusTakesMetadata: false,
-      verbs: allVerbs,
+      verbs: standardVerbs as readonly Verb[],
     },
   };
 }

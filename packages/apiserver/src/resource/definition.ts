@@ -149,17 +149,6 @@ export interface ResourceRules {
 
 export type Verb = "create" | "delete" | "deletecollection" | "get" | "list" | "patch" | "update" | "watch";
 
-export const allVerbs: readonly Verb[] = [
-  "create",
-  "delete",
-  "deletecollection",
-  "get",
-  "list",
-  "patch",
-  "update",
-  "watch",
-];
-
 /** A resource in one API version. */
 export interface ServedResource {
   readonly definition: ResourceDefinition;

@@ -148,8 +148,8 @@ class Message implements MessageDescription {
   }
 }
 
-/** The verbs of a resource whose line names none. */
-const standardVerbs: readonly string[] = [
+/** The verbs of custom resources and of most built-in ones. */
+export const standardVerbs: readonly string[] = [
   "create",
   "delete",
   "deletecollection",

@@ -7,7 +7,7 @@
 import { catalogText } from "./catalog-text.ts";
 import { KindCatalog } from "./catalog.ts";
 
-export { KindCatalog } from "./catalog.ts";
+export { KindCatalog, standardVerbs } from "./catalog.ts";
 export type { KindName } from "./catalog.ts";
 export type {
   FieldDescription,
