@@ -246,7 +246,7 @@ const refusals: readonly (readonly [name: string, definition: unknown, message: 
       {},
       { conversion: { strategy: "Webhook", webhook: { conversionReviewVersions: ["v1"] } } },
     ),
-    /spec.conversion.webhook.clientConfig: Required value: exactly one of url or service/,
+    /spec.conversion.webhook.clientConfig: Required value: needs either a url or a service/,
   ],
 ];
 for (const [name, definition, message] of refusals) {
