@@ -5,7 +5,7 @@ export type QuantityFormat = "BinarySI" | "DecimalSI" | "DecimalExponent";
 
 /** Returns a quantity as kube-apiserver stores it (`0.5` as `500m`, `1024Mi` as `1Gi`), or `undefined` if it is invalid. */
 export function canonicalQuantity(text: string): string | undefined {
-  if (keptAsWritten.test(text)) return text;
+  if (keptAsWritten.test(text) || /^[1-9]\d{0,2}[KMGT]i$/.test(text)) return text;
   const quantity = parseQuantity(text);
   if (quantity === undefined) return undefined;
   const format = text.endsWith("i") ? "BinarySI" : /[eE][+-]?\d/.test(text) ? "DecimalExponent" : "DecimalSI";

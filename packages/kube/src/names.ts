@@ -158,6 +158,7 @@ function tooLongRule(text: string, bytesMax: number): string[] {
 
 /** Returns the length of a string in UTF-8 bytes. */
 export function utf8Length(text: string): number {
+  if (!/[\u0080-\uffff]/.test(text)) return text.length;
   let bytes = 0;
   for (let at = 0; at < text.length; at++) {
     const unit = text.charCodeAt(at);

@@ -39,6 +39,7 @@ const unmanaged: FieldSet = new FieldSet(
 
 /** Removes the server-owned fields from a set. */
 function managed(set: FieldSet): FieldSet {
+  if (set.isEmpty) return set;
   const below = set.child("f:metadata").differenceBelow(unmanaged.child("f:metadata"));
   const without = set.differenceBelow(unmanaged);
   return below.isEmpty ? without : without.union(new FieldSet(new Set(), new Map([["f:metadata", below]])));
@@ -49,6 +50,7 @@ function managed(set: FieldSet): FieldSet {
  * the request or a default set them.
  */
 export function withoutResetFields(set: FieldSet, resource: ServedResource, subresource: string): FieldSet {
+  if (set.isEmpty) return set;
   const { statusTakesMetadata, statusKeepsMetadata } = resource.definition.rules;
   const reset = new FieldSetBuilder();
   if (subresource === "status") {
@@ -102,11 +104,12 @@ function compare(old: Json, now: Json, { removed, schema, set }: Comparison): vo
   for (const [element, { part, below }] of partsByElement(now, schema)) {
     const earlier = before.get(element)?.part;
     before.delete(element);
-    if (earlier === part) continue;
     if (earlier === undefined) addAll(element, part, { schema: below, into: set });
+    // Much cheaper than comparing part by part, and most of an object is unchanged.
+    else if (deepEqual(earlier, part)) continue;
     else if (areGranular(earlier, part, below)) {
       compare(earlier, part, { schema: below, removed: removed.below(element), set: set.below(element) });
-    } else if (!deepEqual(earlier, part)) addAll(element, part, { schema: below, into: set });
+    } else addAll(element, part, { schema: below, into: set });
   }
   for (const [element, { part, below }] of before) addAll(element, part, { schema: below, into: removed });
 }
@@ -142,9 +145,10 @@ function addAll(
   to: { readonly schema: StructuralSchema | undefined; readonly into: FieldSetBuilder },
 ): void {
   to.into.add(element);
-  for (const [next, { part: inner, below }] of partsByElement(part, to.schema)) {
-    addAll(next, inner, { schema: below, into: to.into.below(element) });
-  }
+  if (typeof part !== "object") return;
+  const into = to.into.below(element);
+  for (const [next, { part: inner, below }] of partsByElement(part, to.schema))
+    addAll(next, inner, { schema: below, into });
 }
 
 /** Merges an applied configuration into the live value. */

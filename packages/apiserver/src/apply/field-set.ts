@@ -42,27 +42,29 @@ export class FieldSet {
 
   difference(other: FieldSet): FieldSet {
     if (other.isEmpty) return this;
-    return prunedSet(
-      [...this.members].filter((element) => !other.members.has(element)),
-      [...this.children].map(([element, child]) => [element, child.difference(other.child(element))]),
+    return filtered(
+      this,
+      (element) => !other.members.has(element),
+      (element, child) => child.difference(other.child(element)),
     );
   }
 
   intersection(other: FieldSet): FieldSet {
-    return prunedSet(
-      [...this.members].filter((element) => other.members.has(element)),
-      [...this.children].map(([element, child]) => [element, child.intersection(other.child(element))]),
+    return filtered(
+      this,
+      (element) => other.members.has(element),
+      (element, child) => child.intersection(other.child(element)),
     );
   }
 
   /** Removes the paths in `other` together with their descendants. */
   differenceBelow(other: FieldSet): FieldSet {
     if (other.isEmpty) return this;
-    return prunedSet(
-      [...this.members].filter((element) => !other.members.has(element)),
-      [...this.children]
-        .filter(([element]) => !other.members.has(element))
-        .map(([element, child]) => [element, child.differenceBelow(other.child(element))]),
+    return filtered(
+      this,
+      (element) => !other.members.has(element),
+      (element, child) =>
+        other.members.has(element) ? FieldSet.empty : child.differenceBelow(other.child(element)),
     );
   }
 
@@ -76,11 +78,28 @@ export class FieldSet {
   }
 }
 
-function prunedSet(
-  members: readonly PathElement[],
-  children: readonly (readonly [PathElement, FieldSet])[],
+function filtered(
+  set: FieldSet,
+  keeps: (element: PathElement) => boolean,
+  mapChild: (element: PathElement, child: FieldSet) => FieldSet,
 ): FieldSet {
-  return new FieldSet(new Set(members), new Map(children.filter(([, child]) => !child.isEmpty)));
+  const members = new Set<PathElement>();
+  for (const element of set.members) if (keeps(element)) members.add(element);
+  return new FieldSet(members, nonEmpty(set.children, mapChild));
+}
+
+/** Maps children to sets, and drops the empty ones. */
+function nonEmpty<Child>(
+  children: ReadonlyMap<PathElement, Child>,
+  toSet: (element: PathElement, child: Child) => FieldSet,
+): ReadonlyMap<PathElement, FieldSet> {
+  if (children.size === 0) return FieldSet.empty.children;
+  const sets = new Map<PathElement, FieldSet>();
+  for (const [element, child] of children) {
+    const set = toSet(element, child);
+    if (!set.isEmpty) sets.set(element, set);
+  }
+  return sets;
 }
 
 export class FieldSetBuilder {
@@ -97,10 +116,11 @@ export class FieldSetBuilder {
     return child;
   }
 
+  /** The builder must not be used afterwards. */
   build(): FieldSet {
-    return prunedSet(
-      [...this.#members],
-      [...this.#children].map(([element, child]) => [element, child.build()]),
+    return new FieldSet(
+      this.#members,
+      nonEmpty(this.#children, (_, child) => child.build()),
     );
   }
 }
@@ -108,25 +128,30 @@ export class FieldSetBuilder {
 /** Reads `fieldsV1`; `undefined` if it is malformed. */
 export function parseFieldsV1(fields: unknown): FieldSet | undefined {
   if (!isJsonObject(fields)) return undefined;
+  const elements = Object.keys(fields);
+  if (elements.length === 0) return FieldSet.empty;
   const members = new Set<PathElement>();
   const children = new Map<PathElement, FieldSet>();
-  for (const [element, below] of Object.entries(fields)) {
+  for (const element of elements) {
     if (element === ".") continue;
+    const below = fields[element];
     if (!/^(?:f:|v:|i:\d+$|k:\{)/.test(element) || !isJsonObject(below)) return undefined;
     const child = parseFieldsV1(below);
     if (child === undefined) return undefined;
-    if (Object.keys(below).length === 0 || Object.hasOwn(below, ".")) members.add(element);
+    if (child.isEmpty || Object.hasOwn(below, ".")) members.add(element);
     if (!child.isEmpty) children.set(element, child);
   }
   return new FieldSet(members, children);
 }
 
-export function composeFieldsV1(set: FieldSet): JsonObject {
-  const fields: Record<string, JsonObject> = {};
-  for (const element of [...new Set([...set.members, ...set.children.keys()])].sort()) {
-    const below = composeFieldsV1(set.child(element));
-    fields[element] =
-      set.members.has(element) && Object.keys(below).length > 0 ? { ".": {}, ...below } : below;
+/** `isMember` adds the `.` that marks the set's own path as owned. */
+export function composeFieldsV1({ children, members }: FieldSet, isMember = false): JsonObject {
+  const fields: Record<string, JsonObject> = isMember ? { ".": {} } : {};
+  const elements = [...members];
+  for (const element of children.keys()) if (!members.has(element)) elements.push(element);
+  for (const element of elements.sort()) {
+    const child = children.get(element);
+    fields[element] = child === undefined ? {} : composeFieldsV1(child, members.has(element));
   }
   return fields;
 }

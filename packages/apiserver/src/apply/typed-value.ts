@@ -62,9 +62,9 @@ export function partsOf(
     case "whole":
       return [];
     case "fields":
-      return Object.entries(value as JsonObject).map(([field, part]) => [
+      return Object.keys(value as JsonObject).map((field) => [
         `f:${field}`,
-        part,
+        (value as JsonObject)[field]!,
         fieldSchema(schema, field),
       ]);
     case "keyed items":
@@ -96,11 +96,12 @@ export function checkDistinct(value: Json, schema: StructuralSchema | undefined,
 
 function keyElement(item: Json, keys: readonly string[], schema: StructuralSchema | undefined): PathElement {
   if (!isJsonObject(item)) return `v:${jsonText(item)}`;
-  const entries = [...keys].sort().flatMap((key) => {
+  let fields = "";
+  for (const key of keys.toSorted()) {
     const content = ownField(item, key) ?? schema?.items?.properties?.[key]?.default;
-    return content === undefined ? [] : [[key, content] as const];
-  });
-  return `k:${jsonText(Object.fromEntries(entries))}`;
+    if (content !== undefined) fields += `,${jsonText(key)}:${jsonText(content)}`;
+  }
+  return `k:{${fields.slice(1)}}`;
 }
 
 /** Formats a path for messages, such as `.spec.ports[port=80].name`. */

@@ -47,7 +47,9 @@ export class ObjectCodec {
     let versions = this.#decoded.get(value);
     let object = versions?.get(resource.version);
     if (object !== undefined) return object;
-    object = decodeStored(resource, record);
+    object = parseStored(resource, record);
+    const hasDefaults = this.#json.get(resource.version)?.get(value)?.bytes === value;
+    if (!hasDefaults) object = withDefaults(resource, object);
     if (versions === undefined) {
       this.#makeRoom(value.length);
       this.#decoded.set(value, (versions = new Map<Version, ApiObject>()));
@@ -61,7 +63,9 @@ export class ObjectCodec {
     const { value } = record;
     const known = this.#json.get(resource.version)?.get(value);
     if (known !== undefined) return known;
-    const object = this.#decoded.get(value)?.get(resource.version) ?? decodeStored(resource, record);
+    const object =
+      this.#decoded.get(value)?.get(resource.version) ??
+      withDefaults(resource, parseStored(resource, record));
     const json = objectJsonOf(object);
     return this.remember(
       resource,
@@ -99,7 +103,7 @@ export class ObjectCodec {
   }
 }
 
-function decodeStored(resource: ServedResource, record: StoredRecord): ApiObject {
+function parseStored(resource: ServedResource, record: StoredRecord): ApiObject {
   const { view } = resource.definition.stored;
   const apiVersion = servedApiVersion(resource);
   const stored = decodeTrustedJson(decoder.decode(record.value)) as ApiObject;
@@ -110,12 +114,12 @@ function decodeStored(resource: ServedResource, record: StoredRecord): ApiObject
     ...fields
   } = view?.apiVersion === apiVersion ? view.fromStored(stored) : stored;
   const resourceVersion = resourceVersionOf(record.modRevision);
-  return withDefaults(resource, {
+  return {
     apiVersion,
     kind,
     metadata: extended(metadata, { resourceVersion }),
     ...fields,
-  });
+  };
 }
 
 /** Applied on each read, because the object may have been stored under another schema. */

@@ -12,6 +12,7 @@ const keyBytesMax = 1_024;
  * with a unit from U+E000 up. The surrogate is part of a character above U+FFFF, so it must sort last.
  */
 export function compareKeys(a: string, b: string): number {
+  if (!highUnit.test(b)) return a < b ? -1 : a === b ? 0 : 1;
   const shorter = a.length < b.length ? a.length : b.length;
   for (let i = 0; i < shorter; i++) {
     const x = a.charCodeAt(i);
@@ -22,6 +23,8 @@ export function compareKeys(a: string, b: string): number {
   }
   return a.length - b.length;
 }
+
+const highUnit = /[\ud800-\uffff]/;
 
 /** Remaps code units from U+D800 up so that surrogates sort last. */
 function weight(unit: number): number {

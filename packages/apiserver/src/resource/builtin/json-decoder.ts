@@ -1,4 +1,12 @@
-import { isJsonArray, isJsonObject, type Json, jsonTypeOf, setField, type StatusCause } from "@meridian/kube";
+import {
+  isJsonArray,
+  isJsonObject,
+  type Json,
+  type JsonObject,
+  jsonTypeOf,
+  setField,
+  type StatusCause,
+} from "@meridian/kube";
 import type { FieldDescription, MessageDescription } from "@meridian/kube/built-in";
 import { scalars } from "./scalars.ts";
 
@@ -25,6 +33,11 @@ export function decodeMessage(
   const { unknownFields, typeErrors } = decoder;
   return { value: decoder.message(message, value), unknownFields, typeErrors };
 }
+
+const cleanResults = new WeakMap<
+  JsonObject,
+  { readonly message: MessageDescription; readonly result: Json }
+>();
 
 class JsonDecoder {
   readonly unknownFields: string[] = [];
@@ -89,9 +102,22 @@ class JsonDecoder {
   }
 
   #value(type: FieldDescription["type"], value: Json): Json {
-    if (typeof type !== "string") return this.message(type, value);
+    if (typeof type !== "string")
+      return this.#path.length === 1 && isJsonObject(value)
+        ? this.#topLevel(type, value)
+        : this.message(type, value);
     const canonical = scalars[type].canonical(value);
     return canonical === undefined ? this.#mistyped(value, scalars[type].expected) : canonical;
+  }
+
+  /** A write decodes its object several times, usually with the same `spec`, so a result without problems is reused. */
+  #topLevel(message: MessageDescription, value: JsonObject): Json {
+    const known = cleanResults.get(value);
+    if (known?.message === message) return known.result;
+    const result = this.message(message, value);
+    if (this.unknownFields.length + this.typeErrors.length === 0)
+      cleanResults.set(value, { message, result });
+    return result;
   }
 
   #union({ fields }: MessageDescription, value: Json): Json {
