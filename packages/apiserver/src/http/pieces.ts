@@ -1,15 +1,13 @@
-/** Large enough to amortize a write, and small enough to keep a long response out of memory. */
-const chunkBytes = 256 * 1024;
-
 /** Joins the pieces of a response body. */
 export function joined(pieces: readonly Uint8Array[]): Uint8Array {
   const { buffer, byteOffset, length } = Buffer.concat(pieces);
   return new Uint8Array(buffer, byteOffset, length);
 }
 
-/** Encodes items lazily, and joins their pieces into chunks. Yields no empty chunk. */
+/** Encodes items lazily, and joins their pieces into chunks of about `chunkBytes`. Yields no empty chunk. */
 export function* chunksOf<T>(
   items: Iterable<T>,
+  chunkBytes: number,
   piecesOf: (item: T) => readonly Uint8Array[],
 ): Generator<Uint8Array> {
   let pieces: Uint8Array[] = [];

@@ -161,7 +161,7 @@ export class Watcher implements AsyncIterableIterator<WatchBatch> {
   }
 
   #takeBuffer(): WatchBatch {
-    const events = this.#chunks.length === 1 ? this.#chunks[0]! : this.#chunks.flat();
+    const events = ([] as StorageEvent[]).concat(...this.#chunks);
     this.#chunks = [];
     this.#buffered = 0;
     // The buffer held every undelivered event up to the latest revision and has been drained completely.

@@ -12,6 +12,8 @@ export class OpenStreams {
   readonly #ends = new Set<() => void>();
   /** The streams that wait for their next turn, oldest first. A timer is running while there are any. */
   readonly #paused: (() => void)[] = [];
+  /** The chunks that were encoded in this turn. */
+  readonly #shared = new Map<string, readonly Uint8Array[]>();
 
   constructor(clock: Clock, closing: AbortSignal) {
     this.#clock = clock;
@@ -30,12 +32,25 @@ export class OpenStreams {
    * event.
    */
   nextTurn(): Promise<void> | undefined {
-    if (this.#ends.size <= writesPerTurn) return undefined;
+    if (!this.#isPacing) return undefined;
     if (this.#paused.length === 0) this.#clock.after(0, () => this.#resume());
     return new Promise((resolve) => this.#paused.push(resolve));
   }
 
+  /** Streams that share a turn usually send the same events. The first one's `chunks` serve all with the same key. */
+  share(key: string, chunks: Iterable<Uint8Array>): Iterable<Uint8Array> {
+    if (!this.#isPacing) return chunks;
+    const shared = this.#shared.get(key) ?? [...chunks];
+    this.#shared.set(key, shared);
+    return shared;
+  }
+
+  get #isPacing(): boolean {
+    return this.#ends.size > writesPerTurn;
+  }
+
   #resume(): void {
+    this.#shared.clear();
     for (const resume of this.#paused.splice(0, writesPerTurn)) resume();
     if (this.#paused.length > 0) this.#clock.after(0, () => this.#resume());
   }

@@ -23,6 +23,7 @@ export interface ListPage {
 
 /** A larger list is streamed, so that it is never in memory as a whole. */
 const bufferedBytesMax = 1024 * 1024;
+const chunkBytes = 256 * 1024;
 const comma = Buffer.from(",");
 
 /** Responds with a page as a list, a PartialObjectMetadataList or a Table. */
@@ -43,7 +44,7 @@ function* listChunks(
   const options = { omitKind: !resource.definition.custom };
   const empty = encodeJson(listOf(resource, metadata, []));
   yield joined([Buffer.from(empty.slice(0, -"]}".length))]);
-  yield* chunksOf(records, (record) => {
+  yield* chunksOf(records, chunkBytes, (record) => {
     const pieces = jsonPieces(objects.json(resource, record), record.modRevision, options);
     return record === records[0] ? pieces : [comma, ...pieces];
   });

@@ -1,6 +1,6 @@
 import type { Status } from "@meridian/kube";
 import type { ApiRequest } from "../http/api-request.ts";
-import { joined } from "../http/pieces.ts";
+import { chunksOf, joined } from "../http/pieces.ts";
 import { encodeJson } from "../json/json-text.ts";
 import { jsonPieces } from "../objects/object-json.ts";
 import { withRevision } from "../objects/object-store.ts";
@@ -23,6 +23,11 @@ const lineStarts = {
 };
 const lineEnd = Buffer.from("}\n");
 
+/** One TLS record. Each busy watch holds about a chunk in the socket's buffers, and there can be thousands. */
+const chunkBytes = 16 * 1024;
+/** A larger batch is encoded as the client reads it. */
+const sharedBytesMax = 1024 * 1024;
+
 type EventType = keyof typeof lineStarts;
 
 /** Encodes watch events as JSON lines, in the negotiated representation. */
@@ -31,6 +36,8 @@ export class WatchEncoder {
   readonly #request: ApiRequest;
   readonly #matches: (record: StoredRecord) => boolean;
   readonly #includeObject: IncludeObject;
+  /** Equal for watches that send the same bytes for the same events. */
+  readonly #key: string;
   #columnsSent = false;
 
   /** @throws StatusError 400. */
@@ -39,25 +46,27 @@ export class WatchEncoder {
     this.#request = request;
     this.#matches = recordFilter(context.objects, request.resource, selection);
     this.#includeObject = includeObjectOf(request.query);
+    const { form, path, query } = request;
+    this.#key = JSON.stringify([path, form, query.get("labelSelector"), query.get("fieldSelector")]);
   }
 
-  /** Returns the pieces of an initial ADDED event, or none if the object does not match the selectors. */
-  initial(record: StoredRecord): Uint8Array[] {
-    return this.#matches(record) ? this.#event("ADDED", record, record.modRevision) : [];
+  /** Encodes an ADDED event for each object that matches the selectors. */
+  initial(records: readonly StoredRecord[]): Iterable<Uint8Array> {
+    return chunksOf(records, chunkBytes, (record) =>
+      this.#matches(record) ? this.#event("ADDED", record, record.modRevision) : [],
+    );
   }
 
-  /**
-   * Returns the pieces of a change. An object that starts matching the selectors is ADDED, and one that stops matching
-   * is DELETED. Returns none if it matched neither before nor after.
-   */
-  change(event: StorageEvent): Uint8Array[] {
-    const { previous, revision } = event;
-    const before = previous !== undefined && this.#matches(previous);
-    if (event.type === "put" && this.#matches(event.record))
-      return this.#event(before ? "MODIFIED" : "ADDED", event.record, revision);
-    // Send the last matching state with this write's version, so that a client resuming there does not get the event
-    // again.
-    return before ? this.#event("DELETED", previous, revision) : [];
+  changes(events: readonly StorageEvent[]): Iterable<Uint8Array> {
+    const chunks = chunksOf(events, chunkBytes, (event) => this.#change(event));
+    let bytes = 0;
+    for (const event of events) bytes += (event.type === "put" ? event.record : event.previous).value.length;
+    // Only the first event of a table has the columns.
+    if (bytes > sharedBytesMax || this.#request.form.representation === "table") return chunks;
+    return this.#context.streams.share(
+      `${events[0]?.revision} ${events.at(-1)?.revision} ${this.#key}`,
+      chunks,
+    );
   }
 
   /** Encodes a bookmark at `revision`. `initialEnd` marks the end of the initial events. */
@@ -76,6 +85,20 @@ export class WatchEncoder {
 
   error(status: Status): Uint8Array {
     return joined(line("ERROR", status));
+  }
+
+  /**
+   * Returns the pieces of a change. An object that starts matching the selectors is ADDED, and one that stops matching
+   * is DELETED. Returns none if it matched neither before nor after.
+   */
+  #change(event: StorageEvent): Uint8Array[] {
+    const { previous, revision } = event;
+    const before = previous !== undefined && this.#matches(previous);
+    if (event.type === "put" && this.#matches(event.record))
+      return this.#event(before ? "MODIFIED" : "ADDED", event.record, revision);
+    // Send the last matching state with this write's version, so that a client resuming there does not get the event
+    // again.
+    return before ? this.#event("DELETED", previous, revision) : [];
   }
 
   #event(type: EventType, record: StoredRecord, revision: Revision): Uint8Array[] {

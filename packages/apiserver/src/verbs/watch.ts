@@ -1,7 +1,6 @@
 import { StatusError, tooOldResourceVersion } from "@meridian/kube";
 import { type HttpResponse, Wakeup } from "@meridian/runtime";
 import type { ApiRequest } from "../http/api-request.ts";
-import { chunksOf } from "../http/pieces.ts";
 import { respondBody } from "../http/respond.ts";
 import { convertEvents } from "../objects/conversion.ts";
 import { collectionPrefix, objectKeyOf } from "../objects/object-store.ts";
@@ -95,7 +94,7 @@ async function* streamEvents(
       if (start.notOlderThan !== undefined) await waitForRevision(context, start.notOlderThan);
       const state = await context.objects.listRecords(resource, { prefix });
       after = state.revision;
-      yield* chunksOf(state.records, (record) => watch.encoder.initial(record));
+      yield* watch.encoder.initial(state.records);
       if (start.marked && watch.query.bookmarks) {
         yield watch.encoder.bookmark(after, { initialEnd: true });
       }
@@ -136,12 +135,10 @@ async function* followChanges(
         if (arrived.done === true) return;
         const batch = arrived.value;
         arrived = undefined;
-        const events = resource.definition.convert
-          ? await convertEvents(resource, batch.events)
-          : batch.events;
-        yield* chunksOf(events, (event) => watch.encoder.change(event));
         if (batch.progress > progress) progress = batch.progress;
         if (batch.events.length === 0) continue;
+        const { convert } = resource.definition;
+        yield* watch.encoder.changes(convert ? await convertEvents(resource, batch.events) : batch.events);
         lastSent = progress;
         await context.streams.nextTurn();
         continue;
