@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { createApiServer } from "../api-server.ts";
 import { configMap, configMapsPath, namesOf, TestApi } from "../testdata/test-api.ts";
 
 async function apiWith(names: readonly string[]): Promise<TestApi> {
@@ -225,4 +226,30 @@ test("the same events are listed in both API groups", async () => {
   assert.equal((await api.get(`${events.newer}/e`)).body["note"], "changed");
   const selected = await api.get(`${events.newer}?fieldSelector=regarding.name%3Dp`);
   assert.deepEqual(namesOf(selected.body), ["e"]);
+});
+
+test("a streamed list has the objects that were created, also from a server that did not write them", async () => {
+  await using api = await TestApi.start();
+  const created = [];
+  for (const [name, data] of Object.entries({
+    a: "é".repeat(400_000),
+    b: "😀".repeat(100_000),
+    c: undefined,
+  })) {
+    const metadata = { name, annotations: { note: '€ "}' } };
+    const {
+      apiVersion: _,
+      kind: __,
+      ...item
+    } = await api.given(configMapsPath, { metadata, data: data && { data } });
+    created.push(item);
+  }
+  await using second = createApiServer(api.runtime, {
+    storage: api.storage,
+    tokens: [{ token: "admin-token", username: "admin", groups: ["system:masters"] }],
+  });
+  for (const server of [api, api.through(second)]) {
+    assert.ok(!((await server.send("GET", configMapsPath)).body instanceof Uint8Array));
+    assert.deepEqual((await server.get(configMapsPath)).body["items"], created);
+  }
 });

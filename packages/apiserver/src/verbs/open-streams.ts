@@ -37,6 +37,12 @@ export class OpenStreams {
     return new Promise((resolve) => this.#paused.push(resolve));
   }
 
+  /** Calls `callback` once the streams that are paused now have had their turn. */
+  afterPaused(callback: () => void): void {
+    if (this.#paused.length === 0) callback();
+    else this.#paused.push(() => this.#clock.after(0, callback));
+  }
+
   /** Streams that share a turn usually send the same events. The first one's `chunks` serve all with the same key. */
   share(key: string, chunks: Iterable<Uint8Array>): Iterable<Uint8Array> {
     if (!this.#isPacing) return chunks;

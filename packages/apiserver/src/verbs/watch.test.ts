@@ -334,3 +334,37 @@ test("closing the server ends hundreds of watches without a MaxListeners warning
     process.off("warning", note);
   }
 });
+
+test("hundreds of busy watches each get their own events once, in order", async () => {
+  await using api = await TestApi.start();
+  const target = `${configMapsPath}?watch=1&resourceVersion=${await versionOf(api)}`;
+  const queries = ["", "&labelSelector=on%3Dtrue", "&fieldSelector=metadata.name%3Db"];
+  const watches = await Promise.all(
+    Array.from({ length: 300 }, (_, index) => api.watch(target + queries[index % 3])),
+  );
+  await api.given(configMapsPath, labelled("a", true));
+  await api.given(configMapsPath, labelled("b", false));
+  await api.advance(1);
+  await api.put(`${configMapsPath}/a`, labelled("a", false));
+  await api.delete(`${configMapsPath}/b`);
+  await api.advance(100);
+  const expected = [
+    ["ADDED a", "ADDED b", "MODIFIED a", "DELETED b"],
+    ["ADDED a", "DELETED a"],
+    ["ADDED b", "DELETED b"],
+  ];
+  for (const [index, watch] of watches.entries()) assert.deepEqual(watch.summaries, expected[index % 3]);
+});
+
+test("busy watches get the deletions that precede the removal of their CRD", async () => {
+  await using api = await TestApi.start();
+  await api.given(definitionsPath, widgetDefinition());
+  await api.advance(100);
+  const watches = await Promise.all(Array.from({ length: 100 }, () => api.watch(`${widgetsPath}?watch=1`)));
+  await watches[0]?.settle();
+  await api.given(widgetsPath, widget("a"));
+  await api.delete(`${definitionsPath}/widgets.example.com`);
+  await api.advance(2_000);
+  for (const { summaries, hasEnded } of watches)
+    assert.deepEqual({ summaries, hasEnded }, { summaries: ["ADDED a", "DELETED a"], hasEnded: true });
+});

@@ -46,7 +46,8 @@ async function* streamWatch(
   const end = (): void => ending.abort();
   const stopWatchingKind = context.registry.onChange(() => {
     const { definition } = request.resource;
-    if (context.registry.get(definition) !== definition) end();
+    // The deletions that precede a CRD's removal must still be sent, because the client cannot list afterwards.
+    if (context.registry.get(definition) !== definition) context.streams.afterPaused(end);
   });
   const stopWaitingForClose = context.streams.onClose(end);
   const { definition } = request.resource;

@@ -62,7 +62,7 @@ export class Field {
   at(path: string): Field {
     let value = this.value;
     let old = this.#old;
-    for (const name of path.split(".")) {
+    for (const name of path.includes(".") ? path.split(".") : [path]) {
       value = member(value, name);
       old = member(old, name);
     }
