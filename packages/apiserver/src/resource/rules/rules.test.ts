@@ -118,6 +118,21 @@ test("a device taint records when it was added, unless the client does", async (
   assert.deepEqual(slice["spec"]?.["devices"]?.[0]?.["taints"], [{ ...taint, timeAdded }, earlier]);
 });
 
+test("a claim drops a dataSource that is neither a claim nor a snapshot, unless it has a dataSourceRef", async () => {
+  await using api = await TestApi.start();
+  const clone = { apiGroup: null, kind: "PersistentVolumeClaim", name: "b" };
+  const backup = { apiGroup: "example.com", kind: "Backup", name: "b" };
+  for (const [fields, expected] of [
+    [{ dataSource: {} }, undefined],
+    [{ dataSource: backup }, undefined],
+    [{ dataSource: clone }, clone],
+    [{ dataSource: backup, dataSourceRef: backup }, backup],
+  ]) {
+    const { spec } = await api.given(`${claims}?dryRun=All`, { metadata, spec: { ...claimSpec, ...fields } });
+    assert.deepEqual([spec?.["dataSource"], spec?.["dataSourceRef"]], [expected, expected]);
+  }
+});
+
 test("a claim can be bound once, and can grow only when it is bound", async () => {
   await using api = await TestApi.start();
   await api.given(claims, { metadata, spec: claimSpec });

@@ -1,9 +1,16 @@
 /** PersistentVolume and PersistentVolumeClaim. */
-import { deepEqual, isJsonObject, type JsonObject, validateDns1123Subdomain } from "@meridian/kube";
-import { asJson, asObject, type ResourceRules } from "../definition.ts";
+import {
+  deepEqual,
+  isJsonObject,
+  type Json,
+  type JsonObject,
+  validateDns1123Subdomain,
+} from "@meridian/kube";
+import type { ResourceRules } from "../definition.ts";
 import { checkDriverName, checkLabelSelector, nanosOf } from "./checks.ts";
-import { defaulter, type Defaults, derived, ifSet, withDefaults } from "./defaults.ts";
-import { type Field, validator } from "./field.ts";
+import { defaulter, type Defaults, derived, ifSet } from "./defaults.ts";
+import { type Field, fieldOf, validator } from "./field.ts";
+import { specOf, withSpec } from "./workloads/object-spec.ts";
 import { checkNodeSelector } from "./workloads/pod-scheduling.ts";
 
 export const volumeSpecDefaults: Defaults = {
@@ -84,9 +91,19 @@ const dataSources: Defaults = {
   ),
 };
 
+/** Without `dataSourceRef`, only a claim or a snapshot can be the source. Anything else, such as `{}`, is dropped. */
+function supportedDataSource(source: Json | undefined, spec: JsonObject): Json | undefined {
+  const type = ["apiGroup", "kind"].map((name) => fieldOf(source).at(name).text).join("/");
+  const isSupported = ["/PersistentVolumeClaim", "snapshot.storage.k8s.io/VolumeSnapshot"].includes(type);
+  return isSupported || spec["dataSourceRef"] ? source : undefined;
+}
+
 export const claimRules: Partial<ResourceRules> = {
   defaults: defaulter(claimDefaults),
-  complete: (claim) => asObject(withDefaults(asJson(claim), { spec: dataSources })),
+  complete: (claim, old) => {
+    const hadSource = old !== undefined && specOf(old).at("dataSource").isSet;
+    return withSpec(hadSource ? claim : withSpec(claim, { dataSource: supportedDataSource }), dataSources);
+  },
   validate: validator((claim) => {
     checkClaimSpec(claim.at("spec"));
     if (claim.isUpdate) checkClaimUpdate(claim);
