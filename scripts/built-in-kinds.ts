@@ -55,7 +55,7 @@ export async function catalogModule(plane: RealControlPlane): Promise<string> {
     "export const catalogText: string = `",
     kindLines,
     "",
-    ...lines.map((line) => withFacts(line, messageOf(line), schemas)),
+    ...lines.map((line) => withTags(line, messageOf(line), schemas)),
     "",
     ...resourceLines,
     "`;",
@@ -81,7 +81,7 @@ function resourceLinesOf(apiVersion: string, entries: readonly Entry[]): readonl
     .toSorted((a, b) => (a.name < b.name ? -1 : 1))
     .map(({ name, kind, namespaced, shortNames, categories, verbs }) => {
       const verbsText = verbs.toSorted().join();
-      const facts = factsText({
+      const tags = tagsText({
         namespaced,
         short: shortNames,
         categories,
@@ -92,13 +92,13 @@ function resourceLinesOf(apiVersion: string, entries: readonly Entry[]): readonl
         .map(
           (entry) =>
             entry.name.slice(name.length + 1) +
-            factsText({
+            tagsText({
               apiVersion: entry.group !== undefined && `${entry.group}/${entry.version}`,
               kind: entry.kind !== kind && entry.kind,
               verbs: entry.verbs.toSorted(),
             }),
         );
-      return [apiVersion, name, kind + facts, ...subresources].join(" ");
+      return [apiVersion, name, kind + tags, ...subresources].join(" ");
     });
 }
 
@@ -116,7 +116,7 @@ interface Schema {
   readonly "x-kubernetes-patch-merge-key"?: string;
 }
 
-/** OpenAPI has no schema for a message that is only used inline, so its facts come from a message that embeds it. */
+/** OpenAPI has no schema for a message that is only used inline, so derive one from a message that embeds it. */
 function addInlineSchemas(message: MessageDescription, schemas: Map<string, Schema>): void {
   const schema = schemas.get(message.name);
   if (schema === undefined) return;
@@ -127,17 +127,17 @@ function addInlineSchemas(message: MessageDescription, schemas: Map<string, Sche
   }
 }
 
-function withFacts(line: string, message: MessageDescription, schemas: ReadonlyMap<string, Schema>): string {
+function withTags(line: string, message: MessageDescription, schemas: ReadonlyMap<string, Schema>): string {
   const schema = schemas.get(message.name);
   if (schema === undefined) throw new Error(`OpenAPI has no schema for ${message.name}`);
   const [head, ...fieldTexts] = line.split(" ");
   return [
-    head + factsText({ map: schema["x-kubernetes-map-type"] }),
-    ...message.fields.map((field, index) => fieldTexts[index] + fieldFacts(field, schema)),
+    head + tagsText({ map: schema["x-kubernetes-map-type"] }),
+    ...message.fields.map((field, index) => fieldTexts[index] + fieldTags(field, schema)),
   ].join(" ");
 }
 
-function fieldFacts(field: FieldDescription, parent: Schema): string {
+function fieldTags(field: FieldDescription, parent: Schema): string {
   const schema = parent.properties?.[field.name];
   if (schema === undefined) return "";
   const patch = schema["x-kubernetes-patch-strategy"];
@@ -148,7 +148,7 @@ function fieldFacts(field: FieldDescription, parent: Schema): string {
   const fallback = JSON.stringify(schema.default);
   // OpenAPI publishes the zero value as the default of every field that is always present.
   const implied = field.presence === "=" && ['""', "0", "false", "{}"].includes(fallback);
-  return factsText({
+  return tagsText({
     required: parent.required?.includes(field.name),
     enum: (schema.items ?? schema.additionalProperties ?? schema).enum,
     default: !implied && fallback,
@@ -160,10 +160,8 @@ function fieldFacts(field: FieldDescription, parent: Schema): string {
   });
 }
 
-function factsText(
-  facts: Readonly<Record<string, readonly string[] | string | boolean | undefined>>,
-): string {
-  return Object.entries(facts)
+function tagsText(tags: Readonly<Record<string, readonly string[] | string | boolean | undefined>>): string {
+  return Object.entries(tags)
     .map(([name, value]) => {
       if (value === undefined || value === false) return "";
       if (value === true) return `;${name}`;

@@ -123,7 +123,7 @@ export interface ResourceRules {
   readonly returnsDeleted: boolean;
   /** Whether a status update can also change the metadata. */
   readonly statusTakesMetadata: boolean;
-  /** A metadata field that a status update cannot change even so. */
+  /** A metadata field that a status update cannot change, despite `statusTakesMetadata`. */
   readonly statusKeepsMetadata?: "labels" | "ownerReferences";
   /** Whether a delete request without a propagation policy orphans the dependents. */
   readonly orphansByDefault?: boolean;

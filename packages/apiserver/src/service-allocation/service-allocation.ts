@@ -32,7 +32,7 @@ import {
 
 /** The admission plugin that assigns and releases the cluster IPs and node ports of Services. */
 export function serviceAllocation(context: ApiContext): AdmissionPlugin {
-  /** Resolves once every stored Service has its claims, which must be so before the first allocation. */
+  /** Resolves once every stored Service has its claims. The first allocation waits for it. */
   let repaired: Promise<void> | undefined;
   return (request) => {
     if (!isFor(request, "", "services")) return undefined;
@@ -90,7 +90,7 @@ async function allocate(context: ApiContext, service: ApiObject, attempt: Attemp
     defaultFamilies(spec, families);
     if (needsClusterIps(spec)) await allocator.assignClusterIps(spec);
   } else if (old === undefined || missingFamilies(old, families).length === 0)
-    throw allocator.refusal(missing);
+    throw allocator.invalidService(missing);
   await allocator.assignNodePorts(spec);
   return withSpec(service, spec);
 }
@@ -110,7 +110,7 @@ class Allocator {
     this.#held = new Set(allocationsOf(attempt.request.oldObject));
   }
 
-  refusal(causes: readonly StatusCause[]): StatusError {
+  invalidService(causes: readonly StatusCause[]): StatusError {
     return invalid({ group: "", kind: "Service" }, this.#owner.name, causes);
   }
 
@@ -125,7 +125,7 @@ class Allocator {
       if (ip === undefined || this.#held.has(ip)) continue;
       const problem = await this.#claimRequested(ip, { ranges, noun: "IP", valid: cidrs.join(", ") });
       if (problem === undefined) continue;
-      throw this.refusal([
+      throw this.invalidService([
         invalidValue("spec.clusterIPs", spec.clusterIPs ?? [], `failed to allocate IP ${ip}: ${problem}`),
       ]);
     }
@@ -143,14 +143,14 @@ class Allocator {
         noun: "port",
         valid: `${nodePorts.min}-${nodePorts.max}`,
       });
-      if (problem !== undefined) throw this.refusal([invalidValue(field, port, problem)]);
+      if (problem !== undefined) throw this.invalidService([invalidValue(field, port, problem)]);
     };
     const { ports = [], healthCheckNodePort } = spec;
     if (spec.type === "ExternalName") return;
     for (const [index, { nodePort }] of ports.entries())
       await claim(`spec.ports[${index}].nodePort`, nodePort);
     if (healthCheckNodePort !== undefined && ports.some(({ nodePort }) => nodePort === healthCheckNodePort)) {
-      throw this.refusal([
+      throw this.invalidService([
         invalidValue("spec.healthCheckNodePort", healthCheckNodePort, "provided port is already allocated"),
       ]);
     }

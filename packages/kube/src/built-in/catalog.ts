@@ -12,13 +12,13 @@ import type {
 /**
  * Looks up kinds, messages and resources in their text form. Each is parsed on first use.
  *
- * The text has three sections, separated by blank lines. `FACTS` is any number of `;name` or `;name=a,b`, with `~` for a space.
+ * The text has three sections, separated by blank lines. `TAGS` is any number of `;name` or `;name=a,b`, with `~` for a space.
  *
  * 1. Kinds: `apiVersion kind message`.
- * 2. Messages: `name FACTS`, and then the fields, each like `1?name:string FACTS`: number, presence, name and type. A type
+ * 2. Messages: `name TAGS`, and then the fields, each like `1?name:string TAGS`: number, presence, name and type. A type
  *    is a scalar or a message name, with a leading dot if it is in the same package. The prefix `[]` means a list, and
  *    `{}` a map.
- * 3. Resources: `apiVersion plural kind FACTS`, and then the subresources, each as `name FACTS`.
+ * 3. Resources: `apiVersion plural kind TAGS`, and then the subresources, each as `name TAGS`.
  */
 export class KindCatalog {
   readonly #text: string;
@@ -55,10 +55,10 @@ export class KindCatalog {
     const known = this.#messages.get(name);
     if (known !== undefined) return known;
     const [head = "", ...fieldTexts] = this.#messageLine(name).split(" ");
-    const [, facts] = splitFacts(head);
+    const [, tags] = splitTags(head);
     const kind = this.kinds.find(({ message }) => message === name);
     const fields: FieldDescription[] = [];
-    const message = new Message(name, fields, { facts, kind });
+    const message = new Message(name, fields, { tags, kind });
     this.#messages.set(name, message); // Register it first, because messages can be recursive.
     for (const text of fieldTexts) fields.push(this.#field(text, name.slice(0, name.lastIndexOf("."))));
     return message;
@@ -81,13 +81,13 @@ export class KindCatalog {
   }
 
   #field(text: string, goPackage: string): FieldDescription {
-    const [head, facts] = splitFacts(text);
+    const [head, tags] = splitTags(text);
     const match = /^(\d+)([=!*?<])([^:]*):(\[\]|\{\}|)(\S+)$/.exec(head);
     if (match === null) throw new RangeError(`invalid field description: ${text}`);
     const [, number, presence, name = "", brackets, type = ""] = match;
-    const listMapKeys = facts.get("keys")?.split(",");
-    const listType = listMapKeys !== undefined ? "map" : facts.has("set") ? "set" : "atomic";
-    const fallback = facts.get("default");
+    const listMapKeys = tags.get("keys")?.split(",");
+    const listType = listMapKeys !== undefined ? "map" : tags.has("set") ? "set" : "atomic";
+    const fallback = tags.get("default");
     return {
       name,
       number: Number(number),
@@ -96,14 +96,14 @@ export class KindCatalog {
       type: type.includes(".")
         ? this.message(type.startsWith(".") ? goPackage + type : type)
         : (type as ScalarType),
-      required: facts.has("required"),
-      enum: facts.get("enum")?.split(","),
+      required: tags.has("required"),
+      enum: tags.get("enum")?.split(","),
       default: fallback === undefined ? undefined : (JSON.parse(fallback) as Json),
       listType: brackets === "[]" ? listType : undefined,
       listMapKeys,
-      mapType: facts.get("map") as FieldDescription["mapType"],
-      patchStrategy: facts.get("patch"),
-      patchMergeKey: facts.get("mergeKey"),
+      mapType: tags.get("map") as FieldDescription["mapType"],
+      patchStrategy: tags.get("patch"),
+      patchMergeKey: tags.get("mergeKey"),
     };
   }
 }
@@ -115,7 +115,7 @@ export interface KindName {
   readonly message: string;
 }
 
-type Facts = ReadonlyMap<string, string>;
+type Tags = ReadonlyMap<string, string>;
 
 class Message implements MessageDescription {
   readonly name: string;
@@ -128,13 +128,13 @@ class Message implements MessageDescription {
   constructor(
     name: string,
     fields: readonly FieldDescription[],
-    { facts, kind }: { readonly facts: Facts; readonly kind: KindName | undefined },
+    { tags, kind }: { readonly tags: Tags; readonly kind: KindName | undefined },
   ) {
     this.name = name;
     this.fields = fields;
     this.typeMeta = kind === undefined ? undefined : { kind: kind.kind, apiVersion: kind.apiVersion };
-    this.mapType = facts.get("map") as MessageDescription["mapType"];
-    this.union = facts.has("union");
+    this.mapType = tags.get("map") as MessageDescription["mapType"];
+    this.union = tags.has("union");
   }
 
   get properties(): ReadonlyMap<string, FieldDescription> {
@@ -166,9 +166,9 @@ function parseResource([
   head = "",
   ...rest
 ]: readonly string[]): ResourceDescription {
-  const [kind, facts] = splitFacts(head);
+  const [kind, tags] = splitTags(head);
   const subresources = rest.map((text): SubresourceDescription => {
-    const [name, own] = splitFacts(text);
+    const [name, own] = splitTags(text);
     return {
       name,
       apiVersion: own.get("apiVersion") ?? apiVersion,
@@ -184,20 +184,20 @@ function parseResource([
     kind,
     plural,
     singular: kind.toLowerCase(),
-    namespaced: facts.has("namespaced"),
-    shortNames: facts.get("short")?.split(",") ?? [],
-    categories: facts.get("categories")?.split(",") ?? [],
-    verbs: facts.get("verbs")?.split(",") ?? standardVerbs,
+    namespaced: tags.has("namespaced"),
+    shortNames: tags.get("short")?.split(",") ?? [],
+    categories: tags.get("categories")?.split(",") ?? [],
+    verbs: tags.get("verbs")?.split(",") ?? standardVerbs,
     subresources,
   };
 }
 
-function splitFacts(text: string): readonly [head: string, facts: Facts] {
-  const [head = "", ...facts] = text.split(";");
+function splitTags(text: string): readonly [head: string, tags: Tags] {
+  const [head = "", ...tags] = text.split(";");
   return [
     head,
     new Map(
-      facts.map((fact) => {
+      tags.map((fact) => {
         const [name = "", value = ""] = fact.split("=");
         return [name, value.replaceAll("~", " ")];
       }),
