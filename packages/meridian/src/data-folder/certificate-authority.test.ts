@@ -2,12 +2,8 @@ import assert from "node:assert/strict";
 import { X509Certificate } from "node:crypto";
 import { test } from "node:test";
 import { silentLogger, type Runtime } from "@meridian/runtime";
-import {
-  authorityUsable,
-  createCertificateAuthority,
-  createServerIdentity,
-  serverIdentityUsable,
-} from "./certificate-authority.ts";
+import { createCertificateAuthority, createServerIdentity } from "./certificate-authority.ts";
+import { isUsable } from "./identity.ts";
 
 const dayMs = 24 * 60 * 60 * 1000;
 const start = Date.UTC(2026, 10, 30);
@@ -39,11 +35,12 @@ const otherAuthority = await createCertificateAuthority(runtimeAt(start));
 
 const cases = [
   { name: "fresh", expect: true },
-  { name: "for another address", wanted: { authority, addresses: ["127.0.11.1"] }, expect: false },
-  { name: "of another CA", wanted: { authority: otherAuthority, addresses }, expect: false },
+  { name: "for another address", wanted: { authority, address: "127.0.11.1" }, expect: false },
+  { name: "of another CA", wanted: { authority: otherAuthority }, expect: false },
   { name: "31 days before its end", now: start + (365 - 31) * dayMs, expect: true },
   { name: "29 days before its end", now: start + (365 - 29) * dayMs, expect: false },
   { name: "from the future", now: start - dayMs, expect: false },
+  { name: "that is corrupt", identity: { ...identity, certificatePem: "x" }, expect: false },
   {
     name: "with a mismatched key",
     identity: { certificatePem: identity.certificatePem, privateKeyPem: other.privateKeyPem },
@@ -52,14 +49,14 @@ const cases = [
 ];
 
 for (const { name, expect, ...given } of cases) {
-  test(`a server identity ${name} is ${expect ? "kept" : "replaced"}`, async () => {
+  test(`a server identity ${name} is ${expect ? "kept" : "replaced"}`, () => {
     const runtime = runtimeAt(given.now ?? start);
-    const wanted = given.wanted ?? { authority, addresses };
-    assert.equal(await serverIdentityUsable(runtime, given.identity ?? identity, wanted), expect);
+    const wanted = given.wanted ?? { authority, address: "127.0.10.1" };
+    assert.equal(isUsable(runtime, given.identity ?? identity, wanted), expect);
   });
 }
 
-test("a CA is kept until a month before it expires", async () => {
-  assert(await authorityUsable(runtimeAt(start + 3600 * dayMs), authority));
-  assert(!(await authorityUsable(runtimeAt(start + 3630 * dayMs), authority)));
+test("a CA is kept until a month before it expires", () => {
+  assert(isUsable(runtimeAt(start + 3600 * dayMs), authority, { authority }));
+  assert(!isUsable(runtimeAt(start + 3630 * dayMs), authority, { authority }));
 });

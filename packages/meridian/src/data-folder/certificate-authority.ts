@@ -2,12 +2,7 @@ import "reflect-metadata";
 import { webcrypto } from "node:crypto";
 import type { Runtime } from "@meridian/runtime";
 import * as x509 from "@peculiar/x509";
-
-/** A certificate and its private key, in PEM format. */
-export interface Identity {
-  readonly certificatePem: string;
-  readonly privateKeyPem: string;
-}
+import type { Identity } from "./identity.ts";
 
 export interface ServerIdentityOptions {
   readonly commonName: string;
@@ -22,8 +17,6 @@ const algorithm: webcrypto.EcKeyGenParams & webcrypto.EcdsaParams = {
 const dayMs = 24 * 60 * 60 * 1000;
 const caDays = 3650;
 const serverDays = 365;
-/** A certificate that expires within this many days is replaced at the next start. */
-const renewDays = 30;
 /** Allows for clock skew between machines that share a data folder. */
 const backdateMs = 60 * 60 * 1000;
 
@@ -81,43 +74,6 @@ export async function createServerIdentity(
     webcrypto,
   );
   return toIdentity(certificate, keys.privateKey);
-}
-
-/** Whether a stored CA is still usable: its signature is valid, its key matches, and it is not about to expire. */
-export async function authorityUsable(runtime: Runtime, authority: Identity): Promise<boolean> {
-  return usable(runtime, authority, new x509.X509Certificate(authority.certificatePem));
-}
-
-/** Whether a stored server certificate is still usable: signed by this CA, for these addresses, not about to expire. */
-export async function serverIdentityUsable(
-  runtime: Runtime,
-  identity: Identity,
-  wanted: { readonly authority: Identity; readonly addresses: readonly string[] },
-): Promise<boolean> {
-  const certificate = new x509.X509Certificate(identity.certificatePem);
-  const names = certificate.getExtension(x509.SubjectAlternativeNameExtension)?.names.items ?? [];
-  const addresses = names.filter((name) => name.type === "ip").map((name) => name.value);
-  if (addresses.join() !== wanted.addresses.join()) return false;
-  return usable(runtime, identity, new x509.X509Certificate(wanted.authority.certificatePem));
-}
-
-async function usable(runtime: Runtime, identity: Identity, issuer: x509.X509Certificate): Promise<boolean> {
-  const certificate = new x509.X509Certificate(identity.certificatePem);
-  const now = runtime.clock.now();
-  if (certificate.notAfter.getTime() - now < renewDays * dayMs || certificate.notBefore.getTime() > now)
-    return false;
-  if (!(await certificate.verify({ publicKey: issuer.publicKey, signatureOnly: true }, webcrypto)))
-    return false;
-  return keysMatch(certificate, identity.privateKeyPem);
-}
-
-/** A crash between writing the two files leaves a mismatched pair. */
-async function keysMatch(certificate: x509.X509Certificate, privateKeyPem: string): Promise<boolean> {
-  const privateKey = await importPrivateKey(privateKeyPem);
-  const publicKey = await certificate.publicKey.export(algorithm, ["verify"], webcrypto);
-  const probe = new TextEncoder().encode("probe");
-  const signature = await webcrypto.subtle.sign(algorithm, privateKey, probe);
-  return webcrypto.subtle.verify(algorithm, publicKey, signature, probe);
 }
 
 async function generateKeys(): Promise<webcrypto.CryptoKeyPair> {

@@ -1,13 +1,7 @@
 import { join } from "node:path";
 import type { Runtime } from "@meridian/runtime";
 import { MeridianError } from "../meridian-error.ts";
-import {
-  authorityUsable,
-  createCertificateAuthority,
-  createServerIdentity,
-  serverIdentityUsable,
-  type Identity,
-} from "./certificate-authority.ts";
+import { type Identity, isUsable } from "./identity.ts";
 import { kubeconfigText } from "./kubeconfig.ts";
 import { makePrivateFolder } from "./make-folder.ts";
 import { readTextIfPresent, replacePrivateFile } from "./private-file.ts";
@@ -45,7 +39,8 @@ const tokenBytes = 32;
 export async function prepareAuthority(runtime: Runtime, folder: string): Promise<Identity> {
   const paths = identityPaths(folder, "ca");
   const stored = await readIdentity(paths);
-  if (stored !== undefined && (await usableOrFalse(authorityUsable(runtime, stored)))) return stored;
+  if (stored !== undefined && isUsable(runtime, stored, { authority: stored })) return stored;
+  const { createCertificateAuthority } = await loadIssuer();
   const created = await createCertificateAuthority(runtime);
   await writeIdentity(paths, created);
   return created;
@@ -113,15 +108,12 @@ async function prepareServerIdentity(
   wanted: { readonly name: string; readonly address: string; readonly authority: Identity },
 ): Promise<Identity> {
   const paths = identityPaths(folder, "tls");
-  const addresses = [wanted.address];
   const stored = await readIdentity(paths);
-  const usable =
-    stored !== undefined &&
-    (await usableOrFalse(serverIdentityUsable(runtime, stored, { authority: wanted.authority, addresses })));
-  if (usable) return stored;
+  if (stored !== undefined && isUsable(runtime, stored, wanted)) return stored;
+  const { createServerIdentity } = await loadIssuer();
   const created = await createServerIdentity(runtime, wanted.authority, {
     commonName: wanted.name,
-    addresses,
+    addresses: [wanted.address],
   });
   await writeIdentity(paths, created);
   return created;
@@ -149,11 +141,7 @@ async function writeIdentity(paths: IdentityPaths, identity: Identity): Promise<
   await replacePrivateFile(paths.certificate, identity.certificatePem);
 }
 
-/** Treats a corrupt file as unusable, so that it is replaced like an expired one. */
-async function usableOrFalse(answer: Promise<boolean>): Promise<boolean> {
-  try {
-    return await answer;
-  } catch {
-    return false;
-  }
+/** The X.509 library takes a fifth of the start time, and only a first start or a renewal needs it. */
+function loadIssuer(): Promise<typeof import("./certificate-authority.ts")> {
+  return import("./certificate-authority.ts");
 }
