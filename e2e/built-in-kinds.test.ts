@@ -90,15 +90,20 @@ describe("the built-in kinds", { skip: (await realControlPlaneAbsence()) ?? fals
     assert.deepEqual(missing(actual, expected), missing(expected, actual));
   });
 
-  it("let helm install and upgrade its stock chart with autoscaling", async () => {
+  it("let helm install, upgrade and uninstall its stock chart with autoscaling and an Ingress", async () => {
     const chart = path.join(ours.folder, "stock");
     const upgrade = ["--kubeconfig", ours.kubeconfigFile, "upgrade", "--install", "web", chart];
     await output("helm", ["create", chart]);
-    await output("helm", [...upgrade, "--set", "autoscaling.enabled=true"]);
-    await output("helm", [...upgrade, "--set", "autoscaling.enabled=true,autoscaling.maxReplicas=7"]);
+    await output("helm", [...upgrade, "--set", "autoscaling.enabled=true,ingress.enabled=true"]);
+    await output("helm", [...upgrade, "--reuse-values", "--set", "autoscaling.maxReplicas=7"]);
     const url = "/apis/autoscaling/v1/namespaces/default/horizontalpodautoscalers/web-stock";
     const { spec } = await get<{ spec: Record<string, unknown> }>(ours, url);
     assert.deepEqual([spec["maxReplicas"], spec["targetCPUUtilizationPercentage"]], [7, 80]);
+    const ingresses = (): Promise<{ items: unknown[] }> =>
+      get(ours, "/apis/networking.k8s.io/v1/ingresses?fieldSelector=metadata.name%3Dweb-stock");
+    assert.equal((await ingresses()).items.length, 1);
+    await output("helm", ["--kubeconfig", ours.kubeconfigFile, "uninstall", "web"]);
+    assert.equal((await ingresses()).items.length, 0);
   });
 });
 

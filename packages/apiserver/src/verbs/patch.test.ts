@@ -151,6 +151,8 @@ test("a workload is scaled through its scale subresource", async () => {
   assert.deepEqual(scale.body["status"], { replicas: 0, selector: "a=b" });
   const patched = await api.merge(`${deployments}/d/scale`, { spec: { replicas: 3 } });
   assert.deepEqual(patched.body["spec"], { replicas: 3 });
+  const negative = await api.merge(`${deployments}/d/scale`, { spec: { replicas: -1 } });
+  assert.deepEqual([negative.status, negative.body["details"]?.["kind"]], [422, "Scale"]);
   const stale = await api.put(`${deployments}/d/scale`, { ...scale.body, spec: { replicas: 5 } });
   assert.equal(stale.status, 409);
   for (const metadata of [{ name: "other" }, { namespace: "other" }])

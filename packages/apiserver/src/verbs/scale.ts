@@ -2,6 +2,8 @@ import {
   badRequest,
   formatLabelSelector,
   formatTime,
+  invalid,
+  invalidValue,
   isJsonObject,
   type Json,
   type JsonObject,
@@ -125,8 +127,12 @@ function selectorText(selector: Json): string {
 function withScale(current: ApiObject, scale: ApiObject, paths: ScalePaths): ApiObject {
   const spec = scale["spec"] ?? {};
   const replicas = (isJsonObject(spec) ? ownField(spec, "replicas") : undefined) ?? 0;
-  if (typeof replicas !== "number" || !Number.isInteger(replicas) || replicas < 0) {
-    throw badRequest("spec.replicas of a Scale must be a non-negative integer");
+  if (typeof replicas !== "number" || !Number.isInteger(replicas)) {
+    throw badRequest("spec.replicas of a Scale must be an integer");
+  }
+  if (replicas < 0) {
+    const cause = invalidValue("spec.replicas", replicas, "must be greater than or equal to 0");
+    throw invalid({ group: "autoscaling", kind: "Scale" }, current.metadata.name ?? "", [cause]);
   }
   const { resourceVersion, uid } = scale.metadata;
   const object = withValueAt(asJson(current), paths.specReplicas, replicas) as unknown as ApiObject;
