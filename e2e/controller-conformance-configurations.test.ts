@@ -4,7 +4,7 @@ import { configMapType } from "@meridian/kube";
 import { clientVerbs } from "../test/conformance/controller/client-verbs.ts";
 import { concurrentWriters } from "../test/conformance/controller/concurrent-writers.ts";
 import { describeConformance } from "../test/conformance/controller/conformance-group.ts";
-import type { ConformanceGroup } from "../test/conformance/controller/conformance-group.ts";
+import type { ConformanceGroup, ConformanceRun } from "../test/conformance/controller/conformance-group.ts";
 import { controllers } from "../test/conformance/controller/controllers.ts";
 import { informers } from "../test/conformance/controller/informers.ts";
 import { paging } from "../test/conformance/controller/paging.ts";
@@ -16,74 +16,15 @@ import { realControlPlaneAbsence } from "./harness/real-control-plane.ts";
 import { RealServer } from "./harness/real-server.ts";
 
 // Runs the conformance suite against non-default kube-apiserver configurations, which use other cache and connection
-// code paths. `npm run proof` runs all relevant groups. Other runs cover mainly informers, which differ most.
+// code paths. `npm run proof` runs all relevant groups under each configuration. Other runs cover mainly informers, which
+// differ most. Those cases restart the server 12 times, so independent configurations share a server.
 
 const absence = await realControlPlaneAbsence();
-const whole = process.env["MERIDIAN_CONFIGURATIONS"] === "1";
-
-describeConformance(
-  {
-    name: "kube-apiserver without a watch cache and streaming lists",
-    open: () =>
-      RealServer.start({ apiserverArgs: ["--watch-cache=false", "--feature-gates=WatchList=false"] }),
-    skips: whole
-      ? {
-          "watches: a streaming list sends the initial state, marks its end, and continues as a watch":
-            "streaming lists are turned off",
-          "watches: a watch that times out ends with a bookmark from which the next watch resumes":
-            "bookmarks come from the watch cache",
-        }
-      : {},
-    absence,
-  },
-  whole ? [paging, watches, informers] : [informers],
-);
-
-describeConformance(
-  {
-    name: "kube-apiserver that occasionally sends GOAWAY",
-    open: () => RealServer.start({ apiserverArgs: ["--goaway-chance=0.02"] }),
-    skips: {},
-    absence,
-  },
-  whole ? [concurrentWriters, informers] : [informers],
-);
-
-if (whole) {
-  describeConformance(
-    {
-      name: "kube-apiserver with a low limit on streams per connection",
-      open: () => RealServer.start({ apiserverArgs: ["--http2-max-streams-per-connection=8"] }),
-      skips: {
-        "watches: many watches share a connection and do not disturb each other": "eight share one",
-      },
-      absence,
-    },
-    [watches],
-  );
-}
-
-describeConformance(
-  {
-    name: "kube-apiserver with HTTP/1.1 only",
-    open: () => RealServer.start({ apiserverArgs: ["--disable-http2-serving"] }),
-    skips: whole
-      ? { "watches: many watches share a connection and do not disturb each other": "each has its own" }
-      : {},
-    absence,
-  },
-  whole ? [clientVerbs, watches, informers] : [informers],
-);
-
-describeConformance(
-  {
-    name: "kube-apiserver with protobuf responses",
-    open: () => RealServer.start({ informerOptions: { wireFormat: protobuf } }),
-    skips: {},
-    absence,
-  },
-  whole ? controllerSuite : [informers, controllers],
-);
+const noCache = ["--watch-cache=false", "--feature-gates=WatchList=false"];
+const goaway = ["--goaway-chance=0.02"];
+const http1 = ["--disable-http2-serving"];
+const informerOptions = { wireFormat: protobuf };
+const sharedConnection = "watches: many watches share a connection and do not disturb each other";
 
 /** Cases that need a server with an external store. */
 const storeOutages: ConformanceGroup = {
@@ -121,12 +62,54 @@ const storeOutages: ConformanceGroup = {
   },
 };
 
-describeConformance(
-  {
-    name: "kube-apiserver whose etcd fails",
-    open: () => RealServer.start({ apiserverArgs: ["--watch-cache=false"] }),
-    skips: {},
-    absence,
-  },
-  [storeOutages],
-);
+function describeConfiguration(
+  name: string,
+  { skips = {}, ...options }: Parameters<typeof RealServer.start>[0] & Partial<Pick<ConformanceRun, "skips">>,
+  groups: readonly ConformanceGroup[],
+): void {
+  const open = (): Promise<RealServer> => RealServer.start(options);
+  describeConformance({ name: `kube-apiserver with ${name}`, open, skips, absence }, groups);
+}
+
+if (process.env["MERIDIAN_CONFIGURATIONS"] === "1") {
+  describeConfiguration(
+    "no watch cache or streaming lists",
+    {
+      apiserverArgs: noCache,
+      skips: {
+        "watches: a streaming list sends the initial state, marks its end, and continues as a watch":
+          "streaming lists are turned off",
+        "watches: a watch that times out ends with a bookmark from which the next watch resumes":
+          "bookmarks come from the watch cache",
+      },
+    },
+    [paging, watches, informers],
+  );
+  describeConfiguration("occasional GOAWAY", { apiserverArgs: goaway }, [concurrentWriters, informers]);
+  describeConfiguration(
+    "a low limit on streams per connection",
+    {
+      apiserverArgs: ["--http2-max-streams-per-connection=8"],
+      skips: { [sharedConnection]: "eight share one" },
+    },
+    [watches],
+  );
+  describeConfiguration(
+    "HTTP/1.1 only",
+    { apiserverArgs: http1, skips: { [sharedConnection]: "each has its own" } },
+    [clientVerbs, watches, informers],
+  );
+  describeConfiguration("protobuf responses", { informerOptions }, controllerSuite);
+} else {
+  describeConfiguration(
+    "HTTP/1.1 only, and no watch cache or streaming lists",
+    { apiserverArgs: [...http1, ...noCache] },
+    [informers],
+  );
+  describeConfiguration(
+    "protobuf responses and occasional GOAWAY",
+    { apiserverArgs: goaway, informerOptions },
+    [informers, controllers],
+  );
+}
+describeConfiguration("an etcd that fails", { apiserverArgs: ["--watch-cache=false"] }, [storeOutages]);
