@@ -1,11 +1,10 @@
 import assert from "node:assert/strict";
-import { existsSync } from "node:fs";
-import { cp, mkdir, mkdtemp, readFile, rm, symlink } from "node:fs/promises";
+import { mkdir, mkdtemp, readFile, rm, symlink } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import path from "node:path";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
-import { installed, output } from "./harness/command.ts";
+import { installed } from "./harness/command.ts";
 import { TutorialReader } from "./harness/tutorial-reader.ts";
 import { shownPattern, tutorialSteps } from "./harness/tutorial-steps.ts";
 import type { TutorialStep } from "./harness/tutorial-steps.ts";
@@ -13,7 +12,6 @@ import type { TutorialStep } from "./harness/tutorial-steps.ts";
 // Follows docs/your-first-controller.md: writes each file, runs each command and compares its output with the page.
 
 const root = path.resolve(path.dirname(fileURLToPath(import.meta.url)), "../..");
-const inCi = process.env["CI"] === "true";
 /** The project that the tutorial makes beside the clone. */
 const project = "greeter";
 const needed = ["kubectl", "curl", "bash"];
@@ -26,7 +24,8 @@ test(
   async () => {
     const folder = await mkdtemp(path.join(tmpdir(), "first-controller-"));
     try {
-      await makeClone(path.join(folder, "meridian"));
+      await mkdir(path.join(folder, "meridian"));
+      await symlink(path.join(root, "packages"), path.join(folder, "meridian/packages"));
       await follow(
         tutorialSteps(await readFile(path.join(root, "docs/your-first-controller.md"), "utf8")),
         folder,
@@ -45,23 +44,6 @@ test("documented output must match exactly, except at an ellipsis", () => {
   assert.doesNotMatch("a b c\nend of it\n", pattern);
 });
 
-/** In CI, copies the sources as an unbuilt clone. Elsewhere, links to this checkout's built packages. */
-async function makeClone(clone: string): Promise<void> {
-  await mkdir(clone);
-  if (!inCi) return symlink(path.join(root, "packages"), path.join(clone, "packages"));
-  const files = await output("git", [
-    "-C",
-    root,
-    "ls-files",
-    "-z",
-    "--cached",
-    "--others",
-    "--exclude-standard",
-  ]);
-  for (const file of files.split("\0").filter((each) => each !== "" && existsSync(path.join(root, each))))
-    await cp(path.join(root, file), path.join(clone, file), { verbatimSymlinks: true });
-}
-
 async function follow(steps: readonly TutorialStep[], folder: string): Promise<void> {
   const commands = steps.filter((step) => step.do === "run" && step.terminal === undefined);
   assert.ok(commands.length > 20, `only ${commands.length} commands were found`);
@@ -70,7 +52,8 @@ async function follow(steps: readonly TutorialStep[], folder: string): Promise<v
     startFolder: path.join(folder, "meridian"),
   });
   for (const step of steps) {
+    // This checkout stands in for the clone, and `.ci/run` builds it with the same two commands.
     const isBuildStep = step.do === "run" && /^npm (ci|run build)$/.test(step.command);
-    if (inCi || !isBuildStep) await reader.follow(step);
+    if (!isBuildStep) await reader.follow(step);
   }
 }

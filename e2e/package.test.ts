@@ -30,9 +30,9 @@ const nodeLts = `${root}/.cache/node-lts/node_modules/node/bin/node`;
 const nodes =
   process.env["CI"] === "true" || existsSync(nodeLts) ? [process.execPath, nodeLts] : [process.execPath];
 
-async function pack(cwd: string, folder: string, ...args: string[]): Promise<string[]> {
+async function pack(folder: string, ...args: string[]): Promise<string[]> {
   const names = await output("npm", ["pack", "--silent", `--pack-destination=${folder}`, ...args], {
-    cwd,
+    cwd: root,
     env,
     timeoutMs: 300_000,
   });
@@ -59,16 +59,6 @@ async function commitWorkingTree(): Promise<string> {
   return repository;
 }
 
-const repository = await commitWorkingTree();
-
-/** Packs as the documentation says, in a clone that was never built. */
-async function packFreshClone(folder: string): Promise<string[]> {
-  const clone = path.join(scratch, "clone");
-  await output("git", ["clone", repository, clone]);
-  await output("npm", ["ci"], { cwd: clone, env, timeoutMs: 600_000 });
-  return pack(clone, folder);
-}
-
 /** Every entry point of every workspace, such as `dns/workers`. */
 const entryPoints: string[] = [];
 for (const name of await readdir(path.join(root, "packages"))) {
@@ -81,13 +71,14 @@ const routes = [
   {
     name: "the root tarball",
     scope: "meridian",
-    sources: async (folder: string) => [...(await packFreshClone(folder)), ...authorsPackages],
+    sources: async (folder: string) => [...(await pack(folder, "--ignore-scripts")), ...authorsPackages],
   },
-  { name: "git", scope: "meridian", sources: async () => [`git+file://${repository}`] },
+  // npm builds and packs a fresh clone, so this also covers the `prepare` script.
+  { name: "git", scope: "meridian", sources: async () => [`git+file://${await commitWorkingTree()}`] },
   {
     name: "the workspace tarballs",
     scope: "@meridian",
-    sources: (folder: string) => pack(root, folder, "--workspace=packages"),
+    sources: (folder: string) => pack(folder, "--workspace=packages"),
   },
 ];
 
