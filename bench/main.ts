@@ -51,7 +51,8 @@ async function main(args: readonly string[]): Promise<number> {
   const journalFile = (name: string): string =>
     path.join(root, `.cache/${options.smoke ? "bench-smoke" : "bench"}/${name}.jsonl`);
   const failures: string[] = [];
-  if (options.gslbSettings !== undefined) {
+  const gslb = async (): Promise<void> => {
+    if (options.gslbSettings === undefined) return;
     const found = await runGslbBench({
       ...shared,
       settings: options.gslbSettings,
@@ -59,15 +60,19 @@ async function main(args: readonly string[]): Promise<number> {
     });
     failures.push(...found);
     console.error(`results: ${path.join(resultFolder, "gslb.md")}`);
-  }
-  if (options.failoverSettings !== undefined) {
+  };
+  const failover = async (): Promise<void> => {
+    if (options.failoverSettings === undefined) return;
     await runFailoverBench({
       ...shared,
       settings: options.failoverSettings,
       journalFile: journalFile("failover"),
     });
     console.error(`results: ${path.join(resultFolder, "failover.md")}`);
-  }
+  };
+  // The fleets of a smoke run are small and mostly wait.
+  if (options.smoke) await Promise.all([gslb(), failover()]);
+  else for (const run of [gslb, failover]) await run();
   if (options.footprintSettings !== undefined) {
     const found = await runFootprintBench({
       ...shared,
