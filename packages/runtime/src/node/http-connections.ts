@@ -3,7 +3,8 @@ import type { Endpoint } from "../endpoint.ts";
 
 interface Connection {
   readonly socket: Socket;
-  exchanges: number;
+  /** The close callback of each exchange in flight. */
+  readonly exchanges: Set<() => void>;
 }
 
 /**
@@ -28,9 +29,11 @@ export class HttpConnections {
       return;
     }
     const key = keyOf(remoteOf(socket));
-    const connection = { socket, exchanges: 0 };
+    const connection = { socket, exchanges: new Set<() => void>() };
     this.#connections.set(key, connection);
     socket.once("close", () => {
+      // Node does not close the responses of pipelined HTTP/1.1 requests that are still queued.
+      for (const onClose of connection.exchanges) onClose();
       // A new connection may have reused the address and port.
       if (this.#connections.get(key) === connection) this.#connections.delete(key);
     });
@@ -38,17 +41,17 @@ export class HttpConnections {
 
   /** The number of exchanges in flight on a connection. */
   exchangesOn(client: Endpoint): number {
-    return this.#connections.get(keyOf(client))?.exchanges ?? 0;
+    return this.#connections.get(keyOf(client))?.exchanges.size ?? 0;
   }
 
-  /** Marks the start of an exchange. Call the returned function when it ends. */
-  use(client: Endpoint): () => void {
+  /** Registers an exchange, whose `onClose` is called if the connection closes. Call the returned function when it ends. */
+  use(client: Endpoint, onClose: () => void): () => void {
     const key = keyOf(client);
     const connection = this.#connections.get(key);
     if (connection === undefined) return () => {};
-    connection.exchanges += 1;
+    connection.exchanges.add(onClose);
     return () => {
-      connection.exchanges -= 1;
+      connection.exchanges.delete(onClose);
       if (this.#connections.get(key) !== connection) return;
       this.#connections.delete(key);
       this.#connections.set(key, connection);
@@ -61,7 +64,7 @@ export class HttpConnections {
 
   #evictIdle(): boolean {
     for (const [key, { socket, exchanges }] of this.#connections) {
-      if (exchanges > 0) continue;
+      if (exchanges.size > 0) continue;
       this.#connections.delete(key);
       socket.destroy();
       return true;

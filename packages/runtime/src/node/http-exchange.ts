@@ -30,7 +30,10 @@ export class HttpExchange {
   readonly #options: ExchangeOptions;
   readonly #abort = new AbortController();
   readonly #closed: Promise<void>;
+  #resolveClosed!: () => void;
   #isClosed = false;
+  /** Resumes a streamed response that waits for its buffer to drain. */
+  #resume: (() => void) | undefined;
   /** Whether the complete response was passed to Node. Node's own flags also report a cancelled stream as finished. */
   #answered = false;
   #body: AsyncIterator<Uint8Array> | undefined;
@@ -39,16 +42,21 @@ export class HttpExchange {
     this.#request = request;
     this.#response = response;
     this.#options = options;
-    this.#closed = new Promise((resolve) => {
-      response.on("close", () => {
-        this.#isClosed = true;
-        if (!this.#answered) this.#abandon();
-        resolve();
-      });
-    });
+    this.#closed = new Promise((resolve) => (this.#resolveClosed = resolve));
+    // An HTTP/2 response to HEAD does not report that its stream has closed until it is ended.
+    (isHttp2(response) ? response.stream : response).on("close", this.onClose);
     request.on("error", () => {}); // also reported by "close"
     response.on("error", () => {});
   }
+
+  /** Ends the exchange, because its response or its connection has closed. */
+  readonly onClose = (): void => {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    if (!this.#answered) this.#abandon();
+    this.#resume?.();
+    this.#resolveClosed();
+  };
 
   /** Aborts the handler's signal. */
   abort(reason: NetworkError): void {
@@ -70,15 +78,14 @@ export class HttpExchange {
   }
 
   async #callHandler(body: Uint8Array): Promise<HttpResponse> {
-    const { handler, log, peer } = this.#options;
+    const { handler, peer } = this.#options;
     const { client, clientCertificate } = peer;
     const request = this.#request;
     const abort = this.#abort;
-    const target = request.url ?? "/";
     try {
       return await handler({
         method: request.method ?? "GET",
-        target,
+        target: request.url ?? "/",
         headers: headersOf(request),
         body,
         client,
@@ -89,10 +96,15 @@ export class HttpExchange {
         ...(clientCertificate === undefined ? {} : { clientCertificate }),
       });
     } catch (error) {
-      if (!this.#abort.signal.aborted)
-        log.error("http handler failed", { method: request.method, target, error });
+      this.#logFailure(error);
       return plainText(500, "internal server error\n");
     }
+  }
+
+  #logFailure(error: unknown): void {
+    const { method, url: target = "/" } = this.#request;
+    if (!this.#abort.signal.aborted)
+      this.#options.log.error("http handler failed", { method, target, error });
   }
 
   /** Responds with 413, and closes the connection or stream if more of the body may follow. */
@@ -125,7 +137,13 @@ export class HttpExchange {
   async #sendStream(body: AsyncIterator<Uint8Array>): Promise<void> {
     this.#body = body;
     for (;;) {
-      const next = await body.next();
+      let next;
+      try {
+        next = await body.next();
+      } catch (error) {
+        this.#logFailure(error);
+        throw error;
+      }
       if (this.#isClosed) return;
       if (next.done === true) break;
       if (next.value.length > 0 && !writeChunk(this.#response, next.value)) await this.#drained();
@@ -135,10 +153,10 @@ export class HttpExchange {
     this.#response.end();
   }
 
-  async #drained(): Promise<void> {
-    await new Promise<void>((resolve) => {
+  #drained(): Promise<void> {
+    return new Promise((resolve) => {
+      this.#resume = resolve;
       this.#response.once("drain", resolve);
-      void this.#closed.then(resolve);
     });
   }
 

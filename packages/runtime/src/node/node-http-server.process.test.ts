@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { once } from "node:events";
+import { EventEmitter, once } from "node:events";
 import { Agent, request as requestTls } from "node:https";
 import { connect as connectHttp2, constants } from "node:http2";
 import { connect } from "node:net";
@@ -51,6 +51,14 @@ describe("the HTTPS server", () => {
     await using client = openClient(server, { caPem: certificates.caPem, ...certificates.client });
     const { body } = await client.request({ method: "GET", target: "/" });
     assert.equal(toText(await collect(body)), "nobody");
+  });
+
+  it("closes a streamed body after a HEAD request over HTTP/2", async () => {
+    const { handler, closed } = endlessBodies(1);
+    await using server = await serve(handler, certificates.server);
+    await using client = openClient(server, { caPem: certificates.caPem });
+    assert.equal((await client.request({ method: "HEAD", target: "/" })).status, 200);
+    await closed();
   });
 
   it("survives garbage, incomplete handshakes and vanishing clients", async () => {
@@ -241,6 +249,32 @@ describe("the plain HTTP server", () => {
     assert.equal(underWay, 20);
   });
 
+  it("closes the bodies of pipelined requests when the client disconnects", async () => {
+    const { handler, started, closed } = endlessBodies(3);
+    await using server = await serve(handler);
+    const socket = connect(server.local.port, "127.0.0.1");
+    socket.write("GET / HTTP/1.1\r\nhost: x\r\n\r\n".repeat(3));
+    await started;
+    socket.destroy();
+    await closed();
+  });
+
+  it("logs a body that fails after the headers were sent", async (context) => {
+    const error = context.mock.fn();
+    async function* failing(): AsyncGenerator<Uint8Array> {
+      yield toBytes("[");
+      throw new Error("unreadable record");
+    }
+    const handler: HttpHandler = async () => ({ status: 200, headers: {}, body: failing() });
+    await using server = await serveNodeHttp(
+      { address: "127.0.0.1", port: 0, handler, bodyBytesMax: 10 },
+      { ...silentLogger, error },
+    );
+    await using client = openClient(server);
+    await assert.rejects(async () => collect((await client.request({ method: "GET", target: "/" })).body));
+    assert.equal(error.mock.callCount(), 1);
+  });
+
   it("does not wait for the grace period if a keep-alive connection is idle", async (context) => {
     const server = await serve(whoAmI);
     await using client = openClient(server);
@@ -251,6 +285,29 @@ describe("the plain HTTP server", () => {
     context.mock.timers.reset();
   });
 });
+
+/** A handler whose bodies never end by themselves, with a way to wait until `count` of them have started or closed. */
+function endlessBodies(count: number): {
+  readonly handler: HttpHandler;
+  readonly started: Promise<unknown>;
+  readonly closed: () => Promise<unknown>;
+} {
+  const events = new EventEmitter();
+  let open = 0;
+  async function* endless(): AsyncGenerator<Uint8Array> {
+    if (++open === count) events.emit("started");
+    try {
+      for (;;) yield new Uint8Array(64 * 1024);
+    } finally {
+      if (--open === 0) events.emit("closed");
+    }
+  }
+  return {
+    handler: async () => ({ status: 200, headers: {}, body: endless() }),
+    started: once(events, "started"),
+    closed: async () => open === 0 || once(events, "closed", { signal: AbortSignal.timeout(5_000) }),
+  };
+}
 
 const whoAmI: HttpHandler = async ({ clientCertificate: found }) => ({
   status: 200,

@@ -156,7 +156,7 @@ class NodeHttpServer {
     });
     this.#exchanges.add(exchange);
     if (this.#closing) exchange.abort(closingError());
-    const release = this.#connections.use(peer.client);
+    const release = this.#connections.use(peer.client, exchange.onClose);
     void exchange.run().then(() => {
       this.#exchanges.delete(exchange);
       release();
