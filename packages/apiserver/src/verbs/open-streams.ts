@@ -10,10 +10,11 @@ const writesPerTurn = 32;
 export class OpenStreams {
   readonly #clock: Clock;
   readonly #ends = new Set<() => void>();
-  /** The streams that wait for their next turn, oldest first. A timer is running while there are any. */
+  /** The streams that wait for their next turn, oldest first. */
   readonly #paused: (() => void)[] = [];
   /** The chunks that were encoded in this turn. */
   readonly #shared = new Map<string, readonly Uint8Array[]>();
+  #isTurnScheduled = false;
 
   constructor(clock: Clock, closing: AbortSignal) {
     this.#clock = clock;
@@ -33,7 +34,7 @@ export class OpenStreams {
    */
   nextTurn(): Promise<void> | undefined {
     if (!this.#isPacing) return undefined;
-    if (this.#paused.length === 0) this.#clock.after(0, () => this.#resume());
+    this.#scheduleTurn();
     return new Promise((resolve) => this.#paused.push(resolve));
   }
 
@@ -48,6 +49,8 @@ export class OpenStreams {
     if (!this.#isPacing) return chunks;
     const shared = this.#shared.get(key) ?? [...chunks];
     this.#shared.set(key, shared);
+    // The next turn drops the chunks, even if this stream ends before it asks for one.
+    this.#scheduleTurn();
     return shared;
   }
 
@@ -55,10 +58,15 @@ export class OpenStreams {
     return this.#ends.size > writesPerTurn;
   }
 
-  #resume(): void {
-    this.#shared.clear();
-    for (const resume of this.#paused.splice(0, writesPerTurn)) resume();
-    if (this.#paused.length > 0) this.#clock.after(0, () => this.#resume());
+  #scheduleTurn(): void {
+    if (this.#isTurnScheduled) return;
+    this.#isTurnScheduled = true;
+    this.#clock.after(0, () => {
+      this.#isTurnScheduled = false;
+      this.#shared.clear();
+      for (const resume of this.#paused.splice(0, writesPerTurn)) resume();
+      if (this.#paused.length > 0) this.#scheduleTurn();
+    });
   }
 
   #endAll(): void {

@@ -368,3 +368,21 @@ test("busy watches get the deletions that precede the removal of their CRD", asy
   for (const { summaries, hasEnded } of watches)
     assert.deepEqual({ summaries, hasEnded }, { summaries: ["ADDED a", "DELETED a"], hasEnded: true });
 });
+
+test("a watch does not reuse events that a disconnected watch encoded under an older schema", async () => {
+  await using api = await TestApi.start();
+  await api.given(definitionsPath, widgetDefinition());
+  await api.advance(100);
+  await Promise.all(Array.from({ length: 40 }, () => api.watch("/api/v1/secrets?watch=1")));
+  const target = `${widgetsPath}?watch=1&resourceVersion=${await versionOf(api)}`;
+  await api.given(widgetsPath, widget("a"));
+  const { body } = await api.send("GET", target);
+  for await (const _ of body) break;
+  const spec = { type: "object", properties: { size: { type: "integer", default: 7 } } };
+  const schema = { openAPIV3Schema: { type: "object", properties: { spec } } };
+  await api.merge(`${definitionsPath}/widgets.example.com`, widgetDefinition({ schema }));
+  await api.advance(100);
+  const watch = await api.watch(target);
+  await watch.settle();
+  assert.deepEqual(watch.events[0]?.object["spec"], { size: 7 });
+});
