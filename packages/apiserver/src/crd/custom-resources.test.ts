@@ -347,3 +347,16 @@ test("custom resources of a kind that is now built in are listed whole, whatever
     spec: { ports: [{ port: 80 }] },
   });
 });
+
+test("an object stays readable when its managed fields exceed the nesting limit of requests", async () => {
+  await using api = await TestApi.start();
+  const schema = { openAPIV3Schema: { type: "object", "x-kubernetes-preserve-unknown-fields": true } };
+  await api.given(definitionsPath, widgetDefinition({ schema }));
+  await api.advance(100);
+  // Sixteen digits select the decoder for 64-bit integers.
+  let spec: Record<string, unknown> = { id: "1234567890123456" };
+  for (let depth = 0; depth < 247; depth++) spec = { a: spec };
+  await api.given(widgetsPath, widget("deep", spec));
+  assert.equal((await api.get(`${widgetsPath}?labelSelector=a`)).status, 200);
+  assert.equal((await api.delete(`${widgetsPath}/deep`)).status, 200);
+});

@@ -22,11 +22,14 @@ const depthMax = 250;
  * @throws JsonTextError
  */
 export function decodeJson(text: string): DecodedJson {
-  const reader: Reader = { text, at: 0, duplicates: [] };
+  return readText({ text, depthMax, at: 0, duplicates: [] });
+}
+
+function readText(reader: Reader): DecodedJson {
   skipSpace(reader);
   const value = readValue(reader, { depth: 0, path: "" });
   skipSpace(reader);
-  if (reader.at < text.length) throw unexpected(reader);
+  if (reader.at < reader.text.length) throw unexpected(reader);
   return { value, duplicates: reader.duplicates };
 }
 
@@ -40,9 +43,13 @@ export function encodeJson(value: unknown): string {
   }
 }
 
-/** Decodes JSON that this server encoded. Skips the checks for speed, unless the text may contain a 64-bit integer. */
+/**
+ * Decodes JSON that this server encoded, natively unless it may contain a 64-bit integer. There is no depth limit,
+ * because `managedFields` nests deeper than the fields that it describes.
+ */
 export function decodeTrustedJson(text: string): unknown {
-  return longDigits.test(text) ? decodeJson(text).value : JSON.parse(text);
+  if (!longDigits.test(text)) return JSON.parse(text);
+  return readText({ text, depthMax: Infinity, at: 0, duplicates: [] }).value;
 }
 
 /** Encodes a `bigint` as a marked string. Strings that start with the marker are escaped to avoid ambiguity. */
@@ -57,6 +64,7 @@ const longDigits = /\d{16}/;
 
 interface Reader {
   readonly text: string;
+  readonly depthMax: number;
   at: number;
   readonly duplicates: string[];
 }
@@ -67,7 +75,8 @@ interface Place {
 }
 
 function readValue(reader: Reader, place: Place): unknown {
-  if (place.depth > depthMax) throw new JsonTextError(`the value is nested deeper than ${depthMax} levels`);
+  if (place.depth > reader.depthMax)
+    throw new JsonTextError(`the value is nested deeper than ${reader.depthMax} levels`);
   switch (reader.text[reader.at]) {
     case "{":
       return readObject(reader, place);
