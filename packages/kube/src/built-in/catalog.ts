@@ -197,8 +197,8 @@ function splitTags(text: string): readonly [head: string, tags: Tags] {
   return [
     head,
     new Map(
-      tags.map((fact) => {
-        const [name = "", value = ""] = fact.split("=");
+      tags.map((tag) => {
+        const [name = "", value = ""] = tag.split("=");
         return [name, value.replaceAll("~", " ")];
       }),
     ),
