@@ -9,6 +9,8 @@ export type ConformanceCase = (fixture: CaseFixture) => Promise<void>;
 /** The cases of one subject, keyed by title. */
 export interface ConformanceGroup {
   readonly subject: string;
+  /** Runs the cases at the same time. They must not restart or compact the server. */
+  readonly concurrent?: boolean;
   readonly cases: Readonly<Record<string, ConformanceCase>>;
 }
 
@@ -37,14 +39,16 @@ export function describeConformance(run: ConformanceRun, groups: readonly Confor
     after(async () => {
       await server[Symbol.asyncDispose]();
     });
-    for (const { subject, cases } of groups) {
-      for (const [sentence, body] of Object.entries(cases)) {
-        const name = `${subject}: ${sentence}`;
-        unused.delete(name);
-        const reason = run.skips[name];
-        if (reason === undefined) it(name, () => runCase(server, body));
-        else it(`${name} (not yet: ${reason})`, () => mustFail(server, { name, body }));
-      }
+    for (const { subject, concurrent = false, cases } of groups) {
+      describe(subject, { concurrency: concurrent }, () => {
+        for (const [sentence, body] of Object.entries(cases)) {
+          const name = `${subject}: ${sentence}`;
+          unused.delete(name);
+          const reason = run.skips[name];
+          if (reason === undefined) it(name, () => runCase(server, body));
+          else it(`${name} (not yet: ${reason})`, () => mustFail(server, { name, body }));
+        }
+      });
     }
     it("every skipped case exists", () => assert.deepEqual([...unused], []));
   });

@@ -6,6 +6,7 @@ import { writeSome } from "./write-some.ts";
 /** Connections that stay open but carry no data. Each case lasts as long as the client's idle timeout. */
 export const silentNetworks: ConformanceGroup = {
   subject: "silent networks",
+  concurrent: true,
   cases: {
     "a stalled connection is detected, and no event is lost": async (fixture) => {
       const { proxy, cache } = await followThroughProxy(fixture);
