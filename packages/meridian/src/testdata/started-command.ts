@@ -1,7 +1,8 @@
 import { spawn } from "node:child_process";
 import { fileURLToPath } from "node:url";
 
-const main = fileURLToPath(new URL("../main.js", import.meta.url));
+/** The bundle, which loads much faster than the workspace's modules. */
+const main = fileURLToPath(new URL("../../../../dist/package/cli/dist/main.js", import.meta.url));
 
 /** A command running in a child process. */
 export interface StartedCommand {
