@@ -25,6 +25,8 @@ export const startFirst: readonly string[] = [
   "test/conformance/presigned-zones.process.test.ts",
   "e2e/controller-conformance-configurations.test.ts",
   "e2e/controller-conformance.test.ts",
+  "e2e/package.test.ts",
+  "e2e/manual.test.ts",
   "e2e/zone-delegations.test.ts",
   "e2e/copy-soak.test.ts",
 ];
