@@ -22,6 +22,7 @@ import { startBackground, type BackgroundController } from "./background/start-b
 import { dispatch } from "./http/dispatch.ts";
 import { servePublicPath } from "./http/health.ts";
 import { respondStatus, respondText } from "./http/respond.ts";
+import { Warnings } from "./http/warnings.ts";
 import { ObjectStore } from "./objects/object-store.ts";
 import { builtInResources } from "./resource/builtin/built-in-resources.ts";
 import { ResourceRegistry } from "./resource/registry.ts";
@@ -113,9 +114,10 @@ interface Server {
 /** Handles one request and converts any error to a `Status`. Unexpected errors are logged only here. */
 async function serve(server: Server, request: HttpRequest): Promise<HttpResponse> {
   const { runtime } = server.context;
+  const warnings = new Warnings();
   let response: HttpResponse;
   try {
-    response = await handle(server, request);
+    response = await handle(server, request, warnings);
   } catch (error) {
     const failure = statusErrorOf(error);
     if (failure === undefined || mayBeStored(error)) {
@@ -125,12 +127,15 @@ async function serve(server: Server, request: HttpRequest): Promise<HttpResponse
         error,
       });
     }
-    response = respondStatus((failure ?? internalError("unexpected error; see the server log")).status);
+    response = respondStatus(
+      (failure ?? internalError("unexpected error; see the server log")).status,
+      warnings,
+    );
   }
   return { ...response, headers: { "audit-id": runtime.random.uuid(), ...response.headers } };
 }
 
-async function handle(server: Server, request: HttpRequest): Promise<HttpResponse> {
+async function handle(server: Server, request: HttpRequest, warnings: Warnings): Promise<HttpResponse> {
   const { context } = server;
   if (context.closing.aborted) throw serviceUnavailable("the server is shutting down");
   const publicResponse = await servePublicPath(request, server);
@@ -142,7 +147,7 @@ async function handle(server: Server, request: HttpRequest): Promise<HttpRespons
   const user = await authenticate(context, request);
   if (user === undefined) throw unauthorized();
   await server.ready;
-  const response = await dispatch(context, request, user);
+  const response = await dispatch(context, request, { sender: user, warnings });
   return response ?? respondText(404, "404 page not found\n", { contentType: "text/plain; charset=utf-8" });
 }
 

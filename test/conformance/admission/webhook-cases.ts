@@ -34,6 +34,14 @@ const outcomes: readonly (readonly [behaviour: string, code: number, message: Re
 
 export const webhookCases: readonly AdmissionCase[] = [
   {
+    name: "a denied write keeps its warnings",
+    given: (setting) => [webhooks("Mutating", setting, ["warn"]), webhooks("Validating", setting, ["deny"])],
+    async run({ send }) {
+      const { headers, status } = await send("POST", "configmaps", configMap("a"));
+      assert.deepEqual([status, headers["warning"]], [403, '299 - "careful"']);
+    },
+  },
+  {
     name: "a validating webhook receives each operation, and can warn",
     given: (setting) => [webhooks("Validating", setting, ["warn", { rules: [rule("configmaps", "*")] }])],
     async run({ reviews, send }, { namespace }) {

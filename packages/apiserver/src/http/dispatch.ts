@@ -1,4 +1,4 @@
-import { methodNotAllowed, methodNotAllowedHere, unknownPath } from "@meridian/kube";
+import { methodNotAllowed, methodNotAllowedHere, StatusError, unknownPath } from "@meridian/kube";
 import type { HttpRequest, HttpResponse } from "@meridian/runtime";
 import { extended } from "../extended.ts";
 import { serveAdmin } from "../admin/serve-admin.ts";
@@ -25,13 +25,13 @@ import { attributesOf, verbOf } from "./attributes.ts";
 import { fieldManagerOf } from "../verbs/write-options.ts";
 import { negotiate } from "./negotiation.ts";
 import { ownHandler } from "./own-handlers.ts";
-import { Warnings } from "./warnings.ts";
+import type { Warnings } from "./warnings.ts";
 
 /** Authorizes and routes an authenticated request. Returns `undefined` if no handler serves the path. */
 export async function dispatch(
   context: ApiContext,
   http: HttpRequest,
-  sender: UserInfo,
+  { sender, warnings }: { readonly sender: UserInfo; readonly warnings: Warnings },
 ): Promise<HttpResponse | undefined> {
   const user = await impersonate(sender, http.headers, context.access);
   const mark = http.target.indexOf("?");
@@ -41,7 +41,7 @@ export async function dispatch(
   if (path === undefined) return undefined;
   if (path.kind === "other")
     return dispatchOther(context, http, { user, path: pathText, segments: path.segments, query });
-  return dispatchResource(context, http, { user, path, query });
+  return dispatchResource(context, http, { user, path, query, warnings });
 }
 
 async function dispatchOther(
@@ -71,6 +71,7 @@ interface ResourceRequest {
   readonly user: UserInfo;
   readonly path: Extract<ApiPath, { kind: "resource" }>;
   readonly query: URLSearchParams;
+  readonly warnings: Warnings;
 }
 
 async function dispatchResource(
@@ -78,7 +79,7 @@ async function dispatchResource(
   http: HttpRequest,
   request: ResourceRequest,
 ): Promise<HttpResponse | undefined> {
-  const { query, user } = request;
+  const { query, user, warnings } = request;
   const path = request.path.watchPrefix ? withoutWatchPrefix(request.path, query) : request.path;
   const verb = request.path.watchPrefix ? "watch" : verbOf(http.method, path, query);
   if (verb === undefined)
@@ -93,7 +94,6 @@ async function dispatchResource(
   checkScope(resource, path, verb);
 
   const form = negotiate(http.headers["accept"], true);
-  const warnings = new Warnings();
   const { deprecationWarning } = resource.version;
   if (deprecationWarning !== undefined) warnings.add(deprecationWarning);
   const { group, plural } = resource.definition;
@@ -124,8 +124,8 @@ async function serveVerb(context: ApiContext, request: ApiRequest, verb: string)
   if (path.subresource === "scale" && version.scale !== undefined) return serveScale(context, request, verb);
   const own = ownHandler(definition, path.subresource);
   if (path.subresource !== undefined) {
+    const listed = version.subresources?.find(({ name }) => name === path.subresource);
     if (own !== undefined) {
-      const listed = version.subresources?.find(({ name }) => name === path.subresource);
       if (listed?.verbs.includes(verb) !== true) throw methodNotAllowed(groupResourceOf(definition), verb);
       return own(context, request, verb);
     }
@@ -133,7 +133,8 @@ async function serveVerb(context: ApiContext, request: ApiRequest, verb: string)
       path.subresource === "status"
         ? version.hasStatus
         : Object.hasOwn(definition.rules.subresources ?? {}, path.subresource);
-    if (!known) throw unknownPath();
+    if (!known)
+      throw listed === undefined ? unknownPath() : unsupported(`${definition.plural}/${listed.name}`);
     if (verb !== "get" && verb !== "update" && verb !== "patch")
       throw methodNotAllowed(groupResourceOf(definition), verb);
   } else if (!definition.rules.verbs.some((allowed) => allowed === verb)) {
@@ -164,6 +165,12 @@ async function serveVerb(context: ApiContext, request: ApiRequest, verb: string)
     default:
       throw methodNotAllowed(groupResourceOf(definition), verb);
   }
+}
+
+/** 404 for a subresource that discovery lists but that needs a kubelet or a Pod network, such as `pods/log`. */
+function unsupported(subresource: string): StatusError {
+  const message = `${subresource} is not supported: this API server does not connect to nodes or Pods`;
+  return new StatusError({ ...unknownPath().status, message });
 }
 
 /** Checks that the path matches the resource's scope. Only lists and watches may span all namespaces. */

@@ -18,6 +18,17 @@ function strategic(api: TestApi, path: string, spec: object): Promise<TestRespon
   });
 }
 
+it("a subresource that needs a kubelet says that it is not supported", async () => {
+  await using api = await TestApi.start();
+  await api.given(pods, pod("a"));
+  for (const name of ["log", "exec", "attach", "portforward", "proxy"]) {
+    const { status, body } = await api.get(`${pods}/a/${name}`);
+    assert.equal(status, 404);
+    assert.match(String(body["message"]), new RegExp(`^pods/${name} is not supported`));
+  }
+  assert.match(String((await api.get(`${pods}/a/other`)).body["message"]), /could not find/);
+});
+
 describe("binding", () => {
   const binding = { metadata: { name: "a" }, target: { name: "node-1" } };
 
