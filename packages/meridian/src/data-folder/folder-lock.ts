@@ -9,7 +9,7 @@ import { readTextIfPresent } from "./private-file.ts";
 /** The content of a lock file. `startTime`, available only on Linux, detects a reused process ID. */
 export interface LockHolder {
   readonly pid: number;
-  readonly startTime?: string;
+  readonly startTime?: string | undefined;
   /** Shown in the error message when the folder is locked. */
   readonly command: string;
 }
@@ -32,7 +32,8 @@ export class FolderLock implements AsyncDisposable {
   /** @throws MeridianError `FolderLocked` if a running process holds it, `FolderUnusable` if it is not writable */
   static async acquire(folder: string, command: string): Promise<FolderLock> {
     const path = join(folder, lockFileName);
-    const holder: LockHolder = { pid: process.pid, command, ...(await startTimeOf(process.pid)) };
+    const { startTime } = await processStat(process.pid);
+    const holder: LockHolder = { pid: process.pid, command, startTime };
     const content = `${JSON.stringify(holder)}\n`;
     // Use a random name, not the process ID: rewriting a draft that is already linked would briefly empty the lock.
     const draft = `${path}.${randomUUID()}`;
@@ -74,7 +75,7 @@ export async function lockHolder(folder: string): Promise<LockHolder | undefined
 /** Whether the process is still running. With `startTime`, a process that reuses its ID does not count. */
 export async function isAlive(holder: {
   readonly pid: number;
-  readonly startTime?: string;
+  readonly startTime?: string | undefined;
 }): Promise<boolean> {
   try {
     process.kill(holder.pid, 0);
@@ -82,9 +83,9 @@ export async function isAlive(holder: {
     // EPERM means that the process exists and belongs to another user.
     if (systemCodeOf(error) !== "EPERM") return false;
   }
-  if (holder.startTime === undefined) return true;
-  const now = await startTimeOf(holder.pid);
-  return now.startTime === undefined || now.startTime === holder.startTime;
+  const { exited, startTime } = await processStat(holder.pid);
+  if (exited) return false;
+  return holder.startTime === undefined || startTime === undefined || startTime === holder.startTime;
 }
 
 /**
@@ -105,12 +106,15 @@ function lockedBy(folder: string, holder: LockHolder): MeridianError {
   );
 }
 
-/** Field 22 of `/proc/<pid>/stat` (proc_pid_stat(5)); the command before it may hold spaces and parentheses. */
-async function startTimeOf(pid: number): Promise<{ readonly startTime?: string }> {
+/** Reads `/proc/<pid>/stat` (proc_pid_stat(5)), on Linux. The command before the fields may hold spaces and parentheses. */
+async function processStat(
+  pid: number,
+): Promise<{ readonly startTime?: string | undefined; readonly exited: boolean }> {
   const stat = await readTextIfPresent(`/proc/${pid}/stat`);
-  const fields = stat?.slice(stat.lastIndexOf(")") + 2).split(" ");
-  const startTime = fields?.[19];
-  return startTime === undefined ? {} : { startTime };
+  const fields = stat?.slice(stat.lastIndexOf(")") + 2).split(" ") ?? [];
+  const [state, threads, startTime] = [fields[0], fields[17], fields[19]];
+  // A zombie keeps its ID until its parent waits for it. Its other threads may still be writing.
+  return { startTime, exited: state === "Z" && threads === "1" };
 }
 
 function parseHolder(text: string): LockHolder | undefined {
