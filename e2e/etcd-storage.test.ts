@@ -382,6 +382,10 @@ describe("storage in etcd", { skip: (await peerAbsence("etcd")) ?? false }, () =
         headers: { authorization },
       });
       assert.equal(response.status, 200);
+
+      await server[Symbol.asyncDispose]();
+      const local = [node, command, "apiserver", "--data", folder, "--storage", storage, port];
+      await using _stale = await ChildServer.start(local, /was migrated to etcd.*add --etcd-servers/);
     });
   }
 

@@ -24,6 +24,7 @@ for (const [flags, message] of [
   ["--etcd-servers=https://a", /must be https:\/\/HOST:PORT/],
   ["--etcd-servers=https://a:99999", /must be https:\/\/HOST:PORT/],
   ["--etcd-servers=https://root:secret@a:1", /^--etcd-servers https:\/\/\[hidden\]@a:1: /],
+  ["--storage=etcd", /specify --etcd-servers instead/],
   ["--etcd-prefix=/a", /--etcd-prefix requires --etcd-servers/],
   ["--etcd-servers=https://a:1 --etcd-certfile=c", /both --etcd-certfile and --etcd-keyfile/],
   ["--etcd-servers=http://a:1 --etcd-cafile=c", /must use https/],

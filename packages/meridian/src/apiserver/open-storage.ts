@@ -48,6 +48,10 @@ export function markMigrated(folder: string, kind: StorageKind): Promise<void> {
   return writeFile(migratedFile(folder, kind), "");
 }
 
+export function isMigrated(folder: string, kind: StorageKind): boolean {
+  return existsSync(migratedFile(folder, kind));
+}
+
 function migratedFile(folder: string, kind: StorageKind): string {
   return join(folder, `${kind}.migrated`);
 }
@@ -55,7 +59,7 @@ function migratedFile(folder: string, kind: StorageKind): string {
 /** Once a server has initialized a prefix, nothing can be migrated into it. */
 function requireMigration(folder: string, prefix: string): void {
   for (const kind of ["lmdb", "memory"] as const) {
-    if (!hasStore(folder, kind) || existsSync(migratedFile(folder, kind))) continue;
+    if (!hasStore(folder, kind) || isMigrated(folder, kind)) continue;
     throw new MeridianError(
       "NotMigrated",
       `the etcd prefix ${prefix}/ is empty, but ${folder} has objects in its ${kind} store; copy them first with ` +

@@ -11,7 +11,7 @@ import { FolderLock } from "../data-folder/folder-lock.ts";
 import { pinoLogger } from "../pino-logger.ts";
 import type { ApiserverOptions } from "./apiserver-options.ts";
 import { choosePort, type ChosenPort } from "./choose-port.ts";
-import { openStorage } from "./open-storage.ts";
+import { isMigrated, openStorage } from "./open-storage.ts";
 import { administrator, mastersGroup, readTokenFile } from "./token-file.ts";
 
 /** Runs an API server until the command is stopped. Cleanup is registered with `closing`. @throws MeridianError */
@@ -51,15 +51,21 @@ export async function startApiserver(
   const givenToken = given.find(({ groups }) => groups?.includes(mastersGroup))?.token;
   const authority = await prepareAuthority(runtime, folder);
 
+  if (options.etcd === undefined && isMigrated(folder, options.storage))
+    log.warn("serving the local store, which was migrated to etcd; to serve etcd's data, add --etcd-servers");
   const storage = closing.use(await openStorage(runtime, { ...options, kind: options.storage, folder }));
 
   const { address } = options;
   const { port, last } =
     options.port === 0 ? await choosePort(runtime, { folder, address }) : { port: options.port };
   const server = `https://${formatEndpoint({ address: options.address, port })}`;
+  // Local clients reach a server that listens on all addresses through loopback.
+  const local = /^[0.:]+$/.test(address) ? "127.0.0.1" : address;
+  const advertised = options.network?.advertiseAddress ?? local;
   const prepared = await prepareClusterFolder(runtime, folder, {
     name: "meridian",
-    address: options.address,
+    address,
+    otherAddresses: [local, advertised],
     server,
     authority,
     token: givenToken,
@@ -72,10 +78,7 @@ export async function startApiserver(
       tokens,
       tokenAlgorithm: "RS256",
       ...options.network,
-      advertise: {
-        address: options.network?.advertiseAddress ?? (/^[0.:]+$/.test(address) ? "127.0.0.1" : address),
-        port,
-      },
+      advertise: { address: advertised, port },
       rootCaPem: prepared.caPem,
       disabledControllers: options.disabledControllers,
     }),

@@ -14,6 +14,8 @@ export const storageOption: OptionDefinition = {
 /** Combines `--storage` and `--ephemeral`. Errors are reported to `reader`. */
 export function parseStorageKind(invocation: Invocation, reader: OptionReader): StorageKind {
   const text = lastText(invocation, storageOption.name);
+  if (text === "etcd")
+    reader.problem("to store objects in etcd, specify --etcd-servers instead of --storage");
   const kind = reader.oneOf(text, { option: "--storage", values: ["lmdb", "memory"], fallback: "lmdb" });
   if (!invocation.switches.has("ephemeral")) return kind;
   if (text === "lmdb") reader.problem("--ephemeral cannot be combined with --storage lmdb");

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { X509Certificate } from "node:crypto";
 import { mkdir, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -12,8 +13,14 @@ after(() => rm(root, { recursive: true, force: true }));
 const runtime = nodeRuntime({ dataFolder: root, log: silentLogger });
 const authority = await prepareAuthority(runtime, root);
 
-function prepare(name: string): Promise<PreparedFolder> {
-  const wanted = { name, address: "127.0.10.1", server: "https://127.0.10.1:6443", authority };
+function prepare(name: string, otherAddresses: readonly string[] = []): Promise<PreparedFolder> {
+  const wanted = {
+    name,
+    address: "127.0.10.1",
+    otherAddresses,
+    server: "https://127.0.10.1:6443",
+    authority,
+  };
   return prepareClusterFolder(runtime, join(root, name), wanted);
 }
 
@@ -30,6 +37,25 @@ test("damaged certificates are replaced", async () => {
   const after = await prepare("damaged");
   assert.notEqual(after.server.certificatePem, before.server.certificatePem);
   assert.equal(await readFile(join(root, "damaged", "tls.crt"), "utf8"), after.server.certificatePem);
+});
+
+test("a certificate is reissued only if it lacks an address", async () => {
+  await prepare("addresses");
+  const { certificatePem } = (await prepare("addresses", ["192.0.2.1"])).server;
+  for (const address of ["127.0.10.1", "192.0.2.1"])
+    assert.ok(new X509Certificate(certificatePem).checkIP(address));
+  assert.equal((await prepare("addresses", ["192.0.2.1"])).server.certificatePem, certificatePem);
+});
+
+test("a warning is logged when a CA is replaced, but not when the first is created", async (t) => {
+  const folder = await mkdtemp(join(root, "ca-"));
+  const warn = t.mock.fn();
+  const logging = { ...runtime, log: { ...silentLogger, warn } };
+  await prepareAuthority(logging, folder);
+  assert.equal(warn.mock.callCount(), 0);
+  await rm(join(folder, "ca.key"));
+  await prepareAuthority(logging, folder);
+  assert.match(JSON.stringify(warn.mock.calls[0]?.arguments), /replacing the CA.*ca\.key/);
 });
 
 test("an invalid or unreadable token file is reported with a remedy", async () => {

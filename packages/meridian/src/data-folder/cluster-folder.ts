@@ -21,6 +21,8 @@ export interface PreparedFolder extends ClusterIdentity {
 export interface ClusterFolderOptions {
   readonly name: string;
   readonly address: string;
+  /** Other IP addresses that the certificate must be valid for. */
+  readonly otherAddresses?: readonly string[];
   /** `https://address:port` for the kubeconfig. */
   readonly server: string;
   readonly authority: Identity;
@@ -40,6 +42,11 @@ export async function prepareAuthority(runtime: Runtime, folder: string): Promis
   const paths = identityPaths(folder, "ca");
   const stored = await readIdentity(paths);
   if (stored !== undefined && isUsable(runtime, stored, { authority: stored })) return stored;
+  if ((await readTextIfPresent(paths.certificate)) !== undefined) {
+    runtime.log.warn("replacing the CA; clients need the new kubeconfig", {
+      problem: `${paths.certificate} is invalid or about to expire, or ${paths.privateKey} is not its key`,
+    });
+  }
   const { createCertificateAuthority } = await loadIssuer();
   const created = await createCertificateAuthority(runtime);
   await writeIdentity(paths, created);
@@ -105,16 +112,18 @@ async function prepareToken(runtime: Runtime, path: string): Promise<string> {
 async function prepareServerIdentity(
   runtime: Runtime,
   folder: string,
-  wanted: { readonly name: string; readonly address: string; readonly authority: Identity },
+  { address, authority, name, otherAddresses = [] }: ClusterFolderOptions,
 ): Promise<Identity> {
+  const addresses = [...new Set([address, ...otherAddresses])];
   const paths = identityPaths(folder, "tls");
   const stored = await readIdentity(paths);
-  if (stored !== undefined && isUsable(runtime, stored, wanted)) return stored;
+  if (
+    stored !== undefined &&
+    addresses.every((each) => isUsable(runtime, stored, { authority, address: each }))
+  )
+    return stored;
   const { createServerIdentity } = await loadIssuer();
-  const created = await createServerIdentity(runtime, wanted.authority, {
-    commonName: wanted.name,
-    addresses: [wanted.address],
-  });
+  const created = await createServerIdentity(runtime, authority, { commonName: name, addresses });
   await writeIdentity(paths, created);
   return created;
 }

@@ -47,7 +47,8 @@ export const downCommand: Command = {
       }
       await clock.sleep(pollMs);
     }
-    terminal.print(`Stopped the playground in ${folder}.`);
+    const stopped = holder.command === "meridian apiserver" ? "API server" : "playground";
+    terminal.print(`Stopped the ${stopped} in ${folder}.`);
     return 0;
   },
 };
