@@ -62,7 +62,7 @@ class Kubectl implements AsyncDisposable {
 
   file(name: string, ...objects: readonly unknown[]): string {
     const path = join(this.#folder, name);
-    writeFileSync(path, objects.map((object) => JSON.stringify(object)).join("\n---\n"));
+    writeFileSync(path, objects.map((object) => JSON.stringify(object)).join("\n"));
     return path;
   }
 
