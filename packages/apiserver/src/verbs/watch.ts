@@ -139,9 +139,15 @@ async function* followChanges(
         if (batch.progress > progress) progress = batch.progress;
         if (batch.events.length === 0) continue;
         const { convert } = resource.definition;
-        yield* watch.encoder.changes(convert ? await convertEvents(resource, batch.events) : batch.events);
+        let hasWritten = false;
+        for (const chunk of watch.encoder.changes(
+          convert ? await convertEvents(resource, batch.events) : batch.events,
+        )) {
+          hasWritten = true;
+          yield chunk;
+        }
         lastSent = progress;
-        await context.streams.nextTurn();
+        if (hasWritten) await context.streams.nextTurn();
         continue;
       }
 
