@@ -93,7 +93,8 @@ async function dispatchResource(
   if (resource === undefined) return undefined;
   checkScope(resource, path, verb);
 
-  const form = negotiate(http.headers["accept"], true);
+  const isStored = ownHandler(resource.definition, path.subresource) === undefined;
+  const form = negotiate(http.headers["accept"], isStored);
   const { deprecationWarning } = resource.version;
   if (deprecationWarning !== undefined) warnings.add(deprecationWarning);
   const { group, plural } = resource.definition;

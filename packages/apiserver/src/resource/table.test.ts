@@ -241,3 +241,14 @@ for (const [accept, status, contentType] of accepts) {
     if (status === 406) assert.equal(response.body["reason"], "NotAcceptable");
   });
 }
+
+test("a review has no Table, so it gets 406 unless plain JSON is accepted too", async () => {
+  await using api = await TestApi.start();
+  const review = (accept: string) =>
+    api.request("POST", "/apis/authentication.k8s.io/v1/selfsubjectreviews", {
+      body: {},
+      headers: { accept },
+    });
+  assert.equal((await review("application/json;as=Table;v=v1;g=meta.k8s.io")).status, 406);
+  assert.equal((await review(table.accept)).body["kind"], "SelfSubjectReview");
+});
