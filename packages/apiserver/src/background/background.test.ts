@@ -263,6 +263,13 @@ test("deleting a namespace deletes its contents, then the namespace", async () =
   assert.equal(refused.body["details"]?.["causes"]?.[0]?.["reason"], "NamespaceTerminating");
   const waiting = await api.get("/api/v1/namespaces/n");
   assert.match(waiting.text, /"type":"NamespaceFinalizersRemaining","status":"True"/);
+  const rewritten = await api.merge("/api/v1/namespaces/n/status", { status: { conditions: null } });
+  await api.advance(1_000);
+  assert.deepEqual(
+    (await api.get("/api/v1/namespaces/n")).body,
+    rewritten.body,
+    "another controller's status stays while the contents are unchanged",
+  );
   assert.equal((await api.merge("/api/v1/namespaces/n/configmaps/held", { data: { k: "v" } })).status, 200);
 
   await api.merge("/api/v1/namespaces/n/configmaps/held", { metadata: { finalizers: null } });

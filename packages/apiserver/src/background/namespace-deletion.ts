@@ -1,4 +1,4 @@
-import { setCondition, type Condition } from "@meridian/kube";
+import { deepEqual, setCondition, type Condition } from "@meridian/kube";
 import { collectionPrefix, refOf } from "../objects/object-store.ts";
 import { type ApiObject, asObject, type ServedResource, storedResource } from "../resource/definition.ts";
 import { finalizersOf, namespaceFinalizer, withFinalizers } from "../resource/rules/namespace.ts";
@@ -58,6 +58,7 @@ async function deleteContentsWithRetry(
  */
 async function emptyNamespace(context: ApiContext, namespaces: ServedResource, name: string): Promise<void> {
   let finalized = false;
+  let reported: readonly NewCondition[] = [];
   for (;;) {
     const namespace = (await context.objects.read(namespaces, { name }))?.object;
     // Another server may have finished the deletion, and a user may have reused the name.
@@ -73,7 +74,11 @@ async function emptyNamespace(context: ApiContext, namespaces: ServedResource, n
           change: (current) => (current.metadata.uid === namespace?.metadata.uid ? change(current) : current),
         }),
       );
-    await update("status", (current) => withConditions(current, left, context.runtime.clock.now()));
+    const conditions = conditionsOf(left);
+    // kube-controller-manager writes other values, so restoring ours on every poll would be a write loop.
+    if (!deepEqual(conditions, reported))
+      await update("status", (current) => withConditions(current, conditions, context.runtime.clock.now()));
+    reported = conditions;
     if (left.length > 0) {
       await context.runtime.clock.sleep(retryMs, context.closing);
     } else if ((await contentOf(context, name, namespacedResources(context))).length === 0) {
@@ -145,10 +150,9 @@ function namespacedResources(context: ApiContext): readonly ServedResource[] {
   return [...byFolder.values()];
 }
 
-function withConditions(namespace: ApiObject, left: readonly Content[], now: number): ApiObject {
-  const status = (namespace["status"] ?? {}) as { readonly conditions?: readonly Condition[] };
+function conditionsOf(left: readonly Content[]): readonly NewCondition[] {
   const waiting = left.filter(({ object }) => (object.metadata.finalizers ?? []).length > 0);
-  const wanted: readonly NewCondition[] = [
+  return [
     condition("NamespaceDeletionDiscoveryFailure", "False", [
       "ResourcesDiscovered",
       "All resources successfully discovered",
@@ -180,6 +184,10 @@ function withConditions(namespace: ApiObject, left: readonly Content[], now: num
           `Some content in the namespace has finalizers remaining: ${counted(waiting.flatMap(({ object }) => object.metadata.finalizers ?? []))}`,
         ]),
   ];
+}
+
+function withConditions(namespace: ApiObject, wanted: readonly NewCondition[], now: number): ApiObject {
+  const status = (namespace["status"] ?? {}) as { readonly conditions?: readonly Condition[] };
   const conditions = wanted.reduce((all, next) => setCondition(all, next, now), status.conditions ?? []);
   return asObject({ ...namespace, status: { ...status, conditions } });
 }
