@@ -19,8 +19,8 @@ export type FetchState =
   | { readonly mode: "undecided"; readonly areHostsFailed: boolean }
   /** Zone transfers. `source` names the serial and the server of the last check, and `via` any relay. */
   | { readonly mode: "transfer"; readonly source: string; readonly via?: string }
-  /** An A and an AAAA query per host. */
-  | { readonly mode: "polling" };
+  /** An A and an AAAA query per host. `isServing`: one was answered, so the peer is not merely starting. */
+  | { readonly mode: "polling"; readonly isServing?: true };
 
 /** The state of a peer session. Immutable: each step returns the next one. */
 export interface PeerSessionState {
@@ -246,7 +246,12 @@ function afterHostAnswer(
   const record = { do: "record answer", result } as const;
   // Only A queries count towards reachability, because some peers never answer AAAA.
   if (result.family !== "A") return step(isAnswered ? clearHostsFailed(state) : state, record);
-  return step(isAnswered ? afterResponse(state, atMs) : afterFailure(state, atMs), record);
+  if (!isAnswered) return step(afterFailure(state, atMs), record);
+  const next = afterResponse(state, atMs);
+  if (state.fetch.mode !== "polling" || state.fetch.isServing) return step(next, record);
+  return step({ ...next, fetch: { mode: "polling", isServing: true } }, record, {
+    do: "report declared hosts",
+  });
 }
 
 function failAllHosts(state: PeerSessionState, reason: string, order: number): PeerSessionStep {

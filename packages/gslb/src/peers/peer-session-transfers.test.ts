@@ -160,8 +160,22 @@ test("removing the key drops the transferred view and falls back to per-host pol
   await harness.advance(1_000);
   assert.deepEqual(
     [[...harness.session.transferredView.hosts()].length, harness.declaredHostsChanges, harness.seen(app)],
-    [0, [true], "fresh 192.0.2.1"],
+    [0, [false, true], "fresh 192.0.2.1"],
   );
+});
+
+test("the hosts of a peer that is starting are unknown until it serves", async () => {
+  const harness = openPeerHarness([app], { key: fleetKey() });
+  const peer = await startPeer(harness, { key: fleetKey() });
+  peer.publish(new Map([[app, ["192.0.2.1"]]]));
+  peer.isReady = false;
+  harness.session.setServers([peerServer]);
+  await harness.advance(10_000);
+  assert.equal(harness.session.areDeclaredHostsKnown, false);
+  peer.isReady = true;
+  await harness.advance(2 * periodMs);
+  assert.equal(harness.session.areDeclaredHostsKnown, true);
+  assert.deepEqual([...harness.session.transferredView.hosts()], [app]);
 });
 
 test("a NOTIFY propagates a change within a few round trips", async () => {

@@ -164,9 +164,13 @@ export class PeerSession {
     return this.#transfer.failure;
   }
 
-  /** Whether the peer's declared hosts have been transferred, or the peer is polled and so cannot report them. */
+  /**
+   * Whether the peer's declared hosts have been transferred, or the peer serves its zone but cannot report them. A peer
+   * that is starting is polled too, and will declare its hosts soon.
+   */
   get areDeclaredHostsKnown(): boolean {
-    return this.#transfer.view.serial !== undefined || this.#state.fetch.mode === "polling";
+    const { fetch } = this.#state;
+    return this.#transfer.view.serial !== undefined || (fetch.mode === "polling" && fetch.isServing === true);
   }
 
   /** Sets the peer's DNS servers and polls at once if they changed. An empty list makes the peer unreachable. */
