@@ -1,5 +1,6 @@
 import type { LogFields, Logger } from "@meridian/runtime";
 import { destination, pino, type DestinationStream, type Logger as Pino } from "pino";
+import { printable } from "./cli/printable.ts";
 
 /** `json` for log collectors, `pretty` for a terminal. */
 export type LogFormat = "json" | "pretty";
@@ -80,12 +81,13 @@ export function prettyLine(json: string): string {
   const stacks: string[] = [];
   const shown = Object.entries(fields).map(([name, field]) => {
     const value = isError(field) ? field.message : field;
-    if (isError(field) && field.code === undefined && field.reason === undefined) stacks.push(field.stack);
+    if (isError(field) && field.code === undefined && field.reason === undefined)
+      stacks.push(...field.stack.split("\n"));
     const text = typeof value === "string" ? value : JSON.stringify(value);
     return `${name}=${/[\s"]/.test(text) && typeof value === "string" ? JSON.stringify(value) : text}`;
   });
   const head = [String(time).slice(11, 23), String(level).toUpperCase().padEnd(5), String(msg)];
-  return `${[[...head, ...shown].join(" "), ...stacks].join("\n")}\n`;
+  return `${[[...head, ...shown].join(" "), ...stacks].map(printable).join("\n")}\n`;
 }
 
 interface ErrorField {

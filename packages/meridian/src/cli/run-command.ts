@@ -3,6 +3,7 @@ import { asMeridianError } from "./as-meridian-error.ts";
 import { loadCommands } from "./load-commands.ts";
 import { logFailure } from "./log-failure.ts";
 import { asksForVersion, parseCommandLine } from "./parse-command-line.ts";
+import { printable } from "./printable.ts";
 import { programVersion } from "./program-version.ts";
 import { processTerminal, type Terminal } from "./terminal.ts";
 
@@ -37,7 +38,7 @@ async function run(argv: readonly string[]): Promise<number> {
       process.stdout.write(`${programVersion.version}\n`);
       return 0;
     case "invalid":
-      process.stderr.write(`${line.message}\n`);
+      process.stderr.write(`${line.message.split("\n").map(printable).join("\n")}\n`);
       return 2;
     case "run": {
       const { command, invocation } = line;
@@ -58,7 +59,10 @@ async function reportFailure(
   { terminal, server }: { readonly terminal: Terminal; readonly server: boolean },
 ): Promise<void> {
   const isUsage = error instanceof MeridianError && error.code === "Usage";
-  if (!server || terminal.interactive || isUsage) return terminal.printError(describeFailure(error));
+  if (!server || terminal.interactive || isUsage) {
+    for (const line of describeFailure(error).split("\n")) terminal.printError(line);
+    return;
+  }
   const { pinoLogger } = await import("../pino-logger.ts");
   logFailure(pinoLogger({ format: "json", level: "error" }), error);
 }

@@ -1,4 +1,6 @@
-/** A command's output streams, environment and signals. */
+import { printable } from "./printable.ts";
+
+/** A command's output streams, environment and signals. Output is escaped by `printable`, so print one line per call. */
 export interface Terminal {
   /** Writes a line to standard output. */
   print(line: string): void;
@@ -16,6 +18,11 @@ export interface Terminal {
   readonly forced: AbortSignal;
   /** Calls `listener` on SIGUSR2, and on SIGHUP unless standard output is a terminal, where SIGHUP means a hangup. */
   onReloadSignal(listener: () => void): void;
+}
+
+/** Prints a text of several lines, such as a generated file. */
+export function printDocument(terminal: Pick<Terminal, "print">, text: string): void {
+  for (const line of text.split(/\r?\n/)) terminal.print(line);
 }
 
 /** npm forwards signals that its child also gets from the terminal, so two signals within this time count as one. */
@@ -51,8 +58,8 @@ export function processTerminal(child: boolean): Terminal {
   process.stdout.on("error", () => {});
   process.stderr.on("error", () => {});
   return {
-    print: (line) => process.stdout.write(`${line}\n`),
-    printError: (line) => process.stderr.write(`${line}\n`),
+    print: (line) => process.stdout.write(`${printable(line)}\n`),
+    printError: (line) => process.stderr.write(`${printable(line)}\n`),
     environment: process.env,
     platform: process.platform,
     self: "npx --no-install meridian",

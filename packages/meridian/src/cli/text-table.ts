@@ -1,5 +1,9 @@
+import { printable } from "./printable.ts";
+
 /** Formats rows as aligned columns, without trailing spaces. */
-export function textTable(rows: readonly (readonly string[])[], indent: string): readonly string[] {
+export function textTable(cells: readonly (readonly string[])[], indent: string): readonly string[] {
+  // Escaped first, because an escape is wider than its character.
+  const rows = cells.map((row) => row.map(printable));
   const widths = rows.reduce<number[]>((all, row) => {
     row.forEach((cell, at) => (all[at] = Math.max(all[at] ?? 0, cell.length)));
     return all;

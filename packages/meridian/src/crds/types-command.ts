@@ -1,4 +1,5 @@
 import { commandGroups, lastText, type Command } from "../cli/command.ts";
+import { printDocument } from "../cli/terminal.ts";
 
 export const typesCommand: Command = {
   words: ["types"],
@@ -30,7 +31,7 @@ export const typesCommand: Command = {
   async run(invocation, terminal) {
     // Loaded lazily, so that the help does not load the schema validator.
     const { typesOfFiles } = await import("./types-of-files.ts");
-    terminal.print(await typesOfFiles(invocation.positionals, lastText(invocation, "import-from")));
+    printDocument(terminal, await typesOfFiles(invocation.positionals, lastText(invocation, "import-from")));
     return 0;
   },
 };

@@ -5,7 +5,7 @@ import { tsigKeyText, tsigSecretBytes, type TsigKeyAlgorithm } from "@meridian/d
 import { systemCodeOf } from "@meridian/runtime";
 import { commandGroups, lastText, type Command } from "../cli/command.ts";
 import { OptionReader } from "../cli/option-values.ts";
-import type { Terminal } from "../cli/terminal.ts";
+import { printDocument, type Terminal } from "../cli/terminal.ts";
 import { MeridianError } from "../meridian-error.ts";
 import { dnsRuntime } from "./dns-command.ts";
 
@@ -69,9 +69,10 @@ export const dnsKeygenCommand: Command = {
     });
     reader.finish();
     if (tsig !== undefined)
-      terminal.print(tsigKeyText(dnsRuntime(terminal).random, { name: tsig, algorithm }));
+      printDocument(terminal, tsigKeyText(dnsRuntime(terminal).random, { name: tsig, algorithm }));
     else
-      terminal.print(
+      printDocument(
+        terminal,
         await writeZoneKey(terminal, {
           zone: zone!,
           folder: lastText(invocation, "folder") ?? ".",

@@ -1,6 +1,7 @@
 import { customResourceDefinitions } from "@meridian/gslb";
 import { stringify } from "yaml";
 import { commandGroups, type Command } from "../cli/command.ts";
+import { printDocument } from "../cli/terminal.ts";
 import { defaultCrds } from "./default-crds.ts";
 
 export const crdsCommand: Command = {
@@ -23,7 +24,8 @@ export const crdsCommand: Command = {
   options: [{ name: "legacy", help: "Include the Gslb CRD of the legacy API group k8gb.absa.oss" }],
   run(invocation, terminal) {
     const definitions = invocation.switches.has("legacy") ? customResourceDefinitions : defaultCrds();
-    terminal.print(
+    printDocument(
+      terminal,
       definitions.map((each) => stringify(each, { aliasDuplicateObjects: false }).trimEnd()).join("\n---\n"),
     );
     return Promise.resolve(0);

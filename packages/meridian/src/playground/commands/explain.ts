@@ -6,6 +6,7 @@ import { messageOf, silentLogger, type Runtime } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
 import { commandGroups, lastText, type Command } from "../../cli/command.ts";
 import { OptionReader } from "../../cli/option-values.ts";
+import { jsonLines } from "../../cli/printable.ts";
 import type { FleetFileCluster } from "../fleet-file.ts";
 import { openFleet, operatorClient } from "../open-fleet.ts";
 import { queryAddresses, describeVerdict } from "../probe.ts";
@@ -85,7 +86,7 @@ export const explainCommand: Command = {
     const clusters = await Promise.all(
       fleet.clusters.map((cluster) => explainCluster(runtime, cluster, { host, dnsClient, types, client })),
     );
-    if (output === "json") terminal.print(JSON.stringify({ host, clusters }, undefined, 2));
+    if (output === "json") for (const line of jsonLines({ host, clusters })) terminal.print(line);
     else for (const line of explanationText(host, clusters, runtime.clock.now())) terminal.print(line);
     const problem = unknownHostText(host, clusters);
     if (problem !== undefined) terminal.printError(problem);
