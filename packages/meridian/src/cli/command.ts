@@ -2,6 +2,8 @@ import type { Terminal } from "./terminal.ts";
 
 export interface OptionDefinition {
   readonly name: string;
+  /** A one-letter alias, without the dash. */
+  readonly short?: string;
   /** The value's placeholder in the help. Absent for a boolean flag. */
   readonly value?: string;
   /** Whether the option can be repeated. Values keep their command-line order. */

@@ -3,7 +3,7 @@ import type { Command, CommandExample, OptionDefinition } from "./command.ts";
 /** Fixed, not the terminal's width, because docs/reference/commands.md embeds the help. */
 export const helpWidth = 100;
 
-const helpOption: OptionDefinition = { name: "help", help: "Show this help" };
+const helpOption: OptionDefinition = { name: "help", short: "h", help: "Show this help" };
 
 export const overviewExamples: readonly CommandExample[] = [
   { description: "Start three local clusters with example hosts", command: "meridian up" },
@@ -109,8 +109,8 @@ function optionSections(options: readonly OptionDefinition[]): string[][] {
 }
 
 function optionRow(option: OptionDefinition): Row {
-  const { name, value, variable, help, multiple } = option;
-  const flag = `${option === helpOption ? "-h, " : ""}--${name}${value === undefined ? "" : ` ${value}`}`;
+  const { name, short, value, variable, help, multiple } = option;
+  const flag = `${short === undefined ? "" : `-${short}, `}--${name}${value === undefined ? "" : ` ${value}`}`;
   const notes = [
     ...(option.default === undefined ? [] : [`default: ${option.default}`]),
     ...(multiple === true ? ["repeatable"] : []),

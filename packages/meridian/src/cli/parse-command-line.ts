@@ -59,7 +59,12 @@ function parseOptions(command: Command, rest: readonly string[], commands: reado
   };
   for (const option of command.options) {
     // Every option may repeat. For a single-valued one the last value wins, as in other tools.
-    options[option.name] = { type: option.value === undefined ? "boolean" : "string", multiple: true };
+    const type = option.value === undefined ? "boolean" : "string";
+    options[option.name] = {
+      type,
+      multiple: true,
+      ...(option.short !== undefined && { short: option.short }),
+    };
   }
   let parsed;
   try {
@@ -86,7 +91,7 @@ function optionProblem(message: string): string {
   return message
     .replaceAll("\n", " ")
     .replace(/^Unknown option '([^']+)'.*/, "unknown option $1")
-    .replace(/^Option '(\S+) <value>' argument missing.*/, "$1 requires a value")
+    .replace(/^Option '(?:-\w, )?(\S+) <value>' argument missing.*/, "$1 requires a value")
     .replace(
       /^Option '(\S+)' argument is ambiguous.*/,
       "$1 requires a value; write $1=VALUE if it starts with a dash",

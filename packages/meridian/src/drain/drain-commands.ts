@@ -1,11 +1,9 @@
 import { commandGroups, lastText, type Command } from "../cli/command.ts";
 import { OptionReader } from "../cli/option-values.ts";
+import { destinationOptions, destinationText, readDestination } from "../clusters/destination.ts";
 import { drain, undrain } from "./drain-actions.ts";
-import { destinationOptions, readDestination, readDuration, readScope } from "./drain-options.ts";
+import { expiryOf, readDuration, readScope } from "./drain-options.ts";
 import { withDrainFleet } from "./open-drain-fleet.ts";
-
-const destinationText =
-  "Acts on the playground unless --kubeconfig, --context or --namespace is given. $KUBECONFIG alone does not select a real cluster.";
 
 export const drainCommand: Command = {
   words: ["drain"],
@@ -47,7 +45,7 @@ export const drainCommand: Command = {
     reader.finish();
     await withDrainFleet(destination, (fleet, { clock }) => {
       const now = clock.now();
-      const until = durationMs === undefined ? undefined : Math.ceil((now + durationMs) / 1000) * 1000;
+      const until = expiryOf(durationMs, now);
       return drain({ ...scope, until, reason: lastText(invocation, "reason") }, { fleet, terminal, now });
     });
     return 0;
@@ -60,8 +58,8 @@ export const undrainCommand: Command = {
   group: commandGroups.cluster,
   summary: "Return traffic to a drained cluster",
   details: [
-    "Deletes the drains of the cluster with the geo tag CLUSTER, or removes the given hosts from them. In the " +
-      "playground it searches every cluster. On a real cluster, it names any other cluster that stores such a drain.",
+    "Deletes the drains of the cluster with the geo tag CLUSTER, or removes the given hosts from them. It " +
+      "searches every cluster that it connects to, and names any other cluster that stores such a drain.",
     destinationText,
   ],
   examples: [

@@ -2,7 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Invocation } from "../cli/command.ts";
 import { OptionReader } from "../cli/option-values.ts";
-import { readDestination, readDuration, readScope } from "./drain-options.ts";
+import { readDestination } from "../clusters/destination.ts";
+import { readDuration, readScope } from "./drain-options.ts";
 
 function read<T>(
   parse: (invocation: Invocation, reader: OptionReader) => T,
@@ -45,5 +46,6 @@ test("--host accepts any spelling of a host, and an empty value never means all 
 
 test("an ambiguous destination is refused", () => {
   assert.throws(() => read(readDestination, { context: [""] }), /--context is empty/);
+  assert.throws(() => read(readDestination, { context: ["", "eu"] }), /--context is empty/);
   assert.throws(() => read(readDestination, { context: ["eu"], data: ["x"] }), /use only one/);
 });

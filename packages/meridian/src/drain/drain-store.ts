@@ -22,12 +22,12 @@ export interface DrainStore {
   readonly objects: readonly ConfigMap[];
 }
 
-/** The clusters that a command can write to: all of the playground's, or one real cluster. */
+/** The clusters that a command can write to: the playground's, or those of the given contexts. */
 export interface DrainFleet {
   readonly stores: readonly DrainStore[];
   /** The geo tags of all clusters, if they are known. */
   readonly geoTags: readonly string[] | undefined;
-  /** The geo tags of the playground clusters whose API server did not respond. */
+  /** The playground clusters or contexts whose API server did not respond. */
   readonly unreachable: readonly string[];
 }
 

@@ -1,7 +1,7 @@
 import { isSameTag } from "@meridian/gslb/decide";
 import { textTable } from "../cli/text-table.ts";
 import { drainsElsewhere, isActive, storedDrains, type DrainFleet } from "./drain-store.ts";
-import { hostsText, printable, untilText } from "./drain-text.ts";
+import { hostsText, untilText } from "./drain-text.ts";
 
 /** Lists the active drains below an empty line. Returns no lines if there are none. */
 export function drainTable(fleet: DrainFleet, now: number): readonly string[] {
@@ -15,7 +15,7 @@ export function drainTable(fleet: DrainFleet, now: number): readonly string[] {
       hostsText(hosts),
       until === undefined ? "no expiry" : untilText(until),
       place,
-      printable(reason),
+      reason,
     ]);
   return rows.length === 0
     ? []

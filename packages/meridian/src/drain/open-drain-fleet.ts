@@ -1,18 +1,18 @@
-import { clientFromEnvironment, isApiError, type KubeClient } from "@meridian/controller";
-import { fleetStateName } from "@meridian/gslb";
-import { configMapType, isForbidden, isNotFound, type ConfigMap } from "@meridian/kube";
-import { ClosingStack, silentLogger, type Runtime } from "@meridian/runtime";
-import { nodeLocalSystem, nodeRuntime } from "@meridian/runtime/node";
+import { isApiError } from "@meridian/controller";
+import { silentLogger, type Runtime } from "@meridian/runtime";
+import { nodeRuntime } from "@meridian/runtime/node";
+import type { Destination } from "../clusters/destination.ts";
+import {
+  openClusters,
+  openPlayground,
+  type OpenedCluster,
+  type OpenedClusters,
+} from "../clusters/open-clusters.ts";
+import { operatorNamespace } from "../clusters/operator-namespace.ts";
 import { MeridianError } from "../meridian-error.ts";
 import type { FleetFile } from "../playground/fleet-file.ts";
-import { clusterClient, openFleet } from "../playground/open-fleet.ts";
 import { probeApiServer } from "../playground/probe.ts";
-import type { Destination } from "./drain-options.ts";
 import { readStore, type DrainFleet, type DrainStore } from "./drain-store.ts";
-
-/** The default of `POD_NAMESPACE`, which the playground uses. */
-const defaultNamespace = "k8gb";
-const deadlineMs = 10_000;
 
 /** Connects to the destination and runs `action`. @throws MeridianError, ControllerError */
 export async function withDrainFleet<T>(
@@ -20,45 +20,37 @@ export async function withDrainFleet<T>(
   action: (fleet: DrainFleet, runtime: Runtime) => Promise<T>,
 ): Promise<T> {
   const runtime = nodeRuntime({ dataFolder: ".", log: silentLogger });
-  const closing = new ClosingStack();
+  await using opened = await openClusters(runtime, destination);
+  return await actOnDrains(opened, (fleet) => action(fleet, runtime));
+}
+
+/** Reads the clusters' drains and runs `action`. @throws MeridianError with the remedy for a failed request */
+export async function actOnDrains<T>(
+  opened: OpenedClusters,
+  action: (fleet: DrainFleet) => Promise<T>,
+): Promise<T> {
   try {
-    if (destination.kind === "playground") {
-      const fleet = await openFleet(destination.folder).catch(suggestRealCluster);
-      return await action(await playgroundFleet(runtime, fleet, closing), runtime);
-    }
-    const { kubeconfig, context, namespace } = destination;
-    const options = { system: nodeLocalSystem(), userAgent: "meridian", kubeconfig, context, deadlineMs };
-    const client = closing.use(await clientFromEnvironment(runtime, options));
-    return await action(await realFleet(client, namespace), runtime);
+    return await action(
+      await (opened.playground === undefined ? realFleet(opened.clusters) : playgroundFleet(opened)),
+    );
   } catch (error) {
     throw withRemedy(error);
-  } finally {
-    await closing.close();
   }
 }
 
 /** Reads the playground's drains for display. The clients in the result are closed. */
 export async function readPlaygroundDrains(runtime: Runtime, fleet: FleetFile): Promise<DrainFleet> {
-  const closing = new ClosingStack();
-  try {
-    return await playgroundFleet(runtime, fleet, closing);
-  } finally {
-    await closing.close();
-  }
+  await using opened = await openPlayground(runtime, fleet);
+  return await playgroundFleet(opened);
 }
 
-async function playgroundFleet(
-  runtime: Runtime,
-  fleet: FleetFile,
-  closing: ClosingStack,
-): Promise<DrainFleet> {
-  const opened = fleet.clusters.map(async (cluster): Promise<readonly DrainStore[]> => {
-    const client = closing.use(await clusterClient(runtime, cluster));
-    if (!(await probeApiServer(client)).ok) return [];
-    return [{ ...(await readStore(client, defaultNamespace)), geoTag: cluster.geoTag }];
-  });
-  const stores = (await Promise.all(opened)).flat();
-  const geoTags = fleet.clusters.map(({ geoTag }) => geoTag);
+/** A playground cluster's name is its geo tag. */
+async function playgroundFleet({ clusters }: OpenedClusters): Promise<DrainFleet> {
+  const read = clusters.map(async (cluster): Promise<readonly DrainStore[]> =>
+    (await probeApiServer(cluster.client)).ok ? [{ ...(await storeOf(cluster)), geoTag: cluster.name }] : [],
+  );
+  const stores = (await Promise.all(read)).flat();
+  const geoTags = clusters.map(({ name }) => name);
   return {
     stores,
     geoTags,
@@ -66,50 +58,31 @@ async function playgroundFleet(
   };
 }
 
-/** @param namespace the operator's namespace. Default: the one that has the operator's state. */
-export async function realFleet(client: KubeClient, namespace: string | undefined): Promise<DrainFleet> {
-  const store = await readStore(client, namespace ?? (await operatorNamespace(client)));
-  return { stores: [store], geoTags: store.state?.geoTags, unreachable: [] };
-}
-
-async function operatorNamespace(client: KubeClient): Promise<string> {
-  let found: readonly string[];
-  let searched = "any namespace; check that the operator is running and supports drains";
-  try {
-    const { items } = await client.list<ConfigMap>(configMapType, {
-      fieldSelector: `metadata.name=${fleetStateName}`,
-    });
-    found = items.map(({ metadata }) => metadata.namespace ?? "");
-  } catch (error) {
-    if (!isForbidden(error)) throw error;
-    const candidates = [...new Set([client.namespace, defaultNamespace, "meridian"])];
-    found = (await Promise.all(candidates.map((namespace) => ifHasState(client, namespace)))).flat();
-    searched = `${candidates.join(", ")}, and RBAC forbids searching all namespaces; check that you may get ConfigMaps in the operator's namespace`;
-  }
-  if (found.length === 1) return found[0]!;
-  throw new MeridianError(
-    "RequestFailed",
-    found.length === 0
-      ? `cannot find the operator: the ConfigMap ${fleetStateName} cannot be read in ${searched}, or specify --namespace`
-      : `an operator has run in each of the namespaces ${found.join(", ")}; choose one with --namespace`,
+/** Skips a cluster whose API server is down, unless all are. Any other failure, such as a 403, is thrown. */
+export async function realFleet(clusters: readonly OpenedCluster[]): Promise<DrainFleet> {
+  const results = await Promise.allSettled(clusters.map(storeOf));
+  const read = results.flatMap((result) => (result.status === "fulfilled" ? [result.value] : []));
+  for (const result of results)
+    if (result.status === "rejected" && (read.length === 0 || !isOutage(result.reason))) throw result.reason;
+  // Two contexts can lead to one cluster, whose drain must not be deleted as another cluster's duplicate.
+  const stores = read.filter(
+    ({ geoTag }, at) => geoTag === undefined || read.findIndex((other) => other.geoTag === geoTag) === at,
   );
+  const geoTags = [...new Set(stores.flatMap(({ state }) => state?.geoTags ?? []))];
+  return {
+    stores,
+    geoTags: geoTags.length === 0 ? undefined : geoTags,
+    unreachable: clusters.filter((_, at) => results[at]?.status === "rejected").map(({ name }) => name),
+  };
 }
 
-async function ifHasState(client: KubeClient, namespace: string): Promise<readonly string[]> {
-  try {
-    await client.get(configMapType, { namespace, name: fleetStateName });
-    return [namespace];
-  } catch (error) {
-    if (isForbidden(error) || isNotFound(error)) return [];
-    throw error;
-  }
+async function storeOf({ client, namespace }: OpenedCluster): Promise<DrainStore> {
+  return readStore(client, namespace ?? (await operatorNamespace(client)));
 }
 
-function suggestRealCluster(error: unknown): never {
-  if (!(error instanceof MeridianError) || error.code !== "NotRunning") throw error;
-  throw new MeridianError(
-    "NotRunning",
-    `${error.message}; for a real cluster, specify --context or --kubeconfig`,
+function isOutage(error: unknown): boolean {
+  return (
+    isApiError(error) && error.reason !== "CredentialUnavailable" && (error.code === 0 || error.code >= 500)
   );
 }
 
@@ -122,7 +95,7 @@ function withRemedy(error: unknown): unknown {
   else if (code === 401 || reason === "CredentialUnavailable")
     remedy = "log in again, or check the kubeconfig's credentials";
   else if (code === 404) remedy = "check --namespace";
-  else if (code === 0 || code >= 500)
+  else if (isOutage(error))
     remedy =
       "check the kubeconfig and the network; if this API server is down, use the --context of another cluster that has the peer key";
   return new MeridianError("RequestFailed", `${message}; ${remedy}`, { cause: error });

@@ -186,7 +186,9 @@ export class DrainTestFleet {
 
   async #session(tag: string): Promise<DrainSession> {
     const print = (line: string): void => void this.output.push(line);
-    const fleet = await realFleet(this.clusters.get(tag)!.client, undefined);
+    const fleet = await realFleet([
+      { name: tag, client: this.clusters.get(tag)!.client, namespace: undefined },
+    ]);
     return { fleet, terminal: { print, printError: print }, now: this.now };
   }
 

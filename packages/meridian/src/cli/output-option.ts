@@ -1,0 +1,18 @@
+import { lastText, type Invocation, type OptionDefinition } from "./command.ts";
+import type { OptionReader } from "./option-values.ts";
+
+export const outputOption: OptionDefinition = {
+  name: "output",
+  short: "o",
+  value: "FORMAT",
+  help: "Output format: text or json",
+  default: "text",
+};
+
+export function readOutput(invocation: Invocation, reader: OptionReader): "text" | "json" {
+  return reader.oneOf(lastText(invocation, outputOption.name), {
+    option: "--output",
+    values: ["text", "json"],
+    fallback: "text",
+  });
+}

@@ -1,0 +1,80 @@
+import { clientFromEnvironment, loadKubeconfig, type KubeClient } from "@meridian/controller";
+import { ClosingStack, type Runtime } from "@meridian/runtime";
+import { nodeLocalSystem } from "@meridian/runtime/node";
+import { MeridianError } from "../meridian-error.ts";
+import type { FleetFile } from "../playground/fleet-file.ts";
+import { clusterClient, openFleet } from "../playground/open-fleet.ts";
+import type { Destination } from "./destination.ts";
+import { defaultNamespace } from "./operator-namespace.ts";
+
+export interface OpenedCluster {
+  /** The kubeconfig context, or the playground cluster's name. */
+  readonly name: string;
+  readonly client: KubeClient;
+  /** The operator's namespace, if `--namespace` or the playground sets it. */
+  readonly namespace: string | undefined;
+}
+
+/** Disposing of it closes the clients. */
+export interface OpenedClusters extends AsyncDisposable {
+  /** In the order of the command line. */
+  readonly clusters: readonly OpenedCluster[];
+  /** Absent for real clusters. */
+  readonly playground?: FleetFile;
+}
+
+/** The timeout of each request to a real cluster, including its retries. */
+const deadlineMs = 10_000;
+
+/**
+ * Creates a client per cluster. It sends no request, so an unreachable cluster is not an error.
+ *
+ * @throws MeridianError `NotRunning`, or ControllerError for an invalid kubeconfig or an unknown context
+ */
+export async function openClusters(runtime: Runtime, destination: Destination): Promise<OpenedClusters> {
+  if (destination.kind === "playground")
+    return openPlayground(runtime, await openFleet(destination.folder).catch(suggestRealClusters));
+  const { kubeconfig, contexts, namespace } = destination;
+  const system = nodeLocalSystem();
+  return await openEach(contexts.length > 0 ? contexts : [undefined], async (context) => {
+    const name = context ?? (await loadKubeconfig(system, { path: kubeconfig })).currentContext;
+    const options = { system, userAgent: "meridian", kubeconfig, context, deadlineMs };
+    return { name: name ?? "in-cluster", client: await clientFromEnvironment(runtime, options), namespace };
+  });
+}
+
+export async function openPlayground(runtime: Runtime, playground: FleetFile): Promise<OpenedClusters> {
+  const opened = await openEach(playground.clusters, async (cluster) => ({
+    name: cluster.name,
+    client: await clusterClient(runtime, cluster),
+    namespace: defaultNamespace,
+  }));
+  return { ...opened, playground };
+}
+
+async function openEach<T>(
+  sources: readonly T[],
+  open: (source: T) => Promise<OpenedCluster>,
+): Promise<OpenedClusters> {
+  const closing = new ClosingStack();
+  const clusters: OpenedCluster[] = [];
+  try {
+    for (const source of sources) {
+      const cluster = await open(source);
+      closing.use(cluster.client);
+      clusters.push(cluster);
+    }
+  } catch (error) {
+    await closing.close();
+    throw error;
+  }
+  return { clusters, [Symbol.asyncDispose]: () => closing.close() };
+}
+
+function suggestRealClusters(error: unknown): never {
+  if (!(error instanceof MeridianError) || error.code !== "NotRunning") throw error;
+  throw new MeridianError(
+    "NotRunning",
+    `${error.message}; for a real cluster, specify --context or --kubeconfig`,
+  );
+}
