@@ -4,9 +4,11 @@ import { writeFile } from "node:fs/promises";
 import { after, before, describe, test } from "node:test";
 import {
   customResourceDefinitions,
+  fleetStateName,
   operatorPermissions,
   parseOperatorConfig,
   settingDefinitions,
+  type PermissionRule,
 } from "@meridian/gslb";
 import { parse, parseAllDocuments } from "yaml";
 import { chartFolder, helmAbsence, renderChart } from "./harness/chart.ts";
@@ -108,6 +110,16 @@ describe("the rendered chart", { skip }, () => {
     assert.deepEqual(find("Role").rules, namespace);
     const { rules } = (await render({ openshift: { enabled: true } })).find("ClusterRole");
     assert.deepEqual(rules, Object.values(clusterWide).flat());
+  });
+
+  test("has a viewer role that can only read, and no Secrets or other ConfigMaps", async () => {
+    const rules: readonly PermissionRule[] = (await render()).find("ClusterRole", "meridian-viewer").rules;
+    assert.deepEqual([...new Set(rules.flatMap(({ verbs }) => verbs))], ["get", "list", "watch"]);
+    const core = rules.filter(({ apiGroups }) => apiGroups.includes(""));
+    assert.deepEqual(
+      core.map(({ resources, resourceNames }) => [resources, resourceNames]),
+      [[["configmaps"], [fleetStateName]]],
+    );
   });
 
   test("takes a k8gb values file, and reports the keys that it ignores", async () => {

@@ -173,6 +173,11 @@ const sections: Readonly<Record<string, readonly Row[]>> = {
       "The `DNS_ZONES` entry that was last applied. It lets the operator apply later changes of the setting and keep manual edits.",
     ],
     [
+      "meridian/decisions",
+      "DNSEndpoint",
+      "The inputs of the decision behind each host's records, as JSON. See [Published state](../published-state.md).",
+    ],
+    [
       "meridian/delegated",
       "ZoneDelegation",
       "The delegations written for this object, as `parent:zone` separated by `;`. It lets the operator withdraw the old one after a rename.",

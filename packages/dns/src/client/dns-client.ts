@@ -117,6 +117,11 @@ export class DnsClient implements AsyncDisposable {
     return Promise.all(options.servers.map((server) => this.#notifyOne(server, options)));
   }
 
+  /** How far a server's clock is ahead, from its last authenticated BADTIME response. 0 if it has sent none. */
+  clockOffsetSeconds(server: Endpoint): number {
+    return this.parts.memory.offsetSeconds(server);
+  }
+
   /** Closes the sockets. Queries in flight return `unreachable` at their deadline. */
   async [Symbol.asyncDispose](): Promise<void> {
     await Promise.all([this.parts.udp[Symbol.asyncDispose](), this.parts.streams[Symbol.asyncDispose]()]);

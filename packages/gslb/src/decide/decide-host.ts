@@ -1,4 +1,3 @@
-import { formatTime } from "@meridian/kube";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import { hasTargets, splitFamilies } from "./address-family.ts";
 import {
@@ -10,7 +9,7 @@ import {
   storedHistory,
   windowLabels,
 } from "./traffic/failback.ts";
-import { activeDrains, type Drain, type FleetState } from "./traffic/fleet-state.ts";
+import { activeDrains, drainDeferral, type FleetState } from "./traffic/fleet-state.ts";
 import { allDownModeOf, haveTargets } from "./host-records.ts";
 import type { PeerView } from "./peer-view.ts";
 import type { PublishedPolicy } from "./published-host.ts";
@@ -40,6 +39,8 @@ export interface HostFacts {
 
 export interface HostDecision {
   readonly decision: Decision;
+  /** The deferrals in force, each with its end only if that is fixed. */
+  readonly deferrals: readonly Deferral[];
   /** The state of the failback delay, to be stored with the records. */
   readonly labels: Readonly<Record<string, string>>;
   /** When a drain or a failback delay ends, in wall-clock milliseconds. */
@@ -71,16 +72,15 @@ export function decideHost(facts: HostFacts): HostDecision {
     );
   }
 
+  // Until peers have seen this cluster recover, the end of its own delay moves with the clock.
+  const isOpenEnded = ({ geoTag, rule }: Deferral): boolean =>
+    rule === "FailbackDelay" && geoTag === self && (fleet.ownOutageEnd ?? 0) > now;
   return {
     decision: decide({ ...input, deferrals, fallback: fallbackOf(facts) }),
+    deferrals: deferrals.map((each) => (isOpenEnded(each) ? { ...each, until: undefined } : each)),
     labels,
     deadlines: deferrals.flatMap(({ until }) => until ?? []),
   };
-}
-
-function drainDeferral({ geoTag, until, source }: Drain): Deferral {
-  const end = until === undefined ? "" : ` until ${formatTime(until)}`;
-  return { geoTag, rule: "Drained", text: `is drained by ${source}${end}`, until };
 }
 
 function flappingDeferral(geoTag: string): Deferral {

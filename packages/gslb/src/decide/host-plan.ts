@@ -3,7 +3,7 @@ import type { BackendState, ServiceRef } from "./gslb-snapshot.ts";
 import type { HostCheck } from "./health/health-check-plan.ts";
 import type { HostHealth } from "./health/health.ts";
 import type { PeerView } from "./peer-view.ts";
-import type { Decision } from "./strategy.ts";
+import type { Decision, Deferral } from "./strategy.ts";
 
 /** The inputs and the decision behind one host's records. */
 export interface HostPlan {
@@ -25,6 +25,10 @@ export interface HostPlan {
   readonly published: FamilyTargets;
   /** The peer views, with this Gslb's split-brain threshold applied. */
   readonly views: readonly PeerView[];
+  /** See `LocalTargets.cause`. */
+  readonly cause?: string;
+  /** See `HostDecision.deferrals`. */
+  readonly deferrals?: readonly Deferral[];
   /** Absent if the spec is invalid. */
   readonly decision?: Decision;
   /** True if the stored answer is served instead of the decision. */

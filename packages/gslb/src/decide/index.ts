@@ -1,4 +1,6 @@
 export { answeredTargets, decide } from "./strategy.ts";
+export { decisionOf } from "./decision-record.ts";
+export type { DecisionRecord, LocalRecord } from "./decision-record.ts";
 export type { Drain, FleetState } from "./traffic/fleet-state.ts";
 export type { TrafficSettings, WhenAllDown } from "./traffic/traffic-annotations.ts";
 export type {

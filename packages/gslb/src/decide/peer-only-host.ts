@@ -1,9 +1,10 @@
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import { noTargets } from "./address-family.ts";
 import { decideHost } from "./decide-host.ts";
+import { withoutGslb, type DecisionRecord } from "./decision-record.ts";
 import { steadyFleet, type FleetState } from "./traffic/fleet-state.ts";
 import { decidedRecords, haveTargets, heldRecords, storedHosts } from "./host-records.ts";
-import { expiresAt, viewAt, type PeerView } from "./peer-view.ts";
+import { expiresAt, nextOutageReportAt, viewAt, type PeerView } from "./peer-view.ts";
 import type { PublishedPolicy } from "./published-host.ts";
 
 /** The current state of a host that has a Gslb in peer clusters but not in this one. */
@@ -23,6 +24,7 @@ export interface PeerOnlyHostSnapshot {
 /** The records of a peer-only host, and the milliseconds until they must be planned again. */
 export interface PeerOnlyHostPlan {
   readonly records: readonly DnsEndpointRecord[];
+  readonly decision: Omit<DecisionRecord, "zone">;
   readonly afterMs?: number;
 }
 
@@ -43,24 +45,37 @@ export function planPeerOnlyHost(snapshot: PeerOnlyHostSnapshot): PeerOnlyHostPl
   const threshold = policy.splitBrainThresholdSeconds;
   const views = snapshot.views.map((view) => viewAt(view, threshold, now));
   const held = heldRecords(storedHosts(stored)(host), noTargets);
-  // Serve the stored answer until every peer has been queried, so that a restart does not cause a failover.
-  if (views.some(({ state }) => state === "unknown") && haveTargets(held)) return { records: held };
-  const local = { healthy: false, targets: noTargets };
-  const { decision, labels, deadlines } = decideHost({
+  const { decision, deferrals, labels, deadlines } = decideHost({
     host,
     policy,
     self: geoTag,
-    local,
+    local: withoutGslb,
     views,
     fleet,
     stored: held,
     now,
   });
-  const records = decidedRecords(
+  // Serve the stored answer until every peer has been queried, so that a restart does not cause a failover.
+  const isHeld = views.some(({ state }) => state === "unknown") && haveTargets(held);
+  const records = isHeld
+    ? held
+    : decidedRecords(host, { ...policy, healthPolicy: "Any" }, { published: noTargets, decision, labels });
+  const { fallback } = decision;
+  const record = {
     host,
-    { ...policy, healthPolicy: "Any" },
-    { published: noTargets, decision, labels },
-  );
-  const expiries = [...views.flatMap((view) => expiresAt(view, threshold) ?? []), ...deadlines];
-  return expiries.length === 0 ? { records } : { records, afterMs: Math.max(1, Math.min(...expiries) - now) };
+    geoTag,
+    at: now,
+    policy,
+    views,
+    deferrals,
+    held: isHeld,
+    ...(fallback && { fallback }),
+  };
+  const expiries = [
+    ...views.map((view) => expiresAt(view, threshold)),
+    ...deadlines,
+    nextOutageReportAt(views, now),
+  ];
+  const dueAt = Math.min(...expiries.filter((at) => at !== undefined));
+  return { records, decision: record, ...(dueAt < Infinity && { afterMs: Math.max(1, dueAt - now) }) };
 }

@@ -115,6 +115,28 @@ export function expiresAt(view: PeerView, thresholdSeconds: number): number | un
   return (view.unreachableSince ?? 0) + thresholdSeconds * 1000;
 }
 
+/**
+ * How long a peer must be unreachable before it is reported. Otherwise a restart or a brief overload of one peer would
+ * cost writes and Events for every Gslb in the fleet.
+ */
+const outageGraceMs = 10_000;
+
+/** When a peer's outage is reported, in wall-clock milliseconds. `undefined` if there is none. */
+export function outageReportAt({ state, unreachableSince = 0 }: PeerView): number | undefined {
+  return state === "unreachable" || state === "expired" ? unreachableSince + outageGraceMs : undefined;
+}
+
+/** When the next of these outages is reported, or `undefined` if all have been. */
+export function nextOutageReportAt(views: readonly PeerView[], now: number): number | undefined {
+  const upcoming = views.flatMap((view) => outageReportAt(view) ?? []).filter((at) => at > now);
+  return upcoming.length === 0 ? undefined : Math.min(...upcoming);
+}
+
+/** Formats a count, for example `1 A record` or `2 AAAA records`. */
+export function recordCountText(count: number, family: AddressFamily): string {
+  return `${count} ${family} ${count === 1 ? "record" : "records"}`;
+}
+
 /** Whether two views of the same peer, host and family are equivalent. Ignores `asOf` and `verdict`. */
 export function sameView(a: PeerView, b: PeerView): boolean {
   return (

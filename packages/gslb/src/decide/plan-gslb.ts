@@ -4,11 +4,7 @@ import type { GslbStatus } from "../resources/gslb.ts";
 import { splitFamilies, type FamilyTargets } from "./address-family.ts";
 import { AnnotationReader } from "./annotation-reader.ts";
 import { canonicalName, zoneOf } from "./dns-name.ts";
-import {
-  gslbConditions,
-  missingGslbGraceEnd,
-  nextUnreachableReportAt,
-} from "./conditions/gslb-conditions.ts";
+import { gslbConditions, missingGslbGraceEnd } from "./conditions/gslb-conditions.ts";
 import { withConditions } from "./conditions/condition-types.ts";
 import { diverted } from "./conditions/diverted.ts";
 import { policyDifference, type PolicyDifference } from "./conditions/policies-agree.ts";
@@ -19,6 +15,7 @@ import { readHealthCheck } from "./health/health-check-settings.ts";
 import type { HostPlan, RefusedHost } from "./host-plan.ts";
 import { allDownModeOf, storedHosts, type StoredHost } from "./host-records.ts";
 import { balancedHostProblem, isLocalTargetsName } from "./local-targets-name.ts";
+import { nextOutageReportAt } from "./peer-view.ts";
 import { answerHost, planHost, type FleetSnapshot } from "./plan-host.ts";
 
 /** The desired records and status of a Gslb, with the decisions behind them. */
@@ -118,7 +115,7 @@ export function planGslb(snapshot: GslbSnapshot, before?: GslbPlan): GslbPlan {
     ...planned.flatMap((host) => host.expiries),
     ...exposed.map(({ kept }) => kept && now + kept.forMs),
     missingGslbGraceEnd(hosts, snapshot),
-    nextUnreachableReportAt(hosts, now),
+    ...hosts.map(({ views }) => nextOutageReportAt(views, now)),
     difference !== undefined && difference.reportAt > now ? difference.reportAt : undefined,
   ].filter((at) => at !== undefined);
   const refusals = (snapshot.recordRefusals ?? []).map(({ name, message }) => [name, message] as const);

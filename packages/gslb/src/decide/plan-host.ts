@@ -38,7 +38,7 @@ export interface HostContext {
 }
 
 /** The part of a host's plan that does not depend on other clusters. */
-type LocalHost = Omit<HostPlan, "published" | "views" | "decision" | "held">;
+type LocalHost = Omit<HostPlan, "published" | "views" | "deferrals" | "decision" | "held">;
 
 /** The part of a snapshot that changes when a peer fails or a cluster is drained. */
 export type FleetSnapshot = Pick<GslbSnapshot, "geoTag" | "views" | "fleet" | "now">;
@@ -47,8 +47,6 @@ interface AnswerContext {
   readonly snapshot: FleetSnapshot;
   readonly policy: GslbPolicy | undefined;
   readonly stored: StoredHost;
-  /** See `LocalTargets.cause`. */
-  readonly cause?: string | undefined;
 }
 
 export interface PlannedHost {
@@ -92,13 +90,14 @@ export function planHost(server: Server, context: HostContext): PlannedHost {
     ...(check && { check }),
     ...(failsCheck && { failsCheck }),
   };
-  return answerHost(local, { snapshot, policy, stored, cause: unhealthyCause(local, context) });
+  const cause = unhealthyCause(local, context);
+  return answerHost(cause === undefined ? local : { ...local, cause }, { snapshot, policy, stored });
 }
 
 /** Plans a host's records from its local state, which is known, and the state of the fleet. */
 export function answerHost(local: LocalHost, context: AnswerContext): PlannedHost {
-  const { snapshot, policy, stored, cause } = context;
-  const { host, zone, health } = local;
+  const { snapshot, policy, stored } = context;
+  const { host, zone, health, cause } = local;
   const usable = withoutFailing(local.exposed, local.check);
   const published = health === "Healthy" ? usable : noTargets;
   const threshold = policy?.splitBrainThresholdSeconds ?? 0;
@@ -116,7 +115,7 @@ export function answerHost(local: LocalHost, context: AnswerContext): PlannedHos
     };
   }
 
-  const { decision, labels, deadlines } = decideHost({
+  const { decision, deferrals, labels, deadlines } = decideHost({
     host,
     policy,
     self: snapshot.geoTag,
@@ -133,7 +132,7 @@ export function answerHost(local: LocalHost, context: AnswerContext): PlannedHos
     ? inWrittenOrder([...localTargetsRecords({ host, zone }, policy.ttlSeconds, published), ...held])
     : decidedRecords(host, policy, { published, decision, zone, labels });
   return {
-    plan: { ...local, views, decision, held: isHeld, published },
+    plan: { ...local, views, deferrals, decision, held: isHeld, published },
     records: withFailureLabels(records, local),
     expiries,
   };

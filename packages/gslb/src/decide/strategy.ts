@@ -20,7 +20,7 @@ export type Strategy =
     };
 
 /** From mild to severe. If every healthy cluster is deferred, those with the mildest reason are used. */
-const deferralRules = ["FailbackDelay", "Flapping", "Drained"] as const;
+export const deferralRules = ["FailbackDelay", "Flapping", "Drained"] as const;
 
 /** Why a healthy cluster is avoided. */
 export type DeferralRule = (typeof deferralRules)[number];
@@ -47,6 +47,8 @@ export interface LocalTargets {
   /** Why it is unhealthy, as a clause that follows "because". Default: it has no healthy backend. */
   readonly cause?: string | undefined;
   readonly targets: FamilyTargets;
+  /** True if only peers have a Gslb for the host. */
+  readonly isPeerOnly?: boolean;
 }
 
 /** Everything that a decision about one host depends on. */
@@ -197,6 +199,8 @@ export function candidatesOf(input: DecideInput): Candidate[] {
 }
 
 function localCandidate(geoTag: string, local: LocalTargets): Candidate {
+  if (local.isPeerOnly === true)
+    return excluded(geoTag, "LocalWithoutAddress", `${geoTag} (this cluster) has no Gslb for the host`);
   if (!local.healthy) {
     const state =
       local.cause === undefined ? "has no healthy backend" : `is unhealthy because ${local.cause}`;

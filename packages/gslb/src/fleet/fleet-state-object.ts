@@ -1,10 +1,8 @@
 import type { ConfigMap } from "@meridian/kube";
 import { splitList } from "@meridian/runtime";
 import { parseReport, reportRecords, type ClusterReport } from "./cluster-report.ts";
+import { fleetStateName } from "./cluster-state.ts";
 import type { FleetReports } from "./peer-reports.ts";
-
-/** The name of the ConfigMap in which the operator stores what it knows about its fleet. */
-export const fleetStateName = "meridian-fleet-state";
 
 /** What the operator needs after a restart, and what `meridian drain` checks a drain against. */
 export interface StoredFleetState {

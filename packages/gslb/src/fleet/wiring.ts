@@ -4,8 +4,10 @@ import type { Sources } from "../operator/sources.ts";
 import type { ZonePublisher } from "../publish/zone-publisher.ts";
 import type { GslbController } from "../reconcile/gslb-controller.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
+import { describeCluster } from "./describe-cluster.ts";
 import { DrainEvents } from "./drain-events.ts";
 import { FleetStateStore } from "./fleet-state-store.ts";
+import { reportMissingPermissions } from "./permission-events.ts";
 import { ReportPublisher } from "./report-publisher.ts";
 
 /** The consumers of the fleet's status, other than the reconcilers. */
@@ -16,6 +18,8 @@ export interface FleetReporting {
    * after the first reconciles.
    */
   ownOutageKnown(signal: AbortSignal): Promise<void>;
+  /** Starts to report the missing permissions that the published state cannot show. Call it first. */
+  watchPermissions(): void;
   /** Starts to persist the status and to report drains. Call it once the zones and keys are loaded. */
   start(): void;
 }
@@ -29,13 +33,21 @@ interface Inputs extends Sources {
 /** Builds the parts that pass the fleet's status on to peers, the API server and the log. */
 export function assembleFleetReporting(
   runtime: Runtime,
-  { client, config }: Pick<OperatorOptions, "client" | "config">,
+  options: OperatorOptions,
   inputs: Inputs,
 ): FleetReporting {
+  const { client, config, missingPermissions } = options;
   const { fleet, reports, peers, gslbs, events, leadership, tasks } = inputs;
   const { geoTag, podNamespace: namespace } = config;
   const publisher = new ReportPublisher(runtime.clock, inputs);
-  const store = new FleetStateStore(runtime, { ...inputs, client, namespace, geoTag });
+  const store = new FleetStateStore(runtime, {
+    ...inputs,
+    client,
+    namespace,
+    geoTag,
+    describe: (before) => describeCluster(options, inputs, before),
+  });
+  let isStarted = false;
   // The zone also has the hosts that only peers declare.
   const isKnownHost = (host: string): boolean =>
     gslbs.claims.holder(host) !== undefined ||
@@ -56,7 +68,15 @@ export function assembleFleetReporting(
       const sessions = [...fleet.zones.keys()].flatMap((zone) => peers.sessions(zone));
       if (publisher.delayedGslbs.length > 0) await reports.received(sessions, signal);
     },
+    watchPermissions() {
+      if (missingPermissions === undefined) return;
+      const unpublished = () => (isStarted && !store.isFailing ? [] : missingPermissions());
+      tasks.start("report missing permissions", (signal) =>
+        reportMissingPermissions(runtime.clock, { namespace, events, unpublished }, signal),
+      );
+    },
     start() {
+      isStarted = true;
       reports.finishRestore();
       tasks.start("persist fleet state", (signal) => store.run(signal));
       fleet.on("refresh", report);

@@ -1,14 +1,13 @@
 import type { Zone } from "@meridian/dns";
-import { findCondition, formatTime, parseObjectKey, type Condition } from "@meridian/kube";
+import { findCondition, parseObjectKey, type Condition } from "@meridian/kube";
 import { formatEndpoint } from "@meridian/runtime";
 import { addressFamilies } from "../decide/address-family.ts";
+import { explainedDecision, explainedStrategy, type DecisionRecord } from "../decide/decision-record.ts";
 import { canonicalName } from "../decide/dns-name.ts";
 import type { Explanation, ExplainedPeer } from "../decide/explanation.ts";
 import type { HostPlan } from "../decide/host-plan.ts";
-import { localTargetsName } from "../decide/local-targets-name.ts";
 import { viewAt, type PeerView } from "../decide/peer-view.ts";
-import { answeredTargets } from "../decide/strategy.ts";
-import type { LatestPlan } from "../reconcile/gslb-controller.ts";
+import { recordDecisions, type LatestPlan } from "../decide/record-decisions.ts";
 import type { PeerSession } from "../peers/peer-session.ts";
 import { omitUndefined } from "../resources/omit-undefined.ts";
 
@@ -19,6 +18,8 @@ export interface ExplainFacts {
   readonly holder: string | undefined;
   /** No local Gslb owns the host, and it is served from peer data. */
   readonly isPeerOnly: boolean;
+  /** The decision about such a host. */
+  readonly peerOnlyDecision?: DecisionRecord | undefined;
   /** The closest wildcard host that covers the host, and the Gslb that owns it. */
   readonly wildcard: { readonly host: string; readonly holder: string } | undefined;
   /** All hosts that local Gslbs claim. */
@@ -42,7 +43,10 @@ const unresolvedMax = 5;
 export function explain(facts: ExplainFacts): Explanation {
   const { host, geoTag, holder, latest, zone } = facts;
   const plan = latest?.plan.hosts.find((each) => canonicalName(each.host) === canonicalName(host));
-  const threshold = latest?.plan.policy.policy?.splitBrainThresholdSeconds ?? 0;
+  const peerOnly = holder === undefined ? facts.peerOnlyDecision : undefined;
+  const record = plan === undefined ? peerOnly : recordDecisions(latest!, [plan])[0];
+  const policy = latest?.plan.policy.policy ?? peerOnly?.policy;
+  const threshold = policy?.splitBrainThresholdSeconds ?? 0;
   const views = facts.views.map((view) => viewAt(view, threshold, facts.now));
   return {
     host,
@@ -52,8 +56,8 @@ export function explain(facts: ExplainFacts): Explanation {
     ...(holder === undefined
       ? {}
       : { gslb: { namespace: parseObjectKey(holder).namespace ?? "", name: parseObjectKey(holder).name } }),
-    ...strategy(latest),
-    ...(plan === undefined ? {} : hostPart(plan, latest!)),
+    ...(policy && { strategy: explainedStrategy(policy) }),
+    ...(record && decisionPart(record, plan)),
     peers: facts.sessions.map((session) => explainedPeer(session, views, facts.now)),
     dns: zone === undefined ? [] : addressFamilies.map((type) => answer(zone, host, type)),
     warnings: (latest?.plan.status.conditions ?? [])
@@ -95,61 +99,15 @@ function unresolvedText({ plans = new Map() }: ExplainFacts): string {
   return `; Gslbs with unresolved references: ${unresolved.slice(0, unresolvedMax).join(", ")}`;
 }
 
-function strategy(latest: LatestPlan | undefined): Pick<Explanation, "strategy"> {
-  const policy = latest?.plan.policy.policy;
-  if (policy === undefined) return {};
-  const given = policy.strategy;
+function decisionPart(record: DecisionRecord, plan: HostPlan | undefined): Partial<Explanation> {
+  const decision = omitUndefined({ decision: explainedDecision(record) });
+  if (record.local === undefined || plan === undefined) return decision;
+  const { healthPolicy: policy, health: verdict, check, targets, published, source } = record.local;
   return {
-    strategy: {
-      type: policy.strategyName,
-      ...("primaryGeoTag" in given ? { primaryGeoTag: given.primaryGeoTag } : {}),
-      ...("weight" in given && given.weight !== undefined ? { weight: given.weight } : {}),
-      ...omitUndefined({
-        failoverOrder: given.type === "failover" ? given.order : undefined,
-        failbackDelaySeconds: policy.failbackDelaySeconds,
-        whenAllDown: policy.whenAllDown,
-      }),
-      dnsTtlSeconds: policy.ttlSeconds,
-      splitBrainThresholdSeconds: policy.splitBrainThresholdSeconds,
-    },
+    health: { policy, verdict, services: plan.services, ...omitUndefined({ check }) },
+    local: { targets, published, source },
+    ...decision,
   };
-}
-
-function hostPart(plan: HostPlan, latest: LatestPlan): Pick<Explanation, "health" | "local" | "decision"> {
-  const { decision } = plan;
-  return {
-    health: {
-      policy: latest.plan.policy.policy?.healthPolicy ?? "Any",
-      verdict: plan.health,
-      services: plan.services,
-      ...omitUndefined({ check: plan.check }),
-    },
-    local: { targets: plan.exposed, published: isPublished(plan, latest), source: latest.exposed.source },
-    ...(decision === undefined
-      ? {}
-      : {
-          decision: {
-            picked: [...decision.targets.keys()],
-            targets: answeredTargets(decision),
-            reasons: decision.reasons,
-            ...omitUndefined({ fallback: decision.fallback?.mode }),
-            held: plan.held,
-            at: formatTime(latest.at),
-          },
-        }),
-  };
-}
-
-/** The planned records can lack the local targets if the spec is invalid or the DNSEndpoint has another owner. */
-function isPublished(
-  { host, zone }: HostPlan,
-  { plan: { records = [], recordRefusals } }: LatestPlan,
-): boolean {
-  const name = canonicalName(localTargetsName(host, zone));
-  if (recordRefusals?.has(name) === true) return false;
-  return records.some(
-    ({ dnsName = "", targets }) => canonicalName(dnsName) === name && (targets ?? []).length > 0,
-  );
 }
 
 function explainedPeer(

@@ -3,7 +3,7 @@ import { gslbMetricValues, hostHealths } from "../decide/gslb-metric-values.ts";
 import type { ChangeCause } from "../decide/cluster-change.ts";
 import type { HostPlan } from "../decide/host-plan.ts";
 import { targetStatesOf } from "../decide/target-states.ts";
-import type { LatestPlan } from "../reconcile/gslb-controller.ts";
+import type { LatestPlan } from "../decide/record-decisions.ts";
 import type { BalancerReadings } from "./metric-sources.ts";
 
 type Labels = readonly (readonly [name: string, value: string])[];

@@ -112,6 +112,7 @@ function explainHost(
     ...query,
     holder,
     isPeerOnly: peerOnlyHosts.has(host),
+    peerOnlyDecision: peerOnlyHosts.decision(host),
     wildcard: zone === undefined ? undefined : coveringWildcard(host, zone.origin, gslbs.claims),
     hosts: gslbs.claims.hosts,
     latest: holder === undefined ? undefined : gslbs.plans.get(holder),

@@ -21,6 +21,12 @@ export interface OperatorOptions {
   readonly signing?: SignedZonesOptions;
   /** Called with the TSIG keys and cookie secrets in Secrets whenever they change: for a keyring and the authority. */
   readonly onKeys?: (keys: Pick<DnsKeys, "tsig" | "cookies">) => void;
+  /** The program's version, for the published state. */
+  readonly version?: string | undefined;
+  /** The RBAC permissions that `client` is denied, as `verb resource`, for the published state. */
+  readonly missingPermissions?: (() => readonly string[]) | undefined;
+  /** Renews the Lease `meridian-operator` even without leader election, to show that the operator runs. Default: false. */
+  readonly renewsLease?: boolean | undefined;
   /** Receives the controllers' metrics. */
   readonly meter?: ControllerMeter | undefined;
   /** Traces reconciles. Default: no tracing. */

@@ -7,6 +7,7 @@ import { registerInitialClaims } from "../reconcile/initial-claims.ts";
 import { withStoredSpelling } from "../config/dns-zones.ts";
 import { applyConfiguredZones, isDelegationOf } from "../delegation/configured-zones.ts";
 import { RelayServer } from "../peers/relay/relay-server.ts";
+import { renewLease } from "../replicas/renew-lease.ts";
 import { waitAtMost } from "../tasks/wait-at-most.ts";
 import type { OperatorOptions } from "./options.ts";
 import type { OperatorParts } from "./wiring.ts";
@@ -33,6 +34,7 @@ export async function startUp(
   const { config } = options;
   for (const message of config.deprecations)
     runtime.log.warn("a deprecated setting is in use", { setting: message });
+  parts.fleetReporting.watchPermissions();
   await syncCaches(runtime, parts, options);
   await Promise.all([loadKeys(runtime, parts, config), loadDrains(runtime, parts)]);
   if (config.peerProof === "required" && parts.peers.key === undefined)
@@ -168,6 +170,11 @@ function startControllers(runtime: Runtime, parts: OperatorParts, options: Opera
     onDelete: (object) => peerOnlyHosts.touchEndpoint(object),
   });
   parts.election.start("leader election", (signal) => parts.leadership.run(signal));
+  const { client, config } = options;
+  if (options.renewsLease === true && !config.leaderElection)
+    tasks.start("renew the Lease", (signal) =>
+      renewLease(runtime, { client, namespace: config.podNamespace, holder: config.geoTag }, signal),
+    );
   tasks.start("hosts that only peers declare", (signal) => peerOnlyHosts.controller.run(signal));
   parts.migration.start();
   tasks.start(

@@ -1,7 +1,7 @@
 import type { Verdict } from "@meridian/dns";
 import { formatEndpoint } from "@meridian/runtime";
 import { isUnconnectable, type AddressFamily } from "../decide/address-family.ts";
-import type { PeerAnswer } from "../decide/peer-view.ts";
+import { recordCountText, type PeerAnswer } from "../decide/peer-view.ts";
 
 /**
  * Converts a query result into the peer's targets. NXDOMAIN and NODATA mean that it has none. An error rcode, a
@@ -32,9 +32,4 @@ export function peerAnswer(verdict: Verdict, family: AddressFamily): PeerAnswer 
     case "unreachable":
       return { kind: "failed", verdict: verdict.reason };
   }
-}
-
-/** Formats a count, for example `1 A record` or `2 AAAA records`. */
-export function recordCountText(count: number, family: AddressFamily): string {
-  return `${count} ${family} ${count === 1 ? "record" : "records"}`;
 }

@@ -1,5 +1,6 @@
 import type { DnsClient, TsigKey } from "@meridian/dns";
 import type { Endpoint, Runtime } from "@meridian/runtime";
+import type { PeerAuthentication } from "../fleet/cluster-state.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 import { PeerLink } from "./peer-link.ts";
 import type { HeartbeatReport } from "./peer-monitor.ts";
@@ -12,7 +13,7 @@ import {
   type PeerSessionEffect,
   type PeerSessionInput,
 } from "./peer-session-state.ts";
-import { isReachable, lastResponseMs } from "./reachability.ts";
+import { isReachable, isUnreachable, lastResponseMs } from "./reachability.ts";
 import type { Relay } from "./relay/relay-client.ts";
 import type { RelayReport } from "./relay/relay-protocol.ts";
 import { SerialChecker } from "./serial-checker.ts";
@@ -59,6 +60,8 @@ export class PeerSession {
   /** Absent if heartbeats are disabled. */
   readonly #link: PeerLink | undefined;
   #resolveSynced!: () => void;
+  /** Why the last query or heartbeat failed. */
+  #lastFailure = "query timed out";
   #state = initialPeerSessionState;
 
   constructor(runtime: Pick<Runtime, "clock" | "random" | "log">, options: PeerSessionOptions) {
@@ -132,6 +135,18 @@ export class PeerSession {
       mode: contactModes[fetch.mode],
       ...(via !== undefined && { via }),
     };
+  }
+
+  /** Why the peer is unreachable. Unlike `contact.isUp`, it ignores a single failing host of a peer that has responded. */
+  get outage(): string | undefined {
+    const { reachability } = this.#state;
+    const isLost = this.#log.isLoggedAsLost || lastResponseMs(reachability) === undefined;
+    return isUnreachable(reachability) && isLost ? this.#lastFailure : undefined;
+  }
+
+  /** See `ViewTransfer.authentication`. */
+  get authentication(): PeerAuthentication | undefined {
+    return this.#transfer.authentication;
   }
 
   /** See `PeerLink.asRelay`. */
@@ -228,6 +243,7 @@ export class PeerSession {
       case "stop host polling":
         return this.#fetcher.stopHostPolling();
       case "record answer":
+        if (effect.result.answer.kind === "failed") this.#lastFailure = effect.result.answer.verdict;
         return recorder.record(effect.result);
       case "record transferred": {
         const hosts = effect.hosts === "all" ? recorder.allHosts() : effect.hosts;
@@ -235,6 +251,7 @@ export class PeerSession {
         return this.#options.views.confirm(this.zone, this.geoTag);
       }
       case "fail all hosts":
+        this.#lastFailure = effect.reason;
         return recorder.recordFailure(recorder.allHosts(), effect.reason, effect.order);
       case "report declared hosts":
         return this.#options.onDeclaredHostsChange?.();

@@ -9,6 +9,7 @@ import {
 } from "@meridian/dns";
 import { formatEndpoint, type Clock, type Endpoint } from "@meridian/runtime";
 import { localTargetsZone } from "../decide/zone-names.ts";
+import type { PeerAuthentication } from "../fleet/cluster-state.ts";
 import { ChildAbort } from "../tasks/child-abort.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 import { withOrigin } from "./relay/relay-protocol.ts";
@@ -75,6 +76,7 @@ export class ViewTransfer {
   readonly #name: string;
   #key: TsigKey | undefined;
   #isAuthenticated = false;
+  #authentication: PeerAuthentication | undefined;
   #olderSerial: { readonly sinceMs: number; checks: number } | undefined;
   #failure: string | undefined;
   #isRetrying = false;
@@ -103,6 +105,11 @@ export class ViewTransfer {
     return this.#isAuthenticated;
   }
 
+  /** The last conclusive result of a signed query. Unlike `isAuthenticated`, a timeout does not change it. */
+  get authentication(): PeerAuthentication | undefined {
+    return this.#authentication;
+  }
+
   /** The key, if the peer has authenticated with it. */
   get sharedKey(): TsigKey | undefined {
     return this.#isAuthenticated ? this.#key : undefined;
@@ -119,6 +126,7 @@ export class ViewTransfer {
     const verdict = this.#isAuthenticated
       ? await this.#querySerial(query, this.#key)
       : await this.#queryBothWays(query, this.#key);
+    this.#authentication = authenticationIn(verdict) ?? this.#authentication;
     const serial = serialIn(verdict.signed);
     if (serial !== undefined && verdict.signed?.state === "answered") {
       this.#isAuthenticated = true;
@@ -322,6 +330,14 @@ function classifyResponses(responses: SerialResponses): ViewCheck {
     kind: "unreachable",
     verdict: failed?.state === "unreachable" ? failed.reason : "query timed out",
   };
+}
+
+function authenticationIn(responses: SerialResponses): PeerAuthentication | undefined {
+  const { signed, unsigned } = responses;
+  if (isSigned(responses)) return "authenticated";
+  if (signed?.state !== "unreachable") return unsigned?.state === "answered" ? "unsigned" : undefined;
+  const error = (["BADKEY", "BADSIG", "BADTIME"] as const).find((code) => signed.reason.includes(code));
+  return error ?? (signed.unproved === true ? "unsigned" : undefined);
 }
 
 function isSigned({ signed }: SerialResponses): boolean {

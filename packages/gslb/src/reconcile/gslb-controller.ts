@@ -4,10 +4,11 @@ import { deepEqual, objectKey } from "@meridian/kube";
 import { silentTracer, tracedNow, type Runtime, type Span, type Tracer } from "@meridian/runtime";
 import { canonicalName, zoneOf } from "../decide/dns-name.ts";
 import { parseGslbPolicy } from "../decide/gslb-policy.ts";
-import type { ExposedOutcome, GslbSnapshot } from "../decide/gslb-snapshot.ts";
+import type { GslbSnapshot } from "../decide/gslb-snapshot.ts";
 import { storedHosts } from "../decide/host-records.ts";
 import { balancedHostProblem } from "../decide/local-targets-name.ts";
 import { planGslb, replanRecords, type GslbPlan } from "../decide/plan-gslb.ts";
+import type { LatestPlan } from "../decide/record-decisions.ts";
 import type { Peers } from "../peers/peers.ts";
 import type { ReferenceSource } from "../references/reference-source.ts";
 import { resolveReference, type ResolvedReference } from "../references/resolve-reference.ts";
@@ -42,13 +43,6 @@ export interface GslbControllerOptions {
   readonly observer?: GslbObserver;
   readonly tracer?: Tracer | undefined;
   readonly meter?: ControllerMeter | undefined;
-}
-
-export interface LatestPlan {
-  readonly plan: GslbPlan;
-  readonly exposed: ExposedOutcome;
-  /** Wall-clock milliseconds. */
-  readonly at: number;
 }
 
 /**
@@ -264,9 +258,10 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
 
     // The zone publisher reads the plan when the scheduler's batch ends.
     const before = this.#plans.get(key)?.plan;
-    this.#plans.set(key, { gslb, plan, records: plan.records, exposed: snapshot.exposed, at: snapshot.now });
+    const latest = { gslb, plan, exposed: snapshot.exposed, at: snapshot.now };
+    this.#plans.set(key, { ...latest, records: plan.records });
     this.#options.observer?.onReconciled(key, before, plan);
-    this.#writer.write({ gslb, plan, span }, before);
+    this.#writer.write({ ...latest, span }, before);
     if (plan.afterMs !== undefined) this.controller.enqueueAfter(key, plan.afterMs);
   }
 

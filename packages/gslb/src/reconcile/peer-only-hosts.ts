@@ -2,7 +2,7 @@ import { EventEmitter } from "node:events";
 import {
   absentIfNotFound,
   Controller,
-  createOrUpdate,
+  withDesired,
   type ControllerMeter,
   type EventRecorder,
   type KubeClient,
@@ -10,6 +10,7 @@ import {
 } from "@meridian/controller";
 import { deepEqual, objectKey, parseObjectKey } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
+import type { DecisionRecord } from "../decide/decision-record.ts";
 import { canonicalName, zoneOf } from "../decide/dns-name.ts";
 import type { FleetState } from "../decide/traffic/fleet-state.ts";
 import { planPeerOnlyHost } from "../decide/peer-only-host.ts";
@@ -21,6 +22,8 @@ import type { Peers } from "../peers/peers.ts";
 import type { DnsEndpoint, DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import { dnsEndpointType } from "../resources/resource-types.ts";
 import type { ZoneDelegation } from "../resources/zone-delegation.ts";
+import { withDecisions } from "../status/decision-annotation.ts";
+import { EndpointClient } from "../status/endpoint-client.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 import type { IndexedEndpoint } from "../publish/indexed-endpoint.ts";
 import {
@@ -54,6 +57,7 @@ interface PeerOnlyHost {
   readonly zone: string;
   readonly policy: PublishedPolicy | undefined;
   records: readonly DnsEndpointRecord[];
+  decision?: DecisionRecord;
 }
 
 /** Later than any real creation time, so that every other object wins a conflict over a name. */
@@ -81,6 +85,7 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
   readonly controller: Controller;
   readonly #runtime: Pick<Runtime, "clock" | "log">;
   readonly #options: PeerOnlyHostsOptions;
+  readonly #client: EndpointClient;
   /** Hosts that local Gslbs own. */
   readonly #localHosts = new Set<string>();
   /** Local hosts that are still served from here, with the deadline in monotonic milliseconds. */
@@ -96,6 +101,7 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
     super();
     this.#runtime = runtime;
     this.#options = options;
+    this.#client = new EndpointClient(options.client, runtime.log);
     this.controller = new Controller(runtime, {
       name: "fleet-hosts",
       retryMsMax: 30_000,
@@ -134,6 +140,11 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
   /** Whether a host is served from peer data alone. */
   has(host: string): boolean {
     return this.#hosts.has(canonicalName(host));
+  }
+
+  /** The latest decision about a peer-only host. */
+  decision(host: string): DecisionRecord | undefined {
+    return this.#hosts.get(canonicalName(host))?.decision;
   }
 
   /** Called when a local Gslb owns a host. Tracks it with the peers, and starts the handover if it was peer-only. */
@@ -200,7 +211,7 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
       await Promise.resolve();
       const hosts = [...this.#dirtyHosts];
       this.#dirtyHosts.clear();
-      for (const each of hosts) if (this.#hosts.has(each)) this.#plan(each);
+      for (const each of hosts) if (this.#hosts.has(each)) this.#planAndStore(each);
     });
   }
 
@@ -284,7 +295,7 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
     const shard = this.#shards.get(key) ?? new Set<string>();
     this.#shards.set(key, shard.add(host));
     this.#options.peers.addHost(host, policy?.splitBrainThresholdSeconds ?? 0);
-    this.#plan(host);
+    this.#planAndStore(host);
     if (isMoved) this.#changed(key);
   }
 
@@ -302,9 +313,19 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
     this.#changed(key);
   }
 
+  /** The decision may change even if the records do not. */
+  #planAndStore(host: string): void {
+    this.#plan(host);
+    this.controller.enqueueAfter(this.#keyOf(this.#hosts.get(host)!.zone, host), storeAfterMs);
+  }
+
   #plan(host: string): void {
     const known = this.#hosts.get(host)!;
-    const { records: planned, afterMs } = planPeerOnlyHost({
+    const {
+      records: planned,
+      decision,
+      afterMs,
+    } = planPeerOnlyHost({
       host,
       policy: known.policy,
       geoTag: this.#options.geoTag,
@@ -313,6 +334,7 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
       views: this.#options.views.of(host),
       now: this.#runtime.clock.now(),
     });
+    known.decision = { ...decision, zone: known.zone };
     const records = withPolicy(planned, known.policy);
     const key = this.#keyOf(known.zone, host);
     if (afterMs !== undefined) this.controller.enqueueAfter(key, afterMs);
@@ -340,12 +362,16 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
     const records = this.#recordsOf(key);
     if (records.length === 0) {
       this.#shards.delete(key);
+      this.#client.forget(key);
       await absentIfNotFound(this.#options.client.delete(dnsEndpointType, parseObjectKey(key), { signal }));
       return;
     }
-    await createOrUpdate<DnsEndpoint>(this.#options.client, dnsEndpointType, {
-      desired: this.#desired(key, records),
+    const desired = this.#desired(key, records);
+    await this.#client.write({
+      desired,
+      mutate: (current) => withDesired(current, desired),
       current: this.#options.endpoints.get(key),
+      decisions: this.#decisionsOf(key),
       signal,
     });
   }
@@ -353,7 +379,15 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
   #isUpToDate(key: string): boolean {
     const stored = this.#options.endpoints.get(key);
     const records = this.#recordsOf(key);
-    return stored === undefined ? records.length === 0 : deepEqual(stored.spec?.endpoints ?? [], records);
+    if (stored === undefined) return records.length === 0;
+    return (
+      deepEqual(stored.spec?.endpoints ?? [], records) &&
+      withDecisions(stored, this.#decisionsOf(key)) === stored
+    );
+  }
+
+  #decisionsOf(key: string): readonly DecisionRecord[] {
+    return [...(this.#shards.get(key) ?? [])].sort().flatMap((host) => this.decision(host) ?? []);
   }
 
   #recordsOf(key: string): readonly DnsEndpointRecord[] {

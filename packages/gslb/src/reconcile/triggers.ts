@@ -10,6 +10,8 @@ import { isGslbReference } from "../resources/owner.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 import type { ZonePublisher } from "../publish/zone-publisher.ts";
 import { serviceKeyOf, type ClusterCache } from "../cache/cluster-cache.ts";
+import { recordDecisions } from "../decide/record-decisions.ts";
+import { withDecisions } from "../status/decision-annotation.ts";
 import { isUpToDate } from "../status/desired-dns-endpoint.ts";
 import type { GslbController } from "./gslb-controller.ts";
 import type { ObjectPair } from "../cache/optional-informers.ts";
@@ -76,8 +78,13 @@ function watchEndpoints({ cache, gslbs, publisher }: TriggerTargets): void {
     const key = objectKey(object.metadata);
     publisher.touch(key);
     const gslb = cache.gslbs.lister.get(key);
-    if (gslb !== undefined && (isDeleted || !isUpToDate(object, gslb, gslbs.plans.get(key)?.plan.records)))
-      gslbs.controller.enqueue(key);
+    if (gslb === undefined) return;
+    const latest = isDeleted ? undefined : gslbs.plans.get(key);
+    const isCurrent =
+      latest !== undefined &&
+      isUpToDate(object, gslb, latest.plan.records) &&
+      withDecisions(object, recordDecisions(latest)) === object;
+    if (!isCurrent) gslbs.controller.enqueue(key);
   };
   cache.endpoints.addHandler({
     onAdd: (object) => enqueue(object, false),

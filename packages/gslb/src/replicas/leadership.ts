@@ -1,6 +1,7 @@
 import { EventEmitter } from "node:events";
 import { LeaderElector, type KubeClient, type LeaderTerm } from "@meridian/controller";
 import { untilAborted, type Runtime } from "@meridian/runtime";
+import { operatorLeaseName } from "../fleet/cluster-state.ts";
 
 export interface LeadershipOptions {
   /** Without it, this is the only replica and always leads. */
@@ -14,7 +15,6 @@ export interface LeadershipOptions {
     | undefined;
 }
 
-const leaseName = "meridian-operator";
 /** The delay before this replica rejoins the election after losing leadership. */
 const rejoinDelayMs = 2_000;
 
@@ -38,7 +38,8 @@ export class Leadership extends EventEmitter<LeadershipEvents> {
   constructor(runtime: Pick<Runtime, "clock" | "random" | "log">, options: LeadershipOptions) {
     super();
     this.#runtime = runtime;
-    this.#elector = options.election && new LeaderElector(runtime, { ...options.election, name: leaseName });
+    this.#elector =
+      options.election && new LeaderElector(runtime, { ...options.election, name: operatorLeaseName });
   }
 
   get isLeading(): boolean {

@@ -1,17 +1,8 @@
-import {
-  createOrUpdate,
-  dropManagedFields,
-  type EventRecorder,
-  type KubeClient,
-  type Lister,
-} from "@meridian/controller";
+import { dropManagedFields, type EventRecorder, type KubeClient, type Lister } from "@meridian/controller";
 import { deepEqual, objectKey } from "@meridian/kube";
-import type { DnsEndpoint, DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import type { Gslb, GslbStatus } from "../resources/gslb.ts";
 import { typeOfGslb } from "../resources/legacy-gslb.ts";
-import { dnsEndpointType } from "../resources/resource-types.ts";
 import { isStaleWrite } from "./api-errors.ts";
-import { desiredEndpoint, withRecords } from "./desired-dns-endpoint.ts";
 import { conditionEvents, eventSubjects } from "./gslb-events.ts";
 import { WrittenStatuses } from "./written-statuses.ts";
 
@@ -21,7 +12,7 @@ export interface GslbClientOptions {
   readonly events: Pick<EventRecorder, "record">;
 }
 
-/** Writes Gslb statuses and DNSEndpoints if they differ, and reads Gslbs with its own status writes applied. */
+/** Writes Gslb statuses if they differ, and reads Gslbs with its own status writes applied. */
 export class GslbClient {
   readonly #options: GslbClientOptions;
   /** The result of each status write. It is valid while the informer cache still holds `cached`. */
@@ -38,20 +29,6 @@ export class GslbClient {
     if (gslb === undefined) return undefined;
     const status = this.#statuses.of(key, gslb);
     return status === undefined || status === gslb.status ? gslb : { ...gslb, status };
-  }
-
-  /** Creates or updates a Gslb's DNSEndpoint. `stored` is the version in the informer cache. */
-  async writeEndpoint(
-    gslb: Gslb,
-    stored: DnsEndpoint | undefined,
-    { records, signal }: { readonly records: readonly DnsEndpointRecord[]; readonly signal: AbortSignal },
-  ): Promise<void> {
-    await createOrUpdate(this.#options.client, dnsEndpointType, {
-      desired: desiredEndpoint(gslb, records),
-      mutate: (current) => withRecords(current, gslb, records),
-      current: stored,
-      signal,
-    });
   }
 
   /**

@@ -2,10 +2,12 @@ import type { Controller, EventNote, ReconcileResult } from "@meridian/controlle
 import { deepEqual, objectKey } from "@meridian/kube";
 import { traced, type Runtime, type Span } from "@meridian/runtime";
 import type { GslbPlan } from "../decide/plan-gslb.ts";
+import { recordDecisions, type LatestPlan } from "../decide/record-decisions.ts";
 import type { Gslb } from "../resources/gslb.ts";
 import type { EndpointCache } from "../publish/indexed-endpoint.ts";
 import { CacheLag } from "../cache/cache-lag.ts";
-import { hasEndpoint } from "./desired-dns-endpoint.ts";
+import { desiredEndpoint, hasEndpoint, withRecords } from "./desired-dns-endpoint.ts";
+import { EndpointClient } from "./endpoint-client.ts";
 import { clusterChangeEvents } from "./gslb-events.ts";
 import { GslbClient, type GslbClientOptions } from "./gslb-client.ts";
 import { isWriteRejected } from "./api-errors.ts";
@@ -21,9 +23,8 @@ export interface GslbWriterOptions extends GslbClientOptions, WritingObservers {
   readonly onRejectionChange: (key: string) => void;
 }
 
-export interface PlannedGslb {
+export interface PlannedGslb extends LatestPlan {
   readonly gslb: Gslb;
-  readonly plan: GslbPlan;
   readonly span: Span;
 }
 
@@ -57,6 +58,7 @@ export class GslbWriter {
   readonly #runtime: Pick<Runtime, "clock" | "log">;
   readonly #options: GslbWriterOptions;
   readonly #client: GslbClient;
+  readonly #endpoints: EndpointClient;
   readonly #lag = new CacheLag();
   readonly #pending = new Map<string, PendingWrite>();
   readonly #rejections = new Map<string, string>();
@@ -68,6 +70,7 @@ export class GslbWriter {
     this.#runtime = runtime;
     this.#options = options;
     this.#client = new GslbClient({ client, cache, events });
+    this.#endpoints = new EndpointClient(client, runtime.log);
     this.controller = writeController(runtime, options, {
       name: "gslb-writer",
       concurrency,
@@ -114,6 +117,7 @@ export class GslbWriter {
     this.#rejections.delete(key);
     this.#lag.caughtUp(key);
     this.#client.forget(key);
+    this.#endpoints.forget(key);
   }
 
   async #reconcile(key: string, signal: AbortSignal): Promise<ReconcileResult> {
@@ -167,7 +171,8 @@ export class GslbWriter {
     return isWritten;
   }
 
-  async #writeEndpoint(gslb: Gslb, { plan, span }: PlannedGslb, signal: AbortSignal): Promise<void> {
+  async #writeEndpoint(gslb: Gslb, planned: PlannedGslb, signal: AbortSignal): Promise<void> {
+    const { plan, span } = planned;
     const key = objectKey(gslb.metadata);
     const { log } = this.#runtime;
     const { records } = plan;
@@ -176,7 +181,13 @@ export class GslbWriter {
     try {
       if (stored === undefined) log.info("Creating a new DNSEndpoint", { gslb: key });
       await traced(span.child("SaveDNSEndpoint"), () =>
-        this.#client.writeEndpoint(gslb, stored, { records, signal }),
+        this.#endpoints.write({
+          desired: desiredEndpoint(gslb, records),
+          mutate: (current) => withRecords(current, gslb, records),
+          current: stored,
+          decisions: recordDecisions(planned),
+          signal,
+        }),
       );
     } catch (error) {
       if (!signal.aborted) log.warn("Failed to update DNSEndpoint", { gslb: key, error });

@@ -44,8 +44,10 @@ export interface BalancerOptions {
   readonly dnsClient?: DnsClient;
   /** Where `/metrics`, `/healthz` and `/readyz` are served over plain HTTP. Default: not served. */
   readonly metrics?: Endpoint | readonly Endpoint[] | undefined;
-  /** Problems that `/readyz` lists without failing. */
-  readonly warnings?: () => readonly string[];
+  /** The RBAC permissions that `client` is denied. They are published, and `/readyz` lists them without failing. */
+  readonly missingPermissions?: () => readonly string[];
+  /** See `OperatorOptions.renewsLease`. */
+  readonly renewsLease?: boolean;
   readonly registry: Registry;
   readonly tracer?: Tracer | undefined;
   /** Resolves edge DNS servers that are configured by name. Absent in the simulator. */
@@ -141,6 +143,9 @@ export async function startBalancer(
         // Without configured cookie secrets, keep the random one from start-up.
         if (cookies !== undefined) authority.cookieSecrets.set(cookies);
       },
+      version: programVersion.version,
+      missingPermissions: options.missingPermissions,
+      renewsLease: options.renewsLease,
       lastGoodGeo: before?.lastGoodGeo(),
       tracer: options.tracer,
       openFile: options.openFile,
@@ -200,7 +205,9 @@ export async function startBalancer(
       ? (operator.problem ?? "the operator has been stalled for MERIDIAN_LEASE_SECONDS")
       : notReadyAfterReload;
   };
-  const health = { registry, ready, warnings: options.warnings, alive: () => operator.problem ?? true };
+  const warnings = (): readonly string[] =>
+    (options.missingPermissions?.() ?? []).map((permission) => `missing RBAC permission: ${permission}`);
+  const health = { registry, ready, warnings, alive: () => operator.problem ?? true };
   for (const listen of [options.metrics ?? []].flat())
     closing.use(await serveMetrics(runtime, { ...health, listen }));
   return {

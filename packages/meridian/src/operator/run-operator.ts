@@ -111,7 +111,8 @@ async function serve(
       proxyFor: (origin) => environmentProxy(terminal.environment, origin),
       dns: await expandWildcards(runtime.network, options.dns.length > 0 ? options.dns : [defaultDns]),
       metrics: await metricsEndpoints(runtime.network, config.metricsAddress, terminal.stopping),
-      warnings: () => permissions.list().map((permission) => `missing RBAC permission: ${permission}`),
+      missingPermissions: () => permissions.list(),
+      renewsLease: true,
       tracer,
       openThreads: (authority) =>
         openDatapath(runtime, authority, { datapath, workers, proxies, paused: true }),

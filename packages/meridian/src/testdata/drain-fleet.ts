@@ -14,13 +14,15 @@ import { startCluster, type Cluster } from "../playground/cluster/cluster.ts";
 import { createBackend, createGslb, createIngress, setBackendReady } from "./demo-objects.ts";
 
 export const zone = "cloud.example.com";
-const peerKey = `key "meridian-peers" { algorithm hmac-sha256; secret "${Buffer.alloc(32, "A").toString("base64")}"; };`;
+const keyFile = (fill: string): string =>
+  `key "meridian-peers" { algorithm hmac-sha256; secret "${Buffer.alloc(32, fill).toString("base64")}"; };`;
+const peerKeys: Partial<Record<ClusterKind, string>> = { keyed: keyFile("A"), miskeyed: keyFile("B") };
 
 /**
  * `static` is a plain DNS server without a view or healthy targets, which is how an unhealthy k8gb cluster looks. A
  * `replica` named `eu2` is a second operator of `eu`.
  */
-export type ClusterKind = "keyed" | "keyless" | "static" | "replica";
+export type ClusterKind = "keyed" | "miskeyed" | "keyless" | "static" | "replica";
 
 type Replica = Pick<Cluster, "client" | "authority" | "ready">;
 
@@ -109,13 +111,17 @@ export class DrainTestFleet {
         operator: { address, port: 6444 },
         dns,
         registry,
-        peerKey: this.#kinds[tag] === "keyed" ? peerKey : undefined,
+        peerKey: peerKeys[this.#kinds[tag]!],
         operatorEnvironment,
       });
     const cluster = await this.complete(this.#kinds[tag] === "replica" ? startReplica() : startFirst());
     this.clusters.set(tag, cluster);
     this.registries.set(tag, registry);
     await this.complete(cluster.ready);
+  }
+
+  skewClock(tag: string, ms: number): void {
+    this.#nodes.get(tag)!.skewMs = ms;
   }
 
   kill(tag: string): void {

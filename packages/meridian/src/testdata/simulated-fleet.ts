@@ -29,7 +29,7 @@ export interface SimulatedFleet {
 /** Runs the playground's clusters in the simulator. */
 export async function simulatedFleet(
   seed: number,
-  options: { readonly rbac?: boolean } = {},
+  options: { readonly rbac?: boolean; readonly renewsLease?: boolean } = {},
 ): Promise<SimulatedFleet> {
   const simulation = new Simulation({ seed });
   const layout = fleetLayout({ kind: "own-addresses", network: 10 }, { clusterCount: 2, dnsPort: 5300 });

@@ -5,6 +5,7 @@ import {
   unknownAnnotations,
 } from "../../resources/gslb-annotations.ts";
 import { hasTargets } from "../address-family.ts";
+import { outageReportAt } from "../peer-view.ts";
 import { outcome, satisfied, type ConditionOutcome } from "./condition-types.ts";
 import { failingText, healthChecksPassing } from "./health-check-conditions.ts";
 import { diverted } from "./diverted.ts";
@@ -174,29 +175,16 @@ function unhealthyMessage(plan: HostPlan, minReady: MinReady | undefined): strin
   return `${host} has no backend: Service ${names} not found (create it or correct the backend)`;
 }
 
-/**
- * How long a peer must be unreachable before it is reported. Otherwise a restart or a brief overload of one peer would
- * cost two writes and two Events for every Gslb in the fleet.
- */
-const unreachableGraceMs = 10_000;
-
 /** The unreachable peers, each with the time at which its grace period ends. */
 function unreachablePeers(
   hosts: readonly HostPlan[],
 ): readonly { readonly geoTag: string; readonly reportAt: number }[] {
   return hosts.flatMap(({ views }) =>
-    views.flatMap(({ family, state, geoTag, unreachableSince = 0 }) =>
-      family === "A" && (state === "unreachable" || state === "expired")
-        ? [{ geoTag, reportAt: unreachableSince + unreachableGraceMs }]
-        : [],
-    ),
+    views.flatMap((view) => {
+      const reportAt = view.family === "A" ? outageReportAt(view) : undefined;
+      return reportAt === undefined ? [] : [{ geoTag: view.geoTag, reportAt }];
+    }),
   );
-}
-
-/** When the next unreachable peer's grace period ends, or `undefined` if none is running. */
-export function nextUnreachableReportAt(hosts: readonly HostPlan[], now: number): number | undefined {
-  const upcoming = unreachablePeers(hosts).flatMap(({ reportAt }) => (reportAt > now ? [reportAt] : []));
-  return upcoming.length === 0 ? undefined : Math.min(...upcoming);
 }
 
 function peersReachable({ snapshot, hosts }: ConditionFacts): ConditionOutcome | undefined {

@@ -1,4 +1,6 @@
+import { formatTime } from "@meridian/kube";
 import { canonicalName } from "../dns-name.ts";
+import type { Deferral } from "../strategy.ts";
 
 /** A request to move traffic away from a cluster. */
 export interface Drain {
@@ -30,4 +32,9 @@ export function activeDrains({ drains }: FleetState, host: string, now: number):
   return drains.filter(
     ({ hosts, until = Infinity }) => until > now && (hosts?.includes(canonicalName(host)) ?? true),
   );
+}
+
+export function drainDeferral({ geoTag, until, source }: Drain): Deferral {
+  const end = until === undefined ? "" : ` until ${formatTime(until)}`;
+  return { geoTag, rule: "Drained", text: `is drained by ${source}${end}`, until };
 }

@@ -15,6 +15,7 @@ import { Registry } from "prom-client";
 import { MeridianError } from "../../meridian-error.ts";
 import { startBalancer, type BalancerOptions } from "../../operator/balancer.ts";
 import { defaultCrds } from "../../operator/default-crds.ts";
+import { MissingPermissions } from "../../operator/missing-permissions.ts";
 import { installCrds } from "./install-crds.ts";
 import { installPeerKey } from "./install-peer-key.ts";
 import { installRbac, operatorUser } from "./install-rbac.ts";
@@ -23,7 +24,7 @@ import { operatorEndpoint } from "./operator-endpoint.ts";
 /** The options of `startCluster`. */
 export interface ClusterOptions extends Pick<
   BalancerOptions,
-  "dnsClient" | "tracer" | "resolveHost" | "openFile" | "openThreads"
+  "dnsClient" | "tracer" | "resolveHost" | "openFile" | "openThreads" | "renewsLease"
 > {
   /** The API server's storage. The caller opens and closes it. */
   readonly storage: Storage;
@@ -94,18 +95,30 @@ async function assemble(runtime: Runtime, options: ClusterOptions, closing: Clos
 
   const { registry = new Registry() } = options;
   const network = meterRequests(runtime, registry);
-  const connect = (token: string): KubeClient =>
-    closing.use(new KubeClient({ clock: runtime.clock, network }, clientOptions(options, token)));
+  const permissions = new MissingPermissions(runtime);
+  const onResponse = permissions.observe.bind(permissions);
+  const connect = (token: string, observer?: { onResponse: typeof onResponse }): KubeClient =>
+    closing.use(
+      new KubeClient({ clock: runtime.clock, network }, { ...clientOptions(options, token), ...observer }),
+    );
   const admin = connect(options.token);
   await installCrds(runtime, admin, defaultCrds());
   if (options.rbac) await installRbac(admin, config.podNamespace);
   if (options.peerKey !== undefined)
     await installPeerKey(admin, { namespace: config.podNamespace, keyFile: options.peerKey });
 
-  const client = options.rbac ? connect(operatorToken) : admin;
+  const client = options.rbac ? connect(operatorToken, { onResponse }) : admin;
   const balancer = await startBalancer(
     runtime,
-    { ...options, client, config, registry, dns: [options.dns], from: options.dns.address },
+    {
+      ...options,
+      client,
+      config,
+      registry,
+      dns: [options.dns],
+      from: options.dns.address,
+      missingPermissions: () => permissions.list(),
+    },
     closing,
   );
   const { authority, operator, metrics } = balancer;

@@ -31,6 +31,7 @@ export async function startClusterProcess(
       storage,
       token,
       rbac: true,
+      renewsLease: true,
       apiServer: role.apiServer,
       operator: role.operator,
       dns: role.dns,

@@ -1,0 +1,45 @@
+import { omitUndefined } from "../resources/omit-undefined.ts";
+import type { DecisionRecord } from "./decision-record.ts";
+import { canonicalName } from "./dns-name.ts";
+import type { ExposedOutcome } from "./gslb-snapshot.ts";
+import type { HostPlan } from "./host-plan.ts";
+import { localTargetsName } from "./local-targets-name.ts";
+import type { GslbPlan } from "./plan-gslb.ts";
+
+/** A Gslb's plan, with the inputs that its `DecisionRecord`s also need. */
+export interface LatestPlan {
+  readonly plan: GslbPlan;
+  readonly exposed: ExposedOutcome;
+  /** Wall-clock milliseconds. */
+  readonly at: number;
+}
+
+/** The records of a Gslb's decisions, for all its hosts or the given ones. */
+export function recordDecisions(
+  { plan, exposed: { source }, at }: LatestPlan,
+  hosts: readonly HostPlan[] = plan.hosts,
+): readonly DecisionRecord[] {
+  const { policy } = plan.policy;
+  const { records = [], recordRefusals, status } = plan;
+  // The planned records can lack the local targets if the spec is invalid or the DNSEndpoint has another owner.
+  const served = new Set(
+    records.flatMap(({ dnsName = "", targets }) =>
+      (targets ?? []).length > 0 ? [canonicalName(dnsName)] : [],
+    ),
+  );
+  return hosts.map(({ zone, health, cause, check, views, deferrals = [], decision, held, ...rest }) => {
+    const host = canonicalName(rest.host);
+    const localName = canonicalName(localTargetsName(host, zone));
+    const local = {
+      health,
+      healthPolicy: policy?.healthPolicy ?? "Any",
+      services: rest.services.map(({ namespace, name, state }) => ({ namespace, name, state })),
+      targets: rest.exposed,
+      source,
+      published: served.has(localName) && recordRefusals?.has(localName) !== true,
+      ...omitUndefined({ cause, check, refusal: recordRefusals?.get(host) }),
+    };
+    const decided = { views, deferrals, held, ...omitUndefined({ policy, fallback: decision?.fallback }) };
+    return { host, zone: canonicalName(zone), geoTag: status.geoTag, at, local, ...decided };
+  });
+}

@@ -1,0 +1,143 @@
+import type { ConfigMap } from "@meridian/kube";
+import type { Drain } from "../decide/traffic/fleet-state.ts";
+import {
+  arrayOf,
+  byteLength,
+  isBoolean,
+  isNumber,
+  isString,
+  isTime,
+  objectOf,
+  oneOf,
+  optional,
+  parseDocument,
+  type Unreadable,
+} from "../resources/json-shape.ts";
+
+/** The name of the ConfigMap in which the operator stores what it knows about its fleet. */
+export const fleetStateName = "meridian-fleet-state";
+/** The key of the `ClusterState` in that ConfigMap. */
+export const clusterStateKey = "state.json";
+/** The Lease that a running operator renews, in the same namespace. It has no holder after a clean shutdown. */
+export const operatorLeaseName = "meridian-operator";
+/** The reason of the Event on that ConfigMap that lists missing permissions while the state cannot be published. */
+export const missingPermissionsReason = "MissingPermissions";
+
+/** What the leading operator publishes about its cluster. It has no timestamps or counters, so it rarely changes. */
+export interface ClusterState {
+  readonly geoTag: string;
+  /** The operator's version, if its program reports one. */
+  readonly version?: string;
+  /** Whether the operator renews its Lease. If not, a Lease that has expired says nothing about it. */
+  readonly renewsLease: boolean;
+  readonly hasPeerKey: boolean;
+  /** Whether peers that do not authenticate with TSIG are ignored. */
+  readonly requiresAuthentication: boolean;
+  /** The RBAC permissions that the API server denies, as `verb resource`, sorted. */
+  readonly missingPermissions: readonly string[];
+  /** The served zones, sorted. */
+  readonly zones: readonly ZoneState[];
+}
+
+/** One zone of a `ClusterState`. Names are canonical. */
+export interface ZoneState {
+  readonly zone: string;
+  readonly parentZone: string;
+  /** This cluster's NS name. */
+  readonly nameServer: string;
+  /** The addresses that the glue records of `nameServer` should have. Empty while they are unknown. */
+  readonly addresses: readonly string[];
+  /** Sorted by geo tag. */
+  readonly peers: readonly PeerLinkState[];
+  /** The drains in force, wherever they are stored. */
+  readonly drains: readonly Drain[];
+}
+
+const authentications = ["authenticated", "BADKEY", "BADSIG", "BADTIME", "unsigned", "unknown"] as const;
+
+/**
+ * The last conclusive result of a TSIG-signed query to a peer. An error response is not authenticated.
+ *
+ * - `BADKEY`: the peer has no key of this name and algorithm.
+ * - `BADSIG`: its key has another secret.
+ * - `BADTIME`: it rejects this cluster's time, even after a retry with its own.
+ * - `unsigned`: it responds without TSIG, as k8gb does.
+ * - `unknown`: this cluster has no key, or the peer has not responded yet.
+ */
+export type PeerAuthentication = (typeof authentications)[number];
+
+/** How this cluster reaches one peer for one zone. */
+export interface PeerLinkState {
+  readonly geoTag: string;
+  /** The peer's DNS servers as `address:port`. Empty if discovery found none. */
+  readonly servers: readonly string[];
+  /** `reachable` includes a relayed peer, and one within an announced restart. */
+  readonly reachability: "reachable" | "unreachable" | "unknown";
+  /** Why it became unreachable. */
+  readonly reason?: string;
+  /** The cluster that relays the peer's view, if the peer does not answer directly. */
+  readonly via?: string;
+  /** How its targets are read. Absent unless it is reachable. */
+  readonly mode?: "transfer" | "polling";
+  readonly flapping: boolean;
+  readonly authentication: PeerAuthentication;
+  /** How far its clock is ahead, rounded to minutes. TSIG reveals only a skew of more than 300 s. */
+  readonly clockSkewSeconds?: number;
+  /** Why zone transfers over TCP fail although it authenticates. */
+  readonly transferFailure?: string;
+}
+
+const isStrings = arrayOf(isString);
+
+const isClusterState = objectOf<ClusterState>({
+  geoTag: isString,
+  version: optional(isString),
+  renewsLease: isBoolean,
+  hasPeerKey: isBoolean,
+  requiresAuthentication: isBoolean,
+  missingPermissions: isStrings,
+  zones: arrayOf(
+    objectOf<ZoneState>({
+      zone: isString,
+      parentZone: isString,
+      nameServer: isString,
+      addresses: isStrings,
+      peers: arrayOf(
+        objectOf<PeerLinkState>({
+          geoTag: isString,
+          servers: isStrings,
+          reachability: oneOf("reachable", "unreachable", "unknown"),
+          reason: optional(isString),
+          via: optional(isString),
+          mode: optional(oneOf("transfer", "polling")),
+          flapping: isBoolean,
+          authentication: oneOf(...authentications),
+          clockSkewSeconds: optional(isNumber),
+          transferFailure: optional(isString),
+        }),
+      ),
+      drains: arrayOf(
+        objectOf<Drain>({
+          geoTag: isString,
+          hosts: optional(isStrings),
+          until: optional(isTime),
+          source: isString,
+        }),
+      ),
+    }),
+  ),
+});
+
+/** A quarter of a ConfigMap, so that the peers' persisted reports still fit. */
+const document = { format: 1, bytesMax: 256 * 1024, shape: isClusterState };
+
+/** Reads the state from the ConfigMap `meridian-fleet-state`. It is `missing` for k8gb and for older operators. */
+export function parseClusterState(object: Pick<ConfigMap, "data"> | undefined): ClusterState | Unreadable {
+  return parseDocument(object?.data?.[clusterStateKey], document);
+}
+
+/** The ConfigMap data that holds a state. Empty if it is too large. */
+export function clusterStateData(state: ClusterState): Readonly<Record<string, string>> {
+  const text = JSON.stringify({ format: document.format, ...state });
+  return byteLength(text) > document.bytesMax ? {} : { [clusterStateKey]: text };
+}

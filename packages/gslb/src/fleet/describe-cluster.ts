@@ -1,0 +1,92 @@
+import type { DnsClient } from "@meridian/dns";
+import { formatEndpoint } from "@meridian/runtime";
+import type { OperatorOptions } from "../operator/options.ts";
+import type { Sources } from "../operator/sources.ts";
+import { canonicalName } from "../decide/dns-name.ts";
+import { nameServerName } from "../decide/zone-names.ts";
+import { addressesOf } from "../delegation/discovery/dns-server-entries.ts";
+import type { PeerSession } from "../peers/peer-session.ts";
+import { omitUndefined } from "../resources/omit-undefined.ts";
+import type { ClusterState, PeerLinkState, ZoneState } from "./cluster-state.ts";
+
+export type DescribedOptions = Pick<
+  OperatorOptions,
+  "config" | "dnsClient" | "version" | "missingPermissions" | "renewsLease"
+>;
+
+const modes = { copy: "transfer", questions: "polling", nothing: undefined } as const;
+
+/**
+ * Collects this cluster's state from memory.
+ *
+ * @param before the published state. It supplies what is not known yet, so that a restart changes nothing.
+ */
+export function describeCluster(
+  { config, dnsClient, version, missingPermissions, renewsLease = false }: DescribedOptions,
+  { cache, servedZones, peers, fleet }: Pick<Sources, "cache" | "servedZones" | "peers" | "fleet">,
+  before: ClusterState | undefined,
+): ClusterState {
+  const { geoTag, nameServerPrefix } = config;
+  const hasPeerKey = peers.key !== undefined;
+  const zones = [...new Set(servedZones.zones.map(canonicalName))].sort().map((zone): ZoneState => {
+    const pair = servedZones.pair(zone)!;
+    const nameServer = canonicalName(nameServerName(pair, geoTag, nameServerPrefix));
+    const entries = cache.zones.lister.get(servedZones.holder(zone) ?? "")?.status?.dnsServers ?? [];
+    const known = before?.zones.find((each) => each.zone === zone)?.peers;
+    const links = peers.sessions(zone).map((session) => {
+      const link = known?.find((each) => each.geoTag === session.geoTag);
+      return describeLink(session, { dnsClient, hasPeerKey, before: link });
+    });
+    return {
+      zone,
+      parentZone: canonicalName(pair.parentZone),
+      nameServer,
+      addresses: addressesOf(nameServer, entries),
+      peers: links.sort((a, b) => (a.geoTag < b.geoTag ? -1 : 1)),
+      drains: fleet.of(zone).drains,
+    };
+  });
+  return {
+    geoTag,
+    ...omitUndefined({ version }),
+    renewsLease: renewsLease || config.leaderElection,
+    hasPeerKey,
+    requiresAuthentication: config.peerProof === "required",
+    missingPermissions: missingPermissions?.() ?? [],
+    zones,
+  };
+}
+
+function describeLink(
+  session: PeerSession,
+  facts: {
+    readonly dnsClient: Pick<DnsClient, "clockOffsetSeconds">;
+    readonly hasPeerKey: boolean;
+    readonly before: PeerLinkState | undefined;
+  },
+): PeerLinkState {
+  const { dnsClient, hasPeerKey, before } = facts;
+  const { geoTag, servers, outage, contact, isFlapping: flapping, transferFailure } = session;
+  const isKnown = outage !== undefined || contact.lastResponseAtMs !== undefined;
+  if (!isKnown && before !== undefined) return before;
+  const skews = servers.map((server) => 60 * Math.round(dnsClient.clockOffsetSeconds(server) / 60));
+  const link = {
+    geoTag,
+    servers: servers.map(formatEndpoint),
+    flapping,
+    authentication:
+      (hasPeerKey ? (session.authentication ?? before?.authentication) : undefined) ?? "unknown",
+  };
+  // An outage keeps its first reason, because heartbeats and queries word the same failure differently.
+  if (outage !== undefined) {
+    const isSame = before?.servers.join() === link.servers.join();
+    return { ...link, reachability: "unreachable", reason: (isSame ? before.reason : undefined) ?? outage };
+  }
+  const mode = modes[contact.mode] ?? before?.mode;
+  const clockSkewSeconds = skews.find((skew) => skew !== 0);
+  return {
+    ...link,
+    reachability: isKnown ? "reachable" : "unknown",
+    ...omitUndefined({ via: contact.via, mode, clockSkewSeconds, transferFailure }),
+  };
+}

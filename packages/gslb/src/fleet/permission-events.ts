@@ -1,0 +1,33 @@
+import type { EventRecorder } from "@meridian/controller";
+import type { Clock } from "@meridian/runtime";
+import { fleetStateName, missingPermissionsReason } from "./cluster-state.ts";
+
+export interface PermissionEventsOptions {
+  readonly namespace: string;
+  readonly events: Pick<EventRecorder, "record">;
+  /** The missing permissions that the cluster's state cannot show, because it is not being published. */
+  readonly unpublished: () => readonly string[];
+}
+
+/** Longer than an API server takes to load its roles, during which it denies everything. */
+const intervalMs = 3_000;
+/** Events expire, by default after an hour. */
+const repeatMs = 600_000;
+
+/** Records an Event while missing permissions keep the operator from starting, or from writing its ConfigMap. */
+export async function reportMissingPermissions(
+  clock: Pick<Clock, "sleep" | "monotonicMs">,
+  { namespace, events, unpublished }: PermissionEventsOptions,
+  signal: AbortSignal,
+): Promise<void> {
+  const about = { apiVersion: "v1", kind: "ConfigMap", metadata: { namespace, name: fleetStateName } };
+  let last = { list: "", atMs: 0 };
+  for (;;) {
+    await clock.sleep(intervalMs, signal);
+    const now = { list: unpublished().join(", "), atMs: clock.monotonicMs() };
+    if (now.list === last.list && now.atMs < last.atMs + repeatMs) continue;
+    last = now;
+    const message = `missing RBAC permissions: ${now.list}`;
+    if (now.list !== "") events.record(about, { type: "Warning", reason: missingPermissionsReason, message });
+  }
+}

@@ -1,0 +1,171 @@
+import { deepEqual } from "@meridian/kube";
+import type { DecisionRecord } from "../decide/decision-record.ts";
+import { outageReportAt } from "../decide/peer-view.ts";
+import { textHash } from "../decide/text-hash.ts";
+import type { DnsEndpoint } from "../resources/dns-endpoint.ts";
+import {
+  arrayOf,
+  byteLength,
+  isNumber,
+  isString,
+  isTime,
+  objectOf,
+  parseDocument,
+  type Unreadable,
+} from "../resources/json-shape.ts";
+import {
+  isStoredDecision,
+  restoredDecision,
+  storedDecision,
+  type StoredDecision,
+} from "./stored-decision.ts";
+
+/** On a DNSEndpoint: the decisions behind its records, as JSON. */
+export const decisionsAnnotation = "meridian/decisions";
+
+interface StoredDecisions extends Pick<DecisionRecord, "geoTag" | "at"> {
+  /** The hash of the records. An older operator changes them and keeps the annotation. */
+  readonly digest: number;
+  /** Hosts with equal decisions share an entry. */
+  readonly entries: readonly Entry[];
+}
+
+interface Entry {
+  readonly hosts: readonly string[];
+  readonly decision: StoredDecision;
+}
+
+const document = {
+  format: 1,
+  /** Half of what Kubernetes allows for all annotations of an object. */
+  bytesMax: 128 * 1024,
+  shape: objectOf<StoredDecisions>({
+    geoTag: isString,
+    at: isTime,
+    digest: isNumber,
+    entries: arrayOf(objectOf<Entry>({ hosts: arrayOf(isString), decision: isStoredDecision })),
+  }),
+};
+/** Upper bounds on the JSON around all entries, and around one. */
+const overheadBytes = { document: 512, entry: 32 };
+
+/**
+ * Reads the decisions behind a DNSEndpoint's records. Hosts beyond the size limit have none. Never throws.
+ *
+ * @returns `outdated` if the records have changed since the annotation was written
+ */
+export function parseDecisions(endpoint: DnsEndpoint): readonly DecisionRecord[] | Unreadable | "outdated" {
+  const stored = storedDecisions(endpoint);
+  if (typeof stored === "string") return stored;
+  const { geoTag, at, entries } = stored;
+  return entries.flatMap(({ hosts, decision }) => {
+    const restored = restoredDecision(decision, { geoTag, at });
+    return hosts.map((host) => ({ host, ...restored }));
+  });
+}
+
+/** Annotates a DNSEndpoint with the decisions behind its records. Returns the same object if it is up to date. */
+export function withDecisions(endpoint: DnsEndpoint, records: readonly DecisionRecord[]): DnsEndpoint {
+  if (records.length === 0) return withoutDecisions(endpoint);
+  const entries = entriesOf(records);
+  const stored = storedDecisions(endpoint);
+  if (typeof stored !== "string" && isUpToDate(stored, entries, records)) return endpoint;
+  const at = records.reduce((latest, record) => Math.max(latest, record.at), 0);
+  const next: StoredDecisions = { geoTag: records[0]!.geoTag, at, digest: digestOf(endpoint), entries };
+  const text = JSON.stringify({ format: document.format, ...next });
+  const { metadata } = endpoint;
+  return {
+    ...endpoint,
+    metadata: { ...metadata, annotations: { ...metadata.annotations, [decisionsAnnotation]: text } },
+  };
+}
+
+export function withoutDecisions(endpoint: DnsEndpoint): DnsEndpoint {
+  const { [decisionsAnnotation]: text, ...annotations } = endpoint.metadata.annotations ?? {};
+  return text === undefined ? endpoint : { ...endpoint, metadata: { ...endpoint.metadata, annotations } };
+}
+
+function storedDecisions(endpoint: DnsEndpoint): StoredDecisions | Unreadable | "outdated" {
+  const stored = parseDocument(endpoint.metadata.annotations?.[decisionsAnnotation], document);
+  return typeof stored === "string" || stored.digest === digestOf(endpoint) ? stored : "outdated";
+}
+
+/** Groups the hosts by decision, and stops at the size limit. */
+function entriesOf(records: readonly DecisionRecord[]): readonly Entry[] {
+  const entries = new Map<string, { hosts: string[]; decision: StoredDecision }>();
+  let bytes = overheadBytes.document;
+  for (const record of records) {
+    const decision = storedDecision(record);
+    const text = JSON.stringify(decision);
+    const entry = entries.get(text);
+    bytes += byteLength(`${JSON.stringify(record.host)},`);
+    if (entry === undefined) bytes += byteLength(text) + overheadBytes.entry;
+    if (bytes > document.bytesMax) break;
+    if (entry === undefined) entries.set(text, { hosts: [record.host], decision });
+    else entry.hosts.push(record.host);
+  }
+  return [...entries.values()];
+}
+
+/** Whether the stored decisions differ too little for a write of their own. The DNS records are known to be equal. */
+function isUpToDate(
+  stored: StoredDecisions,
+  entries: readonly Entry[],
+  records: readonly DecisionRecord[],
+): boolean {
+  const [before, after] = [byHost(stored.entries), byHost(entries)];
+  if (before.size !== after.size || stored.geoTag !== records[0]?.geoTag) return false;
+  return records.slice(0, after.size).every((record) => {
+    const decision = before.get(record.host);
+    return decision && deepEqual(settledPart(decision, record), settledPart(after.get(record.host)!, record));
+  });
+}
+
+function byHost(entries: readonly Entry[]): ReadonlyMap<string, StoredDecision> {
+  return new Map(entries.flatMap(({ hosts, decision }) => hosts.map((host) => [host, decision] as const)));
+}
+
+/**
+ * Leaves out error messages, and whatever `current` does not know yet or has only just seen fail. Otherwise each restart
+ * of this operator or of a peer, and each short outage, would rewrite every DNSEndpoint.
+ */
+function settledPart(
+  { peers, local, held, fallback, ...rest }: StoredDecision,
+  current: DecisionRecord,
+): unknown {
+  const unsettled = current.views
+    .filter((view) => view.state === "unknown" || (outageReportAt(view) ?? 0) > current.at)
+    .map(({ geoTag }) => geoTag);
+  const unchecked = (current.local?.check?.addresses ?? [])
+    .filter(({ state }) => state === "unknown")
+    .map(({ address }) => address);
+  const addresses = local?.check?.addresses.map((each) =>
+    unchecked.includes(each.address) ? each.address : each,
+  );
+  return [
+    rest,
+    local?.check === undefined ? local : { ...local, check: { ...local.check, addresses } },
+    peers
+      .filter(({ geoTag }) => !unsettled.includes(geoTag))
+      .map(({ geoTag, hasGslb, A, AAAA }) => [
+        geoTag,
+        hasGslb,
+        A?.state,
+        A?.targets,
+        AAAA?.state,
+        AAAA?.targets,
+      ]),
+    unsettled.length === 0 ? [held, fallback] : [],
+  ];
+}
+
+/** Covers only fields that no CRD prunes or defaults. A CRD without a schema lets any value in. */
+function digestOf({ spec }: DnsEndpoint): number {
+  const records = spec?.endpoints;
+  const fields = (Array.isArray(records) ? (records as NonNullable<typeof records>) : []).map((record) => [
+    record?.dnsName,
+    record?.recordType,
+    record?.targets ?? [],
+  ]);
+  return textHash(JSON.stringify(fields));
+}

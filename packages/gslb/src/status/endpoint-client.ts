@@ -1,0 +1,72 @@
+import { createOrUpdate, type KubeClient } from "@meridian/controller";
+import { deepEqual, objectKey } from "@meridian/kube";
+import type { Logger } from "@meridian/runtime";
+import type { DecisionRecord } from "../decide/decision-record.ts";
+import type { DnsEndpoint } from "../resources/dns-endpoint.ts";
+import { dnsEndpointType } from "../resources/resource-types.ts";
+import { isWriteRejected } from "./api-errors.ts";
+import { decisionsAnnotation, withDecisions, withoutDecisions } from "./decision-annotation.ts";
+
+export interface EndpointWrite {
+  readonly desired: DnsEndpoint;
+  /** Applies the desired records and metadata to the stored object. */
+  readonly mutate: (current: DnsEndpoint) => DnsEndpoint;
+  /** The version in the informer cache. */
+  readonly current: DnsEndpoint | undefined;
+  readonly decisions: readonly DecisionRecord[];
+  readonly signal: AbortSignal;
+}
+
+/** Writes DNSEndpoints with their decisions, or without them if the API server accepts only that. */
+export class EndpointClient {
+  readonly #client: Pick<KubeClient, "get" | "create" | "update">;
+  readonly #log: Logger;
+  /** The DNSEndpoints whose annotation was rejected or stripped. It is tried again when their records change. */
+  readonly #unannotated = new Set<string>();
+
+  constructor(client: Pick<KubeClient, "get" | "create" | "update">, log: Logger) {
+    this.#client = client;
+    this.#log = log;
+  }
+
+  async write(write: EndpointWrite): Promise<void> {
+    const { desired, current, decisions } = write;
+    const key = objectKey(desired.metadata);
+    if (this.#unannotated.has(key) && deepEqual(current?.spec?.endpoints, desired.spec?.endpoints)) {
+      await this.#write(write, withoutDecisions);
+      return;
+    }
+    try {
+      const { metadata } = await this.#write(write, (object) => withDecisions(object, decisions));
+      const isStripped = decisions.length > 0 && metadata.annotations?.[decisionsAnnotation] === undefined;
+      if (isStripped) this.#unannotated.add(key);
+      else this.#unannotated.delete(key);
+    } catch (error) {
+      if (!isWriteRejected(error) || decisions.length === 0) throw error;
+      await this.#write(write, withoutDecisions);
+      if (!this.#unannotated.has(key))
+        this.#log.warn("the decisions annotation was rejected; writing the DNSEndpoint without it", {
+          dnsEndpoint: key,
+          error,
+        });
+      this.#unannotated.add(key);
+    }
+  }
+
+  forget(key: string): void {
+    this.#unannotated.delete(key);
+  }
+
+  async #write(
+    { desired, mutate, current, signal }: EndpointWrite,
+    annotate: (object: DnsEndpoint) => DnsEndpoint,
+  ): Promise<DnsEndpoint> {
+    const { object } = await createOrUpdate(this.#client, dnsEndpointType, {
+      desired: annotate(desired),
+      mutate: (stored) => annotate(mutate(stored)),
+      current,
+      signal,
+    });
+    return object;
+  }
+}

@@ -1,0 +1,232 @@
+import { addressFamilies, type FamilyTargets } from "../decide/address-family.ts";
+import type { DecisionRecord, LocalRecord } from "../decide/decision-record.ts";
+import type { CheckedAddress, HostCheck } from "../decide/health/health-check-plan.ts";
+import type { HealthCheck } from "../decide/health/health-check-settings.ts";
+import { checkFailures } from "../decide/health/health-check-state.ts";
+import {
+  recordCountText,
+  unknownView,
+  usableTargets,
+  type PeerState,
+  type PeerView,
+} from "../decide/peer-view.ts";
+import type { PublishedPolicy } from "../decide/published-host.ts";
+import { deferralRules, type Deferral, type Fallback, type Strategy } from "../decide/strategy.ts";
+import type { WhenAllDown } from "../decide/traffic/traffic-annotations.ts";
+import {
+  arrayOf,
+  either,
+  isBoolean,
+  isNumber,
+  isString,
+  isTime,
+  objectOf,
+  oneOf,
+  optional,
+  recordOf,
+  type Shape,
+} from "../resources/json-shape.ts";
+import { omitUndefined } from "../resources/omit-undefined.ts";
+
+/** A `DecisionRecord` as it is stored: without what the whole annotation shares, and without anything volatile. */
+export interface StoredDecision extends Omit<DecisionRecord, "host" | "geoTag" | "at" | "views"> {
+  readonly peers: readonly StoredPeer[];
+}
+
+/** A family is absent if the peer reports no targets of it. */
+interface StoredPeer {
+  readonly geoTag: string;
+  /** Whether the peer has a Gslb for the host. Absent unless it currently reports that. */
+  readonly hasGslb?: boolean;
+  readonly A?: StoredView;
+  readonly AAAA?: StoredView;
+}
+
+interface StoredView {
+  readonly state: PeerState;
+  /** Only usable targets, because a restart forgets the others. */
+  readonly targets?: readonly string[];
+  /** Why the query failed. */
+  readonly error?: string;
+}
+
+export function storedDecision(record: DecisionRecord): StoredDecision {
+  const { zone, policy, local, views, deferrals, fallback, held } = record;
+  const peers = new Map<string, StoredPeer>();
+  for (const view of views) {
+    const { geoTag, family, state, carried } = view;
+    const hasGslb = state === "fresh" || state === "empty" ? carried : undefined;
+    peers.set(geoTag, {
+      geoTag,
+      ...peers.get(geoTag),
+      ...omitUndefined({ hasGslb, [family]: storedView(view) }),
+    });
+  }
+  return {
+    zone,
+    ...omitUndefined({
+      policy: policy && storedPolicy(policy),
+      local: local && storedLocal(local),
+      fallback,
+    }),
+    peers: [...peers.values()].sort((a, b) => (a.geoTag < b.geoTag ? -1 : 1)),
+    deferrals: deferrals.map(({ until, ...rest }) => ({ ...rest, ...omitUndefined({ until }) })),
+    held,
+  };
+}
+
+/** The inverse of `storedDecision`. */
+export function restoredDecision(
+  { zone, policy, local, peers, deferrals, fallback, held }: StoredDecision,
+  shared: Pick<DecisionRecord, "geoTag" | "at">,
+): Omit<DecisionRecord, "host"> {
+  const views = peers.flatMap(restoredViews);
+  return { ...shared, zone, ...omitUndefined({ policy, local, fallback }), views, deferrals, held };
+}
+
+function storedView(view: PeerView): StoredView | undefined {
+  const { state, verdict } = view;
+  if (state === "empty") return undefined;
+  const targets = usableTargets(view);
+  const hasFailed = state === "unreachable" || state === "expired";
+  return { state, ...(targets.length > 0 && { targets }), ...(hasFailed && { error: verdict }) };
+}
+
+function restoredViews({ geoTag, hasGslb, ...families }: StoredPeer): readonly PeerView[] {
+  return addressFamilies.map((family) => {
+    const { state, targets = [], error }: StoredView = families[family] ?? { state: "empty" };
+    if (state === "unknown") return unknownView(geoTag, family);
+    const verdict =
+      error ?? (hasGslb === false ? "no Gslb for this host" : recordCountText(targets.length, family));
+    return { geoTag, family, state, targets, verdict, ...omitUndefined({ carried: hasGslb }) };
+  });
+}
+
+/** A `GslbPolicy` has further fields. */
+function storedPolicy(policy: PublishedPolicy): PublishedPolicy {
+  const {
+    strategy,
+    strategyName,
+    ttlSeconds,
+    splitBrainThresholdSeconds,
+    failbackDelaySeconds,
+    whenAllDown,
+  } = policy;
+  const optionals = omitUndefined({ failbackDelaySeconds, whenAllDown });
+  return { strategy, strategyName, ttlSeconds, splitBrainThresholdSeconds, ...optionals };
+}
+
+/** Drops the query string of a health check, which may hold a token. */
+function storedLocal(local: LocalRecord): LocalRecord {
+  const { check, cause } = local;
+  const http = check?.settings.http;
+  if (check === undefined || http?.path.includes("?") !== true) return local;
+  const path = http.path.slice(0, http.path.indexOf("?"));
+  return {
+    ...local,
+    ...omitUndefined({ cause: cause?.split(http.path).join(path) }),
+    check: { ...check, settings: { ...check.settings, http: { ...http, path } } },
+  };
+}
+
+const isStrings = arrayOf(isString);
+const isTargets = objectOf<FamilyTargets>({ A: isStrings, AAAA: isStrings });
+
+const isStrategy = either(
+  objectOf<Extract<Strategy, { type: "failover" }>>({
+    type: oneOf("failover"),
+    primaryGeoTag: isString,
+    order: optional(isStrings),
+  }),
+  objectOf<{ type: "roundRobin" | "geoip"; weight?: Readonly<Record<string, number>> }>({
+    type: oneOf("roundRobin", "geoip"),
+    weight: optional(recordOf(isNumber)),
+  }),
+);
+
+const isWhenAllDown = either(
+  objectOf<Extract<WhenAllDown, { mode: "last-healthy" }>>({ mode: oneOf("last-healthy") }),
+  objectOf<Extract<WhenAllDown, { mode: "fallback" }>>({ mode: oneOf("fallback"), addresses: isTargets }),
+);
+
+const isCheck = objectOf<HostCheck>({
+  settings: objectOf<HealthCheck>({
+    protocol: oneOf("http", "https", "tcp"),
+    port: isNumber,
+    http: optional(
+      objectOf<NonNullable<HealthCheck["http"]>>({
+        path: isString,
+        host: optional(isString),
+        statusCodes: arrayOf(
+          (range): range is [number, number] => arrayOf(isNumber)(range) && range.length === 2,
+        ),
+        verifyCertificate: optional(isBoolean),
+      }),
+    ),
+    intervalSeconds: isNumber,
+    timeoutSeconds: isNumber,
+    rise: isNumber,
+    fall: isNumber,
+  }),
+  addresses: arrayOf(
+    objectOf<CheckedAddress>({
+      address: isString,
+      state: oneOf("unknown", "passing", "failing", "disabled", "notAllowed"),
+      cause: optional(oneOf(...checkFailures)),
+    }),
+  ),
+});
+
+const isLocal = objectOf<LocalRecord>({
+  health: oneOf("Healthy", "Unhealthy", "NotFound"),
+  healthPolicy: oneOf("Any", "All"),
+  cause: optional(isString),
+  services: arrayOf(
+    objectOf<LocalRecord["services"][number]>({
+      namespace: isString,
+      name: isString,
+      state: oneOf("healthy", "unhealthy", "notFound"),
+    }),
+  ),
+  check: optional(isCheck),
+  targets: isTargets,
+  source: isString,
+  published: isBoolean,
+  refusal: optional(isString),
+});
+
+const isView = optional(
+  objectOf<StoredView>({
+    state: oneOf("unknown", "fresh", "empty", "unreachable", "expired"),
+    targets: optional(isStrings),
+    error: optional(isString),
+  }),
+);
+
+export const isStoredDecision: Shape<StoredDecision> = objectOf<StoredDecision>({
+  zone: isString,
+  policy: optional(
+    objectOf<PublishedPolicy>({
+      strategy: isStrategy,
+      strategyName: isString,
+      ttlSeconds: isNumber,
+      splitBrainThresholdSeconds: isNumber,
+      failbackDelaySeconds: optional(isNumber),
+      whenAllDown: optional(isWhenAllDown),
+    }),
+  ),
+  local: optional(isLocal),
+  peers: arrayOf(
+    objectOf<StoredPeer>({ geoTag: isString, hasGslb: optional(isBoolean), A: isView, AAAA: isView }),
+  ),
+  deferrals: arrayOf(
+    objectOf<Deferral>({
+      geoTag: isString,
+      rule: oneOf(...deferralRules),
+      text: isString,
+      until: optional(isTime),
+    }),
+  ),
+  fallback: optional(objectOf<Fallback>({ mode: oneOf("last-healthy", "fallback"), targets: isTargets })),
+  held: isBoolean,
+});

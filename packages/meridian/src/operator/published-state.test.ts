@@ -1,0 +1,189 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { KubeClient } from "@meridian/controller";
+import {
+  dnsEndpointType,
+  fleetStateName,
+  operatorLeaseName,
+  parseClusterState,
+  parseDecisions,
+  type ClusterState,
+  type DnsEndpoint,
+  type PeerLinkState,
+} from "@meridian/gslb";
+import { decisionOf } from "@meridian/gslb/decide";
+import { configMapType, leaseType, roleType, seriesEventType } from "@meridian/kube";
+import type { Cluster } from "../playground/cluster/cluster.ts";
+import { DrainTestFleet, zone } from "../testdata/drain-fleet.ts";
+import { simulatedFleet } from "../testdata/simulated-fleet.ts";
+
+const namespace = "k8gb";
+
+async function readState(client: KubeClient): Promise<ClusterState> {
+  const state = parseClusterState(await client.get(configMapType, { namespace, name: fleetStateName }));
+  if (typeof state === "string") assert.fail(state);
+  return state;
+}
+
+async function linksOf(fleet: DrainTestFleet, tag: string): Promise<Record<string, PeerLinkState>> {
+  const { zones } = await fleet.complete(readState(fleet.clusters.get(tag)!.client));
+  return Object.fromEntries(zones[0]!.peers.map((link) => [link.geoTag, link]));
+}
+
+async function endpointsOf(fleet: DrainTestFleet, tag: string): Promise<readonly DnsEndpoint[]> {
+  return (await fleet.complete(fleet.clusters.get(tag)!.client.list<DnsEndpoint>(dnsEndpointType))).items;
+}
+
+/** Counts the requests that have written a resource since the cluster started. */
+async function writesOf(fleet: DrainTestFleet, tag: string, resource: string): Promise<number> {
+  const { requests } = (await fleet.complete(
+    fleet.clusters.get(tag)!.client.getRaw("/meridian/requests"),
+  )) as {
+    readonly requests: readonly { verb: string; resource: string; count: number }[];
+  };
+  return requests
+    .filter((each) => each.resource.startsWith(resource) && ["create", "update"].includes(each.verb))
+    .reduce((sum, { count }) => sum + count, 0);
+}
+
+test("the state tells a wrong key from a missing key, a wrong clock and a peer without TSIG", async () => {
+  const fleet = await DrainTestFleet.open({
+    eu: "keyed",
+    us: "keyed",
+    za: "miskeyed",
+    au: "keyless",
+    br: "static",
+  });
+  fleet.skewClock("us", 600_000);
+  await fleet.pass(35_000);
+  const links = await linksOf(fleet, "eu");
+  assert.deepEqual(
+    Object.values(links).map((link) => [link.geoTag, link.authentication, link.mode, link.clockSkewSeconds]),
+    [
+      ["au", "BADKEY", "polling", undefined],
+      ["br", "unsigned", "polling", undefined],
+      ["us", "authenticated", "transfer", 600],
+      ["za", "BADSIG", "polling", undefined],
+    ],
+  );
+  assert.equal((await linksOf(fleet, "au"))["eu"]?.authentication, "unknown");
+});
+
+test("decisions and links follow the fleet, and cost few writes", async (t) => {
+  const fleet = await DrainTestFleet.open({ eu: "keyed", us: "keyed", za: "keyed" });
+  const writes = async (): Promise<readonly [number, number]> => [
+    await writesOf(fleet, "eu", "dnsendpoints"),
+    await writesOf(fleet, "eu", "configmaps"),
+  ];
+  const assertPublished = async (): Promise<void> => {
+    const { operator } = fleet.clusters.get("eu") as Cluster;
+    const records = (await endpointsOf(fleet, "eu"))
+      .map(parseDecisions)
+      .flatMap((each) => (typeof each === "string" ? [] : each));
+    assert.deepEqual(
+      records.map(({ host }) => host).sort(),
+      ["app", "lone", "main"].map((name) => `${name}.${zone}`),
+    );
+    const rules = (reasons: readonly { geoTag: string; picked: boolean; rule: string }[] = []): unknown =>
+      reasons.map(({ geoTag, picked, rule }) => [geoTag, picked, rule]);
+    for (const record of records)
+      assert.deepEqual(
+        rules(decisionOf(record)!.reasons),
+        rules(operator.explain(record.host).decision?.reasons),
+      );
+  };
+
+  await t.test("a peer-only host has a decision", async () => {
+    await fleet.addHost("us", "lone");
+    await fleet.pass(10_000);
+    await assertPublished();
+  });
+
+  await t.test("a drain of a standby cluster is published, although no answer changes", async () => {
+    await fleet.drain("za", { cluster: "za", hosts: [`main.${zone}`] });
+    await fleet.pass(5_000);
+    await assertPublished();
+    const { zones } = await fleet.complete(readState(fleet.clusters.get("eu")!.client));
+    assert.deepEqual(
+      zones[0]!.drains.map(({ geoTag }) => geoTag),
+      ["za"],
+    );
+  });
+
+  await t.test("a restart and idle time write neither", async () => {
+    const versions = async (): Promise<unknown> => {
+      const { client } = fleet.clusters.get("eu")!;
+      const state = await fleet.complete(client.get(configMapType, { namespace, name: fleetStateName }));
+      return [state, ...(await endpointsOf(fleet, "eu"))].map(({ metadata }) => metadata.resourceVersion);
+    };
+    const before = await versions();
+    fleet.kill("eu");
+    await fleet.start("eu");
+    await fleet.pass(60_000);
+    assert.deepEqual(await versions(), before);
+  });
+
+  await t.test("a cut link shows the relay, and a lost peer the reason", async () => {
+    fleet.simulation.partition("eu", "za");
+    await fleet.pass(8_000);
+    assert.equal((await linksOf(fleet, "eu"))["za"]?.via, "us");
+    fleet.simulation.isolate("za");
+    await fleet.pass(20_000);
+    const link = (await linksOf(fleet, "eu"))["za"]!;
+    assert.deepEqual(
+      [link.reachability, link.authentication, typeof link.reason],
+      ["unreachable", "authenticated", "string"],
+    );
+    await assertPublished();
+  });
+
+  await t.test("a flapping peer causes a bounded write rate", async () => {
+    const flap = async (times: number): Promise<void> => {
+      for (let count = 0; count < times; count += 1) {
+        fleet.simulation.heal();
+        await fleet.pass(4_000);
+        fleet.simulation.isolate("za");
+        await fleet.pass(4_000);
+      }
+    };
+    await flap(15);
+    const before = await writes();
+    await flap(10);
+    const after = await writes();
+    assert.equal((await linksOf(fleet, "eu"))["za"]?.flapping, true);
+    assert.equal(after[0] - before[0], 0);
+    assert.ok(after[1] - before[1] <= 9, String(after[1] - before[1]));
+  });
+});
+
+test("the Lease shows that the operator runs, and missing permissions are published", async () => {
+  const { simulation, clusters } = await simulatedFleet(3, { rbac: true, renewsLease: true });
+  const { client, operator } = clusters.get("eu")!;
+  const pass = (ms: number): Promise<void> => simulation.run({ untilMs: simulation.nowMs + ms });
+  const lease = async () =>
+    (await simulation.complete(client.get(leaseType, { namespace, name: operatorLeaseName }))).spec;
+  await pass(6_000);
+  const first = await lease();
+  await pass(6_000);
+  assert.equal(first?.holderIdentity, "eu");
+  assert.ok((await lease())!.renewTime! > first.renewTime!);
+
+  const { rules } = await simulation.complete(client.get(roleType, { namespace, name: "meridian" }));
+  const deny = async (...denied: readonly string[]): Promise<void> => {
+    const role = await simulation.complete(client.get(roleType, { namespace, name: "meridian" }));
+    const kept = rules!.filter(({ resources = [] }) => !denied.includes(resources[0]!));
+    await simulation.complete(client.update(roleType, { ...role, rules: kept }));
+    await pass(20_000);
+  };
+  await deny("leases", "configmaps");
+  const { items } = await simulation.complete(client.list(seriesEventType, { namespace }));
+  const notes = items.filter(({ reason }) => reason === "MissingPermissions").map(({ note }) => note);
+  assert.match(notes.join("\n"), /^missing RBAC permissions: get configmaps.*update leases/m);
+  await deny("leases");
+  assert.deepEqual((await simulation.complete(readState(client))).missingPermissions, [
+    "update leases.coordination.k8s.io",
+  ]);
+  await deny();
+  await simulation.complete(operator.stop());
+  assert.equal((await lease())?.holderIdentity ?? "", "");
+});
