@@ -1,11 +1,11 @@
 import { clientFromEnvironment, loadKubeconfig, type KubeClient } from "@meridian/controller";
+import { defaultOperatorNamespace } from "@meridian/gslb";
 import { ClosingStack, type Runtime } from "@meridian/runtime";
 import { nodeLocalSystem } from "@meridian/runtime/node";
 import { MeridianError } from "../meridian-error.ts";
 import type { FleetFile } from "../playground/fleet-file.ts";
 import { clusterClient, openFleet } from "../playground/open-fleet.ts";
 import type { Destination } from "./destination.ts";
-import { defaultNamespace } from "./operator-namespace.ts";
 
 export interface OpenedCluster {
   /** The kubeconfig context, or the playground cluster's name. */
@@ -47,7 +47,7 @@ export async function openPlayground(runtime: Runtime, playground: FleetFile): P
   const opened = await openEach(playground.clusters, async (cluster) => ({
     name: cluster.name,
     client: await clusterClient(runtime, cluster),
-    namespace: defaultNamespace,
+    namespace: defaultOperatorNamespace,
   }));
   return { ...opened, playground };
 }

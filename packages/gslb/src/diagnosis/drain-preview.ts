@@ -1,0 +1,153 @@
+import { decisionOf } from "../decide/decision-record.ts";
+import { canonicalName } from "../decide/dns-name.ts";
+import { isSameTag } from "../decide/geo-tag.ts";
+import type { Decision } from "../decide/strategy.ts";
+import type { Drain } from "../decide/traffic/fleet-state.ts";
+import { ignoredDrainText } from "../fleet/drain-events.ts";
+import type { ClusterFacts } from "./cluster-facts.ts";
+import type { DrainChange, DrainPreview, HostMove, HostStay } from "./fleet-model.ts";
+import { fleetShares, storingCluster } from "./fleet-summary.ts";
+import { groupBy } from "./group-by.ts";
+import { answersFor, isDecided, pickedBy, sharesOf, type Answer } from "./host-answers.ts";
+import { counted, listed } from "./phrases.ts";
+
+type Outcome = Omit<HostMove, "hosts"> | Omit<HostStay, "hosts">;
+
+/** One cluster's answer, and the decision that it would make after the change. */
+interface Forecast {
+  readonly answer: Answer;
+  readonly after: Decision;
+}
+
+/** Runs `decide` on every cluster's published inputs, with the drains that would be in force after the change. */
+export function drainPreview(
+  given: DrainChange,
+  clusters: readonly ClusterFacts[],
+  hosts: Iterable<string>,
+): DrainPreview {
+  const cluster = clusters.find(({ name }) => isSameTag(name, given.cluster))?.name ?? given.cluster;
+  const change = { ...given, cluster, hosts: given.hosts?.map(canonicalName) };
+  const all = [...hosts].sort().map((host) => {
+    const answers = answersFor(host, clusters);
+    const isInScope = change.hosts?.includes(host) ?? true;
+    const forecasts = isInScope ? answers.flatMap((answer) => forecast(answer, change, clusters)) : [];
+    const changed = answers.map((answer) => {
+      const picks = forecasts.find((each) => each.answer === answer)?.after.targets ?? answer.picks;
+      return { ...answer, picks };
+    });
+    const outcome = isInScope ? outcomeOf(forecasts, change) : undefined;
+    return { host, outcome, before: sharesOf(answers), after: sharesOf(changed) };
+  });
+  const inScope = all.filter(({ outcome }) => outcome !== undefined);
+  const groups = groupBy(inScope, ({ outcome }) => JSON.stringify(outcome))
+    .sort((a, b) => b.length - a.length)
+    .map((group) => ({ ...group[0].outcome!, hosts: group.map(({ host }) => host) }));
+  const moves = groups.filter((group) => "from" in group);
+  const moved = moves.reduce((sum, move) => sum + move.hosts.length, 0);
+  const before = fleetShares(all.map((each) => each.before));
+  const after = fleetShares(all.map((each) => each.after));
+  const verb = change.action === "drain" ? "Draining" : "Undraining";
+  return {
+    summary: `${verb} ${cluster} would move ${moved.toLocaleString("en-US")} of ${counted(inScope.length, "host")}.`,
+    moves,
+    stays: groups.filter((group) => "reason" in group),
+    shares: clusters.map(({ name }) => ({
+      cluster: name,
+      before: before.get(name) ?? 0,
+      after: after.get(name) ?? 0,
+    })),
+    warnings: warningsOf(change, clusters, new Set(inScope.map(({ host }) => host))),
+  };
+}
+
+function forecast(
+  answer: Answer,
+  change: DrainChange,
+  clusters: readonly ClusterFacts[],
+): readonly Forecast[] {
+  const { cluster, local } = answer;
+  const drains = cluster.published?.zones.find(({ zone }) => zone === local.record?.zone)?.drains;
+  if (!isDecided(local) || (drains === undefined && change.action === "undrain")) return [];
+  // As in `meridian undrain`: a drain is removed only where it is stored, and --host leaves a drain of all hosts.
+  const isRemoved = (drain: Drain): boolean =>
+    drain.geoTag === change.cluster &&
+    (change.hosts === undefined || drain.hosts !== undefined) &&
+    clusters.some(({ name, isConnected }) => isConnected && name === storingCluster(drain, cluster.name));
+  // The record's own drains are used, because reading the cluster's state needs another permission.
+  const current = local.record!.deferrals.flatMap(({ geoTag, rule }) => (rule === "Drained" ? [geoTag] : []));
+  const next =
+    change.action === "drain"
+      ? [...current, change.cluster].map((geoTag) => ({ geoTag, source: "" }))
+      : drains!.filter((drain) => !isRemoved(drain));
+  return [{ answer, after: decisionOf(local.record!, next)! }];
+}
+
+function outcomeOf(forecasts: readonly Forecast[], change: DrainChange): Outcome {
+  if (forecasts.length === 0) return { reason: "Unknown", text: "no current decision is published" };
+  const moving = forecasts.filter(
+    ({ answer, after }) => JSON.stringify([...answer.picks]) !== JSON.stringify([...after.targets]),
+  );
+  if (moving.length === 0) return stayOf(forecasts, change);
+  const partial = moving.flatMap(({ after }) => after.reasons).find(({ family }) => family !== undefined);
+  const notes = [
+    ...(partial
+      ? [`${partial.geoTag} is used only for ${partial.family} records, which the others lack`]
+      : []),
+    ...(moving.length < forecasts.length
+      ? [`only in the answers of ${listed(moving.map(({ answer }) => answer.cluster.name))}`]
+      : []),
+  ];
+  return {
+    from: pickedBy(moving.map(({ answer }) => answer.picks)),
+    to: pickedBy(moving.map(({ after }) => after.targets)),
+    ...(notes.length > 0 && { note: notes.join("; ") }),
+  };
+}
+
+function stayOf(forecasts: readonly Forecast[], { action, cluster }: DrainChange): Outcome {
+  const reasons = forecasts.flatMap(({ after }) => after.reasons).filter(({ geoTag }) => geoTag === cluster);
+  const isPicked = forecasts.some(({ after }) => after.targets.has(cluster));
+  if (action === "drain") {
+    if (!isPicked) return { reason: "NotInAnswer", text: `${cluster} is not in the answer` };
+    const family = reasons.find((reason) => reason.family !== undefined)?.family;
+    if (family !== undefined)
+      return {
+        reason: "LastResort",
+        text: `${cluster} keeps its ${family} records, because the others have none`,
+      };
+    return {
+      reason: "LastResort",
+      text: `${cluster} keeps the traffic, because no other cluster is healthy and undrained`,
+    };
+  }
+  const wasDrained = forecasts.some(({ answer }) =>
+    answer.local.record!.deferrals.some(({ geoTag, rule }) => geoTag === cluster && rule === "Drained"),
+  );
+  if (!wasDrained) return { reason: "NotDrained", text: `${cluster} is not drained` };
+  if (reasons.some(({ rule }) => rule === "Drained"))
+    return { reason: "StillDrained", text: `another drain of ${cluster} stays in force` };
+  if (isPicked)
+    return { reason: "LastResort", text: `${cluster} already gets the traffic, as the last resort` };
+  return { reason: "NotPreferred", text: `${cluster} is unhealthy, on standby or deferred` };
+}
+
+function warningsOf(
+  change: DrainChange,
+  clusters: readonly ClusterFacts[],
+  known: ReadonlySet<string>,
+): readonly string[] {
+  const ignoring = [...new Set(clusters.flatMap(({ peersWithoutDrains }) => peersWithoutDrains))].sort();
+  return [
+    ...(clusters.some(({ name }) => name === change.cluster)
+      ? []
+      : [`no cluster has the geo tag ${change.cluster}`]),
+    ...(change.hosts ?? []).filter((host) => !known.has(host)).map((host) => `no Gslb has the host ${host}`),
+    ...(change.action === "drain" && ignoring.length > 0 ? [ignoredDrainText(change.cluster, ignoring)] : []),
+    ...clusters.flatMap(({ name, state, stateReason, isComplete }) => {
+      if (state === "unread" || (state === "reachable" && isComplete)) return [];
+      return [
+        `the preview may be incomplete for ${name}: ${stateReason ?? "not all of its Gslbs can be listed"}`,
+      ];
+    }),
+  ];
+}

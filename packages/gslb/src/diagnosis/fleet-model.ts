@@ -1,0 +1,243 @@
+import type { FamilyTargets } from "../decide/address-family.ts";
+import type { ExplainedService, Explanation } from "../decide/explanation.ts";
+import type { Reason } from "../decide/strategy.ts";
+
+// Everything here is plain JSON, and times are ISO 8601. Text comes from API objects: escape it before showing it.
+
+/**
+ * How far a cluster's data can be trusted.
+ *
+ * - `reachable`: it is current.
+ * - `stale`: it is the last known, because a watch is broken or the operator is down.
+ * - `failed`: nothing could be read.
+ * - `connecting`: the first read is still under way.
+ * - `unread`: no client leads to the cluster. Only its peers mention it.
+ */
+export type ClusterState = "reachable" | "stale" | "failed" | "connecting" | "unread";
+
+/** The clusters of a fleet, and what is wrong with them. */
+export interface Fleet {
+  /** One sentence, such as "3 clusters serve 4 hosts; eu is drained." */
+  readonly summary: string;
+  /** Sorted by name. */
+  readonly clusters: readonly Cluster[];
+  readonly links: readonly Link[];
+  readonly drains: readonly FleetDrain[];
+  /** Errors first. A problem that many hosts have appears once. */
+  readonly problems: readonly Problem[];
+  readonly hosts: Readonly<Record<HostState | "total", number>>;
+}
+
+/** One cluster of a fleet. */
+export interface Cluster {
+  /** The geo tag, or the context's name while the tag is unknown. Everything else refers to the cluster by it. */
+  readonly name: string;
+  /** The names of the clients that lead to it. */
+  readonly contexts: readonly string[];
+  readonly state: ClusterState;
+  /** Why the state is not `reachable`. */
+  readonly stateReason?: string;
+  /** `basic`: k8gb, or a version that publishes no decisions. Only its Gslbs and DNSEndpoints are known. */
+  readonly detail: "full" | "basic" | "none";
+  readonly version?: string;
+  /** The operator's namespace. */
+  readonly namespace?: string;
+  /** Each zone with this cluster's DNS servers for it, as `address:port`. */
+  readonly zones: readonly { readonly zone: string; readonly servers: readonly string[] }[];
+  /** The expected fraction of answers that lead here, from 0 to 1, if every host and DNS server is queried equally. */
+  readonly share: number;
+  /** How many hosts have a Gslb here, how many of those are healthy, and how many are answered with this cluster. */
+  readonly hosts: { readonly declared: number; readonly healthy: number; readonly answered: number };
+  /** Whether a drain is in force for all hosts, or only for some. */
+  readonly drained?: "all" | "some";
+}
+
+/** Whether one cluster's operator reaches another's DNS server. */
+export interface Link {
+  readonly from: string;
+  readonly to: string;
+  readonly state: "up" | "relayed" | "flapping" | "down" | "unknown";
+  /** Such as "eu cannot reach us". */
+  readonly text: string;
+}
+
+/** A drain that is in force. */
+export interface FleetDrain {
+  readonly cluster: string;
+  /** Absent for all hosts. */
+  readonly hosts?: readonly string[];
+  readonly until?: string;
+  readonly reason?: string;
+  /** Such as `ConfigMap k8gb/meridian-drain-eu in cluster us`. */
+  readonly source: string;
+}
+
+/** Something that needs attention. */
+export interface Problem {
+  readonly severity: "error" | "warning";
+  /** CamelCase: a condition's reason, or one such as `ClusterUnreadable`, `OperatorDown` or `NoHealthyCluster`. */
+  readonly reason: string;
+  readonly cluster?: string;
+  readonly message: string;
+  readonly remedy: string;
+  /** Up to 5 of the affected hosts, and how many there are. */
+  readonly hosts?: readonly string[];
+  readonly hostCount?: number;
+}
+
+/**
+ * The worst that applies to a host, from worst to best.
+ *
+ * - `down`: no cluster is healthy.
+ * - `split`: clusters give different answers.
+ * - `degraded`: a cluster that has the host is unhealthy or unreachable, or a Gslb has a problem.
+ * - `diverted`: a drain, a failback delay or flap damping keeps a healthy cluster out.
+ */
+export type HostState = "down" | "split" | "degraded" | "diverted" | "ok";
+
+/**
+ * What a cluster does for a host. `standby` is healthy but not preferred, `deferred` is kept out by a failback delay or
+ * flap damping, and `absent` has no Gslb for the host.
+ */
+export type HostRole =
+  "serving" | "standby" | "drained" | "deferred" | "unhealthy" | "unreachable" | "absent" | "unknown";
+
+/** One line of the hosts table. */
+export interface HostRow {
+  readonly host: string;
+  readonly state: HostState;
+  /** `roundRobin`, `weighted`, `failover` or `geoip`. Empty if it is unknown. */
+  readonly strategy: string;
+  /** By cluster name. A cluster without an entry is `unknown`. */
+  readonly roles: Readonly<Record<string, HostRole>>;
+  /** The expected fraction of answers for each cluster that gets any, rounded to 4 digits. */
+  readonly shares: Readonly<Record<string, number>>;
+  /** A few words on why the state is not `ok`. */
+  readonly note?: string;
+  /** Set if only stale clusters know the host. */
+  readonly stale?: true;
+}
+
+/** What changed in a live fleet. */
+export interface FleetChange {
+  /** Absent if it is unchanged. */
+  readonly fleet?: Fleet;
+  /** New and changed rows. */
+  readonly rows: readonly HostRow[];
+  /** Hosts that no longer exist. */
+  readonly removed: readonly string[];
+}
+
+/** Everything about one host. */
+export interface HostDetail {
+  /** The host, or the wildcard host that covers the requested name. */
+  readonly host: string;
+  /** Absent if no cluster knows the host. */
+  readonly row?: HostRow;
+  /** One line, such as "app.example.com is answered from us: 198.51.100.1, 198.51.100.2". */
+  readonly answer: string;
+  /** One line, such as "The primary eu has no healthy backend". */
+  readonly reason: string;
+  /** The clusters that give the same answer, largest group first. */
+  readonly groups: readonly AnswerGroup[];
+  /** Every cluster of the fleet, sorted by name. */
+  readonly clusters: readonly HostInCluster[];
+  readonly problems: readonly Problem[];
+  /** Set if no cluster knows the host: up to 50 hosts that exist. */
+  readonly knownHosts?: readonly string[];
+}
+
+/** Clusters whose DNS servers give the same answer for a host. */
+export interface AnswerGroup {
+  readonly clusters: readonly string[];
+  /** The clusters that the answer leads to. */
+  readonly picked: readonly string[];
+  readonly targets: FamilyTargets;
+  /** One per cluster of the fleet, worded from no cluster's point of view. Empty if no decision is published. */
+  readonly reasons: readonly Reason[];
+}
+
+/** A host as one cluster sees it. */
+export interface HostInCluster {
+  readonly cluster: string;
+  readonly state: ClusterState;
+  readonly stateReason?: string;
+  readonly role: HostRole;
+  /** From endpoints to answer. Empty if the cluster does not know the host or could not be read. */
+  readonly chain: readonly ChainStep[];
+  /** The same facts as data. Absent if the chain is empty. */
+  readonly explanation?: PublishedExplanation;
+}
+
+/** One step from a host's endpoints to its answer. */
+export interface ChainStep {
+  readonly stage: "endpoints" | "health" | "addresses" | "peers" | "decision" | "answer";
+  readonly state: "ok" | "warning" | "error" | "unknown";
+  readonly text: string;
+  readonly details: readonly string[];
+}
+
+/** The part of an `Explanation` that API objects hold. Endpoint counts need permission to list EndpointSlices. */
+export interface PublishedExplanation extends Omit<Explanation, "health"> {
+  readonly health?: Omit<NonNullable<Explanation["health"]>, "services"> & {
+    readonly services: readonly (Pick<ExplainedService, "namespace" | "name"> & Partial<ExplainedService>)[];
+  };
+}
+
+/** A host's recent Events. */
+export interface Timeline {
+  /** Newest first, at most 200. */
+  readonly entries: readonly TimelineEntry[];
+  /** The clusters whose Events could not be listed. */
+  readonly missing: readonly { readonly cluster: string; readonly reason: string }[];
+}
+
+/** One Event. */
+export interface TimelineEntry {
+  readonly at: string;
+  readonly cluster: string;
+  readonly type: "Normal" | "Warning";
+  readonly reason: string;
+  readonly message: string;
+  readonly count: number;
+}
+
+/** A drain or an undrain to preview. */
+export interface DrainChange {
+  readonly action: "drain" | "undrain";
+  readonly cluster: string;
+  /** Default: all hosts. */
+  readonly hosts?: readonly string[] | undefined;
+}
+
+/** What a drain or an undrain would do. */
+export interface DrainPreview {
+  /** One sentence, such as "Draining eu would move 3 of 4 hosts." */
+  readonly summary: string;
+  /** Hosts with the same outcome are grouped, largest group first. */
+  readonly moves: readonly HostMove[];
+  readonly stays: readonly HostStay[];
+  /** Each cluster's share of all answers, now and afterwards. */
+  readonly shares: readonly { readonly cluster: string; readonly before: number; readonly after: number }[];
+  /** What the preview cannot tell, and which clusters would not follow. */
+  readonly warnings: readonly string[];
+}
+
+/** Hosts whose answers would lead to other clusters. */
+export interface HostMove {
+  readonly from: readonly string[];
+  readonly to: readonly string[];
+  /** Sorted. */
+  readonly hosts: readonly string[];
+  /** Such as "eu keeps its A records, because no other cluster has any". */
+  readonly note?: string;
+}
+
+/** Hosts whose answers would not change. */
+export interface HostStay {
+  /** `LastResort`: the drained cluster would keep getting traffic. `Unknown`: no decision is published. */
+  readonly reason: "LastResort" | "NotInAnswer" | "NotDrained" | "StillDrained" | "NotPreferred" | "Unknown";
+  /** Such as "no other cluster is healthy". */
+  readonly text: string;
+  readonly hosts: readonly string[];
+}

@@ -1,0 +1,184 @@
+import { formatTime } from "@meridian/kube";
+import { formatEndpoint } from "@meridian/runtime";
+import { canonicalName } from "../decide/dns-name.ts";
+import type { Drain } from "../decide/traffic/fleet-state.ts";
+import { defaultNameServerPrefix, geoTagOfNameServer } from "../decide/zone-names.ts";
+import type { PeerLinkState } from "../fleet/cluster-state.ts";
+import { omitUndefined } from "../resources/omit-undefined.ts";
+import { freshest, type ClusterFacts } from "./cluster-facts.ts";
+import type { Cluster, Fleet, FleetDrain, HostRow, Link } from "./fleet-model.ts";
+import { groupBy } from "./group-by.ts";
+import { meanShares } from "./host-answers.ts";
+import { counted, listedAre } from "./phrases.ts";
+import { fleetProblems } from "./problems.ts";
+
+const dnsPort = 53;
+/** From worst to best. A link is as bad as in its worst zone. */
+const linkStates: readonly Link["state"][] = ["down", "relayed", "flapping", "unknown", "up"];
+
+/** @param now wall-clock milliseconds */
+export function fleetSummary(facts: readonly ClusterFacts[], rows: readonly HostRow[], now: number): Fleet {
+  const drains = fleetDrains(facts, now);
+  const shares = fleetShares(rows.map((row) => row.shares));
+  const servers = facts.flatMap(knownServers);
+  const clusters = facts.map((cluster): Cluster => {
+    const { name, contexts, state, stateReason, detail, namespace, published } = cluster;
+    const own = drains.filter((drain) => drain.cluster === name);
+    const drained = own.length === 0 ? undefined : own.some(({ hosts }) => !hosts) ? "all" : "some";
+    return {
+      name,
+      contexts,
+      state,
+      detail,
+      ...omitUndefined({ stateReason, namespace, version: published?.version, drained } as const),
+      zones: zonesOf(servers.filter(({ geoTag }) => geoTag === name)),
+      share: shares.get(name) ?? 0,
+      hosts: hostCounts(name, rows),
+    };
+  });
+  const hosts = { total: rows.length, down: 0, split: 0, degraded: 0, diverted: 0, ok: 0 };
+  for (const { state } of rows) hosts[state] += 1;
+  const fleet = {
+    clusters,
+    links: facts.flatMap(linksOf),
+    drains,
+    problems: fleetProblems(facts, rows),
+    hosts,
+  };
+  return { summary: summaryText(fleet), ...fleet };
+}
+
+/** Each cluster's mean share over the hosts that any cluster serves. */
+export function fleetShares(byHost: readonly HostRow["shares"][]): ReadonlyMap<string, number> {
+  return new Map(
+    meanShares(byHost.map((shares) => Object.entries(shares)).filter(({ length }) => length > 0)),
+  );
+}
+
+interface KnownServers {
+  readonly geoTag: string;
+  readonly zone: string;
+  readonly servers: readonly string[];
+  /** Peers know the port that they query. Glue records have none. */
+  readonly hasPort: boolean;
+}
+
+/** The DNS servers that a cluster knows of, including its own. */
+export function knownServers({ name, published, zoneDelegations }: ClusterFacts): readonly KnownServers[] {
+  const glue = (geoTag: string, zone: string, addresses: readonly string[]): KnownServers => {
+    const servers = addresses.map((address) => formatEndpoint({ address, port: dnsPort }));
+    return { geoTag, zone, servers, hasPort: false };
+  };
+  if (published !== undefined)
+    return published.zones.flatMap(({ zone, addresses, peers }) => [
+      glue(name, zone, addresses),
+      ...peers.map(({ geoTag, servers }) => ({ geoTag, zone, servers, hasPort: servers.length > 0 })),
+    ]);
+  return zoneDelegations.flatMap(({ spec, status }) =>
+    (status?.dnsServers ?? []).flatMap(({ name: nameServer, address }) => {
+      // With another GLUEA_PREFIX, the geo tag cannot be told from the name.
+      const geoTag =
+        spec &&
+        nameServer.startsWith(defaultNameServerPrefix) &&
+        geoTagOfNameServer(spec, nameServer, defaultNameServerPrefix);
+      return spec && geoTag ? [glue(geoTag, canonicalName(spec.loadBalancedZone), [address])] : [];
+    }),
+  );
+}
+
+function zonesOf(known: readonly KnownServers[]): Cluster["zones"] {
+  return groupBy(known, ({ zone }) => zone).map((group) => {
+    const best = group.some(({ hasPort }) => hasPort) ? group.filter(({ hasPort }) => hasPort) : group;
+    return { zone: group[0].zone, servers: [...new Set(best.flatMap(({ servers }) => servers))] };
+  });
+}
+
+function hostCounts(name: string, rows: readonly HostRow[]): Cluster["hosts"] {
+  const counts = { declared: 0, healthy: 0, answered: 0 };
+  for (const { roles } of rows) {
+    const role = roles[name];
+    if (role === "absent" || role === "unknown") continue;
+    counts.declared += 1;
+    if (role !== "unhealthy" && role !== "unreachable") counts.healthy += 1;
+    if (role === "serving") counts.answered += 1;
+  }
+  return counts;
+}
+
+function linksOf({ name: from, state, published }: ClusterFacts): readonly Link[] {
+  const links = (published?.zones ?? [])
+    .flatMap(({ peers }) => peers)
+    .map((peer): Link => ({ from, to: peer.geoTag, ...linkState(from, peer, state === "reachable") }))
+    .sort((a, b) => linkStates.indexOf(a.state) - linkStates.indexOf(b.state));
+  return groupBy(links, ({ to }) => to)
+    .map(([worst]) => worst)
+    .sort((a, b) => (a.to < b.to ? -1 : 1));
+}
+
+function linkState(from: string, peer: PeerLinkState, isCurrent: boolean): Pick<Link, "state" | "text"> {
+  const { geoTag: to, reachability, reason, via, flapping } = peer;
+  if (!isCurrent || reachability === "unknown")
+    return { state: "unknown", text: `it is unknown whether ${from} reaches ${to}` };
+  if (reachability === "unreachable")
+    return { state: "down", text: `${from} cannot reach ${to}${reason ? `: ${reason}` : ""}` };
+  if (via !== undefined) return { state: "relayed", text: `${from} reaches ${to} only through ${via}` };
+  if (flapping) return { state: "flapping", text: `${from} has lost ${to} repeatedly` };
+  return { state: "up", text: `${from} reaches ${to}` };
+}
+
+/** The cluster that stores a drain, as `zoneDrains` words it for the cluster `seenBy`. */
+export function storingCluster({ source }: Drain, seenBy: string): string {
+  return /^a ConfigMap in cluster (.+)$/.exec(source)?.[1] ?? seenBy;
+}
+
+/** Every cluster reports every drain. The report of the cluster that stores it wins, because it names the object. */
+function fleetDrains(facts: readonly ClusterFacts[], now: number): readonly FleetDrain[] {
+  const reported = freshest(
+    facts.filter(({ published }) => published !== undefined),
+    (cluster) => cluster,
+  ).flatMap((cluster) =>
+    cluster
+      .published!.zones.flatMap(({ drains }) => drains)
+      .filter(({ until = Infinity }) => until > now)
+      .map((drain) => ({ drain, cluster, store: storingCluster(drain, cluster.name) })),
+  );
+  return groupBy(reported, ({ drain, store }) =>
+    JSON.stringify([drain.geoTag, drain.hosts, drain.until, store]),
+  )
+    .map((group): FleetDrain => {
+      const own = group.find(({ cluster, store }) => cluster.name === store);
+      const { geoTag, hosts, until, source } = (own ?? group[0]).drain;
+      const end = until === undefined ? undefined : formatTime(until);
+      return {
+        cluster: geoTag,
+        ...omitUndefined({ hosts, until: end, reason: own?.cluster.drainReasons.get(source) }),
+        source: own === undefined ? source : `${source} in cluster ${own.store}`,
+      };
+    })
+    .sort((a, b) => a.cluster.localeCompare(b.cluster, "en"));
+}
+
+function summaryText({ clusters, links, hosts, problems }: Omit<Fleet, "summary">): string {
+  if (!clusters.some(({ state }) => state === "reachable" || state === "stale"))
+    return clusters.some(({ state }) => state === "connecting")
+      ? "Connecting to the clusters."
+      : "No cluster could be read.";
+  const those = (text: string, test: (cluster: Cluster) => boolean): readonly string[] => {
+    const names = clusters.filter(test).map(({ name }) => name);
+    return names.length === 0 ? [] : [`${listedAre(names)} ${text}`];
+  };
+  const isCutOff = ({ name }: Cluster): boolean => {
+    const known = links.filter(({ to, state }) => to === name && state !== "unknown");
+    return known.length > 0 && known.every(({ state }) => state === "down");
+  };
+  const serving = clusters.filter((cluster) => cluster.hosts.answered > 0).length;
+  const parts = [
+    `${serving === clusters.length ? "" : `${serving} of `}${counted(clusters.length, "cluster")} ${serving === 1 ? "serves" : "serve"} ${counted(hosts.total - hosts.down, "host")}`,
+    ...(hosts.down > 0 ? [`${counted(hosts.down, "host")} ${hosts.down === 1 ? "is" : "are"} down`] : []),
+    ...those("unreachable", isCutOff),
+    ...those("drained", ({ drained }) => drained === "all"),
+    ...those("partly drained", ({ drained }) => drained === "some"),
+    problems.length === 0 ? "no problems" : counted(problems.length, "problem"),
+  ];
+  return `${parts.join("; ")}.`;
+}

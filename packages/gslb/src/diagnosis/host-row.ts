@@ -1,0 +1,90 @@
+import { hasTargets, noTargets } from "../decide/address-family.ts";
+import type { PublishedPolicy } from "../decide/published-host.ts";
+import type { ReasonRule } from "../decide/strategy.ts";
+import type { ClusterFacts } from "./cluster-facts.ts";
+import type { HostRole, HostRow } from "./fleet-model.ts";
+import { answersFor, sharesOf, type Answer } from "./host-answers.ts";
+import { listedAre } from "./phrases.ts";
+
+/** The role of a cluster that is not in the answer. */
+const roleByRule: Partial<Record<ReasonRule, HostRole>> = {
+  LocalUnhealthy: "unhealthy",
+  LocalWithoutAddress: "unhealthy",
+  PeerEmpty: "unhealthy",
+  PeerUnreachable: "unreachable",
+  PeerUnknown: "unknown",
+  Drained: "drained",
+  FailbackDelay: "deferred",
+  Flapping: "deferred",
+};
+
+/** Conditions that the roles already show, per host instead of per Gslb. */
+const shownAsRoles = ["Healthy", "PeersReachable", "PeersCarry"];
+
+/** A host's row, or `undefined` if no cluster knows the host. */
+export function hostRow(host: string, clusters: readonly ClusterFacts[]): HostRow | undefined {
+  const answers = answersFor(host, clusters);
+  if (answers.length === 0) return undefined;
+  const roles = clusters.map((cluster) => [cluster.name, roleOf(cluster, answers)] as const);
+  const { state, note } = verdict(answers, roles);
+  return {
+    host,
+    state,
+    strategy: strategyText(answers.find(({ local }) => local.policy)?.local.policy),
+    roles: Object.fromEntries(roles),
+    shares: sharesOf(answers),
+    ...(note !== undefined && { note }),
+    ...(answers[0]!.cluster.state !== "reachable" && { stale: true }),
+  };
+}
+
+function roleOf({ name, state, isComplete }: ClusterFacts, answers: readonly Answer[]): HostRole {
+  if (answers.some(({ picks }) => picks.has(name))) return "serving";
+  const own = answers.find(({ cluster }) => cluster.name === name)?.local;
+  if (own === undefined ? isComplete && state === "reachable" : own.health === undefined) return "absent";
+  if (own !== undefined && (own.health !== "Healthy" || !own.isPublished)) return "unhealthy";
+  const reason = [...(own ? [own] : []), ...answers.map(({ local }) => local)]
+    .flatMap(({ decision }) => decision?.reasons ?? [])
+    .find(({ geoTag }) => geoTag === name);
+  if (reason === undefined) return own === undefined ? "unknown" : "standby";
+  const views = answers.flatMap(({ local }) => local.record?.views ?? []);
+  if (own === undefined && views.some(({ geoTag, carried }) => geoTag === name && carried === false))
+    return "absent";
+  return roleByRule[reason.rule] ?? "standby";
+}
+
+function verdict(
+  answers: readonly Answer[],
+  roles: readonly (readonly [string, HostRole])[],
+): Pick<HostRow, "state" | "note"> {
+  const isServed = ({ local: { answer, isAllDown } }: Answer): boolean =>
+    answer !== undefined && hasTargets(answer) && !isAllDown;
+  const fault = answers.flatMap(({ cluster, local }) =>
+    local.faults.flatMap(({ type, reason }) =>
+      shownAsRoles.includes(type) ? [] : [`${reason} in ${cluster.name}`],
+    ),
+  )[0];
+  if (!answers.some(isServed)) {
+    const hasRecords = answers.some(({ local }) => local.answer !== undefined);
+    return { state: "down", note: (hasRecords ? undefined : fault) ?? "no cluster is healthy" };
+  }
+  const groups = new Set(answers.map(({ local }) => JSON.stringify(local.answer ?? noTargets))).size;
+  if (groups > 1) return { state: "split", note: `${groups} different answers` };
+  const notes = (...shown: readonly HostRole[]): readonly string[] =>
+    shown.flatMap((role) => {
+      const names = roles.flatMap(([name, each]) => (each === role ? [name] : []));
+      return names.length === 0 ? [] : [`${listedAre(names)} ${role}`];
+    });
+  const broken = [...notes("unhealthy", "unreachable"), ...(fault === undefined ? [] : [fault])];
+  const avoided = notes("drained", "deferred");
+  if (broken.length + avoided.length === 0) return { state: "ok" };
+  return { state: broken.length > 0 ? "degraded" : "diverted", note: [...broken, ...avoided].join("; ") };
+}
+
+function strategyText(policy: PublishedPolicy | undefined): string {
+  if (policy === undefined) return "";
+  const { strategy } = policy;
+  return strategy.type === "roundRobin" && Object.keys(strategy.weight ?? {}).length > 0
+    ? "weighted"
+    : strategy.type;
+}

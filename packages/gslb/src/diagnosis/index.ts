@@ -1,0 +1,17 @@
+/**
+ * A fleet as plain JSON: where traffic goes, why, and what is broken. This entry point also loads in a browser.
+ * `readFleet` and `FleetReader` from `@meridian/gslb` read the model from Kubernetes.
+ *
+ * @module @meridian/gslb/diagnosis
+ */
+
+export type * from "./fleet-model.ts";
+export { hostHeadline } from "./host-headline.ts";
+export type { ClusterExplanation } from "./host-headline.ts";
+export { compareRows, hostStates } from "./row-order.ts";
+export type {
+  ClusterState as PublishedState,
+  PeerAuthentication,
+  PeerLinkState,
+  ZoneState,
+} from "../fleet/cluster-state.ts";

@@ -1,0 +1,132 @@
+import { objectKey, type Condition } from "@meridian/kube";
+import { splitFamilies, type FamilyTargets } from "../decide/address-family.ts";
+import { decisionOf, type DecisionRecord } from "../decide/decision-record.ts";
+import { canonicalName } from "../decide/dns-name.ts";
+import { parseGslbPolicy } from "../decide/gslb-policy.ts";
+import type { HostHealth, ServiceHealthPolicy } from "../decide/health/health.ts";
+import { allDownModeOf, storedHosts } from "../decide/host-records.ts";
+import type { PublishedPolicy } from "../decide/published-host.ts";
+import type { Decision } from "../decide/strategy.ts";
+import type { DnsEndpoint } from "../resources/dns-endpoint.ts";
+import type { Gslb } from "../resources/gslb.ts";
+import { parseDecisions } from "../status/decision-annotation.ts";
+import type { PublishedExplanation } from "./fleet-model.ts";
+
+/** What one cluster's Gslb and DNSEndpoint say about a host. */
+export interface LocalHost {
+  readonly host: string;
+  readonly gslb: { readonly namespace: string; readonly name: string } | undefined;
+  /** Absent for k8gb, for older versions, and beyond the annotation's size limit. */
+  readonly record: DecisionRecord | undefined;
+  readonly decision: Decision | undefined;
+  readonly policy: PublishedPolicy | undefined;
+  /** Absent if the cluster has no Gslb for the host. */
+  readonly health: HostHealth | undefined;
+  readonly healthPolicy: ServiceHealthPolicy;
+  readonly services: NonNullable<PublishedExplanation["health"]>["services"];
+  /** The cluster's own addresses, whether it is healthy or not. */
+  readonly exposed: FamilyTargets;
+  readonly isPublished: boolean;
+  /** What its DNS server answers. Absent if the host has no records. */
+  readonly answer: FamilyTargets | undefined;
+  /** Whether the answer comes from the all-down policy. */
+  readonly isAllDown: boolean;
+  readonly faults: readonly GslbFault[];
+}
+
+/** A condition of a Gslb that needs attention. */
+export interface GslbFault extends Pick<Condition, "type" | "status" | "reason" | "message"> {
+  /** `namespace/name` */
+  readonly gslb: string;
+  readonly hosts: readonly string[];
+}
+
+/** Reasons that only follow from another condition. */
+const consequences = ["NothingToPublish", "NotAccepted"];
+
+export function needsAttention({ status, reason }: Condition): boolean {
+  return (status === "False" && !consequences.includes(reason)) || reason === "AcceptedWithWarnings";
+}
+
+/**
+ * Reads the hosts of a Gslb and of the DNSEndpoint with the same name. Either may be missing or unreadable.
+ *
+ * @param hasDecisions false if the operator does not publish decisions, so that any annotation is a leftover
+ */
+export function localHosts(
+  gslb: Gslb | undefined,
+  endpoint: DnsEndpoint | undefined,
+  hasDecisions: boolean,
+): { readonly hosts: readonly LocalHost[]; readonly faults: readonly GslbFault[] } {
+  const parsed = hasDecisions && endpoint !== undefined ? parseDecisions(endpoint) : "missing";
+  const records = new Map(typeof parsed === "string" ? [] : parsed.map((record) => [record.host, record]));
+  const entries = endpoint?.spec?.endpoints ?? [];
+  const storedOf = storedHosts(entries);
+  const status = gslb?.status;
+  const healths = byHost(Object.entries(status?.serviceHealth ?? {}));
+  const services = byHost((status?.servers ?? []).map(({ host = "", services: each }) => [host, each]));
+  const reported = byHost(endpoint === undefined ? Object.entries(status?.healthyRecords ?? {}) : []);
+  const balanced = entries.flatMap(({ dnsName = "", labels }) =>
+    labels?.["strategy"] === undefined ? [] : [canonicalName(dnsName)],
+  );
+  const names = [...new Set([...records.keys(), ...healths.keys(), ...balanced])];
+  const faults = gslb === undefined ? [] : faultsOf(gslb, healths);
+  const policy = gslb && parseGslbPolicy(gslb).policy;
+  const { namespace = "", name = "" } = (gslb ?? endpoint)?.metadata ?? {};
+  const hosts = names.map((host): LocalHost => {
+    const record = records.get(host);
+    const local = record?.local;
+    const { answers, published } = storedOf(host);
+    const addresses =
+      answers.length > 0 ? answers.flatMap(({ targets }) => targets ?? []) : reported.get(host);
+    const health = local?.health ?? healthOf(healths.get(host), published);
+    return {
+      host,
+      gslb: health === undefined ? undefined : { namespace, name },
+      record,
+      decision: record && decisionOf(record),
+      policy: record === undefined ? policy : record.policy,
+      health,
+      healthPolicy: local?.healthPolicy ?? policy?.healthPolicy ?? "Any",
+      services: local?.services ?? services.get(host) ?? [],
+      exposed:
+        local?.targets ?? splitFamilies([...published, ...(status?.loadBalancer?.exposedIps ?? [])]).targets,
+      isPublished: local?.published ?? (endpoint === undefined ? health === "Healthy" : published.length > 0),
+      answer: addresses ? splitFamilies(addresses.toSorted()).targets : undefined,
+      isAllDown: answers.some((each) => allDownModeOf(each) !== undefined),
+      faults,
+    };
+  });
+  return { hosts, faults };
+}
+
+function byHost<T>(entries: readonly (readonly [string, T])[]): ReadonlyMap<string, T> {
+  return new Map(entries.map(([host, value]) => [canonicalName(host), value]));
+}
+
+/** Without a readable Gslb, only a healthy host can be recognized: by its `localtargets-` records. */
+function healthOf(reported: string | undefined, published: readonly string[]): HostHealth | undefined {
+  if (reported === undefined) return published.length > 0 ? "Healthy" : undefined;
+  return reported === "Healthy" || reported === "NotFound" ? reported : "Unhealthy";
+}
+
+function faultsOf({ metadata, status }: Gslb, healths: ReadonlyMap<string, string>): readonly GslbFault[] {
+  const gslb = objectKey(metadata);
+  const hosts = [...healths.keys()];
+  const unhealthy = hosts.filter((host) => healths.get(host) !== "Healthy");
+  if (status?.conditions === undefined) {
+    // k8gb's CRDs have no conditions.
+    const message = `no healthy backend for ${unhealthy.join(", ")}`;
+    return unhealthy.length === 0
+      ? []
+      : [{ gslb, type: "Healthy", status: "False", reason: "Unhealthy", message, hosts: unhealthy }];
+  }
+  return status.conditions.filter(needsAttention).map(({ type, status: value, reason, message }) => ({
+    gslb,
+    type,
+    status: value,
+    reason,
+    message,
+    hosts: type === "Healthy" && unhealthy.length > 0 ? unhealthy : hosts,
+  }));
+}

@@ -1,0 +1,14 @@
+/** "eu", "eu and us", "eu, us and za". */
+export function listed(names: readonly string[]): string {
+  return names.length < 2 ? names.join("") : `${names.slice(0, -1).join(", ")} and ${names.at(-1)}`;
+}
+
+/** "eu is", "eu and us are". */
+export function listedAre(names: readonly string[]): string {
+  return `${listed(names)} ${names.length === 1 ? "is" : "are"}`;
+}
+
+/** "1 host", "10,000 hosts". */
+export function counted(count: number, noun: string): string {
+  return `${count.toLocaleString("en-US")} ${noun}${count === 1 ? "" : "s"}`;
+}

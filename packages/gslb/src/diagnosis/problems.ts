@@ -1,0 +1,173 @@
+import type { PeerLinkState } from "../fleet/cluster-state.ts";
+import type { ClusterFacts } from "./cluster-facts.ts";
+import type { HostRow, Problem } from "./fleet-model.ts";
+import { groupBy } from "./group-by.ts";
+import { needsAttention, type GslbFault } from "./local-hosts.ts";
+import { counted, listed } from "./phrases.ts";
+
+const sampleMax = 5;
+const networkRemedy = "Check that cluster's operator, and that its DNS port is reachable over UDP and TCP.";
+
+/** By condition type. docs/reference/conditions.md has one for each reason. */
+const gslbRemedies = new Map([
+  ["Accepted", "Correct the field, annotation or host that the message names."],
+  ["ResolvedRefs", "Create or correct the object that the message names, or spec.resourceRef."],
+  ["Programmed", "Delete the conflicting DNSEndpoint, or check admission policies, quotas and RBAC."],
+  ["Healthy", "Check the readiness of the Pods behind these Services, and the load balancer's address."],
+  [
+    "HealthChecksPassing",
+    "Check the load balancer, the check's annotations and MERIDIAN_HEALTH_CHECK_NETWORKS.",
+  ],
+  ["PeersReachable", networkRemedy],
+  ["PeersCarry", "Create the Gslb in the other cluster, unless this is intended."],
+  ["GeoReady", "Configure or correct the GeoIP database or the geo map."],
+  ["StrategyEffective", "Set primaryGeoTag or the weights to the geo tags of existing clusters."],
+  ["PoliciesAgree", "Apply the same spec and annotations in every cluster."],
+]);
+const zoneRemedies = new Map([
+  ["Accepted", "Correct the ZoneDelegation, or its entry in DNS_ZONES."],
+  ["Programmed", "Check the DNS provider's settings and this cluster's public DNS address."],
+  ["PeersReachable", networkRemedy],
+]);
+const otherRemedy = "See docs/reference/conditions.md.";
+
+export function worstFirst(problems: readonly Problem[]): readonly Problem[] {
+  return ["error", "warning"].flatMap((severity) => problems.filter((each) => each.severity === severity));
+}
+
+/** Everything that needs attention. What a stale cluster last reported is left out, because it may be over. */
+export function fleetProblems(
+  clusters: readonly ClusterFacts[],
+  rows: readonly HostRow[],
+): readonly Problem[] {
+  const current = clusters.filter(({ state }) => state === "reachable");
+  return worstFirst([
+    ...hostProblems(rows),
+    ...clusters.flatMap(({ problems }) => problems),
+    ...peerProblems(current),
+    ...current.flatMap((cluster) => [...zoneProblems(cluster), ...gslbProblems(cluster, cluster.gslbFaults)]),
+  ]);
+}
+
+export function hostProblems(rows: readonly HostRow[]): readonly Problem[] {
+  const about = (
+    state: HostRow["state"],
+    text: string,
+    rest: Omit<Problem, "message">,
+  ): readonly Problem[] => {
+    const hosts = rows.flatMap((row) => (row.state === state ? [row.host] : []));
+    const subject = hosts.length === 1 ? hosts[0] : counted(hosts.length, "host");
+    return hosts.length === 0 ? [] : [{ ...rest, message: `${text} for ${subject}`, ...sample(hosts) }];
+  };
+  return [
+    ...about("down", "no cluster is healthy", {
+      severity: "error",
+      reason: "NoHealthyCluster",
+      remedy: "Restore the application in at least one cluster.",
+    }),
+    ...about("split", "clusters give different answers", {
+      severity: "warning",
+      reason: "AnswersDiffer",
+      remedy: "If it lasts, check that the clusters reach each other and have the same Gslb spec.",
+    }),
+  ];
+}
+
+/** One problem per reason. An operator that publishes its links is not asked about its peers again. */
+export function gslbProblems(
+  { name, published }: ClusterFacts,
+  faults: readonly GslbFault[],
+): readonly Problem[] {
+  const shown = faults.filter(({ type }) => published === undefined || type !== "PeersReachable");
+  return groupBy(shown, ({ type, reason }) => `${type} ${reason}`).map((group) => {
+    const { gslb, type, reason, message } = group.reduce((a, b) => (b.gslb < a.gslb ? b : a));
+    const more = group.length > 1 ? ` (and ${counted(group.length - 1, "more Gslb")})` : "";
+    return {
+      severity: "warning",
+      reason,
+      cluster: name,
+      message: `Gslb ${gslb} in ${name}: ${message}${more}`,
+      remedy: gslbRemedies.get(type) ?? otherRemedy,
+      ...sample(group.flatMap(({ hosts }) => hosts)),
+    };
+  });
+}
+
+function zoneProblems({ name, published, zoneDelegations }: ClusterFacts): readonly Problem[] {
+  return zoneDelegations.flatMap(({ metadata, status }) =>
+    (status?.conditions ?? [])
+      .filter((each) => needsAttention(each) && (published === undefined || each.type !== "PeersReachable"))
+      .map(({ type, status: value, reason, message }) => ({
+        severity: value === "False" && type !== "PeersReachable" ? "error" : "warning",
+        reason,
+        cluster: name,
+        message: `ZoneDelegation ${metadata.name} in ${name}: ${message}`,
+        remedy: zoneRemedies.get(type) ?? otherRemedy,
+      })),
+  );
+}
+
+/** A problem with a peer, as a predicate for the clusters that see it. */
+type PeerFault = Pick<Problem, "severity" | "reason" | "remedy"> & {
+  readonly text: string;
+  readonly cause?: string | undefined;
+};
+
+/** One problem per peer and reason, however many clusters and zones see it. */
+function peerProblems(clusters: readonly ClusterFacts[]): readonly Problem[] {
+  const seen = clusters.flatMap(({ name, published }) =>
+    (published?.zones ?? [])
+      .flatMap(({ peers }) => peers)
+      .flatMap((peer) => peerFaults(peer).map((fault) => ({ ...fault, from: name, to: peer.geoTag }))),
+  );
+  return groupBy(seen, ({ to, text }) => `${to} ${text}`).map((group) => {
+    const { severity, reason, remedy, to, text, cause } = group[0];
+    const from = listed([...new Set(group.map((each) => each.from))]);
+    return { severity, reason, cluster: to, message: `${from} ${text}${cause ? `: ${cause}` : ""}`, remedy };
+  });
+}
+
+function peerFaults(peer: PeerLinkState): readonly PeerFault[] {
+  const { geoTag, reachability, reason: cause, via, flapping, authentication, transferFailure } = peer;
+  const faults: PeerFault[] = [];
+  const warn = (reason: string, text: string, remedy = networkRemedy): number =>
+    faults.push({ severity: "warning", reason, text, remedy });
+  if (reachability === "unreachable") {
+    const remedy =
+      peer.servers.length === 0 ? `Check the glue record of ${geoTag} in the parent zone.` : networkRemedy;
+    faults.push({
+      severity: "error",
+      reason: "PeerUnreachable",
+      text: `cannot reach ${geoTag}`,
+      cause,
+      remedy,
+    });
+  } else if (via !== undefined) warn("PeerRelayed", `can reach ${geoTag} only through ${via}`);
+  else if (flapping) warn("PeerFlapping", `lost ${geoTag} repeatedly, so it is avoided for now`);
+  else if (transferFailure !== undefined)
+    warn(
+      "TransferFailed",
+      `cannot transfer zones from ${geoTag}: ${transferFailure}`,
+      "Expose its DNS port over TCP.",
+    );
+  const clockRemedy = "Synchronize the clusters' clocks with NTP.";
+  if (authentication === "BADKEY" || authentication === "BADSIG")
+    warn(
+      "PeerKeyMismatch",
+      `cannot authenticate with ${geoTag} (TSIG ${authentication})`,
+      "Install the same peer key in every cluster.",
+    );
+  else if (authentication === "BADTIME")
+    warn("PeerClockSkew", `cannot authenticate with ${geoTag} (TSIG BADTIME)`, clockRemedy);
+  else if (peer.clockSkewSeconds)
+    warn(
+      "PeerClockSkew",
+      `measured a clock skew of ${Math.abs(peer.clockSkewSeconds)} s to ${geoTag}`,
+      clockRemedy,
+    );
+  return faults;
+}
+
+function sample(hosts: readonly string[]): Pick<Problem, "hosts" | "hostCount"> {
+  return hosts.length === 0 ? {} : { hosts: hosts.toSorted().slice(0, sampleMax), hostCount: hosts.length };
+}

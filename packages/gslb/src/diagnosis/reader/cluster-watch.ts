@@ -1,0 +1,291 @@
+import {
+  isApiError,
+  type InformerSelection,
+  type KubeClient,
+  type RequestOptions,
+} from "@meridian/controller";
+import {
+  configMapType,
+  seriesEventType,
+  type ConfigMap,
+  type KubeObject,
+  type ResourceType,
+} from "@meridian/kube";
+import type { Runtime } from "@meridian/runtime";
+import { fleetStateName, missingPermissionsReason, parseClusterState } from "../../fleet/cluster-state.ts";
+import { drainLabel } from "../../fleet/drain-object.ts";
+import { isLocalDnsEndpoint, type DnsEndpoint } from "../../resources/dns-endpoint.ts";
+import type { Gslb } from "../../resources/gslb.ts";
+import { isMigrated } from "../../resources/legacy-gslb.ts";
+import {
+  dnsEndpointType,
+  gslbType,
+  legacyGslbType,
+  zoneDelegationType,
+} from "../../resources/resource-types.ts";
+import type { ZoneDelegation } from "../../resources/zone-delegation.ts";
+import { localHosts } from "../local-hosts.ts";
+import { Collection } from "./collection.ts";
+import { eventTime } from "./host-lookups.ts";
+import { HostIndex } from "./host-index.ts";
+import { LeaseMonitor, type OperatorLiveness } from "./lease-monitor.ts";
+import { defaultOperatorNamespace, findOperatorNamespaces } from "./operator-namespace.ts";
+
+/** One cluster to read. */
+export interface ClusterSource {
+  /** The context's name. */
+  readonly name: string;
+  /** An error, such as that of an unknown context, makes the cluster `failed`. The caller closes the client. */
+  readonly client: KubeClient | Error;
+  /** The operator's namespace. Default: the one that has its state. */
+  readonly namespace?: string | undefined;
+  /** The geo tag, if it is known beforehand, so that a cluster that is down has its usual name. */
+  readonly geoTag?: string | undefined;
+}
+
+/** The parts of the runtime that a reader uses. */
+export type ReaderRuntime = Pick<Runtime, "clock" | "random" | "log">;
+
+/** The informer caches of one connection. They stay readable after it breaks. */
+export interface ClusterObjects {
+  /** The namespaces that have an operator's state. It is read only if there is exactly one. */
+  readonly namespaces: readonly string[];
+  readonly gslbs: Collection<Gslb>;
+  readonly legacyGslbs: Collection<Gslb>;
+  readonly endpoints: Collection<DnsEndpoint>;
+  readonly zoneDelegations: Collection<ZoneDelegation>;
+  readonly state: Collection<ConfigMap> | undefined;
+  readonly drains: Collection<ConfigMap> | undefined;
+}
+
+/** How often the Lease is read. This also detects an API server that stops responding without closing its watches. */
+const pollMs = 5_000;
+/** How often a missing operator is searched for, which needs cluster-wide lists. */
+const searchMs = 30_000;
+const reconnectMs = 1_000;
+/** The delay after any other failure. Each attempt may run a credential plugin. */
+const retryMs = 10_000;
+
+/** Keeps one cluster's objects up to date, and reconnects after a failure. */
+export class ClusterWatch {
+  readonly source: ClusterSource;
+  readonly lease: LeaseMonitor;
+  readonly index: HostIndex = new HostIndex();
+  readonly #runtime: ReaderRuntime;
+  readonly #timeoutMs: number;
+  readonly #onChange: () => void;
+  readonly #changedKeys = new Set<string>();
+  #objects: ClusterObjects | undefined;
+  #failure: unknown;
+  #reportedPermissions: readonly string[] = [];
+  /** What the index was built from. */
+  #indexed: { readonly objects: ClusterObjects; readonly hasDecisions: boolean } | undefined;
+
+  constructor(
+    runtime: ReaderRuntime,
+    source: ClusterSource,
+    options: { readonly timeoutMs: number; readonly onChange: () => void },
+  ) {
+    this.source = source;
+    this.lease = new LeaseMonitor(runtime.clock);
+    this.#runtime = runtime;
+    this.#timeoutMs = options.timeoutMs;
+    this.#onChange = options.onChange;
+    if (source.client instanceof Error) this.#failure = source.client;
+  }
+
+  /** `undefined` until the cluster has been read once. */
+  get objects(): ClusterObjects | undefined {
+    return this.#objects;
+  }
+
+  /** Why the cluster cannot be read now. */
+  get failure(): unknown {
+    return this.#failure;
+  }
+
+  /** The permissions that an operator which cannot publish its state has reported in an Event. */
+  get reportedPermissions(): readonly string[] {
+    return this.#reportedPermissions;
+  }
+
+  /** `undefined` if the operator uses no Lease, so that one from an earlier version does not count. */
+  get liveness(): OperatorLiveness | undefined {
+    return this.#livenessIn(this.#objects);
+  }
+
+  /** The Gslb in effect under a name, from either API group. */
+  gslb(key: string): Gslb | undefined {
+    const legacy = this.#objects?.legacyGslbs.get(key);
+    return this.#objects?.gslbs.get(key) ?? (legacy && !isMigrated(legacy) ? legacy : undefined);
+  }
+
+  gslbKeys(): readonly string[] {
+    return [
+      ...new Set([...(this.#objects?.gslbs.keys() ?? []), ...(this.#objects?.legacyGslbs.keys() ?? [])]),
+    ];
+  }
+
+  /** Applies the changed objects to the index. @returns the hosts that may have changed */
+  refresh(): readonly string[] {
+    const objects = this.#objects;
+    if (objects === undefined) return [];
+    const [state] = objects.state?.list() ?? [];
+    // After a rollback, the previous version's annotations remain.
+    const hasDecisions = state === undefined || parseClusterState(state) !== "missing";
+    const isSame = this.#indexed?.objects === objects && this.#indexed.hasDecisions === hasDecisions;
+    const keys = isSame
+      ? [...this.#changedKeys]
+      : [...new Set([...this.index.keys(), ...this.gslbKeys(), ...objects.endpoints.keys()])];
+    this.#indexed = { objects, hasDecisions };
+    this.#changedKeys.clear();
+    return keys.flatMap((key) => {
+      const endpoint = objects.endpoints.get(key);
+      const served = endpoint && isLocalDnsEndpoint(endpoint) ? endpoint : undefined;
+      try {
+        return this.index.set(key, localHosts(this.gslb(key), served, hasDecisions));
+      } catch (error) {
+        // A CRD without a schema admits anything, and one such object must not hide the others.
+        this.#runtime.log.warn("skipping a malformed Gslb or DNSEndpoint", { key, error });
+        return this.index.set(key, { hosts: [], faults: [] });
+      }
+    });
+  }
+
+  async run(signal: AbortSignal): Promise<void> {
+    const { client } = this.source;
+    while (!signal.aborted && !(client instanceof Error)) {
+      try {
+        await this.#connect(client, signal);
+      } catch (error) {
+        if (signal.aborted) return;
+        this.#failure = error;
+        this.#onChange();
+        const delayMs = isApiError(error) && error.reason === "Unreachable" ? reconnectMs : retryMs;
+        await this.#runtime.clock.sleep(delayMs, signal).catch(() => {});
+      }
+    }
+  }
+
+  /** Reads the cluster until the connection breaks, or resolves when the operator's namespace has changed. */
+  async #connect(client: KubeClient, outer: AbortSignal): Promise<void> {
+    const ending = new AbortController();
+    const end = (): void => ending.abort();
+    outer.addEventListener("abort", end);
+    const request = { signal: ending.signal, deadlineMs: this.#timeoutMs };
+    const running: Promise<void>[] = [];
+    try {
+      const namespaces = await this.#namespaces(client, request);
+      await this.#pollLease(client, namespaces, request);
+      const { objects, collections } = this.#collections(client, namespaces);
+      running.push(...collections.map((each) => each.run(ending.signal)));
+      const ready = Promise.all(collections.map((each) => each.ready));
+      const adopted = ready.then(async () => {
+        await this.#readPermissionEvents(client, objects, request);
+        if (ending.signal.aborted) return;
+        this.#objects = objects;
+        this.#failure = undefined;
+        this.#onChange();
+      });
+      await Promise.race([
+        ...running,
+        adopted.then(() => new Promise(() => {})),
+        this.#monitor(client, objects, request),
+      ]);
+    } finally {
+      end();
+      outer.removeEventListener("abort", end);
+      await Promise.allSettled(running);
+    }
+  }
+
+  async #monitor(client: KubeClient, objects: ClusterObjects, request: RequestOptions): Promise<void> {
+    const { namespaces } = objects;
+    for (let waitedMs = pollMs; ; waitedMs += pollMs) {
+      await this.#runtime.clock.sleep(pollMs, request.signal);
+      await this.#pollLease(client, namespaces, request);
+      if (waitedMs % searchMs !== 0 || this.#isPublishing(objects)) continue;
+      if ((await this.#namespaces(client, request)).join() !== namespaces.join()) return;
+      await this.#readPermissionEvents(client, objects, request);
+      this.#onChange();
+    }
+  }
+
+  async #namespaces(client: KubeClient, request: RequestOptions): Promise<readonly string[]> {
+    const { namespace } = this.source;
+    return namespace === undefined ? (await findOperatorNamespaces(client, request)).found : [namespace];
+  }
+
+  async #pollLease(
+    client: KubeClient,
+    namespaces: readonly string[],
+    request: RequestOptions,
+  ): Promise<void> {
+    const wasAlive = this.lease.liveness?.alive;
+    await this.lease.poll(
+      client,
+      namespaces.length === 1 ? namespaces[0]! : defaultOperatorNamespace,
+      request,
+    );
+    if (this.lease.liveness?.alive !== wasAlive) this.#onChange();
+  }
+
+  #livenessIn(objects: ClusterObjects | undefined): OperatorLiveness | undefined {
+    const state = parseClusterState(objects?.state?.list()[0]);
+    return typeof state !== "string" && state.renewsLease ? this.lease.liveness : undefined;
+  }
+
+  #isPublishing(objects: ClusterObjects): boolean {
+    const hasState = typeof parseClusterState(objects.state?.list()[0]) !== "string";
+    return hasState && this.#livenessIn(objects)?.alive !== false;
+  }
+
+  async #readPermissionEvents(
+    client: KubeClient,
+    objects: ClusterObjects,
+    request: RequestOptions,
+  ): Promise<void> {
+    const fieldSelector = `reason=${missingPermissionsReason},regarding.name=${fleetStateName}`;
+    const namespace = objects.namespaces.length === 1 ? objects.namespaces[0] : undefined;
+    const list = this.#isPublishing(objects)
+      ? undefined
+      : await client.list(seriesEventType, { ...request, namespace, fieldSelector }).catch(() => undefined);
+    const note = list?.items.toSorted((a, b) => (eventTime(a) < eventTime(b) ? 1 : -1))[0]?.note;
+    this.#reportedPermissions = note?.replace(/^[^:]*: /, "").split(", ") ?? [];
+  }
+
+  #collections(
+    client: KubeClient,
+    namespaces: readonly string[],
+  ): {
+    readonly objects: ClusterObjects;
+    readonly collections: readonly Pick<Collection<KubeObject>, "run" | "ready">[];
+  } {
+    const collections: Collection<KubeObject>[] = [];
+    const watch = <T extends KubeObject>(
+      type: ResourceType,
+      selection: InformerSelection = {},
+    ): Collection<T> => {
+      const hasHosts = type !== configMapType && type !== zoneDelegationType;
+      const onChange = (key?: string): void => {
+        if (hasHosts && key !== undefined) this.#changedKeys.add(key);
+        this.#onChange();
+      };
+      const collection = new Collection<T>(this.#runtime, { ...selection, client, type, onChange });
+      collections.push(collection);
+      return collection;
+    };
+    const configMaps = (selection: InformerSelection): Collection<ConfigMap> | undefined =>
+      namespaces.length === 1 ? watch(configMapType, { ...selection, namespace: namespaces[0]! }) : undefined;
+    const objects: ClusterObjects = {
+      namespaces,
+      gslbs: watch(gslbType),
+      legacyGslbs: watch(legacyGslbType),
+      endpoints: watch(dnsEndpointType),
+      zoneDelegations: watch(zoneDelegationType),
+      state: configMaps({ fieldSelector: `metadata.name=${fleetStateName}` }),
+      drains: configMaps({ labelSelector: drainLabel }),
+    };
+    return { objects, collections };
+  }
+}

@@ -1,0 +1,101 @@
+import {
+  dropManagedFields,
+  Informer,
+  isApiError,
+  type InformerRuntime,
+  type InformerSelection,
+  type KubeClient,
+} from "@meridian/controller";
+import { isForbidden, isNotFound, type KubeObject, type ResourceType } from "@meridian/kube";
+
+/** A request that RBAC forbids. */
+export interface Denial {
+  readonly verb: string;
+  /** Such as `gslbs.k8gb.io`. */
+  readonly resource: string;
+}
+
+export interface CollectionOptions extends InformerSelection {
+  readonly client: KubeClient;
+  readonly type: ResourceType;
+  /** Called with the key of a changed object, or without one if the collection's state has changed. */
+  readonly onChange: (key?: string) => void;
+}
+
+/**
+ * An informer for a user who may lack the CRD or the permission. Such a collection is empty until that changes. If RBAC
+ * forbids listing all namespaces, it lists the context's namespace.
+ */
+export class Collection<T extends KubeObject> {
+  /** Resolves once the objects are listed, or are known to be unavailable. */
+  readonly ready: Promise<void>;
+  readonly #runtime: InformerRuntime;
+  readonly #options: CollectionOptions;
+  readonly #denials = new Map<string, Denial>();
+  #informer: Informer<T> | undefined;
+  #setReady = (): void => {};
+  #isNarrowed = false;
+
+  constructor(runtime: InformerRuntime, options: CollectionOptions) {
+    this.#runtime = runtime;
+    this.#options = options;
+    this.ready = new Promise((resolve) => (this.#setReady = resolve));
+  }
+
+  get isListed(): boolean {
+    return this.#informer?.hasSynced === true;
+  }
+
+  /** What RBAC still forbids. A list counts if it is forbidden across all namespaces. */
+  get denials(): readonly Denial[] {
+    return [...this.#denials.values()].filter(({ verb }) =>
+      verb === "watch" ? this.#informer?.connected !== true : !this.isListed || this.#isNarrowed,
+    );
+  }
+
+  get(key: string): T | undefined {
+    return this.#informer?.lister.get(key);
+  }
+
+  keys(): Iterable<string> {
+    return this.#informer?.lister.keys() ?? [];
+  }
+
+  list(): readonly T[] {
+    return this.#informer?.lister.list() ?? [];
+  }
+
+  /** Runs until the signal aborts. @throws ApiError if the API server is unreachable or rejects the credentials */
+  async run(signal: AbortSignal): Promise<void> {
+    try {
+      await this.#follow(this.#options, signal);
+    } catch (error) {
+      if (!isForbidden(error)) throw error;
+      this.#isNarrowed = true;
+      await this.#follow({ ...this.#options, namespace: this.#options.client.namespace }, signal);
+    }
+  }
+
+  #follow({ onChange, ...options }: CollectionOptions, signal: AbortSignal): Promise<void> {
+    const canNarrow = options.type.namespaced && options.namespace === undefined;
+    const informer: Informer<T> = new Informer<T>(this.#runtime, {
+      ...options,
+      transform: dropManagedFields,
+      onFailure: (error, { kind }) => {
+        if (isApiError(error) && isForbidden(error)) {
+          this.#denials.set(error.verb, { verb: error.verb, resource: error.resource });
+          if (canNarrow && !informer.hasSynced) return "stop";
+        } else if (!isNotFound(error))
+          return ["unreachable", "refused", "other"].includes(kind) ? "stop" : undefined;
+        if (!informer.hasSynced) this.#setReady();
+        return onChange();
+      },
+    });
+    this.#informer = informer;
+    void informer.addHandler({ onKey: ({ key }) => onChange(key) }).synced.then(() => {
+      this.#setReady();
+      onChange();
+    });
+    return informer.run(signal);
+  }
+}

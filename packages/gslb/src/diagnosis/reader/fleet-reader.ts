@@ -1,0 +1,247 @@
+import type { KubeClient } from "@meridian/controller";
+import { deepEqual } from "@meridian/kube";
+import { messageOf, Wakeup } from "@meridian/runtime";
+import type { ClusterState as PublishedState } from "../../fleet/cluster-state.ts";
+import { parseFleetState, type StoredFleetState } from "../../fleet/fleet-state-object.ts";
+import type { Gslb } from "../../resources/gslb.ts";
+import { omitUndefined } from "../../resources/omit-undefined.ts";
+import type { ZoneDelegation } from "../../resources/zone-delegation.ts";
+import { TaskScope } from "../../tasks/task-scope.ts";
+import { drainPreview } from "../drain-preview.ts";
+import type {
+  DrainChange,
+  DrainPreview,
+  Fleet,
+  FleetChange,
+  HostDetail,
+  HostRow,
+  Timeline,
+} from "../fleet-model.ts";
+import { fleetSummary } from "../fleet-summary.ts";
+import { hostDetail, matchingHost } from "../host-detail.ts";
+import { hostRow } from "../host-row.ts";
+import { compareRows } from "../row-order.ts";
+import { ClusterWatch, type ClusterSource, type ReaderRuntime } from "./cluster-watch.ts";
+import type { Denial } from "./collection.ts";
+import { endpointCounts, hostEvents, type HostLookup } from "./host-lookups.ts";
+import type { OperatorLiveness } from "./lease-monitor.ts";
+import { denials, fleetFacts, missingPermissions, type WatchedFacts } from "./watched-facts.ts";
+
+/** A fleet that has been read. No method fails because a cluster does. */
+export interface FleetView {
+  fleet(): Fleet;
+  /** The worst hosts first. */
+  rows(): readonly HostRow[];
+  /** Also lists the host's EndpointSlices, where RBAC allows it. */
+  host(name: string): Promise<HostDetail>;
+  /** Lists the Events of the host's Gslbs. */
+  timeline(name: string): Promise<Timeline>;
+  preview(change: DrainChange): DrainPreview;
+  /** The objects behind the model, for the clusters that have been read. */
+  clusters(): readonly ReadCluster[];
+}
+
+/** The objects of one cluster. */
+export interface ReadCluster {
+  /** As in `Fleet.clusters`. */
+  readonly name: string;
+  readonly client: KubeClient;
+  /** The operator's namespace. */
+  readonly namespace?: string;
+  readonly state?: StoredFleetState;
+  /** Absent for k8gb and for older versions. */
+  readonly published?: PublishedState;
+  readonly lease?: OperatorLiveness;
+  /** What RBAC forbids the operator, as `verb resource`. */
+  readonly missingPermissions: readonly string[];
+  /** What RBAC forbids the user. */
+  readonly denied: readonly Denial[];
+  /** The Gslbs in effect, from both API groups. */
+  readonly gslbs: readonly Gslb[];
+  readonly zoneDelegations: readonly ZoneDelegation[];
+}
+
+/** Options for `readFleet` and `FleetReader`. */
+export interface FleetReaderOptions {
+  /** A cluster has failed if its API server does not respond to a small request within this time. Default 5,000. */
+  readonly timeoutMs?: number;
+  /** False if the fleet is read only once, so that permission to watch is not needed. Default true. */
+  readonly live?: boolean;
+}
+
+/** The minimum interval between updates. */
+const batchMs = 100;
+const timelineMax = 200;
+
+/** Reads a fleet once. The clients must stay open while `host` or `timeline` is used. */
+export async function readFleet(
+  runtime: ReaderRuntime,
+  sources: readonly ClusterSource[],
+  options: Pick<FleetReaderOptions, "timeoutMs"> = {},
+): Promise<FleetView> {
+  const reader = new FleetReader(runtime, sources, { ...options, live: false });
+  const stopping = new AbortController();
+  const running = reader.run(stopping.signal);
+  await Promise.race([reader.settled, running]);
+  stopping.abort();
+  await running;
+  return reader;
+}
+
+/**
+ * Watches the clusters of a fleet, with read-only requests. A changed object costs only the rows of its hosts. Reads
+ * return the state as of the last `FleetChange`, so `rows` followed by `subscribe` misses nothing.
+ */
+export class FleetReader implements FleetView {
+  /** Resolves once every cluster has been read or has failed. */
+  readonly settled: Promise<void>;
+  readonly #runtime: ReaderRuntime;
+  readonly #options: Required<FleetReaderOptions>;
+  readonly #watches: readonly ClusterWatch[];
+  readonly #wakeup = new Wakeup();
+  readonly #listeners = new Set<(change: FleetChange) => void>();
+  readonly #rows = new Map<string, HostRow>();
+  #facts: readonly WatchedFacts[];
+  #fleet: Fleet;
+  #setSettled = (): void => {};
+
+  constructor(runtime: ReaderRuntime, sources: readonly ClusterSource[], options: FleetReaderOptions = {}) {
+    const { timeoutMs = 5_000, live = true } = options;
+    this.#runtime = runtime;
+    this.#options = { timeoutMs, live };
+    const onChange = (): void => this.#wakeup.wake();
+    this.#watches = sources.map((source) => new ClusterWatch(runtime, source, { timeoutMs, onChange }));
+    this.#facts = fleetFacts(this.#watches, live);
+    this.#fleet = fleetSummary(this.#facts, [], runtime.clock.now());
+    this.settled = new Promise((resolve) => (this.#setSettled = resolve));
+  }
+
+  /** Runs until the signal aborts, and keeps retrying the clusters that fail. */
+  async run(signal: AbortSignal): Promise<void> {
+    const tasks = new TaskScope(this.#runtime.log);
+    for (const watch of this.#watches) tasks.start(`watch ${watch.source.name}`, (each) => watch.run(each));
+    try {
+      while (!signal.aborted) {
+        const isSettled = this.#watches.every(
+          ({ objects, failure }) => objects !== undefined || failure !== undefined,
+        );
+        if (isSettled || this.#options.live) this.#update();
+        if (isSettled) this.#setSettled();
+        if (this.#options.live) await this.#runtime.clock.sleep(batchMs, signal).catch(() => {});
+        await this.#wakeup.wait(signal);
+      }
+    } finally {
+      await tasks.close();
+    }
+  }
+
+  /** Calls the listener after watched objects have changed, even if no row has. @returns a function that unsubscribes */
+  subscribe(listener: (change: FleetChange) => void): () => void {
+    this.#listeners.add(listener);
+    return () => void this.#listeners.delete(listener);
+  }
+
+  fleet(): Fleet {
+    return this.#fleet;
+  }
+
+  rows(): readonly HostRow[] {
+    return [...this.#rows.values()].sort(compareRows);
+  }
+
+  async host(name: string): Promise<HostDetail> {
+    const host = this.#matching(name);
+    const counts = this.#lookups(host).map(
+      async (lookup) => [lookup.cluster, await endpointCounts(lookup)] as const,
+    );
+    return hostDetail(host, this.#facts, {
+      counts: new Map(await Promise.all(counts)),
+      hosts: this.#rows.keys(),
+    });
+  }
+
+  async timeline(name: string): Promise<Timeline> {
+    const missing = this.#facts.flatMap(({ name: cluster, isConnected, stateReason = "" }) =>
+      isConnected ? [] : [{ cluster, reason: stateReason }],
+    );
+    const lists = this.#lookups(this.#matching(name)).map((lookup) =>
+      hostEvents(lookup).catch((error: unknown) => {
+        missing.push({ cluster: lookup.cluster, reason: messageOf(error) });
+        return [];
+      }),
+    );
+    const entries = (await Promise.all(lists)).flat().sort((a, b) => b.at.localeCompare(a.at, "en"));
+    return { entries: entries.slice(0, timelineMax), missing };
+  }
+
+  preview(change: DrainChange): DrainPreview {
+    return drainPreview(change, this.#facts, this.#rows.keys());
+  }
+
+  clusters(): readonly ReadCluster[] {
+    return this.#facts.flatMap((facts) => {
+      const { name, namespace, published, zoneDelegations, watch } = facts;
+      if (watch?.objects === undefined || watch.source.client instanceof Error) return [];
+      const [object] = watch.objects.state?.list() ?? [];
+      return {
+        name,
+        client: watch.source.client,
+        ...omitUndefined({
+          namespace,
+          published,
+          state: object && parseFleetState(object),
+          lease: watch.liveness,
+        }),
+        missingPermissions: missingPermissions(facts),
+        denied: denials(watch).filter(({ verb }) => this.#options.live || verb !== "watch"),
+        gslbs: watch.gslbKeys().flatMap((key) => watch.gslb(key) ?? []),
+        zoneDelegations,
+      };
+    });
+  }
+
+  #matching(name: string): string {
+    return matchingHost(name, (host) => this.#rows.has(host));
+  }
+
+  #lookups(host: string): readonly HostLookup[] {
+    return this.#facts.flatMap((facts) => {
+      const local = facts.host(host);
+      const client = facts.watch?.source.client;
+      if (!facts.isConnected || local === undefined || client === undefined || client instanceof Error)
+        return [];
+      return [{ cluster: facts.name, client, local, deadlineMs: this.#options.timeoutMs }];
+    });
+  }
+
+  #update(): void {
+    const hosts = new Set(this.#watches.flatMap((watch) => watch.refresh()));
+    const before = this.#facts;
+    this.#facts = fleetFacts(this.#watches, this.#options.live);
+    if (rowInputs(before) !== rowInputs(this.#facts))
+      for (const all of [this.#rows.keys(), ...this.#watches.map(({ index }) => index.hosts())])
+        for (const host of all) hosts.add(host);
+    const rows: HostRow[] = [];
+    const removed: string[] = [];
+    for (const host of hosts) {
+      const row = hostRow(host, this.#facts);
+      if (row === undefined) {
+        if (this.#rows.delete(host)) removed.push(host);
+      } else if (!deepEqual(row, this.#rows.get(host))) {
+        this.#rows.set(host, row);
+        rows.push(row);
+      }
+    }
+    const fleet = fleetSummary(this.#facts, [...this.#rows.values()], this.#runtime.clock.now());
+    const isSame = deepEqual(fleet, this.#fleet);
+    if (!isSame) this.#fleet = fleet;
+    for (const listener of this.#listeners) listener({ ...(!isSame && { fleet }), rows, removed });
+  }
+}
+
+/** What every row depends on, besides its host's objects. */
+function rowInputs(facts: readonly WatchedFacts[]): string {
+  return JSON.stringify(
+    facts.map(({ name, state, isComplete, watch }) => [name, state, isComplete, watch?.source.name]),
+  );
+}
