@@ -3,7 +3,10 @@ import { OptionReader } from "../cli/option-values.ts";
 import { destinationOptions, destinationText, readDestination } from "../clusters/destination.ts";
 import { drain, undrain } from "./drain-actions.ts";
 import { expiryOf, readDuration, readScope } from "./drain-options.ts";
+import { dryRun } from "./dry-run.ts";
 import { withDrainFleet } from "./open-drain-fleet.ts";
+
+const dryRunOption = { name: "dry-run", help: "Show which hosts would move, and change nothing" };
 
 export const drainCommand: Command = {
   words: ["drain"],
@@ -18,13 +21,17 @@ export const drainCommand: Command = {
   ],
   examples: [
     { description: "Drain eu in the playground for half an hour", command: "meridian drain eu --for 30m" },
+    { description: "See which hosts would move", command: "meridian drain eu --dry-run" },
     {
       description: "Drain one host in a real cluster",
       command:
         "meridian drain eu --context prod-eu --for 2h \\\n  --host app.cloud.example.com --reason maintenance",
     },
   ],
-  exitCodes: { 0: "The drain is stored", 1: "The drain could not be stored, or would have no effect" },
+  exitCodes: {
+    0: "The drain is stored, or the dry run succeeded",
+    1: "The drain could not be stored, or would have no effect",
+  },
   docs: ["docs/drain.md"],
   options: [
     {
@@ -35,6 +42,7 @@ export const drainCommand: Command = {
     },
     { name: "host", value: "HOST", multiple: true, help: "Host to drain", default: "all hosts" },
     { name: "reason", value: "TEXT", help: "Note to store with the drain" },
+    dryRunOption,
     ...destinationOptions,
   ],
   async run(invocation, terminal) {
@@ -43,6 +51,10 @@ export const drainCommand: Command = {
     const durationMs = readDuration(invocation, reader);
     const destination = readDestination(invocation, reader);
     reader.finish();
+    if (invocation.switches.has(dryRunOption.name)) {
+      await dryRun({ action: "drain", ...scope }, destination, terminal);
+      return 0;
+    }
     await withDrainFleet(destination, (fleet, { clock }) => {
       const now = clock.now();
       const until = expiryOf(durationMs, now);
@@ -69,10 +81,14 @@ export const undrainCommand: Command = {
       command: "meridian undrain eu --context prod-eu --host app.cloud.example.com",
     },
   ],
-  exitCodes: { 0: "The cluster is not drained, or no longer", 1: "A drain remains, or a request failed" },
+  exitCodes: {
+    0: "The cluster is not drained, or the dry run succeeded",
+    1: "A drain remains, or a request failed",
+  },
   docs: ["docs/drain.md"],
   options: [
     { name: "host", value: "HOST", multiple: true, help: "Host to undrain", default: "all hosts" },
+    dryRunOption,
     ...destinationOptions,
   ],
   async run(invocation, terminal) {
@@ -80,6 +96,10 @@ export const undrainCommand: Command = {
     const scope = readScope(invocation, reader);
     const destination = readDestination(invocation, reader);
     reader.finish();
+    if (invocation.switches.has(dryRunOption.name)) {
+      await dryRun({ action: "undrain", ...scope }, destination, terminal);
+      return 0;
+    }
     const isUndrained = await withDrainFleet(destination, (fleet, { clock }) =>
       undrain(scope, { fleet, terminal, now: clock.now() }),
     );

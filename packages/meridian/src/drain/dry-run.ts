@@ -1,0 +1,71 @@
+import { drainConfigMap, localDrains, readFleet, type FleetView } from "@meridian/gslb";
+import type { DrainChange, DrainPreview } from "@meridian/gslb/diagnosis";
+import { parseChoice, silentLogger } from "@meridian/runtime";
+import { nodeRuntime } from "@meridian/runtime/node";
+import type { Terminal } from "../cli/terminal.ts";
+import { textTable } from "../cli/text-table.ts";
+import { clusterSources } from "../clusters/cluster-sources.ts";
+import type { Destination } from "../clusters/destination.ts";
+import { openClusters } from "../clusters/open-clusters.ts";
+import { MeridianError } from "../meridian-error.ts";
+
+/** The hosts listed per outcome. */
+const hostsMax = 20;
+
+/** Prints what a drain or an undrain would do. It only reads, so it needs no permission to store a drain. */
+export async function dryRun(
+  change: DrainChange,
+  destination: Destination,
+  terminal: Pick<Terminal, "print" | "printError">,
+): Promise<void> {
+  const runtime = nodeRuntime({ dataFolder: ".", log: silentLogger });
+  await using opened = await openClusters(runtime, destination);
+  const view = await readFleet(runtime, clusterSources(opened));
+  const preview = checkedPreview(view, change, runtime.clock.now());
+  for (const line of previewLines(preview)) terminal.print(line);
+  for (const warning of preview.warnings) terminal.printError(`warning: ${warning}`);
+}
+
+/** @throws MeridianError if no cluster could be read, or if the command itself would refuse the change */
+export function checkedPreview(view: FleetView, change: DrainChange, now: number): DrainPreview {
+  const { clusters, problems } = view.fleet();
+  const read = view.clusters();
+  if (!clusters.some(({ state }) => state === "reachable" || state === "stale"))
+    throw new MeridianError(
+      "RequestFailed",
+      problems.map(({ message, remedy }) => `${message}. ${remedy}`).join(" "),
+    );
+  const names = clusters.map(({ name }) => name);
+  const cluster = parseChoice(change.cluster, names);
+  if (cluster === undefined)
+    throw new MeridianError("Usage", `CLUSTER ${change.cluster}: must be one of ${names.join(", ")}`);
+  const { state, namespace = "" } = read.find(({ name }) => name === cluster) ?? read[0] ?? {};
+  if (change.action === "drain" && state !== undefined) {
+    const [local] = localDrains([drainConfigMap({ cluster }, namespace)], { ...state, now });
+    if (local?.state === "refused")
+      throw new MeridianError("RequestFailed", `the drain would have no effect: ${local.problem}`);
+  }
+  return view.preview(change);
+}
+
+export function previewLines({ summary, moves, stays, shares }: DrainPreview): readonly string[] {
+  const section = (title: string, hosts: readonly string[]): readonly string[] => [
+    "",
+    `${title}:`,
+    ...hosts.slice(0, hostsMax).map((host) => `  ${host}`),
+    ...(hosts.length > hostsMax ? [`  and ${hosts.length - hostsMax} more`] : []),
+  ];
+  const percent = (share: number): string => `${Math.round(share * 100)}%`;
+  const rows = shares.map(({ cluster, before, after }) => [cluster, percent(before), percent(after)]);
+  return [
+    `${summary} This is a dry run, so nothing was changed.`,
+    ...moves.flatMap(({ from, to, note, hosts }) =>
+      section(`From ${from.join(", ")} to ${to.join(", ")}${note === undefined ? "" : ` (${note})`}`, hosts),
+    ),
+    ...stays.flatMap(({ reason, text, hosts }) =>
+      section(`${reason === "Unknown" ? "Unknown" : "Not moved"} (${text})`, hosts),
+    ),
+    "",
+    ...textTable([["CLUSTER", "SHARE NOW", "SHARE AFTER"], ...rows], ""),
+  ];
+}
