@@ -1,6 +1,7 @@
 import { MeridianError } from "../meridian-error.ts";
 import { pinoLogger } from "../pino-logger.ts";
-import type { ChildReport, ChildRole } from "./child-protocol.ts";
+import type { BlockedEndpoints, ChildReport, ChildRole } from "./child-protocol.ts";
+import { LinkFilter } from "./cluster/link-filter.ts";
 
 export interface RunningChild extends AsyncDisposable {
   /** Called before disposal if only this child is stopped. The signal aborts if the whole playground stops. */
@@ -11,19 +12,24 @@ export interface RunningChild extends AsyncDisposable {
  * Runs this process as a child of `meridian up`: waits for its role, calls `start`, and reports the result. It stops on
  * SIGTERM or when the supervisor disconnects, so that a killed `meridian up` leaves no orphans.
  */
-export async function runChild(start: (role: ChildRole) => Promise<RunningChild>): Promise<number> {
+export async function runChild(
+  start: (role: ChildRole, links: LinkFilter) => Promise<RunningChild>,
+): Promise<number> {
   if (process.send === undefined) {
     throw new MeridianError("Usage", `this command is internal to "meridian up"; see meridian up --help`);
   }
   const stop = stopRequested();
   const disconnected = new AbortController();
   process.once("disconnect", () => disconnected.abort());
+  const links = new LinkFilter();
   const role = await new Promise<ChildRole>((resolve) =>
-    process.once("message", (message) => resolve(message as ChildRole)),
+    process.on("message", (message: ChildRole | BlockedEndpoints) =>
+      message.kind === "blocked" ? links.block(message.endpoints) : resolve(message),
+    ),
   );
   let running: RunningChild;
   try {
-    running = await start(role);
+    running = await start(role, links);
   } catch (error) {
     const { code, message } =
       error instanceof MeridianError ? error : { code: "StartFailed" as const, message: String(error) };

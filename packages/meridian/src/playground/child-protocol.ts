@@ -33,6 +33,12 @@ export interface ParentRole {
   readonly dns: Endpoint;
 }
 
+/** Sent to a child after its role, and again at each change: the endpoints that it must not reach. */
+export interface BlockedEndpoints {
+  readonly kind: "blocked";
+  readonly endpoints: readonly Endpoint[];
+}
+
 /** The result of start-up, which a child sends to the supervisor once. */
 export type ChildReport =
   | { readonly kind: "ready" }

@@ -87,6 +87,11 @@ export class Fleet {
     await this.#write();
   }
 
+  /** The process of one of `clusters`. */
+  child(name: string): Pick<SupervisedChild, "isUp" | "kill" | "resume" | "block"> {
+    return this.#children.get(name)!;
+  }
+
   /** Starts every process that is down; returns their labels. */
   restartNow(): readonly string[] {
     return [...this.#children.values()].filter((child) => child.restartNow()).map((child) => child.label);

@@ -1,9 +1,9 @@
 import { fork, type ChildProcess } from "node:child_process";
 import { closeSync, openSync, renameSync, statSync } from "node:fs";
 import { fileURLToPath } from "node:url";
-import { messageOf, type Clock } from "@meridian/runtime";
+import { messageOf, type Clock, type Endpoint } from "@meridian/runtime";
 import { MeridianError } from "../meridian-error.ts";
-import type { ChildReport, ChildRole } from "./child-protocol.ts";
+import type { BlockedEndpoints, ChildReport, ChildRole } from "./child-protocol.ts";
 
 export interface SupervisedChildOptions {
   /** The name of the process in messages: `eu`, `parent`. */
@@ -44,6 +44,11 @@ export class SupervisedChild {
   #state: State = { phase: "new" };
   #consecutiveFailures = 0;
   #restartRequestedAt = -Infinity;
+  #blocked: BlockedEndpoints = { kind: "blocked", endpoints: [] };
+  /** The latest restart. It never rejects. */
+  #relaunched: Promise<void> = Promise.resolve();
+  /** Resolves when the process that `kill` ended has exited, and so has released its ports and its store. */
+  #killed: Promise<void> = Promise.resolve();
 
   constructor(clock: Clock, options: SupervisedChildOptions) {
     this.#clock = clock;
@@ -57,6 +62,10 @@ export class SupervisedChild {
   /** The process ID, while the child is up. */
   get pid(): number | undefined {
     return this.#state.phase === "up" ? this.#state.child.pid : undefined;
+  }
+
+  get isUp(): boolean {
+    return this.#state.phase === "up";
   }
 
   /**
@@ -73,8 +82,33 @@ export class SupervisedChild {
     this.#restartRequestedAt = this.#clock.monotonicMs();
     if (this.#state.phase !== "down" && this.#state.phase !== "waiting") return false;
     if (this.#state.phase === "waiting") this.#state.cancel();
-    void this.#relaunch();
+    this.#relaunched = this.#relaunch();
     return true;
+  }
+
+  /** Simulates an outage: kills the child, which stays down until `resume` or `restartNow`. */
+  async kill(): Promise<void> {
+    while (this.#state.phase === "starting") await this.#relaunched;
+    const state = this.#state;
+    if (state.phase === "waiting") state.cancel();
+    if (state.phase === "waiting" || state.phase === "up") this.#state = { phase: "down" };
+    if (state.phase === "up")
+      this.#killed = endProcess(state.child, { clock: this.#clock, forced: AbortSignal.abort() });
+    await this.#killed;
+  }
+
+  /** Starts the child if it is down, and resolves when it is ready. @throws MeridianError `StartFailed` */
+  async resume(): Promise<void> {
+    await this.#killed;
+    if (!this.isUp) this.restartNow();
+    await this.#relaunched;
+    if (!this.isUp) throw new MeridianError("StartFailed", `${this.label} did not start; see its log`);
+  }
+
+  /** Sets the endpoints that the child cannot reach, now and after a restart. */
+  block(endpoints: readonly Endpoint[]): void {
+    this.#blocked = { kind: "blocked", endpoints };
+    if ("child" in this.#state) this.#state.child.send(this.#blocked, () => {});
   }
 
   /** Sends SIGTERM, then SIGKILL after 10 s or when `forced` aborts. */
@@ -89,6 +123,7 @@ export class SupervisedChild {
   async #launch(): Promise<void> {
     const { label, role, logPath } = this.#options;
     const child = forkChild(label, role, logPath);
+    child.send(this.#blocked, () => {});
     this.#state = { phase: "starting", child, since: this.#clock.monotonicMs() };
     child.on("exit", (code, signal) => this.#onExit(child, signal ?? `exit code ${code}`));
     const report = await firstReport(child, this.#clock);
@@ -118,7 +153,10 @@ export class SupervisedChild {
       return undefined;
     }
     const delay = isRequested ? 0 : restartDelayMs(this.#consecutiveFailures);
-    this.#state = { phase: "waiting", cancel: this.#clock.after(delay, () => void this.#relaunch()) };
+    this.#state = {
+      phase: "waiting",
+      cancel: this.#clock.after(delay, () => void (this.#relaunched = this.#relaunch())),
+    };
     return delay;
   }
 

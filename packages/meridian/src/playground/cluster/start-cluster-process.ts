@@ -11,14 +11,17 @@ import { openTracer } from "../../tracing/open-tracer.ts";
 import type { RunningChild } from "../child-process.ts";
 import type { ChildRole, ClusterRole } from "../child-protocol.ts";
 import { startCluster } from "./cluster.ts";
+import type { LinkFilter } from "./link-filter.ts";
 import { operatorEnvironment } from "./operator-environment.ts";
 
 /** Runs a cluster in this process. Resolves once its DNS server is ready. @throws MeridianError, NetworkError */
 export async function startClusterProcess(
   role: ClusterRole & Pick<ChildRole, "logLevel">,
+  links: LinkFilter,
 ): Promise<RunningChild> {
   const log = pinoLogger({ format: "json", level: role.logLevel });
-  const runtime = nodeRuntime({ dataFolder: role.folder, log });
+  const unfiltered = nodeRuntime({ dataFolder: role.folder, log });
+  const runtime = { ...unfiltered, network: links.apply(unfiltered.network) };
   const { token, server, caPem, peerKey } = await readClusterIdentity(role.folder);
   const registry = new Registry();
   collectDefaultMetrics({ register: registry });
