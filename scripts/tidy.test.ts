@@ -26,7 +26,7 @@ const levels: Record<string, readonly string[]> = {
   apiserver: ["kube", "runtime"],
   controller: ["kube", "runtime"],
   gslb: ["controller", "dns", "kube", "runtime"],
-  console: ["controller", "kube", "runtime"],
+  console: ["gslb", "controller", "kube", "runtime"],
   meridian: ["console", "gslb", "apiserver", "controller", "dns", "kube", "runtime"],
 };
 

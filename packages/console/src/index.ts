@@ -1,3 +1,18 @@
+export type { ConsoleBackend, ConsoleFaults } from "./console-backend.ts";
+export type {
+  ActionResult,
+  ConsoleError,
+  ConsoleEvents,
+  ConsoleRoutes,
+  DnsAnswer,
+  DnsQuery,
+  DrainRequest,
+  DrainScope,
+  Fault,
+  FleetUpdate,
+} from "./console-protocol.ts";
+export { consoleBodyBytesMax, startConsoleServer } from "./http/console-server.ts";
+export type { ConsoleServer, ConsoleServerOptions } from "./http/console-server.ts";
 export { labBodyBytesMax, startLabServer } from "./http/lab-server.ts";
 export type { LabServer, LabServerOptions } from "./http/lab-server.ts";
 export type { PageFiles } from "./http/page-files.ts";
@@ -30,5 +45,5 @@ export type {
   LabRefusalCode,
 } from "./lab-commands.ts";
 
-/** The folder of the built page. Pass its files to `startLabServer` as `page`. */
+/** The folder of the built page. Pass its files to `startConsoleServer` or `startLabServer` as `page`. */
 export const pageFolder: URL = new URL("./site/", import.meta.url);

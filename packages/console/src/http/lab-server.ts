@@ -3,8 +3,10 @@ import { parseLabCommand, type LabCommandAnswer, type LabRefusalCode } from "../
 import { Lab } from "../lab/lab.ts";
 import type { LabApiServer } from "../lab/lab-copy.ts";
 import { servePageFile, type PageFiles } from "./page-files.ts";
-import { checkCommand, checkHost, checkSameOrigin } from "./request-checks.ts";
+import { jsonBody } from "./request-body.ts";
+import { checkCommand, checkSameOrigin } from "./request-checks.ts";
 import { respondJson, respondText } from "./respond-text.ts";
+import { secureHandler } from "./secure-handler.ts";
 import { StateStreams } from "./state-stream.ts";
 
 /** The maximum size of a command's request body, to pass to `serveHttp`. */
@@ -39,19 +41,20 @@ export interface LabServer extends AsyncDisposable {
  * - `GET /` serves the page.
  * - `GET /lab/state` returns the current snapshot.
  * - `GET /lab/events` streams full snapshots as server-sent events named `state`. A slow reader may skip snapshots but
- *   always gets the latest. Beyond 32 open streams it returns 503 with `Retry-After`.
+ *   always gets the latest. An idle stream sends an event named `ping` every 5 s.
+ *   Beyond 32 open streams it returns 503 with `Retry-After`.
  * - `POST /lab/commands` runs a `LabCommand` and returns a `LabCommandAnswer`. Snapshots from its `counter` onward
  *   show the effect. A write that the API server rejects appears in the lab's log and is not a command error.
  */
 export async function startLabServer(runtime: Runtime, options: LabServerOptions): Promise<LabServer> {
   const lab = await Lab.open(runtime, options.apiServer);
-  const streams = new StateStreams(runtime.clock, lab);
-  const context: ServerContext = { lab, streams, page: options.page, hostNames: options.hostNames ?? [] };
+  const streams = new StateStreams(runtime.clock, {
+    since: () => ({ name: "state", id: String(lab.state.counter), data: lab.state }),
+    subscribe: (listener) => lab.subscribe(listener),
+  });
+  const context: ServerContext = { lab, streams, page: options.page };
   return {
-    async handler(request) {
-      const response = await answer(context, request);
-      return { ...response, headers: { ...securityHeaders, ...response.headers } };
-    },
+    handler: secureHandler((request) => answer(context, request), options.hostNames ?? []),
     [Symbol.asyncDispose]: () => lab[Symbol.asyncDispose](),
   };
 }
@@ -60,36 +63,9 @@ interface ServerContext {
   readonly lab: Lab;
   readonly streams: StateStreams;
   readonly page: PageFiles;
-  readonly hostNames: readonly string[];
 }
 
-/** Restricts the page to resources from this server, and forbids caching and framing. */
-const securityHeaders: Readonly<Record<string, string>> = {
-  "content-security-policy": [
-    "default-src 'none'",
-    "script-src 'self'",
-    "style-src 'self'",
-    "img-src 'self'",
-    "font-src 'self'",
-    "connect-src 'self'",
-    "base-uri 'none'",
-    "form-action 'none'",
-    "frame-ancestors 'none'",
-    "require-trusted-types-for 'script'",
-    "trusted-types 'none'",
-  ].join("; "),
-  "cache-control": "no-store",
-  "x-content-type-options": "nosniff",
-  "x-frame-options": "DENY",
-  "referrer-policy": "no-referrer",
-  "cross-origin-opener-policy": "same-origin",
-  "cross-origin-resource-policy": "same-origin",
-  "permissions-policy": "camera=(), geolocation=(), microphone=()",
-};
-
 async function answer(context: ServerContext, request: HttpRequest): Promise<HttpResponse> {
-  const badHost = checkHost(request, context.hostNames);
-  if (badHost !== undefined) return respondText(badHost.status, badHost.message);
   const [path = ""] = request.target.split(/[?#]/, 1);
   if (!path.startsWith("/lab/")) return servePageFile(context.page, request);
 
@@ -116,13 +92,7 @@ async function answerState(lab: Lab): Promise<HttpResponse> {
 }
 
 async function answerCommand(lab: Lab, request: HttpRequest): Promise<HttpResponse> {
-  let value: unknown;
-  try {
-    value = JSON.parse(new TextDecoder("utf-8", { fatal: true }).decode(request.body));
-  } catch {
-    value = undefined;
-  }
-  const parsed = parseLabCommand(value);
+  const parsed = parseLabCommand(jsonBody(request));
   const outcome: LabCommandAnswer = "command" in parsed ? await lab.do(parsed.command) : parsed;
   return respondJson("refusal" in outcome ? statusOf[outcome.refusal.code] : 200, outcome);
 }

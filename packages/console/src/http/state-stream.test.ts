@@ -2,22 +2,25 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { HttpResponse } from "@meridian/runtime";
 import { Simulation } from "@meridian/runtime/sim";
-import type { LabState } from "../lab-state.ts";
-import { StateStreams } from "./state-stream.ts";
+import { StateStreams, type StateEvent } from "./state-stream.ts";
 
 /** A source of snapshots that contain only a counter. */
 class Counter {
-  state = { counter: 1 } as unknown as LabState;
-  readonly listeners = new Set<(state: LabState) => void>();
+  counter = 1;
+  readonly listeners = new Set<() => void>();
 
-  subscribe(listener: (state: LabState) => void): () => void {
+  since(): StateEvent {
+    return { name: "state", id: String(this.counter), data: { counter: this.counter } };
+  }
+
+  subscribe(listener: () => void): () => void {
     this.listeners.add(listener);
     return () => this.listeners.delete(listener);
   }
 
   move(): void {
-    this.state = { counter: this.state.counter + 1 } as unknown as LabState;
-    for (const listener of this.listeners) listener(this.state);
+    this.counter++;
+    for (const listener of this.listeners) listener();
   }
 }
 
@@ -93,4 +96,13 @@ test("the number of streams is limited, and closing one frees a slot", async () 
   leaving.abort();
   await settle();
   assert.equal(streams.respond(new AbortController().signal).status, 200);
+});
+
+test("a resumed stream starts with an event even if nothing has changed, and pings while it is idle", async () => {
+  const { settle, streams } = fixture();
+  const seen = read(streams.respond(new AbortController().signal, "1"));
+  for (const ms of [100, 100, 4_000]) await settle(ms);
+  assert.deepEqual(seen.slice(1), ["1"]);
+  await settle(2_000);
+  assert.match(seen.slice(2).join(""), /^event: ping\ndata: \{"now":\d+\}\n\n$/);
 });

@@ -1,0 +1,44 @@
+import type {
+  DrainChange,
+  DrainPreview,
+  Fleet,
+  FleetChange,
+  HostDetail,
+  HostRow,
+  Timeline,
+} from "@meridian/gslb/diagnosis";
+import type {
+  ActionResult,
+  DnsAnswer,
+  DnsQuery,
+  DrainRequest,
+  DrainScope,
+  Fault,
+} from "./console-protocol.ts";
+
+/**
+ * The clusters behind the console. Requests arrive with the right types but unchecked values: a method rejects an
+ * invalid value with an error whose `code` is `Usage`. The page shows every error's message.
+ */
+export interface ConsoleBackend {
+  /** Such as a running `FleetReader`. */
+  readonly view: {
+    fleet(): Fleet;
+    rows(): readonly HostRow[];
+    subscribe(listener: (change: FleetChange) => void): () => void;
+    host(name: string): Promise<HostDetail>;
+    timeline(name: string): Promise<Timeline>;
+  };
+  query(query: DnsQuery): Promise<readonly DnsAnswer[]>;
+  preview(change: DrainChange): DrainPreview;
+  drain(request: DrainRequest): Promise<ActionResult>;
+  undrain(scope: DrainScope): Promise<ActionResult>;
+  /** Absent for real clusters. */
+  readonly faults?: ConsoleFaults | undefined;
+}
+
+/** Injects failures into the playground. */
+export interface ConsoleFaults {
+  list(): Promise<readonly Fault[]>;
+  set(fault: Fault, active: boolean): Promise<void>;
+}
