@@ -151,7 +151,10 @@ if (await enterNamespace()) {
     await eventually("eu reports the cut", async () =>
       assert.match(await relayed(), /us is reachable only through za/),
     );
-    assert.match((await fleet.meridian(["explain", dropHost])).stdout, /peer us .*fresh.* through za/);
+    assert.match(
+      (await fleet.meridian(["explain", dropHost, "--verbose"])).stdout,
+      /peer us .*fresh.* through za/,
+    );
     await setReady(fleet, "us", { ...withoutThreshold, ready: false });
     await fleet.answers(dropHost, [eu, za]);
     await setReady(fleet, "us", { ...withoutThreshold, ready: true });

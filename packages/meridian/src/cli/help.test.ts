@@ -54,6 +54,10 @@ for (const command of commands.filter(({ internal }) => internal !== true)) {
       new Set([name]),
     );
     const text = checkLayout(command.words);
-    for (const option of command.options) assert.match(text, new RegExp(`^ {2}--${option.name}( |$)`, "m"));
+    for (const option of command.options)
+      assert.match(
+        text,
+        new RegExp(`^ {2}${option.short ? `-${option.short}, ` : ""}--${option.name}( |$)`, "m"),
+      );
   });
 }

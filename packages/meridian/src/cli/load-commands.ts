@@ -3,12 +3,13 @@ import type { Command } from "./command.ts";
 /** Every command by its first word, in the order of the help. */
 const loaders: readonly (readonly [string, () => Promise<Command>])[] = [
   ["up", async () => (await import("../playground/commands/up.ts")).upCommand],
-  ["status", async () => (await import("../playground/commands/status.ts")).statusCommand],
-  ["explain", async () => (await import("../playground/commands/explain.ts")).explainCommand],
+  ["status", async () => (await import("../diagnosis/status-command.ts")).statusCommand],
+  ["explain", async () => (await import("../diagnosis/explain-command.ts")).explainCommand],
   ["demo", async () => (await import("../playground/commands/demo-failover.ts")).demoFailoverCommand],
   ["start", async () => (await import("../playground/commands/start.ts")).startCommand],
   ["down", async () => (await import("../playground/commands/down.ts")).downCommand],
   ["operator", async () => (await import("../operator/operator-command.ts")).operatorCommand],
+  ["console", async () => (await import("../console/console-command.ts")).consoleCommand],
   ["drain", async () => (await import("../drain/drain-commands.ts")).drainCommand],
   ["undrain", async () => (await import("../drain/drain-commands.ts")).undrainCommand],
   ["crds", async () => (await import("../operator/crds-command.ts")).crdsCommand],

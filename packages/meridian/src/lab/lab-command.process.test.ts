@@ -85,7 +85,7 @@ class Viewer implements AsyncDisposable {
   async do(...commands: readonly LabCommand[]): Promise<LabState> {
     let counter = 0;
     for (const command of commands) {
-      const response = await fetch(`${this.#url}lab/commands`, {
+      const response = await fetch(new URL("lab/commands", this.#url), {
         method: "POST",
         headers: { "content-type": "application/json" },
         body: JSON.stringify(command),
@@ -116,7 +116,7 @@ class Viewer implements AsyncDisposable {
   }
 
   async #read(): Promise<void> {
-    const response = await fetch(`${this.#url}lab/events`, { signal: this.#leaving.signal });
+    const response = await fetch(new URL("lab/events", this.#url), { signal: this.#leaving.signal });
     assert.equal(response.status, 200);
     assert.equal(response.headers.get("content-type"), "text/event-stream");
     assert.ok(response.body !== null);

@@ -1,5 +1,5 @@
 import { createApiServer, openMemoryStorage, requestBodyBytesMax } from "@meridian/apiserver";
-import { labBodyBytesMax, startLabServer, type PageFiles } from "@meridian/console";
+import { labBodyBytesMax, startLabServer, type LabServer, type PageFiles } from "@meridian/console";
 import { ClosingStack, formatEndpoint, type Endpoint, type Runtime } from "@meridian/runtime";
 import { labIdentities, labAuthorizer } from "./lab-authorizer.ts";
 
@@ -17,13 +17,28 @@ export interface RunningLab extends AsyncDisposable {
   readonly url: string;
 }
 
-/**
- * Starts the informer lab: an in-memory API server without background controllers, and the page server, which connects
- * to it over loopback HTTP.
- *
- * @throws NetworkError if the page's address cannot be bound
- */
+/** Starts the informer lab and serves its page. @throws NetworkError if the address cannot be bound */
 export async function startLab(runtime: Runtime, place: LabOptions): Promise<RunningLab> {
+  const closing = new ClosingStack();
+  try {
+    const { handler } = closing.use(await openLab(runtime, place));
+    const http = closing.use(
+      await runtime.network.serveHttp({
+        ...place.listen,
+        handler,
+        bodyBytesMax: labBodyBytesMax,
+        connectionsMax: 256,
+      }),
+    );
+    return { url: `http://${formatEndpoint(http.local)}/`, [Symbol.asyncDispose]: () => closing.close() };
+  } catch (error) {
+    await closing.close();
+    throw error;
+  }
+}
+
+/** Starts an in-memory API server without background controllers, and the lab, which connects to it over loopback. */
+export async function openLab(runtime: Runtime, place: Omit<LabOptions, "listen">): Promise<LabServer> {
   const closing = new ClosingStack();
   try {
     const storage = closing.use(await openMemoryStorage(runtime, { persistent: false }));
@@ -65,18 +80,7 @@ export async function startLab(runtime: Runtime, place: LabOptions): Promise<Run
         hostNames: place.hostNames ?? [],
       }),
     );
-    const http = closing.use(
-      await runtime.network.serveHttp({
-        ...place.listen,
-        handler: lab.handler,
-        bodyBytesMax: labBodyBytesMax,
-        connectionsMax: 256,
-      }),
-    );
-    return {
-      url: `http://${formatEndpoint(http.local)}/`,
-      [Symbol.asyncDispose]: () => closing.close(),
-    };
+    return { handler: lab.handler, [Symbol.asyncDispose]: () => closing.close() };
   } catch (error) {
     await closing.close();
     throw error;

@@ -2,7 +2,9 @@ import { spawn } from "node:child_process";
 import { fileURLToPath } from "node:url";
 
 /** The bundle, which loads much faster than the workspace's modules. */
-const main = fileURLToPath(new URL("../../../../dist/package/cli/dist/main.js", import.meta.url));
+export const bundledMain: string = fileURLToPath(
+  new URL("../../../../dist/package/cli/dist/main.js", import.meta.url),
+);
 
 /** A command running in a child process. */
 export interface StartedCommand {
@@ -21,7 +23,7 @@ export async function startCommand(
   pattern: RegExp,
   environment: Readonly<Record<string, string>> = {},
 ): Promise<StartedCommand> {
-  const child = spawn(process.execPath, [main, ...args], {
+  const child = spawn(process.execPath, [bundledMain, ...args], {
     stdio: ["ignore", "pipe", "pipe"],
     env: { ...process.env, ...environment },
   });

@@ -11,12 +11,13 @@ export interface UpReport {
   readonly fleet: Fleet;
   readonly folder: string;
   readonly examples: boolean;
-  readonly labUrl: string | undefined;
+  readonly served: { readonly url?: string; readonly labUrl: string } | undefined;
 }
 
 /** The summary that `meridian up` prints: the running servers and some commands to try. */
 export async function upReport(terminal: Terminal, report: UpReport): Promise<readonly string[]> {
   const { parent, addressing } = report.fleet.describe();
+  const { served } = report;
   const rows = report.fleet.clusters.map((cluster) => [
     cluster.name,
     formatEndpoint(cluster.dns),
@@ -41,7 +42,9 @@ export async function upReport(terminal: Terminal, report: UpReport): Promise<re
     "",
     ...textTable(table, "  "),
     ...single,
-    ...(report.labUrl === undefined ? [] : ["", `The informer lab is at ${report.labUrl}`]),
+    ...(served === undefined ? [] : [""]),
+    ...(served?.url === undefined ? [] : [`The console is at ${served.url}`]),
+    ...(served === undefined ? [] : [`The informer lab is at ${served.labUrl}`]),
     "",
     "Try these in another terminal:",
     ...(await nextCommands(terminal, report)).map((command) => `  ${command}`),

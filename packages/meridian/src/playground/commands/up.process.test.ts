@@ -131,6 +131,7 @@ describe("a running fleet", () => {
       ["eu eu", "us us", "za za"],
     );
     await eventually("the report", async () => assert.match(up.printed, /demo failover/));
+    assert.match(up.printed, /^The console is at http:\/\/127\.0\.0\.1:\d+\/\n/);
     const addresses = new Set(fleet.clusters.map((cluster) => cluster.dns.address));
     if (linux) assert.equal(addresses.size, 3);
     for (const { kubeconfig } of fleet.clusters) assert.equal((await stat(kubeconfig)).mode & 0o077, 0);
@@ -174,7 +175,7 @@ describe("a running fleet", () => {
 
     const forClient = await meridian(
       ["explain", "failover.cloud.example.com", "--data", up.folder].concat([
-        ...["--client", "192.0.2.77", "--type", "A"],
+        ...["--client", "192.0.2.77", "--type", "A", "--verbose"],
       ]),
     );
     assert.match(forClient.printed, / eu \(this cluster\) is healthy and is the primary/);
@@ -203,7 +204,13 @@ describe("a running fleet", () => {
     const [key] = parseTsigKeyFile(keyFile);
     assert.equal(key?.name, "meridian-peers");
     await eventually("all have copied the views of all others", async () => {
-      const { printed } = await meridian(["explain", "roundrobin.cloud.example.com", "--data", up.folder]);
+      const { printed } = await meridian([
+        "explain",
+        "roundrobin.cloud.example.com",
+        "--verbose",
+        "--data",
+        up.folder,
+      ]);
       assert.equal(printed.match(/, serial \d+/g)?.length, 6, printed);
     });
     const transfers = new ZoneTransferClient(runtime);

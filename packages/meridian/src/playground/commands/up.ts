@@ -85,11 +85,11 @@ export const upCommand: Command = {
     {
       name: "lab",
       value: "ADDR:PORT",
-      group: "Informer lab options",
-      help: "Address of the informer lab",
+      group: "Console options",
+      help: "Address of the console and the informer lab; beyond loopback, only the lab is served",
       default: "127.0.0.1:8090, or a free port",
     },
-    { name: "no-lab", group: "Informer lab options", help: "Do not serve the informer lab" },
+    { name: "no-lab", group: "Console options", help: "Do not serve the console and the informer lab" },
   ],
   async run(invocation: Invocation, terminal: Terminal): Promise<number> {
     const options = parseUpOptions(invocation);
@@ -130,6 +130,16 @@ async function runFleet(
     for (const label of fleet.restartNow()) terminal.print(`starting ${label}`);
   });
 
+  // Loaded lazily, so that the help does not load the console.
+  const { startPlaygroundConsole } = await import("../../console/start-playground-console.ts");
+  const served = await startPlaygroundConsole(runtime, {
+    listen: options.lab,
+    fleet,
+    printError: (line) => terminal.printError(line),
+  });
+  if (served !== undefined) closing.use(served);
+  if (served?.url !== undefined) terminal.print(`The console is at ${served.url}`);
+
   const count = layout.clusters.length;
   terminal.print(`Starting ${count} ${count === 1 ? "cluster" : "clusters"} in ${options.folder}`);
   const interrupted = untilAborted(terminal.stopping).then(() => "interrupted" as const);
@@ -140,16 +150,10 @@ async function runFleet(
     return 130;
   }
   await fleet.publish();
-  // Loaded lazily, because only the lab runs an API server in this process.
-  const { startPlaygroundLab } = await import("../../lab/start-playground-lab.ts");
-  const lab = await startPlaygroundLab(runtime, {
-    listen: options.lab,
-    printError: (line) => terminal.printError(line),
-  });
-  if (lab !== undefined) closing.use(lab);
+  served?.follow();
   for (const line of await upReport(terminal, {
     fleet,
-    labUrl: lab?.url,
+    served,
     folder: options.folder,
     examples: options.examples,
   })) {

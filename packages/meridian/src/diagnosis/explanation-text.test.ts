@@ -1,7 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Explanation } from "@meridian/gslb";
-import { explanationText, unknownHostText, type ClusterExplanation } from "./explanation-text.ts";
+
+import type { AnswerGroup, PublishedExplanation as Explanation } from "@meridian/gslb/diagnosis";
+import { explanationText, unknownHostText } from "./explanation-text.ts";
+import { knownHostsOf, type ClusterExplanation } from "./host-report.ts";
 
 const now = Date.UTC(2026, 10, 30, 12, 0, 10);
 const at = (secondsAgo: number): string => new Date(now - secondsAgo * 1000).toISOString();
@@ -73,9 +75,72 @@ const za: ClusterExplanation = {
   answers: [{ type: "A", said: "no answer (no reply in 2000 ms)", addresses: [] }],
 };
 
-test("each cluster shows its answer before the reasons, and an unreachable one is marked", () => {
+const verboseText = (host: string, clusters: readonly ClusterExplanation[]): readonly string[] =>
+  explanationText({ host, answer: host, reason: "", groups: [], clusters }, { now, verbose: true });
+
+function unknownText(clusters: readonly ClusterExplanation[]): string | undefined {
+  const knownHosts = knownHostsOf(clusters);
+  return unknownHostText({
+    host: "x.example",
+    answer: "",
+    reason: "",
+    groups: [],
+    clusters,
+    ...(knownHosts && { knownHosts }),
+  });
+}
+
+test("the answer and its reason come first, and clusters that agree share one block", () => {
+  const { decision, local, peers } = us.explanation!;
+  const eu: ClusterExplanation = {
+    ...us,
+    name: "eu",
+    geoTag: "eu",
+    stale: "its operator is down",
+    explanation: {
+      ...us.explanation!,
+      local: { ...local!, targets: decision!.targets },
+      peers: peers.slice(0, 1),
+    },
+  };
+  const group: AnswerGroup = { ...decision!, clusters: ["eu", "us"] };
+  const clusters = [us, eu, za, { name: "ap", geoTag: "ap", answers: [] }];
+  const report = {
+    host: "app",
+    answer: "app is answered from eu",
+    reason: "eu is the primary",
+    groups: [group],
+    clusters,
+  };
   assert.equal(
-    explanationText("failover.cloud.example.com", [us, za], now).join("\n"),
+    explanationText(report, { now, verbose: false }).join("\n"),
+    `app is answered from eu
+eu is the primary
+
+clusters us, eu
+  answer    A 192.0.2.1
+            AAAA no records
+  decision  eu: 192.0.2.1
+            eu is healthy and is the primary
+  Gslb      demo/failover, failover, primary eu, TTL 5 s
+  health    Healthy (policy Any: demo/failover healthy, 2 ready)
+  local     in us: 198.51.100.1 from Ingress demo/failover, published to peers
+            in eu: 192.0.2.1 from Ingress demo/failover, published to peers
+  peer ap   in us: unreachable: no addresses (A, no reply in time; never answered, unreachable for 9 s; queried at 127.0.10.4:5300)
+  stale     in eu: its operator is down
+
+cluster ap
+  problem  no Gslb has this host
+
+cluster za
+  answer    A no answer (no reply in 2000 ms)
+  operator  unreachable: connection refused`,
+  );
+});
+
+test("with --verbose, each cluster shows its answer before the reasons, and an unreachable one is marked", () => {
+  assert.equal(
+    verboseText("failover.cloud.example.com", [us, za]).join("\n"),
     `failover.cloud.example.com
 
 cluster us
@@ -104,9 +169,7 @@ test("with weights, the output explains why one client does not see them, and re
       ...(weight === undefined ? {} : { weight }),
     };
     const explanation = { ...us.explanation!, strategy };
-    return explanationText("x.example", [{ ...us, explanation }], now).filter((line) =>
-      line.startsWith("  weights"),
-    );
+    return verboseText("x.example", [{ ...us, explanation }]).filter((line) => line.startsWith("  weights"));
   };
   const text =
     "  weights     are shares of DNS answers, not of requests; each resolver and client caches its answer for";
@@ -121,8 +184,7 @@ const withExplanation = (changes: Partial<Explanation>): ClusterExplanation => (
   ...us,
   explanation: { ...us.explanation!, ...changes },
 });
-const textOf = (...clusters: ClusterExplanation[]): string =>
-  explanationText("x.example", clusters, now).join("\n");
+const textOf = (...clusters: ClusterExplanation[]): string => verboseText("x.example", clusters).join("\n");
 const roundRobin = { type: "roundRobin", dnsTtlSeconds: 5, splitBrainThresholdSeconds: 0 };
 const weighted = (weight: Record<string, number>) => withExplanation({ strategy: { ...roundRobin, weight } });
 
@@ -182,16 +244,13 @@ test("a host that no reachable cluster knows is reported with the known hosts", 
     },
   });
   const unreachable: ClusterExplanation = { name: "us", geoTag: "us", answers: [], unreachable: "no answer" };
-  assert.equal(unknownHostText("x.example", [unreachable]), undefined);
-  assert.equal(unknownHostText("x.example", [knowing(["a.example"]), knowing()]), undefined);
+  assert.equal(unknownText([unreachable]), undefined);
+  assert.equal(unknownText([knowing(["a.example"]), knowing()]), undefined);
   assert.equal(
-    unknownHostText("x.example", [knowing(["b.example", "a.example"]), unreachable, knowing(["a.example"])]),
+    unknownText([knowing(["b.example", "a.example"]), unreachable, knowing(["a.example"])]),
     "host x.example not found in any cluster; known hosts: a.example, b.example",
   );
-  assert.equal(
-    unknownHostText("x.example", [knowing([])]),
-    "host x.example not found in any cluster; no Gslb has a host yet",
-  );
+  assert.equal(unknownText([knowing([])]), "host x.example not found in any cluster; no Gslb has a host yet");
 });
 
 test("traffic annotations are shown with their effect", () => {
@@ -214,7 +273,7 @@ test("traffic annotations are shown with their effect", () => {
       },
       decision: { ...decision!, ...changes },
     };
-    return explanationText("app", [{ ...us, explanation }], now).join("\n");
+    return verboseText("app", [{ ...us, explanation }]).join("\n");
   };
   const text = textWith({
     reasons: [{ geoTag: "eu", picked: false, rule: "FailbackDelay", text: "eu waits", until: at(-42) }],
@@ -248,7 +307,7 @@ test("an active check is shown with its effective settings and each address's st
   } as const;
   const explanation = { ...us.explanation!, health: { ...us.explanation!.health!, check } };
   assert.match(
-    explanationText("app", [{ ...us, explanation }], now).join("\n"),
+    verboseText("app", [{ ...us, explanation }]).join("\n"),
     /check +https port 443, host app, path \/healthz, status 200-299,401, certificate verified, every 5 s, timeout 2 s, rise 2, fall 3\n +192\.0\.2\.1 passing\n +192\.0\.2\.2 failing: no response\n/,
   );
 });

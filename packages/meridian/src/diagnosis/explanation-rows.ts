@@ -1,71 +1,19 @@
-import { isDeepStrictEqual } from "node:util";
-import type { ExplainedPeer, Explanation } from "@meridian/gslb";
-import { textTable } from "../../cli/text-table.ts";
+import type { ExplainedPeer } from "@meridian/gslb";
+import type { PublishedExplanation as Explanation } from "@meridian/gslb/diagnosis";
 
-/** A DNS server's live answer for a host. */
-export interface ServedAnswer {
-  readonly type: "A" | "AAAA";
-  readonly said: string;
-  readonly addresses: readonly string[];
-  /** The client address sent as EDNS Client Subnet, if any. */
-  readonly client?: string | undefined;
-}
-
-/** One cluster's view of a host: its operator's explanation and its DNS server's answers. */
-export interface ClusterExplanation {
-  readonly name: string;
-  readonly geoTag: string;
-  readonly explanation?: Explanation;
-  /** The error, if the request to the operator failed. */
-  readonly unreachable?: string;
-  readonly answers: readonly ServedAnswer[];
-}
+/** A label and its text. */
+export type Row = readonly [string, string];
 
 const allDownNames = { fallback: "fallback addresses", "last-healthy": "last healthy targets" } as const;
 
-/** Formats the explanations of all clusters. Timestamps are shown relative to `now`. */
-export function explanationText(
-  host: string,
-  clusters: readonly ClusterExplanation[],
-  now: number,
-): readonly string[] {
-  const strategies = clusters.flatMap(({ explanation }) => explanation?.strategy ?? []);
-  const agree = strategies.every((strategy) => isDeepStrictEqual(strategy, strategies[0]));
-  const warnings = agree ? [] : ["warning: the strategy differs between clusters"];
-  return [host, ...warnings, ...clusters.flatMap((cluster) => ["", ...clusterText(cluster, now)])];
+function isWeighted({ strategy }: Explanation): boolean {
+  return Object.values(strategy?.weight ?? {}).some((weight) => weight > 0);
 }
 
-/** An error message that lists the known hosts, if at least one cluster is reachable and none of those knows `host`. */
-export function unknownHostText(host: string, clusters: readonly ClusterExplanation[]): string | undefined {
-  const explanations = clusters.flatMap(({ explanation }) =>
-    explanation === undefined ? [] : [explanation],
-  );
-  if (explanations.length === 0 || explanations.some(({ knownHosts }) => knownHosts === undefined))
-    return undefined;
-  const hosts = [...new Set(explanations.flatMap(({ knownHosts = [] }) => knownHosts))].sort();
-  const list = hosts.length === 0 ? "no Gslb has a host yet" : `known hosts: ${hosts.join(", ")}`;
-  return `host ${host} not found in any cluster; ${list}`;
-}
-
-function clusterText(cluster: ClusterExplanation, now: number): readonly string[] {
-  const { explanation } = cluster;
-  const rows =
-    explanation === undefined
-      ? [["operator", `unreachable: ${cluster.unreachable ?? "unknown"}`]]
-      : explanationRows(explanation, now);
-  const label = (client: string | undefined): string => (client === undefined ? "answer" : `for ${client}`);
-  const answers = cluster.answers.map((answer, at) => [
-    at === 0 ? label(answer.client) : "",
-    answerText(answer),
-  ]);
-  return [`cluster ${cluster.name}`, ...textTable([...answers, ...rows], "  ")];
-}
-
-function explanationRows(explanation: Explanation, now: number): readonly string[][] {
+/** The picked clusters and the reasons. Times are shown relative to `now`; an empty one is left out. */
+export function decisionRows(explanation: Explanation, now: number): readonly Row[] {
   const { strategy } = explanation;
-  const weights = strategy?.weight ?? {};
-  const isWeighted = Object.values(weights).some((weight) => weight > 0);
-  const rows: string[][] = [];
+  const rows: Row[] = [];
   if (explanation.problem !== undefined) rows.push(["problem", explanation.problem]);
   if (explanation.decision !== undefined) {
     const { picked, targets, fallback, held, at } = explanation.decision;
@@ -74,21 +22,31 @@ function explanationRows(explanation: Explanation, now: number): readonly string
       fallback === undefined ? "" : `, so the ${allDownNames[fallback]} are answered: ${addresses}`;
     const result =
       picked.length === 0 ? `no healthy cluster${allDown}` : `${picked.join(", ")}: ${addresses}`;
-    const waiting = held ? ", held until every peer has been queried" : "";
+    const notes = [
+      ...(at === "" ? [] : [agoText(at, now)]),
+      ...(held ? ["held until every peer has been queried"] : []),
+    ];
     // With weights or geoip, the DNS server selects among the picked clusters for each query.
-    const label = isWeighted || strategy?.type === "geoip" ? "candidates" : "decision";
-    rows.push([label, `${result} (${agoText(at, now)}${waiting})`]);
+    const label = isWeighted(explanation) || strategy?.type === "geoip" ? "candidates" : "decision";
+    rows.push([label, notes.length === 0 ? result : `${result} (${notes.join(", ")})`]);
     for (const reason of explanation.decision.reasons) {
       const left =
         reason.until === undefined ? "" : ` (${durationText(Date.parse(reason.until) - now)} left)`;
-      rows.push(["", `${reason.text}${left}`]);
-      if (isWeighted && reason.picked && weights[reason.geoTag] === 0)
+      rows.push([label, `${reason.text}${left}`]);
+      if (isWeighted(explanation) && reason.picked && strategy?.weight?.[reason.geoTag] === 0)
         rows.push([
-          "",
+          label,
           `${reason.geoTag} has weight 0, so it is a fallback for when no cluster with a positive weight is healthy`,
         ]);
     }
   }
+  return rows;
+}
+
+/** What the decision rests on in this cluster: the Gslb, its backends and its addresses. */
+export function inputRows(explanation: Explanation): readonly Row[] {
+  const { strategy } = explanation;
+  const rows: Row[] = [];
   for (const { type, data, geoTag, namespace, refusal } of explanation.challenges ?? []) {
     const state = refusal === undefined ? "served" : `not served: ${refusal}`;
     rows.push(["challenge", `${data ?? type} from namespace ${namespace} in ${geoTag}, ${state}`]);
@@ -101,7 +59,8 @@ function explanationRows(explanation: Explanation, now: number): readonly string
     ]);
   }
   if (strategy?.whenAllDown !== undefined) rows.push(["all down", allDownText(strategy.whenAllDown)]);
-  if (strategy !== undefined && isWeighted) rows.push(["weights", weightsText(strategy.dnsTtlSeconds)]);
+  if (strategy !== undefined && isWeighted(explanation))
+    rows.push(["weights", weightsText(strategy.dnsTtlSeconds)]);
   if (explanation.health !== undefined) {
     const services = explanation.health.services.map(serviceText);
     rows.push([
@@ -118,11 +77,11 @@ function explanationRows(explanation: Explanation, now: number): readonly string
       `${addresses} from ${source}, ${published ? "published" : "not published"} to peers`,
     ]);
   }
-  for (const peer of explanation.peers) {
-    for (const text of [...peerTexts(peer, now), ...heartbeatTexts(peer, now)])
-      rows.push([`peer ${peer.geoTag}`, text]);
-  }
   return rows;
+}
+
+export function peerRows(peer: ExplainedPeer, now: number): readonly Row[] {
+  return [...peerTexts(peer, now), ...heartbeatTexts(peer, now)].map((text) => [`peer ${peer.geoTag}`, text]);
 }
 
 const checkStates = {
@@ -134,7 +93,7 @@ const checkStates = {
 };
 
 /** The effective settings of the active check, then one row per address. */
-function checkRows({ health }: Explanation): readonly string[][] {
+function checkRows({ health }: Explanation): readonly Row[] {
   if (health?.check === undefined) return [];
   const { protocol, port, http, intervalSeconds, timeoutSeconds, rise, fall } = health.check.settings;
   const parts = [`${protocol} port ${port}`];
@@ -145,8 +104,8 @@ function checkRows({ health }: Explanation): readonly string[][] {
       parts.push(`certificate ${http.verifyCertificate === false ? "not verified" : "verified"}`);
   }
   parts.push(`every ${intervalSeconds} s`, `timeout ${timeoutSeconds} s`, `rise ${rise}`, `fall ${fall}`);
-  const addresses = health.check.addresses.map(({ address, state, cause }) => [
-    "",
+  const addresses = health.check.addresses.map(({ address, state, cause }): Row => [
+    "check",
     `${address} ${checkStates[state]}${cause === undefined ? "" : `: ${cause}`}`,
   ]);
   return [["check", parts.join(", ")], ...addresses];
@@ -175,6 +134,7 @@ function allDownText(policy: NonNullable<NonNullable<Explanation["strategy"]>["w
 
 function serviceText(service: NonNullable<Explanation["health"]>["services"][number]): string {
   const { namespace, name, state, readyEndpoints: ready, unreadyEndpoints = 0, requiredEndpoints } = service;
+  if (ready === undefined) return `${namespace}/${name}${state === undefined ? "" : ` ${state}`}`;
   const count =
     requiredEndpoints === undefined
       ? `${ready} ready`
@@ -192,7 +152,9 @@ function weightsText(ttlSeconds: number): string {
 function peerTexts(peer: ExplainedPeer, now: number): readonly string[] {
   const interesting = peer.views.filter((view) => view.family === "A" || view.targets.length > 0);
   return interesting.map((view) => {
-    const when = view.asOf === undefined ? "never answered" : `answered ${agoText(view.asOf, now)}`;
+    // A view that was read from API objects has no times.
+    const never = view.unreachableSince === undefined ? "" : "; never answered";
+    const when = view.asOf === undefined ? never : `; answered ${agoText(view.asOf, now)}`;
     const since =
       view.unreachableSince === undefined
         ? ""
@@ -202,7 +164,7 @@ function peerTexts(peer: ExplainedPeer, now: number): readonly string[] {
     const where = view.state === "fresh" || view.state === "empty" ? "" : `; ${servers}`;
     const isFamilyEvident = view.state === "fresh" || view.verdict.includes(` ${view.family} record`);
     const family = isFamilyEvident ? "" : `${view.family}, `;
-    return `${view.state}: ${addressesText(view.targets)} (${family}${view.verdict}; ${when}${since}${where})`;
+    return `${view.state}: ${addressesText(view.targets)} (${family}${view.verdict}${when}${since}${where})`;
   });
 }
 
@@ -218,12 +180,6 @@ function heartbeatTexts({ heartbeat }: ExplainedPeer, now: number): readonly str
     );
   }
   return texts;
-}
-
-function answerText(answer: ServedAnswer): string {
-  // `said` is part of the JSON output, so it keeps its wording.
-  const outcome = answer.said === "no such name" ? "NXDOMAIN" : answer.said;
-  return `${answer.type} ${answer.addresses.length > 0 ? answer.addresses.join(" ") : outcome}`;
 }
 
 function addressesText(addresses: readonly string[]): string {

@@ -1,0 +1,89 @@
+import { isIP } from "node:net";
+import type { ActionResult, ConsoleBackend, ConsoleFaults, DrainScope } from "@meridian/console";
+import type { DnsClient } from "@meridian/dns";
+import type { FleetReader } from "@meridian/gslb";
+import type { Clock } from "@meridian/runtime";
+import { OptionReader } from "../cli/option-values.ts";
+import { readHost } from "../clusters/host-argument.ts";
+import type { OpenedClusters } from "../clusters/open-clusters.ts";
+import { dnsServerOf, queryCluster } from "../clusters/query-cluster.ts";
+import { drain, undrain, type DrainSession } from "../drain/drain-actions.ts";
+import { expiryOf, readDuration, readScope } from "../drain/drain-options.ts";
+import { checkedPreview } from "../drain/dry-run.ts";
+import { actOnDrains } from "../drain/open-drain-fleet.ts";
+
+export interface BackendParts {
+  readonly clock: Clock;
+  readonly opened: OpenedClusters;
+  readonly view: FleetReader;
+  readonly dnsClient: DnsClient;
+  readonly faults?: ConsoleFaults | undefined;
+}
+
+/** Runs the console's requests with the checks and the actions of the command line. */
+export function fleetBackend({ clock, opened, view, dnsClient, faults }: BackendParts): ConsoleBackend {
+  const act = (action: (session: DrainSession) => Promise<boolean>): Promise<ActionResult> =>
+    actOnDrains(opened, async (fleet) => {
+      const messages: string[] = [];
+      const warnings: string[] = [];
+      const terminal = {
+        print: (line: string) => void messages.push(line),
+        printError: (line: string) => void warnings.push(line.replace(/^(warning|meridian): /, "")),
+      };
+      return { done: await action({ fleet, terminal, now: clock.now() }), messages, warnings };
+    });
+  return {
+    view,
+    faults,
+    async query({ host: given, type, subnet }) {
+      const reader = new OptionReader();
+      const host = readHost(given, reader);
+      const query = { host, type, clientAddress: readSubnet(subnet, reader) };
+      reader.finish();
+      return await Promise.all(
+        view.fleet().clusters.map(async (cluster) => ({
+          cluster: cluster.name,
+          ...(await queryCluster(dnsClient, dnsServerOf(cluster, host, opened.playground), query)),
+        })),
+      );
+    },
+    preview: (change) =>
+      checkedPreview(view, { action: change.action, ...checked(change).scope }, clock.now()),
+    async drain(request) {
+      const { scope, durationMs } = checked(request);
+      return await act(async (session) => {
+        await drain({ ...scope, until: expiryOf(durationMs, session.now), reason: request.reason }, session);
+        return true;
+      });
+    },
+    async undrain(request) {
+      const { scope } = checked(request);
+      return await act((session) => undrain(scope, session));
+    },
+  };
+}
+
+/** Reads a request as the arguments of `meridian drain`. @throws MeridianError `Usage` */
+function checked({ cluster, hosts, duration }: DrainScope & { readonly duration?: string | undefined }): {
+  readonly scope: DrainScope;
+  readonly durationMs: number | undefined;
+} {
+  const text = new Map<string, readonly string[]>();
+  if (hosts !== undefined) text.set("host", hosts);
+  if (duration !== undefined) text.set("for", [duration]);
+  const invocation = { positionals: [cluster], text, switches: new Set<string>() };
+  const reader = new OptionReader();
+  const read = { scope: readScope(invocation, reader), durationMs: readDuration(invocation, reader) };
+  reader.finish();
+  return read;
+}
+
+/** The address of a subnet. The query is sent for that one address, whatever the prefix length. */
+function readSubnet(subnet: string | undefined, reader: OptionReader): string | undefined {
+  if (subnet === undefined || subnet.trim() === "") return undefined;
+  const [, address = "", length = "0"] = /^([^/%]*)(?:\/(\d{1,3}))?$/.exec(subnet.trim()) ?? [];
+  const version = isIP(address);
+  if (version === 0 || Number(length) > (version === 4 ? 32 : 128))
+    reader.problem(`subnet ${subnet}: must be an IP address or a CIDR, for example 192.0.2.0/24`);
+  return address;
+}

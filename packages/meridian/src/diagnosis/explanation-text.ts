@@ -1,0 +1,115 @@
+import { isDeepStrictEqual } from "node:util";
+import type { ExplainedPeer } from "@meridian/gslb";
+import type { AnswerGroup } from "@meridian/gslb/diagnosis";
+import { textTable } from "../cli/text-table.ts";
+import { decisionRows, inputRows, peerRows, type Row } from "./explanation-rows.ts";
+import type { ClusterExplanation, HostReport } from "./host-report.ts";
+
+/** The answer and its reason, then one block per group of clusters that agree, or with `verbose` per cluster. */
+export function explanationText(
+  { answer, reason, groups, clusters }: HostReport,
+  { now, verbose }: { readonly now: number; readonly verbose: boolean },
+): readonly string[] {
+  const strategies = clusters.flatMap(({ explanation }) => explanation?.strategy ?? []);
+  const agree = strategies.every((strategy) => isDeepStrictEqual(strategy, strategies[0]));
+  const warnings = agree ? [] : ["warning: the strategy differs between clusters"];
+  const blocks = verbose
+    ? clusters.map((cluster) => block([cluster], clusterRows(cluster, now)))
+    : collapsedBlocks(groups, clusters, now);
+  return [answer, ...(reason === "" ? [] : [reason]), ...warnings, ...blocks.flat()];
+}
+
+/** An error message that lists the known hosts, if at least one cluster is reachable and none of those knows the host. */
+export function unknownHostText({ host, knownHosts }: HostReport): string | undefined {
+  if (knownHosts === undefined) return undefined;
+  const list = knownHosts.length === 0 ? "no Gslb has a host yet" : `known hosts: ${knownHosts.join(", ")}`;
+  return `host ${host} not found in any cluster; ${list}`;
+}
+
+function collapsedBlocks(
+  groups: readonly AnswerGroup[],
+  clusters: readonly ClusterExplanation[],
+  now: number,
+): readonly (readonly string[])[] {
+  const membersOf = (group: AnswerGroup): readonly ClusterExplanation[] =>
+    clusters.filter(({ geoTag }) => group.clusters.includes(geoTag));
+  const others = clusters.filter(({ geoTag }) => !groups.some((group) => group.clusters.includes(geoTag)));
+  const withoutHost = others.filter(({ unreachable }) => unreachable === undefined);
+  const collapse = (members: readonly ClusterExplanation[], group?: AnswerGroup): readonly string[] =>
+    block(
+      members,
+      merged(members, (cluster) => clusterRows(fromOutside(cluster, group), now)),
+    );
+  return [
+    ...groups.map((group) => collapse(membersOf(group), group)),
+    ...(withoutHost.length === 0 ? [] : [collapse(withoutHost)]),
+    ...others.filter((cluster) => !withoutHost.includes(cluster)).map((cluster) => collapse([cluster])),
+  ];
+}
+
+/** Leaves out what differs between clusters that agree: the decision's time and wording, and views that are in order. */
+function fromOutside(cluster: ClusterExplanation, group: AnswerGroup | undefined): ClusterExplanation {
+  const { explanation } = cluster;
+  if (explanation === undefined) return cluster;
+  const { decision, peers } = explanation;
+  const neutral = decision && group && { decision: { ...decision, at: "", reasons: group.reasons } };
+  return { ...cluster, explanation: { ...explanation, ...neutral, peers: peers.filter(needsAttention) } };
+}
+
+function needsAttention({ views, heartbeat }: ExplainedPeer): boolean {
+  return (
+    views.some(
+      ({ state, verdict }) => (state !== "fresh" && state !== "empty") || verdict.includes(" through "),
+    ) ||
+    heartbeat?.state === "restarting" ||
+    heartbeat?.flapping === true
+  );
+}
+
+function clusterRows(
+  { explanation, unreachable, stale, answers }: ClusterExplanation,
+  now: number,
+): readonly Row[] {
+  const rows = answers.map(({ client, type, addresses, said }): Row => {
+    // `said` is part of the JSON output, so it keeps its wording.
+    const outcome = said === "no such name" ? "NXDOMAIN" : said;
+    return [client === undefined ? "answer" : `for ${client}`, `${type} ${addresses.join(" ") || outcome}`];
+  });
+  if (stale !== undefined) rows.unshift(["stale", stale]);
+  if (unreachable !== undefined) return [...rows, ["operator", `unreachable: ${unreachable}`]];
+  if (explanation === undefined) return [...rows, ["problem", "no Gslb has this host"]];
+  // Without a published decision, as with k8gb, the records are all that is known of the answer.
+  if (explanation.decision === undefined)
+    for (const { type, records } of explanation.dns)
+      if (records.length > 0) rows.push(["records", `${type} ${records.join(" ")}`]);
+  const peers = explanation.peers.flatMap((peer) => peerRows(peer, now));
+  return [...rows, ...decisionRows(explanation, now), ...inputRows(explanation), ...peers];
+}
+
+/** Lists each distinct row once. A row that only some of the clusters have starts with their names. */
+function merged(
+  clusters: readonly ClusterExplanation[],
+  rowsOf: (cluster: ClusterExplanation) => readonly Row[],
+): readonly Row[] {
+  const labels = new Map<string, Map<string, Set<string>>>();
+  for (const cluster of clusters) {
+    for (const [label, text] of rowsOf(cluster)) {
+      const texts = labels.get(label) ?? new Map<string, Set<string>>();
+      labels.set(label, texts.set(text, (texts.get(text) ?? new Set<string>()).add(cluster.name)));
+    }
+  }
+  return [...labels].flatMap(([label, texts]) => {
+    // After such a row, one without names would read as its continuation.
+    let isNamed = false;
+    return [...texts].map(([text, names]): Row => {
+      isNamed ||= names.size < clusters.length;
+      return [label, isNamed ? `in ${[...names].join(", ")}: ${text}` : text];
+    });
+  });
+}
+
+function block(clusters: readonly ClusterExplanation[], rows: readonly Row[]): readonly string[] {
+  const names = clusters.map(({ name }) => name).join(", ");
+  const cells = rows.map(([label, text], at) => [label === rows[at - 1]?.[0] ? "" : label, text]);
+  return ["", clusters.length === 1 ? `cluster ${names}` : `clusters ${names}`, ...textTable(cells, "  ")];
+}

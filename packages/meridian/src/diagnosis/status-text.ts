@@ -1,0 +1,105 @@
+import type { Cluster, Fleet, FleetDrain, Problem } from "@meridian/gslb/diagnosis";
+import { textTable } from "../cli/text-table.ts";
+import { hostsText } from "../drain/drain-text.ts";
+import type { ServerStatus } from "../playground/server-status.ts";
+
+/**
+ * The playground's servers, the clusters, the problems and the drains. Scripts select a playground server by the first
+ * column, so no other line starts with a bare geo tag.
+ */
+export function statusText(fleet: Fleet, servers: readonly ServerStatus[] | undefined): readonly string[] {
+  const sections = [
+    servers === undefined ? [] : serverLines(servers),
+    [fleet.summary],
+    clusterLines(fleet),
+    fleet.problems.filter((problem) => !isInRow(problem)).flatMap(problemLines),
+    drainLines(fleet.drains),
+  ];
+  return sections.flatMap((lines) => (lines.length === 0 ? [] : ["", ...lines])).slice(1);
+}
+
+/** Why a cluster is not current, and what to do about it. */
+export function troubleText({ name, stateReason, state }: Cluster, { problems }: Fleet): string {
+  const { remedy } =
+    problems.find((problem) => problem.cluster === name && stateReasons.has(problem.reason)) ?? {};
+  return `${stateReason ?? state}${remedy === undefined ? "" : `. ${remedy}`}`;
+}
+
+const stateReasons: ReadonlySet<string> = new Set(["ClusterUnreadable", "ClusterStale", "OperatorDown"]);
+
+function isInRow({ reason }: Problem): boolean {
+  return reason === "ClusterUnreadable";
+}
+
+function serverLines(servers: readonly ServerStatus[]): readonly string[] {
+  const rows = servers.map(({ name, pid, alive, dns, apiServer }) => [
+    name,
+    `${pid}${alive ? "" : " (exited)"}`,
+    `${dns.at} ${dns.detail}`,
+    apiServer === undefined ? "" : `${apiServer.at} ${apiServer.detail}`,
+  ]);
+  return textTable([["NAME", "PID", "DNS SERVER", "API SERVER"], ...rows], "");
+}
+
+function clusterLines(fleet: Fleet): readonly string[] {
+  const rows = fleet.clusters.map((cluster) => {
+    const { name, state, share, hosts, version = "-" } = cluster;
+    const peers = fleet.links.filter(({ from }) => from === name);
+    const reached = peers.filter((link) => link.state !== "down" && link.state !== "unknown");
+    const isRead = state === "reachable" || state === "stale";
+    return [
+      `cluster/${name}`,
+      state,
+      share > 0 && share < 0.005 ? "<1%" : `${Math.round(share * 100)}%`,
+      isRead ? `${hosts.healthy}/${hosts.declared}` : "-",
+      isRead && peers.length > 0 ? `${reached.length}/${peers.length}` : "-",
+      version,
+      notesOf(cluster, fleet).join("; "),
+    ];
+  });
+  const hasNotes = rows.some((row) => row.at(-1) !== "");
+  return textTable(
+    [["CLUSTER", "STATE", "ANSWERS", "HEALTHY", "PEERS", "VERSION", hasNotes ? "NOTES" : ""], ...rows],
+    "",
+  );
+}
+
+function notesOf(cluster: Cluster, fleet: Fleet): readonly string[] {
+  const { state, stateReason, drained, detail } = cluster;
+  const notes: string[] = [];
+  if (drained !== undefined) notes.push(drained === "all" ? "drained" : "drained for some hosts");
+  if (detail === "basic") notes.push("publishes no decisions: k8gb or an older version");
+  if (state === "failed") notes.push(troubleText(cluster, fleet));
+  else if (state === "unread") notes.push("known only from its peers; add its --context");
+  else if (stateReason !== undefined) notes.push(stateReason);
+  return notes;
+}
+
+function problemLines({
+  severity,
+  reason,
+  message,
+  remedy,
+  hosts = [],
+  hostCount = 0,
+}: Problem): readonly string[] {
+  const more = hostCount > hosts.length ? ` and ${hostCount - hosts.length} more` : "";
+  return [
+    `${severity}: ${message} (${reason})`,
+    ...(hosts.length === 0 ? [] : [`  hosts: ${hosts.join(", ")}${more}`]),
+    `  fix: ${remedy}`,
+  ];
+}
+
+function drainLines(drains: readonly FleetDrain[]): readonly string[] {
+  const rows = drains.map(({ cluster, hosts, until = "no expiry", source, reason = "" }) => [
+    `drain/${cluster}`,
+    hostsText(hosts),
+    until,
+    source,
+    reason,
+  ]);
+  return rows.length === 0
+    ? []
+    : textTable([["DRAIN", "HOSTS", "UNTIL", "STORED AS", "REASON"], ...rows], "");
+}
