@@ -2,7 +2,7 @@ import { deepEqual } from "@meridian/kube";
 import type { DecisionRecord } from "../decide/decision-record.ts";
 import { outageReportAt } from "../decide/peer-view.ts";
 import { textHash } from "../decide/text-hash.ts";
-import type { DnsEndpoint } from "../resources/dns-endpoint.ts";
+import type { DnsEndpoint, DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import {
   arrayOf,
   byteLength,
@@ -161,11 +161,7 @@ function settledPart(
 
 /** Covers only fields that no CRD prunes or defaults. A CRD without a schema lets any value in. */
 function digestOf({ spec }: DnsEndpoint): number {
-  const records = spec?.endpoints;
-  const fields = (Array.isArray(records) ? (records as NonNullable<typeof records>) : []).map((record) => [
-    record?.dnsName,
-    record?.recordType,
-    record?.targets ?? [],
-  ]);
+  const records: readonly (DnsEndpointRecord | null)[] = Array.isArray(spec?.endpoints) ? spec.endpoints : [];
+  const fields = records.map((record) => [record?.dnsName, record?.recordType, record?.targets ?? []]);
   return textHash(JSON.stringify(fields));
 }

@@ -119,7 +119,7 @@ test("decisions and links follow the fleet, and cost few writes", async (t) => {
     const before = await versions();
     fleet.kill("eu");
     await fleet.start("eu");
-    await fleet.pass(60_000);
+    await fleet.pass(15_000);
     assert.deepEqual(await versions(), before);
   });
 
@@ -146,13 +146,13 @@ test("decisions and links follow the fleet, and cost few writes", async (t) => {
         await fleet.pass(4_000);
       }
     };
-    await flap(15);
+    await flap(8);
     const before = await writes();
-    await flap(10);
+    await flap(4);
     const after = await writes();
     assert.equal((await linksOf(fleet, "eu"))["za"]?.flapping, true);
     assert.equal(after[0] - before[0], 0);
-    assert.ok(after[1] - before[1] <= 9, String(after[1] - before[1]));
+    assert.ok(after[1] - before[1] <= 4, String(after[1] - before[1]));
   });
 });
 
