@@ -136,6 +136,19 @@ export function parseClusterState(object: Pick<ConfigMap, "data"> | undefined): 
   return parseDocument(object?.data?.[clusterStateKey], document);
 }
 
+/** The name under which an operator that publishes its state takes part in the leader election. */
+export function leaseCandidate(geoTag: string): string {
+  return `${geoTag}-operator`;
+}
+
+/**
+ * Whether the Lease's holder is a version that publishes nothing, so that the state and the decisions are left over from
+ * before a rollback. Such a version uses the bare geo tag as its candidate name.
+ */
+export function isLeftOver({ geoTag }: ClusterState, holderIdentity: string): boolean {
+  return holderIdentity.startsWith(`${geoTag}_`);
+}
+
 /** The ConfigMap data that holds a state. Empty if it is too large. */
 export function clusterStateData(state: ClusterState): Readonly<Record<string, string>> {
   const text = JSON.stringify({ format: document.format, ...state });

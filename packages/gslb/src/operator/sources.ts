@@ -6,6 +6,7 @@ import { pollingIntervalMs } from "../config/operator-config.ts";
 import { EdgeServers } from "../delegation/discovery/edge-servers.ts";
 import { ZoneMembers } from "../delegation/discovery/zone-members.ts";
 import { ServedZones } from "../delegation/served-zones.ts";
+import { leaseCandidate } from "../fleet/cluster-state.ts";
 import { DrainWatcher } from "../fleet/drain-watcher.ts";
 import { FleetStatus } from "../fleet/fleet-status.ts";
 import { PeerReports } from "../fleet/peer-reports.ts";
@@ -51,7 +52,9 @@ export function createSources(runtime: Runtime, options: OperatorOptions, tasks:
   // This cluster.
   const cache = new ClusterCache(runtime, { client, tasks });
   const events = new EventRecorder(runtime, { client, component: "gslb-controller" });
-  const election = config.leaderElection ? { client, namespace, candidate: geoTag } : undefined;
+  const election = config.leaderElection
+    ? { client, namespace, candidate: leaseCandidate(geoTag) }
+    : undefined;
   const leadership = new Leadership(runtime, { election });
   const keys = new KeyWatcher(runtime, { client, namespace, events });
   const { openFile, lastGoodGeo: lastGood, resolveHost, transfers } = options;

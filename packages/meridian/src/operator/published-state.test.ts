@@ -7,6 +7,7 @@ import {
   operatorLeaseName,
   parseClusterState,
   parseDecisions,
+  readFleet,
   type ClusterState,
   type DnsEndpoint,
   type PeerLinkState,
@@ -121,6 +122,24 @@ test("decisions and links follow the fleet, and cost few writes", async (t) => {
     await fleet.start("eu");
     await fleet.pass(15_000);
     assert.deepEqual(await versions(), before);
+  });
+
+  await t.test("readers ignore what is left over once an older operator holds the Lease", async () => {
+    const { client } = fleet.clusters.get("us")!;
+    const runtime = fleet.simulation.node({ name: "reader", addresses: ["10.0.0.99"] }).runtime;
+    const detailUnder = async (candidate: string): Promise<string | undefined> => {
+      const metadata = { namespace, name: operatorLeaseName };
+      const lease = {
+        apiVersion: "coordination.k8s.io/v1",
+        kind: "Lease",
+        metadata,
+        spec: { holderIdentity: `${candidate}_1` },
+      };
+      await fleet.complete(client.apply(leaseType, lease, { fieldManager: "test" }));
+      const view = await fleet.complete(readFleet(runtime, [{ name: "us", client }]));
+      return view.fleet().clusters.find(({ name }) => name === "us")?.detail;
+    };
+    assert.deepEqual([await detailUnder("us-operator"), await detailUnder("us")], ["full", "basic"]);
   });
 
   await t.test("a cut link shows the relay, and a lost peer the reason", async () => {

@@ -12,7 +12,12 @@ import {
   type ResourceType,
 } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
-import { fleetStateName, missingPermissionsReason, parseClusterState } from "../../fleet/cluster-state.ts";
+import {
+  fleetStateName,
+  isLeftOver,
+  missingPermissionsReason,
+  parseClusterState,
+} from "../../fleet/cluster-state.ts";
 import { drainLabel } from "../../fleet/drain-object.ts";
 import { isLocalDnsEndpoint, type DnsEndpoint } from "../../resources/dns-endpoint.ts";
 import type { Gslb } from "../../resources/gslb.ts";
@@ -114,6 +119,14 @@ export class ClusterWatch {
     return this.#livenessIn(this.#objects);
   }
 
+  /** The operator's state, or why there is none. */
+  get published(): ReturnType<typeof parseClusterState> {
+    const state = parseClusterState(this.#objects?.state?.list()[0]);
+    return typeof state !== "string" && isLeftOver(state, this.lease.liveness?.holder ?? "")
+      ? "missing"
+      : state;
+  }
+
   /** The Gslb in effect under a name, from either API group. */
   gslb(key: string): Gslb | undefined {
     const legacy = this.#objects?.legacyGslbs.get(key);
@@ -132,7 +145,7 @@ export class ClusterWatch {
     if (objects === undefined) return [];
     const [state] = objects.state?.list() ?? [];
     // After a rollback, the previous version's annotations remain.
-    const hasDecisions = state === undefined || parseClusterState(state) !== "missing";
+    const hasDecisions = state === undefined || this.published !== "missing";
     const isSame = this.#indexed?.objects === objects && this.#indexed.hasDecisions === hasDecisions;
     const keys = isSame
       ? [...this.#changedKeys]
@@ -221,13 +234,14 @@ export class ClusterWatch {
     namespaces: readonly string[],
     request: RequestOptions,
   ): Promise<void> {
-    const wasAlive = this.lease.liveness?.alive;
+    const before = this.lease.liveness;
     await this.lease.poll(
       client,
       namespaces.length === 1 ? namespaces[0]! : defaultOperatorNamespace,
       request,
     );
-    if (this.lease.liveness?.alive !== wasAlive) this.#onChange();
+    const after = this.lease.liveness;
+    if (after?.alive !== before?.alive || after?.holder !== before?.holder) this.#onChange();
   }
 
   #livenessIn(objects: ClusterObjects | undefined): OperatorLiveness | undefined {

@@ -2,7 +2,7 @@ import { isApiError } from "@meridian/controller";
 import { objectKey } from "@meridian/kube";
 import { messageOf } from "@meridian/runtime";
 import { isSameTag } from "../../decide/geo-tag.ts";
-import { fleetStateName, operatorLeaseName, parseClusterState } from "../../fleet/cluster-state.ts";
+import { fleetStateName, operatorLeaseName } from "../../fleet/cluster-state.ts";
 import { parseDrain } from "../../fleet/drain-object.ts";
 import { parseFleetState } from "../../fleet/fleet-state-object.ts";
 import { omitUndefined } from "../../resources/omit-undefined.ts";
@@ -70,7 +70,7 @@ export function missingPermissions({ watch, published }: WatchedFacts): readonly
 function watchedFacts(watch: ClusterWatch, isLive: boolean): WatchedFacts {
   const { source, objects, index } = watch;
   const [object] = objects?.state?.list() ?? [];
-  const parsed = parseClusterState(object);
+  const parsed = watch.published;
   const published = typeof parsed === "string" ? undefined : parsed;
   const stored = object && parseFleetState(object);
   const name = published?.geoTag ?? stored?.geoTag ?? source.geoTag ?? reportedGeoTag(watch) ?? source.name;
