@@ -68,6 +68,7 @@ function forecast(
   const { cluster, local } = answer;
   const drains = cluster.published?.zones.find(({ zone }) => zone === local.record?.zone)?.drains;
   if (!isDecided(local) || (drains === undefined && change.action === "undrain")) return [];
+  if (missesDrain(cluster, change, clusters)) return [];
   // As in `meridian undrain`: a drain is removed only where it is stored, and --host leaves a drain of all hosts.
   const isRemoved = (drain: Drain): boolean =>
     drain.geoTag === change.cluster &&
@@ -80,6 +81,20 @@ function forecast(
       ? [...current, change.cluster].map((geoTag) => ({ geoTag, source: "" }))
       : drains!.filter((drain) => !isRemoved(drain));
   return [{ answer, after: decisionOf(local.record!, next)! }];
+}
+
+/** A cluster without the peer key learns of a drain only from the drained cluster, if that can pass it on. */
+function missesDrain(
+  { published }: ClusterFacts,
+  change: DrainChange,
+  clusters: readonly ClusterFacts[],
+): boolean {
+  if (change.action !== "drain" || published?.hasPeerKey !== false) return false;
+  const drained = clusters.find(({ name }) => name === change.cluster);
+  const ignoresDrains = clusters.some(({ peersWithoutDrains }) =>
+    peersWithoutDrains.includes(change.cluster),
+  );
+  return ignoresDrains || (drained?.state !== "unread" && drained?.isConnected === false);
 }
 
 function outcomeOf(forecasts: readonly Forecast[], change: DrainChange): Outcome {
@@ -137,7 +152,15 @@ function warningsOf(
   known: ReadonlySet<string>,
 ): readonly string[] {
   const ignoring = [...new Set(clusters.flatMap(({ peersWithoutDrains }) => peersWithoutDrains))].sort();
+  const keyless = clusters.flatMap((each) =>
+    each.isConnected && missesDrain(each, change, clusters) ? [each.name] : [],
+  );
   return [
+    ...(keyless.length === 0
+      ? []
+      : [
+          `${listed(keyless)} would not follow without the peer key, because ${change.cluster} cannot pass the drain on`,
+        ]),
     ...(clusters.some(({ name }) => name === change.cluster)
       ? []
       : [`no cluster has the geo tag ${change.cluster}`]),

@@ -21,6 +21,9 @@ const roleByRule: Partial<Record<ReasonRule, HostRole>> = {
 /** Conditions that the roles already show, per host instead of per Gslb. */
 const shownAsRoles = ["Healthy", "PeersReachable", "PeersCarry"];
 
+/** Starts the note of a host that is down because its Gslb was rejected, whatever its health. */
+export const noRecordsNote = "no records";
+
 /** A host's row, or `undefined` if no cluster knows the host. */
 export function hostRow(host: string, clusters: readonly ClusterFacts[]): HostRow | undefined {
   const answers = answersFor(host, clusters);
@@ -66,7 +69,10 @@ function verdict(
   )[0];
   if (!answers.some(isServed)) {
     const hasRecords = answers.some(({ local }) => local.answer !== undefined);
-    return { state: "down", note: (hasRecords ? undefined : fault) ?? "no cluster is healthy" };
+    return {
+      state: "down",
+      note: hasRecords ? "no cluster is healthy" : `${noRecordsNote}${fault ? `: ${fault}` : ""}`,
+    };
   }
   const groups = new Set(answers.map(({ local }) => JSON.stringify(local.answer ?? noTargets))).size;
   if (groups > 1) return { state: "split", note: `${groups} different answers` };

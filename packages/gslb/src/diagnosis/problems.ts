@@ -2,6 +2,7 @@ import type { PeerLinkState } from "../fleet/cluster-state.ts";
 import type { ClusterFacts } from "./cluster-facts.ts";
 import type { HostRow, Problem } from "./fleet-model.ts";
 import { groupBy } from "./group-by.ts";
+import { noRecordsNote } from "./host-row.ts";
 import { needsAttention, type GslbFault } from "./local-hosts.ts";
 import { counted, listed } from "./phrases.ts";
 
@@ -51,25 +52,40 @@ export function fleetProblems(
 
 export function hostProblems(rows: readonly HostRow[]): readonly Problem[] {
   const about = (
-    state: HostRow["state"],
+    affected: readonly HostRow[],
     text: string,
     rest: Omit<Problem, "message">,
   ): readonly Problem[] => {
-    const hosts = rows.flatMap((row) => (row.state === state ? [row.host] : []));
+    const hosts = affected.map(({ host }) => host);
     const subject = hosts.length === 1 ? hosts[0] : counted(hosts.length, "host");
     return hosts.length === 0 ? [] : [{ ...rest, message: `${text} for ${subject}`, ...sample(hosts) }];
   };
+  const down = rows.filter(({ state }) => state === "down");
+  const isRejected = ({ note = "" }: HostRow): boolean => note.startsWith(noRecordsNote);
   return [
-    ...about("down", "no cluster is healthy", {
+    ...about(down.filter(isRejected), "no cluster has records", {
       severity: "error",
-      reason: "NoHealthyCluster",
-      remedy: "Restore the application in at least one cluster.",
+      reason: "NoRecords",
+      remedy: "Correct the problem that the Gslb's conditions report.",
     }),
-    ...about("split", "clusters give different answers", {
-      severity: "warning",
-      reason: "AnswersDiffer",
-      remedy: "If it lasts, check that the clusters reach each other and have the same Gslb spec.",
-    }),
+    ...about(
+      down.filter((row) => !isRejected(row)),
+      "no cluster is healthy",
+      {
+        severity: "error",
+        reason: "NoHealthyCluster",
+        remedy: "Restore the application in at least one cluster.",
+      },
+    ),
+    ...about(
+      rows.filter(({ state }) => state === "split"),
+      "clusters give different answers",
+      {
+        severity: "warning",
+        reason: "AnswersDiffer",
+        remedy: "If it lasts, check that the clusters reach each other and have the same Gslb spec.",
+      },
+    ),
   ];
 }
 

@@ -22,6 +22,7 @@ import {
   namespaceType,
   roleBindingType,
   roleType,
+  seriesEventType,
 } from "@meridian/kube";
 import { checkedPreview } from "../drain/dry-run.ts";
 import { installCrds } from "../playground/cluster/install-crds.ts";
@@ -384,4 +385,38 @@ test("copes with k8gb, missing CRDs, partial RBAC, duplicate contexts, unreachab
   await fleet.pass(25_000);
   for (const view of [reader, await read()])
     assert.deepEqual([states(view)[1], reasons(view)], ["us stale", ["OperatorDown us"]]);
+});
+
+test("reports a wrong key, an invalid Gslb and missing permissions, and knows who would miss a drain", async () => {
+  const { fleet, source, all, read } = await open({ eu: "keyed", us: "miskeyed", za: "keyless" });
+  await fleet.addHost("eu", "invalid", { strategy: { type: "failover", weight: { eu: 1 } } });
+  const metadata = { namespace: "k8gb", name: "permissions" };
+  await fleet.complete(
+    all[2]!.client.create(seriesEventType, {
+      apiVersion: "events.k8s.io/v1",
+      kind: "Event",
+      metadata,
+      regarding: { kind: "ConfigMap", namespace: "k8gb", name: fleetStateName },
+      eventTime: formatMicroTime(fleet.now),
+      type: "Warning",
+      action: "Start",
+      reason: "MissingPermissions",
+      note: "missing RBAC permissions: list services, update configmaps",
+      reportingController: "meridian",
+      reportingInstance: "za",
+    }),
+  );
+  await fleet.pass(5000);
+  const before = await read();
+  for (const expected of ["NoRecords", "InvalidSpec eu", "PeerKeyMismatch us", "PeerKeyMismatch eu"])
+    assert.ok(reasons(before).includes(expected), `${expected} in ${reasons(before).join()}`);
+  assert.ok(!reasons(before).some((reason) => /NoHealthyCluster|MissingPermissions/.test(reason)));
+
+  const withoutUs = await read([all[0]!, { ...source("us", 9), geoTag: "us" }, all[2]!]);
+  const { warnings } = withoutUs.preview({ action: "drain", cluster: "us" });
+  assert.equal(warnings[0], "za would not follow without the peer key, because us cannot pass the drain on");
+
+  await fleet.complete(all[2]!.client.delete(configMapType, { ...metadata, name: fleetStateName }));
+  const [za] = (await read([all[2]!])).clusters();
+  assert.deepEqual(za?.missingPermissions, ["list services", "update configmaps"]);
 });

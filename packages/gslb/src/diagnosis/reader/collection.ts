@@ -83,12 +83,14 @@ export class Collection<T extends KubeObject> {
       transform: dropManagedFields,
       onFailure: (error, { kind }) => {
         if (isApiError(error) && isForbidden(error)) {
+          const isKnown = this.#denials.has(error.verb) && !informer.hasSynced;
           this.#denials.set(error.verb, { verb: error.verb, resource: error.resource });
+          if (!isKnown) onChange();
           if (canNarrow && !informer.hasSynced) return "stop";
         } else if (!isNotFound(error))
           return ["unreachable", "refused", "other"].includes(kind) ? "stop" : undefined;
         if (!informer.hasSynced) this.#setReady();
-        return onChange();
+        return undefined;
       },
     });
     this.#informer = informer;
