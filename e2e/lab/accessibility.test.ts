@@ -1,46 +1,14 @@
 import assert from "node:assert/strict";
-import { readFile } from "node:fs/promises";
-import { createRequire } from "node:module";
 import { describe, test } from "node:test";
 import type { LabCommand } from "@meridian/console";
+import { findings } from "../harness/accessibility.ts";
 import { browserAbsence } from "../harness/browser.ts";
+import { reads } from "../harness/visit.ts";
 import { labInBrowser } from "./lab-in-browser.ts";
 import { LabProcess } from "./lab-process.ts";
-import { LabVisit, reads } from "./lab-visit.ts";
+import { LabVisit } from "./lab-visit.ts";
 
 // Automated accessibility checks for each visually distinct state of the page.
-
-interface Finding {
-  readonly id: string;
-  readonly nodes: readonly {
-    readonly html: string;
-    readonly failureSummary?: string;
-    readonly any: readonly { readonly data?: { readonly messageKey?: string } | null }[];
-  }[];
-}
-
-/**
- * Contrast checks that axe cannot decide: symbols, text on the hatched background of stale items (both of its colours
- * are checked behind other text), and log lines that are scrolled out of view.
- */
-const needsManualReview = ["nonBmp", "bgGradient", "elmPartiallyObscured"];
-
-const axe = await readFile(createRequire(import.meta.url).resolve("axe-core/axe.min.js"), "utf8");
-const rules = ["wcag2a", "wcag2aa", "wcag21a", "wcag21aa", "wcag22aa", "best-practice"];
-
-/** axe's violations and inconclusive results. */
-async function findings(visit: LabVisit): Promise<string[]> {
-  await visit.page.evaluate(axe);
-  const found = await visit.page.evaluate<{
-    readonly violations: readonly Finding[];
-    readonly incomplete: readonly Finding[];
-  }>(`axe.run(document, { runOnly: ${JSON.stringify(rules)} })`);
-  return [...found.violations, ...found.incomplete].flatMap(({ id, nodes }) =>
-    nodes
-      .filter(({ any }) => !any.every(({ data }) => needsManualReview.includes(data?.messageKey ?? "")))
-      .map(({ failureSummary, html }) => `${id}: ${html}\n${failureSummary ?? ""}`),
-  );
-}
 
 const copy = "copy-1";
 const states: readonly {
@@ -118,7 +86,7 @@ describe("axe finds no violations", { skip: (await browserAbsence()) ?? false },
           // Fit the viewport to the page, so that the sticky log line at the bottom covers nothing.
           const height = await visit.page.evaluate<number>("document.documentElement.scrollHeight");
           await visit.page.setViewportSize({ width, height });
-          assert.deepEqual(await findings(visit), []);
+          assert.deepEqual(await findings(visit.page), []);
           visit.assertNoErrors();
         });
       }
@@ -130,7 +98,7 @@ describe("axe finds no violations", { skip: (await browserAbsence()) ?? false },
     await using visit = await LabVisit.open(here.browser, away.url, { reducedMotion: "reduce" });
     await away[Symbol.asyncDispose]();
     await reads(visit.page.locator(".notices"), "The lab server is unreachable.");
-    assert.deepEqual(await findings(visit), []);
+    assert.deepEqual(await findings(visit.page), []);
   });
 
   test("nothing overflows the page or a panel at any width", async () => {

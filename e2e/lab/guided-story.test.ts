@@ -3,8 +3,9 @@ import { before, describe, test } from "node:test";
 import type { Locator } from "playwright-core";
 import { browserAbsence } from "../harness/browser.ts";
 import { eventually } from "../harness/eventually.ts";
+import { reads } from "../harness/visit.ts";
 import { labInBrowser } from "./lab-in-browser.ts";
-import { LabVisit, reads } from "./lab-visit.ts";
+import { LabVisit } from "./lab-visit.ts";
 
 // The guided tour: presses each step's buttons in order, until the page shows the step's conclusion.
 

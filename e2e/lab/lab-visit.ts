@@ -1,16 +1,8 @@
 import assert from "node:assert/strict";
-import type { Browser, BrowserContext, Locator, Page } from "playwright-core";
+import type { Browser, Locator, Page } from "playwright-core";
 import type { LabCommand } from "@meridian/console";
 import { eventually } from "../harness/eventually.ts";
-
-/** Browser settings. The defaults are English, the light theme and a wide viewport. */
-export interface VisitOptions {
-  readonly language?: "en-GB" | "ja-JP" | "de-DE";
-  readonly theme?: "light" | "dark";
-  readonly width?: number;
-  readonly height?: number;
-  readonly reducedMotion?: "reduce";
-}
+import { newPage, Visit, type VisitOptions } from "../harness/visit.ts";
 
 /** The headings by which tests locate the page's regions. */
 export interface Words {
@@ -31,43 +23,19 @@ export const words: Readonly<Record<"en" | "ja", Words>> = {
   ja: { truth: "真実", copies: "写し", controller: "小さなコントローラー", log: "起きたこと" },
 };
 
-/** A browser session on the lab's page that records requests and errors. */
-export class LabVisit implements AsyncDisposable {
-  readonly page: Page;
+/** A browser session on the lab's page. */
+export class LabVisit extends Visit {
   readonly words: Words;
-  /** Console warnings and errors, uncaught exceptions and Content Security Policy violations. */
-  readonly problems: string[] = [];
-  /** The URL of every request. */
-  readonly requests: string[] = [];
-  readonly #context: BrowserContext;
 
-  private constructor(context: BrowserContext, page: Page, language: "en" | "ja") {
-    this.#context = context;
-    this.page = page;
+  private constructor(page: Page, language: "en" | "ja") {
+    super(page);
     this.words = words[language];
-    page.on("request", (request) => this.requests.push(request.url()));
-    page.on("console", (message) => {
-      if (message.type() === "error" || message.type() === "warning") this.problems.push(message.text());
-    });
-    page.on("pageerror", (error) => this.problems.push(String(error)));
   }
 
   /** Opens the page in a new browser context, and waits until it has rendered. */
   static async open(browser: Browser, url: string, options: VisitOptions = {}): Promise<LabVisit> {
-    const { height = 900, language = "en-GB", reducedMotion, theme = "light", width = 1440 } = options;
-    const context = await browser.newContext({
-      locale: language,
-      colorScheme: theme,
-      viewport: { width, height },
-      reducedMotion: reducedMotion ?? null,
-    });
-    const page = await context.newPage();
-    const visit = new LabVisit(context, page, language === "ja-JP" ? "ja" : "en");
-    await page.addInitScript(
-      `addEventListener("securitypolicyviolation", (event) =>
-         console.error("policy: " + event.violatedDirective + " " + event.blockedURI + " " + event.sample));`,
-    );
-    await page.goto(url);
+    const visit = new LabVisit(await newPage(browser, options), options.language === "ja-JP" ? "ja" : "en");
+    await visit.page.goto(url);
     await visit.truth.waitFor();
     return visit;
   }
@@ -84,17 +52,8 @@ export class LabVisit implements AsyncDisposable {
     return this.region(this.words.log);
   }
 
-  region(name: string): Locator {
-    return this.page.getByRole("region", { name, exact: true });
-  }
-
   copy(name = "copy-1"): Locator {
     return this.page.getByRole("article", { name, exact: true });
-  }
-
-  /** Clicks the button with exactly this name. */
-  async press(name: string, within: Locator | Page = this.page): Promise<void> {
-    await within.getByRole("button", { name, exact: true }).click();
   }
 
   /** Sends commands directly to the server, as another user's page would. */
@@ -108,33 +67,6 @@ export class LabVisit implements AsyncDisposable {
       assert.equal(response.status, 200, await response.text());
     }
   }
-
-  /** Fails if the page made a cross-origin request or recorded an error. */
-  assertNoErrors(): void {
-    const { origin } = new URL(this.page.url());
-    assert.deepEqual(
-      this.requests.filter((url) => new URL(url).origin !== origin),
-      [],
-    );
-    assert.deepEqual(this.problems, []);
-  }
-
-  async [Symbol.asyncDispose](): Promise<void> {
-    await this.#context.close();
-  }
-}
-
-/** Waits until an element's visible text, with whitespace collapsed, contains the string or matches the pattern. */
-export async function reads(locator: Locator, pattern: RegExp | string): Promise<void> {
-  await eventually(
-    `the page reads ${String(pattern)}`,
-    async () => {
-      const text = (await locator.innerText({ timeout: 5_000 })).replaceAll(/\s+/g, " ").trim();
-      if (typeof pattern === "string") assert.ok(text.includes(pattern), `it reads: ${text}`);
-      else assert.match(text, pattern);
-    },
-    { withinMs: 15_000 },
-  );
 }
 
 /** The value of the named counter. */

@@ -2,9 +2,10 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { browserAbsence } from "../harness/browser.ts";
 import { eventually } from "../harness/eventually.ts";
+import { reads } from "../harness/visit.ts";
 import { labInBrowser } from "./lab-in-browser.ts";
 import { LabProcess } from "./lab-process.ts";
-import { LabVisit, counter, reads } from "./lab-visit.ts";
+import { LabVisit, counter } from "./lab-visit.ts";
 
 // The rest of the page: language, theme, the event stream, multiple caches and security restrictions.
 

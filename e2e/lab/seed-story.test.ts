@@ -2,8 +2,9 @@ import assert from "node:assert/strict";
 import { before, describe, test } from "node:test";
 import { browserAbsence } from "../harness/browser.ts";
 import { eventually } from "../harness/eventually.ts";
+import { reads } from "../harness/visit.ts";
 import { labInBrowser } from "./lab-in-browser.ts";
-import { LabVisit, counter, counts, reads } from "./lab-visit.ts";
+import { LabVisit, counter, counts } from "./lab-visit.ts";
 
 // Walks through informer behaviour with the page's buttons, and checks the page's text in each language.
 
