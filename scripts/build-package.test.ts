@@ -28,6 +28,12 @@ function loadedParts(args: readonly string[]): string[] {
   return parts.filter((name) => new RegExp(`(function|class|var) ${name}\\b`).test(code));
 }
 
+test("the bundle's license file covers the libraries of the console's page", () => {
+  const licenses = readFileSync(new URL("../package/cli/THIRD-PARTY-LICENSES", import.meta.url), "utf8");
+  for (const name of ["react-dom", "scheduler", "@tanstack/table-core", "@tanstack/virtual-core", "d3-shape"])
+    assert.match(licenses, new RegExp(`===== ${name} =====\\s+(?:MIT License|Copyright)`), name);
+});
+
 test("each command of the bundle loads only what it needs", () => {
   assert.deepEqual(loadedParts(["--version"]), []);
   assert.deepEqual(loadedParts(["status", "--help"]), []);

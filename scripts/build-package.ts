@@ -81,6 +81,8 @@ async function bundleCommand(): Promise<void> {
   }
   await cp(at("packages/console/dist/site"), path.join(dir, "chunks/site"), { recursive: true });
   await cp(at("examples"), path.join(target, "cli", examples), { recursive: true });
+  const pageModules = await readFile(at("packages/console/dist/site.modules"), "utf8");
+  modules.push(...pageModules.split("\n").map((file) => at(file)));
   await write(path.join(target, "cli/THIRD-PARTY-LICENSES"), await licensesOf(modules));
 }
 
@@ -89,8 +91,7 @@ async function licensesOf(modules: readonly string[]): Promise<string> {
     (id) => /^[^\0]*\/node_modules\/(?:@[^/]+\/)?[^/]+/.exec(id.replaceAll(path.sep, "/")) ?? [],
   );
   const parts: string[] = [];
-  // React comes in with the lab's page.
-  for (const folder of new Set([...folders.toSorted(), at("node_modules/react")])) {
+  for (const folder of new Set(folders.toSorted())) {
     parts.push(`===== ${path.relative(at("node_modules"), folder)} =====`);
     for (const file of await readdir(folder))
       if (/^(licen[cs]e|notice)/i.test(file)) parts.push(await readFile(path.join(folder, file), "utf8"));

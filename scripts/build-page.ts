@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import { mkdir, readFile, readdir, writeFile } from "node:fs/promises";
+import { readFile, readdir, writeFile } from "node:fs/promises";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
 
@@ -13,11 +13,14 @@ const site = path.join(root, "packages/console/dist/site");
 /** Records the digests of the inputs and the output of the last build. */
 const stampFile = path.join(root, "packages/console/dist/site.sha256");
 
-/** Builds the page into `outDir`, which is emptied first. */
-export async function buildPage(outDir: string): Promise<void> {
+/** Lists the bundled modules, so that `build-package.ts` can collect their licenses. */
+const modulesFile = path.join(root, "packages/console/dist/site.modules");
+
+/** Builds the page into `outDir`, which is emptied first. Returns the paths of the bundled modules. */
+export async function buildPage(outDir: string): Promise<string[]> {
   // Loaded lazily, because loading Vite takes longer than the up-to-date check.
   const { build } = await import("vite");
-  await build({
+  const result = await build({
     configFile: false,
     root: path.join(source, "page"),
     base: "./",
@@ -32,8 +35,15 @@ export async function buildPage(outDir: string): Promise<void> {
       assetsInlineLimit: 0,
       modulePreload: { polyfill: false },
       reportCompressedSize: false,
+      rolldownOptions: {
+        // The libraries' "use client" directives matter only to server rendering.
+        checks: { moduleLevelDirective: false },
+        input: ["index.html", "console.html"].map((file) => path.join(source, "page", file)),
+      },
     },
   });
+  const files = "output" in result ? result.output : [];
+  return files.flatMap((file) => (file.type === "chunk" ? file.moduleIds : []));
 }
 
 /** Hashes the names and contents of a folder's files. Returns `missing` if the folder does not exist. */
@@ -59,14 +69,15 @@ async function stamp(): Promise<string> {
     .update(await readFile(path.join(root, "package-lock.json")))
     .digest("hex");
   const inputs = await digestOf(source, (file) => !file.endsWith(".test.ts"));
-  return `${builder} ${inputs} ${await digestOf(site)}\n`;
+  const shared = await digestOf(path.join(root, "packages/gslb/src/diagnosis"));
+  return `${builder} ${inputs} ${shared} ${await digestOf(site)}\n`;
 }
 
 async function main(): Promise<void> {
   const before = await stamp();
   if (before === (await readFile(stampFile, "utf8").catch(() => ""))) return;
-  await buildPage(site);
-  await mkdir(path.dirname(stampFile), { recursive: true });
+  const modules = await buildPage(site);
+  await writeFile(modulesFile, modules.map((id) => path.relative(root, id.replace("\0", ""))).join("\n"));
   await writeFile(stampFile, await stamp());
 }
 

@@ -108,20 +108,22 @@ test("the DNS package's other entry points do not load the DNS service", () => {
   assert.deepEqual(wrong, []);
 });
 
-test("the console's page imports no server code: only its own files, React and the shared protocol", () => {
-  const agreed = ["packages/console/src/lab-state.ts", "packages/console/src/lab-commands.ts"];
+test("the console's page imports no server code: only its own files, its libraries and the shared protocol", () => {
+  const agreed = [
+    ...["lab-state", "lab-commands", "console-protocol"].map((name) => `packages/console/src/${name}.ts`),
+    "@meridian/gslb/diagnosis",
+  ];
+  const libraries = /^(?:react|react-dom\/client|d3-shape|@tanstack\/react-(?:table|virtual))$/;
   const page = "packages/console/src/page/";
   const wrong: string[] = [];
   for (const file of sources.filter((source) => source.startsWith("packages/console/src/"))) {
     const inPage = file.startsWith(page);
     if (!inPage && !agreed.includes(file)) continue;
     for (const target of importsOf(file)) {
-      const imported = target.startsWith(".")
-        ? path.posix.join(path.posix.dirname(file), target)
-        : target.split("/")[0]!;
+      const imported = target.startsWith(".") ? path.posix.join(path.posix.dirname(file), target) : target;
       const fits =
         agreed.includes(imported) ||
-        (inPage && (imported.startsWith(page) || imported === "react" || imported === "react-dom")) ||
+        (inPage && (imported.startsWith(page) || libraries.test(imported))) ||
         (inPage && file.endsWith(".test.ts") && imported.startsWith("node:"));
       if (!fits) wrong.push(`${file} imports ${target}`);
     }

@@ -1,5 +1,6 @@
 import type { ReactNode } from "react";
 import { ChoiceGroup } from "../parts/choice-group.tsx";
+import { Navigation } from "../parts/navigation.tsx";
 import { languageNames, type Language } from "../text/language.ts";
 import { useMessages } from "../text/messages-context.ts";
 import { themes, type Theme } from "../browser/theme.ts";
@@ -21,6 +22,8 @@ export function TopBar({ onLanguage, onTheme, theme }: TopBarProps): ReactNode {
   }));
   return (
     <header className="top-bar">
+      {/* The console serves the lab at this path. `meridian lab` serves it alone, at the root. */}
+      {location.pathname.endsWith("/lab") && <Navigation current="Informer lab" />}
       <div>
         <h1>{text.title}</h1>
         <p className="tagline">{text.tagline}</p>

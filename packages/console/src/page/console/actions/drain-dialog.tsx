@@ -1,0 +1,147 @@
+import type { DrainChange, DrainPreview } from "@meridian/gslb/diagnosis";
+import { useEffect, useId, useRef, useState, type ReactNode } from "react";
+import type { ActionResult } from "../../../console-protocol.ts";
+import { call, useLive } from "../data/api.ts";
+import { Input, Select, submitting } from "../field.tsx";
+import { ShareBar } from "../fleet/share-bar.tsx";
+import { count, number } from "../format.ts";
+import { ErrorNotice, Table } from "../panel.tsx";
+import { Sign, type Label } from "../status.tsx";
+import { verbs } from "./buttons.tsx";
+
+export interface DrainDialogProps {
+  readonly change: DrainChange;
+  readonly revision: number;
+  readonly onDone: (result: ActionResult) => void;
+  readonly onClose: () => void;
+}
+
+const durations = [
+  ["30m", "30 minutes"],
+  ["2h", "2 hours"],
+  ["24h", "24 hours"],
+  ["", "Until undrained"],
+] as const;
+const listedMax = 200;
+
+/** Previews a drain or an undrain, and applies it on confirmation. The preview follows the fleet while it is open. */
+export function DrainDialog({ change, onClose, onDone, revision }: DrainDialogProps): ReactNode {
+  const { action, cluster, hosts } = change;
+  const scope = { cluster, ...(hosts && { hosts }) };
+  const preview = useLive("POST api/drain-preview", change, revision);
+  const [error, setError] = useState<string>();
+  const [busy, setBusy] = useState(false);
+  const dialog = useRef<HTMLDialogElement>(null);
+  const id = useId();
+  useEffect(() => dialog.current?.showModal(), []);
+
+  const blocked = busy || preview.data === undefined || preview.error !== undefined;
+  const confirm = submitting(async (field) => {
+    if (blocked) return;
+    setBusy(true);
+    const [duration, reason] = [field("duration"), field("reason")];
+    const outcome = await (action === "drain"
+      ? call("POST api/drain", { ...scope, ...(duration && { duration }), ...(reason && { reason }) })
+      : call("POST api/undrain", scope));
+    setBusy(false);
+    setError(outcome.error);
+    // If the dialog was closed meanwhile, an error must still be shown.
+    if (outcome.data === undefined && dialog.current !== null) return;
+    onDone(outcome.data ?? { done: false, messages: [], warnings: [outcome.error ?? ""] });
+    dialog.current?.close();
+  });
+
+  return (
+    <dialog ref={dialog} aria-labelledby={id} onClose={onClose}>
+      <form onSubmit={confirm}>
+        <h2 id={id}>
+          {verbs[action]} {cluster} for{" "}
+          {hosts === undefined ? "all hosts" : hosts.length === 1 ? hosts[0] : count(hosts.length, "host")}
+        </h2>
+        {preview.data === undefined ? (
+          preview.error === undefined && <p>Computing the preview…</p>
+        ) : (
+          <Preview {...preview.data} />
+        )}
+        {action === "drain" && (
+          <div className="row">
+            <Select label="Duration" name="duration" options={durations} defaultValue="" />
+            <Input label="Reason (optional)" name="reason" />
+          </div>
+        )}
+        <ErrorNotice>{error ?? preview.error}</ErrorNotice>
+        <div className="row end">
+          <button type="button" className="button" onClick={() => dialog.current?.close()}>
+            Cancel
+          </button>
+          <button
+            className={blocked ? "button" : "button button-primary"}
+            aria-disabled={blocked}
+            data-busy={busy}
+          >
+            Confirm {action}
+          </button>
+        </div>
+      </form>
+    </dialog>
+  );
+}
+
+function Preview({ moves, shares, stays, summary, warnings }: DrainPreview): ReactNode {
+  const clusters = (names: readonly string[]): string => names.join(", ") || "no cluster";
+  return (
+    <>
+      <p className="lead">{summary}</p>
+      {warnings.map((warning) => (
+        <p key={warning} className="notice notice-bad">
+          {warning}
+        </p>
+      ))}
+      <div>
+        {moves.map(({ from, hosts, note, to }, index) => (
+          <HostGroup key={index} hosts={hosts} sign={["ok", "Moves"]}>
+            from {clusters(from)} to <strong>{clusters(to)}</strong>
+            {note !== undefined && ` (${note})`}
+          </HostGroup>
+        ))}
+        {stays.map(({ hosts, reason, text }, index) => (
+          <HostGroup key={index} hosts={hosts} sign={[reason === "LastResort" ? "warning" : "idle", "Stays"]}>
+            unchanged: {text}
+          </HostGroup>
+        ))}
+      </div>
+      <Table label="Share of answers" columns={["Cluster", "Share now", "Afterwards"]}>
+        {shares.map(({ after, before, cluster }) => (
+          <tr key={cluster}>
+            <th scope="row">{cluster}</th>
+            <td>
+              <ShareBar share={before} />
+            </td>
+            <td>
+              <ShareBar share={after} />
+            </td>
+          </tr>
+        ))}
+      </Table>
+    </>
+  );
+}
+
+function HostGroup(props: {
+  readonly hosts: readonly string[];
+  readonly sign: Label;
+  readonly children: ReactNode;
+}): ReactNode {
+  const { children, hosts, sign } = props;
+  return (
+    <details open={hosts.length <= 5}>
+      <summary>
+        <Sign of={sign} /> {count(hosts.length, "host")} {children}
+      </summary>
+      <p className="note">
+        {hosts.slice(0, listedMax).join(", ")}
+        {hosts.length > listedMax && ` and ${number(hosts.length - listedMax)} more`}
+      </p>
+    </details>
+  );
+}

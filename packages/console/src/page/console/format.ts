@@ -1,0 +1,18 @@
+export const number = (value: number): string => value.toLocaleString("en");
+
+export const count = (value: number, noun: string): string =>
+  `${number(value)} ${noun}${value === 1 ? "" : "s"}`;
+
+/** Never rounds to none or all, because either would say that a cluster gets no traffic. */
+export function percent(share: number): string {
+  if (share > 1e-6 && share < 0.005) return "<1%";
+  if (share >= 0.995 && share < 1 - 1e-6) return ">99%";
+  return `${Math.round(share * 100)}%`;
+}
+
+/** The local time, with the date unless that is today. */
+export function time(at: string | number): string {
+  const date = new Date(at);
+  const today = date.toDateString() === new Date().toDateString();
+  return date.toLocaleString("en-GB", { timeStyle: "medium", dateStyle: today ? undefined : "medium" });
+}

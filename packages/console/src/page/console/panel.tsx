@@ -1,0 +1,51 @@
+import { useId, type ReactNode } from "react";
+
+export function Panel({
+  children,
+  title,
+}: {
+  readonly title: string;
+  readonly children: ReactNode;
+}): ReactNode {
+  const id = useId();
+  return (
+    <section className="card" aria-labelledby={id}>
+      <h2 id={id}>{title}</h2>
+      {children}
+    </section>
+  );
+}
+
+/** A table that scrolls sideways, also by keyboard, if the screen is too narrow. */
+export function Table(props: {
+  readonly label: string;
+  readonly columns: readonly string[];
+  readonly children: ReactNode;
+}): ReactNode {
+  return (
+    <div className="scroll" tabIndex={0} role="group" aria-label={props.label}>
+      <table>
+        <thead>
+          <tr>
+            {props.columns.map((column, index) => (
+              <th key={index} scope="col">
+                {column}
+              </th>
+            ))}
+          </tr>
+        </thead>
+        <tbody>{props.children}</tbody>
+      </table>
+    </div>
+  );
+}
+
+export function ErrorNotice({ children }: { readonly children: string | undefined }): ReactNode {
+  return (
+    children !== undefined && (
+      <p className="notice notice-bad" role="alert">
+        {children}
+      </p>
+    )
+  );
+}

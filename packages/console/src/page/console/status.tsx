@@ -1,0 +1,66 @@
+import type { Cluster, HostRole, HostState, Link } from "@meridian/gslb/diagnosis";
+import type { ReactNode } from "react";
+
+/** Each tone has a colour and a symbol of its own. */
+export type Tone = "ok" | "warning" | "error" | "paused" | "idle" | "unknown";
+export type Label = readonly [tone: Tone, text: string];
+
+export function Status({ of: [tone, text] }: { readonly of: Label }): ReactNode {
+  return (
+    <span className="status" data-tone={tone}>
+      {text}
+    </span>
+  );
+}
+
+/** A symbol alone, with text for screen readers and as a tooltip. */
+export function Sign({ of: [tone, text] }: { readonly of: Label }): ReactNode {
+  return <span className="status" data-tone={tone} role="img" aria-label={text} title={text} />;
+}
+
+export const hostLabels: Readonly<Record<HostState, Label>> = {
+  down: ["error", "Down"],
+  split: ["warning", "Answers differ"],
+  degraded: ["warning", "Degraded"],
+  diverted: ["paused", "Diverted"],
+  ok: ["ok", "OK"],
+};
+
+export const roleLabels: Readonly<Record<HostRole, Label>> = {
+  serving: ["ok", "Serving"],
+  standby: ["idle", "Standby"],
+  drained: ["paused", "Drained"],
+  deferred: ["paused", "Deferred"],
+  unhealthy: ["error", "Unhealthy"],
+  unreachable: ["error", "Unreachable"],
+  absent: ["idle", "No Gslb"],
+  unknown: ["unknown", "Unknown"],
+};
+
+export const dataLabels: Readonly<Record<Cluster["state"], Label>> = {
+  reachable: ["ok", "Current"],
+  stale: ["warning", "Stale"],
+  failed: ["error", "Unreadable"],
+  connecting: ["unknown", "Connecting"],
+  unread: ["unknown", "No context"],
+};
+
+export const linkLabels: Readonly<Record<Link["state"], Label>> = {
+  up: ["ok", "Reaches"],
+  relayed: ["warning", "Relayed"],
+  flapping: ["paused", "Flapping"],
+  down: ["error", "Cannot reach"],
+  unknown: ["unknown", "Unknown"],
+};
+
+/** The most important fact about a cluster. */
+export function clusterLabel({ drained, hosts, name, state }: Cluster, links: readonly Link[]): Label {
+  const inbound = links.filter((link) => link.to === name && link.state !== "unknown");
+  const unhealthy = hosts.declared - hosts.healthy;
+  if (inbound.length > 0 && inbound.every((link) => link.state === "down")) return roleLabels.unreachable;
+  if (drained === "all") return roleLabels.drained;
+  if (state !== "reachable") return dataLabels[state];
+  if (unhealthy > 0) return [hosts.healthy === 0 ? "error" : "warning", `${unhealthy} unhealthy`];
+  if (drained === "some") return ["paused", "Partly drained"];
+  return hosts.declared === 0 ? ["idle", "No hosts"] : ["ok", "Healthy"];
+}
