@@ -114,7 +114,7 @@ function localSteps({ health, local, problem = "" }: PublishedExplanation): read
       state: verdict === "Healthy" ? "ok" : "error",
       text: { Healthy: "healthy", Unhealthy: "unhealthy", NotFound: "backend not found" }[verdict],
       details: [
-        `${policy === "All" ? "every" : "one"} Service must be healthy`,
+        `serviceHealthPolicy is ${policy}`,
         ...(check?.addresses.map(({ address, state }) => `health check of ${address}: ${state}`) ?? []),
       ],
     },

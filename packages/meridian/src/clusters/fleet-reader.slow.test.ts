@@ -348,6 +348,7 @@ test("copes with k8gb, missing CRDs, partial RBAC, duplicate contexts, unreachab
   await fleet.pass(1000);
   const partial = await read(tenant);
   assert.deepEqual(reasons(partial), ["PartialAccess eu"]);
+  assert.match(partial.fleet().problems[0]!.message, /list configmaps, get leases/);
   const detail = await fleet.complete(partial.host(main));
   assert.deepEqual(
     [detail.reason, detail.clusters[0]?.chain[0]?.text],

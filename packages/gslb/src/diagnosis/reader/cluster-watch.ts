@@ -82,6 +82,7 @@ export class ClusterWatch {
   readonly #changedKeys = new Set<string>();
   #objects: ClusterObjects | undefined;
   #failure: unknown;
+  #isSearchDenied = false;
   #reportedPermissions: readonly string[] = [];
   /** What the index was built from. */
   #indexed: { readonly objects: ClusterObjects; readonly hasDecisions: boolean } | undefined;
@@ -102,6 +103,11 @@ export class ClusterWatch {
   /** `undefined` until the cluster has been read once. */
   get objects(): ClusterObjects | undefined {
     return this.#objects;
+  }
+
+  /** Whether the operator was not found, and RBAC forbids searching all namespaces for it. */
+  get isSearchDenied(): boolean {
+    return this.#isSearchDenied;
   }
 
   /** Why the cluster cannot be read now. */
@@ -226,7 +232,10 @@ export class ClusterWatch {
 
   async #namespaces(client: KubeClient, request: RequestOptions): Promise<readonly string[]> {
     const { namespace } = this.source;
-    return namespace === undefined ? (await findOperatorNamespaces(client, request)).found : [namespace];
+    if (namespace !== undefined) return [namespace];
+    const { found, searched } = await findOperatorNamespaces(client, request);
+    this.#isSearchDenied = found.length === 0 && searched !== undefined;
+    return found;
   }
 
   async #pollLease(

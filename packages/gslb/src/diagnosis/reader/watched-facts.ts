@@ -52,13 +52,15 @@ function asDuplicate({ name: geoTag, contexts }: WatchedFacts, first: WatchedFac
 }
 
 /** The requests that RBAC forbids and that the model needs. */
-export function denials({ objects, lease }: ClusterWatch): readonly Denial[] {
+export function denials({ objects, lease, isSearchDenied }: ClusterWatch): readonly Denial[] {
   if (objects === undefined) return [];
   const { gslbs, legacyGslbs, endpoints, zoneDelegations, state } = objects;
   // RBAC is checked before the CRD, so a denial of the legacy group does not mean that it exists.
   const needed = [gslbs, gslbs.isListed ? undefined : legacyGslbs, endpoints, zoneDelegations, state];
   const leases = lease.isDenied ? [{ verb: "get", resource: "leases.coordination.k8s.io" }] : [];
-  return [...needed.flatMap((collection) => collection?.denials ?? []), ...leases];
+  // A user who may read the Lease is looking in the right namespace, where the ConfigMap does not exist.
+  const search = isSearchDenied && lease.isDenied ? [{ verb: "list", resource: "configmaps" }] : [];
+  return [...needed.flatMap((collection) => collection?.denials ?? []), ...search, ...leases];
 }
 
 /** The permissions that the operator lacks. */
@@ -167,9 +169,7 @@ function condition(
     remedy: string,
   ): ReturnType<typeof condition> => {
     const [reason, text] =
-      state === "failed"
-        ? ["ClusterUnreadable", "cannot be read"]
-        : ["ClusterStale", "is shown as last seen"];
+      state === "failed" ? ["ClusterUnreadable", "cannot be read"] : ["ClusterStale", "has stale data"];
     return {
       state,
       stateReason,
@@ -192,7 +192,7 @@ function condition(
       problem: {
         severity: "error",
         reason: "OperatorDown",
-        message: `${name} is shown as last seen: ${stateReason}`,
+        message: `${name} has stale data: ${stateReason}`,
         remedy,
       },
     };
@@ -207,11 +207,11 @@ function deniedText(denied: readonly Denial[]): string {
   return `RBAC forbids you to ${denied.map(({ verb, resource }) => `${verb} ${resource}`).join(", ")}`;
 }
 
-/** Leaves out which request failed first, which is arbitrary if the API server is down. */
+/** Leaves out which request failed first, which is arbitrary if the API server is down, and a system error that only repeats the message. */
 function failureText(error: unknown): string {
   const text = messageOf(error);
   return isApiError(error) && (error.code === 0 || error.code === 401)
-    ? text.replace(/^cannot .*?: /, "")
+    ? text.replace(/^cannot .*?: /, "").replace(/ \(connect ECONNREFUSED .*/, "")
     : text;
 }
 
