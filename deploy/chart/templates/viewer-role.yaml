@@ -29,4 +29,9 @@ rules:
     resources: [leases]
     resourceNames: [meridian-operator]
     verbs: [get, list, watch]
+  # meridian doctor looks for k8gb's operator.
+  - apiGroups: [apps]
+    resources: [deployments]
+    resourceNames: [k8gb]
+    verbs: [list]
 {{- end }}

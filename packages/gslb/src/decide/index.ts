@@ -42,6 +42,7 @@ export type { ExplainedChallenge } from "./acme-challenge.ts";
 export { canonicalName, hostNameProblem, isInZone, zoneOf } from "./dns-name.ts";
 export { isGeoTag, isSameTag } from "./geo-tag.ts";
 export { balancedHostProblem, isLocalTargetsName, localTargetsName } from "./local-targets-name.ts";
+export { publishedName } from "./published-host.ts";
 export {
   defaultNameServerPrefix,
   geoTagOfNameServer,

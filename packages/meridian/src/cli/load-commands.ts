@@ -10,6 +10,7 @@ const loaders: readonly (readonly [string, () => Promise<Command>])[] = [
   ["down", async () => (await import("../playground/commands/down.ts")).downCommand],
   ["operator", async () => (await import("../operator/operator-command.ts")).operatorCommand],
   ["console", async () => (await import("../console/console-command.ts")).consoleCommand],
+  ["doctor", async () => (await import("../doctor/doctor-command.ts")).doctorCommand],
   ["drain", async () => (await import("../drain/drain-commands.ts")).drainCommand],
   ["undrain", async () => (await import("../drain/drain-commands.ts")).undrainCommand],
   ["crds", async () => (await import("../operator/crds-command.ts")).crdsCommand],

@@ -12,6 +12,8 @@ import { zoneName } from "./loopback-fleet.ts";
 export class K8gbPeer implements AsyncDisposable {
   /** The targets of each host. */
   readonly targets: Map<string, readonly string[]> = new Map();
+  /** The addresses that clients get for each host. */
+  readonly answers: Map<string, readonly string[]> = new Map();
   /** The names and types of the queries received. */
   readonly asked: string[] = [];
   readonly #socket: Socket = createSocket("udp4");
@@ -39,7 +41,8 @@ export class K8gbPeer implements AsyncDisposable {
     this.asked.push(`${asked.name} ${asked.type}`);
     const name = asked.name.toLowerCase().replace(/\.$/, "");
     const isLocal = name.startsWith("localtargets-");
-    const targets = (isLocal ? this.targets.get(name.slice("localtargets-".length)) : undefined) ?? [];
+    const targets =
+      (isLocal ? this.targets.get(name.slice("localtargets-".length)) : this.answers.get(name)) ?? [];
     const answers: MessageRecord[] =
       asked.type === "A" ? targets.map((data) => ({ name, type: "A", class: 1, ttl: 30, data })) : [];
     if (name === zoneName && asked.type === "NS")

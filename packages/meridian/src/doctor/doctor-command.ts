@@ -1,0 +1,69 @@
+import { setMaxListeners } from "node:events";
+import { DnsClient } from "@meridian/dns";
+import { silentLogger } from "@meridian/runtime";
+import { nodeRuntime } from "@meridian/runtime/node";
+import { commandGroups, type Command } from "../cli/command.ts";
+import { jsonLines } from "../cli/printable.ts";
+import { openClusters } from "../clusters/open-clusters.ts";
+import { doctorOptions, parseDoctorOptions } from "./doctor-options.ts";
+import { examineFleet, examineZones } from "./examine.ts";
+import { hasIpv6, resolveServer, systemResolvers } from "./local-network.ts";
+import { reportLines } from "./report.ts";
+
+export const doctorCommand: Command = {
+  words: ["doctor"],
+  positionals: [],
+  group: commandGroups.cluster,
+  summary: "Check the path from the parent zone to the Pods",
+  details: [
+    "Checks the delegation, every name server, the hosts' answers, the operators and their peers. Each finding says what to do, and a check that cannot run is listed as skipped. Nothing is changed.",
+    "Checks the playground by default, and real clusters with --kubeconfig or --context. With --zone and no cluster, it uses only DNS, which also works for k8gb.",
+  ],
+  examples: [
+    { description: "Check the playground", command: "meridian doctor" },
+    {
+      description: "Check two clusters and their zones",
+      command: "meridian doctor --context eu --context us",
+    },
+    {
+      description: "Check a zone and a host with DNS only, starting at the parent zone's server",
+      command: "meridian doctor --zone cloud.example.com --server 192.0.2.53 --host app.cloud.example.com",
+    },
+  ],
+  exitCodes: {
+    0: "No errors were found; there may be warnings and skipped checks",
+    1: "Errors were found, or the clusters could not be opened",
+  },
+  docs: ["docs/doctor.md"],
+  options: doctorOptions,
+  async run(invocation, terminal) {
+    const { destination, zones, hosts, port, timeoutMs, waitMs, output, ...options } =
+      parseDoctorOptions(invocation);
+    const signal = terminal.stopping;
+    // Every query in flight listens to it.
+    setMaxListeners(0, signal);
+    const runtime = nodeRuntime({ dataFolder: ".", log: silentLogger });
+    const servers = await Promise.all(options.servers.map((server) => resolveServer(server, signal)));
+    await using dnsClient = new DnsClient(runtime);
+    await using opened = destination === undefined ? undefined : await openClusters(runtime, destination);
+    const queries = {
+      dnsClient,
+      clock: runtime.clock,
+      deadlineMs: timeoutMs,
+      waitMs,
+      signal,
+      hasIpv6: hasIpv6(),
+    };
+    const request = { queries, zones, hosts, port, servers, resolvers: systemResolvers() };
+    try {
+      const report = await (opened === undefined
+        ? examineZones(request)
+        : examineFleet(runtime, opened, request));
+      for (const line of output === "json" ? jsonLines(report) : reportLines(report)) terminal.print(line);
+      return report.ok ? 0 : 1;
+    } catch (error) {
+      if (signal.aborted) return 1;
+      throw error;
+    }
+  },
+};

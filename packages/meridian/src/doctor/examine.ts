@@ -1,0 +1,147 @@
+import { readFleet, type ReadCluster } from "@meridian/gslb";
+import { canonicalName, hostNameProblem, zoneOf } from "@meridian/gslb/decide";
+import type { Endpoint, Runtime } from "@meridian/runtime";
+import { clusterSources } from "../clusters/cluster-sources.ts";
+import type { OpenedClusters } from "../clusters/open-clusters.ts";
+import type { FleetFile } from "../playground/fleet-file.ts";
+import { nameServerName } from "../playground/fleet-layout.ts";
+import { gatherClusterFacts, type ClusterQueries } from "./cluster-facts.ts";
+import { examineDns } from "./examine-dns.ts";
+import type { HostQueries } from "./host-facts.ts";
+import { judgeCluster } from "./judge-cluster.ts";
+import { judgeFleet } from "./judge-fleet.ts";
+import { judgePeers } from "./judge-peers.ts";
+import { buildReport, type Report } from "./report.ts";
+import { clusterChecks, dnsChecks, skipped, type Result } from "./results.ts";
+import type { ZoneMember, ZoneTarget } from "./zone-facts.ts";
+
+export interface Request {
+  readonly queries: HostQueries & ClusterQueries;
+  /** Empty for all zones of the clusters. */
+  readonly zones: readonly string[];
+  /** Empty for the clusters' hosts. */
+  readonly hosts: readonly string[];
+  readonly port: number | undefined;
+  readonly servers: readonly Endpoint[];
+  /** Used if there are no `servers`. */
+  readonly resolvers: readonly Endpoint[];
+}
+
+/** Keeps a run short, and its queries below the servers' rate limit. */
+const hostsMax = 100;
+const hostChecks = ["hosts", "answers"] as const;
+
+/** Runs the checks that need only DNS. */
+export async function examineZones(request: Request): Promise<Report> {
+  const { queries, zones, hosts } = request;
+  const { results, nameServers } = await examineDns(
+    queries,
+    zones.map((zone) => zoneTarget(zone, request)),
+    hosts,
+  );
+  return buildReport(
+    [
+      ...results,
+      ...(hosts.length > 0 ? [] : hostChecks.map((check) => skipped(check, "no --host was given"))),
+      ...clusterChecks.map((check) => skipped(check, "no --context was given")),
+    ],
+    { zones: zones.length, nameServers, hosts: hosts.length, clusters: 0 },
+  );
+}
+
+/** Reads the clusters, and runs all checks. */
+export async function examineFleet(
+  runtime: Runtime,
+  opened: OpenedClusters,
+  request: Request,
+): Promise<Report> {
+  const { queries } = request;
+  const { playground } = opened;
+  const view = await readFleet(runtime, clusterSources(opened), { timeoutMs: queries.deadlineMs });
+  const fleet = view.fleet();
+  const failed = fleet.clusters.filter(({ state }) => state === "failed").map(({ name }) => name);
+  const clusters = view.clusters().filter(({ name }) => !failed.includes(name));
+
+  const zones = request.zones.length > 0 ? request.zones : zonesOf(clusters, playground);
+  const servers =
+    request.servers.length > 0 || playground === undefined ? request.servers : [playground.parent.dns];
+  const port = request.port ?? playground?.clusters[0]?.dns.port;
+  const targets = zones.map((zone) => ({
+    ...zoneTarget(zone, { ...request, servers, port }),
+    members: membersOf(zone, clusters, playground),
+  }));
+  // Rows come worst first, so the hosts whose records differ are among those queried.
+  const known = view
+    .rows()
+    .map(({ host }) => host)
+    .filter((host) => zoneOf(host, zones) !== undefined);
+  const hosts = request.hosts.length > 0 ? request.hosts : known.slice(0, hostsMax);
+
+  const [dns, facts] = await Promise.all([
+    examineDns(queries, targets, hosts),
+    Promise.all(clusters.map((cluster) => gatherClusterFacts(queries, cluster))),
+  ]);
+  const gaps: Result[] = [];
+  if (zones.length === 0)
+    gaps.push(
+      ...dnsChecks.map((check) => skipped(check, "no zone was found in the clusters; specify --zone")),
+    );
+  if (request.hosts.length === 0 && known.length > hostsMax)
+    gaps.push(
+      skipped(
+        "answers",
+        `queried ${hostsMax} of ${known.length} hosts, those with problems first; choose others with --host`,
+      ),
+    );
+  return buildReport(
+    [
+      ...dns.results,
+      ...gaps,
+      ...facts.flatMap(judgeCluster),
+      ...judgePeers(facts),
+      ...judgeFleet(fleet, dns.results),
+    ],
+    { zones: zones.length, nameServers: dns.nameServers, hosts: hosts.length, clusters: facts.length },
+  );
+}
+
+function zoneTarget(zone: string, { servers, resolvers, port }: Request): ZoneTarget {
+  const isDefault = servers.length === 0;
+  return { zone, servers: isDefault ? resolvers : servers, isDefault, port, members: [] };
+}
+
+function zonesOf(clusters: readonly ReadCluster[], playground: FleetFile | undefined): readonly string[] {
+  const zones = clusters.flatMap(({ published, zoneDelegations }) =>
+    published === undefined
+      ? zoneDelegations.flatMap(({ spec }) => spec?.loadBalancedZone ?? [])
+      : published.zones.map(({ zone }) => zone),
+  );
+  return [...new Set([...zones, ...(playground === undefined ? [] : [playground.zone])].map(canonicalName))]
+    .filter((zone) => hostNameProblem(zone) === undefined)
+    .sort();
+}
+
+function membersOf(
+  zone: string,
+  clusters: readonly ReadCluster[],
+  playground: FleetFile | undefined,
+): readonly ZoneMember[] {
+  // The playground's file also covers a cluster that is down.
+  if (playground?.zone === zone)
+    return playground.clusters.map(({ name, geoTag, dns }) => ({
+      cluster: name,
+      nameServer: nameServerName(geoTag),
+      addresses: [dns.address],
+      endpoint: dns,
+    }));
+  return clusters.flatMap(({ name, published }) =>
+    (published?.zones ?? [])
+      .filter((served) => served.zone === zone)
+      .map(({ nameServer, addresses }) => ({
+        cluster: name,
+        nameServer,
+        addresses,
+        endpoint: playground?.clusters.find(({ geoTag }) => geoTag === name)?.dns,
+      })),
+  );
+}

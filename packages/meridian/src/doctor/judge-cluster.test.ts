@@ -1,0 +1,102 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { PeerLinkState } from "@meridian/gslb";
+import type { ClusterFacts } from "./cluster-facts.ts";
+import { judgeCluster } from "./judge-cluster.ts";
+import { judgePeers } from "./judge-peers.ts";
+
+const bare: ClusterFacts = {
+  name: "eu",
+  denied: [],
+  missingPermissions: [],
+  liveness: { state: "unknown", reason: "no Lease" },
+  k8gb: { found: [] },
+};
+const k8gb = (available: number): ClusterFacts => ({
+  ...bare,
+  k8gb: { found: [{ namespace: "k8gb", available }] },
+});
+
+/** A running operator with one peer. */
+function meridian(
+  name: string,
+  peer: Partial<PeerLinkState>,
+  { skewSeconds = 0, requiresAuthentication = false } = {},
+): ClusterFacts {
+  const link: PeerLinkState = {
+    geoTag: name === "eu" ? "us" : "eu",
+    servers: [],
+    reachability: "reachable",
+    flapping: false,
+    authentication: "authenticated",
+    ...peer,
+  };
+  const zone = {
+    zone: "a.test",
+    parentZone: "test",
+    nameServer: "ns.test",
+    addresses: [],
+    peers: [link],
+    drains: [],
+  };
+  return {
+    ...bare,
+    name,
+    liveness: { state: "running", skewSeconds },
+    published: {
+      geoTag: name,
+      hasPeerKey: true,
+      renewsLease: true,
+      requiresAuthentication,
+      missingPermissions: [],
+      zones: [zone],
+    },
+  };
+}
+
+const rejected = { reachability: "unreachable", authentication: "BADSIG" } as const;
+
+const cases: readonly (readonly [string, readonly ClusterFacts[], string])[] = [
+  ["a cluster that runs only k8gb", [k8gb(1)], ""],
+  ["k8gb without a Pod", [k8gb(0)], "error operator cluster eu"],
+  [
+    "a Lease left behind after a return to k8gb",
+    [{ ...k8gb(1), liveness: { state: "stopped", renewTime: undefined } }],
+    "warning operator cluster eu",
+  ],
+  ["no operator at all", [bare], "error operator cluster eu"],
+  ["no sign of an operator, and no permission to look", [{ ...bare, k8gb: { reason: "forbidden" } }], ""],
+  ["a k8gb peer", [meridian("eu", { authentication: "unsigned" })], ""],
+  [
+    "a k8gb peer where the key is required",
+    [meridian("eu", { authentication: "unsigned" }, { requiresAuthentication: true })],
+    "error peer-key cluster us",
+  ],
+  ["a TSIG error from before an outage", [meridian("eu", rejected)], ""],
+  [
+    "a TSIG error that causes the outage",
+    [meridian("eu", rejected, { requiresAuthentication: true })],
+    "error peer-key cluster eu",
+  ],
+  ["a skew below TSIG's limit", [meridian("eu", {}, { skewSeconds: 90 })], "warning clocks cluster eu"],
+  [
+    "of two clocks, the one that also differs from this machine's",
+    [
+      meridian("eu", { clockSkewSeconds: 600 }),
+      meridian("us", { clockSkewSeconds: -600 }, { skewSeconds: 600 }),
+    ],
+    "error clocks cluster us",
+  ],
+];
+
+for (const [name, clusters, expected] of cases) {
+  test(`${name}: ${expected || "no finding"}`, () => {
+    const findings = [...clusters.flatMap(judgeCluster), ...judgePeers(clusters)].filter(
+      (result) => "remedy" in result,
+    );
+    assert.equal(
+      findings.map(({ status, check, object }) => `${status} ${check} ${object}`).join(),
+      expected,
+    );
+  });
+}

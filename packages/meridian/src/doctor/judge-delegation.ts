@@ -1,0 +1,154 @@
+import { canonicalName } from "@meridian/gslb/decide";
+import { formatEndpoint } from "@meridian/runtime";
+import { responseText, servingServers } from "./name-server.ts";
+import { error, passed, skipped, warning, type Result } from "./results.ts";
+import type { DelegatedName, Delegation, StartingPoint, ZoneFacts } from "./zone-facts.ts";
+
+type KnownDelegation = Extract<Delegation, { state: "known" }>;
+
+const serverRemedy =
+  "Set --server to a server of the parent zone, a resolver or a cluster's DNS server, and check --zone.";
+
+/** The checks `delegation` and `glue`: whether the parent zone leads resolvers to every cluster. */
+export function judgeDelegation(facts: ZoneFacts): readonly Result[] {
+  const { target, delegation, startingPoints } = facts;
+  const { zone } = target;
+  const starts = target.isDefault ? [] : startingPoints.flatMap((point) => judgeStartingPoint(point, zone));
+  if (delegation.state !== "known") return [...starts, ...judgeUnread(facts)];
+  if (delegation.nameServers.length === 0) {
+    const names = target.members.map(({ nameServer }) => nameServer).join(", ");
+    return [
+      ...starts,
+      error("delegation", {
+        object: zone,
+        message: `the parent zone ${delegation.parentZone} has no NS records for it`,
+        remedy: `Add an NS record and its address for each cluster${names === "" ? "" : ` (${names})`}, or configure a provider; see docs/delegate-zone.md.${target.isDefault ? " For a private zone, set --server." : ""}`,
+      }),
+      skipped("glue", "the zone is not delegated", zone),
+    ];
+  }
+  return [
+    ...starts,
+    passed("delegation"),
+    ...undelegatedClusters(facts, delegation),
+    ...failingResolvers(facts),
+    ...delegation.nameServers.map((name) => judgeGlue(name, facts, delegation)),
+  ];
+}
+
+function judgeStartingPoint({ role, endpoint, soa }: StartingPoint, zone: string): readonly Result[] {
+  const object = formatEndpoint(endpoint);
+  if (role === "unreachable") {
+    const remedy =
+      "Check the address and port, that the server is running, and that firewalls allow DNS from this machine.";
+    return [error("name-servers", { object, message: `no response (${responseText(soa)})`, remedy })];
+  }
+  if (role !== "unrelated") return [];
+  const message = `serves neither ${zone} nor its parent zone: it returned ${responseText(soa)}`;
+  return [error("name-servers", { object, message, remedy: serverRemedy })];
+}
+
+function judgeUnread({ target, delegation, nameServers, startingPoints }: ZoneFacts): readonly Result[] {
+  const { zone } = target;
+  const tried =
+    startingPoints.map(({ endpoint }) => formatEndpoint(endpoint)).join(", ") || "none configured";
+  const reason =
+    delegation.state === "failed"
+      ? `cannot query the servers of the parent zone ${delegation.parentZone} (${delegation.reason})`
+      : target.isDefault
+        ? `the system's resolvers (${tried}) did not find the parent zone`
+        : "no --server leads to the parent zone";
+  // If nothing at all could be checked, exit code 0 would mislead a script.
+  const isDeadEnd = nameServers.length === 0 && (target.isDefault || delegation.state === "failed");
+  return [
+    isDeadEnd
+      ? error("delegation", { object: zone, message: reason, remedy: serverRemedy })
+      : skipped("delegation", `${reason}; add a --server that does`, zone),
+    skipped("glue", isDeadEnd ? reason : `${reason}; add a --server that does`, zone),
+  ];
+}
+
+function undelegatedClusters(
+  facts: ZoneFacts,
+  { nameServers, parentZone }: KnownDelegation,
+): readonly Result[] {
+  const { zone, members } = facts.target;
+  const delegated = new Set(nameServers.map(({ name }) => name));
+  const missing = members.filter(({ nameServer }) => !delegated.has(nameServer));
+  // k8gb's own NS record is always `ns1.dns.<zone>`, which says nothing about its fleet.
+  const listed = servingServers(facts)
+    .flatMap(({ isK8gb, responses }) =>
+      !isK8gb && responses?.ns.state === "answered" ? responses.ns.records : [],
+    )
+    .filter(({ type }) => type === "NS")
+    .map(({ data }) => canonicalName(data))
+    .filter((name) => !delegated.has(name) && !missing.some(({ nameServer }) => nameServer === name));
+  const add = (name: string): string => `Add "${zone}. NS ${name}." and that name's address to ${parentZone}`;
+  return [
+    ...missing.map(({ cluster, nameServer }) =>
+      error("delegation", {
+        object: nameServer,
+        message: `the parent zone does not delegate ${zone} to cluster ${cluster}`,
+        remedy: `${add(nameServer)}, or check the provider in the ZoneDelegation's Programmed condition.`,
+      }),
+    ),
+    ...[...new Set(listed)].map((name) =>
+      warning("delegation", {
+        object: name,
+        message: `the clusters list it as a name server of ${zone}, but the parent zone does not`,
+        remedy: `${add(name)}. If the cluster is gone, remove it from k8gb.extGslbClustersGeoTags.`,
+      }),
+    ),
+  ];
+}
+
+/** A resolver's failure is news only if a name server works. */
+function failingResolvers(facts: ZoneFacts): readonly Result[] {
+  if (!servingServers(facts).some(({ transport }) => transport === "udp")) return [];
+  return facts.startingPoints
+    .filter(({ role, soa }) => role === "resolver" && soa.state === "refused")
+    .map(({ endpoint, soa }) =>
+      warning("delegation", {
+        object: `resolver ${formatEndpoint(endpoint)}`,
+        message: `returns ${responseText(soa)} for ${facts.target.zone}, although a name server answers`,
+        remedy:
+          "Check that it can reach the name servers. If dig +cd works, compare the parent zone's DS records with every cluster's DNSSEC keys.",
+      }),
+    );
+}
+
+function judgeGlue(
+  { name, addresses, failure }: DelegatedName,
+  facts: ZoneFacts,
+  { parentZone }: KnownDelegation,
+): Result {
+  if (failure !== undefined)
+    return skipped("glue", `cannot look up its address (${failure}); add a resolver with --server`, name);
+  const member = facts.target.members.find(({ nameServer }) => nameServer === name);
+  const actual = member?.addresses ?? [];
+  const remedy = `Set its address records in ${parentZone} to ${actual.join(", ") || "the address of the cluster's DNS Service"}, or remove its NS record if the cluster is gone.`;
+  if (addresses.length === 0)
+    return error("glue", { object: name, message: "has no A or AAAA record", remedy });
+  const serving = new Set(servingServers(facts).map(({ endpoint }) => endpoint.address));
+  if (member !== undefined && actual.length > 0) {
+    const stale = addresses.filter((address) => !actual.includes(address));
+    if (stale.length === 0) return passed("glue");
+    const message = `the parent zone has ${stale.join(", ")}, but cluster ${member.cluster} reports ${actual.join(", ")}`;
+    // An address that still answers may be a NAT or proxy that the cluster does not know of.
+    return stale.every((address) => serving.has(address))
+      ? warning("glue", {
+          object: name,
+          message,
+          remedy: `${remedy} If the parent zone is right, set meridian.dnsAddresses.`,
+        })
+      : error("glue", { object: name, message, remedy });
+  }
+  const silent = addresses.filter((address) => !serving.has(address));
+  return silent.length === 0
+    ? passed("glue")
+    : skipped(
+        "glue",
+        `${silent.join(", ")} does not serve the zone, and DNS alone cannot tell stale glue from an outage`,
+        name,
+      );
+}

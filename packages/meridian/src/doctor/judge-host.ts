@@ -1,0 +1,100 @@
+import {
+  addressesOf,
+  answersDiffer,
+  failureOf,
+  policiesOf,
+  variesByQuery,
+  type HostFacts,
+  type HostResponses,
+} from "./host-answers.ts";
+import { responseText, serverLabel } from "./name-server.ts";
+import { error, passed, skipped, warning, type Result } from "./results.ts";
+
+/** k8gb's default polling interval, plus time for the reconcile. */
+const k8gbPropagationMs = 40_000;
+
+/** The checks `hosts` and `answers`: whether a host has addresses, and the same ones at every name server. */
+export function judgeHost(facts: HostFacts): readonly Result[] {
+  const { host, responses } = facts;
+  const failures = responses.flatMap(({ server, answer }) => {
+    const failure = failureOf(answer);
+    if (failure === undefined) return [];
+    return error("answers", {
+      object: host,
+      message: `${serverLabel(server)} serves the zone, but the query for the host failed (${responseText(failure)})`,
+      remedy: "Check the log of that cluster's DNS Pods, and the network path for packet loss.",
+    });
+  });
+  const answered = responses.filter(({ answer }) => failureOf(answer) === undefined);
+  if (answered.length === 0)
+    return [
+      ...failures,
+      ...(["hosts", "answers"] as const).map((check) =>
+        skipped(check, "no name server can answer for it", host),
+      ),
+    ];
+  return [...failures, judgeHealth(host, answered), judgeAgreement({ ...facts, responses: answered })];
+}
+
+function judgeHealth(host: string, responses: readonly HostResponses[]): Result {
+  const remedy = `Check the Pods' readiness and the Gslb's Healthy condition in each cluster, or run "meridian explain ${host}".`;
+  const isDeclared = policiesOf(responses).length > 0;
+  if (responses.some(({ answer }) => addressesOf(answer).length > 0)) {
+    // With `meridian/when-all-down`, an answer does not prove that a cluster is healthy.
+    const hasFallback = policiesOf(responses).some((policy) => policy.includes('"all-down='));
+    const isDown = responses.every(
+      ({ localTargets }) => failureOf(localTargets) === undefined && addressesOf(localTargets).length === 0,
+    );
+    if (!hasFallback || !isDown) return passed("hosts");
+    const message =
+      "none of the queried clusters is healthy, so the answer may come from meridian/when-all-down";
+    return warning("hosts", { object: host, message, remedy });
+  }
+  const exists =
+    isDeclared || responses.some(({ answer: { A } }) => A.state === "answered" && A.outcome !== "nxdomain");
+  if (exists)
+    return error("hosts", {
+      object: host,
+      message: "has no addresses: no cluster has a ready endpoint and an address for it",
+      remedy,
+    });
+  // k8gb also returns NXDOMAIN for a host without healthy targets.
+  const isAmbiguous = responses.some(({ server }) => server.isK8gb);
+  return error("hosts", {
+    object: host,
+    message: `does not exist (NXDOMAIN): no Gslb provides it${isAmbiguous ? ", or no cluster has a ready endpoint" : ""}`,
+    remedy: `Check the spelling, the Gslb and the hosts of the object that it refers to${isAmbiguous ? ", and the Pods' readiness" : ""}.`,
+  });
+}
+
+function judgeAgreement({ host, responses, waitMs }: HostFacts): Result {
+  if (responses.length === 1)
+    return skipped("answers", "only one name server answers, so there is nothing to compare");
+  if (!answersDiffer(responses)) return passed("answers");
+  const isChanging = responses.some(({ answer, earlier }) => {
+    const seen = [...earlier, answer]
+      .filter((each) => failureOf(each) === undefined)
+      .map((each) => addressesOf(each).join());
+    return new Set(seen).size > 1;
+  });
+  if (isChanging && !variesByQuery(responses))
+    return skipped(
+      "answers",
+      "its answers changed while they were compared; run again, or raise --wait",
+      host,
+    );
+  const groups = new Map<string, string[]>();
+  for (const { server, answer } of responses) {
+    const text = addressesOf(answer).join(" ") || "no addresses";
+    groups.set(text, [...(groups.get(text) ?? []), serverLabel(server)]);
+  }
+  const answers = [...groups].map(([text, servers]) => `${text} from ${servers.join(", ")}`).join("; ");
+  const message = `answers still differ after ${waitMs / 1000} s: ${answers}`;
+  const remedy =
+    "Check that the clusters reach each other's DNS servers, and that each has the Gslb with the same strategy.";
+  if (responses.some(({ server }) => server.isK8gb) && waitMs < k8gbPropagationMs) {
+    const wait = `k8gb polls its peers every 30 s, so run again with --wait ${k8gbPropagationMs / 1000}.`;
+    return warning("answers", { object: host, message, remedy: `${wait} ${remedy}` });
+  }
+  return error("answers", { object: host, message, remedy });
+}

@@ -1,0 +1,50 @@
+import type { Verdict } from "@meridian/dns";
+import { canonicalName, isInZone } from "@meridian/gslb/decide";
+import { formatEndpoint } from "@meridian/runtime";
+import type { NameServer, ZoneFacts } from "./zone-facts.ts";
+
+/** A name server that answers for the zone. */
+export interface ServingServer extends NameServer {
+  readonly isK8gb: boolean;
+  readonly transport: "udp" | "tcp";
+}
+
+/**
+ * How a server responded to a query for the zone's SOA record. k8gb's CoreDNS never sets the AA flag, so it is told
+ * from a resolver's cache by the SOA record that it makes up, whose primary is `ns1.<label>.<zone>`.
+ */
+export function soaKind(verdict: Verdict, zone: string): "authoritative" | "k8gb" | "lame" | "unreachable" {
+  if (verdict.state !== "answered") return verdict.state === "refused" ? "lame" : "unreachable";
+  const soa = verdict.records.find(({ type, name }) => type === "SOA" && canonicalName(name) === zone);
+  if (soa === undefined) return "lame";
+  if (verdict.authoritative) return "authoritative";
+  const [primary = ""] = soa.data.toLowerCase().split(" ");
+  return primary.startsWith("ns1.") && isInZone(primary, zone) ? "k8gb" : "lame";
+}
+
+export function servingServers({ target, nameServers }: ZoneFacts): readonly ServingServer[] {
+  return nameServers.flatMap((server) => {
+    if (server.responses === undefined) return [];
+    const transport = server.responses.udp.state === "unreachable" ? "tcp" : "udp";
+    const kind = soaKind(server.responses[transport], target.zone);
+    return kind === "authoritative" || kind === "k8gb"
+      ? [{ ...server, transport, isK8gb: kind === "k8gb" }]
+      : [];
+  });
+}
+
+export function serverLabel({ name, endpoint }: NameServer): string {
+  return name === undefined ? formatEndpoint(endpoint) : `${name} (${formatEndpoint(endpoint)})`;
+}
+
+/** Describes a response that is not the wanted answer. */
+export function responseText(verdict: Verdict): string {
+  if (verdict.state !== "answered") return verdict.state === "refused" ? verdict.rcode : verdict.reason;
+  const texts = {
+    data: "a non-authoritative answer",
+    nodata: "no records",
+    nxdomain: "NXDOMAIN",
+    referral: "a referral",
+  };
+  return texts[verdict.outcome];
+}

@@ -1,0 +1,187 @@
+import type { DnsClient, DnsQuestion, Verdict } from "@meridian/dns";
+import { lookUpAddresses, lookUpDelegation } from "@meridian/gslb";
+import { canonicalName, familyOf, isInZone } from "@meridian/gslb/decide";
+import { formatEndpoint, type Endpoint } from "@meridian/runtime";
+
+/** How DNS facts are gathered. */
+export interface DnsAccess {
+  readonly dnsClient: Pick<DnsClient, "query">;
+  /** The timeout of each query. */
+  readonly deadlineMs: number;
+  readonly signal: AbortSignal;
+  /** Whether this machine can reach IPv6 addresses other than loopback. */
+  readonly hasIpv6: boolean;
+}
+
+/** A zone to examine, and where to start. */
+export interface ZoneTarget {
+  readonly zone: string;
+  /** Any mix of the parent zone's servers, resolvers and the clusters' DNS servers. */
+  readonly servers: readonly Endpoint[];
+  /** Whether `servers` are the system's resolvers, which the user did not choose. */
+  readonly isDefault: boolean;
+  /** The port of name servers, which glue cannot give. Default: that of the server that led to them. */
+  readonly port: number | undefined;
+  /** The clusters that serve the zone, according to the Kubernetes API. */
+  readonly members: readonly ZoneMember[];
+}
+
+export interface ZoneMember {
+  readonly cluster: string;
+  readonly nameServer: string;
+  /** Empty if the cluster does not know its public address. */
+  readonly addresses: readonly string[];
+  /** Where it listens, if that is known to differ from its addresses on the common port. */
+  readonly endpoint?: Endpoint | undefined;
+}
+
+/** One of the target's servers, and what it turned out to be. */
+export interface StartingPoint {
+  readonly endpoint: Endpoint;
+  /** `unrelated` responds, but knows neither the zone nor its parent. */
+  readonly role: "parent" | "resolver" | "cluster" | "unrelated" | "unreachable";
+  readonly parentZone?: string;
+  /** Its response to a query for the zone's SOA record; a recursive one if it is a resolver. */
+  readonly soa: Verdict;
+}
+
+export type Delegation =
+  | { readonly state: "known"; readonly parentZone: string; readonly nameServers: readonly DelegatedName[] }
+  | { readonly state: "failed"; readonly parentZone: string; readonly reason: string }
+  /** No starting point leads to the parent zone. */
+  | { readonly state: "unknown" };
+
+export interface DelegatedName {
+  readonly name: string;
+  readonly addresses: readonly string[];
+  /** Why the addresses could not be looked up. */
+  readonly failure?: string;
+}
+
+/** One address of a name server, and its responses. */
+export interface NameServer {
+  readonly endpoint: Endpoint;
+  /** The NS name, if it is known. */
+  readonly name: string | undefined;
+  /** Absent if this machine cannot reach the address family. */
+  readonly responses?: { readonly udp: Verdict; readonly tcp: Verdict; readonly ns: Verdict };
+}
+
+export interface ZoneFacts {
+  readonly target: ZoneTarget;
+  readonly startingPoints: readonly StartingPoint[];
+  readonly delegation: Delegation;
+  readonly nameServers: readonly NameServer[];
+}
+
+/** Follows the path from the parent zone to every name server. The queries of each step run in parallel. */
+export async function gatherZoneFacts(access: DnsAccess, target: ZoneTarget): Promise<ZoneFacts> {
+  const { zone } = target;
+  const startingPoints = await Promise.all(target.servers.map((server) => identify(access, zone, server)));
+  const upstream = (["parent", "resolver"] as const).flatMap((role) =>
+    startingPoints.filter((point) => point.role === role),
+  );
+  const delegation = await readDelegation(access, zone, upstream);
+  const port = target.port ?? upstream[0]?.endpoint.port ?? 53;
+  const nameServers = await Promise.all(
+    serversToProbe({ target, startingPoints, delegation }, port).map((server) => probe(access, zone, server)),
+  );
+  return { target, startingPoints, delegation, nameServers };
+}
+
+/** Queries one server. */
+export function queryServer(
+  { dnsClient, deadlineMs, signal }: DnsAccess,
+  server: Endpoint,
+  question: Omit<DnsQuestion, "servers" | "deadlineMs">,
+): Promise<Verdict> {
+  return dnsClient.query({ ...question, servers: [server], deadlineMs, signal });
+}
+
+/** Tells the roles apart by the name above the zone: a parent is authoritative for it, and a cluster does not know it. */
+async function identify(access: DnsAccess, zone: string, endpoint: Endpoint): Promise<StartingPoint> {
+  const above = zone.slice(zone.indexOf(".") + 1);
+  const querySoa = (name: string, transport: "udp" | "tcp"): Promise<Verdict> =>
+    queryServer(access, endpoint, { name, type: "SOA", recursionDesired: true, transport });
+  const [upper, udp, tcp] = await Promise.all([
+    querySoa(above, "udp"),
+    querySoa(zone, "udp"),
+    querySoa(zone, "tcp"),
+  ]);
+  const soa = udp.state === "unreachable" && tcp.state !== "unreachable" ? tcp : udp;
+  if (upper.state === "answered") {
+    const apex = [...upper.records, ...upper.authority].find(
+      ({ type, name }) => type === "SOA" && isInZone(above, name),
+    );
+    if (apex !== undefined) {
+      const role = upper.authoritative ? "parent" : "resolver";
+      return { endpoint, role, parentZone: canonicalName(apex.name), soa };
+    }
+  }
+  if (soa.state === "unreachable") return { endpoint, role: "unreachable", soa };
+  return {
+    endpoint,
+    role: soa.state === "answered" && soa.outcome === "data" ? "cluster" : "unrelated",
+    soa,
+  };
+}
+
+async function readDelegation(
+  access: DnsAccess,
+  zone: string,
+  upstream: readonly StartingPoint[],
+): Promise<Delegation> {
+  const parentZone = upstream[0]?.parentZone;
+  if (parentZone === undefined) return { state: "unknown" };
+  const servers = upstream.map(({ endpoint }) => endpoint);
+  const found = await lookUpDelegation(
+    { loadBalancedZone: zone, parentZone },
+    { ...access, edgeServers: servers },
+  );
+  if (found.state === "failed") return { state: "failed", parentZone, reason: found.verdict };
+  const nameServers = await Promise.all(
+    found.nameServers.map(async (name): Promise<DelegatedName> => {
+      const glue = found.glue.get(name);
+      if (glue !== undefined) return { name, addresses: [...glue.A, ...glue.AAAA] };
+      const lookup = await lookUpAddresses(name, { ...access, servers });
+      return lookup.state === "known"
+        ? { name, addresses: [...lookup.targets.A, ...lookup.targets.AAAA] }
+        : { name, addresses: [], failure: lookup.verdict };
+    }),
+  );
+  return { state: "known", parentZone, nameServers };
+}
+
+/** Every endpoint that the parent zone, a cluster or the user names, once. */
+function serversToProbe(
+  { target, startingPoints, delegation }: Omit<ZoneFacts, "nameServers">,
+  port: number,
+): readonly NameServer[] {
+  const given = startingPoints.filter(({ role }) => role === "cluster").map(({ endpoint }) => endpoint);
+  const named = [
+    ...(delegation.state === "known" ? delegation.nameServers : []),
+    ...target.members.map(({ nameServer, addresses }) => ({ name: nameServer, addresses })),
+  ].flatMap(({ name, addresses }) =>
+    addresses.flatMap((address): readonly NameServer[] => {
+      const listening = target.members.find(({ nameServer }) => nameServer === name)?.endpoint;
+      if (listening?.address === address) return [{ name, endpoint: listening }];
+      const here = given.filter((endpoint) => endpoint.address === address);
+      // Clusters that share an address differ only by port, so the name of each is unknown.
+      return here.length > 1 ? [] : [{ name, endpoint: here[0] ?? { address, port } }];
+    }),
+  );
+  const all = [...named, ...given.map((endpoint) => ({ name: undefined, endpoint }))];
+  const keys = all.map(({ endpoint }) => formatEndpoint(endpoint));
+  return all.filter((_, index) => keys.indexOf(keys[index]!) === index);
+}
+
+async function probe(access: DnsAccess, zone: string, server: NameServer): Promise<NameServer> {
+  const { endpoint } = server;
+  if (!access.hasIpv6 && familyOf(endpoint.address) === "AAAA" && endpoint.address !== "::1") return server;
+  const [udp, tcp, ns] = await Promise.all([
+    queryServer(access, endpoint, { name: zone, type: "SOA" }),
+    queryServer(access, endpoint, { name: zone, type: "SOA", transport: "tcp" }),
+    queryServer(access, endpoint, { name: zone, type: "NS" }),
+  ]);
+  return { ...server, responses: { udp, tcp, ns } };
+}
