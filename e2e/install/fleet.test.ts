@@ -3,16 +3,20 @@ import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import path from "node:path";
 import { after, before, describe, test } from "node:test";
+import type { Fleet, HostDetail } from "@meridian/gslb/diagnosis";
+import { meridianCommand } from "../../test/conformance/child-server.ts";
 import { output } from "../harness/command.ts";
 import { dig } from "../harness/dig.ts";
 import { DynamicParent } from "../harness/dynamic-parent.ts";
 import { eventually } from "../harness/eventually.ts";
+import { LoggedProcess } from "../harness/logged-process.ts";
 import { rootResolvers, RunningResolver } from "../harness/root-resolvers.ts";
 import { deployApplication, setHealthy } from "./harness/application.ts";
 import { startCluster, type Cluster } from "./harness/cluster.ts";
 import type { RunningPod } from "./harness/kubelet.ts";
 import { enterPodNetwork, parentAddress, rootAddress } from "./harness/network.ts";
 import { assertAnswers, underLoad } from "./harness/queries.ts";
+import { createViewer, type Viewer } from "./harness/viewer.ts";
 
 // Two real control planes with Meridian installed by Helm and running from its image, BIND as the parent, and Unbound as
 // the client's resolver. The tests build on each other.
@@ -26,6 +30,7 @@ let parent: DynamicParent;
 let unbound: RunningResolver;
 let eu: Cluster;
 let us: Cluster;
+let viewer: Viewer;
 
 const values = (geoTag: string) => `
 k8gb:
@@ -155,9 +160,58 @@ if (await enterPodNetwork())
       assert.equal(await eu.sh(`${inPod} curl -s 'http://[::1]:8080/readyz'`), "ok\n");
     });
 
-    test("Unbound sees a failover and a failback", async () => {
+    test("a viewer sees the fleet with status, explain and the console, and cannot drain", async () => {
+      viewer = await createViewer({ eu, us }, `${folder}/viewer.kubeconfig`);
+      await until("both clusters have published their decisions", async () => {
+        const { code, stdout } = await viewer.meridian("status", "-o", "json");
+        const { clusters } = JSON.parse(stdout) as Fleet;
+        assert.deepEqual(
+          clusters.map(({ name, state, detail, share, hosts: { healthy } }) => [
+            name,
+            state,
+            detail,
+            share,
+            healthy,
+          ]),
+          [
+            ["eu", "reachable", "full", 1, 60],
+            ["us", "reachable", "full", 0, 60],
+          ],
+        );
+        assert.equal(code, 0, stdout);
+      });
+      const explained = await viewer.meridian("explain", hosts[0]!);
+      assert.match(
+        explained.stdout,
+        /^app0\S+ is answered from eu: 192\.0\.2\.1\n.*primary.*\n\nclusters eu, us\n/,
+      );
+      assert.match(explained.stdout, /demo\/app healthy, 1 ready/);
+      assert.equal(explained.code, 0);
+
+      await using served = LoggedProcess.start(
+        [...meridianCommand, "console", ...viewer.options],
+        `${folder}/console.log`,
+      );
+      const url = await eventually("the console shows the host", async () => {
+        const [found = ""] = /http:\S+/.exec(await served.logTail()) ?? [];
+        const { row } = (await (await fetch(`${found}api/host?name=${hosts[0]}`)).json()) as HostDetail;
+        assert.deepEqual(row?.roles, { eu: "serving", us: "standby" });
+        return found;
+      });
+      const headers = { "content-type": "application/json" };
+      const drained = await fetch(`${url}api/drain`, { method: "POST", headers, body: '{"cluster":"eu"}' });
+      assert.match(await drained.text(), /forbidden.*docs\/drain\.md has the Role/);
+    });
+
+    test("Unbound sees a failover and a failback, and explain gives the reason", async () => {
       await setHealthy(eu, false);
       await untilResolved(usApp);
+      await until("explain shows the failover", async () =>
+        assert.match(
+          (await viewer.meridian("explain", hosts[0]!)).stdout,
+          /^app0\S+ is answered from us: 198\.51\.100\.1\n.*\beu\b/,
+        ),
+      );
       await setHealthy(eu, true);
       await untilResolved(euApp);
     });
@@ -205,6 +259,10 @@ if (await enterPodNetwork())
         us.restartApiServer(async () => {
           await setHealthy(eu, false);
           await untilResolved(usApp);
+          const { code, stdout } = await viewer.meridian("status");
+          assert.match(stdout, /^cluster\/eu +reachable /m);
+          assert.match(stdout, /^cluster\/(prod-)?us +failed .*refused/m);
+          assert.equal(code, 3);
         }),
       );
       await setHealthy(us, false);
