@@ -204,6 +204,15 @@ describe("meridian status and explain", () => {
     });
   });
 
+  test("undrain searches every context, and skips one that is down", async () => {
+    const { code, printed } = await meridian("undrain", "eu", ...contexts("down", "prod-us", "prod-eu"));
+    assert.match(
+      printed,
+      /^Deleted .* in cluster eu\.\neu is not drained\.\n.*API server of down is unreachable/,
+    );
+    assert.equal(code, 0);
+  });
+
   test("an unknown host, an unknown context and a missing playground each say what to give instead", async () => {
     const results = await Promise.all([
       meridian("explain", "x.cloud.example.com", ...contexts("prod-eu")),
