@@ -32,7 +32,7 @@ export const consoleCommand: Command = {
     0: "The console was stopped",
     1: "The kubeconfig is invalid, the port is in use, or no playground is running",
   },
-  docs: ["docs/troubleshooting.md"],
+  docs: ["docs/console.md"],
   options: [
     {
       name: "listen",
