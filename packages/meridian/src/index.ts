@@ -1,5 +1,5 @@
 export { startCluster } from "./playground/cluster/cluster.ts";
-export type { Cluster, ClusterOptions } from "./playground/cluster/cluster.ts";
+export type { Cluster, ClusterOptions, StartedCluster } from "./playground/cluster/cluster.ts";
 export { startParent } from "./playground/cluster/parent.ts";
 export type { ParentOptions } from "./playground/cluster/parent.ts";
 export { parentZoneText } from "./playground/parent-zone.ts";

@@ -1,6 +1,6 @@
 import { openMemoryStorage, type Storage } from "@meridian/apiserver";
 import { serveDns } from "@meridian/dns";
-import { startCluster, type Cluster } from "@meridian/meridian";
+import { startCluster, type StartedCluster } from "@meridian/meridian";
 import { deferred, type HttpHandler, type HttpResponse, type Runtime } from "@meridian/runtime";
 import type { CrashKind, SimNode } from "@meridian/runtime/sim";
 import { compareReopened, recordedStorage } from "../observation/recorded-storage.ts";
@@ -17,7 +17,7 @@ import { wrappedRuntime } from "./wrapped-runtime.ts";
 interface ProcessState {
   readonly runtime: Runtime;
   storage?: Storage;
-  cluster?: Cluster;
+  cluster?: StartedCluster;
   readySinceMs?: number;
   /** When the operator was killed. The DNS server keeps running. */
   operatorDiedAtMs?: number;
@@ -72,7 +72,7 @@ export class FleetCluster implements Member {
   }
 
   /** The running components, or `undefined` until the process has started them. */
-  get cluster(): Cluster | undefined {
+  get cluster(): StartedCluster | undefined {
     return this.#current?.cluster;
   }
 

@@ -3,7 +3,7 @@ import { DnsClient } from "@meridian/dns";
 import type { Endpoint } from "@meridian/runtime";
 import { Simulation } from "@meridian/runtime/sim";
 import { Registry } from "prom-client";
-import { startCluster, type Cluster } from "../playground/cluster/cluster.ts";
+import { startCluster, type StartedCluster } from "../playground/cluster/cluster.ts";
 import { operatorEnvironment } from "../playground/cluster/operator-environment.ts";
 import { startParent } from "../playground/cluster/parent.ts";
 import { createMissing } from "../playground/create-missing.ts";
@@ -19,9 +19,9 @@ export interface SimulatedFleet {
   readonly simulation: Simulation;
   /** The metrics registry of each cluster's first start. */
   readonly registries: ReadonlyMap<string, Registry>;
-  readonly clusters: ReadonlyMap<string, Cluster>;
+  readonly clusters: ReadonlyMap<string, StartedCluster>;
   /** Restarts a cluster on the same storage. */
-  readonly restart: (name: string) => Promise<Cluster>;
+  readonly restart: (name: string) => Promise<StartedCluster>;
   /** Waits until every cluster gives this answer for the failover host. */
   readonly answers: (addresses: readonly string[]) => Promise<void>;
 }
@@ -39,13 +39,13 @@ export async function simulatedFleet(
     startParent(parent.runtime, { zoneText: parentZoneText(layout), dns: layout.parent.dns }),
   );
 
-  const clusters = new Map<string, Cluster>();
+  const clusters = new Map<string, StartedCluster>();
   const registries = new Map<string, Registry>();
-  const starts = new Map<string, (registry?: Registry) => Promise<Cluster>>();
+  const starts = new Map<string, (registry?: Registry) => Promise<StartedCluster>>();
   for (const place of layout.clusters) {
     const { runtime } = simulation.node({ name: place.name, addresses: [place.dns.address] });
     const storage = await simulation.complete(openMemoryStorage(runtime, { persistent: true }));
-    const start = (registry = new Registry()): Promise<Cluster> =>
+    const start = (registry = new Registry()): Promise<StartedCluster> =>
       startCluster(runtime, {
         storage,
         registry,

@@ -56,6 +56,10 @@ export interface Cluster extends AsyncDisposable {
   readonly operator: Operator;
   /** Resolves once the DNS server answers from the API server's objects. */
   readonly ready: Promise<void>;
+}
+
+/** What `startCluster` returns. */
+export interface StartedCluster extends Cluster {
   /** Announces a planned shutdown, and resolves when peers have had time to see it or `signal` aborts. */
   announceRestart(signal: AbortSignal): Promise<void>;
 }
@@ -66,7 +70,7 @@ export interface Cluster extends AsyncDisposable {
  *
  * @throws MeridianError `StartFailed` if the settings are invalid; NetworkError if an endpoint cannot be bound
  */
-export async function startCluster(runtime: Runtime, options: ClusterOptions): Promise<Cluster> {
+export async function startCluster(runtime: Runtime, options: ClusterOptions): Promise<StartedCluster> {
   const closing = new ClosingStack();
   try {
     return await assemble(runtime, options, closing);
@@ -76,7 +80,11 @@ export async function startCluster(runtime: Runtime, options: ClusterOptions): P
   }
 }
 
-async function assemble(runtime: Runtime, options: ClusterOptions, closing: ClosingStack): Promise<Cluster> {
+async function assemble(
+  runtime: Runtime,
+  options: ClusterOptions,
+  closing: ClosingStack,
+): Promise<StartedCluster> {
   const config = parseConfig(options);
 
   const operatorToken = runtime.random.uuid();
