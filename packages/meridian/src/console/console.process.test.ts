@@ -189,7 +189,7 @@ describe("meridian status and explain", () => {
     assert.equal((JSON.parse(none.printed) as Fleet).clusters[0]?.state, "failed");
     assert.match(
       explained.printed,
-      /^app\S+ is answered from eu: 192\.0\.2\.1\n.*\n\nclusters eu, us\n(  .*\n)+\ncluster down\n +operator +unreachable/,
+      /^app\S+ is answered from eu: 192\.0\.2\.1\n.*\n\nclusters eu, us\n(  .*\n)+\ncluster down\n +failed .*connection refused/,
     );
     assert.deepEqual([partial.code, none.code, explained.code], [3, 1, 3]);
   });

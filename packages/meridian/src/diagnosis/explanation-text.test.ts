@@ -160,6 +160,10 @@ cluster za
   );
 });
 
+test("an API server that cannot be read is not reported as an unreachable operator", () => {
+  assert.equal(verboseText("app", [{ ...za, failed: true }]).at(-1), "  failed  connection refused");
+});
+
 test("with weights, the output explains why one client does not see them, and recommends a TTL", () => {
   const linesFor = (dnsTtlSeconds: number, weight?: Readonly<Record<string, number>>): readonly string[] => {
     const strategy = {

@@ -67,7 +67,7 @@ function needsAttention({ views, heartbeat }: ExplainedPeer): boolean {
 }
 
 function clusterRows(
-  { explanation, unreachable, stale, answers }: ClusterExplanation,
+  { explanation, unreachable, failed, stale, answers }: ClusterExplanation,
   now: number,
 ): readonly Row[] {
   const rows = answers.map(({ client, type, addresses, said }): Row => {
@@ -76,7 +76,8 @@ function clusterRows(
     return [client === undefined ? "answer" : `for ${client}`, `${type} ${addresses.join(" ") || outcome}`];
   });
   if (stale !== undefined) rows.unshift(["stale", stale]);
-  if (unreachable !== undefined) return [...rows, ["operator", `unreachable: ${unreachable}`]];
+  if (unreachable !== undefined)
+    return [...rows, failed ? ["failed", unreachable] : ["operator", `unreachable: ${unreachable}`]];
   if (explanation === undefined) return [...rows, ["problem", "no Gslb has this host"]];
   // Without a published decision, as with k8gb, the records are all that is known of the answer.
   if (explanation.decision === undefined)

@@ -30,6 +30,8 @@ export interface ClusterExplanation {
   readonly explanation?: PublishedExplanation | undefined;
   /** Why nothing could be read from the cluster. */
   readonly unreachable?: string | undefined;
+  /** Set with `unreachable` if the API server could not be read. The operator may well be running. */
+  readonly failed?: boolean;
   /** Why the explanation may be out of date. */
   readonly stale?: string | undefined;
   /** Empty if the DNS server was not queried. */
@@ -78,10 +80,11 @@ function publishedClusters(
   const explain = async (cluster: Cluster): Promise<ClusterExplanation> => {
     const { name, state } = cluster;
     const trouble = troubleText(cluster, fleet);
-    if (state === "failed" || state === "connecting")
-      return { name, geoTag: name, unreachable: trouble, answers: [] };
-    const { explanation } = detail.clusters.find((each) => each.cluster === name) ?? {};
+    // A DNS server keeps answering without its API server, and its peers know its address.
     const answers = await query(dnsServerOf(cluster, host, undefined));
+    if (state === "failed" || state === "connecting")
+      return { name, geoTag: name, unreachable: trouble, failed: true, answers };
+    const { explanation } = detail.clusters.find((each) => each.cluster === name) ?? {};
     return { name, geoTag: name, explanation, stale: state === "stale" ? trouble : undefined, answers };
   };
   return Promise.all(fleet.clusters.filter(({ state }) => state !== "unread").map(explain));
