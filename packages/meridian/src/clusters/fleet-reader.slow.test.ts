@@ -277,6 +277,7 @@ test("copes with k8gb, missing CRDs, partial RBAC, duplicate contexts, unreachab
     };
     const status = { geoTag: "za", healthyRecords: {}, serviceHealth: { [app]: "Healthy" } };
     const created: Gslb = await client.create(legacyGslbType, gslb);
+    assert.deepEqual(reasons(await readFleet(runtime, [k8gb])), ["NoOperator bare-7"]);
     await client.updateStatus<Gslb>(legacyGslbType, { ...created, status });
     const endpoints = [
       { dnsName: `localtargets-${app}`, recordType: "A", targets: ["192.0.2.3"] },

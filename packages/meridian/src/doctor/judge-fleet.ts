@@ -20,6 +20,7 @@ const checkOfReason = new Map(
 const judgedElsewhere = new Set([
   "AnswersDiffer",
   "OperatorDown",
+  "NoOperator",
   "PartialAccess",
   "MissingPermissions",
   "PeerKeyMismatch",

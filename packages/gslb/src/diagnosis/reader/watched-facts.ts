@@ -132,6 +132,11 @@ function watchedFacts(watch: ClusterWatch, isLive: boolean): WatchedFacts {
         `${name} has no Gslb or DNSEndpoint CRD`,
         "Check the context, or install the Helm chart.",
       ]);
+    else if (missing.length === 0 && isUnreconciled(watch))
+      add("error", "NoOperator", [
+        `no operator has reconciled the Gslbs in ${name}`,
+        "Check the operator's Pods and logs.",
+      ]);
     if (objects!.namespaces.length > 1)
       add("warning", "SeveralOperators", [
         `an operator has run in each of the namespaces ${objects!.namespaces.join(", ")} of ${name}`,
@@ -144,6 +149,13 @@ function watchedFacts(watch: ClusterWatch, isLive: boolean): WatchedFacts {
       ]);
   }
   return { ...facts, problems: problems.map((each) => ({ ...each, cluster: name })) };
+}
+
+/** Whether there are Gslbs, but neither an operator's state nor a status, which k8gb writes too. */
+function isUnreconciled(watch: ClusterWatch): boolean {
+  if (watch.objects?.state?.list()[0] !== undefined) return false;
+  const gslbs = watch.gslbKeys().flatMap((key) => watch.gslb(key) ?? []);
+  return gslbs.length > 0 && gslbs.every(({ status }) => status === undefined);
 }
 
 /** k8gb records its geo tag only in the status of its Gslbs. */
