@@ -1,4 +1,4 @@
-import type { ClusterState as PublishedState } from "../fleet/cluster-state.ts";
+import type { ClusterState } from "../fleet/cluster-state.ts";
 import type { ZoneDelegation } from "../resources/zone-delegation.ts";
 import type { Cluster, Problem } from "./fleet-model.ts";
 import type { GslbFault, LocalHost } from "./local-hosts.ts";
@@ -8,7 +8,7 @@ export interface ClusterFacts extends Pick<
   Cluster,
   "name" | "contexts" | "state" | "stateReason" | "detail" | "namespace"
 > {
-  readonly published?: PublishedState;
+  readonly published?: ClusterState;
   /** Whether its API server responds, even if the operator is down. */
   readonly isConnected: boolean;
   /** Whether the Gslbs of all namespaces were read, so that a host that was not found does not exist. */

@@ -13,7 +13,7 @@ import type { Reason } from "../decide/strategy.ts";
  * - `connecting`: the first read is still under way.
  * - `unread`: no client leads to the cluster. Only its peers mention it.
  */
-export type ClusterState = "reachable" | "stale" | "failed" | "connecting" | "unread";
+export type ReadState = "reachable" | "stale" | "failed" | "connecting" | "unread";
 
 /** The clusters of a fleet, and what is wrong with them. */
 export interface Fleet {
@@ -34,7 +34,7 @@ export interface Cluster {
   readonly name: string;
   /** The names of the clients that lead to it. */
   readonly contexts: readonly string[];
-  readonly state: ClusterState;
+  readonly state: ReadState;
   /** Why the state is not `reachable`. */
   readonly stateReason?: string;
   /** `basic`: k8gb, or a version that publishes no decisions. Only its Gslbs and DNSEndpoints are known. */
@@ -160,7 +160,7 @@ export interface AnswerGroup {
 /** A host as one cluster sees it. */
 export interface HostInCluster {
   readonly cluster: string;
-  readonly state: ClusterState;
+  readonly state: ReadState;
   readonly stateReason?: string;
   readonly role: HostRole;
   /** From endpoints to answer. Empty if the cluster does not know the host or could not be read. */

@@ -9,9 +9,4 @@ export type * from "./fleet-model.ts";
 export { hostHeadline } from "./host-headline.ts";
 export type { ClusterExplanation } from "./host-headline.ts";
 export { compareRows, hostStates } from "./row-order.ts";
-export type {
-  ClusterState as PublishedState,
-  PeerAuthentication,
-  PeerLinkState,
-  ZoneState,
-} from "../fleet/cluster-state.ts";
+export type { ClusterState, PeerAuthentication, PeerLinkState, ZoneState } from "../fleet/cluster-state.ts";

@@ -1,7 +1,7 @@
 import type { KubeClient } from "@meridian/controller";
 import { deepEqual } from "@meridian/kube";
 import { messageOf, Wakeup } from "@meridian/runtime";
-import type { ClusterState as PublishedState } from "../../fleet/cluster-state.ts";
+import type { ClusterState } from "../../fleet/cluster-state.ts";
 import { parseFleetState, type StoredFleetState } from "../../fleet/fleet-state-object.ts";
 import type { Gslb } from "../../resources/gslb.ts";
 import { omitUndefined } from "../../resources/omit-undefined.ts";
@@ -50,7 +50,7 @@ export interface ReadCluster {
   readonly namespace?: string;
   readonly state?: StoredFleetState;
   /** Absent for k8gb and for older versions. */
-  readonly published?: PublishedState;
+  readonly published?: ClusterState;
   readonly lease?: OperatorLiveness;
   /** What RBAC forbids the operator, as `verb resource`. */
   readonly missingPermissions: readonly string[];

@@ -7,7 +7,7 @@ import { parseDrain } from "../../fleet/drain-object.ts";
 import { parseFleetState } from "../../fleet/fleet-state-object.ts";
 import { omitUndefined } from "../../resources/omit-undefined.ts";
 import { unreadCluster, type ClusterFacts } from "../cluster-facts.ts";
-import type { ClusterState, Problem } from "../fleet-model.ts";
+import type { ReadState, Problem } from "../fleet-model.ts";
 import { knownServers } from "../fleet-summary.ts";
 import { groupBy } from "../group-by.ts";
 import type { ClusterWatch } from "./cluster-watch.ts";
@@ -21,7 +21,7 @@ export interface WatchedFacts extends ClusterFacts {
 }
 
 /** From best to worst. */
-const states: readonly ClusterState[] = ["reachable", "stale", "connecting", "failed"];
+const states: readonly ReadState[] = ["reachable", "stale", "connecting", "failed"];
 const viewerRemedy = "Ask for the chart's viewer ClusterRole.";
 
 /** One entry per cluster, sorted by name: contexts of the same cluster are merged, and unread peers are added. */
@@ -174,7 +174,7 @@ function condition(
     denied,
     hasData,
   }: { readonly name: string; readonly denied: readonly Denial[]; readonly hasData: boolean },
-): { readonly state: ClusterState; readonly stateReason?: string; readonly problem?: Problem } {
+): { readonly state: ReadState; readonly stateReason?: string; readonly problem?: Problem } {
   const unreadable = (
     state: "failed" | "stale",
     stateReason: string,
