@@ -143,12 +143,12 @@ function judgeGlue(
         })
       : error("glue", { object: name, message, remedy });
   }
-  const silent = addresses.filter((address) => !serving.has(address));
-  return silent.length === 0
+  const failing = addresses.filter((address) => !serving.has(address));
+  return failing.length === 0
     ? passed("glue")
     : skipped(
         "glue",
-        `${silent.join(", ")} does not serve the zone, and DNS alone cannot tell stale glue from an outage`,
+        `${failing.join(", ")} does not serve the zone, and DNS alone cannot tell stale glue from an outage`,
         name,
       );
 }
