@@ -1,8 +1,7 @@
-import type { ConfigMap } from "@meridian/kube";
+import { type ConfigMap, utf8Length } from "@meridian/kube";
 import type { Drain } from "../decide/traffic/fleet-state.ts";
 import {
   arrayOf,
-  byteLength,
   isBoolean,
   isNumber,
   isString,
@@ -152,5 +151,5 @@ export function isLeftOver({ geoTag }: ClusterState, holderIdentity: string): bo
 /** The ConfigMap data that holds a state. Empty if it is too large. */
 export function clusterStateData(state: ClusterState): Readonly<Record<string, string>> {
   const text = JSON.stringify({ format: document.format, ...state });
-  return byteLength(text) > document.bytesMax ? {} : { [clusterStateKey]: text };
+  return utf8Length(text) > document.bytesMax ? {} : { [clusterStateKey]: text };
 }

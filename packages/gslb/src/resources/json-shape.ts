@@ -1,3 +1,5 @@
+import { utf8Length } from "@meridian/kube";
+
 /** Checks that parsed JSON has a type. Objects may have further fields, so that a later version can add some. */
 export type Shape<T> = (value: unknown) => value is T;
 
@@ -48,7 +50,7 @@ export function parseDocument<T extends object>(
 ): T | Unreadable {
   if (text === undefined) return "missing";
   if (!isString(text)) return "malformed";
-  if (text.length > bytesMax || byteLength(text) > bytesMax) return "oversized";
+  if (text.length > bytesMax || utf8Length(text) > bytesMax) return "oversized";
   let value: unknown;
   try {
     value = JSON.parse(text);
@@ -58,11 +60,6 @@ export function parseDocument<T extends object>(
   const found = isObject(value) ? value["format"] : undefined;
   if (isNumber(found) && found > format) return "newer";
   return found === format && shape(value) ? value : "malformed";
-}
-
-/** The size of a text in UTF-8. */
-export function byteLength(text: string): number {
-  return /^[ -~]*$/.test(text) ? text.length : new TextEncoder().encode(text).length;
 }
 
 function isObject(value: unknown): value is Readonly<Record<string, unknown>> {

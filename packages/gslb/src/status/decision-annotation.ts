@@ -1,11 +1,10 @@
-import { deepEqual } from "@meridian/kube";
+import { deepEqual, utf8Length } from "@meridian/kube";
 import type { DecisionRecord } from "../decide/decision-record.ts";
 import { outageReportAt } from "../decide/peer-view.ts";
 import { textHash } from "../decide/text-hash.ts";
 import type { DnsEndpoint, DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import {
   arrayOf,
-  byteLength,
   isNumber,
   isString,
   isTime,
@@ -98,8 +97,8 @@ function entriesOf(records: readonly DecisionRecord[]): readonly Entry[] {
     const decision = storedDecision(record);
     const text = JSON.stringify(decision);
     const entry = entries.get(text);
-    bytes += byteLength(`${JSON.stringify(record.host)},`);
-    if (entry === undefined) bytes += byteLength(text) + overheadBytes.entry;
+    bytes += utf8Length(`${JSON.stringify(record.host)},`);
+    if (entry === undefined) bytes += utf8Length(text) + overheadBytes.entry;
     if (bytes > document.bytesMax) break;
     if (entry === undefined) entries.set(text, { hosts: [record.host], decision });
     else entry.hosts.push(record.host);
