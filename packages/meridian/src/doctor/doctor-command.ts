@@ -6,7 +6,7 @@ import { commandGroups, type Command } from "../cli/command.ts";
 import { jsonLines } from "../cli/printable.ts";
 import { openClusters } from "../clusters/open-clusters.ts";
 import { doctorOptions, parseDoctorOptions } from "./doctor-options.ts";
-import { examineFleet, examineZones } from "./examine.ts";
+import { runFleetChecks, runZoneChecks } from "./run-checks.ts";
 import { hasIpv6, resolveServer, systemResolvers } from "./local-network.ts";
 import { reportLines } from "./report.ts";
 
@@ -57,8 +57,8 @@ export const doctorCommand: Command = {
     const request = { queries, zones, hosts, port, servers, resolvers: systemResolvers() };
     try {
       const report = await (opened === undefined
-        ? examineZones(request)
-        : examineFleet(runtime, opened, request));
+        ? runZoneChecks(request)
+        : runFleetChecks(runtime, opened, request));
       for (const line of output === "json" ? jsonLines(report) : reportLines(report)) terminal.print(line);
       return report.ok ? 0 : 1;
     } catch (error) {

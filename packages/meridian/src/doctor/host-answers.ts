@@ -17,7 +17,7 @@ export interface HostResponses {
   readonly declaration: Verdict | undefined;
 }
 
-export interface HostFacts {
+export interface HostProbe {
   readonly host: string;
   readonly responses: readonly HostResponses[];
   readonly waitMs: number;

@@ -5,7 +5,7 @@ import { ClosingStack, silentLogger, type Endpoint } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
 import { K8gbPeer } from "../testdata/k8gb-peer.ts";
 import { freePort, zoneName } from "../testdata/loopback-fleet.ts";
-import { examineZones, type Request } from "./examine.ts";
+import { runZoneChecks, type Request } from "./run-checks.ts";
 import type { Report } from "./report.ts";
 
 // Two k8gb clusters behind UDP-only load balancers, on one address and ports of their own.
@@ -38,14 +38,14 @@ async function startK8gb(answers: Readonly<Record<string, readonly string[]>>): 
 const eu = await startK8gb({ same: ["192.0.2.1", "192.0.2.2"], split: ["192.0.2.1"] });
 const us = await startK8gb({ same: ["192.0.2.2", "192.0.2.1"], split: ["192.0.2.2"] });
 
-function examine(request: Partial<Request>): Promise<Report> {
+function doctor(request: Partial<Request>): Promise<Report> {
   const queries = {
     dnsClient: closing.use(new DnsClient(runtime)),
     clock: runtime.clock,
     signal: new AbortController().signal,
     ...{ deadlineMs: 1_500, waitMs: 300, hasIpv6: false },
   };
-  return examineZones({
+  return runZoneChecks({
     queries,
     zones: [zoneName],
     hosts: [],
@@ -61,7 +61,7 @@ const findings = (report: Report): readonly string[] =>
 
 describe("doctor on a k8gb fleet", { concurrency: true }, () => {
   test("no AA flag, a made-up NS record, the order of addresses and UDP alone are not errors", async () => {
-    const report = await examine({ hosts: [`same.${zoneName}`] });
+    const report = await doctor({ hosts: [`same.${zoneName}`] });
     assert.deepEqual(findings(report), ["warning tcp", "warning tcp"]);
     for (const check of ["delegation", "glue", "name-servers", "udp", "hosts", "answers"])
       assert.equal(report.checks[check], "passed", check);
@@ -69,26 +69,26 @@ describe("doctor on a k8gb fleet", { concurrency: true }, () => {
   });
 
   test("a difference is only a warning before k8gb can have polled", async () => {
-    const report = await examine({ hosts: [`split.${zoneName}`] });
+    const report = await doctor({ hosts: [`split.${zoneName}`] });
     assert.equal(report.checks["answers"], "warning");
     assert.match(report.findings.at(-1)!.remedy, /--wait 40/);
   });
 
   test("NXDOMAIN may mean an unhealthy host", async () => {
-    const report = await examine({ hosts: [`down.${zoneName}`] });
+    const report = await doctor({ hosts: [`down.${zoneName}`] });
     assert.match(report.findings[0]!.message, /no Gslb provides it, or no cluster has a ready endpoint/);
   });
 
   test("without --server, the resolvers lead to the name servers on --port", async () => {
-    const report = await examine({ servers: [], resolvers: [parent], port: eu.port });
+    const report = await doctor({ servers: [], resolvers: [parent], port: eu.port });
     assert.deepEqual([report.checks["name-servers"], findings(report)], ["passed", ["warning tcp"]]);
   });
 
   test("a run that reaches nothing fails, and passes no check", async () => {
     const nowhere = [{ address, port: await freePort() }];
     const reports = await Promise.all([
-      examine({ servers: nowhere }),
-      examine({ servers: [], resolvers: nowhere }),
+      doctor({ servers: nowhere }),
+      doctor({ servers: [], resolvers: nowhere }),
     ]);
     assert.deepEqual(reports.map(findings), [["error name-servers"], ["error delegation"]]);
     for (const { checks } of reports) assert(!Object.values(checks).includes("passed"));

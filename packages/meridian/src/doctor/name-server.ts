@@ -1,7 +1,7 @@
 import type { Verdict } from "@meridian/dns";
 import { canonicalName, isInZone } from "@meridian/gslb/decide";
 import { formatEndpoint } from "@meridian/runtime";
-import type { NameServer, ZoneFacts } from "./zone-facts.ts";
+import type { NameServer, ZoneProbe } from "./probe-zone.ts";
 
 /** A name server that answers for the zone. */
 export interface ServingServer extends NameServer {
@@ -22,7 +22,7 @@ export function soaKind(verdict: Verdict, zone: string): "authoritative" | "k8gb
   return primary.startsWith("ns1.") && isInZone(primary, zone) ? "k8gb" : "lame";
 }
 
-export function servingServers({ target, nameServers }: ZoneFacts): readonly ServingServer[] {
+export function servingServers({ target, nameServers }: ZoneProbe): readonly ServingServer[] {
   return nameServers.flatMap((server) => {
     if (server.responses === undefined) return [];
     const transport = server.responses.udp.state === "unreachable" ? "tcp" : "udp";

@@ -4,7 +4,7 @@ import { clusterChecks, dnsChecks, type Check, type Finding, type Result, type S
 export interface Report {
   /** False if any finding is an error. */
   readonly ok: boolean;
-  /** What was examined. */
+  /** What was checked. */
   readonly checked: Readonly<Record<"zones" | "nameServers" | "hosts" | "clusters", number>>;
   /** Each check's worst result. It is `passed` only if the check ran for every object. */
   readonly checks: Readonly<Record<string, Result["status"]>>;

@@ -1,19 +1,19 @@
 import { operatorLeaseName } from "@meridian/gslb";
-import type { ClusterFacts } from "./cluster-facts.ts";
+import type { ClusterProbe } from "./probe-cluster.ts";
 import { error, passed, skipped, warning, type Check, type Result } from "./results.ts";
 
 /** The checks that need the state that a running Meridian operator publishes. */
 const stateChecks: readonly Check[] = ["permissions", "peers", "peer-key", "clocks"];
 
 /** The checks `access`, `operator`, `k8gb` and `permissions`, and the reason if the operator's own report cannot be used. */
-export function judgeCluster(facts: ClusterFacts): readonly Result[] {
-  const object = `cluster ${facts.name}`;
-  const unusable = whyStateIsUnusable(facts);
+export function checkCluster(probe: ClusterProbe): readonly Result[] {
+  const object = `cluster ${probe.name}`;
+  const unusable = whyStateIsUnusable(probe);
   return [
-    ...judgeAccess(facts, object),
-    judgeOperator(facts, object),
-    ...judgeK8gb(facts, object),
-    ...judgePermissions(facts, object),
+    ...checkAccess(probe, object),
+    checkOperator(probe, object),
+    ...checkK8gb(probe, object),
+    ...checkPermissions(probe, object),
     ...(unusable === undefined
       ? [passed("permissions")]
       : stateChecks.map((check) => skipped(check, unusable, object))),
@@ -21,22 +21,22 @@ export function judgeCluster(facts: ClusterFacts): readonly Result[] {
 }
 
 /** Why the published state says nothing about the present, or `undefined` if it does. */
-export function whyStateIsUnusable(facts: ClusterFacts): string | undefined {
-  if (runsOnlyK8gb(facts)) return "it runs k8gb, which publishes no state";
-  if (facts.liveness.state === "stopped") return "its operator is not running";
-  return facts.published === undefined
+export function whyStateIsUnusable(probe: ClusterProbe): string | undefined {
+  if (runsOnlyK8gb(probe)) return "it runs k8gb, which publishes no state";
+  if (probe.liveness.state === "stopped") return "its operator is not running";
+  return probe.published === undefined
     ? "the operator's state in the ConfigMap meridian-fleet-state is missing or unreadable"
     : undefined;
 }
 
 /** After a return to k8gb, Meridian's Lease and ConfigMap may be left behind. */
-function runsOnlyK8gb({ k8gb, liveness, state }: ClusterFacts): boolean {
+function runsOnlyK8gb({ k8gb, liveness, state }: ClusterProbe): boolean {
   const lacksMeridian = liveness.state === "stopped" || (liveness.state === "unknown" && state === undefined);
   return "found" in k8gb && k8gb.found.length > 0 && lacksMeridian;
 }
 
-function judgePermissions(
-  { liveness, published, missingPermissions }: ClusterFacts,
+function checkPermissions(
+  { liveness, published, missingPermissions }: ClusterProbe,
   object: string,
 ): readonly Result[] {
   // The fleet reader disregards the state of a running operator whose clock is behind.
@@ -50,7 +50,7 @@ function judgePermissions(
   ];
 }
 
-function judgeAccess({ denied }: ClusterFacts, object: string): readonly Result[] {
+function checkAccess({ denied }: ClusterProbe, object: string): readonly Result[] {
   if (denied.length === 0) return [passed("access")];
   const requests = denied.map(({ verb, resource }) => `${verb} ${resource}`).join(", ");
   return [
@@ -63,11 +63,11 @@ function judgeAccess({ denied }: ClusterFacts, object: string): readonly Result[
   ];
 }
 
-function judgeOperator(facts: ClusterFacts, object: string): Result {
-  const { liveness, k8gb, namespace = "k8gb" } = facts;
+function checkOperator(probe: ClusterProbe, object: string): Result {
+  const { liveness, k8gb, namespace = "k8gb" } = probe;
   const inspect = (where: string): string =>
     `Run "kubectl -n ${where} get pods", and read the operator's log and events.`;
-  if (runsOnlyK8gb(facts) && "found" in k8gb) {
+  if (runsOnlyK8gb(probe) && "found" in k8gb) {
     if (k8gb.found.some(({ available }) => available > 0)) {
       if (liveness.state !== "stopped") return passed("operator");
       const remedy = `If you went back to k8gb, delete the Lease ${namespace}/${operatorLeaseName}. ${inspect(namespace)}`;
@@ -86,15 +86,15 @@ function judgeOperator(facts: ClusterFacts, object: string): Result {
   }
   if (liveness.state === "running") return passed("operator");
   const remedy =
-    facts.missingPermissions.length > 0
+    probe.missingPermissions.length > 0
       ? "Grant its missing RBAC permissions, which it may be waiting for."
       : inspect(namespace);
   if (liveness.state === "unknown") {
     const hasNeverRun =
-      facts.state === undefined &&
-      facts.published === undefined &&
+      probe.state === undefined &&
+      probe.published === undefined &&
       "found" in k8gb &&
-      facts.denied.length === 0;
+      probe.denied.length === 0;
     if (!hasNeverRun) return skipped("operator", liveness.reason, object);
     const message =
       "found neither Meridian's ConfigMap meridian-fleet-state nor k8gb's Deployment, so no operator has started";
@@ -112,10 +112,10 @@ function judgeOperator(facts: ClusterFacts, object: string): Result {
   });
 }
 
-function judgeK8gb(facts: ClusterFacts, object: string): readonly Result[] {
-  const { k8gb, liveness } = facts;
+function checkK8gb(probe: ClusterProbe, object: string): readonly Result[] {
+  const { k8gb, liveness } = probe;
   if ("reason" in k8gb) return [skipped("k8gb", k8gb.reason, object)];
-  if (k8gb.found.length === 0 || runsOnlyK8gb(facts)) return [passed("k8gb")];
+  if (k8gb.found.length === 0 || runsOnlyK8gb(probe)) return [passed("k8gb")];
   if (liveness.state !== "running")
     return [skipped("k8gb", "k8gb is installed, but whether Meridian runs too is unknown", object)];
   return k8gb.found.map(({ namespace, available }) =>

@@ -30,7 +30,7 @@ export type K8gbDeployments =
   | { readonly reason: string };
 
 /** A cluster that could be read. */
-export interface ClusterFacts extends Pick<
+export interface ClusterProbe extends Pick<
   ReadCluster,
   "name" | "namespace" | "state" | "published" | "denied" | "missingPermissions"
 > {
@@ -43,10 +43,7 @@ const renewalWaitMs = 6_500;
 const leasePollMs = 500;
 
 /** Adds what only this command needs to what the fleet reader found. */
-export async function gatherClusterFacts(
-  queries: ClusterQueries,
-  cluster: ReadCluster,
-): Promise<ClusterFacts> {
+export async function probeCluster(queries: ClusterQueries, cluster: ReadCluster): Promise<ClusterProbe> {
   const [liveness, k8gb] = await Promise.all([
     observeLease(queries, cluster).catch((error: unknown): Liveness => ({
       state: "unknown",

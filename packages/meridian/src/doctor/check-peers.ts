@@ -1,6 +1,6 @@
 import type { PeerLinkState } from "@meridian/gslb";
-import type { ClusterFacts } from "./cluster-facts.ts";
-import { whyStateIsUnusable } from "./judge-cluster.ts";
+import type { ClusterProbe } from "./probe-cluster.ts";
+import { whyStateIsUnusable } from "./check-cluster.ts";
 import { error, passed, skipped, warning, type Result } from "./results.ts";
 
 /** One cluster's view of a peer. */
@@ -14,8 +14,8 @@ const ntpRemedy =
   "Synchronize the clocks with NTP. Drains and failback delays end by each cluster's own clock.";
 
 /** The checks `peers`, `peer-key` and `clocks`. A fault that several clusters see is one finding. */
-export function judgePeers(clusters: readonly ClusterFacts[]): readonly Result[] {
-  const current = clusters.filter((facts) => whyStateIsUnusable(facts) === undefined);
+export function checkPeers(clusters: readonly ClusterProbe[]): readonly Result[] {
+  const current = clusters.filter((probe) => whyStateIsUnusable(probe) === undefined);
   if (current.length === 0) return [];
   const links = current.flatMap(({ name, published }) =>
     (published?.zones ?? []).flatMap(({ peers }) => peers.map((peer) => ({ ...peer, from: name }))),
@@ -27,7 +27,7 @@ export function judgePeers(clusters: readonly ClusterFacts[]): readonly Result[]
       !current.some(({ name, published }) => name === from && published?.requiresAuthentication));
   const live = links.filter((link) => !isOutdated(link));
   return [
-    ...links.map(judgeReachability),
+    ...links.map(checkReachability),
     ...links
       .filter(isOutdated)
       .flatMap(({ geoTag }) =>
@@ -35,19 +35,19 @@ export function judgePeers(clusters: readonly ClusterFacts[]): readonly Result[]
           skipped(check, "its peers get no response from it", `cluster ${geoTag}`),
         ),
       ),
-    ...judgeKeys(current, live),
-    ...judgeClocks(current, live),
+    ...checkKeys(current, live),
+    ...checkClocks(current, live),
   ];
 }
 
-/** `judgeFleet` reports the links that are known to be broken. */
-function judgeReachability({ from, geoTag, reachability }: Link): Result {
+/** `checkFleet` reports the links that are known to be broken. */
+function checkReachability({ from, geoTag, reachability }: Link): Result {
   return reachability === "unknown"
     ? skipped("peers", `${from} has not heard from it yet`, `cluster ${geoTag}`)
     : passed("peers");
 }
 
-function judgeKeys(clusters: readonly ClusterFacts[], links: readonly Link[]): readonly Result[] {
+function checkKeys(clusters: readonly ClusterProbe[], links: readonly Link[]): readonly Result[] {
   const keyless = clusters.filter(({ published }) => published?.hasPeerKey === false).map(({ name }) => name);
   if (
     keyless.length === clusters.length &&
@@ -96,7 +96,7 @@ function judgeKeys(clusters: readonly ClusterFacts[], links: readonly Link[]): r
   ];
 }
 
-function judgeClocks(clusters: readonly ClusterFacts[], links: readonly Link[]): readonly Result[] {
+function checkClocks(clusters: readonly ClusterProbe[], links: readonly Link[]): readonly Result[] {
   const skewed = blame(
     links.filter(
       ({ clockSkewSeconds = 0, authentication }) => clockSkewSeconds !== 0 || authentication === "BADTIME",

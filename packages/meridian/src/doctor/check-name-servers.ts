@@ -1,17 +1,17 @@
 import { responseText, serverLabel, soaKind } from "./name-server.ts";
 import { error, passed, skipped, warning, type Result } from "./results.ts";
-import type { NameServer, ZoneFacts } from "./zone-facts.ts";
+import type { NameServer, ZoneProbe } from "./probe-zone.ts";
 
 const checks = ["name-servers", "udp", "tcp"] as const;
 
 /** The checks `name-servers`, `udp` and `tcp`: whether each address answers for the zone over both transports. */
-export function judgeNameServers({ target, nameServers }: ZoneFacts): readonly Result[] {
+export function checkNameServers({ target, nameServers }: ZoneProbe): readonly Result[] {
   if (nameServers.length === 0)
     return checks.map((check) => skipped(check, "no name server was found", target.zone));
-  return nameServers.flatMap((server) => judgeServer(server, target.zone));
+  return nameServers.flatMap((server) => checkServer(server, target.zone));
 }
 
-function judgeServer(server: NameServer, zone: string): readonly Result[] {
+function checkServer(server: NameServer, zone: string): readonly Result[] {
   const object = serverLabel(server);
   const { responses, endpoint } = server;
   if (responses === undefined)

@@ -5,15 +5,15 @@ import { clusterSources } from "../clusters/cluster-sources.ts";
 import type { OpenedClusters } from "../clusters/open-clusters.ts";
 import type { FleetFile } from "../playground/fleet-file.ts";
 import { nameServerName } from "../playground/fleet-layout.ts";
-import { gatherClusterFacts, type ClusterQueries } from "./cluster-facts.ts";
-import { examineDns } from "./examine-dns.ts";
-import type { HostQueries } from "./host-facts.ts";
-import { judgeCluster } from "./judge-cluster.ts";
-import { judgeFleet } from "./judge-fleet.ts";
-import { judgePeers } from "./judge-peers.ts";
+import { probeCluster, type ClusterQueries } from "./probe-cluster.ts";
+import { runDnsChecks } from "./run-dns-checks.ts";
+import type { HostQueries } from "./probe-host.ts";
+import { checkCluster } from "./check-cluster.ts";
+import { checkFleet } from "./check-fleet.ts";
+import { checkPeers } from "./check-peers.ts";
 import { buildReport, type Report } from "./report.ts";
 import { clusterChecks, dnsChecks, skipped, type Result } from "./results.ts";
-import type { ZoneMember, ZoneTarget } from "./zone-facts.ts";
+import type { ZoneMember, ZoneTarget } from "./probe-zone.ts";
 
 export interface Request {
   readonly queries: HostQueries & ClusterQueries;
@@ -32,9 +32,9 @@ const hostsMax = 100;
 const hostChecks = ["hosts", "answers"] as const;
 
 /** Runs the checks that need only DNS. */
-export async function examineZones(request: Request): Promise<Report> {
+export async function runZoneChecks(request: Request): Promise<Report> {
   const { queries, zones, hosts } = request;
-  const { results, nameServers } = await examineDns(
+  const { results, nameServers } = await runDnsChecks(
     queries,
     zones.map((zone) => zoneTarget(zone, request)),
     hosts,
@@ -50,7 +50,7 @@ export async function examineZones(request: Request): Promise<Report> {
 }
 
 /** Reads the clusters, and runs all checks. */
-export async function examineFleet(
+export async function runFleetChecks(
   runtime: Runtime,
   opened: OpenedClusters,
   request: Request,
@@ -77,9 +77,9 @@ export async function examineFleet(
     .filter((host) => zoneOf(host, zones) !== undefined);
   const hosts = request.hosts.length > 0 ? request.hosts : known.slice(0, hostsMax);
 
-  const [dns, facts] = await Promise.all([
-    examineDns(queries, targets, hosts),
-    Promise.all(clusters.map((cluster) => gatherClusterFacts(queries, cluster))),
+  const [dns, probes] = await Promise.all([
+    runDnsChecks(queries, targets, hosts),
+    Promise.all(clusters.map((cluster) => probeCluster(queries, cluster))),
   ]);
   const gaps: Result[] = [];
   if (zones.length === 0)
@@ -97,11 +97,11 @@ export async function examineFleet(
     [
       ...dns.results,
       ...gaps,
-      ...facts.flatMap(judgeCluster),
-      ...judgePeers(facts),
-      ...judgeFleet(fleet, dns.results),
+      ...probes.flatMap(checkCluster),
+      ...checkPeers(probes),
+      ...checkFleet(fleet, dns.results),
     ],
-    { zones: zones.length, nameServers: dns.nameServers, hosts: hosts.length, clusters: facts.length },
+    { zones: zones.length, nameServers: dns.nameServers, hosts: hosts.length, clusters: probes.length },
   );
 }
 

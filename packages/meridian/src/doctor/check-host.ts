@@ -4,7 +4,7 @@ import {
   failureOf,
   policiesOf,
   variesByQuery,
-  type HostFacts,
+  type HostProbe,
   type HostResponses,
 } from "./host-answers.ts";
 import { responseText, serverLabel } from "./name-server.ts";
@@ -14,8 +14,8 @@ import { error, passed, skipped, warning, type Result } from "./results.ts";
 const k8gbPropagationMs = 40_000;
 
 /** The checks `hosts` and `answers`: whether a host has addresses, and the same ones at every name server. */
-export function judgeHost(facts: HostFacts): readonly Result[] {
-  const { host, responses } = facts;
+export function checkHost(probe: HostProbe): readonly Result[] {
+  const { host, responses } = probe;
   const failures = responses.flatMap(({ server, answer }) => {
     const failure = failureOf(answer);
     if (failure === undefined) return [];
@@ -33,10 +33,10 @@ export function judgeHost(facts: HostFacts): readonly Result[] {
         skipped(check, "no name server can answer for it", host),
       ),
     ];
-  return [...failures, judgeHealth(host, answered), judgeAgreement({ ...facts, responses: answered })];
+  return [...failures, checkHealth(host, answered), checkAgreement({ ...probe, responses: answered })];
 }
 
-function judgeHealth(host: string, responses: readonly HostResponses[]): Result {
+function checkHealth(host: string, responses: readonly HostResponses[]): Result {
   const remedy = `Check the Pods' readiness and the Gslb's Healthy condition in each cluster, or run "meridian explain ${host}".`;
   const isDeclared = policiesOf(responses).length > 0;
   if (responses.some(({ answer }) => addressesOf(answer).length > 0)) {
@@ -67,7 +67,7 @@ function judgeHealth(host: string, responses: readonly HostResponses[]): Result 
   });
 }
 
-function judgeAgreement({ host, responses, waitMs }: HostFacts): Result {
+function checkAgreement({ host, responses, waitMs }: HostProbe): Result {
   if (responses.length === 1)
     return skipped("answers", "only one name server answers, so there is nothing to compare");
   if (!answersDiffer(responses)) return passed("answers");

@@ -1,18 +1,18 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { PeerLinkState } from "@meridian/gslb";
-import type { ClusterFacts } from "./cluster-facts.ts";
-import { judgeCluster } from "./judge-cluster.ts";
-import { judgePeers } from "./judge-peers.ts";
+import type { ClusterProbe } from "./probe-cluster.ts";
+import { checkCluster } from "./check-cluster.ts";
+import { checkPeers } from "./check-peers.ts";
 
-const bare: ClusterFacts = {
+const bare: ClusterProbe = {
   name: "eu",
   denied: [],
   missingPermissions: [],
   liveness: { state: "unknown", reason: "no Lease" },
   k8gb: { found: [] },
 };
-const k8gb = (available: number): ClusterFacts => ({
+const k8gb = (available: number): ClusterProbe => ({
   ...bare,
   k8gb: { found: [{ namespace: "k8gb", available }] },
 });
@@ -22,7 +22,7 @@ function meridian(
   name: string,
   peer: Partial<PeerLinkState>,
   { skewSeconds = 0, requiresAuthentication = false } = {},
-): ClusterFacts {
+): ClusterProbe {
   const link: PeerLinkState = {
     geoTag: name === "eu" ? "us" : "eu",
     servers: [],
@@ -56,7 +56,7 @@ function meridian(
 
 const rejected = { reachability: "unreachable", authentication: "BADSIG" } as const;
 
-const cases: readonly (readonly [string, readonly ClusterFacts[], string])[] = [
+const cases: readonly (readonly [string, readonly ClusterProbe[], string])[] = [
   ["a cluster that runs only k8gb", [k8gb(1)], ""],
   ["k8gb without a Pod", [k8gb(0)], "error operator cluster eu"],
   [
@@ -91,7 +91,7 @@ const cases: readonly (readonly [string, readonly ClusterFacts[], string])[] = [
 
 for (const [name, clusters, expected] of cases) {
   test(`${name}: ${expected || "no finding"}`, () => {
-    const findings = [...clusters.flatMap(judgeCluster), ...judgePeers(clusters)].filter(
+    const findings = [...clusters.flatMap(checkCluster), ...checkPeers(clusters)].filter(
       (result) => "remedy" in result,
     );
     assert.equal(

@@ -2,7 +2,7 @@ import { canonicalName } from "@meridian/gslb/decide";
 import { formatEndpoint } from "@meridian/runtime";
 import { responseText, servingServers } from "./name-server.ts";
 import { error, passed, skipped, warning, type Result } from "./results.ts";
-import type { DelegatedName, Delegation, StartingPoint, ZoneFacts } from "./zone-facts.ts";
+import type { DelegatedName, Delegation, StartingPoint, ZoneProbe } from "./probe-zone.ts";
 
 type KnownDelegation = Extract<Delegation, { state: "known" }>;
 
@@ -10,11 +10,11 @@ const serverRemedy =
   "Set --server to a server of the parent zone, a resolver or a cluster's DNS server, and check --zone.";
 
 /** The checks `delegation` and `glue`: whether the parent zone leads resolvers to every cluster. */
-export function judgeDelegation(facts: ZoneFacts): readonly Result[] {
-  const { target, delegation, startingPoints } = facts;
+export function checkDelegation(probe: ZoneProbe): readonly Result[] {
+  const { target, delegation, startingPoints } = probe;
   const { zone } = target;
-  const starts = target.isDefault ? [] : startingPoints.flatMap((point) => judgeStartingPoint(point, zone));
-  if (delegation.state !== "known") return [...starts, ...judgeUnread(facts)];
+  const starts = target.isDefault ? [] : startingPoints.flatMap((point) => checkStartingPoint(point, zone));
+  if (delegation.state !== "known") return [...starts, ...checkUnread(probe)];
   if (delegation.nameServers.length === 0) {
     const names = target.members.map(({ nameServer }) => nameServer).join(", ");
     return [
@@ -30,13 +30,13 @@ export function judgeDelegation(facts: ZoneFacts): readonly Result[] {
   return [
     ...starts,
     passed("delegation"),
-    ...undelegatedClusters(facts, delegation),
-    ...failingResolvers(facts),
-    ...delegation.nameServers.map((name) => judgeGlue(name, facts, delegation)),
+    ...undelegatedClusters(probe, delegation),
+    ...failingResolvers(probe),
+    ...delegation.nameServers.map((name) => checkGlue(name, probe, delegation)),
   ];
 }
 
-function judgeStartingPoint({ role, endpoint, soa }: StartingPoint, zone: string): readonly Result[] {
+function checkStartingPoint({ role, endpoint, soa }: StartingPoint, zone: string): readonly Result[] {
   const object = formatEndpoint(endpoint);
   if (role === "unreachable") {
     const remedy =
@@ -48,7 +48,7 @@ function judgeStartingPoint({ role, endpoint, soa }: StartingPoint, zone: string
   return [error("name-servers", { object, message, remedy: serverRemedy })];
 }
 
-function judgeUnread({ target, delegation, nameServers, startingPoints }: ZoneFacts): readonly Result[] {
+function checkUnread({ target, delegation, nameServers, startingPoints }: ZoneProbe): readonly Result[] {
   const { zone } = target;
   const tried =
     startingPoints.map(({ endpoint }) => formatEndpoint(endpoint)).join(", ") || "none configured";
@@ -69,14 +69,14 @@ function judgeUnread({ target, delegation, nameServers, startingPoints }: ZoneFa
 }
 
 function undelegatedClusters(
-  facts: ZoneFacts,
+  probe: ZoneProbe,
   { nameServers, parentZone }: KnownDelegation,
 ): readonly Result[] {
-  const { zone, members } = facts.target;
+  const { zone, members } = probe.target;
   const delegated = new Set(nameServers.map(({ name }) => name));
   const missing = members.filter(({ nameServer }) => !delegated.has(nameServer));
   // k8gb's own NS record is always `ns1.dns.<zone>`, which says nothing about its fleet.
-  const listed = servingServers(facts)
+  const listed = servingServers(probe)
     .flatMap(({ isK8gb, responses }) =>
       !isK8gb && responses?.ns.state === "answered" ? responses.ns.records : [],
     )
@@ -103,33 +103,33 @@ function undelegatedClusters(
 }
 
 /** A resolver's failure is news only if a name server works. */
-function failingResolvers(facts: ZoneFacts): readonly Result[] {
-  if (!servingServers(facts).some(({ transport }) => transport === "udp")) return [];
-  return facts.startingPoints
+function failingResolvers(probe: ZoneProbe): readonly Result[] {
+  if (!servingServers(probe).some(({ transport }) => transport === "udp")) return [];
+  return probe.startingPoints
     .filter(({ role, soa }) => role === "resolver" && soa.state === "refused")
     .map(({ endpoint, soa }) =>
       warning("delegation", {
         object: `resolver ${formatEndpoint(endpoint)}`,
-        message: `returns ${responseText(soa)} for ${facts.target.zone}, although a name server answers`,
+        message: `returns ${responseText(soa)} for ${probe.target.zone}, although a name server answers`,
         remedy:
           "Check that it can reach the name servers. If dig +cd works, compare the parent zone's DS records with every cluster's DNSSEC keys.",
       }),
     );
 }
 
-function judgeGlue(
+function checkGlue(
   { name, addresses, failure }: DelegatedName,
-  facts: ZoneFacts,
+  probe: ZoneProbe,
   { parentZone }: KnownDelegation,
 ): Result {
   if (failure !== undefined)
     return skipped("glue", `cannot look up its address (${failure}); add a resolver with --server`, name);
-  const member = facts.target.members.find(({ nameServer }) => nameServer === name);
+  const member = probe.target.members.find(({ nameServer }) => nameServer === name);
   const actual = member?.addresses ?? [];
   const remedy = `Set its address records in ${parentZone} to ${actual.join(", ") || "the address of the cluster's DNS Service"}, or remove its NS record if the cluster is gone.`;
   if (addresses.length === 0)
     return error("glue", { object: name, message: "has no A or AAAA record", remedy });
-  const serving = new Set(servingServers(facts).map(({ endpoint }) => endpoint.address));
+  const serving = new Set(servingServers(probe).map(({ endpoint }) => endpoint.address));
   if (member !== undefined && actual.length > 0) {
     const stale = addresses.filter((address) => !actual.includes(address));
     if (stale.length === 0) return passed("glue");

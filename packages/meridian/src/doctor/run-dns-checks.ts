@@ -1,25 +1,25 @@
 import { balancedHostProblem, zoneOf } from "@meridian/gslb/decide";
-import { gatherHostFacts, type HostQueries } from "./host-facts.ts";
-import { judgeDelegation } from "./judge-delegation.ts";
-import { judgeHost } from "./judge-host.ts";
-import { judgeNameServers } from "./judge-name-servers.ts";
+import { probeHost, type HostQueries } from "./probe-host.ts";
+import { checkDelegation } from "./check-delegation.ts";
+import { checkHost } from "./check-host.ts";
+import { checkNameServers } from "./check-name-servers.ts";
 import { servingServers } from "./name-server.ts";
 import { error, skipped, type Result } from "./results.ts";
-import { gatherZoneFacts, type ZoneTarget } from "./zone-facts.ts";
+import { probeZone, type ZoneTarget } from "./probe-zone.ts";
 
 /** Runs the DNS checks for all zones and hosts in parallel. Also returns how many name servers were found. */
-export async function examineDns(
+export async function runDnsChecks(
   queries: HostQueries,
   targets: readonly ZoneTarget[],
   hosts: readonly string[],
 ): Promise<{ readonly results: readonly Result[]; readonly nameServers: number }> {
   const zones = targets.map(({ zone }) => zone);
-  const examined = await Promise.all(
+  const checked = await Promise.all(
     targets.map(async (target) => {
       const { zone } = target;
-      const facts = await gatherZoneFacts(queries, target);
-      const servers = servingServers(facts);
-      const judged = await Promise.all(
+      const probe = await probeZone(queries, target);
+      const servers = servingServers(probe);
+      const ofHosts = await Promise.all(
         hosts
           .filter((host) => zoneOf(host, zones) === zone)
           .map(async (host) => {
@@ -30,10 +30,10 @@ export async function examineDns(
               return (["hosts", "answers"] as const).map((check) =>
                 skipped(check, "no name server answers", zone),
               );
-            return judgeHost(await gatherHostFacts(queries, { host, zone, servers }));
+            return checkHost(await probeHost(queries, { host, zone, servers }));
           }),
       );
-      return { facts, results: [...judgeDelegation(facts), ...judgeNameServers(facts), ...judged.flat()] };
+      return { probe, results: [...checkDelegation(probe), ...checkNameServers(probe), ...ofHosts.flat()] };
     }),
   );
   const outside = hosts
@@ -47,7 +47,7 @@ export async function examineDns(
       }),
     );
   return {
-    results: [...examined.flatMap(({ results }) => results), ...outside],
-    nameServers: examined.reduce((sum, { facts }) => sum + facts.nameServers.length, 0),
+    results: [...checked.flatMap(({ results }) => results), ...outside],
+    nameServers: checked.reduce((sum, { probe }) => sum + probe.nameServers.length, 0),
   };
 }

@@ -2,9 +2,9 @@ import type { Verdict } from "@meridian/dns";
 import { localTargetsName, publishedName } from "@meridian/gslb/decide";
 import type { Clock } from "@meridian/runtime";
 import { answersDiffer } from "./host-answers.ts";
-import type { HostFacts, HostResponses, Sample } from "./host-answers.ts";
+import type { HostProbe, HostResponses, Sample } from "./host-answers.ts";
 import type { ServingServer } from "./name-server.ts";
-import { queryServer, type DnsAccess } from "./zone-facts.ts";
+import { queryServer, type DnsAccess } from "./probe-zone.ts";
 
 export interface HostQueries extends DnsAccess {
   readonly clock: Pick<Clock, "sleep" | "monotonicMs">;
@@ -17,14 +17,14 @@ const clientAddress = "192.0.2.1";
 const resampleMs = 200;
 
 /** Queries every server for a host, and again while their answers differ, since a change may be propagating. */
-export async function gatherHostFacts(
+export async function probeHost(
   queries: HostQueries,
   {
     host,
     zone,
     servers,
   }: { readonly host: string; readonly zone: string; readonly servers: readonly ServingServer[] },
-): Promise<HostFacts> {
+): Promise<HostProbe> {
   const { clock, waitMs, signal } = queries;
   const query = (server: ServingServer, name: string, type: string): Promise<Verdict> =>
     queryServer(queries, server.endpoint, { name, type, clientAddress, transport: server.transport });

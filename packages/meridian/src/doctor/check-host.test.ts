@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Verdict } from "@meridian/dns";
 import type { HostResponses, Sample } from "./host-answers.ts";
-import { judgeHost } from "./judge-host.ts";
+import { checkHost } from "./check-host.ts";
 
 const host = "app.cloud.example.com";
 const endpoint = { address: "127.0.0.1", port: 53 };
@@ -72,7 +72,7 @@ const cases: readonly (readonly [string, readonly HostResponses[], string])[] = 
 
 for (const [name, responses, expected] of cases) {
   test(`${name}: ${expected || "no finding"}`, () => {
-    const results = judgeHost({ host, responses, waitMs: 40_000 }).filter(
+    const results = checkHost({ host, responses, waitMs: 40_000 }).filter(
       ({ status }) => status !== "passed",
     );
     assert.equal(results.map(({ status, check }) => `${status} ${check}`).join(), expected);

@@ -3,7 +3,7 @@ import { lookUpAddresses, lookUpDelegation } from "@meridian/gslb";
 import { canonicalName, familyOf, isInZone } from "@meridian/gslb/decide";
 import { formatEndpoint, type Endpoint } from "@meridian/runtime";
 
-/** How DNS facts are gathered. */
+/** How DNS queries are sent. */
 export interface DnsAccess {
   readonly dnsClient: Pick<DnsClient, "query">;
   /** The timeout of each query. */
@@ -13,7 +13,7 @@ export interface DnsAccess {
   readonly hasIpv6: boolean;
 }
 
-/** A zone to examine, and where to start. */
+/** A zone to check, and where to start. */
 export interface ZoneTarget {
   readonly zone: string;
   /** Any mix of the parent zone's servers, resolvers and the clusters' DNS servers. */
@@ -67,7 +67,7 @@ export interface NameServer {
   readonly responses?: { readonly udp: Verdict; readonly tcp: Verdict; readonly ns: Verdict };
 }
 
-export interface ZoneFacts {
+export interface ZoneProbe {
   readonly target: ZoneTarget;
   readonly startingPoints: readonly StartingPoint[];
   readonly delegation: Delegation;
@@ -75,7 +75,7 @@ export interface ZoneFacts {
 }
 
 /** Follows the path from the parent zone to every name server. The queries of each step run in parallel. */
-export async function gatherZoneFacts(access: DnsAccess, target: ZoneTarget): Promise<ZoneFacts> {
+export async function probeZone(access: DnsAccess, target: ZoneTarget): Promise<ZoneProbe> {
   const { zone } = target;
   const startingPoints = await Promise.all(target.servers.map((server) => identify(access, zone, server)));
   const upstream = (["parent", "resolver"] as const).flatMap((role) =>
@@ -84,7 +84,9 @@ export async function gatherZoneFacts(access: DnsAccess, target: ZoneTarget): Pr
   const delegation = await readDelegation(access, zone, upstream);
   const port = target.port ?? upstream[0]?.endpoint.port ?? 53;
   const nameServers = await Promise.all(
-    serversToProbe({ target, startingPoints, delegation }, port).map((server) => probe(access, zone, server)),
+    serversToProbe({ target, startingPoints, delegation }, port).map((server) =>
+      probeServer(access, zone, server),
+    ),
   );
   return { target, startingPoints, delegation, nameServers };
 }
@@ -154,7 +156,7 @@ async function readDelegation(
 
 /** Every endpoint that the parent zone, a cluster or the user names, once. */
 function serversToProbe(
-  { target, startingPoints, delegation }: Omit<ZoneFacts, "nameServers">,
+  { target, startingPoints, delegation }: Omit<ZoneProbe, "nameServers">,
   port: number,
 ): readonly NameServer[] {
   const given = startingPoints.filter(({ role }) => role === "cluster").map(({ endpoint }) => endpoint);
@@ -175,7 +177,7 @@ function serversToProbe(
   return all.filter((_, index) => keys.indexOf(keys[index]!) === index);
 }
 
-async function probe(access: DnsAccess, zone: string, server: NameServer): Promise<NameServer> {
+async function probeServer(access: DnsAccess, zone: string, server: NameServer): Promise<NameServer> {
   const { endpoint } = server;
   if (!access.hasIpv6 && familyOf(endpoint.address) === "AAAA" && endpoint.address !== "::1") return server;
   const [udp, tcp, ns] = await Promise.all([

@@ -16,8 +16,8 @@ const checkOfReason = new Map(
     hosts: ["NoHealthyCluster", "HostOutsideZones"],
   }).flatMap(([check, reasons]) => reasons.map((reason) => [reason, check as Check])),
 );
-/** Other checks judge these from more facts, such as real answers and a second look at the Lease. */
-const judgedElsewhere = new Set([
+/** Other checks decide these from more evidence, such as real answers and a second look at the Lease. */
+const checkedElsewhere = new Set([
   "AnswersDiffer",
   "OperatorDown",
   "NoOperator",
@@ -30,7 +30,7 @@ const judgedElsewhere = new Set([
 const fatal = new Set(["NotInstalled", "HostOutsideZones"]);
 
 /** Turns the problems that `meridian status` shows into findings, except for hosts that DNS has shown to be down. */
-export function judgeFleet({ clusters, problems }: Fleet, dnsResults: readonly Result[]): readonly Result[] {
+export function checkFleet({ clusters, problems }: Fleet, dnsResults: readonly Result[]): readonly Result[] {
   const down = new Set(
     dnsResults.flatMap((each) => (each.check === "hosts" && each.status === "error" ? each.object : [])),
   );
@@ -40,7 +40,7 @@ export function judgeFleet({ clusters, problems }: Fleet, dnsResults: readonly R
     hosts.every((host) => down.has(host));
   return [
     ...clusters.flatMap(coverage),
-    ...problems.filter((problem) => !judgedElsewhere.has(problem.reason) && !isKnown(problem)).map(finding),
+    ...problems.filter((problem) => !checkedElsewhere.has(problem.reason) && !isKnown(problem)).map(finding),
   ];
 }
 
