@@ -46,6 +46,8 @@ export interface Explanation {
     readonly published: boolean;
     /** Where the addresses come from: an annotation, the configuration or the referenced object. */
     readonly source: string;
+    /** The referenced object, such as `Ingress demo/app`, if that is the source. */
+    readonly object?: string;
   };
   readonly peers: readonly ExplainedPeer[];
   readonly decision?: {
@@ -106,4 +108,9 @@ export interface ExplainedPeer {
     readonly unreachableSince?: string;
     readonly verdict: string;
   }[];
+}
+
+/** Describes peer-only hosts, in explanations and in Events. */
+export function peerOnlyText(hosts: string): string {
+  return `this cluster has no Gslb for ${hosts}; it answers with the targets and strategy that its peers publish`;
 }

@@ -15,8 +15,6 @@ export interface ClusterFacts extends Pick<
   readonly isComplete: boolean;
   /** The peers that run k8gb or a version without drains. */
   readonly peersWithoutDrains: readonly string[];
-  /** The reason of each drain that the cluster stores, by its `source`. */
-  readonly drainReasons: ReadonlyMap<string, string>;
   readonly zoneDelegations: readonly ZoneDelegation[];
   readonly gslbFaults: readonly GslbFault[];
   /** Problems with reading the cluster, and with its operator's process. */
@@ -35,7 +33,6 @@ export function unreadCluster(name: string): ClusterFacts {
     isConnected: false,
     isComplete: false,
     peersWithoutDrains: [],
-    drainReasons: new Map(),
     zoneDelegations: [],
     gslbFaults: [],
     problems: [],

@@ -6,7 +6,7 @@ import type { Drain } from "../decide/traffic/fleet-state.ts";
 import { ignoredDrainText } from "../fleet/drain-events.ts";
 import type { ClusterFacts } from "./cluster-facts.ts";
 import type { DrainChange, DrainPreview, HostMove, HostStay } from "./fleet-model.ts";
-import { fleetShares, storingCluster } from "./fleet-summary.ts";
+import { fleetShares } from "./fleet-summary.ts";
 import { groupBy } from "./group-by.ts";
 import { answersFor, isDecided, pickedBy, sharesOf, type Answer } from "./host-answers.ts";
 import { counted, listed } from "./phrases.ts";
@@ -73,7 +73,7 @@ function forecast(
   const isRemoved = (drain: Drain): boolean =>
     drain.geoTag === change.cluster &&
     (change.hosts === undefined || drain.hosts !== undefined) &&
-    clusters.some(({ name, isConnected }) => isConnected && name === storingCluster(drain, cluster.name));
+    clusters.some(({ name, isConnected }) => isConnected && name === (drain.storedIn ?? cluster.name));
   // The record's own drains are used, because reading the cluster's state needs another permission.
   const current = local.record!.deferrals.flatMap(({ geoTag, rule }) => (rule === "Drained" ? [geoTag] : []));
   const next =

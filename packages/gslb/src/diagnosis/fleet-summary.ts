@@ -1,7 +1,6 @@
 import { formatTime } from "@meridian/kube";
 import { formatEndpoint } from "@meridian/runtime";
 import { canonicalName } from "../decide/dns-name.ts";
-import type { Drain } from "../decide/traffic/fleet-state.ts";
 import { defaultNameServerPrefix, geoTagOfNameServer } from "../decide/zone-names.ts";
 import type { PeerLinkState } from "../fleet/cluster-state.ts";
 import { omitUndefined } from "../resources/omit-undefined.ts";
@@ -126,12 +125,7 @@ function linkState(from: string, peer: PeerLinkState, isCurrent: boolean): Pick<
   return { state: "up", text: `${from} reaches ${to}` };
 }
 
-/** The cluster that stores a drain, as `zoneDrains` words it for the cluster `seenBy`. */
-export function storingCluster({ source }: Drain, seenBy: string): string {
-  return /^a ConfigMap in cluster (.+)$/.exec(source)?.[1] ?? seenBy;
-}
-
-/** Every cluster reports every drain. The report of the cluster that stores it wins, because it names the object. */
+/** Every cluster reports every drain. The report of the cluster that stores it wins, because it has the object and the reason. */
 function fleetDrains(facts: readonly ClusterFacts[], now: number): readonly FleetDrain[] {
   const reported = freshest(
     facts.filter(({ published }) => published !== undefined),
@@ -140,19 +134,18 @@ function fleetDrains(facts: readonly ClusterFacts[], now: number): readonly Flee
     cluster
       .published!.zones.flatMap(({ drains }) => drains)
       .filter(({ until = Infinity }) => until > now)
-      .map((drain) => ({ drain, cluster, store: storingCluster(drain, cluster.name) })),
+      .map((drain) => ({ drain, isOwn: drain.storedIn === cluster.name })),
   );
-  return groupBy(reported, ({ drain, store }) =>
-    JSON.stringify([drain.geoTag, drain.hosts, drain.until, store]),
+  return groupBy(reported, ({ drain: { geoTag, hosts, until, storedIn, source } }) =>
+    JSON.stringify([geoTag, hosts, until, storedIn ?? source]),
   )
     .map((group): FleetDrain => {
-      const own = group.find(({ cluster, store }) => cluster.name === store);
-      const { geoTag, hosts, until, source } = (own ?? group[0]).drain;
-      const end = until === undefined ? undefined : formatTime(until);
+      const { drain, isOwn } = group.find((each) => each.isOwn) ?? group[0];
+      const { geoTag, hosts, until, source, storedIn, reason } = drain;
       return {
         cluster: geoTag,
-        ...omitUndefined({ hosts, until: end, reason: own?.cluster.drainReasons.get(source) }),
-        source: own === undefined ? source : `${source} in cluster ${own.store}`,
+        ...omitUndefined({ hosts, until: until === undefined ? undefined : formatTime(until), reason }),
+        source: isOwn ? `${source} in cluster ${storedIn}` : source,
       };
     })
     .sort((a, b) => a.cluster.localeCompare(b.cluster, "en"));

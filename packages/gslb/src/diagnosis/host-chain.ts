@@ -1,11 +1,12 @@
 import { addressFamilies, hasTargets, type FamilyTargets } from "../decide/address-family.ts";
 import { explainedDecision, explainedStrategy } from "../decide/decision-record.ts";
 import { zoneOf } from "../decide/dns-name.ts";
-import type { ExplainedPeer } from "../decide/explanation.ts";
-import { groupBy } from "./group-by.ts";
+import { peerOnlyText, type ExplainedPeer } from "../decide/explanation.ts";
+import { addressObject } from "../references/reference-target.ts";
 import { omitUndefined } from "../resources/omit-undefined.ts";
 import type { ClusterFacts } from "./cluster-facts.ts";
 import type { ChainStep, PublishedExplanation } from "./fleet-model.ts";
+import { groupBy } from "./group-by.ts";
 import type { LocalHost } from "./local-hosts.ts";
 import { counted, listed } from "./phrases.ts";
 
@@ -21,6 +22,7 @@ export function publishedExplanation(
   const { host, gslb, record, policy, health, answer } = local;
   const zone = record?.zone ?? zoneOf(host, published?.zones.map((each) => each.zone) ?? []);
   const links = published?.zones.find((each) => each.zone === zone)?.peers;
+  const source = record?.local?.source ?? "the Gslb's status";
   const services = local.services.map((service) => {
     const count = counts?.get(`${service.namespace}/${service.name}`);
     if (count === undefined) return service;
@@ -52,7 +54,8 @@ export function publishedExplanation(
       local: {
         targets: local.exposed,
         published: local.isPublished,
-        source: record?.local?.source ?? "the Gslb's status",
+        source,
+        ...omitUndefined({ object: addressObject(local.object, source) }),
       },
     }),
     peers,
@@ -68,8 +71,7 @@ export function publishedExplanation(
 }
 
 function problemOf({ host, health, record, answer }: LocalHost): string | undefined {
-  if (health === undefined)
-    return `this cluster has no Gslb for ${host}; it answers with the targets and strategy that its peers publish`;
+  if (health === undefined) return peerOnlyText(host);
   if (record?.local?.refusal !== undefined)
     return `the Gslb's records are not served: ${record.local.refusal}`;
   return answer === undefined ? "the host has no records; see the Gslb's conditions" : undefined;
@@ -122,7 +124,7 @@ function localSteps({ health, local, problem = "" }: PublishedExplanation): read
       stage: "addresses",
       state: local.published ? "ok" : verdict === "Healthy" ? "error" : "warning",
       text: `${addressText(local.targets)}${local.published || !hasTargets(local.targets) ? "" : " (withdrawn)"}`,
-      details: [`from ${local.source}`],
+      details: [`from ${local.object ?? local.source}`],
     },
   ];
 }

@@ -16,6 +16,8 @@ import type { PublishedExplanation } from "./fleet-model.ts";
 export interface LocalHost {
   readonly host: string;
   readonly gslb: { readonly namespace: string; readonly name: string } | undefined;
+  /** The Gslb itself, if it is readable. */
+  readonly object: Gslb | undefined;
   /** Absent for k8gb, for older versions, and beyond the annotation's size limit. */
   readonly record: DecisionRecord | undefined;
   readonly decision: Decision | undefined;
@@ -83,6 +85,7 @@ export function localHosts(
     return {
       host,
       gslb: health === undefined ? undefined : { namespace, name },
+      object: gslb,
       record,
       decision: record && decisionOf(record),
       policy: record === undefined ? policy : record.policy,

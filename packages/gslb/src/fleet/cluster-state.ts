@@ -121,6 +121,8 @@ const isClusterState = objectOf<ClusterState>({
           hosts: optional(isStrings),
           until: optional(isTime),
           source: isString,
+          storedIn: optional(isString),
+          reason: optional(isString),
         }),
       ),
     }),

@@ -23,6 +23,9 @@ export interface DrainContext {
   readonly now: number;
 }
 
+/** Keeps the published cluster state within its size limit. */
+const reasonLengthMax = 200;
+
 /** Evaluates a cluster's drain ConfigMaps. Older ones come first, so that a new one cannot push them over the size limit. */
 export function localDrains(objects: readonly ConfigMap[], context: DrainContext): readonly LocalDrain[] {
   const age = ({ metadata }: ConfigMap): string => `${metadata.creationTimestamp ?? "new"} ${metadata.name}`;
@@ -56,5 +59,6 @@ function evaluate(object: ConfigMap, { geoTag: self, geoTags, hasPeerKey, now }:
       `data.cluster is ${geoTag}, and ${self} cannot drain another cluster without the key ${peerKeyName}; create the drain in ${geoTag}, or install the key`,
     );
   const source = `ConfigMap ${objectKey(object.metadata)}`;
-  return { object, state: "active", drain: { geoTag, hosts, until, source } };
+  const reason = spec.reason?.slice(0, reasonLengthMax);
+  return { object, state: "active", drain: { geoTag, hosts, until, source, reason } };
 }

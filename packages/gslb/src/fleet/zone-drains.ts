@@ -42,10 +42,16 @@ export function zoneDrains(facts: ZoneFacts): ZoneDrains {
   const { self, local, peers } = facts;
   const own = local.flatMap((drain) => withinZone(drain, facts));
   const remote = peers.flatMap((peer) => drainsOfPeer(peer, facts));
-  const all = [
-    ...own,
-    ...remote.map((drain) => ({ ...drain, source: `a ConfigMap in cluster ${drain.from}` })),
-  ].map(({ geoTag, hosts, until, source }): Drain => ({ geoTag, hosts, until, source }));
+  const all: readonly Drain[] = [
+    ...own.map((drain) => ({ ...drain, storedIn: self })),
+    ...remote.map(({ geoTag, hosts, until, from }) => ({
+      geoTag,
+      hosts,
+      until,
+      source: `a ConfigMap in cluster ${from}`,
+      storedIn: from,
+    })),
+  ];
   let bytes = 0;
   const repeated = remote.filter(
     (drain) => drain.geoTag === self && (bytes += drainBytes(drain)) <= drainBytesMax,

@@ -4,11 +4,13 @@ import { formatEndpoint } from "@meridian/runtime";
 import { addressFamilies } from "../decide/address-family.ts";
 import { explainedDecision, explainedStrategy, type DecisionRecord } from "../decide/decision-record.ts";
 import { canonicalName } from "../decide/dns-name.ts";
-import type { Explanation, ExplainedPeer } from "../decide/explanation.ts";
+import { peerOnlyText, type Explanation, type ExplainedPeer } from "../decide/explanation.ts";
 import type { HostPlan } from "../decide/host-plan.ts";
 import { viewAt, type PeerView } from "../decide/peer-view.ts";
 import { recordDecisions, type LatestPlan } from "../decide/record-decisions.ts";
 import type { PeerSession } from "../peers/peer-session.ts";
+import { addressObject } from "../references/reference-target.ts";
+import type { Gslb } from "../resources/gslb.ts";
 import { omitUndefined } from "../resources/omit-undefined.ts";
 
 export interface ExplainFacts {
@@ -16,6 +18,7 @@ export interface ExplainFacts {
   readonly geoTag: string;
   /** `namespace/name` of the Gslb that owns the host. */
   readonly holder: string | undefined;
+  readonly gslb?: Gslb | undefined;
   /** No local Gslb owns the host, and it is served from peer data. */
   readonly isPeerOnly: boolean;
   /** The decision about such a host. */
@@ -57,7 +60,7 @@ export function explain(facts: ExplainFacts): Explanation {
       ? {}
       : { gslb: { namespace: parseObjectKey(holder).namespace ?? "", name: parseObjectKey(holder).name } }),
     ...(policy && { strategy: explainedStrategy(policy) }),
-    ...(record && decisionPart(record, plan)),
+    ...(record && decisionPart(record, plan, facts.gslb)),
     peers: facts.sessions.map((session) => explainedPeer(session, views, facts.now)),
     dns: zone === undefined ? [] : addressFamilies.map((type) => answer(zone, host, type)),
     warnings: (latest?.plan.status.conditions ?? [])
@@ -77,8 +80,8 @@ function problem(facts: ExplainFacts, plan: HostPlan | undefined): string | unde
     const { wildcard } = facts;
     const isCovered = wildcard !== undefined && facts.zone.recordSetsOf(facts.host).length === 0;
     const cover = isCovered ? `; it matches the wildcard ${wildcard.host} of Gslb ${wildcard.holder}` : "";
-    const fleet = facts.isPeerOnly ? "; it answers with the targets and strategy that its peers publish" : "";
-    return `this cluster has no Gslb for ${facts.host}${cover}${fleet}${isCovered ? "" : unresolvedText(facts)}`;
+    const text = facts.isPeerOnly ? peerOnlyText(facts.host) : `this cluster has no Gslb for ${facts.host}`;
+    return `${text}${isCovered ? cover : unresolvedText(facts)}`;
   }
   if (facts.latest === undefined) return `Gslb ${facts.holder} has not been reconciled yet`;
   if (plan === undefined)
@@ -99,13 +102,17 @@ function unresolvedText({ plans = new Map() }: ExplainFacts): string {
   return `; Gslbs with unresolved references: ${unresolved.slice(0, unresolvedMax).join(", ")}`;
 }
 
-function decisionPart(record: DecisionRecord, plan: HostPlan | undefined): Partial<Explanation> {
+function decisionPart(
+  record: DecisionRecord,
+  plan: HostPlan | undefined,
+  gslb: Gslb | undefined,
+): Partial<Explanation> {
   const decision = omitUndefined({ decision: explainedDecision(record) });
   if (record.local === undefined || plan === undefined) return decision;
   const { healthPolicy: policy, health: verdict, check, targets, published, source } = record.local;
   return {
     health: { policy, verdict, services: plan.services, ...omitUndefined({ check }) },
-    local: { targets, published, source },
+    local: { targets, published, source, ...omitUndefined({ object: addressObject(gslb, source) }) },
     ...decision,
   };
 }

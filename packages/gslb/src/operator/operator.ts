@@ -102,7 +102,7 @@ export function startOperator(runtime: Runtime, options: OperatorOptions): Opera
 }
 
 function explainHost(
-  { gslbs, views, peers, publisher, peerOnlyHosts }: OperatorParts,
+  { cache, gslbs, views, peers, publisher, peerOnlyHosts }: OperatorParts,
   query: Pick<ExplainFacts, "host" | "geoTag" | "now">,
 ): Explanation {
   const { host } = query;
@@ -111,6 +111,7 @@ function explainHost(
   const explanation = explain({
     ...query,
     holder,
+    gslb: holder === undefined ? undefined : cache.gslbs.lister.get(holder),
     isPeerOnly: peerOnlyHosts.has(host),
     peerOnlyDecision: peerOnlyHosts.decision(host),
     wildcard: zone === undefined ? undefined : coveringWildcard(host, zone.origin, gslbs.claims),

@@ -12,6 +12,7 @@ import { deepEqual, objectKey, parseObjectKey } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
 import type { DecisionRecord } from "../decide/decision-record.ts";
 import { canonicalName, zoneOf } from "../decide/dns-name.ts";
+import { peerOnlyText } from "../decide/explanation.ts";
 import type { FleetState } from "../decide/traffic/fleet-state.ts";
 import { planPeerOnlyHost } from "../decide/peer-only-host.ts";
 import { balancedHostProblem } from "../decide/local-targets-name.ts";
@@ -415,7 +416,7 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
     if (hosts.length === 0 || object === undefined) return;
     const shown = hosts.slice(0, listedHostsMax).join(", ");
     const more = hosts.length > listedHostsMax ? ` and ${hosts.length - listedHostsMax} more` : "";
-    const message = `this cluster has no Gslb for ${shown}${more}; it answers with the targets and strategy that its peers publish`;
+    const message = peerOnlyText(shown + more);
     this.#options.events.record(object, { type: "Normal", reason: "HostsWithoutGslb", message });
   }
 }

@@ -1,6 +1,7 @@
-import { labelSelectorFromSpec, type LabelSelector } from "@meridian/kube";
+import { formatLabelSelector, labelSelectorFromSpec, type LabelSelector } from "@meridian/kube";
 import type { ReferenceFailure } from "../decide/gslb-snapshot.ts";
 import type { Gslb, ResourceReference } from "../resources/gslb.ts";
+import { objectSource } from "./addresses/exposed-addresses.ts";
 import { ingressKind } from "./kinds/ingress/ingress-kind.ts";
 import type { ReferenceKind } from "./kinds/reference-kind.ts";
 import { referenceKindOf, supportedText } from "./kinds/reference-kinds.ts";
@@ -51,6 +52,16 @@ export function referenceTarget(gslb: Gslb): ReferenceTarget {
       `the label selector of spec.resourceRef is invalid: ${(error as Error).message}`,
     );
   }
+}
+
+/** Names the referenced object, such as `Ingress demo/app`, if `source` says that the Gslb's addresses come from it. */
+export function addressObject(gslb: Gslb | undefined, source: string): string | undefined {
+  const target = gslb && source === objectSource ? referenceTarget(gslb) : undefined;
+  if (target === undefined || target.by === "nothing") return undefined;
+  const { kind } = target.kind.objects;
+  return target.by === "selector"
+    ? `the ${kind} with ${formatLabelSelector(target.selector)} in namespace ${target.namespace}`
+    : `${kind} ${target.key}`;
 }
 
 function isEmpty(ref: ResourceReference): boolean {

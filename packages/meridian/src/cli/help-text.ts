@@ -1,3 +1,4 @@
+import { groupBy } from "@meridian/gslb/diagnosis";
 import type { Command, CommandExample, OptionDefinition } from "./command.ts";
 
 /** Fixed, not the terminal's width, because docs/reference/commands.md embeds the help. */
@@ -83,12 +84,13 @@ function commandRow(command: Command): Row {
 /** Groups appear in the order of their first command, and each command comes before its subcommands. */
 function commandSections(commands: readonly Command[]): string[][] {
   const listed = commands.filter((command) => command.internal !== true);
-  const sorted = [...groupBy(listed, ({ words }) => words[0] ?? "").values()].flatMap((family) =>
+  const sorted = groupBy(listed, ({ words }) => words[0] ?? "").flatMap((family) =>
     family.toSorted((a, b) => a.words.length - b.words.length),
   );
   const width = termWidth(sorted.map(commandRow));
-  return [...groupBy(sorted, ({ group = "Commands" }) => group)].map(([title, members]) =>
-    section(title, columns(members.map(commandRow), width)),
+  const titleOf = ({ group = "Commands" }: Command): string => group;
+  return groupBy(sorted, titleOf).map((members) =>
+    section(titleOf(members[0]), columns(members.map(commandRow), width)),
   );
 }
 
@@ -97,10 +99,10 @@ function optionSections(options: readonly OptionDefinition[]): string[][] {
   const isStacked = options.some(({ variable }) => variable !== undefined);
   const width = termWidth(options.map(optionRow));
   const other = options[0]?.group === undefined ? "Options" : "Other options";
-  return [...groupBy(options, ({ group = other }) => group)].map(([title, members]) => {
+  return groupBy(options, ({ group = other }) => group).map((members) => {
     const rows = members.map(optionRow);
     return section(
-      title,
+      members[0].group ?? other,
       isStacked
         ? rows.flatMap(([term, text]) => [`  ${term}`, ...wrap(text, "      ")])
         : columns(rows, width),
@@ -164,11 +166,4 @@ function joinSections(sections: readonly (readonly string[])[]): string {
     .filter((lines) => lines.length > 0)
     .map((lines) => lines.join("\n"))
     .join("\n\n");
-}
-
-/** `Map.groupBy`, which Node.js 20 does not have. */
-function groupBy<T>(items: readonly T[], keyOf: (item: T) => string): Map<string, T[]> {
-  const groups = new Map<string, T[]>();
-  for (const item of items) groups.set(keyOf(item), [...(groups.get(keyOf(item)) ?? []), item]);
-  return groups;
 }

@@ -139,14 +139,14 @@ test("the live reader follows a failover, a drain and a cluster's outage, and ag
 
   await fleet.setReady("us", "solo", false);
   await fleet.setReady("eu", "main", true);
-  await fleet.drain("us", { cluster: "eu" });
+  await fleet.drain("us", { cluster: "eu", reason: "x".repeat(300) });
   await settle(5000);
   assert.match(
     reader.fleet().summary,
     /^2 of 3 clusters serve 3 hosts; 1 host is down; eu is drained; \d problems\.$/,
   );
   assert.deepEqual(reader.fleet().drains, [
-    { cluster: "eu", source: "ConfigMap k8gb/meridian-drain-eu in cluster us" },
+    { cluster: "eu", reason: "x".repeat(200), source: "ConfigMap k8gb/meridian-drain-eu in cluster us" },
   ]);
   assert.equal(reasons(reader)[0], "NoHealthyCluster");
   assert.equal(rowOf(reader, app).state, "diverted");

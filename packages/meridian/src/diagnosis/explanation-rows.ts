@@ -70,11 +70,11 @@ export function inputRows(explanation: Explanation): readonly Row[] {
   }
   rows.push(...checkRows(explanation));
   if (explanation.local !== undefined) {
-    const { targets, published, source } = explanation.local;
+    const { targets, published, source, object = source } = explanation.local;
     const addresses = addressesText([...targets.A, ...targets.AAAA]);
     rows.push([
       "local",
-      `${addresses} from ${source}, ${published ? "published" : "not published"} to peers`,
+      `${addresses} from ${object}, ${published ? "published" : "not published"} to peers`,
     ]);
   }
   return rows;

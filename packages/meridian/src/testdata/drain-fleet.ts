@@ -181,7 +181,10 @@ export class DrainTestFleet {
   }
 
   /** Does what `meridian drain --context <tag>` does. */
-  drain(tag: string, { forMs, ...scope }: DrainScope & { readonly forMs?: number }): Promise<void> {
+  drain(
+    tag: string,
+    { forMs, ...scope }: DrainScope & { readonly forMs?: number; readonly reason?: string },
+  ): Promise<void> {
     const until = forMs === undefined ? undefined : this.now + forMs;
     return this.complete(this.#session(tag).then((session) => drain({ ...scope, until }, session)));
   }

@@ -11,6 +11,10 @@ export interface Drain {
   readonly until?: number | undefined;
   /** Where it is stored, such as `ConfigMap k8gb/drain-eu` or `a ConfigMap in cluster us`. */
   readonly source: string;
+  /** The geo tag of the cluster that stores it. */
+  readonly storedIn?: string | undefined;
+  /** The start of its ConfigMap's `reason`, which only the cluster that stores it knows. */
+  readonly reason?: string | undefined;
 }
 
 /** What this cluster knows about the clusters of a zone, independent of any host's health. */

@@ -18,7 +18,6 @@ import {
   missingPermissionsReason,
   parseClusterState,
 } from "../../fleet/cluster-state.ts";
-import { drainLabel } from "../../fleet/drain-object.ts";
 import { isLocalDnsEndpoint, type DnsEndpoint } from "../../resources/dns-endpoint.ts";
 import type { Gslb } from "../../resources/gslb.ts";
 import { isMigrated } from "../../resources/legacy-gslb.ts";
@@ -60,7 +59,6 @@ export interface ClusterObjects {
   readonly endpoints: Collection<DnsEndpoint>;
   readonly zoneDelegations: Collection<ZoneDelegation>;
   readonly state: Collection<ConfigMap> | undefined;
-  readonly drains: Collection<ConfigMap> | undefined;
 }
 
 /** How often the Lease is read. This also detects an API server that stops responding without closing its watches. */
@@ -307,7 +305,6 @@ export class ClusterWatch {
       endpoints: watch(dnsEndpointType),
       zoneDelegations: watch(zoneDelegationType),
       state: configMaps({ fieldSelector: `metadata.name=${fleetStateName}` }),
-      drains: configMaps({ labelSelector: drainLabel }),
     };
     return { objects, collections };
   }

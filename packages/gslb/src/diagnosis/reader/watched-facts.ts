@@ -1,9 +1,7 @@
 import { isApiError } from "@meridian/controller";
-import { objectKey } from "@meridian/kube";
 import { messageOf } from "@meridian/runtime";
 import { isSameTag } from "../../decide/geo-tag.ts";
 import { fleetStateName, operatorLeaseName } from "../../fleet/cluster-state.ts";
-import { parseDrain } from "../../fleet/drain-object.ts";
 import { parseFleetState } from "../../fleet/fleet-state-object.ts";
 import { omitUndefined } from "../../resources/omit-undefined.ts";
 import { unreadCluster, type ClusterFacts } from "../cluster-facts.ts";
@@ -85,10 +83,6 @@ function watchedFacts(watch: ClusterWatch, isLive: boolean): WatchedFacts {
     denied,
     hasData: hasCrds || published !== undefined,
   });
-  const reasons = (objects?.drains?.list() ?? []).flatMap((drain) => {
-    const reason = parseDrain(drain).spec?.reason;
-    return reason === undefined ? [] : [[`ConfigMap ${objectKey(drain.metadata)}`, reason] as const];
-  });
   const facts: WatchedFacts = {
     watch,
     name,
@@ -106,7 +100,6 @@ function watchedFacts(watch: ClusterWatch, isLive: boolean): WatchedFacts {
       hasCrds &&
       !denied.some(({ verb, resource }) => verb === "list" && /^(gslbs|dnsendpoints)\./.test(resource)),
     peersWithoutDrains: stored?.peersWithoutDrains ?? [],
-    drainReasons: new Map(reasons),
     zoneDelegations: objects?.zoneDelegations.list() ?? [],
     gslbFaults: index.faults(),
     problems: [],
