@@ -1,9 +1,8 @@
 import { ClosingStack } from "@meridian/runtime";
 import { realControlPlaneAbsence } from "../../e2e/harness/real-control-plane.ts";
 import type { BenchRunOptions } from "../report/bench-run-options.ts";
-import { writeSection, type ResultFiles } from "../report/result-files.ts";
 import { SampleJournal } from "../report/sample-journal.ts";
-import { reportedCases } from "../report/section-report.ts";
+import { writeSingleSection, type SingleSection } from "../report/single-section.ts";
 import { type Load, measureServer, serverFigures as figures } from "./measure-server.ts";
 import { referenceServer, servers } from "./servers.ts";
 import { workloads } from "./workloads.ts";
@@ -15,7 +14,20 @@ export interface ApiserverSettings extends Load {
 }
 
 const section = "apiserver";
-const references = [{ server: referenceServer, sign: "/k" }];
+const results: SingleSection = {
+  name: section,
+  anchor: "api-server",
+  frame: {
+    title: "API server benchmark",
+    reading: [`Cells show the median (min–max) of the rounds. \`/k\` is the ratio to ${referenceServer}.`],
+  },
+  table: {
+    title: "Start, throughput and memory",
+    subject: "server",
+    figures,
+    references: [{ server: referenceServer, sign: "/k" }],
+  },
+};
 
 /** Measures Meridian's API server beside kube-apiserver. Returns what failed. */
 export async function runApiserverBench(
@@ -26,7 +38,7 @@ export async function runApiserverBench(
     console.error(`apiserver is skipped: ${skipReason}`);
     return [];
   }
-  const { settings, resume, command, smoke } = options;
+  const { settings, resume, smoke } = options;
   const journal = await SampleJournal.open(options.journalFile, {
     settings: JSON.stringify(settings),
     resume,
@@ -51,33 +63,11 @@ export async function runApiserverBench(
       }
     }
   }
-  await writeSection(resultFiles(options), section, {
-    command,
-    measured: new Date().toISOString(),
-    complete: true,
+  await writeSingleSection(options, results, {
     conditions: `${settings.objects} objects, ${settings.watchers} watchers`,
     versions: { node: process.version },
     remarks: failures,
-    cases: reportedCases(journal.samples, { section, figures, references }),
+    samples: journal.samples,
   });
   return failures;
 }
-
-const resultFiles = ({
-  resultFolder,
-  machine,
-}: BenchRunOptions<ApiserverSettings>): ResultFiles<typeof section> => ({
-  resultFolder,
-  machine,
-  name: section,
-  frame: {
-    title: "API server benchmark",
-    reading: [
-      `Machine: ${machine}. For the set-up and a summary, see [Performance](../../docs/performance.md#api-server).`,
-      "",
-      `Cells show the median (min–max) of the rounds. \`/k\` is the ratio to ${referenceServer}.`,
-    ],
-  },
-  order: [section],
-  sectionOf: () => ({ title: "Start, throughput and memory", subject: "server", figures, references }),
-});

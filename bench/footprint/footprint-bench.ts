@@ -2,10 +2,8 @@ import { output } from "../../e2e/harness/command.ts";
 import { buildImage, imageAbsence, type Image } from "../../e2e/harness/image.ts";
 import { realControlPlaneAbsence, startRealControlPlane } from "../../e2e/harness/real-control-plane.ts";
 import type { BenchRunOptions } from "../report/bench-run-options.ts";
-import type { ReportFrame } from "../report/report-text.ts";
-import { writeSection, type ResultFiles } from "../report/result-files.ts";
 import { SampleJournal } from "../report/sample-journal.ts";
-import { reportedCases } from "../report/section-report.ts";
+import { writeSingleSection, type SingleSection } from "../report/single-section.ts";
 import { FootprintFleet } from "./footprint-fleet.ts";
 import { measureBareNode, measureStart, startFigures as figures } from "./measure-start.ts";
 
@@ -19,7 +17,25 @@ export interface FootprintSettings {
 }
 
 const section = "footprint";
-const references = [{ server: "bare Node", sign: "/n" }];
+const results: SingleSection = {
+  name: section,
+  anchor: "operator-footprint",
+  frame: {
+    title: "Operator footprint benchmark",
+    reading: [
+      "- Times count from the start of the container's process. An answer is correct if it has the address of the peer, which",
+      "  is the failover primary.",
+      "- Cells show the median (min–max) of the rounds, or a single run. `/n` is the ratio to a bare Node process in the same image.",
+      "- Idle CPU is measured over 30 s, with one metrics scrape.",
+    ],
+  },
+  table: {
+    title: "Start, memory and idle CPU",
+    subject: "run",
+    figures,
+    references: [{ server: "bare Node", sign: "/n" }],
+  },
+};
 
 /** Measures the operator's start, memory and idle CPU in its image. Returns what failed, an OOM kill included. */
 export async function runFootprintBench(
@@ -30,7 +46,7 @@ export async function runFootprintBench(
     console.error(`footprint is skipped: ${skipReason}`);
     return process.env["CI"] === "true" ? [skipReason] : [];
   }
-  const { settings, resume, command } = options;
+  const { settings, resume } = options;
   const image = await buildImage();
   const journal = await SampleJournal.open(options.journalFile, {
     settings: JSON.stringify(settings),
@@ -48,41 +64,14 @@ export async function runFootprintBench(
     }
   }
   const node = (await output(`${image.rootfs}/bin/node`, ["--version"])).trim();
-  await writeSection(resultFiles(options), section, {
-    command,
-    measured: new Date().toISOString(),
-    complete: true,
+  await writeSingleSection(options, results, {
     conditions: `Node ${node} in the image, memory limit ${settings.memoryLimitMiB} MiB`,
     versions: { node },
     remarks: failures,
-    cases: reportedCases(journal.samples, { section, figures, references }),
+    samples: journal.samples,
   });
   return failures;
 }
-
-const resultFiles = ({
-  resultFolder,
-  machine,
-}: BenchRunOptions<FootprintSettings>): ResultFiles<typeof section> => ({
-  resultFolder,
-  machine,
-  name: section,
-  frame: frame(machine),
-  order: [section],
-  sectionOf: () => ({ title: "Start, memory and idle CPU", subject: "run", figures, references }),
-});
-
-const frame = (machine: string): ReportFrame => ({
-  title: "Operator footprint benchmark",
-  reading: [
-    `Machine: ${machine}. For the set-up and a summary, see [Performance](../../docs/performance.md#operator-footprint).`,
-    "",
-    "- Times count from the start of the container's process. An answer is correct if it has the address of the peer, which",
-    "  is the failover primary.",
-    "- Cells show the median (min–max) of the rounds, or a single run. `/n` is the ratio to a bare Node process in the same image.",
-    "- Idle CPU is measured over 30 s, with one metrics scrape.",
-  ],
-});
 
 type Run = readonly [name: string, values: Record<string, number>];
 
