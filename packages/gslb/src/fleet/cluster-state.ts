@@ -70,9 +70,9 @@ export interface PeerLinkState {
   readonly geoTag: string;
   /** The peer's DNS servers as `address:port`. Empty if discovery found none. */
   readonly servers: readonly string[];
-  /** `reachable` includes a relayed peer, and one within an announced restart. */
+  /** `unreachable` if the queries for all hosts fail. A relayed peer is `reachable`, as is one in an announced restart. */
   readonly reachability: "reachable" | "unreachable" | "unknown";
-  /** Why it became unreachable. */
+  /** Why it is unreachable. */
   readonly reason?: string;
   /** The cluster that relays the peer's view, if the peer does not answer directly. */
   readonly via?: string;

@@ -66,27 +66,30 @@ function describeLink(
   },
 ): PeerLinkState {
   const { dnsClient, hasPeerKey, before } = facts;
-  const { geoTag, servers, outage, contact, isFlapping: flapping, transferFailure } = session;
-  const isKnown = outage !== undefined || contact.lastResponseAtMs !== undefined;
-  if (!isKnown && before !== undefined) return before;
-  const skews = servers.map((server) => 60 * Math.round(dnsClient.clockOffsetSeconds(server) / 60));
-  const link = {
+  const { geoTag, servers, link, contact, isFlapping: flapping, transferFailure } = session;
+  if (link.reachability === "unknown" && before !== undefined) return before;
+  const authentication = hasPeerKey ? (session.authentication ?? before?.authentication) : undefined;
+  const described = {
     geoTag,
     servers: servers.map(formatEndpoint),
     flapping,
-    authentication:
-      (hasPeerKey ? (session.authentication ?? before?.authentication) : undefined) ?? "unknown",
+    authentication: authentication ?? "unknown",
+    ...link,
   };
-  // An outage keeps its first reason, because heartbeats and queries word the same failure differently.
-  if (outage !== undefined) {
-    const isSame = before?.servers.join() === link.servers.join();
-    return { ...link, reachability: "unreachable", reason: (isSame ? before.reason : undefined) ?? outage };
+  if (link.reachability === "unreachable") {
+    // Heartbeats and queries word a lack of response differently, which is not worth a write.
+    const isSame = before?.servers.join() === described.servers.join();
+    return isSame && isNoResponse(before.reason) && isNoResponse(link.reason)
+      ? { ...described, reason: before.reason }
+      : described;
   }
   const mode = modes[contact.mode] ?? before?.mode;
-  const clockSkewSeconds = skews.find((skew) => skew !== 0);
-  return {
-    ...link,
-    reachability: isKnown ? "reachable" : "unknown",
-    ...omitUndefined({ via: contact.via, mode, clockSkewSeconds, transferFailure }),
-  };
+  const clockSkewSeconds = servers
+    .map((server) => 60 * Math.round(dnsClient.clockOffsetSeconds(server) / 60))
+    .find((skew) => skew !== 0);
+  return { ...described, ...omitUndefined({ via: contact.via, mode, clockSkewSeconds, transferFailure }) };
+}
+
+function isNoResponse(reason: string | undefined): reason is string {
+  return /^(no response|query timed out|the last query failed)/.test(reason ?? "");
 }

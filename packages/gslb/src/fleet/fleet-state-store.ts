@@ -1,4 +1,10 @@
-import { absentIfNotFound, createOrUpdate, type KubeClient } from "@meridian/controller";
+import {
+  absentIfNotFound,
+  createOrUpdate,
+  Informer,
+  type CollectionClient,
+  type KubeClient,
+} from "@meridian/controller";
 import { configMapType, deepEqual, type ConfigMap } from "@meridian/kube";
 import { Wakeup, type Runtime } from "@meridian/runtime";
 import type { ZoneMembers } from "../delegation/discovery/zone-members.ts";
@@ -18,7 +24,7 @@ import type { FleetStatus, ZoneStatus } from "./fleet-status.ts";
 import type { PeerReports } from "./peer-reports.ts";
 
 export interface FleetStateStoreOptions {
-  readonly client: Pick<KubeClient, "get" | "create" | "update">;
+  readonly client: CollectionClient & Pick<KubeClient, "get" | "create" | "update">;
   readonly namespace: string;
   readonly geoTag: string;
   readonly fleet: FleetStatus;
@@ -33,7 +39,7 @@ export interface FleetStateStoreOptions {
 const retryMsMax = 60_000;
 /** The state is sampled, because some of it changes without an event. */
 const sampleMs = 1_000;
-/** A token bucket limits the writes that a flapping peer causes. */
+/** A token bucket limits the writes that a flapping peer or a competing writer causes. */
 const burst = 10;
 const refillMs = 10_000;
 
@@ -42,17 +48,21 @@ const refillMs = 10_000;
  * they survive a restart of this cluster while the peer that stores them is down.
  */
 export class FleetStateStore {
-  readonly #runtime: Pick<Runtime, "clock" | "log">;
+  readonly #runtime: Pick<Runtime, "clock" | "log" | "random">;
   readonly #options: FleetStateStoreOptions;
   readonly #changed = new Wakeup();
-  /** The data that is known to be stored. */
+  /** The data that was last loaded or written. `undefined` if the next sample must be written. */
   #stored: ConfigMap["data"];
+  /** What the API server made of `#stored`. It differs if admission control changed or rejected a part. */
+  #accepted: ConfigMap["data"];
+  /** The data in the last watch event since the last write. It is empty if the ConfigMap was deleted. */
+  #observed: ConfigMap["data"];
   #published: ClusterState | undefined;
   /** When the token bucket is full again, in monotonic milliseconds. */
   #refilledAtMs = 0;
   #failures = 0;
 
-  constructor(runtime: Pick<Runtime, "clock" | "log">, options: FleetStateStoreOptions) {
+  constructor(runtime: Pick<Runtime, "clock" | "log" | "random">, options: FleetStateStoreOptions) {
     this.#runtime = runtime;
     this.#options = options;
     options.fleet.on("refresh", () => this.#changed.wake());
@@ -67,7 +77,7 @@ export class FleetStateStore {
     const ref = { namespace, name: fleetStateName };
     const object = await absentIfNotFound(client.get<ConfigMap>(configMapType, ref, { signal }));
     if (object === undefined) return;
-    this.#stored = object.data;
+    this.#stored = this.#accepted = object.data;
     const published = parseClusterState(object);
     if (typeof published !== "string") this.#published = published;
     const state = parseFleetState(object);
@@ -79,6 +89,27 @@ export class FleetStateStore {
   /** Whether the last write failed. */
   get isFailing(): boolean {
     return this.#failures > 0;
+  }
+
+  /** Watches the ConfigMap, so that `run` restores it after it was deleted or overwritten. */
+  watch(signal: AbortSignal): Promise<void> {
+    const { client, namespace } = this.#options;
+    const fieldSelector = `metadata.name=${fleetStateName}`;
+    const informer = new Informer<ConfigMap>(this.#runtime, {
+      client,
+      type: configMapType,
+      namespace,
+      fieldSelector,
+    });
+    const observe = (object?: ConfigMap): void => void (this.#observed = object?.data ?? {});
+    const { synced } = informer.addHandler({
+      onAdd: observe,
+      onUpdate: (_old, object) => observe(object),
+      onDelete: () => observe(),
+    });
+    // There is no event if it was deleted before the first list.
+    void synced.then(() => observe(informer.lister.list()[0]));
+    return informer.run(signal);
   }
 
   /** Writes each change until the signal aborts. Failed writes are retried with backoff. */
@@ -114,17 +145,20 @@ export class FleetStateStore {
     const persisted = fleetStateConfigMap(state, namespace);
     const described = this.#options.describe(this.#published);
     const desired = { ...persisted, data: { ...persisted.data, ...clusterStateData(described) } };
-    if (deepEqual(desired.data, this.#stored)) return;
-    // Only the published state is rate limited, because a restart needs the rest.
+    const isIntact = this.#observed === undefined || deepEqual(this.#observed, this.#accepted);
+    if (isIntact && deepEqual(desired.data, this.#stored)) return;
+    // A change in the persisted part is never rate limited, because a restart needs it.
     const { [clusterStateKey]: _published, ...stored } = this.#stored ?? {};
     if (deepEqual(persisted.data, stored) && !this.#takeToken()) return;
     // A write that fails may still have been applied.
-    this.#stored = undefined;
-    await createOrUpdate(client, configMapType, { desired, signal }).catch((error: unknown) => {
+    this.#stored = this.#observed = undefined;
+    const write = (object: ConfigMap) => createOrUpdate(client, configMapType, { desired: object, signal });
+    const { object } = await write(desired).catch((error: unknown) => {
       if (!isWriteRejected(error)) throw error;
-      return createOrUpdate(client, configMapType, { desired: persisted, signal });
+      return write(persisted);
     });
     this.#stored = desired.data;
+    this.#accepted = object.data;
     this.#published = described;
   }
 

@@ -79,6 +79,7 @@ export function assembleFleetReporting(
       isStarted = true;
       reports.finishRestore();
       tasks.start("persist fleet state", (signal) => store.run(signal));
+      tasks.start("watch fleet state", (signal) => store.watch(signal));
       fleet.on("refresh", report);
       leadership.on("elected", report);
       report();

@@ -16,10 +16,6 @@ export class PeerSessionLog {
     this.#periodMs = periodMs;
   }
 
-  get isLoggedAsLost(): boolean {
-    return this.#isLoggedAsLost;
-  }
-
   /**
    * Logs a peer as lost at the heartbeat's verdict, or after a polling interval without any response, so that one failing
    * host causes no warning. A peer that has never responded may just be starting.

@@ -1,6 +1,6 @@
 import type { DnsClient, TsigKey } from "@meridian/dns";
 import type { Endpoint, Runtime } from "@meridian/runtime";
-import type { PeerAuthentication } from "../fleet/cluster-state.ts";
+import type { PeerAuthentication, PeerLinkState } from "../fleet/cluster-state.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 import { PeerLink } from "./peer-link.ts";
 import type { HeartbeatReport } from "./peer-monitor.ts";
@@ -13,7 +13,7 @@ import {
   type PeerSessionEffect,
   type PeerSessionInput,
 } from "./peer-session-state.ts";
-import { isReachable, isUnreachable, lastResponseMs } from "./reachability.ts";
+import { isReachable, lastResponseMs } from "./reachability.ts";
 import type { Relay } from "./relay/relay-client.ts";
 import type { RelayReport } from "./relay/relay-protocol.ts";
 import { SerialChecker } from "./serial-checker.ts";
@@ -60,7 +60,7 @@ export class PeerSession {
   /** Absent if heartbeats are disabled. */
   readonly #link: PeerLink | undefined;
   #resolveSynced!: () => void;
-  /** Why the last query or heartbeat failed. */
+  /** Why the last heartbeat or serial check failed. */
   #lastFailure = "query timed out";
   #state = initialPeerSessionState;
 
@@ -137,11 +137,18 @@ export class PeerSession {
     };
   }
 
-  /** Why the peer is unreachable. Unlike `contact.isUp`, it ignores a single failing host of a peer that has responded. */
-  get outage(): string | undefined {
-    const { reachability } = this.#state;
-    const isLost = this.#log.isLoggedAsLost || lastResponseMs(reachability) === undefined;
-    return isUnreachable(reachability) && isLost ? this.#lastFailure : undefined;
+  /**
+   * The peer's reachability as decisions see it: it is unreachable if the queries for all hosts have failed. `contact`
+   * differs, because it follows the last query alone, and counts a REFUSED serial check as a response.
+   */
+  get link(): Pick<PeerLinkState, "reachability" | "reason"> {
+    const view = this.#options.views.bestOf(this.zone, this.geoTag);
+    if (view === undefined) {
+      const { status } = this.#state.reachability;
+      return { reachability: status, ...(status === "unreachable" && { reason: this.#lastFailure }) };
+    }
+    if (view.state === "unreachable") return { reachability: "unreachable", reason: view.verdict };
+    return { reachability: view.state === "unknown" ? "unknown" : "reachable" };
   }
 
   /** See `ViewTransfer.authentication`. */
@@ -243,7 +250,6 @@ export class PeerSession {
       case "stop host polling":
         return this.#fetcher.stopHostPolling();
       case "record answer":
-        if (effect.result.answer.kind === "failed") this.#lastFailure = effect.result.answer.verdict;
         return recorder.record(effect.result);
       case "record transferred": {
         const hosts = effect.hosts === "all" ? recorder.allHosts() : effect.hosts;

@@ -116,6 +116,21 @@ export class PeerViews extends EventEmitter<PeerViewsEvents> {
     );
   }
 
+  /**
+   * One of a peer's A views in a zone: an answered one, or else one that is not known yet, or else the first that failed.
+   * `undefined` if the zone has no hosts.
+   */
+  bestOf(zone: string, geoTag: string): PeerView | undefined {
+    const id = viewId(geoTag, "A");
+    let best: PeerView | undefined;
+    for (const entry of this.#hosts.values()) {
+      const view = entry.zone === zone ? entry.views.get(id)?.view : undefined;
+      if (view?.state === "fresh" || view?.state === "empty") return view;
+      if (best === undefined || view?.state === "unknown") best = view;
+    }
+    return best;
+  }
+
   /** Records that all of a peer's answers for a zone are still current. */
   confirm(zone: string, geoTag: string): void {
     this.#confirmedAt.set(`${zone} ${geoTag}`, this.#clock.now());

@@ -70,6 +70,29 @@ test("the state tells a wrong key from a missing key, a wrong clock and a peer w
   assert.equal((await linksOf(fleet, "au"))["eu"]?.authentication, "unknown");
 });
 
+for (const kind of ["keyed", "keyless"] as const)
+  test(`a ${kind} peer is published as unreachable, with the current kind of failure`, async () => {
+    const fleet = await DrainTestFleet.open({ eu: kind, us: kind });
+    const expectUnreachable = async (tag: string, reason: RegExp): Promise<void> => {
+      await fleet.pass(12_000);
+      const link = (await linksOf(fleet, "eu"))[tag]!;
+      assert.deepEqual([fleet.answer("eu", "app"), link.reachability], ["eu", "unreachable"]);
+      assert.match(link.reason!, reason);
+    };
+    await fleet.failWith("us", 5);
+    await expectUnreachable("us", /^REFUSED/);
+    await fleet.failWith("us", 2);
+    await expectUnreachable("us", /^SERVFAIL/);
+    fleet.kill("us");
+    await expectUnreachable("us", /^no response|timed out/);
+    await fleet.failWith("us", 5);
+    await expectUnreachable("us", /^REFUSED/);
+    fleet.kill("eu");
+    await fleet.start("eu", { EXT_GSLB_CLUSTERS_GEO_TAGS: "us,za", EDGE_DNS_SERVERS: "10.0.0.2" });
+    await expectUnreachable("us", /^REFUSED/);
+    await expectUnreachable("za", /address of its DNS server is unknown/);
+  });
+
 test("decisions and links follow the fleet, and cost few writes", async (t) => {
   const fleet = await DrainTestFleet.open({ eu: "keyed", us: "keyed", za: "keyed" });
   const writes = async (): Promise<readonly [number, number]> => [
@@ -122,6 +145,25 @@ test("decisions and links follow the fleet, and cost few writes", async (t) => {
     await fleet.start("eu");
     await fleet.pass(15_000);
     assert.deepEqual(await versions(), before);
+  });
+
+  await t.test("a deleted or overwritten ConfigMap is restored, with a bounded write rate", async () => {
+    const { client } = fleet.clusters.get("eu")!;
+    const ref = { namespace, name: fleetStateName };
+    const { data } = await fleet.complete(client.get(configMapType, ref));
+    const overwrite = () =>
+      client.patch(configMapType, ref, { type: "merge", body: { data: { "state.json": "{}" } } });
+    for (const damage of [() => client.delete(configMapType, ref), overwrite]) {
+      await fleet.complete<unknown>(damage());
+      await fleet.pass(2_000);
+      assert.deepEqual((await fleet.complete(client.get(configMapType, ref))).data, data);
+    }
+    const before = await writesOf(fleet, "eu", "configmaps");
+    for (let count = 0; count < 20; count += 1) {
+      await fleet.complete(overwrite());
+      await fleet.pass(1_000);
+    }
+    assert.ok((await writesOf(fleet, "eu", "configmaps")) - before <= 12);
   });
 
   await t.test("readers ignore what is left over once an older operator holds the Lease", async () => {

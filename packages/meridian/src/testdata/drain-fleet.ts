@@ -3,7 +3,7 @@ import { KubeClient } from "@meridian/controller";
 import { Authority, parseZoneFile, serveDns } from "@meridian/dns";
 import { parseOperatorConfig } from "@meridian/gslb";
 import { seriesEventType } from "@meridian/kube";
-import { ClosingStack } from "@meridian/runtime";
+import { ClosingStack, type AnswerDatagram } from "@meridian/runtime";
 import { Simulation, type SimNode } from "@meridian/runtime/sim";
 import { Registry } from "prom-client";
 import { drain, undrain, type DrainSession } from "../drain/drain-actions.ts";
@@ -127,6 +127,18 @@ export class DrainTestFleet {
   kill(tag: string): void {
     this.#nodes.get(tag)!.crash("process");
     this.clusters.delete(tag);
+  }
+
+  /** Replaces a cluster with a server that answers every query with an rcode. */
+  async failWith(tag: string, rcode: number): Promise<void> {
+    this.kill(tag);
+    const answer: AnswerDatagram = (...[input, offset, length, , output]) => {
+      output.set(input.subarray(offset, offset + length));
+      output.set([output[2]! | 0x80, rcode], 2);
+      return length;
+    };
+    const { network } = this.#nodes.get(tag)!.restart();
+    await this.complete(network.serveUdp({ address: this.#address(tag), port: 53, answer }));
   }
 
   async addHost(
