@@ -6,8 +6,10 @@ import type { GslbFault, LocalHost } from "./local-hosts.ts";
 /** What is known about one cluster. Every part of the model is a pure function of these. */
 export interface ClusterFacts extends Pick<
   Cluster,
-  "name" | "contexts" | "state" | "stateReason" | "detail" | "namespace"
+  "name" | "contexts" | "presumedContext" | "state" | "stateReason" | "detail" | "namespace"
 > {
+  /** Set if the geo tag is unknown, so that `name` is the context's. */
+  readonly isNamedByContext?: boolean;
   readonly published?: ClusterState;
   /** Whether its API server responds, even if the operator is down. */
   readonly isConnected: boolean;
@@ -17,9 +19,17 @@ export interface ClusterFacts extends Pick<
   readonly peersWithoutDrains: readonly string[];
   readonly zoneDelegations: readonly ZoneDelegation[];
   readonly gslbFaults: readonly GslbFault[];
+  /** The Gslbs whose hosts are unknown, as `namespace/name` with the reason. */
+  readonly gslbsWithoutHosts: () => readonly string[];
   /** Problems with reading the cluster, and with its operator's process. */
   readonly problems: readonly Problem[];
   host(name: string): LocalHost | undefined;
+}
+
+/** The clusters of a fleet, and the contexts that could not be matched to one. */
+export interface FleetFacts<T extends ClusterFacts = ClusterFacts> {
+  readonly clusters: readonly T[];
+  readonly unmatched: readonly T[];
 }
 
 /** The facts of a cluster from which nothing was read. */
@@ -28,13 +38,14 @@ export function unreadCluster(name: string): ClusterFacts {
     name,
     contexts: [],
     state: "unread",
-    stateReason: "no context was given for it, so only its peers' view is shown",
+    stateReason: "no context is known to lead to it, so only its peers' view is shown",
     detail: "none",
     isConnected: false,
     isComplete: false,
     peersWithoutDrains: [],
     zoneDelegations: [],
     gslbFaults: [],
+    gslbsWithoutHosts: () => [],
     problems: [],
     host: () => undefined,
   };

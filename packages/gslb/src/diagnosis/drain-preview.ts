@@ -4,7 +4,7 @@ import { isSameTag } from "../decide/geo-tag.ts";
 import type { Decision } from "../decide/strategy.ts";
 import type { Drain } from "../decide/traffic/fleet-state.ts";
 import { ignoredDrainText } from "../fleet/drain-events.ts";
-import type { ClusterFacts } from "./cluster-facts.ts";
+import type { ClusterFacts, FleetFacts } from "./cluster-facts.ts";
 import type { DrainChange, DrainPreview, HostMove, HostStay } from "./fleet-model.ts";
 import { fleetShares } from "./fleet-summary.ts";
 import { groupBy } from "./group-by.ts";
@@ -22,7 +22,7 @@ interface Forecast {
 /** Runs `decide` on every cluster's published inputs, with the drains that would be in force after the change. */
 export function drainPreview(
   given: DrainChange,
-  clusters: readonly ClusterFacts[],
+  { clusters, unmatched }: FleetFacts,
   hosts: Iterable<string>,
 ): DrainPreview {
   const cluster = clusters.find(({ name }) => isSameTag(name, given.cluster))?.name ?? given.cluster;
@@ -44,8 +44,9 @@ export function drainPreview(
     .map((group) => ({ ...group[0].outcome!, hosts: group.map(({ host }) => host) }));
   const moves = groups.filter((group) => "from" in group);
   const moved = moves.reduce((sum, move) => sum + move.hosts.length, 0);
-  const before = fleetShares(all.map((each) => each.before));
-  const after = fleetShares(all.map((each) => each.after));
+  const served = all.filter((each) => Object.keys(each.before).length > 0);
+  const before = fleetShares(served.map((each) => each.before));
+  const after = fleetShares(served.map((each) => each.after));
   const verb = change.action === "drain" ? "Draining" : "Undraining";
   return {
     summary: `${verb} ${cluster} would move ${moved.toLocaleString("en-US")} of ${counted(inScope.length, "host")}.`,
@@ -56,7 +57,12 @@ export function drainPreview(
       before: before.get(name) ?? 0,
       after: after.get(name) ?? 0,
     })),
-    warnings: warningsOf(change, clusters, new Set(inScope.map(({ host }) => host))),
+    warnings: [
+      ...warningsOf(change, clusters, new Set(inScope.map(({ host }) => host))),
+      ...unmatched.flatMap(({ problems }) =>
+        problems.map(({ message }) => `the preview may be incomplete: ${message}`),
+      ),
+    ],
   };
 }
 

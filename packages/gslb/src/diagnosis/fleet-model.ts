@@ -11,7 +11,7 @@ import type { Reason } from "../decide/strategy.ts";
  * - `stale`: it is the last known, because a watch is broken or the operator is down.
  * - `failed`: nothing could be read.
  * - `connecting`: the first read is still under way.
- * - `unread`: no client leads to the cluster. Only its peers mention it.
+ * - `unread`: no context is known to lead to the cluster. Only its peers mention it.
  */
 export type ReadState = "reachable" | "stale" | "failed" | "connecting" | "unread";
 
@@ -21,6 +21,11 @@ export interface Fleet {
   readonly summary: string;
   /** Sorted by name. */
   readonly clusters: readonly Cluster[];
+  /**
+   * Contexts whose geo tag is unknown, because they cannot be read or no operator has run there. Each may lead to one of
+   * `clusters`, so it does not count as another. Absent if there are none.
+   */
+  readonly unmatchedContexts?: readonly Pick<Cluster, "name" | "state" | "stateReason">[];
   readonly links: readonly Link[];
   readonly drains: readonly FleetDrain[];
   /** Errors first. A problem that many hosts have appears once. */
@@ -30,14 +35,20 @@ export interface Fleet {
 
 /** One cluster of a fleet. */
 export interface Cluster {
-  /** The geo tag, or the context's name while the tag is unknown. Everything else refers to the cluster by it. */
+  /** The geo tag, or the context's name if no peer list is known. Everything else refers to the cluster by it. */
   readonly name: string;
-  /** The names of the clients that lead to it. */
+  /** The contexts that lead to it. */
   readonly contexts: readonly string[];
+  /** A context whose geo tag is unknown, matched to this cluster by its name or by elimination. The state is that context's. */
+  readonly presumedContext?: string;
   readonly state: ReadState;
   /** Why the state is not `reachable`. */
   readonly stateReason?: string;
-  /** `basic`: k8gb, or a version that publishes no decisions. Only its Gslbs and DNSEndpoints are known. */
+  /**
+   * - `full`: its operator publishes decisions.
+   * - `basic`: k8gb, or a version that does not. Only its Gslbs and DNSEndpoints are known.
+   * - `none`: no operator was recognized.
+   */
   readonly detail: "full" | "basic" | "none";
   readonly version?: string;
   /** The operator's namespace. */
@@ -77,6 +88,7 @@ export interface Problem {
   readonly severity: "error" | "warning";
   /** CamelCase: a condition's reason, or one such as `ClusterUnreadable`, `OperatorDown` or `NoHealthyCluster`. */
   readonly reason: string;
+  /** The name of a cluster or of an unmatched context. */
   readonly cluster?: string;
   readonly message: string;
   readonly remedy: string;
@@ -110,8 +122,10 @@ export interface HostRow {
   readonly strategy: string;
   /** By cluster name. A cluster without an entry is `unknown`. */
   readonly roles: Readonly<Record<string, HostRole>>;
-  /** The expected fraction of answers for each cluster that gets any, rounded to 4 digits. */
+  /** The expected fraction of answers for each cluster that gets any, rounded to 4 digits. Addresses of unknown clusters are left out. */
   readonly shares: Readonly<Record<string, number>>;
+  /** Set if the host is `down` because no cluster has records for it, whatever its health. */
+  readonly noRecords?: true;
   /** A few words on why the state is not `ok`. */
   readonly note?: string;
   /** Set if only stale clusters know the host. */
@@ -163,6 +177,8 @@ export interface HostInCluster {
   readonly state: ReadState;
   readonly stateReason?: string;
   readonly role: HostRole;
+  /** Why a cluster that was read does not know the host. */
+  readonly problem?: string;
   /** From endpoints to answer. Empty if the cluster does not know the host or could not be read. */
   readonly chain: readonly ChainStep[];
   /** The same facts as data. Absent if the chain is empty. */

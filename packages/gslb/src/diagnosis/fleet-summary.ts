@@ -4,7 +4,7 @@ import { canonicalName } from "../decide/dns-name.ts";
 import { defaultNameServerPrefix, geoTagOfNameServer } from "../decide/zone-names.ts";
 import type { PeerLinkState } from "../fleet/cluster-state.ts";
 import { omitUndefined } from "../resources/omit-undefined.ts";
-import { freshest, type ClusterFacts } from "./cluster-facts.ts";
+import { freshest, type ClusterFacts, type FleetFacts } from "./cluster-facts.ts";
 import type { Cluster, Fleet, FleetDrain, HostRow, Link } from "./fleet-model.ts";
 import { groupBy } from "./group-by.ts";
 import { meanShares } from "./host-answers.ts";
@@ -16,12 +16,16 @@ const dnsPort = 53;
 const linkStates: readonly Link["state"][] = ["down", "relayed", "flapping", "unknown", "up"];
 
 /** @param now wall-clock milliseconds */
-export function fleetSummary(facts: readonly ClusterFacts[], rows: readonly HostRow[], now: number): Fleet {
+export function fleetSummary(
+  { clusters: facts, unmatched }: FleetFacts,
+  rows: readonly HostRow[],
+  now: number,
+): Fleet {
   const drains = fleetDrains(facts, now);
-  const shares = fleetShares(rows.map((row) => row.shares));
+  const shares = fleetShares(rows.filter(({ state }) => state !== "down").map((row) => row.shares));
   const servers = facts.flatMap(knownServers);
   const clusters = facts.map((cluster): Cluster => {
-    const { name, contexts, state, stateReason, detail, namespace, published } = cluster;
+    const { name, contexts, presumedContext, state, stateReason, detail, namespace, published } = cluster;
     const own = drains.filter((drain) => drain.cluster === name);
     const drained = own.length === 0 ? undefined : own.some(({ hosts }) => !hosts) ? "all" : "some";
     return {
@@ -29,7 +33,13 @@ export function fleetSummary(facts: readonly ClusterFacts[], rows: readonly Host
       contexts,
       state,
       detail,
-      ...omitUndefined({ stateReason, namespace, version: published?.version, drained } as const),
+      ...omitUndefined({
+        presumedContext,
+        stateReason,
+        namespace,
+        version: published?.version,
+        drained,
+      } as const),
       zones: zonesOf(servers.filter(({ geoTag }) => geoTag === name)),
       share: shares.get(name) ?? 0,
       hosts: hostCounts(name, rows),
@@ -39,19 +49,24 @@ export function fleetSummary(facts: readonly ClusterFacts[], rows: readonly Host
   for (const { state } of rows) hosts[state] += 1;
   const fleet = {
     clusters,
+    ...(unmatched.length > 0 && {
+      unmatchedContexts: unmatched.map(({ name, state, stateReason }) => ({
+        name,
+        state,
+        ...omitUndefined({ stateReason }),
+      })),
+    }),
     links: facts.flatMap(linksOf),
     drains,
-    problems: fleetProblems(facts, rows),
+    problems: fleetProblems([...facts, ...unmatched], rows),
     hosts,
   };
   return { summary: summaryText(fleet), ...fleet };
 }
 
-/** Each cluster's mean share over the hosts that any cluster serves. */
+/** Each cluster's mean share of the given hosts. */
 export function fleetShares(byHost: readonly HostRow["shares"][]): ReadonlyMap<string, number> {
-  return new Map(
-    meanShares(byHost.map((shares) => Object.entries(shares)).filter(({ length }) => length > 0)),
-  );
+  return new Map(meanShares(byHost.map((shares) => Object.entries(shares))));
 }
 
 interface KnownServers {

@@ -1,11 +1,15 @@
 import { addressFamilies, hasTargets, type FamilyTargets } from "../decide/address-family.ts";
 import type { Strategy } from "../decide/strategy.ts";
+import { weightGroups, weightLabels } from "../decide/weight-labels.ts";
 import { freshest, type ClusterFacts } from "./cluster-facts.ts";
 import { groupBy } from "./group-by.ts";
 import type { LocalHost } from "./local-hosts.ts";
 
 /** The addresses in an answer, by the cluster that they lead to. */
 export type Picks = ReadonlyMap<string, FamilyTargets>;
+
+/** Stands for the clusters behind addresses that cannot be attributed, so that they do not inflate the other shares. */
+export const unknownCluster = "";
 
 /** One cluster's answer for a host. */
 export interface Answer {
@@ -23,7 +27,7 @@ export function answersFor(host: string, clusters: readonly ClusterFacts[]): rea
   return freshest(known, ({ cluster }) => cluster).map(({ cluster, local }) => ({
     cluster,
     local,
-    picks: isDecided(local) ? local.decision!.targets : picksByAddress(local, known),
+    picks: isDecided(local) ? local.decision!.targets : picksByAddress(local, known, clusters),
   }));
 }
 
@@ -32,17 +36,33 @@ export function isDecided({ decision, record }: LocalHost): boolean {
   return decision !== undefined && record?.held === false && record.local?.refusal === undefined;
 }
 
-/** Without a decision, each address is attributed to the cluster that is known to have it. */
-function picksByAddress({ answer, isAllDown }: LocalHost, known: readonly Omit<Answer, "picks">[]): Picks {
+/**
+ * Without a decision, each address is attributed to the cluster that is known to have it. The rest belong to the only
+ * cluster that was not read, or else to `unknownCluster`.
+ */
+function picksByAddress(
+  { answer, isAllDown }: LocalHost,
+  known: readonly Omit<Answer, "picks">[],
+  clusters: readonly ClusterFacts[],
+): Picks {
   if (answer === undefined || isAllDown) return new Map();
   const owned = known.flatMap(({ cluster, local: { exposed, record } }) => [
     { geoTag: cluster.name, targets: [...exposed.A, ...exposed.AAAA] },
     ...(record?.views ?? []),
   ]);
-  const picks = groupBy(owned, ({ geoTag }) => geoTag).map((group): [string, FamilyTargets] => {
-    const isOwn = (address: string): boolean => group.some(({ targets }) => targets.includes(address));
-    return [group[0].geoTag, { A: answer.A.filter(isOwn), AAAA: answer.AAAA.filter(isOwn) }];
-  });
+  const unread = clusters.filter(({ state }) => state !== "reachable" && state !== "stale");
+  // A context that is not matched to a geo tag may not be in the fleet.
+  const owner =
+    unread.length === 1 && unread[0]!.isNamedByContext !== true ? unread[0]!.name : unknownCluster;
+  const rest = [...answer.A, ...answer.AAAA].filter(
+    (address) => !owned.some(({ targets }) => targets.includes(address)),
+  );
+  const picks = groupBy([...owned, { geoTag: owner, targets: rest }], ({ geoTag }) => geoTag).map(
+    (group): [string, FamilyTargets] => {
+      const isOwn = (address: string): boolean => group.some(({ targets }) => targets.includes(address));
+      return [group[0].geoTag, { A: answer.A.filter(isOwn), AAAA: answer.AAAA.filter(isOwn) }];
+    },
+  );
   return new Map(picks.filter(([, targets]) => hasTargets(targets)));
 }
 
@@ -71,20 +91,27 @@ export function meanShares(all: readonly (readonly (readonly [string, number])[]
   return [...sums].map(([name, sum]) => [name, Math.round((sum / all.length) * 10_000) / 10_000]);
 }
 
-/** Mirrors the DNS server: a cluster without a weight gets the mean, and weights that are all 0 are ignored. */
+/** Uses the DNS server's weight groups. Within a group, and if all weights are 0, each address counts the same. */
 function fractions(picks: Picks, strategy: Strategy | undefined): [string, number][] {
   const all = [...picks];
   const family = addressFamilies.find((each) => all.some(([, targets]) => targets[each].length > 0)) ?? "A";
-  const serving = all.filter(([, targets]) => targets[family].length > 0);
-  const weights = new Map(Object.entries((strategy?.type === "roundRobin" && strategy.weight) || {}));
-  const given = serving.flatMap(([name]) => weights.get(name) ?? []);
-  const unweighted = serving.length - given.length;
-  // The clusters without a weight form one group.
-  const rest = Math.round(sumOf(given) / given.length) / unweighted;
-  const parts = serving.map(([name, targets]) =>
-    sumOf(given) > 0 ? (weights.get(name) ?? rest) : targets[family].length,
+  const weights = strategy?.type === "roundRobin" ? strategy.weight : undefined;
+  const groups =
+    weights &&
+    weightGroups(
+      weightLabels(weights, picks, family),
+      all.flatMap(([, targets]) => targets[family]),
+    );
+  const weightOf = (address: string): number => {
+    const { weight, targets } = groups!.find((group) => group.targets.includes(address))!;
+    return weight / targets.length;
+  };
+  const isWeighted = groups?.some(({ weight }) => weight > 0) === true;
+  const parts = all.map(([, { [family]: addresses }]) =>
+    isWeighted ? sumOf(addresses.map(weightOf)) : addresses.length,
   );
-  return serving.map(([name], index) => [name, parts[index]! / sumOf(parts)]);
+  const total = sumOf(parts);
+  return all.map(([name], index) => [name, parts[index]! / total]);
 }
 
 function sumOf(values: readonly number[]): number {

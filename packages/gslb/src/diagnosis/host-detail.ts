@@ -1,7 +1,8 @@
-import { canonicalName } from "../decide/dns-name.ts";
+import { canonicalName, isInZone, zoneOf } from "../decide/dns-name.ts";
 import { omitUndefined } from "../resources/omit-undefined.ts";
 import type { ClusterFacts } from "./cluster-facts.ts";
 import type { HostDetail, HostInCluster } from "./fleet-model.ts";
+import { knownServers } from "./fleet-summary.ts";
 import { answersFor } from "./host-answers.ts";
 import { hostChain, publishedExplanation, type EndpointCounts } from "./host-chain.ts";
 import { hostHeadline } from "./host-headline.ts";
@@ -9,21 +10,35 @@ import { hostRow } from "./host-row.ts";
 import { gslbProblems, hostProblems, worstFirst } from "./problems.ts";
 
 const knownHostsMax = 50;
+const gslbsMax = 5;
 
-/** The host that answers for a name: the name itself, or else the closest wildcard above it. */
-export function matchingHost(name: string, isKnown: (host: string) => boolean): string {
-  const labels = canonicalName(name).split(".");
-  const candidates = labels.map((_, index) =>
-    [...(index > 0 ? ["*"] : []), ...labels.slice(index)].join("."),
-  );
-  return candidates.find(isKnown) ?? canonicalName(name);
+/**
+ * The host that answers for a name: the name itself, or the wildcard that covers it. As in RFC 4592, that wildcard is
+ * directly below the closest name that exists, and a name exists if it is a zone or has a host at or below it.
+ */
+export function matchingHost(
+  given: string,
+  facts: readonly ClusterFacts[],
+  hosts: readonly string[],
+): string {
+  const name = canonicalName(given);
+  const zones = facts.flatMap(knownServers).map(({ zone }) => zone);
+  const labels = name.split(".");
+  const closest = labels
+    .map((_, index) => labels.slice(index).join("."))
+    .find((each) => zones.includes(each) || hosts.some((host) => isInZone(host, each)));
+  return closest !== name && hosts.includes(`*.${closest}`) ? `*.${closest}` : name;
 }
 
-/** @param extra the endpoint counts by cluster, and all hosts of the fleet */
+/** @param extra the requested name, the endpoint counts by cluster, and all hosts of the fleet */
 export function hostDetail(
   host: string,
   facts: readonly ClusterFacts[],
-  extra: { readonly counts: ReadonlyMap<string, EndpointCounts>; readonly hosts: Iterable<string> },
+  extra: {
+    readonly name: string;
+    readonly counts: ReadonlyMap<string, EndpointCounts>;
+    readonly hosts: Iterable<string>;
+  },
 ): HostDetail {
   const row = hostRow(host, facts);
   const clusters = facts.map((cluster): HostInCluster => {
@@ -36,7 +51,7 @@ export function hostDetail(
       state,
       role: row?.roles[name] ?? "unknown",
       chain,
-      ...omitUndefined({ stateReason, explanation }),
+      ...omitUndefined({ stateReason, explanation, problem: local ? undefined : whyUnknown(host, cluster) }),
     };
   });
   const answers = answersFor(host, facts);
@@ -45,7 +60,9 @@ export function hostDetail(
       ? [{ cluster, explanation }]
       : [],
   );
-  const common = { host, ...hostHeadline(host, explanations), clusters };
+  const subject =
+    canonicalName(extra.name) === host ? host : `${canonicalName(extra.name)} (wildcard ${host})`;
+  const common = { host, ...hostHeadline(subject, explanations), clusters };
   if (row === undefined)
     return { ...common, problems: [], knownHosts: [...extra.hosts].sort().slice(0, knownHostsMax) };
   const faults = answers.flatMap(({ cluster, local }) =>
@@ -55,4 +72,19 @@ export function hostDetail(
     ),
   );
   return { ...common, row, problems: worstFirst([...hostProblems([row]), ...faults]) };
+}
+
+function whyUnknown(
+  host: string,
+  { isComplete, state, published, gslbsWithoutHosts }: ClusterFacts,
+): string | undefined {
+  if (state !== "reachable" && state !== "stale") return undefined;
+  const zones = published?.zones.map(({ zone }) => zone);
+  if (zones !== undefined && zoneOf(host, zones) === undefined)
+    return `this host is not in a zone that the cluster serves (${zones.join(", ") || "none"})`;
+  const gslbs = gslbsWithoutHosts();
+  const more = gslbs.length > gslbsMax ? ` and ${gslbs.length - gslbsMax} more` : "";
+  if (gslbs.length > 0)
+    return `this host may belong to a Gslb whose hosts are unknown: ${gslbs.slice(0, gslbsMax).join(", ")}${more}`;
+  return isComplete ? "no Gslb has this host" : "none of the Gslbs that could be listed has this host";
 }

@@ -40,7 +40,7 @@ export function hostHeadline(
   if (first === undefined)
     return {
       answer: `${host} is unknown`,
-      reason: "no cluster that could be read has a Gslb for it",
+      reason: "no cluster that could be read reports it",
       groups,
     };
   if (groups.length === 1) return { answer: `${host} ${first.answer}`, reason: first.reason, groups };

@@ -3,7 +3,7 @@ import type { PublishedPolicy } from "../decide/published-host.ts";
 import type { ReasonRule } from "../decide/strategy.ts";
 import type { ClusterFacts } from "./cluster-facts.ts";
 import type { HostRole, HostRow } from "./fleet-model.ts";
-import { answersFor, sharesOf, type Answer } from "./host-answers.ts";
+import { answersFor, sharesOf, unknownCluster, type Answer } from "./host-answers.ts";
 import { listedAre } from "./phrases.ts";
 
 /** The role of a cluster that is not in the answer. */
@@ -21,30 +21,30 @@ const roleByRule: Partial<Record<ReasonRule, HostRole>> = {
 /** Conditions that the roles already show, per host instead of per Gslb. */
 const shownAsRoles = ["Healthy", "PeersReachable", "PeersCarry"];
 
-/** Starts the note of a host that is down because its Gslb was rejected, whatever its health. */
-export const noRecordsNote = "no records";
-
 /** A host's row, or `undefined` if no cluster knows the host. */
 export function hostRow(host: string, clusters: readonly ClusterFacts[]): HostRow | undefined {
   const answers = answersFor(host, clusters);
   if (answers.length === 0) return undefined;
   const roles = clusters.map((cluster) => [cluster.name, roleOf(cluster, answers)] as const);
-  const { state, note } = verdict(answers, roles);
+  const { state, ...why } = verdict(answers, roles);
+  const { [unknownCluster]: _unknown, ...shares } = sharesOf(answers);
   return {
     host,
     state,
     strategy: strategyText(answers.find(({ local }) => local.policy)?.local.policy),
     roles: Object.fromEntries(roles),
-    shares: sharesOf(answers),
-    ...(note !== undefined && { note }),
+    shares,
+    ...why,
     ...(answers[0]!.cluster.state !== "reachable" && { stale: true }),
   };
 }
 
-function roleOf({ name, state, isComplete }: ClusterFacts, answers: readonly Answer[]): HostRole {
+function roleOf({ name, state, detail, isComplete }: ClusterFacts, answers: readonly Answer[]): HostRole {
   if (answers.some(({ picks }) => picks.has(name))) return "serving";
   const own = answers.find(({ cluster }) => cluster.name === name)?.local;
-  if (own === undefined ? isComplete && state === "reachable" : own.health === undefined) return "absent";
+  // Without an operator, a Gslb has no status that lists its hosts.
+  const knowsAllHosts = isComplete && state === "reachable" && detail !== "none";
+  if (own === undefined ? knowsAllHosts : own.health === undefined) return "absent";
   if (own !== undefined && (own.health !== "Healthy" || !own.isPublished)) return "unhealthy";
   const reason = [...(own ? [own] : []), ...answers.map(({ local }) => local)]
     .flatMap(({ decision }) => decision?.reasons ?? [])
@@ -59,7 +59,7 @@ function roleOf({ name, state, isComplete }: ClusterFacts, answers: readonly Ans
 function verdict(
   answers: readonly Answer[],
   roles: readonly (readonly [string, HostRole])[],
-): Pick<HostRow, "state" | "note"> {
+): Pick<HostRow, "state" | "note" | "noRecords"> {
   const isServed = ({ local: { answer, isAllDown } }: Answer): boolean =>
     answer !== undefined && hasTargets(answer) && !isAllDown;
   const fault = answers.flatMap(({ cluster, local }) =>
@@ -68,11 +68,9 @@ function verdict(
     ),
   )[0];
   if (!answers.some(isServed)) {
-    const hasRecords = answers.some(({ local }) => local.answer !== undefined);
-    return {
-      state: "down",
-      note: hasRecords ? "no cluster is healthy" : `${noRecordsNote}${fault ? `: ${fault}` : ""}`,
-    };
+    if (answers.some(({ local }) => local.answer !== undefined))
+      return { state: "down", note: "no cluster is healthy" };
+    return { state: "down", note: `no records${fault ? `: ${fault}` : ""}`, noRecords: true };
   }
   const groups = new Set(answers.map(({ local }) => JSON.stringify(local.answer ?? noTargets))).size;
   if (groups > 1) return { state: "split", note: `${groups} different answers` };

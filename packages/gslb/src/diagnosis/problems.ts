@@ -2,7 +2,6 @@ import type { PeerLinkState } from "../fleet/cluster-state.ts";
 import type { ClusterFacts } from "./cluster-facts.ts";
 import type { HostRow, Problem } from "./fleet-model.ts";
 import { groupBy } from "./group-by.ts";
-import { noRecordsNote } from "./host-row.ts";
 import { needsAttention, type GslbFault } from "./local-hosts.ts";
 import { counted, listed } from "./phrases.ts";
 
@@ -61,15 +60,18 @@ export function hostProblems(rows: readonly HostRow[]): readonly Problem[] {
     return hosts.length === 0 ? [] : [{ ...rest, message: `${text} for ${subject}`, ...sample(hosts) }];
   };
   const down = rows.filter(({ state }) => state === "down");
-  const isRejected = ({ note = "" }: HostRow): boolean => note.startsWith(noRecordsNote);
   return [
-    ...about(down.filter(isRejected), "no cluster has records", {
-      severity: "error",
-      reason: "NoRecords",
-      remedy: "Correct the problem that the Gslb's conditions report.",
-    }),
     ...about(
-      down.filter((row) => !isRejected(row)),
+      down.filter(({ noRecords }) => noRecords),
+      "no cluster has records",
+      {
+        severity: "error",
+        reason: "NoRecords",
+        remedy: "Correct the problem that the Gslb's conditions report.",
+      },
+    ),
+    ...about(
+      down.filter(({ noRecords }) => !noRecords),
       "no cluster is healthy",
       {
         severity: "error",
@@ -89,7 +91,7 @@ export function hostProblems(rows: readonly HostRow[]): readonly Problem[] {
   ];
 }
 
-/** One problem per reason. An operator that publishes its links is not asked about its peers again. */
+/** One problem per reason. `PeersReachable` is skipped if the published links already show it. */
 export function gslbProblems(
   { name, published }: ClusterFacts,
   faults: readonly GslbFault[],

@@ -23,8 +23,14 @@ import {
   roleBindingType,
   roleType,
   seriesEventType,
+  type KubeObject,
+  type ResourceType,
 } from "@meridian/kube";
+import { explanationText } from "../diagnosis/explanation-text.ts";
+import { readHostReport } from "../diagnosis/host-report.ts";
+import { statusText } from "../diagnosis/status-text.ts";
 import { checkedPreview } from "../drain/dry-run.ts";
+import { realFleet } from "../drain/open-drain-fleet.ts";
 import { installCrds } from "../playground/cluster/install-crds.ts";
 import { DrainTestFleet, zone, type ClusterKind } from "../testdata/drain-fleet.ts";
 
@@ -51,7 +57,25 @@ async function open(kinds: Readonly<Record<string, ClusterKind>>, annotations: R
     await fleet.complete(reader.settled);
     return reader;
   };
-  return { fleet, runtime, source, all, read, watch };
+  /** An API server without an operator. It responds with 500 to the paths that `isBroken` selects. */
+  const bareServer = async (
+    at: number,
+    isBroken = (_path: string): boolean => false,
+  ): Promise<ReturnType<typeof source>> => {
+    const address = `10.0.0.${at}`;
+    const node = fleet.simulation.node({ name: address, addresses: [address] }).runtime;
+    const storage = await openMemoryStorage(node, { persistent: false });
+    const { handler: serve, ready } = createApiServer(node, {
+      storage,
+      tokens: [{ token: "token", username: "admin", groups: ["system:masters"] }],
+    });
+    const handler: typeof serve = async (request) =>
+      isBroken(request.target) ? { status: 500, headers: {}, body: new Uint8Array() } : serve(request);
+    await node.network.serveHttp({ address, port: 6443, handler, bodyBytesMax: requestBodyBytesMax });
+    await ready;
+    return source(`bare-${at}`, at);
+  };
+  return { fleet, runtime, source, all, read, watch, bareServer };
 }
 
 const rowOf = (view: FleetView, host: string): HostRow => view.rows().find((row) => row.host === host)!;
@@ -246,20 +270,11 @@ test("a preview equals what the operators answer after the drain or undrain", as
   ]);
 });
 
-test("copes with k8gb, missing CRDs, partial RBAC, duplicate contexts, unreachable clusters and a dead operator", async () => {
-  const { fleet, runtime, source, all, read, watch } = await open({ eu: "keyless", us: "keyless" });
-  const bareServer = async (at: number): Promise<ReturnType<typeof source>> => {
-    const address = `10.0.0.${at}`;
-    const node = fleet.simulation.node({ name: address, addresses: [address] }).runtime;
-    const storage = await openMemoryStorage(node, { persistent: false });
-    const { handler, ready } = createApiServer(node, {
-      storage,
-      tokens: [{ token: "token", username: "admin", groups: ["system:masters"] }],
-    });
-    await node.network.serveHttp({ address, port: 6443, handler, bodyBytesMax: requestBodyBytesMax });
-    await ready;
-    return source(`bare-${at}`, at);
-  };
+test("copes with k8gb, missing CRDs, partial RBAC, duplicate contexts and unreachable clusters", async () => {
+  const { fleet, runtime, source, all, read, watch, bareServer } = await open({
+    eu: "keyless",
+    us: "keyless",
+  });
   const k8gb = await fleet.complete(bareServer(7));
   const empty = await read([k8gb]);
   assert.deepEqual(reasons(empty), ["NotInstalled bare-7"]);
@@ -277,7 +292,15 @@ test("copes with k8gb, missing CRDs, partial RBAC, duplicate contexts, unreachab
     };
     const status = { geoTag: "za", healthyRecords: {}, serviceHealth: { [app]: "Healthy" } };
     const created: Gslb = await client.create(legacyGslbType, gslb);
-    assert.deepEqual(reasons(await readFleet(runtime, [k8gb])), ["NoOperator bare-7"]);
+    const unreconciled = await readFleet(runtime, [{ name: "new", client }]);
+    assert.deepEqual(
+      [reasons(unreconciled), unreconciled.fleet().clusters[0]?.detail],
+      [["NoOperator new"], "none"],
+    );
+    assert.match(
+      (await unreconciled.host(app)).clusters[0]!.problem!,
+      /: demo\/app \(no operator has reconciled it\)$/,
+    );
     await client.updateStatus<Gslb>(legacyGslbType, { ...created, status });
     const endpoints = [
       { dnsName: `localtargets-${app}`, recordType: "A", targets: ["192.0.2.3"] },
@@ -297,6 +320,15 @@ test("copes with k8gb, missing CRDs, partial RBAC, duplicate contexts, unreachab
     await client.create(dnsEndpointType, endpoint);
   }
   await fleet.complete(installK8gb(k8gb));
+  // The other address belongs to the only cluster that was not read, or else to none that is known.
+  assert.deepEqual(rowOf(await read([k8gb]), app).shares, { za: 0.5 });
+  assert.deepEqual(rowOf(await read([k8gb, { ...source("gone", 9), geoTag: "eu" }]), app).shares, {
+    za: 0.5,
+    eu: 0.5,
+  });
+  const twin = await fleet.complete(bareServer(8));
+  await fleet.complete(installK8gb(twin));
+  assert.deepEqual(reasons(await read([k8gb, source("again", 7), twin])), ["DuplicateGeoTag za (bare-8)"]);
   const sources = [
     all[0]!,
     source("again", 1),
@@ -307,13 +339,15 @@ test("copes with k8gb, missing CRDs, partial RBAC, duplicate contexts, unreachab
   const startedMs = fleet.simulation.nowMs;
   const mixed = await read(sources);
   assert.ok(fleet.simulation.nowMs - startedMs < 6000);
-  assert.deepEqual(states(mixed), [
-    "eu reachable",
-    "gone failed",
-    "typo failed",
-    "us unread",
-    "za reachable",
-  ]);
+  assert.deepEqual(states(mixed), ["eu reachable", "us unread", "za reachable"]);
+  assert.deepEqual(
+    mixed
+      .fleet()
+      .unmatchedContexts?.map(({ name, state }) => `${name} ${state}`)
+      .sort(),
+    ["gone failed", "typo failed"],
+  );
+  assert.match(mixed.fleet().summary, /^3 clusters serve /);
   assert.deepEqual(mixed.fleet().clusters[0]?.contexts, ["prod-eu", "again"]);
   assert.deepEqual(reasons(mixed), ["ClusterUnreadable gone", "ClusterUnreadable typo", "AnswersDiffer"]);
   const { groups } = await fleet.complete(mixed.host(app));
@@ -356,37 +390,25 @@ test("copes with k8gb, missing CRDs, partial RBAC, duplicate contexts, unreachab
     ["eu is healthy and is the primary", "1 Service"],
   );
   assert.match((await fleet.complete(partial.timeline(main))).missing[0]!.reason, /Forbidden/);
+  assert.equal(partial.fleet().clusters[0]?.detail, "full");
+  const leases = { ...rbac, metadata: { namespace: "k8gb", name: "tenant" } };
+  const leaseRules = [{ apiGroups: ["coordination.k8s.io"], resources: ["leases"], verbs: ["get"] }];
+  await fleet.complete(all[0]!.client.create(roleType, { ...leases, kind: "Role", rules: leaseRules }));
+  await fleet.complete(
+    all[0]!.client.create(roleBindingType, { ...leases, kind: "RoleBinding", ...binding }),
+  );
+  await fleet.pass(1000);
+  assert.match((await read(tenant)).fleet().problems[0]!.message, /list configmaps$/);
   const unwatched = await watch(tenant);
   await fleet.pass(1000);
   assert.deepEqual([states(unwatched)[0], rowOf(unwatched, main).stale], ["eu stale", true]);
 
-  // An operator whose clock is an hour behind renews its Lease for a while, and then dies.
-  const { client } = all[1]!;
   const metadata = { namespace: "k8gb", name: "meridian-operator" };
-  const renew = async (): Promise<void> => {
-    const spec = {
-      holderIdentity: "us",
-      leaseDurationSeconds: 15,
-      renewTime: formatMicroTime(fleet.now - 3_600_000),
-    };
-    const lease = { apiVersion: "coordination.k8s.io/v1", kind: "Lease", metadata, spec };
-    await fleet.complete(client.apply(leaseType, lease, { fieldManager: "test", force: true }));
-    await fleet.pass(5000);
-  };
-  await renew();
+  const spec = { holderIdentity: "us", leaseDurationSeconds: 15, renewTime: formatMicroTime(0) };
+  await fleet.complete(
+    all[1]!.client.create(leaseType, { apiVersion: "coordination.k8s.io/v1", kind: "Lease", metadata, spec }),
+  );
   assert.deepEqual(reasons(await read()), [], "a Lease that the operator does not use");
-  const state = await fleet.complete(client.get(configMapType, { ...metadata, name: fleetStateName }));
-  const data = {
-    ...state.data,
-    "state.json": state.data!["state.json"]!.replace('"renewsLease":false', '"renewsLease":true'),
-  };
-  await fleet.complete(client.update(configMapType, { ...state, data }));
-  const reader = await watch();
-  for (let renewal = 0; renewal < 5; renewal += 1) await renew();
-  assert.deepEqual(states(reader), ["eu reachable", "us reachable"]);
-  await fleet.pass(25_000);
-  for (const view of [reader, await read()])
-    assert.deepEqual([states(view)[1], reasons(view)], ["us stale", ["OperatorDown us"]]);
 });
 
 test("reports a wrong key, an invalid Gslb and missing permissions, and knows who would miss a drain", async () => {
@@ -421,4 +443,204 @@ test("reports a wrong key, an invalid Gslb and missing permissions, and knows wh
   await fleet.complete(all[2]!.client.delete(configMapType, { ...metadata, name: fleetStateName }));
   const [za] = (await read([all[2]!])).clusters();
   assert.deepEqual(za?.missingPermissions, ["list services", "update configmaps"]);
+});
+
+test("tells a dead operator from a blocked port, and shows what it can of a cluster with server errors", async (t) => {
+  const { fleet, runtime, source, all, read, watch, bareServer } = await open({ eu: "keyed", us: "keyed" });
+  const [eu, us] = [all[0]!, all[1]!];
+  const embedded = (host: string) => ({
+    apiVersion: "k8gb.io/v1beta1",
+    kind: "Gslb",
+    metadata: {
+      namespace: "demo",
+      name: "wild",
+      annotations: { "k8gb.io/exposed-ip-addresses": "192.0.2.2" },
+    },
+    spec: {
+      strategy: { type: "roundRobin" },
+      ingress: {
+        rules: [
+          {
+            host,
+            http: {
+              paths: [
+                {
+                  pathType: "Prefix",
+                  path: "/",
+                  backend: { service: { name: "app", port: { number: 80 } } },
+                },
+              ],
+            },
+          },
+        ],
+      },
+    },
+  });
+  await fleet.complete(us.client.create(gslbType, embedded(`*.${zone}`)));
+  await fleet.pass(5000);
+  const explained = async (sources: readonly (typeof eu)[], host: string): Promise<string> => {
+    const clusters = sources.map((each) => ({ ...each, namespace: undefined }));
+    const report = readHostReport(
+      runtime,
+      { clusters, [Symbol.asyncDispose]: async () => {} },
+      {
+        host,
+        query: async (server) => [{ type: "A", said: `from ${server?.address}`, addresses: [] }],
+      },
+    );
+    return explanationText(await fleet.complete(report), { now: fleet.now, verbose: false }).join("\n");
+  };
+
+  await t.test("a context that is down is one row, and its match is marked as a guess", async () => {
+    const down = source("arn:aws:eks:eu-west-1:1:cluster/prod-us", 9);
+    const view = await read([eu, down]);
+    assert.deepEqual(states(view), ["eu reachable", "us failed"]);
+    const { contexts, presumedContext } = view.fleet().clusters[1]!;
+    assert.deepEqual([contexts, presumedContext], [[], down.name]);
+    assert.match(view.fleet().problems[0]!.message, /^context arn:\S+ cannot be read/);
+    assert.match(
+      await explained([eu, down], app),
+      /\ncluster us\n +answer +A from 10\.0\.0\.2\n +failed +context arn:\S+ \(presumably this cluster\): /,
+    );
+    const two = await read([eu, source("a", 9), source("b", 10)]);
+    assert.match(
+      statusText(two.fleet(), undefined).join("\n"),
+      /^2 clusters serve [^]*\ncluster\/us +unread .*\ncontext\/a +failed .*\ncontext\/b +failed /,
+    );
+    const expired = {
+      name: "old",
+      client: new KubeClient(runtime, { origin: eu.client.origin, token: "expired" }),
+    };
+    assert.deepEqual(states(await read([eu, expired])), ["eu reachable", "us unread"]);
+  });
+
+  await t.test("a wildcard covers the names that it covers in DNS", async () => {
+    const view = await read();
+    const hostOf = async (name: string): Promise<string> => (await fleet.complete(view.host(name))).host;
+    assert.deepEqual(
+      [await hostOf(`A.b.${zone}.`), await hostOf(`x.${app}`), await hostOf(zone)],
+      [`*.${zone}`, `x.${app}`, zone],
+    );
+    assert.match(await explained(all, `x.${zone}`), /^x\.\S+ \(wildcard \*\.\S+\) is answered from us/);
+    assert.match(
+      await explained(all, "app.example.org"),
+      /not in a zone that the cluster serves \(cloud\.example\.com\)/,
+    );
+  });
+
+  // A copy of eu's objects, which outlives eu's operator.
+  let broken: RegExp | undefined;
+  const copy = await fleet.complete(bareServer(7, (path) => broken?.test(path) === true));
+  const copyAll = async (type: ResourceType, namespace?: string): Promise<void> => {
+    for (const { metadata, ...object } of (await eu.client.list(type, { namespace })).items) {
+      const { name = "", labels = {}, annotations = {} } = metadata;
+      const text = JSON.stringify({
+        ...object,
+        metadata: { namespace: metadata.namespace, name, labels, annotations },
+      });
+      await copy.client.create(
+        type,
+        JSON.parse(text.replace('renewsLease\\":false', 'renewsLease\\":true')) as KubeObject,
+      );
+    }
+  };
+  const renew = async (skewMs = 0): Promise<void> => {
+    const spec = {
+      holderIdentity: "eu-operator_1",
+      leaseDurationSeconds: 15,
+      renewTime: formatMicroTime(fleet.now + skewMs),
+    };
+    const lease = {
+      apiVersion: "coordination.k8s.io/v1",
+      kind: "Lease",
+      metadata: { namespace: "k8gb", name: "meridian-operator" },
+      spec,
+    };
+    await fleet.complete(copy.client.apply(leaseType, lease, { fieldManager: "test", force: true }));
+  };
+  await fleet.complete(installCrds(runtime, copy.client, customResourceDefinitions));
+  for (const name of ["k8gb", "demo"])
+    await fleet.complete(
+      copy.client.create(namespaceType, { apiVersion: "v1", kind: "Namespace", metadata: { name } }),
+    );
+  const live = await watch([copy, us]);
+
+  await t.test("a live reader finds an operator that starts after it", async () => {
+    await renew();
+    await fleet.complete(copyAll(configMapType, "k8gb").then(() => copyAll(dnsEndpointType)));
+    await fleet.pass(1500);
+    assert.deepEqual(
+      [states(live), live.fleet().clusters[0]?.namespace],
+      [["eu reachable", "us reachable"], "k8gb"],
+    );
+  });
+
+  await t.test("only a server error on Gslbs or DNSEndpoints fails the cluster", async () => {
+    for (broken of [/zonedelegations/, /absa/, /leases/, /configmaps/]) {
+      const view = await read([copy]);
+      assert.deepEqual([states(view)[0], reasons(view)], ["eu reachable", ["PartialRead eu"]], broken.source);
+    }
+    broken = /dnsendpoints/;
+    assert.deepEqual(states(await read([copy])), ["bare-7 failed"]);
+    broken = undefined;
+  });
+
+  await t.test(
+    "drain skips a context that does not respond, and refuses two clusters with one geo tag",
+    async () => {
+      const stores = (...sources: (typeof eu)[]) =>
+        fleet.complete(
+          realFleet(
+            runtime.clock,
+            sources.map((each) => ({ ...each, namespace: undefined })),
+          ),
+        );
+      assert.equal((await stores(eu, source("again", 1))).stores.length, 1);
+      const startedMs = fleet.simulation.nowMs;
+      assert.deepEqual((await stores(source("gone", 9), eu)).unreachable, ["gone"]);
+      assert.ok(fleet.simulation.nowMs - startedMs < 3500);
+      await assert.rejects(stores(eu, copy), /prod-eu and bare-7 are different clusters with the geo tag eu/);
+    },
+  );
+
+  await t.test("a live reader judges the Lease by its renewals, whatever the operator's clock", async () => {
+    for (let renewal = 0; renewal < 5; renewal += 1) {
+      await renew(-3_600_000);
+      await fleet.pass(5000);
+    }
+    assert.deepEqual(states(live), ["eu reachable", "us reachable"]);
+    await fleet.pass(25_000);
+    for (const view of [live, await read([copy, us])])
+      assert.deepEqual([states(view)[0], reasons(view)[0]], ["eu stale", "OperatorDown eu"]);
+    await renew();
+    await fleet.pass(5000);
+  });
+
+  await t.test("the last decisions of a dead operator do not count while its Lease is valid", async () => {
+    const seen = new Set<string>();
+    live.subscribe(() => reasons(live).forEach((reason) => seen.add(reason)));
+    await renew();
+    const killedMs = fleet.simulation.nowMs;
+    fleet.kill("eu");
+    while (rowOf(live, main).shares["us"] === undefined) await fleet.pass(100);
+    assert.deepEqual(rowOf(live, main).shares, { us: 1 });
+    const once = await read([copy, us]);
+    assert.ok(fleet.simulation.nowMs - killedMs < 9000);
+    assert.deepEqual(
+      [reasons(once).slice(0, 2), rowOf(once, main).shares],
+      [["OperatorDown eu", "PeerUnreachable eu"], { us: 1 }],
+    );
+    assert.ok(!seen.has("AnswersDiffer"));
+  });
+
+  await t.test("those of an operator that renews its Lease do", async () => {
+    await renew();
+    const reading = readFleet(runtime, [copy, us]);
+    await fleet.pass(2000);
+    await renew();
+    const once = await fleet.complete(reading);
+    await fleet.pass(5000);
+    for (const view of [once, live])
+      assert.deepEqual(reasons(view).slice(0, 2), ["PeerUnreachable eu", "AnswersDiffer"]);
+  });
 });

@@ -1,10 +1,10 @@
-import type { KubeClient } from "@meridian/controller";
+import type { KubeClient, RequestOptions } from "@meridian/controller";
 import { findOperatorNamespaces, fleetStateName } from "@meridian/gslb";
 import { MeridianError } from "../meridian-error.ts";
 
 /** Finds the namespace that has the operator's state. @throws MeridianError `RequestFailed`, ApiError */
-export async function operatorNamespace(client: KubeClient): Promise<string> {
-  const { found, searched } = await findOperatorNamespaces(client);
+export async function operatorNamespace(client: KubeClient, request: RequestOptions): Promise<string> {
+  const { found, searched } = await findOperatorNamespaces(client, request);
   const where =
     searched === undefined
       ? "any namespace; check that the operator is running and supports drains"

@@ -184,12 +184,12 @@ describe("meridian status and explain", () => {
     ]);
     assert.match(
       partial.printed,
-      /^cluster\/down +failed .*refused.* check .*\ncluster\/eu +reachable +100% +1\/1 +1\/1/m,
+      /^cluster\/eu +reachable +100% +1\/1 +1\/1.*\ncluster\/us .*\ncontext\/down +failed .*refused.* check /m,
     );
     assert.equal((JSON.parse(none.printed) as Fleet).clusters[0]?.state, "failed");
     assert.match(
       explained.printed,
-      /^app\S+ is answered from eu: 192\.0\.2\.1\n.*\n\nclusters eu, us\n(  .*\n)+\ncluster down\n +failed .*connection refused/,
+      /^app\S+ is answered from eu: 192\.0\.2\.1\n.*\n\nclusters eu, us\n(  .*\n)+\ncontext down\n +failed .*connection refused/,
     );
     assert.deepEqual([partial.code, none.code, explained.code], [3, 1, 3]);
   });

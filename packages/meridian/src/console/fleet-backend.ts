@@ -23,7 +23,7 @@ export interface BackendParts {
 /** Runs the console's requests with the checks and the actions of the command line. */
 export function fleetBackend({ clock, opened, view, dnsClient, faults }: BackendParts): ConsoleBackend {
   const act = (action: (session: DrainSession) => Promise<boolean>): Promise<ActionResult> =>
-    actOnDrains(opened, async (fleet) => {
+    actOnDrains(clock, opened, async (fleet) => {
       const messages: string[] = [];
       const warnings: string[] = [];
       const terminal = {

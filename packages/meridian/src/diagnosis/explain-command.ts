@@ -89,12 +89,16 @@ export const explainCommand: Command = {
     const query: HostRequest["query"] = (server) =>
       Promise.all(
         types.map(async (each) => {
-          const { outcome, addresses } = await queryCluster(dnsClient, server, {
+          const {
+            outcome,
+            addresses,
+            server: queried,
+          } = await queryCluster(dnsClient, server, {
             host,
             type: each,
             clientAddress: client,
           });
-          return { type: each, said: outcome, addresses, client };
+          return { type: each, said: outcome, addresses, client, server: queried };
         }),
       );
     const report = await readHostReport(runtime, opened, { host, query });

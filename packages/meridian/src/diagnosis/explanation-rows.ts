@@ -134,12 +134,13 @@ function allDownText(policy: NonNullable<NonNullable<Explanation["strategy"]>["w
 
 function serviceText(service: NonNullable<Explanation["health"]>["services"][number]): string {
   const { namespace, name, state, readyEndpoints: ready, unreadyEndpoints = 0, requiredEndpoints } = service;
-  if (ready === undefined) return `${namespace}/${name}${state === undefined ? "" : ` ${state}`}`;
+  const subject = `${namespace}/${name}${state === undefined ? "" : ` ${state}`}`;
+  if (ready === undefined) return subject;
   const count =
     requiredEndpoints === undefined
       ? `${ready} ready`
       : `${ready} of ${ready + unreadyEndpoints} ready, ${requiredEndpoints} required`;
-  return `${namespace}/${name} ${state}, ${count}`;
+  return `${subject}, ${count}`;
 }
 
 /** Explains why repeated requests from one client do not reflect the weights. */

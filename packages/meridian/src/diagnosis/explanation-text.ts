@@ -32,8 +32,10 @@ function collapsedBlocks(
   now: number,
 ): readonly (readonly string[])[] {
   const membersOf = (group: AnswerGroup): readonly ClusterExplanation[] =>
-    clusters.filter(({ geoTag }) => group.clusters.includes(geoTag));
-  const others = clusters.filter(({ geoTag }) => !groups.some((group) => group.clusters.includes(geoTag)));
+    clusters.filter(({ geoTag = "" }) => group.clusters.includes(geoTag));
+  const others = clusters.filter(
+    ({ geoTag = "" }) => !groups.some((group) => group.clusters.includes(geoTag)),
+  );
   const withoutHost = others.filter(({ unreachable }) => unreachable === undefined);
   const collapse = (members: readonly ClusterExplanation[], group?: AnswerGroup): readonly string[] =>
     block(
@@ -67,18 +69,31 @@ function needsAttention({ views, heartbeat }: ExplainedPeer): boolean {
 }
 
 function clusterRows(
-  { explanation, unreachable, failed, stale, answers }: ClusterExplanation,
+  {
+    explanation,
+    unreachable,
+    failed,
+    stale,
+    problem = "no Gslb has this host",
+    warnings = [],
+    answers,
+  }: ClusterExplanation,
   now: number,
 ): readonly Row[] {
-  const rows = answers.map(({ client, type, addresses, said }): Row => {
+  const rows = answers.map(({ client, type, addresses, said, server }): Row => {
     // `said` is part of the JSON output, so it keeps its wording.
     const outcome = said === "no such name" ? "NXDOMAIN" : said;
-    return [client === undefined ? "answer" : `for ${client}`, `${type} ${addresses.join(" ") || outcome}`];
+    const from = server !== undefined && said.startsWith("no answer") ? ` from ${server}` : "";
+    return [
+      client === undefined ? "answer" : `for ${client}`,
+      `${type} ${addresses.join(" ") || outcome}${from}`,
+    ];
   });
   if (stale !== undefined) rows.unshift(["stale", stale]);
+  for (const warning of warnings) rows.push(["warning", warning]);
   if (unreachable !== undefined)
     return [...rows, failed ? ["failed", unreachable] : ["operator", `unreachable: ${unreachable}`]];
-  if (explanation === undefined) return [...rows, ["problem", "no Gslb has this host"]];
+  if (explanation === undefined) return [...rows, ["problem", problem]];
   // Without a published decision, as with k8gb, the records are all that is known of the answer.
   if (explanation.decision === undefined)
     for (const { type, records } of explanation.dns)
@@ -112,5 +127,6 @@ function merged(
 function block(clusters: readonly ClusterExplanation[], rows: readonly Row[]): readonly string[] {
   const names = clusters.map(({ name }) => name).join(", ");
   const cells = rows.map(([label, text], at) => [label === rows[at - 1]?.[0] ? "" : label, text]);
-  return ["", clusters.length === 1 ? `cluster ${names}` : `clusters ${names}`, ...textTable(cells, "  ")];
+  const noun = clusters.every(({ geoTag }) => geoTag === undefined) ? "context" : "cluster";
+  return ["", `${noun}${clusters.length === 1 ? "" : "s"} ${names}`, ...textTable(cells, "  ")];
 }

@@ -4,6 +4,7 @@ import {
   type Cluster,
   type Fleet,
   type HostDetail,
+  type Problem,
   type PublishedExplanation,
 } from "@meridian/gslb/diagnosis";
 import type { Endpoint, Runtime } from "@meridian/runtime";
@@ -19,6 +20,8 @@ export interface ServedAnswer {
   readonly type: "A" | "AAAA";
   readonly said: string;
   readonly addresses: readonly string[];
+  /** The DNS server, as `address:port`. */
+  readonly server?: string | undefined;
   /** The client address sent as EDNS Client Subnet, if any. */
   readonly client?: string | undefined;
 }
@@ -26,7 +29,8 @@ export interface ServedAnswer {
 /** One cluster's view of a host: its operator's explanation and its DNS server's answers. */
 export interface ClusterExplanation {
   readonly name: string;
-  readonly geoTag: string;
+  /** Absent for a context whose geo tag is unknown. */
+  readonly geoTag?: string;
   readonly explanation?: PublishedExplanation | undefined;
   /** Why nothing could be read from the cluster. */
   readonly unreachable?: string | undefined;
@@ -34,6 +38,10 @@ export interface ClusterExplanation {
   readonly failed?: boolean;
   /** Why the explanation may be out of date. */
   readonly stale?: string | undefined;
+  /** Why there is no explanation, for a cluster that is not `unreachable`. */
+  readonly problem?: string | undefined;
+  /** What could not be read of it. */
+  readonly warnings?: readonly string[];
   /** Empty if the DNS server was not queried. */
   readonly answers: readonly ServedAnswer[];
 }
@@ -48,6 +56,9 @@ export interface HostRequest {
   /** Returns a DNS server's live answers, or none if no query was asked for. */
   readonly query: (server: Endpoint | undefined) => Promise<readonly ServedAnswer[]>;
 }
+
+/** The problems that mean that a cluster's explanation may lack something. */
+const partialReasons: readonly string[] = ["PartialAccess", "PartialRead", "NotInstalled", "StateUnreadable"];
 
 export async function readHostReport(
   runtime: Runtime,
@@ -72,22 +83,37 @@ export function knownHostsOf(clusters: readonly ClusterExplanation[]): readonly 
   return [...new Set(explanations.flatMap(({ knownHosts = [] }) => knownHosts))].sort();
 }
 
-function publishedClusters(
+async function publishedClusters(
   fleet: Fleet,
   detail: HostDetail,
   { host, query }: HostRequest,
 ): Promise<readonly ClusterExplanation[]> {
-  const explain = async (cluster: Cluster): Promise<ClusterExplanation> => {
-    const { name, state } = cluster;
+  const problemsOf = (name: string): readonly Problem[] =>
+    fleet.problems.filter(({ cluster }) => cluster === name);
+  const explain = async (cluster: Cluster): Promise<readonly ClusterExplanation[]> => {
+    const { name, state, stateReason } = cluster;
     const trouble = troubleText(cluster, fleet);
     // A DNS server keeps answering without its API server, and its peers know its address.
-    const answers = await query(dnsServerOf(cluster, host, undefined));
-    if (state === "failed" || state === "connecting")
-      return { name, geoTag: name, unreachable: trouble, failed: true, answers };
-    const { explanation } = detail.clusters.find((each) => each.cluster === name) ?? {};
-    return { name, geoTag: name, explanation, stale: state === "stale" ? trouble : undefined, answers };
+    const server = dnsServerOf(cluster, host, undefined);
+    const common = { name, geoTag: name, answers: await query(server) };
+    if (state === "unread") return common.answers.length === 0 ? [] : [{ ...common, problem: stateReason }];
+    if (state === "failed") return [{ ...common, unreachable: trouble, failed: true }];
+    const { explanation, problem } = detail.clusters.find((each) => each.cluster === name) ?? {};
+    const warnings = problemsOf(name).flatMap(({ reason, message }) =>
+      partialReasons.includes(reason) ? [message] : [],
+    );
+    return [{ ...common, explanation, problem, warnings, stale: state === "stale" ? trouble : undefined }];
   };
-  return Promise.all(fleet.clusters.filter(({ state }) => state !== "unread").map(explain));
+  const unmatched = (fleet.unmatchedContexts ?? []).map(({ name, ...context }): ClusterExplanation =>
+    context.state === "failed"
+      ? { name, unreachable: troubleText({ name, ...context }, fleet), failed: true, answers: [] }
+      : {
+          name,
+          problem: problemsOf(name)[0]?.message ?? "no operator has reported its geo tag",
+          answers: [],
+        },
+  );
+  return [...(await Promise.all(fleet.clusters.map(explain))).flat(), ...unmatched];
 }
 
 async function playgroundReport(
@@ -104,7 +130,7 @@ async function playgroundReport(
       return { name: cluster.name, geoTag: cluster.geoTag, ...fromOperator, answers };
     }),
   );
-  const knowing = clusters.flatMap(({ geoTag: cluster, explanation }) =>
+  const knowing = clusters.flatMap(({ name, geoTag: cluster = name, explanation }) =>
     explanation === undefined || explanation.knownHosts !== undefined ? [] : [{ cluster, explanation }],
   );
   const knownHosts = knownHostsOf(clusters);

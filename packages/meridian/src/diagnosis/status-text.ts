@@ -19,7 +19,10 @@ export function statusText(fleet: Fleet, servers: readonly ServerStatus[] | unde
 }
 
 /** Why a cluster is not current, and what to do about it. */
-export function troubleText({ name, stateReason, state }: Cluster, { problems }: Fleet): string {
+export function troubleText(
+  { name, stateReason, state }: Pick<Cluster, "name" | "state" | "stateReason">,
+  { problems }: Fleet,
+): string {
   const { remedy } =
     problems.find((problem) => problem.cluster === name && stateReasons.has(problem.reason)) ?? {};
   return `${stateReason ?? state}${remedy === undefined ? "" : `. ${remedy}`}`;
@@ -52,11 +55,16 @@ function clusterLines(fleet: Fleet): readonly string[] {
       state,
       share > 0 && share < 0.005 ? "<1%" : `${Math.round(share * 100)}%`,
       isRead ? `${hosts.healthy}/${hosts.declared}` : "-",
-      isRead && peers.length > 0 ? `${reached.length}/${peers.length}` : "-",
+      state === "reachable" && peers.length > 0 ? `${reached.length}/${peers.length}` : "-",
       version,
       notesOf(cluster, fleet).join("; "),
     ];
   });
+  for (const context of fleet.unmatchedContexts ?? []) {
+    const note =
+      context.state === "failed" ? troubleText(context, fleet) : "no operator has reported its geo tag";
+    rows.push([`context/${context.name}`, context.state, "-", "-", "-", "-", note]);
+  }
   const hasNotes = rows.some((row) => row.at(-1) !== "");
   return textTable(
     [["CLUSTER", "STATE", "ANSWERS", "HEALTHY", "PEERS", "VERSION", hasNotes ? "NOTES" : ""], ...rows],
@@ -65,13 +73,18 @@ function clusterLines(fleet: Fleet): readonly string[] {
 }
 
 function notesOf(cluster: Cluster, fleet: Fleet): readonly string[] {
-  const { state, stateReason, drained, detail } = cluster;
+  const { state, stateReason, drained, detail, presumedContext } = cluster;
   const notes: string[] = [];
   if (drained !== undefined) notes.push(drained === "all" ? "drained" : "drained for some hosts");
   if (detail === "basic") notes.push("publishes no decisions: k8gb or an older version");
   if (state === "failed") notes.push(troubleText(cluster, fleet));
-  else if (state === "unread") notes.push("known only from its peers; add its --context");
+  else if (state === "unread")
+    notes.push(
+      `known only from its peers; ${fleet.unmatchedContexts ? "a context below may lead to it" : "add its --context"}`,
+    );
   else if (stateReason !== undefined) notes.push(stateReason);
+  else if (presumedContext !== undefined)
+    notes.push(`read through context ${presumedContext} (presumably this cluster)`);
   return notes;
 }
 

@@ -44,8 +44,12 @@ export async function drain(request: DrainSpec, session: DrainSession): Promise<
   const objects = scopes.map((scope) => drainConfigMap({ ...request, cluster, hosts: scope }, namespace));
   checkAccepted(objects, store, session);
 
-  if (fleet.unreachable.includes(cluster))
-    terminal.print(`The API server of ${cluster} is unreachable, so the drain goes through ${store.geoTag}.`);
+  // A context's name is rarely its geo tag, so any unreachable one may be the drained cluster's.
+  const down = fleet.unreachable.includes(cluster) ? [cluster] : fleet.unreachable;
+  if (store.geoTag !== cluster && down.length > 0)
+    terminal.print(
+      `The API server of ${down.join(", ")} is unreachable, so the drain goes through ${store.geoTag ?? "another cluster"}.`,
+    );
   for (const [index, desired] of objects.entries()) {
     await createOrUpdate(client, configMapType, { desired, mutate: (current) => replaced(current, desired) });
     const end =
@@ -94,10 +98,8 @@ export async function undrain(scope: DrainScope, session: DrainSession): Promise
       `meridian: ${stillDrained(each)}; run "meridian undrain ${cluster}" against that cluster, whose API server must be reachable`,
     );
   if (widerActive.length + elsewhere.length > 0) return false;
-  for (const geoTag of fleet.unreachable)
-    terminal.printError(
-      `warning: the API server of ${geoTag} is unreachable, so its drains were not checked`,
-    );
+  for (const name of fleet.unreachable)
+    terminal.printError(`warning: the API server of ${name} is unreachable, so its drains were not checked`);
   terminal.print(`${cluster} is not drained${hosts === undefined ? "" : ` for ${hostsText(hosts)}`}.`);
   return true;
 }

@@ -1,4 +1,4 @@
-import { absentIfNotFound, type KubeClient } from "@meridian/controller";
+import { absentIfNotFound, type KubeClient, type RequestOptions } from "@meridian/controller";
 import {
   drainLabel,
   fleetStateName,
@@ -18,6 +18,8 @@ export interface DrainStore {
   /** `undefined` if the operator has not written its state. */
   readonly geoTag: string | undefined;
   readonly state: StoredFleetState | undefined;
+  /** Tells two contexts of one cluster from two clusters with one geo tag. */
+  readonly stateUid: string | undefined;
   /** The drain ConfigMaps, valid or not. */
   readonly objects: readonly ConfigMap[];
 }
@@ -44,16 +46,21 @@ export interface StoredDrain extends FoundDrain {
   readonly object: ConfigMap;
 }
 
-export async function readStore(client: KubeClient, namespace: string): Promise<DrainStore> {
+export async function readStore(
+  client: KubeClient,
+  namespace: string,
+  request: RequestOptions,
+): Promise<DrainStore> {
   const { items: objects } = await client.list<ConfigMap>(configMapType, {
+    ...request,
     namespace,
     labelSelector: drainLabel,
   });
   const object = await absentIfNotFound(
-    client.get<ConfigMap>(configMapType, { namespace, name: fleetStateName }),
+    client.get<ConfigMap>(configMapType, { namespace, name: fleetStateName }, request),
   );
   const state = object && parseFleetState(object);
-  return { client, namespace, geoTag: state?.geoTag, state, objects };
+  return { client, namespace, geoTag: state?.geoTag, state, stateUid: object?.metadata.uid, objects };
 }
 
 export function placeOf({ geoTag }: DrainStore, object: ConfigMap): string {

@@ -1,5 +1,5 @@
-import { isApiError } from "@meridian/controller";
-import { silentLogger, type Runtime } from "@meridian/runtime";
+import { isApiError, type RequestOptions } from "@meridian/controller";
+import { silentLogger, type Clock, type Runtime } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
 import type { Destination } from "../clusters/destination.ts";
 import {
@@ -14,6 +14,9 @@ import type { FleetFile } from "../playground/fleet-file.ts";
 import { probeApiServer } from "../playground/probe.ts";
 import { readStore, type DrainFleet, type DrainStore } from "./drain-store.ts";
 
+/** How long the other API servers have after the first has responded. A drain is urgent when a cluster is down. */
+const graceMs = 3_000;
+
 /** Connects to the destination and runs `action`. @throws MeridianError, ControllerError */
 export async function withDrainFleet<T>(
   destination: Destination,
@@ -21,17 +24,18 @@ export async function withDrainFleet<T>(
 ): Promise<T> {
   const runtime = nodeRuntime({ dataFolder: ".", log: silentLogger });
   await using opened = await openClusters(runtime, destination);
-  return await actOnDrains(opened, (fleet) => action(fleet, runtime));
+  return await actOnDrains(runtime.clock, opened, (fleet) => action(fleet, runtime));
 }
 
 /** Reads the clusters' drains and runs `action`. @throws MeridianError with the remedy for a failed request */
 export async function actOnDrains<T>(
+  clock: Clock,
   opened: OpenedClusters,
   action: (fleet: DrainFleet) => Promise<T>,
 ): Promise<T> {
   try {
     return await action(
-      await (opened.playground === undefined ? realFleet(opened.clusters) : playgroundFleet(opened)),
+      await (opened.playground === undefined ? realFleet(clock, opened.clusters) : playgroundFleet(opened)),
     );
   } catch (error) {
     throw withRemedy(error);
@@ -47,7 +51,9 @@ export async function readPlaygroundDrains(runtime: Runtime, fleet: FleetFile): 
 /** A playground cluster's name is its geo tag. */
 async function playgroundFleet({ clusters }: OpenedClusters): Promise<DrainFleet> {
   const read = clusters.map(async (cluster): Promise<readonly DrainStore[]> =>
-    (await probeApiServer(cluster.client)).ok ? [{ ...(await storeOf(cluster)), geoTag: cluster.name }] : [],
+    (await probeApiServer(cluster.client)).ok
+      ? [{ ...(await storeOf(cluster, {})), geoTag: cluster.name }]
+      : [],
   );
   const stores = (await Promise.all(read)).flat();
   const geoTags = clusters.map(({ name }) => name);
@@ -59,15 +65,31 @@ async function playgroundFleet({ clusters }: OpenedClusters): Promise<DrainFleet
 }
 
 /** Skips a cluster whose API server is down, unless all are. Any other failure, such as a 403, is thrown. */
-export async function realFleet(clusters: readonly OpenedCluster[]): Promise<DrainFleet> {
-  const results = await Promise.allSettled(clusters.map(storeOf));
-  const read = results.flatMap((result) => (result.status === "fulfilled" ? [result.value] : []));
-  for (const result of results)
-    if (result.status === "rejected" && (read.length === 0 || !isOutage(result.reason))) throw result.reason;
-  // Two contexts can lead to one cluster, whose drain must not be deleted as another cluster's duplicate.
-  const stores = read.filter(
-    ({ geoTag }, at) => geoTag === undefined || read.findIndex((other) => other.geoTag === geoTag) === at,
+export async function realFleet(clock: Clock, clusters: readonly OpenedCluster[]): Promise<DrainFleet> {
+  const late = new AbortController();
+  let cancelTimer: (() => void) | undefined;
+  const results = await Promise.allSettled(
+    clusters.map(async (cluster) => {
+      const store = await storeOf(cluster, { signal: late.signal });
+      cancelTimer ??= clock.after(graceMs, () => late.abort());
+      return { ...store, context: cluster.name };
+    }),
   );
+  cancelTimer?.();
+  const read = results.flatMap((result) => (result.status === "fulfilled" ? [result.value] : []));
+  for (const result of results) {
+    if (result.status === "fulfilled" || result.reason === late.signal.reason) continue;
+    if (read.length === 0 || !isOutage(result.reason)) throw result.reason;
+  }
+  // Two contexts can lead to one cluster, whose drain must not be deleted as another cluster's duplicate.
+  const stores = read.filter((store) => {
+    const first = read.find(({ geoTag }) => geoTag !== undefined && geoTag === store.geoTag) ?? store;
+    if (first.stateUid === store.stateUid) return first === store;
+    throw new MeridianError(
+      "RequestFailed",
+      `the contexts ${first.context} and ${store.context} are different clusters with the geo tag ${store.geoTag}; select the contexts of one fleet`,
+    );
+  });
   const geoTags = [...new Set(stores.flatMap(({ state }) => state?.geoTags ?? []))];
   return {
     stores,
@@ -76,8 +98,8 @@ export async function realFleet(clusters: readonly OpenedCluster[]): Promise<Dra
   };
 }
 
-async function storeOf({ client, namespace }: OpenedCluster): Promise<DrainStore> {
-  return readStore(client, namespace ?? (await operatorNamespace(client)));
+async function storeOf({ client, namespace }: OpenedCluster, request: RequestOptions): Promise<DrainStore> {
+  return readStore(client, namespace ?? (await operatorNamespace(client, request)), request);
 }
 
 function isOutage(error: unknown): boolean {

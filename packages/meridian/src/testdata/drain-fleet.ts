@@ -207,7 +207,7 @@ export class DrainTestFleet {
 
   async #session(tag: string): Promise<DrainSession> {
     const print = (line: string): void => void this.output.push(line);
-    const fleet = await realFleet([
+    const fleet = await realFleet(this.#nodes.get(tag)!.runtime.clock, [
       { name: tag, client: this.clusters.get(tag)!.client, namespace: undefined },
     ]);
     return { fleet, terminal: { print, printError: print }, now: this.now };

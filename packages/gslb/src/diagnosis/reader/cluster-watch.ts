@@ -1,5 +1,6 @@
 import {
   isApiError,
+  type ApiError,
   type InformerSelection,
   type KubeClient,
   type RequestOptions,
@@ -21,6 +22,7 @@ import {
 import { isLocalDnsEndpoint, type DnsEndpoint } from "../../resources/dns-endpoint.ts";
 import type { Gslb } from "../../resources/gslb.ts";
 import { isMigrated } from "../../resources/legacy-gslb.ts";
+import { omitUndefined } from "../../resources/omit-undefined.ts";
 import {
   dnsEndpointType,
   gslbType,
@@ -29,7 +31,7 @@ import {
 } from "../../resources/resource-types.ts";
 import type { ZoneDelegation } from "../../resources/zone-delegation.ts";
 import { localHosts } from "../local-hosts.ts";
-import { Collection } from "./collection.ts";
+import { Collection, isServerError } from "./collection.ts";
 import { eventTime } from "./host-lookups.ts";
 import { HostIndex } from "./host-index.ts";
 import { LeaseMonitor, type OperatorLiveness } from "./lease-monitor.ts";
@@ -63,7 +65,9 @@ export interface ClusterObjects {
 
 /** How often the Lease is read. This also detects an API server that stops responding without closing its watches. */
 const pollMs = 5_000;
-/** How often a missing operator is searched for, which needs cluster-wide lists. */
+/** How often it is read while a suspected operator is undecided. */
+const tickMs = 500;
+/** How often an operator that does not publish is searched for in other namespaces. */
 const searchMs = 30_000;
 const reconnectMs = 1_000;
 /** The delay after any other failure. Each attempt may run a credential plugin. */
@@ -80,7 +84,9 @@ export class ClusterWatch {
   readonly #changedKeys = new Set<string>();
   #objects: ClusterObjects | undefined;
   #failure: unknown;
-  #isSearchDenied = false;
+  #search: Awaited<ReturnType<typeof findOperatorNamespaces>> = { found: [] };
+  /** What `onChange` was last called for, of the state that changes without an event. */
+  #polled = "";
   #reportedPermissions: readonly string[] = [];
   /** What the index was built from. */
   #indexed: { readonly objects: ClusterObjects; readonly hasDecisions: boolean } | undefined;
@@ -103,9 +109,22 @@ export class ClusterWatch {
     return this.#objects;
   }
 
-  /** Whether the operator was not found, and RBAC forbids searching all namespaces for it. */
+  /** Whether the operator was not found, and RBAC may have hidden it. */
   get isSearchDenied(): boolean {
-    return this.#isSearchDenied;
+    const { found, searched, isDenied = false } = this.#search;
+    // A user who may read the Lease and look for the ConfigMap is in the right namespace, where it does not exist.
+    return found.length === 0 && searched !== undefined && (isDenied || this.lease.isDenied);
+  }
+
+  /** The server errors of resources without which the cluster can still be shown. */
+  get partialFailures(): readonly ApiError[] {
+    const { legacyGslbs, zoneDelegations, state } = this.#objects ?? {};
+    return [legacyGslbs, zoneDelegations, state, this.lease].flatMap((each) => each?.failure ?? []);
+  }
+
+  /** Whether the peers cannot reach the operator, and its Lease does not show yet whether it runs. */
+  get isUndecided(): boolean {
+    return this.#failure === undefined && this.liveness !== undefined && this.lease.isUndecided;
   }
 
   /** Why the cluster cannot be read now. */
@@ -132,15 +151,21 @@ export class ClusterWatch {
   }
 
   /** The Gslb in effect under a name, from either API group. */
-  gslb(key: string): Gslb | undefined {
+  #gslb(key: string): Gslb | undefined {
     const legacy = this.#objects?.legacyGslbs.get(key);
     return this.#objects?.gslbs.get(key) ?? (legacy && !isMigrated(legacy) ? legacy : undefined);
   }
 
-  gslbKeys(): readonly string[] {
-    return [
-      ...new Set([...(this.#objects?.gslbs.keys() ?? []), ...(this.#objects?.legacyGslbs.keys() ?? [])]),
-    ];
+  /** The Gslbs in effect. Each is decoded when it is reached. */
+  *gslbs(hasKey: (key: string) => boolean = () => true): Generator<Gslb> {
+    for (const key of this.#gslbKeys()) {
+      const gslb = hasKey(key) ? this.#gslb(key) : undefined;
+      if (gslb !== undefined) yield gslb;
+    }
+  }
+
+  #gslbKeys(): Iterable<string> {
+    return new Set([...(this.#objects?.gslbs.keys() ?? []), ...(this.#objects?.legacyGslbs.keys() ?? [])]);
   }
 
   /** Applies the changed objects to the index. @returns the hosts that may have changed */
@@ -153,14 +178,14 @@ export class ClusterWatch {
     const isSame = this.#indexed?.objects === objects && this.#indexed.hasDecisions === hasDecisions;
     const keys = isSame
       ? [...this.#changedKeys]
-      : [...new Set([...this.index.keys(), ...this.gslbKeys(), ...objects.endpoints.keys()])];
+      : [...new Set([...this.index.keys(), ...this.#gslbKeys(), ...objects.endpoints.keys()])];
     this.#indexed = { objects, hasDecisions };
     this.#changedKeys.clear();
     return keys.flatMap((key) => {
       const endpoint = objects.endpoints.get(key);
       const served = endpoint && isLocalDnsEndpoint(endpoint) ? endpoint : undefined;
       try {
-        return this.index.set(key, localHosts(this.gslb(key), served, hasDecisions));
+        return this.index.set(key, localHosts(this.#gslb(key), served, hasDecisions));
       } catch (error) {
         // A CRD without a schema admits anything, and one such object must not hide the others.
         this.#runtime.log.warn("skipping a malformed Gslb or DNSEndpoint", { key, error });
@@ -218,9 +243,10 @@ export class ClusterWatch {
 
   async #monitor(client: KubeClient, objects: ClusterObjects, request: RequestOptions): Promise<void> {
     const { namespaces } = objects;
-    for (let waitedMs = pollMs; ; waitedMs += pollMs) {
-      await this.#runtime.clock.sleep(pollMs, request.signal);
-      await this.#pollLease(client, namespaces, request);
+    for (let waitedMs = tickMs; ; waitedMs += tickMs) {
+      await this.#runtime.clock.sleep(tickMs, request.signal);
+      if (namespaces.length === 0 && objects.state?.list()[0] !== undefined) return;
+      if (waitedMs % pollMs === 0 || this.isUndecided) await this.#pollLease(client, namespaces, request);
       if (waitedMs % searchMs !== 0 || this.#isPublishing(objects)) continue;
       if ((await this.#namespaces(client, request)).join() !== namespaces.join()) return;
       await this.#readPermissionEvents(client, objects, request);
@@ -231,9 +257,12 @@ export class ClusterWatch {
   async #namespaces(client: KubeClient, request: RequestOptions): Promise<readonly string[]> {
     const { namespace } = this.source;
     if (namespace !== undefined) return [namespace];
-    const { found, searched } = await findOperatorNamespaces(client, request);
-    this.#isSearchDenied = found.length === 0 && searched !== undefined;
-    return found;
+    this.#search = await findOperatorNamespaces(client, request).catch((error: unknown) => {
+      // The state's informer gets the same error, and reports it.
+      if (isServerError(error)) return { found: [] };
+      throw error;
+    });
+    return this.#search.found;
   }
 
   async #pollLease(
@@ -241,14 +270,17 @@ export class ClusterWatch {
     namespaces: readonly string[],
     request: RequestOptions,
   ): Promise<void> {
-    const before = this.lease.liveness;
+    const wasUndecided = this.lease.isUndecided;
     await this.lease.poll(
       client,
       namespaces.length === 1 ? namespaces[0]! : defaultOperatorNamespace,
       request,
     );
-    const after = this.lease.liveness;
-    if (after?.alive !== before?.alive || after?.holder !== before?.holder) this.#onChange();
+    const { liveness, isUndecided, isDenied } = this.lease;
+    const failures = this.partialFailures.map(({ message }) => message);
+    const polled = JSON.stringify([liveness?.alive, liveness?.holder, isDenied, failures]);
+    if (polled !== this.#polled || wasUndecided !== isUndecided) this.#onChange();
+    this.#polled = polled;
   }
 
   #livenessIn(objects: ClusterObjects | undefined): OperatorLiveness | undefined {
@@ -292,19 +324,31 @@ export class ClusterWatch {
         if (hasHosts && key !== undefined) this.#changedKeys.add(key);
         this.#onChange();
       };
-      const collection = new Collection<T>(this.#runtime, { ...selection, client, type, onChange });
+      const isOptional = type !== gslbType && type !== dnsEndpointType;
+      const collection = new Collection<T>(this.#runtime, {
+        ...selection,
+        client,
+        type,
+        isOptional,
+        onChange,
+      });
       collections.push(collection);
       return collection;
     };
-    const configMaps = (selection: InformerSelection): Collection<ConfigMap> | undefined =>
-      namespaces.length === 1 ? watch(configMapType, { ...selection, namespace: namespaces[0]! }) : undefined;
+    const [namespace] = namespaces;
+    // Until an operator has started, all namespaces are watched for its state.
+    const hasState = namespace === undefined ? this.#search.searched === undefined : namespaces.length === 1;
+    const stateSelection = {
+      fieldSelector: `metadata.name=${fleetStateName}`,
+      ...omitUndefined({ namespace }),
+    };
     const objects: ClusterObjects = {
       namespaces,
       gslbs: watch(gslbType),
       legacyGslbs: watch(legacyGslbType),
       endpoints: watch(dnsEndpointType),
       zoneDelegations: watch(zoneDelegationType),
-      state: configMaps({ fieldSelector: `metadata.name=${fleetStateName}` }),
+      state: hasState ? watch(configMapType, stateSelection) : undefined,
     };
     return { objects, collections };
   }

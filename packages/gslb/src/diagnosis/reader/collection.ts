@@ -2,6 +2,7 @@ import {
   dropManagedFields,
   Informer,
   isApiError,
+  type ApiError,
   type InformerRuntime,
   type InformerSelection,
   type KubeClient,
@@ -15,9 +16,16 @@ export interface Denial {
   readonly resource: string;
 }
 
+/** Whether the API server responded with a 5xx or 429, which may concern only one resource. */
+export function isServerError(error: unknown): error is ApiError {
+  return isApiError(error) && (error.code >= 500 || error.code === 429);
+}
+
 export interface CollectionOptions extends InformerSelection {
   readonly client: KubeClient;
   readonly type: ResourceType;
+  /** Whether the cluster can be shown without it, so that a server error only sets `failure`. */
+  readonly isOptional: boolean;
   /** Called with the key of a changed object, or without one if the collection's state has changed. */
   readonly onChange: (key?: string) => void;
 }
@@ -35,6 +43,7 @@ export class Collection<T extends KubeObject> {
   #informer: Informer<T> | undefined;
   #setReady = (): void => {};
   #isNarrowed = false;
+  #failure: ApiError | undefined;
 
   constructor(runtime: InformerRuntime, options: CollectionOptions) {
     this.#runtime = runtime;
@@ -44,6 +53,11 @@ export class Collection<T extends KubeObject> {
 
   get isListed(): boolean {
     return this.#informer?.hasSynced === true;
+  }
+
+  /** The server error that keeps an optional collection from being listed or watched. */
+  get failure(): ApiError | undefined {
+    return this.#informer?.connected === true ? undefined : this.#failure;
   }
 
   /** What RBAC still forbids. A list counts if it is forbidden across all namespaces. */
@@ -76,25 +90,33 @@ export class Collection<T extends KubeObject> {
     }
   }
 
-  #follow({ onChange, ...options }: CollectionOptions, signal: AbortSignal): Promise<void> {
+  #follow({ onChange, isOptional, ...options }: CollectionOptions, signal: AbortSignal): Promise<void> {
     const canNarrow = options.type.namespaced && options.namespace === undefined;
     const informer: Informer<T> = new Informer<T>(this.#runtime, {
       ...options,
       transform: dropManagedFields,
       onFailure: (error, { kind }) => {
+        const before = this.#failure;
+        this.#failure = isOptional && isServerError(error) ? error : undefined;
+        if (before?.message !== this.#failure?.message) onChange();
         if (isApiError(error) && isForbidden(error)) {
           const isKnown = this.#denials.has(error.verb) && !informer.hasSynced;
           this.#denials.set(error.verb, { verb: error.verb, resource: error.resource });
           if (!isKnown) onChange();
           if (canNarrow && !informer.hasSynced) return "stop";
-        } else if (!isNotFound(error))
-          return ["unreachable", "refused", "other"].includes(kind) ? "stop" : undefined;
+        } else if (!isNotFound(error) && this.#failure === undefined) {
+          // The informer recovers from the other kinds, but a first list that is throttled may never end.
+          const isFatal =
+            ["unreachable", "refused", "other"].includes(kind) || (kind === "busy" && !informer.hasSynced);
+          return isFatal ? "stop" : undefined;
+        }
         if (!informer.hasSynced) this.#setReady();
         return undefined;
       },
     });
     this.#informer = informer;
     void informer.addHandler({ onKey: ({ key }) => onChange(key) }).synced.then(() => {
+      this.#failure = undefined;
       this.#setReady();
       onChange();
     });

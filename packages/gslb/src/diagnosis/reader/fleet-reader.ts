@@ -7,6 +7,7 @@ import type { Gslb } from "../../resources/gslb.ts";
 import { omitUndefined } from "../../resources/omit-undefined.ts";
 import type { ZoneDelegation } from "../../resources/zone-delegation.ts";
 import { TaskScope } from "../../tasks/task-scope.ts";
+import type { FleetFacts } from "../cluster-facts.ts";
 import { drainPreview } from "../drain-preview.ts";
 import type {
   DrainChange,
@@ -23,9 +24,10 @@ import { hostRow } from "../host-row.ts";
 import { compareRows } from "../row-order.ts";
 import { ClusterWatch, type ClusterSource, type ReaderRuntime } from "./cluster-watch.ts";
 import type { Denial } from "./collection.ts";
+import { fleetFacts, suspectOperators } from "./fleet-facts.ts";
 import { endpointCounts, hostEvents, type HostLookup } from "./host-lookups.ts";
 import type { OperatorLiveness } from "./lease-monitor.ts";
-import { denials, fleetFacts, missingPermissions, type WatchedFacts } from "./watched-facts.ts";
+import { denials, missingPermissions, type WatchedFacts } from "./watched-facts.ts";
 
 /** A fleet that has been read. No method fails because a cluster does. */
 export interface FleetView {
@@ -43,7 +45,7 @@ export interface FleetView {
 
 /** The objects of one cluster. */
 export interface ReadCluster {
-  /** As in `Fleet.clusters`. */
+  /** As in `Fleet.clusters` or `Fleet.unmatchedContexts`. */
   readonly name: string;
   readonly client: KubeClient;
   /** The operator's namespace. */
@@ -93,7 +95,7 @@ export async function readFleet(
  * return the state as of the last `FleetChange`, so `rows` followed by `subscribe` misses nothing.
  */
 export class FleetReader implements FleetView {
-  /** Resolves once every cluster has been read or has failed. */
+  /** Resolves once every cluster has been read or has failed, and every suspected operator is known to be alive or dead. */
   readonly settled: Promise<void>;
   readonly #runtime: ReaderRuntime;
   readonly #options: Required<FleetReaderOptions>;
@@ -101,7 +103,7 @@ export class FleetReader implements FleetView {
   readonly #wakeup = new Wakeup();
   readonly #listeners = new Set<(change: FleetChange) => void>();
   readonly #rows = new Map<string, HostRow>();
-  #facts: readonly WatchedFacts[];
+  #facts: FleetFacts<WatchedFacts>;
   #fleet: Fleet;
   #setSettled = (): void => {};
 
@@ -122,8 +124,10 @@ export class FleetReader implements FleetView {
     for (const watch of this.#watches) tasks.start(`watch ${watch.source.name}`, (each) => watch.run(each));
     try {
       while (!signal.aborted) {
+        suspectOperators(this.#watches);
         const isSettled = this.#watches.every(
-          ({ objects, failure }) => objects !== undefined || failure !== undefined,
+          ({ objects, failure, isUndecided }) =>
+            (objects !== undefined || failure !== undefined) && !isUndecided,
         );
         if (isSettled || this.#options.live) this.#update();
         if (isSettled) this.#setSettled();
@@ -154,14 +158,15 @@ export class FleetReader implements FleetView {
     const counts = this.#lookups(host).map(
       async (lookup) => [lookup.cluster, await endpointCounts(lookup)] as const,
     );
-    return hostDetail(host, this.#facts, {
+    return hostDetail(host, this.#facts.clusters, {
+      name,
       counts: new Map(await Promise.all(counts)),
       hosts: this.#rows.keys(),
     });
   }
 
   async timeline(name: string): Promise<Timeline> {
-    const missing = this.#facts.flatMap(({ name: cluster, isConnected, stateReason = "" }) =>
+    const missing = this.#facts.clusters.flatMap(({ name: cluster, isConnected, stateReason = "" }) =>
       isConnected ? [] : [{ cluster, reason: stateReason }],
     );
     const lists = this.#lookups(this.#matching(name)).map((lookup) =>
@@ -179,7 +184,8 @@ export class FleetReader implements FleetView {
   }
 
   clusters(): readonly ReadCluster[] {
-    return this.#facts.flatMap((facts) => {
+    const { clusters, unmatched } = this.#facts;
+    return [...clusters, ...unmatched.filter(({ state }) => state !== "failed")].flatMap((facts) => {
       const { name, namespace, published, zoneDelegations, watch } = facts;
       if (watch?.objects === undefined || watch.source.client instanceof Error) return [];
       const [object] = watch.objects.state?.list() ?? [];
@@ -193,19 +199,19 @@ export class FleetReader implements FleetView {
           lease: watch.liveness,
         }),
         missingPermissions: missingPermissions(facts),
-        denied: denials(watch).filter(({ verb }) => this.#options.live || verb !== "watch"),
-        gslbs: watch.gslbKeys().flatMap((key) => watch.gslb(key) ?? []),
+        denied: denials(watch, this.#options.live),
+        gslbs: [...watch.gslbs()],
         zoneDelegations,
       };
     });
   }
 
   #matching(name: string): string {
-    return matchingHost(name, (host) => this.#rows.has(host));
+    return matchingHost(name, this.#facts.clusters, [...this.#rows.keys()]);
   }
 
   #lookups(host: string): readonly HostLookup[] {
-    return this.#facts.flatMap((facts) => {
+    return this.#facts.clusters.flatMap((facts) => {
       const local = facts.host(host);
       const client = facts.watch?.source.client;
       if (!facts.isConnected || local === undefined || client === undefined || client instanceof Error)
@@ -224,7 +230,7 @@ export class FleetReader implements FleetView {
     const rows: HostRow[] = [];
     const removed: string[] = [];
     for (const host of hosts) {
-      const row = hostRow(host, this.#facts);
+      const row = hostRow(host, this.#facts.clusters);
       if (row === undefined) {
         if (this.#rows.delete(host)) removed.push(host);
       } else if (!deepEqual(row, this.#rows.get(host))) {
@@ -240,8 +246,14 @@ export class FleetReader implements FleetView {
 }
 
 /** What every row depends on, besides its host's objects. */
-function rowInputs(facts: readonly WatchedFacts[]): string {
+function rowInputs({ clusters }: FleetFacts<WatchedFacts>): string {
   return JSON.stringify(
-    facts.map(({ name, state, isComplete, watch }) => [name, state, isComplete, watch?.source.name]),
+    clusters.map(({ name, state, detail, isComplete, watch }) => [
+      name,
+      state,
+      detail,
+      isComplete,
+      watch?.source.name,
+    ]),
   );
 }

@@ -15,6 +15,21 @@ export class HostIndex {
     return this.#byHost.keys();
   }
 
+  /** The geo tag in the published decisions, if there are any. */
+  decidingGeoTag(): string | undefined {
+    for (const entries of this.#byHost.values())
+      for (const { record } of entries.values()) if (record !== undefined) return record.geoTag;
+    return undefined;
+  }
+
+  get hasHosts(): boolean {
+    return this.#byHost.size > 0;
+  }
+
+  hasHostsFor(key: string): boolean {
+    return this.#byKey.has(key);
+  }
+
   faults(): readonly GslbFault[] {
     return [...this.#faults.values()].flat();
   }
