@@ -23,8 +23,8 @@ import { withCommands } from "./harness/with-commands.ts";
 
 interface Report {
   readonly checks: Readonly<Record<string, string>>;
-  readonly findings: readonly Record<"status" | "check" | "object" | "message" | "remedy", string>[];
-  readonly skipped: readonly { readonly check: string; readonly reason: string }[];
+  readonly findings: readonly (Record<"status" | "check" | "message", string> & { related?: string[] })[];
+  readonly skipped: readonly Record<"check" | "object" | "reason", string>[];
 }
 
 const addresses = { eu: "10.53.0.1", us: "10.53.0.2", za: "10.53.0.3" } as const;
@@ -55,14 +55,14 @@ function doctor(args: readonly string[]): Promise<CommandResult> {
   return run(process.execPath, [meridianMain, "doctor", "--timeout", "2", "--wait", "1", ...args]);
 }
 
-/** Runs the command until its findings match the patterns, one each and in order. */
+/** Runs the command until its findings match the patterns, one each and in order. Related findings follow a `+`. */
 function expectFindings(args: readonly string[], patterns: readonly RegExp[]): Promise<Report> {
   const check = async (): Promise<Report> => {
     const { code, stdout, stderr } = await doctor([...args, "-o", "json"]);
     assert.equal(stderr, "");
     const report = JSON.parse(stdout) as Report;
-    const lines = report.findings.map(
-      ({ status, check, object, message }) => `${status} ${check} ${object}: ${message}`,
+    const lines = report.findings.map(({ status, check, message, related = [] }) =>
+      [`${status} ${check} ${message}`, ...related].join(" + "),
     );
     assert.equal(lines.length, patterns.length, lines.join(" | "));
     for (const [index, pattern] of patterns.entries()) assert.match(lines[index]!, pattern);
@@ -210,8 +210,7 @@ function define(): void {
   test("stale glue", async () => {
     await update(`add ${nameServerOf("us")} 1 A 127.0.0.99`);
     await expectFindings(withClusters, [
-      /^error glue gslb-ns-us-\S+ the parent zone has 127.0.0.99, but cluster us reports 10.53.0.2$/,
-      /^error name-servers gslb-ns-us-\S+ \(127.0.0.99:53\): no response over UDP or TCP/,
+      /^error glue gslb-ns-us-\S+ the parent zone has 127.0.0.99, but cluster us reports 10.53.0.2 \+ gslb-ns-us-\S+ \(127.0.0.99:53\): no response over UDP or TCP$/,
     ]);
     await update(...glue("us", addresses.us));
   });
@@ -247,10 +246,10 @@ function define(): void {
     await setHost("shop.example.org");
     await expectFindings(withClusters, [
       /^error hosts rotating.cloud.example.com: has no addresses/,
-      /^error hosts cluster us: Gslb e2e\/weighted .* shop.example.org is not in a delegated zone/,
+      /^error hosts Gslb e2e\/weighted in us: .*shop.example.org is not in a delegated zone/,
       /^error k8gb cluster us: k8gb's Deployment default\/k8gb still runs/,
-      /^warning resources cluster eu: .* us has no Gslb for weighted/,
-      /^warning resources cluster za: .* us has no Gslb for weighted/,
+      /^warning resources Gslb \S+ in eu: .*us has no Gslb for weighted/,
+      /^warning resources Gslb \S+ in za: .*us has no Gslb for weighted/,
     ]);
     await expectFindings(
       [...dnsOnly, "--host", "typo.cloud.example.com", "--host", "shop.example.org"],
@@ -309,10 +308,8 @@ function define(): void {
     );
     await clusters.za.start();
     await expectFindings(withClusters, [
-      /^error name-servers gslb-ns-za-.* lame delegation: it returned REFUSED/,
-      /^error access cluster eu: you lack .*: list dnsendpoints/,
-      /^error operator cluster za: the operator is not running/,
-      /^error permissions cluster za: the operator lacks .*: list endpointslices/,
+      /^error access eu is shown in part: RBAC forbids you to list dnsendpoints/,
+      /^error permissions the operator in za lacks .*: list endpointslices.* \+ gslb-ns-za-.* lame delegation: it returned REFUSED.* \+ cluster za: the operator is not running.* \+ eu and us cannot reach za: REFUSED/,
     ]);
     await clusters.eu.grant("viewer", viewerRules);
   });
@@ -320,13 +317,15 @@ function define(): void {
   test("an operator that was killed, and a cluster that cannot be read", async () => {
     await clusters.za.kill();
     await clusters.us.api.stop();
+    // Without its reports of the missing permission, nothing explains why it is down.
+    await clusters.za.kubectl(["-n", "k8gb", "delete", "events.events.k8s.io", "--all"]);
     const { skipped } = await expectFindings(withClusters, [
-      /^error name-servers gslb-ns-za-.* no response/,
-      /^error access cluster us: .*connection refused/,
-      /^error operator cluster za: the operator is not running/,
-      /^error permissions cluster za:/,
-      /^error peers cluster za: eu cannot reach za/,
+      /^error access us cannot be read: .*connection refused/,
+      /^error operator cluster za: the operator is not running.* \+ gslb-ns-za-.* no response.* \+ eu cannot reach za/,
     ]);
-    assert(skipped.some(({ check, reason }) => check === "peer-key" && reason === "it could not be read"));
+    assert.deepEqual(
+      new Set(skipped.map(({ object, reason }) => `${object}: ${reason}`)),
+      new Set(["cluster us: fix the [access] error first", "cluster za: fix the [operator] error first"]),
+    );
   });
 }

@@ -7,8 +7,8 @@ import { checkPeers } from "./check-peers.ts";
 
 const bare: ClusterProbe = {
   name: "eu",
+  context: "prod-eu",
   denied: [],
-  missingPermissions: [],
   liveness: { state: "unknown", reason: "no Lease" },
   k8gb: { found: [] },
 };
@@ -100,3 +100,14 @@ for (const [name, clusters, expected] of cases) {
     );
   });
 }
+
+test("with only one cluster to read, a wrong key is blamed on the peer that no cluster authenticates", () => {
+  const eu = meridian("eu", {});
+  const [zone] = eu.published!.zones;
+  const peers = [...zone!.peers, { ...zone!.peers[0]!, geoTag: "za", authentication: "BADSIG" } as const];
+  const results = checkPeers([{ ...eu, published: { ...eu.published!, zones: [{ ...zone!, peers }] } }]);
+  assert.deepEqual(
+    results.flatMap((result) => ("remedy" in result ? result.object : [])),
+    ["cluster za"],
+  );
+});

@@ -1,6 +1,6 @@
-import { canonicalName } from "@meridian/gslb/decide";
+import { canonicalName, isInZone } from "@meridian/gslb/decide";
 import { formatEndpoint } from "@meridian/runtime";
-import { responseText, servingServers } from "./name-server.ts";
+import { responseText, scopesOf, servingServers } from "./name-server.ts";
 import { error, passed, skipped, warning, type Result } from "./results.ts";
 import type { DelegatedName, Delegation, StartingPoint, ZoneProbe } from "./probe-zone.ts";
 
@@ -13,18 +13,20 @@ const serverRemedy =
 export function checkDelegation(probe: ZoneProbe): readonly Result[] {
   const { target, delegation, startingPoints } = probe;
   const { zone } = target;
-  const starts = target.isDefault ? [] : startingPoints.flatMap((point) => checkStartingPoint(point, zone));
-  if (delegation.state !== "known") return [...starts, ...checkUnread(probe)];
+  const isDefault = target.servers.length === 0;
+  const starts = isDefault ? [] : startingPoints.flatMap((point) => checkStartingPoint(point, zone));
+  if (delegation.state !== "known") return [...starts, ...checkUnread(probe, starts.length > 0)];
   if (delegation.nameServers.length === 0) {
-    const names = target.members.map(({ nameServer }) => nameServer).join(", ");
+    const names = target.members.map(({ nameServer }) => nameServer);
     return [
       ...starts,
       error("delegation", {
         object: zone,
+        scopes: [zone, ...names.flatMap((name) => scopesOf(target, name))],
         message: `the parent zone ${delegation.parentZone} has no NS records for it`,
-        remedy: `Add an NS record and its address for each cluster${names === "" ? "" : ` (${names})`}, or configure a provider; see docs/delegate-zone.md.${target.isDefault ? " For a private zone, set --server." : ""}`,
+        remedy: `Add an NS record and its address for each cluster${names.length === 0 ? "" : ` (${names.join(", ")})`}, or configure a provider; see docs/delegate-zone.md.${isDefault ? " For a private zone, set --server." : ""}`,
       }),
-      skipped("glue", "the zone is not delegated", zone),
+      ...skipped(["glue"], "the zone is not delegated", { object: zone, causedBy: ["delegation"] }),
     ];
   }
   return [
@@ -32,40 +34,42 @@ export function checkDelegation(probe: ZoneProbe): readonly Result[] {
     passed("delegation"),
     ...undelegatedClusters(probe, delegation),
     ...failingResolvers(probe),
-    ...delegation.nameServers.map((name) => checkGlue(name, probe, delegation)),
+    ...delegation.nameServers.flatMap((name) => checkGlue(name, probe, delegation)),
   ];
 }
 
 function checkStartingPoint({ role, endpoint, soa }: StartingPoint, zone: string): readonly Result[] {
-  const object = formatEndpoint(endpoint);
+  const about = { object: formatEndpoint(endpoint), scopes: [zone] };
   if (role === "unreachable") {
     const remedy =
       "Check the address and port, that the server is running, and that firewalls allow DNS from this machine.";
-    return [error("name-servers", { object, message: `no response (${responseText(soa)})`, remedy })];
+    return [error("name-servers", { ...about, message: `no response (${responseText(soa)})`, remedy })];
   }
   if (role !== "unrelated") return [];
   const message = `serves neither ${zone} nor its parent zone: it returned ${responseText(soa)}`;
-  return [error("name-servers", { object, message, remedy: serverRemedy })];
+  return [error("name-servers", { ...about, message, remedy: serverRemedy })];
 }
 
-function checkUnread({ target, delegation, nameServers, startingPoints }: ZoneProbe): readonly Result[] {
-  const { zone } = target;
+function checkUnread(
+  { target, delegation, nameServers, startingPoints }: ZoneProbe,
+  hasBadServer: boolean,
+): readonly Result[] {
+  const object = target.zone;
   const tried =
     startingPoints.map(({ endpoint }) => formatEndpoint(endpoint)).join(", ") || "none configured";
-  const reason =
+  const message =
     delegation.state === "failed"
       ? `cannot query the servers of the parent zone ${delegation.parentZone} (${delegation.reason})`
-      : target.isDefault
+      : target.servers.length === 0
         ? `the system's resolvers (${tried}) did not find the parent zone`
         : "no --server leads to the parent zone";
+  const skips = skipped(["delegation", "glue"], `${message}; add one of its servers with --server`, {
+    object,
+    causedBy: ["delegation", "name-servers"],
+  });
   // If nothing at all could be checked, exit code 0 would mislead a script.
-  const isDeadEnd = nameServers.length === 0 && (target.isDefault || delegation.state === "failed");
-  return [
-    isDeadEnd
-      ? error("delegation", { object: zone, message: reason, remedy: serverRemedy })
-      : skipped("delegation", `${reason}; add a --server that does`, zone),
-    skipped("glue", isDeadEnd ? reason : `${reason}; add a --server that does`, zone),
-  ];
+  const isDeadEnd = nameServers.length === 0 && !hasBadServer;
+  return isDeadEnd ? [error("delegation", { object, message, remedy: serverRemedy }), ...skips] : skips;
 }
 
 function undelegatedClusters(
@@ -88,6 +92,7 @@ function undelegatedClusters(
     ...missing.map(({ cluster, nameServer }) =>
       error("delegation", {
         object: nameServer,
+        scopes: scopesOf(probe.target, nameServer),
         message: `the parent zone does not delegate ${zone} to cluster ${cluster}`,
         remedy: `${add(nameServer)}, or check the provider in the ZoneDelegation's Programmed condition.`,
       }),
@@ -121,34 +126,31 @@ function checkGlue(
   { name, addresses, failure }: DelegatedName,
   probe: ZoneProbe,
   { parentZone }: KnownDelegation,
-): Result {
+): readonly Result[] {
+  const { target, nameServers } = probe;
+  const about = { object: name, scopes: scopesOf(target, name) };
   if (failure !== undefined)
-    return skipped("glue", `cannot look up its address (${failure}); add a resolver with --server`, name);
-  const member = probe.target.members.find(({ nameServer }) => nameServer === name);
+    return skipped(["glue"], `cannot look up its address (${failure}); add a resolver with --server`, about);
+  const member = target.members.find(({ nameServer }) => nameServer === name);
   const actual = member?.addresses ?? [];
-  const remedy = `Set its address records in ${parentZone} to ${actual.join(", ") || "the address of the cluster's DNS Service"}, or remove its NS record if the cluster is gone.`;
+  const remedy = `Set its address records${isInZone(name, parentZone) ? ` in ${parentZone}` : ""} to ${actual.join(", ") || "the address of the cluster's DNS Service"}${member === undefined ? ", or remove its NS record if the cluster is gone" : ""}. If a DNS provider manages them, check its errors.`;
   if (addresses.length === 0)
-    return error("glue", { object: name, message: "has no A or AAAA record", remedy });
-  const serving = new Set(servingServers(probe).map(({ endpoint }) => endpoint.address));
-  if (member !== undefined && actual.length > 0) {
-    const stale = addresses.filter((address) => !actual.includes(address));
-    if (stale.length === 0) return passed("glue");
-    const message = `the parent zone has ${stale.join(", ")}, but cluster ${member.cluster} reports ${actual.join(", ")}`;
-    // An address that still answers may be a NAT or proxy that the cluster does not know of.
-    return stale.every((address) => serving.has(address))
-      ? warning("glue", {
-          object: name,
-          message,
-          remedy: `${remedy} If the parent zone is right, set meridian.dnsAddresses.`,
-        })
-      : error("glue", { object: name, message, remedy });
+    return [error("glue", { ...about, message: "has no A or AAAA record", remedy })];
+  const servingOrUntested = [...servingServers(probe), ...nameServers.filter(({ responses }) => !responses)];
+  const failing = addresses.filter(
+    (each) => !servingOrUntested.some(({ endpoint }) => endpoint.address === each),
+  );
+  if (member === undefined || actual.length === 0) {
+    if (failing.length === 0) return [passed("glue")];
+    const reason = `${failing.join(", ")} does not serve the zone, and DNS alone cannot tell stale glue from an outage`;
+    return skipped(["glue"], reason, { ...about, causedBy: ["name-servers"] });
   }
-  const failing = addresses.filter((address) => !serving.has(address));
-  return failing.length === 0
-    ? passed("glue")
-    : skipped(
-        "glue",
-        `${failing.join(", ")} does not serve the zone, and DNS alone cannot tell stale glue from an outage`,
-        name,
-      );
+  const stale = addresses.filter((address) => !actual.includes(address));
+  if (stale.length === 0) return [passed("glue")];
+  const message = `the parent zone has ${stale.join(", ")}, but cluster ${member.cluster} reports ${actual.join(", ")}`;
+  if (stale.some((address) => failing.includes(address)))
+    return [error("glue", { ...about, message, remedy })];
+  // An address that still answers may be a NAT or proxy that the cluster does not know of.
+  const orOverride = `${remedy} If the parent zone is right, set meridian.dnsAddresses.`;
+  return [warning("glue", { ...about, message, remedy: orOverride })];
 }

@@ -1,65 +1,74 @@
 import type { Cluster, Fleet, Problem } from "@meridian/gslb/diagnosis";
-import { clusterChecks, error, passed, skipped, warning, type Check, type Result } from "./results.ts";
+import { clusterChecks, passed, skipped, type Check, type Result } from "./results.ts";
 
-/** The check that a problem belongs to, by its reason. The default is `resources`. */
-const checkOfReason = new Map(
-  Object.entries({
-    access: [
-      "ClusterUnreadable",
-      "ClusterStale",
-      "DuplicateGeoTag",
-      "NotInstalled",
-      "SeveralOperators",
-      "StateUnreadable",
-    ],
-    peers: ["PeerUnreachable", "PeerRelayed", "PeerFlapping", "TransferFailed", "ServersUnknown"],
-    hosts: ["NoHealthyCluster", "HostOutsideZones"],
-  }).flatMap(([check, reasons]) => reasons.map((reason) => [reason, check as Check])),
-);
-/** Other checks decide these from more evidence, such as real answers and a second look at the Lease. */
-const checkedElsewhere = new Set([
-  "AnswersDiffer",
-  "OperatorDown",
-  "NoOperator",
-  "PartialAccess",
-  "MissingPermissions",
-  "PeerKeyMismatch",
-  "PeerClockSkew",
+interface Rule {
+  readonly check: Check;
+  readonly causedBy?: readonly Check[];
+  /** Set for a warning of `meridian status` that makes this command fail. */
+  readonly status?: "error";
+}
+
+const linkFaults: readonly Check[] = ["operator", "delegation", "glue", "name-servers", "udp", "peer-key"];
+const notDelegated: Rule = { check: "resources", causedBy: ["delegation", "glue"] };
+
+/** How a problem is reported, by its reason. Any other belongs to `resources`. */
+const rules = new Map<string, Rule>([
+  ["ClusterUnreadable", { check: "access" }],
+  ["ClusterStale", { check: "access" }],
+  ["DuplicateGeoTag", { check: "access" }],
+  ["NotInstalled", { check: "access", status: "error" }],
+  ["PartialAccess", { check: "access", status: "error" }],
+  ["PartialRead", { check: "access" }],
+  ["SeveralOperators", { check: "access" }],
+  ["StateUnreadable", { check: "access" }],
+  ["NoOperator", { check: "resources", causedBy: ["operator"] }],
+  ["MissingPermissions", { check: "permissions" }],
+  ["PeerUnreachable", { check: "peers", causedBy: linkFaults }],
+  ["PeerRelayed", { check: "peers", causedBy: linkFaults }],
+  ["ServersUnknown", { check: "peers", causedBy: ["delegation", "glue"] }],
+  ["PeerFlapping", { check: "peers" }],
+  ["TransferFailed", { check: "peers", causedBy: [...linkFaults, "tcp"] }],
+  ["NoHealthyCluster", { check: "hosts" }],
+  ["HostOutsideZones", { check: "hosts", status: "error" }],
+  ["NoProvider", notDelegated],
+  ["OwnAddressUnknown", notDelegated],
+  ["ProviderFailed", notDelegated],
 ]);
-/** Warnings in `status`, but nothing can work until they are fixed. */
-const fatal = new Set(["NotInstalled", "HostOutsideZones"]);
+/** Other checks decide these from more evidence, such as real answers and a second read of the Lease. */
+const checkedElsewhere = new Set(["AnswersDiffer", "OperatorDown", "PeerKeyMismatch", "PeerClockSkew"]);
+const hostDownReasons = new Set(["NoHealthyCluster", "NoRecords", "Unhealthy"]);
 
 /** Turns the problems that `meridian status` shows into findings, except for hosts that DNS has shown to be down. */
 export function checkFleet({ clusters, problems }: Fleet, dnsResults: readonly Result[]): readonly Result[] {
   const down = new Set(
     dnsResults.flatMap((each) => (each.check === "hosts" && each.status === "error" ? each.object : [])),
   );
-  const isKnown = ({ reason, hosts = [], hostCount }: Problem): boolean =>
-    (reason === "NoHealthyCluster" || reason === "Unhealthy") &&
-    hostCount === hosts.length &&
-    hosts.every((host) => down.has(host));
-  return [
-    ...clusters.flatMap(coverage),
-    ...problems.filter((problem) => !checkedElsewhere.has(problem.reason) && !isKnown(problem)).map(finding),
-  ];
+  const isReported = ({ reason, hosts = [], hostCount }: Problem): boolean =>
+    checkedElsewhere.has(reason) ||
+    (hostDownReasons.has(reason) && hostCount === hosts.length && hosts.every((host) => down.has(host)));
+  return [...clusters.flatMap(coverage), ...problems.filter((problem) => !isReported(problem)).map(finding)];
 }
 
-function coverage({ name, state }: Cluster): readonly Result[] {
+function coverage({ name, state }: Pick<Cluster, "name" | "state">): readonly Result[] {
   const object = `cluster ${name}`;
   if (state === "reachable") return [passed("resources")];
+  // To the fleet reader, an operator whose clock is behind looks stopped.
   if (state === "stale")
-    return (["peers", "resources"] as const).map((check) =>
-      skipped(check, "its status may be out of date", object),
-    );
+    return skipped(["permissions", "peers", "resources"], "its status may be out of date", {
+      object,
+      causedBy: ["operator", "clocks"],
+    });
   const reason = state === "unread" ? "no --context was given for it" : "it could not be read";
-  return clusterChecks.map((check) => skipped(check, reason, object));
+  return skipped(clusterChecks, reason, { object, causedBy: ["access"] });
 }
 
 function finding({ severity, reason, cluster, message, remedy, hosts = [], hostCount = 0 }: Problem): Result {
-  const object =
-    cluster === undefined
-      ? `${hosts.join(", ")}${hostCount > hosts.length ? " and others" : ""}`
-      : `cluster ${cluster}`;
-  const report = severity === "error" || fatal.has(reason) ? error : warning;
-  return report(checkOfReason.get(reason) ?? "resources", { object, message, remedy });
+  const sample = `${hosts.join(", ")}${hostCount > hosts.length ? " and others" : ""}`;
+  return {
+    status: severity,
+    object: cluster === undefined ? sample : `cluster ${cluster}`,
+    message: cluster === undefined && hostCount > 1 ? `${message}: ${sample}` : message,
+    remedy,
+    ...(rules.get(reason) ?? { check: "resources" }),
+  };
 }

@@ -1,3 +1,4 @@
+import { groupBy } from "@meridian/gslb/diagnosis";
 import {
   addressesOf,
   answersDiffer,
@@ -29,15 +30,14 @@ export function checkHost(probe: HostProbe): readonly Result[] {
   if (answered.length === 0)
     return [
       ...failures,
-      ...(["hosts", "answers"] as const).map((check) =>
-        skipped(check, "no name server can answer for it", host),
-      ),
+      ...skipped(["hosts", "answers"], "no name server can answer for it", { object: host }),
     ];
-  return [...failures, checkHealth(host, answered), checkAgreement({ ...probe, responses: answered })];
+  return [...failures, checkHealth(host, answered), ...checkAgreement({ ...probe, responses: answered })];
 }
 
 function checkHealth(host: string, responses: readonly HostResponses[]): Result {
-  const remedy = `Check the Pods' readiness and the Gslb's Healthy condition in each cluster, or run "meridian explain ${host}".`;
+  const remedy =
+    "Check the Pods' readiness and the Gslb's status in each cluster, or run meridian explain with the host and each --context.";
   const isDeclared = policiesOf(responses).length > 0;
   if (responses.some(({ answer }) => addressesOf(answer).length > 0)) {
     // With `meridian/when-all-down`, an answer does not prove that a cluster is healthy.
@@ -67,10 +67,10 @@ function checkHealth(host: string, responses: readonly HostResponses[]): Result 
   });
 }
 
-function checkAgreement({ host, responses, waitMs }: HostProbe): Result {
+function checkAgreement({ host, responses, waitMs }: HostProbe): readonly Result[] {
   if (responses.length === 1)
-    return skipped("answers", "only one name server answers, so there is nothing to compare");
-  if (!answersDiffer(responses)) return passed("answers");
+    return skipped(["answers"], "only one name server answers, so there is nothing to compare");
+  if (!answersDiffer(responses)) return [passed("answers")];
   const isChanging = responses.some(({ answer, earlier }) => {
     const seen = [...earlier, answer]
       .filter((each) => failureOf(each) === undefined)
@@ -78,23 +78,21 @@ function checkAgreement({ host, responses, waitMs }: HostProbe): Result {
     return new Set(seen).size > 1;
   });
   if (isChanging && !variesByQuery(responses))
-    return skipped(
-      "answers",
-      "its answers changed while they were compared; run again, or raise --wait",
-      host,
-    );
-  const groups = new Map<string, string[]>();
-  for (const { server, answer } of responses) {
-    const text = addressesOf(answer).join(" ") || "no addresses";
-    groups.set(text, [...(groups.get(text) ?? []), serverLabel(server)]);
-  }
-  const answers = [...groups].map(([text, servers]) => `${text} from ${servers.join(", ")}`).join("; ");
+    return skipped(["answers"], "its answers changed while they were compared; run again, or raise --wait", {
+      object: host,
+    });
+  const answerText = ({ answer }: HostResponses): string => addressesOf(answer).join(" ") || "no addresses";
+  const answers = groupBy(responses, answerText)
+    .map(
+      (group) => `${answerText(group[0])} from ${group.map(({ server }) => serverLabel(server)).join(", ")}`,
+    )
+    .join("; ");
   const message = `answers still differ after ${waitMs / 1000} s: ${answers}`;
   const remedy =
     "Check that the clusters reach each other's DNS servers, and that each has the Gslb with the same strategy.";
   if (responses.some(({ server }) => server.isK8gb) && waitMs < k8gbPropagationMs) {
     const wait = `k8gb polls its peers every 30 s, so run again with --wait ${k8gbPropagationMs / 1000}.`;
-    return warning("answers", { object: host, message, remedy: `${wait} ${remedy}` });
+    return [warning("answers", { object: host, message, remedy: `${wait} ${remedy}` })];
   }
-  return error("answers", { object: host, message, remedy });
+  return [error("answers", { object: host, message, remedy })];
 }

@@ -1,32 +1,45 @@
-import { responseText, serverLabel, soaKind } from "./name-server.ts";
-import { error, passed, skipped, warning, type Result } from "./results.ts";
-import type { NameServer, ZoneProbe } from "./probe-zone.ts";
+import { responseText, scopesOf, serverLabel, soaKind } from "./name-server.ts";
+import { error, passed, skipped, warning, type Check, type Result } from "./results.ts";
+import type { NameServer, ZoneProbe, ZoneTarget } from "./probe-zone.ts";
 
 const checks = ["name-servers", "udp", "tcp"] as const;
 
 /** The checks `name-servers`, `udp` and `tcp`: whether each address answers for the zone over both transports. */
 export function checkNameServers({ target, nameServers }: ZoneProbe): readonly Result[] {
   if (nameServers.length === 0)
-    return checks.map((check) => skipped(check, "no name server was found", target.zone));
-  return nameServers.flatMap((server) => checkServer(server, target.zone));
+    return skipped(checks, "no name server was found", {
+      object: target.zone,
+      causedBy: ["delegation", "name-servers"],
+    });
+  return nameServers.flatMap((server) => checkServer(server, target));
 }
 
-function checkServer(server: NameServer, zone: string): readonly Result[] {
-  const object = serverLabel(server);
-  const { responses, endpoint } = server;
+function checkServer(server: NameServer, target: ZoneTarget): readonly Result[] {
+  const { zone, members } = target;
+  const { responses, endpoint, name } = server;
   if (responses === undefined)
-    return checks.map((check) => skipped(check, "this machine has no IPv6 address", object));
+    return skipped(["glue", ...checks], "this machine cannot reach its name servers' IPv6 addresses", {
+      object: zone,
+    });
+  const object = serverLabel(server);
+  const about = { object, scopes: scopesOf(target, name ?? object) };
+  const reported = members.find(({ nameServer }) => nameServer === name)?.addresses ?? [];
+  const isStale = reported.length > 0 && !reported.includes(endpoint.address);
+  const causedBy: readonly Check[] = [isStale ? "glue" : "operator"];
   const [udp, tcp] = [soaKind(responses.udp, zone), soaKind(responses.tcp, zone)];
   const staleGlue =
-    "If the address is no longer a cluster's, the glue is stale: correct it in the parent zone.";
+    reported.length > 0
+      ? ""
+      : " If the address is no longer a cluster's, correct the glue in the parent zone.";
   if (udp === "unreachable" && tcp === "unreachable") {
     return [
       error("name-servers", {
-        object,
+        ...about,
+        causedBy,
         message: "no response over UDP or TCP",
-        remedy: `Check the cluster's DNS Pods, their Service and the firewall. ${staleGlue}`,
+        remedy: `Check the cluster's DNS Pods, their Service and the firewall.${staleGlue}`,
       }),
-      ...(["udp", "tcp"] as const).map((check) => skipped(check, "the server is unreachable", object)),
+      ...skipped(["udp", "tcp"], "the server is unreachable", { ...about, causedBy: ["name-servers"] }),
     ];
   }
   const lame = (["udp", "tcp"] as const).find((transport) => ({ udp, tcp })[transport] === "lame");
@@ -36,13 +49,14 @@ function checkServer(server: NameServer, zone: string): readonly Result[] {
     lame === undefined
       ? passed("name-servers")
       : error("name-servers", {
-          object,
+          ...about,
+          causedBy,
           message: `lame delegation: it returned ${responseText(responses[lame])} for ${zone} over ${lame.toUpperCase()}`,
-          remedy: `Add the zone to that cluster's k8gb.dnsZones, and check that its Pods are ready. ${staleGlue}`,
+          remedy: `Add the zone to that cluster's k8gb.dnsZones, and check that its Pods are ready.${staleGlue}`,
         }),
     udp === "unreachable"
       ? error("udp", {
-          object,
+          ...about,
           message: "responds over TCP but not over UDP, which resolvers use first",
           remedy: open("UDP"),
         })
@@ -51,7 +65,7 @@ function checkServer(server: NameServer, zone: string): readonly Result[] {
       ? passed("tcp")
       : // k8gb is often exposed by a UDP-only load balancer, and its peers never use TCP.
         (udp === "k8gb" ? warning : error)("tcp", {
-          object,
+          ...about,
           message: `responds over UDP but not over TCP, which ${udp === "k8gb" ? "large answers" : "zone transfers and truncated answers"} need`,
           remedy: open("TCP"),
         }),

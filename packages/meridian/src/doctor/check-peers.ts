@@ -27,24 +27,26 @@ export function checkPeers(clusters: readonly ClusterProbe[]): readonly Result[]
       !current.some(({ name, published }) => name === from && published?.requiresAuthentication));
   const live = links.filter((link) => !isOutdated(link));
   return [
-    ...links.map(checkReachability),
-    ...links
-      .filter(isOutdated)
-      .flatMap(({ geoTag }) =>
-        (["peer-key", "clocks"] as const).map((check) =>
-          skipped(check, "its peers get no response from it", `cluster ${geoTag}`),
-        ),
-      ),
+    ...links.flatMap(checkReachability),
+    ...links.filter(isOutdated).flatMap(({ geoTag }) =>
+      skipped(["peer-key", "clocks"], "its peers get no response from it", {
+        object: `cluster ${geoTag}`,
+        causedBy: ["operator", "peers"],
+      }),
+    ),
     ...checkKeys(current, live),
     ...checkClocks(current, live),
   ];
 }
 
 /** `checkFleet` reports the links that are known to be broken. */
-function checkReachability({ from, geoTag, reachability }: Link): Result {
+function checkReachability({ from, geoTag, reachability }: Link): readonly Result[] {
   return reachability === "unknown"
-    ? skipped("peers", `${from} has not heard from it yet`, `cluster ${geoTag}`)
-    : passed("peers");
+    ? skipped(["peers"], `${from} has had no response from it yet`, {
+        object: `cluster ${geoTag}`,
+        causedBy: ["operator"],
+      })
+    : [passed("peers")];
 }
 
 function checkKeys(clusters: readonly ClusterProbe[], links: readonly Link[]): readonly Result[] {
@@ -53,9 +55,9 @@ function checkKeys(clusters: readonly ClusterProbe[], links: readonly Link[]): r
     keyless.length === clusters.length &&
     !clusters.some(({ published }) => published?.requiresAuthentication)
   )
-    return [skipped("peer-key", "no cluster has the optional peer key")];
+    return skipped(["peer-key"], "no cluster has the optional peer key");
   const remedy =
-    "Give every cluster the same key in the Secret labelled meridian/dns-keys; see docs/security.md.";
+    "Give every cluster the same key, in meridian.peerKey or the Secret labelled meridian/dns-keys; see docs/security.md.";
   const rejected = links.filter(
     ({ authentication, geoTag }) =>
       (authentication === "BADKEY" || authentication === "BADSIG") && !keyless.includes(geoTag),
@@ -63,6 +65,10 @@ function checkKeys(clusters: readonly ClusterProbe[], links: readonly Link[]): r
   const strict = clusters
     .filter(({ published }) => published?.requiresAuthentication)
     .map(({ name }) => name);
+  const accepted = links.filter(({ authentication }) => authentication === "authenticated");
+  const suspects = rejected
+    .flatMap(({ from, geoTag }) => [from, geoTag])
+    .filter((name) => !accepted.some(({ from, geoTag }) => from === name || geoTag === name));
   return [
     passed("peer-key"),
     ...keyless.map((name) =>
@@ -72,7 +78,7 @@ function checkKeys(clusters: readonly ClusterProbe[], links: readonly Link[]): r
         remedy,
       }),
     ),
-    ...blame(rejected).map(({ cluster, others, links: own }) =>
+    ...blame(rejected, suspects).map(({ cluster, others, links: own }) =>
       error("peer-key", {
         object: `cluster ${cluster}`,
         message: `does not share its peer key with ${others} (TSIG ${distinct(own.map(({ authentication }) => authentication))})`,
@@ -85,13 +91,16 @@ function checkKeys(clusters: readonly ClusterProbe[], links: readonly Link[]): r
         error("peer-key", {
           object: `cluster ${geoTag}`,
           message: `does not sign its responses, so ${from} ignores it`,
-          remedy: `Migrate it to Meridian with the peer key, or unset MERIDIAN_PEER_PROOF=required in ${from}.`,
+          remedy: `Migrate it to Meridian with the peer key, or set meridian.requirePeerKey=false in ${from}.`,
         }),
       ),
     ...links
       .filter(({ authentication, from }) => authentication === "unknown" && !keyless.includes(from))
-      .map(({ geoTag }) =>
-        skipped("peer-key", "it has not responded to a signed query yet", `cluster ${geoTag}`),
+      .flatMap(({ geoTag }) =>
+        skipped(["peer-key"], "it has not responded to a signed query yet", {
+          object: `cluster ${geoTag}`,
+          causedBy: ["operator"],
+        }),
       ),
   ];
 }
@@ -117,16 +126,13 @@ function checkClocks(clusters: readonly ClusterProbe[], links: readonly Link[]):
   });
   const fromHere = clusters
     .filter(({ name }) => !skewed.some(({ cluster }) => cluster === name))
-    .map(({ name, liveness }) => {
+    .flatMap(({ name, liveness }) => {
       const object = `cluster ${name}`;
       if (liveness.state !== "running")
-        return skipped("clocks", "its Lease, which shows its time, was not read", object);
+        return skipped(["clocks"], "its Lease, which shows its time, was not read", { object });
       if (Math.abs(liveness.skewSeconds) <= skewSecondsMax) return passed("clocks");
-      return warning("clocks", {
-        object,
-        message: `its clock is ${offsetText(liveness.skewSeconds)} this machine's`,
-        remedy: ntpRemedy,
-      });
+      const message = `its clock is ${offsetText(liveness.skewSeconds)} this machine's`;
+      return warning("clocks", { object, message, remedy: ntpRemedy });
     });
   return [...betweenPeers, ...fromHere];
 }
@@ -142,7 +148,7 @@ function offsetText(aheadSeconds: number): string {
  */
 function blame(
   links: readonly Link[],
-  suspects: readonly string[] = [],
+  suspects: readonly string[],
 ): readonly { cluster: string; others: string; links: readonly Link[] }[] {
   const counterparts = (cluster: string): readonly string[] => [
     ...new Set(

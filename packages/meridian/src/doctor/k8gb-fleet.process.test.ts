@@ -8,26 +8,34 @@ import { freePort, zoneName } from "../testdata/loopback-fleet.ts";
 import { runZoneChecks, type Request } from "./run-checks.ts";
 import type { Report } from "./report.ts";
 
-// Two k8gb clusters behind UDP-only load balancers, on one address and ports of their own.
+// Two k8gb clusters behind UDP-only load balancers, on one address and ports of their own. Further zones have one cluster.
 
 const address = "127.0.0.1";
 const runtime = nodeRuntime({ dataFolder: "/nonexistent", log: silentLogger });
 const closing = new ClosingStack();
 after(() => closing.close());
 
-const { zone } = parseZoneFile(`$ORIGIN example.com.
-$TTL 30
-@ SOA ns hostmaster 1 7200 1800 86400 30
-@ NS ns
-ns A ${address}
-cloud NS gslb-ns-eu-cloud
+async function serve(origin: string, records: string): Promise<Endpoint> {
+  const apex = `$ORIGIN ${origin}.\n$TTL 30\n@ SOA ns hostmaster 1 7200 1800 86400 30\n@ NS ns\nns A ${address}`;
+  const authority = new Authority(runtime);
+  authority.setZone(parseZoneFile(`${apex}\n${records}\n`).zone!);
+  return closing.use(await serveDns(runtime, { authority, listen: [{ address, port: 0 }] })).local[0]!;
+}
+const parent = await serve(
+  "example.com",
+  `cloud NS gslb-ns-eu-cloud
 cloud NS gslb-ns-us-cloud
 gslb-ns-eu-cloud A ${address}
 gslb-ns-us-cloud A ${address}
-`);
-const authority = new Authority(runtime);
-authority.setZone(zone!);
-const parent = closing.use(await serveDns(runtime, { authority, listen: [{ address, port: 0 }] })).local[0]!;
+gslb.a.b NS ns
+alias CNAME cdn.example.net.
+gslb.alias NS ns
+elsewhere NS ns.example.net.
+dual NS gslb-ns-eu-dual
+gslb-ns-eu-dual A ${address}
+gslb-ns-eu-dual AAAA 2001:db8::53`,
+);
+const otherZone = await serve("example.net", "");
 
 async function startK8gb(answers: Readonly<Record<string, readonly string[]>>): Promise<Endpoint> {
   const endpoint = { address, port: await freePort() };
@@ -56,6 +64,17 @@ function doctor(request: Partial<Request>): Promise<Report> {
   });
 }
 
+/** Checks a zone whose one cluster also serves TCP. */
+async function doctorOn(
+  zone: string,
+  request: Partial<Request> = {},
+  authoritative = false,
+): Promise<Report> {
+  const port = await freePort();
+  await using _peer = await K8gbPeer.open({ address, port }, { zone, tcp: true, authoritative });
+  return await doctor({ zones: [zone], servers: [parent], port, ...request });
+}
+
 const findings = (report: Report): readonly string[] =>
   report.findings.map(({ status, check }) => `${status} ${check}`);
 
@@ -82,6 +101,32 @@ describe("doctor on a k8gb fleet", { concurrency: true }, () => {
   test("without --server, the resolvers lead to the name servers on --port", async () => {
     const report = await doctor({ servers: [], resolvers: [parent], port: eu.port });
     assert.deepEqual([report.checks["name-servers"], findings(report)], ["passed", ["warning tcp"]]);
+  });
+
+  for (const [name, zone, authoritative] of [
+    ["a cache in front of k8gb sets the AA flag", zoneName, true],
+    ["the parent zone is several labels up", "gslb.a.b.example.com", false],
+    ["the name above the zone is an alias", "gslb.alias.example.com", false],
+    ["only the system's resolvers know the name server's address", "elsewhere.example.com", false],
+  ] as const) {
+    test(`the zone's checks pass if ${name}`, async () => {
+      const { checks } = await doctorOn(zone, { resolvers: [otherZone] }, authoritative);
+      for (const check of ["delegation", "glue", "name-servers", "udp", "tcp"])
+        assert.equal(checks[check], "passed", check);
+    });
+  }
+
+  test("IPv6 glue is skipped on a machine without IPv6, and not called broken", async () => {
+    const { findings, skipped } = await doctorOn("dual.example.com");
+    assert.deepEqual(findings, []);
+    assert.deepEqual(
+      skipped.filter(({ check }) => check === "glue").map(({ reason }) => reason),
+      ["this machine cannot reach its name servers' IPv6 addresses"],
+    );
+  });
+
+  test("a zone whose name servers cannot be looked up fails", async () => {
+    assert.deepEqual(findings(await doctorOn("elsewhere.example.com")), ["error name-servers"]);
   });
 
   test("a run that reaches nothing fails, and passes no check", async () => {

@@ -1,7 +1,7 @@
 import type { Verdict } from "@meridian/dns";
-import { canonicalName, isInZone } from "@meridian/gslb/decide";
+import { canonicalName } from "@meridian/gslb/decide";
 import { formatEndpoint } from "@meridian/runtime";
-import type { NameServer, ZoneProbe } from "./probe-zone.ts";
+import type { NameServer, ZoneProbe, ZoneTarget } from "./probe-zone.ts";
 
 /** A name server that answers for the zone. */
 export interface ServingServer extends NameServer {
@@ -10,16 +10,23 @@ export interface ServingServer extends NameServer {
 }
 
 /**
- * How a server responded to a query for the zone's SOA record. k8gb's CoreDNS never sets the AA flag, so it is told
- * from a resolver's cache by the SOA record that it makes up, whose primary is `ns1.<label>.<zone>`.
+ * How a server responded to a query for the zone's SOA record. k8gb's CoreDNS plugin sets no AA flag, though a cache in
+ * front of it may, so it is recognized by the SOA record that it makes up: `ns1.dns.<zone> hostmaster.dns.<zone>`. The
+ * label `dns` is configurable.
  */
 export function soaKind(verdict: Verdict, zone: string): "authoritative" | "k8gb" | "lame" | "unreachable" {
   if (verdict.state !== "answered") return verdict.state === "refused" ? "lame" : "unreachable";
   const soa = verdict.records.find(({ type, name }) => type === "SOA" && canonicalName(name) === zone);
   if (soa === undefined) return "lame";
-  if (verdict.authoritative) return "authoritative";
-  const [primary = ""] = soa.data.toLowerCase().split(" ");
-  return primary.startsWith("ns1.") && isInZone(primary, zone) ? "k8gb" : "lame";
+  const [, suffix] = /^ns1\.([^.]+\.\S+) hostmaster\.\1 /.exec(soa.data.toLowerCase()) ?? [];
+  if (suffix?.endsWith(`.${zone}.`)) return "k8gb";
+  return verdict.authoritative ? "authoritative" : "lame";
+}
+
+/** The scope of results about a name server: its cluster, if that is known. */
+export function scopesOf({ members }: ZoneTarget, name: string): readonly string[] {
+  const member = members.find(({ nameServer }) => nameServer === name);
+  return [member === undefined ? name : `cluster ${member.cluster}`];
 }
 
 export function servingServers({ target, nameServers }: ZoneProbe): readonly ServingServer[] {

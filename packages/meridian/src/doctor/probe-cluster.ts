@@ -32,8 +32,10 @@ export type K8gbDeployments =
 /** A cluster that could be read. */
 export interface ClusterProbe extends Pick<
   ReadCluster,
-  "name" | "namespace" | "state" | "published" | "denied" | "missingPermissions"
+  "name" | "namespace" | "state" | "published" | "denied"
 > {
+  /** The kubeconfig context, which a playground cluster lacks. */
+  readonly context: string | undefined;
   readonly liveness: Liveness;
   readonly k8gb: K8gbDeployments;
 }
@@ -43,7 +45,10 @@ const renewalWaitMs = 6_500;
 const leasePollMs = 500;
 
 /** Adds what only this command needs to what the fleet reader found. */
-export async function probeCluster(queries: ClusterQueries, cluster: ReadCluster): Promise<ClusterProbe> {
+export async function probeCluster(
+  queries: ClusterQueries,
+  cluster: ReadCluster & Pick<ClusterProbe, "context">,
+): Promise<ClusterProbe> {
   const [liveness, k8gb] = await Promise.all([
     observeLease(queries, cluster).catch((error: unknown): Liveness => ({
       state: "unknown",

@@ -1,6 +1,7 @@
 import type { DnsClient, DnsQuestion, Verdict } from "@meridian/dns";
 import { lookUpAddresses, lookUpDelegation } from "@meridian/gslb";
 import { canonicalName, familyOf, isInZone } from "@meridian/gslb/decide";
+import { groupBy } from "@meridian/gslb/diagnosis";
 import { formatEndpoint, type Endpoint } from "@meridian/runtime";
 
 /** How DNS queries are sent. */
@@ -18,8 +19,8 @@ export interface ZoneTarget {
   readonly zone: string;
   /** Any mix of the parent zone's servers, resolvers and the clusters' DNS servers. */
   readonly servers: readonly Endpoint[];
-  /** Whether `servers` are the system's resolvers, which the user did not choose. */
-  readonly isDefault: boolean;
+  /** The system's resolvers. Used if there are no `servers`, and for name servers whose address those cannot give. */
+  readonly resolvers: readonly Endpoint[];
   /** The port of name servers, which glue cannot give. Default: that of the server that led to them. */
   readonly port: number | undefined;
   /** The clusters that serve the zone, according to the Kubernetes API. */
@@ -76,12 +77,14 @@ export interface ZoneProbe {
 
 /** Follows the path from the parent zone to every name server. The queries of each step run in parallel. */
 export async function probeZone(access: DnsAccess, target: ZoneTarget): Promise<ZoneProbe> {
-  const { zone } = target;
-  const startingPoints = await Promise.all(target.servers.map((server) => identify(access, zone, server)));
+  const { zone, servers, resolvers } = target;
+  const startingPoints = await Promise.all(
+    (servers.length > 0 ? servers : resolvers).map((server) => identify(access, zone, server)),
+  );
   const upstream = (["parent", "resolver"] as const).flatMap((role) =>
     startingPoints.filter((point) => point.role === role),
   );
-  const delegation = await readDelegation(access, zone, upstream);
+  const delegation = await readDelegation(access, target, upstream);
   const port = target.port ?? upstream[0]?.endpoint.port ?? 53;
   const nameServers = await Promise.all(
     serversToProbe({ target, startingPoints, delegation }, port).map((server) =>
@@ -100,37 +103,51 @@ export function queryServer(
   return dnsClient.query({ ...question, servers: [server], deadlineMs, signal });
 }
 
-/** Tells the roles apart by the name above the zone: a parent is authoritative for it, and a cluster does not know it. */
+/** Tells the roles apart by the zone above: a parent is authoritative for it, and a cluster does not know it. */
 async function identify(access: DnsAccess, zone: string, endpoint: Endpoint): Promise<StartingPoint> {
-  const above = zone.slice(zone.indexOf(".") + 1);
-  const querySoa = (name: string, transport: "udp" | "tcp"): Promise<Verdict> =>
+  const querySoa = (name: string, transport: "udp" | "tcp" = "udp"): Promise<Verdict> =>
     queryServer(access, endpoint, { name, type: "SOA", recursionDesired: true, transport });
-  const [upper, udp, tcp] = await Promise.all([
-    querySoa(above, "udp"),
-    querySoa(zone, "udp"),
+  const [parent, udp, tcp] = await Promise.all([
+    findParent(zone, querySoa),
+    querySoa(zone),
     querySoa(zone, "tcp"),
   ]);
-  const soa = udp.state === "unreachable" && tcp.state !== "unreachable" ? tcp : udp;
-  if (upper.state === "answered") {
-    const apex = [...upper.records, ...upper.authority].find(
-      ({ type, name }) => type === "SOA" && isInZone(above, name),
-    );
-    if (apex !== undefined) {
-      const role = upper.authoritative ? "parent" : "resolver";
-      return { endpoint, role, parentZone: canonicalName(apex.name), soa };
-    }
-  }
+  const hasData = (verdict: Verdict): boolean => verdict.state === "answered" && verdict.outcome === "data";
+  const soa = udp.state === "unreachable" && hasData(tcp) ? tcp : udp;
+  if (parent !== undefined) return { endpoint, ...parent, soa };
   if (soa.state === "unreachable") return { endpoint, role: "unreachable", soa };
-  return {
-    endpoint,
-    role: soa.state === "answered" && soa.outcome === "data" ? "cluster" : "unrelated",
-    soa,
-  };
+  return { endpoint, role: hasData(soa) ? "cluster" : "unrelated", soa };
+}
+
+/** Finds the zone that contains the name one label up. */
+async function findParent(
+  name: string,
+  querySoa: (name: string) => Promise<Verdict>,
+): Promise<Pick<StartingPoint, "role" | "parentZone"> | undefined> {
+  if (name === ".") return undefined;
+  const above = name.replace(/^[^.]+\.?/, "") || ".";
+  const verdict = await querySoa(above);
+  // An alias leads to the SOA record of another zone, or to REFUSED at a server that does not have that zone.
+  const mayBeAlias =
+    verdict.state === "answered"
+      ? verdict.records.some(({ type }) => type === "CNAME")
+      : verdict.state === "refused" && verdict.rcode === "REFUSED";
+  if (mayBeAlias) return await findParent(above, querySoa);
+  if (verdict.state !== "answered") return undefined;
+  const apex = [...verdict.records, ...verdict.authority].find(
+    (record) => record.type === "SOA" && (record.name === "." || isInZone(above, record.name)),
+  );
+  return (
+    apex && {
+      role: verdict.authoritative ? "parent" : "resolver",
+      parentZone: canonicalName(apex.name) || ".",
+    }
+  );
 }
 
 async function readDelegation(
   access: DnsAccess,
-  zone: string,
+  { zone, resolvers }: ZoneTarget,
   upstream: readonly StartingPoint[],
 ): Promise<Delegation> {
   const parentZone = upstream[0]?.parentZone;
@@ -145,7 +162,10 @@ async function readDelegation(
     found.nameServers.map(async (name): Promise<DelegatedName> => {
       const glue = found.glue.get(name);
       if (glue !== undefined) return { name, addresses: [...glue.A, ...glue.AAAA] };
-      const lookup = await lookUpAddresses(name, { ...access, servers });
+      let lookup = await lookUpAddresses(name, { ...access, servers });
+      // The parent's servers do not know a name in another zone.
+      if (lookup.state !== "known" && resolvers.length > 0 && upstream.every(({ role }) => role === "parent"))
+        lookup = await lookUpAddresses(name, { ...access, servers: resolvers });
       return lookup.state === "known"
         ? { name, addresses: [...lookup.targets.A, ...lookup.targets.AAAA] }
         : { name, addresses: [], failure: lookup.verdict };
@@ -159,7 +179,10 @@ function serversToProbe(
   { target, startingPoints, delegation }: Omit<ZoneProbe, "nameServers">,
   port: number,
 ): readonly NameServer[] {
-  const given = startingPoints.filter(({ role }) => role === "cluster").map(({ endpoint }) => endpoint);
+  // A system resolver that knows only this zone forwards it, and is not a cluster.
+  const given = startingPoints
+    .filter(({ role }) => role === "cluster" && target.servers.length > 0)
+    .map(({ endpoint }) => endpoint);
   const named = [
     ...(delegation.state === "known" ? delegation.nameServers : []),
     ...target.members.map(({ nameServer, addresses }) => ({ name: nameServer, addresses })),
@@ -173,8 +196,7 @@ function serversToProbe(
     }),
   );
   const all = [...named, ...given.map((endpoint) => ({ name: undefined, endpoint }))];
-  const keys = all.map(({ endpoint }) => formatEndpoint(endpoint));
-  return all.filter((_, index) => keys.indexOf(keys[index]!) === index);
+  return groupBy(all, ({ endpoint }) => formatEndpoint(endpoint)).map(([first]) => first);
 }
 
 async function probeServer(access: DnsAccess, zone: string, server: NameServer): Promise<NameServer> {

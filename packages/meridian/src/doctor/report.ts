@@ -1,4 +1,6 @@
-import { clusterChecks, dnsChecks, type Check, type Finding, type Result, type Skip } from "./results.ts";
+import { counted, groupBy } from "@meridian/gslb/diagnosis";
+import { clusterChecks, dnsChecks, skipped } from "./results.ts";
+import type { Causality, Check, Finding, Result, Skip } from "./results.ts";
 
 /** The output of `meridian doctor -o json`. */
 export interface Report {
@@ -17,37 +19,75 @@ const checks: readonly Check[] = [...dnsChecks, ...clusterChecks];
 const worstFirst = ["error", "warning", "skipped", "passed"] as const;
 
 export function buildReport(results: readonly Result[], checked: Report["checked"]): Report {
-  const distinct = [...new Map(results.map((result) => [JSON.stringify(result), result])).values()];
-  const ordered = checks.flatMap((check): readonly Result[] => {
-    const own = distinct.filter((result) => result.check === check);
-    return own.length > 0 ? own : [{ check, status: "skipped", reason: "found nothing to check" }];
+  const ordered = checks.flatMap((check) => {
+    const own = distinct(results.filter((result) => result.check === check));
+    return own.length > 0 ? own : skipped([check], "found nothing to check");
   });
   const worst = (check: Check): Result["status"] =>
     worstFirst.find((status) => ordered.some((each) => each.check === check && each.status === status))!;
-  const findings = ordered.filter((result) => "remedy" in result);
-  const errors = findings.filter(({ status }) => status === "error");
+  const found = ordered.filter((result) => "remedy" in result);
+  const errors = found.filter(({ status }) => status === "error");
+  const causes = new Map(found.map((each) => [each, rootCause(each, errors)]));
+  const findings = [...errors, ...found.filter(({ status }) => status === "warning")]
+    .filter((each) => causes.get(each) === undefined)
+    .map((each): Finding => {
+      const { check, status, object, message, remedy } = each;
+      const related = found.filter((other) => causes.get(other) === each).map(({ message }) => message);
+      return { check, status, object, message, remedy, ...(related.length > 0 && { related }) };
+    });
+  const skips = ordered
+    .filter((result) => result.status === "skipped")
+    .flatMap((each): readonly Skip[] => {
+      const { check, status, object, reason } = each;
+      const cause = rootCause(each, errors);
+      if (cause === undefined) return [{ check, status, ...(object !== undefined && { object }), reason }];
+      if (cause.check === check) return [];
+      return [{ check, status, object: cause.object, reason: `fix the [${cause.check}] error first` }];
+    });
   return {
     ok: errors.length === 0,
     checked,
     checks: Object.fromEntries(checks.map((check) => [check, worst(check)])),
-    findings: [...errors, ...findings.filter(({ status }) => status === "warning")],
-    skipped: ordered.filter((result) => result.status === "skipped"),
+    findings,
+    skipped: distinct(skips),
   };
 }
 
-/** The report as text: one line if everything passed. */
+/** The error at the start of a result's chain of causes, if it has one. */
+function rootCause(
+  result: (Finding | Skip) & Causality,
+  errors: readonly (Finding & Causality)[],
+): Finding | undefined {
+  const { object, scopes = [object], causedBy = [] } = result;
+  const others = errors.filter((each) => each !== result);
+  const cause = others.find(
+    (each) =>
+      causedBy.includes(each.check) && (each.scopes ?? [each.object]).some((scope) => scopes.includes(scope)),
+  );
+  return cause && (rootCause(cause, others) ?? cause);
+}
+
+function distinct<T>(values: readonly T[]): readonly T[] {
+  return [...new Map(values.map((value) => [JSON.stringify(value), value])).values()];
+}
+
+/** The report as text: one line if everything passed. Findings with the same fix are listed together. */
 export function reportLines(report: Report): readonly string[] {
-  const findings = report.findings.flatMap(({ status, check, object, message, remedy }) => [
-    `${status.toUpperCase().padEnd(7)} [${check}] ${object}: ${message}`,
-    `        Fix: ${remedy}`,
-    "",
-  ]);
-  const skippedByReason = new Map<string, Check[]>();
-  for (const { check, object, reason } of report.skipped) {
-    const text = object === undefined ? reason : `${object}: ${reason}`;
-    skippedByReason.set(text, [...(skippedByReason.get(text) ?? []), check]);
-  }
-  const skips = [...skippedByReason].map(([text, names]) => `SKIPPED [${names.join(", ")}] ${text}`);
+  const findings = groupBy(report.findings, ({ status, remedy }) => `${status} ${remedy}`).flatMap(
+    (group) => [
+      ...group.flatMap(({ status, check, message, related = [] }) => [
+        `${status.toUpperCase().padEnd(7)} [${check}] ${message}`,
+        ...related.map((text) => `        Also: ${text}`),
+      ]),
+      `        Fix: ${group[0].remedy}`,
+      "",
+    ],
+  );
+  const skipText = ({ object, reason }: Skip): string =>
+    object === undefined ? reason : `${object}: ${reason}`;
+  const skips = groupBy(report.skipped, skipText).map(
+    (group) => `SKIPPED [${group.map(({ check }) => check).join(", ")}] ${skipText(group[0])}`,
+  );
   return [...findings, ...skips, summary(report)];
 }
 
@@ -69,8 +109,4 @@ function summary({ findings, checks: statuses, checked }: Report): string {
     having("skipped") === 0 ? "" : `, ${having("skipped")} skipped`,
     scope.length === 0 ? "." : ` (${scope.join(", ")}).`,
   ].join("");
-}
-
-function counted(count: number, noun: string): string {
-  return `${count} ${noun}${count === 1 ? "" : "s"}`;
 }

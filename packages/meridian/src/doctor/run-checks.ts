@@ -13,7 +13,7 @@ import { checkFleet } from "./check-fleet.ts";
 import { checkPeers } from "./check-peers.ts";
 import { buildReport, type Report } from "./report.ts";
 import { clusterChecks, dnsChecks, skipped, type Result } from "./results.ts";
-import type { ZoneMember, ZoneTarget } from "./probe-zone.ts";
+import type { ZoneMember } from "./probe-zone.ts";
 
 export interface Request {
   readonly queries: HostQueries & ClusterQueries;
@@ -23,27 +23,25 @@ export interface Request {
   readonly hosts: readonly string[];
   readonly port: number | undefined;
   readonly servers: readonly Endpoint[];
-  /** Used if there are no `servers`. */
   readonly resolvers: readonly Endpoint[];
 }
 
 /** Keeps a run short, and its queries below the servers' rate limit. */
 const hostsMax = 100;
-const hostChecks = ["hosts", "answers"] as const;
 
 /** Runs the checks that need only DNS. */
 export async function runZoneChecks(request: Request): Promise<Report> {
-  const { queries, zones, hosts } = request;
+  const { queries, zones, hosts, servers, resolvers, port } = request;
   const { results, nameServers } = await runDnsChecks(
     queries,
-    zones.map((zone) => zoneTarget(zone, request)),
+    zones.map((zone) => ({ zone, servers, resolvers, port, members: [] })),
     hosts,
   );
   return buildReport(
     [
       ...results,
-      ...(hosts.length > 0 ? [] : hostChecks.map((check) => skipped(check, "no --host was given"))),
-      ...clusterChecks.map((check) => skipped(check, "no --context was given")),
+      ...(hosts.length > 0 ? [] : skipped(["hosts", "answers"], "no --host was given")),
+      ...skipped(clusterChecks, "no --context was given"),
     ],
     { zones: zones.length, nameServers, hosts: hosts.length, clusters: 0 },
   );
@@ -55,7 +53,7 @@ export async function runFleetChecks(
   opened: OpenedClusters,
   request: Request,
 ): Promise<Report> {
-  const { queries } = request;
+  const { queries, resolvers } = request;
   const { playground } = opened;
   const view = await readFleet(runtime, clusterSources(opened), { timeoutMs: queries.deadlineMs });
   const fleet = view.fleet();
@@ -67,7 +65,10 @@ export async function runFleetChecks(
     request.servers.length > 0 || playground === undefined ? request.servers : [playground.parent.dns];
   const port = request.port ?? playground?.clusters[0]?.dns.port;
   const targets = zones.map((zone) => ({
-    ...zoneTarget(zone, { ...request, servers, port }),
+    zone,
+    servers,
+    resolvers,
+    port,
     members: membersOf(zone, clusters, playground),
   }));
   // Rows come worst first, so the hosts whose records differ are among those queried.
@@ -77,22 +78,21 @@ export async function runFleetChecks(
     .filter((host) => zoneOf(host, zones) !== undefined);
   const hosts = request.hosts.length > 0 ? request.hosts : known.slice(0, hostsMax);
 
+  const contextOf = ({ name }: ReadCluster): string | undefined =>
+    playground === undefined ? fleet.clusters.find((each) => each.name === name)?.contexts[0] : undefined;
   const [dns, probes] = await Promise.all([
     runDnsChecks(queries, targets, hosts),
-    Promise.all(clusters.map((cluster) => probeCluster(queries, cluster))),
+    Promise.all(
+      clusters.map((cluster) => probeCluster(queries, { ...cluster, context: contextOf(cluster) })),
+    ),
   ]);
   const gaps: Result[] = [];
   if (zones.length === 0)
-    gaps.push(
-      ...dnsChecks.map((check) => skipped(check, "no zone was found in the clusters; specify --zone")),
-    );
-  if (request.hosts.length === 0 && known.length > hostsMax)
-    gaps.push(
-      skipped(
-        "answers",
-        `queried ${hostsMax} of ${known.length} hosts, those with problems first; choose others with --host`,
-      ),
-    );
+    gaps.push(...skipped(dnsChecks, "no zone was found in the clusters; specify --zone"));
+  if (request.hosts.length === 0 && known.length > hostsMax) {
+    const reason = `queried ${hostsMax} of ${known.length} hosts, those with problems first; choose others with --host`;
+    gaps.push(...skipped(["answers"], reason));
+  }
   return buildReport(
     [
       ...dns.results,
@@ -103,11 +103,6 @@ export async function runFleetChecks(
     ],
     { zones: zones.length, nameServers: dns.nameServers, hosts: hosts.length, clusters: probes.length },
   );
-}
-
-function zoneTarget(zone: string, { servers, resolvers, port }: Request): ZoneTarget {
-  const isDefault = servers.length === 0;
-  return { zone, servers: isDefault ? resolvers : servers, isDefault, port, members: [] };
 }
 
 function zonesOf(clusters: readonly ReadCluster[], playground: FleetFile | undefined): readonly string[] {

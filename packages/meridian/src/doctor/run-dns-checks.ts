@@ -5,7 +5,7 @@ import { checkHost } from "./check-host.ts";
 import { checkNameServers } from "./check-name-servers.ts";
 import { servingServers } from "./name-server.ts";
 import { error, skipped, type Result } from "./results.ts";
-import { probeZone, type ZoneTarget } from "./probe-zone.ts";
+import { probeZone, type ZoneProbe, type ZoneTarget } from "./probe-zone.ts";
 
 /** Runs the DNS checks for all zones and hosts in parallel. Also returns how many name servers were found. */
 export async function runDnsChecks(
@@ -27,13 +27,14 @@ export async function runDnsChecks(
             if (problem !== undefined)
               return [error("hosts", { object: host, message: problem, remedy: "Rename the host." })];
             if (servers.length === 0)
-              return (["hosts", "answers"] as const).map((check) =>
-                skipped(check, "no name server answers", zone),
-              );
+              return skipped(["hosts", "answers"], "no name server answers", {
+                object: zone,
+                causedBy: ["delegation", "name-servers"],
+              });
             return checkHost(await probeHost(queries, { host, zone, servers }));
           }),
       );
-      return { probe, results: [...checkDelegation(probe), ...checkNameServers(probe), ...ofHosts.flat()] };
+      return { probe, results: [...checkZone(probe), ...ofHosts.flat()] };
     }),
   );
   const outside = hosts
@@ -50,4 +51,19 @@ export async function runDnsChecks(
     results: [...checked.flatMap(({ results }) => results), ...outside],
     nameServers: checked.reduce((sum, { probe }) => sum + probe.nameServers.length, 0),
   };
+}
+
+function checkZone(probe: ZoneProbe): readonly Result[] {
+  const results = [...checkDelegation(probe), ...checkNameServers(probe)];
+  if (servingServers(probe).length > 0 || results.some(({ status }) => status === "error")) return results;
+  // Nothing is known about the zone, so exit code 0 would mislead a script.
+  return [
+    ...results,
+    error("name-servers", {
+      object: probe.target.zone,
+      message: "none of its name servers could be queried from this machine",
+      remedy:
+        "Add a resolver or a cluster's DNS server with --server. For IPv6 addresses, use a machine with IPv6.",
+    }),
+  ];
 }
