@@ -299,6 +299,42 @@ if (await enterPodNetwork())
       assert.equal(restarts.length, 1);
     });
 
+    test("doctor passes for a viewer, and finds missing permissions and k8gb beside Meridian", async () => {
+      const untilDoctorPrints = (code: number, expected: RegExp) =>
+        eventually(
+          "doctor's report",
+          async () => {
+            const result = await viewer.meridian("doctor", "--server", parentAddress);
+            assert.match(result.stdout, expected);
+            assert.equal(result.code, code);
+          },
+          { withinMs: 90_000, everyMs: 2_000 },
+        );
+      await untilDoctorPrints(
+        0,
+        /^No problems found\. 15 checks passed \(1 zone, 2 name servers, 2 clusters, 60 hosts\)\.\n$/,
+      );
+
+      const revoke = (cluster: Cluster, role: string, resource: string) =>
+        cluster.sh(
+          `kubectl get clusterrole ${role} -o yaml | sed 's/- ${resource}$/- revoked/' | kubectl replace -f -`,
+        );
+      await revoke(eu, "meridian-viewer", "zonedelegations");
+      await revoke(us, "meridian", "gslbs\\/status");
+      await us.sh(
+        "kubectl -n default create deployment k8gb --image=k8gb -- node -e 'setInterval(() => {}, 1e6)'",
+      );
+      // The operator notices a missing permission when it next needs it.
+      await setHealthy(us, false);
+      const findings = [
+        /^ERROR +\[access\] .*\beu\b.* list zonedelegations\.k8gb\.io\n/,
+        /^ERROR +\[permissions\] the operator in us lacks RBAC permissions: update gslbs\S*status\S*\n/,
+        /^ERROR +\[k8gb\] cluster us: k8gb's Deployment default\/k8gb still runs.*\n.*--context prod-us /,
+        /^Found 3 errors\./,
+      ];
+      await untilDoctorPrints(1, new RegExp(findings.map(({ source }) => source).join("[^]*"), "m"));
+    });
+
     test("helm uninstall keeps the CRDs and the Gslbs, and a new installation adopts them", async () => {
       await eu.sh("helm uninstall meridian -n k8gb");
       const notes = await eu.sh(
