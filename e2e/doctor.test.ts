@@ -320,7 +320,7 @@ function define(): void {
     // Without its reports of the missing permission, nothing explains why it is down.
     await clusters.za.kubectl(["-n", "k8gb", "delete", "events.events.k8s.io", "--all"]);
     const { skipped } = await expectFindings(withClusters, [
-      /^error access us cannot be read: .*connection refused/,
+      /^error access context us cannot be read: .*connection refused/,
       /^error operator cluster za: the operator is not running.* \+ gslb-ns-za-.* no response.* \+ eu cannot reach za/,
     ]);
     assert.deepEqual(

@@ -39,17 +39,25 @@ const checkedElsewhere = new Set(["AnswersDiffer", "OperatorDown", "PeerKeyMisma
 const hostDownReasons = new Set(["NoHealthyCluster", "NoRecords", "Unhealthy"]);
 
 /** Turns the problems that `meridian status` shows into findings, except for hosts that DNS has shown to be down. */
-export function checkFleet({ clusters, problems }: Fleet, dnsResults: readonly Result[]): readonly Result[] {
+export function checkFleet(fleet: Fleet, dnsResults: readonly Result[]): readonly Result[] {
+  const { clusters, unmatchedContexts = [], problems } = fleet;
   const down = new Set(
     dnsResults.flatMap((each) => (each.check === "hosts" && each.status === "error" ? each.object : [])),
   );
   const isReported = ({ reason, hosts = [], hostCount }: Problem): boolean =>
     checkedElsewhere.has(reason) ||
     (hostDownReasons.has(reason) && hostCount === hosts.length && hosts.every((host) => down.has(host)));
-  return [...clusters.flatMap(coverage), ...problems.filter((problem) => !isReported(problem)).map(finding)];
+  const unmatched = unmatchedContexts.map(({ name }) => name);
+  return [
+    ...[...clusters, ...unmatchedContexts].flatMap((cluster) => coverage(cluster, unmatched)),
+    ...problems.filter((problem) => !isReported(problem)).map(finding),
+  ];
 }
 
-function coverage({ name, state }: Pick<Cluster, "name" | "state">): readonly Result[] {
+function coverage(
+  { name, state, presumedContext }: Pick<Cluster, "name" | "state" | "presumedContext">,
+  unmatchedContexts: readonly string[],
+): readonly Result[] {
   const object = `cluster ${name}`;
   if (state === "reachable") return [passed("resources")];
   // To the fleet reader, an operator whose clock is behind looks stopped.
@@ -58,8 +66,14 @@ function coverage({ name, state }: Pick<Cluster, "name" | "state">): readonly Re
       object,
       causedBy: ["operator", "clocks"],
     });
+  // A context that cannot be read has no geo tag, so its error is under the context's name.
+  const names = state === "unread" ? unmatchedContexts : [name, presumedContext ?? name];
   const reason = state === "unread" ? "no --context was given for it" : "it could not be read";
-  return skipped(clusterChecks, reason, { object, causedBy: ["access"] });
+  return skipped(clusterChecks, reason, {
+    object,
+    scopes: names.map((each) => `cluster ${each}`),
+    causedBy: ["access"],
+  });
 }
 
 function finding({ severity, reason, cluster, message, remedy, hosts = [], hostCount = 0 }: Problem): Result {

@@ -66,7 +66,7 @@ export async function probeCluster(
 /** A renewal time far from now means a dead operator or a wrong clock. Only waiting for a renewal tells them apart. */
 async function observeLease(
   { clock, deadlineMs, signal }: ClusterQueries,
-  { client, namespace, published }: ReadCluster,
+  { client, namespace, published, lease }: ReadCluster,
 ): Promise<Liveness> {
   if (published?.renewsLease === false)
     return { state: "unknown", reason: "its operator does not renew a Lease" };
@@ -79,7 +79,9 @@ async function observeLease(
     Math.round((Date.parse(time ?? "") - clock.now()) / 1000);
   const { holderIdentity = "", renewTime, leaseDurationSeconds = 0 } = await read();
   if (holderIdentity === "") return { state: "stopped", renewTime };
-  if (Math.abs(aheadSeconds(renewTime)) <= leaseDurationSeconds) return { state: "running", skewSeconds: 0 };
+  // The fleet reader gives up on an operator before its Lease expires if its peers have lost it.
+  if (lease?.alive !== false && Math.abs(aheadSeconds(renewTime)) <= leaseDurationSeconds)
+    return { state: "running", skewSeconds: 0 };
   const deadline = clock.monotonicMs() + renewalWaitMs;
   while (clock.monotonicMs() < deadline) {
     await clock.sleep(leasePollMs, signal);

@@ -79,7 +79,9 @@ export async function runFleetChecks(
   const hosts = request.hosts.length > 0 ? request.hosts : known.slice(0, hostsMax);
 
   const contextOf = ({ name }: ReadCluster): string | undefined =>
-    playground === undefined ? fleet.clusters.find((each) => each.name === name)?.contexts[0] : undefined;
+    playground === undefined
+      ? (fleet.clusters.find((each) => each.name === name)?.contexts[0] ?? name)
+      : undefined;
   const [dns, probes] = await Promise.all([
     runDnsChecks(queries, targets, hosts),
     Promise.all(
