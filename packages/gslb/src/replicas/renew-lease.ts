@@ -23,28 +23,38 @@ export async function renewLease(
   { client, namespace, holder }: RenewLeaseOptions,
   signal: AbortSignal,
 ): Promise<void> {
+  const spec = (holderIdentity: string) => ({
+    holderIdentity,
+    leaseDurationSeconds,
+    renewTime: formatMicroTime(clock.now()),
+  });
+  const metadata = { namespace, name: operatorLeaseName };
   let current: Lease | undefined;
-  const write = async (holderIdentity: string, until: AbortSignal): Promise<void> => {
+  let isFailing = false;
+  while (!signal.aborted) {
     const desired: Lease = {
       apiVersion: "coordination.k8s.io/v1",
       kind: "Lease",
-      metadata: { namespace, name: operatorLeaseName },
-      spec: { holderIdentity, leaseDurationSeconds, renewTime: formatMicroTime(clock.now()) },
+      metadata,
+      spec: spec(holder),
     };
     try {
-      current = (
-        await createOrUpdate(client, leaseType, { desired, ...(current && { current }), signal: until })
-      ).object;
+      current = (await createOrUpdate(client, leaseType, { desired, ...(current && { current }), signal }))
+        .object;
+      isFailing = false;
     } catch (error) {
-      if (!until.aborted) log.debug("failed to update the Lease", { lease: operatorLeaseName, error });
+      if (!signal.aborted && !isFailing)
+        log.warn("failed to renew the Lease; retrying", { lease: operatorLeaseName, error });
+      isFailing = true;
     }
-  };
-  while (!signal.aborted) {
-    await write(holder, signal);
     await clock.sleep(renewMs, signal).catch(() => {});
   }
+  if (current === undefined) return;
   const timeout = new AbortController();
   const cancel = clock.after(releaseMs, () => timeout.abort());
-  if (current !== undefined) await write("", timeout.signal);
+  // A conflict is not retried: it means that this operator's replacement has taken over.
+  await client
+    .update(leaseType, { ...current, spec: spec("") }, { signal: timeout.signal })
+    .catch((error: unknown) => log.debug("failed to release the Lease", { lease: operatorLeaseName, error }));
   cancel();
 }
