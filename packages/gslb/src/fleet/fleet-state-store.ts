@@ -153,10 +153,17 @@ export class FleetStateStore {
     // A write that fails may still have been applied.
     this.#stored = this.#observed = undefined;
     const write = (object: ConfigMap) => createOrUpdate(client, configMapType, { desired: object, signal });
+    let rejection: unknown;
     const { object } = await write(desired).catch((error: unknown) => {
       if (!isWriteRejected(error)) throw error;
+      rejection = error;
       return write(persisted);
     });
+    if (object.data?.[clusterStateKey] === undefined)
+      this.#runtime.log.warn("the cluster state is not published: it is too large or was rejected", {
+        configMap: fleetStateName,
+        error: rejection,
+      });
     this.#stored = desired.data;
     this.#accepted = object.data;
     this.#published = described;
