@@ -65,17 +65,29 @@ export function parseDecisions(endpoint: DnsEndpoint): readonly DecisionRecord[]
 
 /** Annotates a DNSEndpoint with the decisions behind its records. Returns the same object if it is up to date. */
 export function withDecisions(endpoint: DnsEndpoint, records: readonly DecisionRecord[]): DnsEndpoint {
-  if (records.length === 0) return withoutDecisions(endpoint);
+  return decisionAnnotator(records)(endpoint);
+}
+
+/** `withDecisions` for several versions of one DNSEndpoint. It groups the records only once. */
+export function decisionAnnotator(
+  records: readonly DecisionRecord[],
+): (endpoint: DnsEndpoint) => DnsEndpoint {
+  const geoTag = records[0]?.geoTag;
+  if (geoTag === undefined) return withoutDecisions;
   const entries = entriesOf(records);
-  const stored = storedDecisions(endpoint);
-  if (typeof stored !== "string" && isUpToDate(stored, entries, records)) return endpoint;
-  const at = records.reduce((latest, record) => Math.max(latest, record.at), 0);
-  const next: StoredDecisions = { geoTag: records[0]!.geoTag, at, digest: digestOf(endpoint), entries };
-  const text = JSON.stringify({ format: document.format, ...next });
-  const { metadata } = endpoint;
-  return {
-    ...endpoint,
-    metadata: { ...metadata, annotations: { ...metadata.annotations, [decisionsAnnotation]: text } },
+  return (endpoint) => {
+    const { metadata } = endpoint;
+    const digest = digestOf(endpoint);
+    const textAt = (at: number): string =>
+      JSON.stringify({ format: document.format, geoTag, at, digest, entries });
+    // A restart checks every DNSEndpoint. Most differ only in the time, which can be seen without parsing them.
+    const storedText = metadata.annotations?.[decisionsAnnotation] ?? "";
+    if (storedText === textAt(Number(/"at":(\d{1,15}),/.exec(storedText)?.[1] ?? 0))) return endpoint;
+    const stored = storedDecisions(endpoint);
+    if (typeof stored !== "string" && isEquivalent(stored, entries, records)) return endpoint;
+    const text = textAt(records.reduce((latest, { at }) => Math.max(latest, at), 0));
+    const annotations = { ...metadata.annotations, [decisionsAnnotation]: text };
+    return { ...endpoint, metadata: { ...metadata, annotations } };
   };
 }
 
@@ -107,7 +119,7 @@ function entriesOf(records: readonly DecisionRecord[]): readonly Entry[] {
 }
 
 /** Whether the stored decisions differ too little for a write of their own. The DNS records are known to be equal. */
-function isUpToDate(
+function isEquivalent(
   stored: StoredDecisions,
   entries: readonly Entry[],
   records: readonly DecisionRecord[],
@@ -125,14 +137,14 @@ function byHost(entries: readonly Entry[]): ReadonlyMap<string, StoredDecision> 
 }
 
 /**
- * Leaves out error messages, and whatever `current` does not know yet or has only just seen fail. Otherwise each restart
- * of this operator or of a peer, and each short outage, would rewrite every DNSEndpoint.
+ * The part of a decision that is worth a write. It leaves out error messages, and whatever `current` does not know yet
+ * or has only just seen fail. Otherwise each restart of this operator or of a peer would rewrite every DNSEndpoint.
  */
 function settledPart(
   { peers, local, held, fallback, ...rest }: StoredDecision,
   current: DecisionRecord,
-): unknown {
-  const unsettled = current.views
+): object {
+  const unsettledPeers = current.views
     .filter((view) => view.state === "unknown" || (outageReportAt(view) ?? 0) > current.at)
     .map(({ geoTag }) => geoTag);
   const unchecked = (current.local?.check?.addresses ?? [])
@@ -141,21 +153,18 @@ function settledPart(
   const addresses = local?.check?.addresses.map((each) =>
     unchecked.includes(each.address) ? each.address : each,
   );
-  return [
-    rest,
-    local?.check === undefined ? local : { ...local, check: { ...local.check, addresses } },
-    peers
-      .filter(({ geoTag }) => !unsettled.includes(geoTag))
-      .map(({ geoTag, hasGslb, A, AAAA }) => [
-        geoTag,
-        hasGslb,
-        A?.state,
-        A?.targets,
-        AAAA?.state,
-        AAAA?.targets,
-      ]),
-    unsettled.length === 0 ? [held, fallback] : [],
-  ];
+  return {
+    ...rest,
+    ...(unsettledPeers.length === 0 && { held, fallback }),
+    local: { ...local, check: { ...local?.check, addresses } },
+    peers: peers
+      .filter(({ geoTag }) => !unsettledPeers.includes(geoTag))
+      .map(({ A, AAAA, ...peer }) => ({
+        ...peer,
+        A: { ...A, error: undefined },
+        AAAA: { ...AAAA, error: undefined },
+      })),
+  };
 }
 
 /** Covers only fields that no CRD prunes or defaults. A CRD without a schema lets any value in. */

@@ -5,11 +5,11 @@ import type { DecisionRecord } from "../decide/decision-record.ts";
 import type { DnsEndpoint } from "../resources/dns-endpoint.ts";
 import { dnsEndpointType } from "../resources/resource-types.ts";
 import { isWriteRejected } from "./api-errors.ts";
-import { decisionsAnnotation, withDecisions, withoutDecisions } from "./decision-annotation.ts";
+import { decisionAnnotator, decisionsAnnotation, withoutDecisions } from "./decision-annotation.ts";
 
 export interface EndpointWrite {
   readonly desired: DnsEndpoint;
-  /** Applies the desired records and metadata to the stored object. */
+  /** Applies the desired records and metadata to the stored object. It may return that object if nothing differs. */
   readonly mutate: (current: DnsEndpoint) => DnsEndpoint;
   /** The version in the informer cache. */
   readonly current: DnsEndpoint | undefined;
@@ -37,7 +37,7 @@ export class EndpointClient {
       return;
     }
     try {
-      const { metadata } = await this.#write(write, (object) => withDecisions(object, decisions));
+      const { metadata } = await this.#write(write, decisionAnnotator(decisions));
       const isStripped = decisions.length > 0 && metadata.annotations?.[decisionsAnnotation] === undefined;
       if (isStripped) this.#unannotated.add(key);
       else this.#unannotated.delete(key);
@@ -61,9 +61,12 @@ export class EndpointClient {
     { desired, mutate, current, signal }: EndpointWrite,
     annotate: (object: DnsEndpoint) => DnsEndpoint,
   ): Promise<DnsEndpoint> {
+    const update = (stored: DnsEndpoint): DnsEndpoint => annotate(mutate(stored));
+    // Most reconciles change nothing, and need not annotate `desired`.
+    if (current !== undefined && update(current) === current) return current;
     const { object } = await createOrUpdate(this.#client, dnsEndpointType, {
       desired: annotate(desired),
-      mutate: (stored) => annotate(mutate(stored)),
+      mutate: update,
       current,
       signal,
     });

@@ -52,16 +52,7 @@ interface StoredView {
 
 export function storedDecision(record: DecisionRecord): StoredDecision {
   const { zone, policy, local, views, deferrals, fallback, held } = record;
-  const peers = new Map<string, StoredPeer>();
-  for (const view of views) {
-    const { geoTag, family, state, carried } = view;
-    const hasGslb = state === "fresh" || state === "empty" ? carried : undefined;
-    peers.set(geoTag, {
-      geoTag,
-      ...peers.get(geoTag),
-      ...omitUndefined({ hasGslb, [family]: storedView(view) }),
-    });
-  }
+  const geoTags = [...new Set(views.map(({ geoTag }) => geoTag))].sort();
   return {
     zone,
     ...omitUndefined({
@@ -69,8 +60,8 @@ export function storedDecision(record: DecisionRecord): StoredDecision {
       local: local && storedLocal(local),
       fallback,
     }),
-    peers: [...peers.values()].sort((a, b) => (a.geoTag < b.geoTag ? -1 : 1)),
-    deferrals: deferrals.map(({ until, ...rest }) => ({ ...rest, ...omitUndefined({ until }) })),
+    peers: geoTags.map((geoTag) => storedPeer(geoTag, views)),
+    deferrals,
     held,
   };
 }
@@ -84,9 +75,16 @@ export function restoredDecision(
   return { ...shared, zone, ...omitUndefined({ policy, local, fallback }), views, deferrals, held };
 }
 
-function storedView(view: PeerView): StoredView | undefined {
+function storedPeer(geoTag: string, views: readonly PeerView[]): StoredPeer {
+  const own = views.filter((view) => view.geoTag === geoTag);
+  const hasGslb = own.find(({ state }) => state === "fresh" || state === "empty")?.carried;
+  const [A, AAAA] = addressFamilies.map((family) => storedView(own.find((view) => view.family === family)));
+  return { geoTag, ...omitUndefined({ hasGslb, A, AAAA }) };
+}
+
+function storedView(view: PeerView | undefined): StoredView | undefined {
+  if (view === undefined || view.state === "empty") return undefined;
   const { state, verdict } = view;
-  if (state === "empty") return undefined;
   const targets = usableTargets(view);
   const hasFailed = state === "unreachable" || state === "expired";
   return { state, ...(targets.length > 0 && { targets }), ...(hasFailed && { error: verdict }) };
