@@ -182,6 +182,21 @@ test("decisions and links follow the fleet, and cost few writes", async (t) => {
       return view.fleet().clusters.find(({ name }) => name === "us")?.detail;
     };
     assert.deepEqual([await detailUnder("us-operator"), await detailUnder("us")], ["full", "basic"]);
+
+    // Without leader election, the user deletes the ConfigMap.
+    await fleet.complete((fleet.clusters.get("za") as Cluster).operator.stop());
+    const source = { name: "za", client: fleet.clusters.get("za")!.client };
+    const hasDecisions = async (): Promise<boolean> => {
+      const view = await fleet.complete(readFleet(runtime, [source]));
+      const { clusters } = await fleet.complete(view.host(`app.${zone}`));
+      return clusters.some(({ explanation }) => explanation?.decision !== undefined);
+    };
+    assert.equal(await hasDecisions(), true);
+    await fleet.complete(source.client.delete(configMapType, { namespace, name: fleetStateName }));
+    assert.equal(await hasDecisions(), false);
+    fleet.kill("za");
+    await fleet.start("za");
+    await fleet.pass(10_000);
   });
 
   await t.test("a cut link shows the relay, and a lost peer the reason", async () => {

@@ -172,9 +172,9 @@ export class ClusterWatch {
   refresh(): readonly string[] {
     const objects = this.#objects;
     if (objects === undefined) return [];
-    const [state] = objects.state?.list() ?? [];
-    // After a rollback, the previous version's annotations remain.
-    const hasDecisions = state === undefined || this.published !== "missing";
+    // After a rollback the annotations remain, so they count only beside a state, or if the user may not read that.
+    const isStateKnown = objects.state?.isListed ?? (objects.namespaces.length === 0 && !this.isSearchDenied);
+    const hasDecisions = this.published !== "missing" || !isStateKnown;
     const isSame = this.#indexed?.objects === objects && this.#indexed.hasDecisions === hasDecisions;
     const keys = isSame
       ? [...this.#changedKeys]
