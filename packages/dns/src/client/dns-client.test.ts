@@ -390,6 +390,12 @@ test("a lost NOTIFY is retried for about 30 seconds", async () => {
 for (const [address, octets] of [
   ["192.0.2.77", [0, 1, 32, 0, 192, 0, 2, 77]],
   ["2001:db8::7", [0, 2, 128, 0, 0x20, 1, 0xd, 0xb8, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 7]],
+  ["192.0.2.77/24", [0, 1, 24, 0, 192, 0, 2]],
+  ["192.0.255.77/19", [0, 1, 19, 0, 192, 0, 224]],
+  ["192.0.2.77/0", [0, 1, 0, 0]],
+  ["2001:db8:ffff::7/36", [0, 2, 36, 0, 0x20, 1, 0xd, 0xb8, 0xf0]],
+  ["192.0.2.77/33", []],
+  ["192.0.2.77/", []],
 ] as const)
   test(`clientAddress ${address} is sent as a client subnet`, async () => {
     const { answering, ask } = setup();
@@ -401,3 +407,15 @@ for (const [address, octets] of [
     await ask([2], { clientAddress: address });
     assert.deepEqual(seen[0], octets);
   });
+
+test("the scope of a client subnet is reported only if the response has one", async () => {
+  const { answering, ask } = setup();
+  const options = [{ code: 8, octets: Uint8Array.of(0, 1, 24, 16, 192, 0, 2) }];
+  await answering(2, ({ edns }) => ({ edns: { ...edns!, options } }));
+  await answering(3, ({ edns }) => ({ edns: { ...edns!, options: [] } }));
+  const scopeAt = async (server: number): Promise<unknown> => {
+    const verdict = await ask([server], { clientAddress: "192.0.2.0/24" });
+    return verdict.state === "answered" ? verdict.subnetScope : verdict;
+  };
+  assert.deepEqual([await scopeAt(2), await scopeAt(3)], [16, undefined]);
+});

@@ -1,10 +1,11 @@
-import { ipv4FromText, ipv6FromText, messageOf, type Endpoint } from "@meridian/runtime";
+import { messageOf, type Endpoint } from "@meridian/runtime";
 import { rcodeToText } from "../message/codes.ts";
 import { headerOctets } from "../message/header.ts";
 import { composeMessage, tryParseMessage, type Edns, type Message } from "../message/message.ts";
 import { nameFromText } from "../name/name.ts";
 import type { TsigKey } from "../tsig/tsig-key.ts";
 import type { ClientParts } from "./client-parts.ts";
+import { clientSubnetOptions } from "./client-subnet.ts";
 import { Inbox } from "./inbox.ts";
 import { classifyReply, type QueryResult } from "./reply.ts";
 import { requestSignerFor, verificationErrorText, type CheckedReply } from "./request-signer.ts";
@@ -24,7 +25,10 @@ export interface DnsQuestion {
   readonly deadlineMs: number;
   /** Sets RD. Default false. */
   readonly recursionDesired?: boolean;
-  /** Sent as a full-length EDNS Client Subnet (RFC 7871), to get the geo answer for that client. */
+  /**
+   * An address or a CIDR, sent as EDNS Client Subnet (RFC 7871) to get the geo answer for that client. A CIDR's host
+   * bits are not sent. An invalid value sends no option.
+   */
   readonly clientAddress?: string | undefined;
   /** TSIG key that signs the query (RFC 8945). If set, only signed responses are accepted. */
   readonly key?: TsigKey | undefined;
@@ -48,7 +52,6 @@ const payloadSize = 1232;
 /** Queries over TLS are padded to a multiple of this size to hide their length (RFC 8467 §4.1). */
 const paddingOctets = 128;
 const paddingOption = 12;
-const clientSubnetOption = 8;
 const optionHeadOctets = 4;
 const firstTryMs = 400;
 const shortestTryMs = 20;
@@ -229,7 +232,7 @@ export class Query {
     const { name, type, transport, recursionDesired = false } = this.#question;
     const options = [
       { code: cookieOption, octets: this.#parts.memory.cookie(server) },
-      ...clientSubnet(this.#question.clientAddress),
+      ...clientSubnetOptions(this.#question.clientAddress),
     ];
     const compose = (): Uint8Array =>
       composeMessage({
@@ -271,14 +274,6 @@ export class Query {
   #endOf(tryMs: number): number {
     return Math.min(this.#deadline, this.#now() + tryMs);
   }
-}
-
-/** Builds a Client Subnet option (RFC 7871 §6) with a full-length prefix. Returns no option for an invalid address. */
-function clientSubnet(address = ""): Edns["options"] {
-  const octets = ipv4FromText(address) ?? ipv6FromText(address);
-  if (octets === undefined) return [];
-  const family = octets.length === 4 ? 1 : 2;
-  return [{ code: clientSubnetOption, octets: Uint8Array.of(0, family, 8 * octets.length, 0, ...octets) }];
 }
 
 function cookieOf(message: Message): Edns["options"][number] | undefined {

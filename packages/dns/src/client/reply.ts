@@ -2,6 +2,7 @@ import type { Endpoint } from "@meridian/runtime";
 import { rcodeToText, typeFromText, typeToText } from "../message/codes.ts";
 import type { Message, MessageRecord } from "../message/message.ts";
 import { foldNameText } from "../name/name.ts";
+import { subnetScopeOf } from "./client-subnet.ts";
 import type { Answered, Verdict } from "./verdict.ts";
 
 const chainStepsMax = 16;
@@ -19,6 +20,7 @@ export function classifyReply(
   if (rcode !== "NOERROR" && rcode !== "NXDOMAIN") return { state: "refused", rcode, server };
   const type = typeToText(typeFromText(question.type));
   const { name, complete } = followChain(reply.answers, foldNameText(question.name), type);
+  const subnetScope = subnetScopeOf(reply);
   const answered = (outcome: Answered["outcome"]): Answered => ({
     state: "answered",
     outcome,
@@ -27,6 +29,7 @@ export function classifyReply(
     authority: reply.authority,
     additional: reply.additional,
     server,
+    ...(subnetScope !== undefined && { subnetScope }),
   });
   if (complete) return answered("data");
   if (rcode === "NXDOMAIN") return answered("nxdomain");

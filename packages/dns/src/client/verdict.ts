@@ -18,6 +18,11 @@ export interface Answered {
   /** The additional section, without the OPT record. */
   readonly additional: readonly ResourceRecord[];
   readonly server: Endpoint;
+  /**
+   * The scope prefix length of the response's EDNS Client Subnet option (RFC 7871 §7.2.1): how many bits of the client's
+   * address the answer depends on. Absent if the response has no such option.
+   */
+  readonly subnetScope?: number;
 }
 
 /**
