@@ -108,8 +108,10 @@ if (await enterNamespace()) {
       await visit.follow("geoip.cloud.example.com");
       const box = visit.region("Query");
       for (const [subnet, response] of [
-        ["10.2.7.0/24", /(?:198\.51\.100\.\d.*){6}/],
+        ["10.2.7.9/24", /(?:(?:198\.51\.100\.\d ){2}\d+ s \/16 .*){3}/],
         ["10.1.0.0/16", /(?:192\.0\.2\.\d.*){6}/],
+        // A prefix length of 0 opts out, so the address in us must not count.
+        ["10.2.7.9/0", /(?: s \/0 .*){3}/],
         ["nonsense", /subnet.*nonsense|nonsense.*subnet/],
       ] as const) {
         await box.getByLabel("Client subnet").fill(subnet);

@@ -23,7 +23,7 @@ export interface ConsoleRoutes {
   "POST api/fault": { request: { readonly fault: Fault; readonly active: boolean }; response: ActionResult };
 }
 
-/** The body of every response from `api/` whose status is not 200. */
+/** The body of an error response from `api/`. A wrong token, `Host` header or body size gives plain text instead. */
 export interface ConsoleError {
   readonly error: string;
 }
@@ -77,6 +77,8 @@ export interface DnsAnswer {
   readonly outcome: string;
   readonly addresses: readonly string[];
   readonly ttl?: number;
+  /** The scope prefix length that the server returned for the client subnet. */
+  readonly scope?: number;
 }
 
 export interface DrainScope {

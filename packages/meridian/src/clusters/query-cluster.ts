@@ -9,7 +9,7 @@ import { describeVerdict, queryAddresses } from "../playground/probe.ts";
 export interface ClusterQuery {
   readonly host: string;
   readonly type: "A" | "AAAA";
-  /** Sent as EDNS Client Subnet. */
+  /** An address or a CIDR, sent as EDNS Client Subnet. */
   readonly clientAddress?: string | undefined;
 }
 
@@ -19,6 +19,8 @@ export interface ClusterAnswer {
   readonly outcome: string;
   readonly addresses: readonly string[];
   readonly ttl?: number;
+  /** The scope prefix length that the server returned for the client subnet. */
+  readonly scope?: number;
 }
 
 /** The DNS server that a cluster publishes for the host's zone. Published addresses lack the playground's ports. */
@@ -44,11 +46,13 @@ export async function queryCluster(
 ): Promise<ClusterAnswer> {
   if (server === undefined) return { outcome: "no DNS address is known for the host's zone", addresses: [] };
   const { verdict, addresses } = await queryAddresses(client, { server, name: host, type, clientAddress });
-  const [record] = verdict.state === "answered" ? verdict.records : [];
+  const answered = verdict.state === "answered" ? verdict : undefined;
+  const [record] = answered?.records ?? [];
   return {
     server: formatEndpoint(server),
     outcome: describeVerdict(verdict),
     addresses,
     ...(record && { ttl: record.ttl }),
+    ...(answered?.subnetScope !== undefined && { scope: answered.subnetScope }),
   };
 }

@@ -78,12 +78,11 @@ function checked({ cluster, hosts, duration }: DrainScope & { readonly duration?
   return read;
 }
 
-/** The address of a subnet. The query is sent for that one address, whatever the prefix length. */
 function readSubnet(subnet: string | undefined, reader: OptionReader): string | undefined {
   if (subnet === undefined || subnet.trim() === "") return undefined;
   const [, address = "", length = "0"] = /^([^/%]*)(?:\/(\d{1,3}))?$/.exec(subnet.trim()) ?? [];
   const version = isIP(address);
   if (version === 0 || Number(length) > (version === 4 ? 32 : 128))
     reader.problem(`subnet ${subnet}: must be an IP address or a CIDR, for example 192.0.2.0/24`);
-  return address;
+  return subnet.trim();
 }

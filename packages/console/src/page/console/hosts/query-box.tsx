@@ -20,6 +20,7 @@ export function QueryBox({ host }: { readonly host: string }): ReactNode {
     });
     setBusy(false);
   });
+  const hasScope = result.data?.answers.some(({ scope }) => scope !== undefined);
   return (
     <Panel title="Query">
       <form className="row" onSubmit={query}>
@@ -36,11 +37,11 @@ export function QueryBox({ host }: { readonly host: string }): ReactNode {
           : result.caption}
       </p>
       {result.data !== undefined && (
-        <Table label="Responses" columns={["Server", "Response", "TTL"]}>
-          {result.data.answers.map(({ addresses, cluster, outcome, server, ttl }) => (
+        <Table label="Responses" columns={["Server", "Response", "TTL", ...(hasScope ? ["Scope"] : [])]}>
+          {result.data.answers.map(({ addresses, cluster, outcome, scope, server, ttl }) => (
             <tr key={`${cluster} ${server}`}>
               <th scope="row">
-                {cluster} <span className="note">{server}</span>
+                {cluster} <p className="note">{server}</p>
               </th>
               <td className="wrap">
                 {addresses.length > 0 ? (
@@ -50,9 +51,15 @@ export function QueryBox({ host }: { readonly host: string }): ReactNode {
                 )}
               </td>
               <td>{ttl !== undefined && `${ttl} s`}</td>
+              {hasScope && <td>{scope !== undefined && `/${scope}`}</td>}
             </tr>
           ))}
         </Table>
+      )}
+      {hasScope && (
+        <p className="note">
+          Resolvers reuse an answer for all clients within its scope; /0 means for every client.
+        </p>
       )}
     </Panel>
   );
