@@ -72,7 +72,8 @@ export async function generatedConsole(size: {
   const view = { fleet: () => fleet, rows: () => rows, subscribe, host: fail, timeline: fail };
   const backend = { view, query: fail, preview: fail, drain: fail, undrain: fail };
   const runtime = nodeRuntime({ dataFolder: tmpdir(), log: silentLogger });
-  const { handler } = startConsoleServer(runtime, { backend, page, lab: fail, token: "secret" });
+  const isToken = (given: string): boolean => given === "secret";
+  const { handler } = startConsoleServer(runtime, { backend, page, lab: fail, isToken });
   const server = await runtime.network.serveHttp({
     address: "127.0.0.1",
     port: 0,

@@ -18,7 +18,8 @@ import type {
 
 /**
  * The clusters behind the console. Requests arrive with the right types but unchecked values: a method rejects an
- * invalid value with an error whose `code` is `Usage`. The page shows every error's message.
+ * invalid value with an error whose `code` is `Usage` (HTTP 400). If the `code` of an error or of its `cause` is 403,
+ * as for a request that RBAC denies, so is the response; any other code gives 502. The page shows every error's message.
  */
 export interface ConsoleBackend {
   /** Such as a running `FleetReader`. */

@@ -38,7 +38,7 @@ function fixture(overrides: Partial<ConsoleBackend> = {}) {
       return Promise.resolve(result);
     };
   const { handler } = startConsoleServer(runtime, {
-    token: "secret",
+    isToken: (given) => given === "secret",
     page: new Map(["console.html", "index.html", "assets/a.js"].map((name) => [name, encoder.encode(name)])),
     lab: ({ target }) => record(respondText(200, target))(target),
     backend: {
@@ -169,6 +169,13 @@ test("a failed action is reported with its message, and real clusters have no fa
   assert.deepEqual([response.status, textOf(response)], [502, '{"error":"forbidden"}']);
   assert.equal((await send("/secret/api/fault", stop)).status, 404);
   assert.equal((await firstEvent(await send("/secret/api/events"))).update.faults, undefined);
+});
+
+test("an action that RBAC denies is 403", async () => {
+  const failure = Object.assign(new Error("forbidden", { cause: { code: 403 } }), { code: "RequestFailed" });
+  const { send } = fixture({ drain: () => Promise.reject(failure) });
+  const response = await send("/secret/api/drain", eu);
+  assert.deepEqual([response.status, textOf(response)], [403, '{"error":"forbidden"}']);
 });
 
 test("the stream resumes from the header or the query, with what changed meanwhile", async () => {

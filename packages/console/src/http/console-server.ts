@@ -11,7 +11,7 @@ import { consoleActions } from "./console-actions.ts";
 import { FleetUpdates } from "./fleet-updates.ts";
 import { servePageFile, type PageFiles } from "./page-files.ts";
 import { jsonBody } from "./request-body.ts";
-import { checkCommand, checkSameOrigin, checkToken } from "./request-checks.ts";
+import { checkCommand, checkSameOrigin } from "./request-checks.ts";
 import { respondJson, respondText } from "./respond-text.ts";
 import { secureHandler } from "./secure-handler.ts";
 import { StateStreams } from "./state-stream.ts";
@@ -28,9 +28,10 @@ export interface ConsoleServerOptions {
   readonly lab: HttpHandler;
   /**
    * If set, everything is served under `/TOKEN/`, so that other users of this machine cannot act with the backend's
-   * credentials. It is not a cookie, because browsers send cookies to every port of a host.
+   * credentials. The token is not a cookie, because browsers send cookies to every port of a host. Compare it in
+   * constant time.
    */
-  readonly token?: string | undefined;
+  readonly isToken?: ((given: string) => boolean) | undefined;
 }
 
 /** The console's HTTP handler. Disposing of it stops following the backend. */
@@ -43,7 +44,7 @@ export function startConsoleServer(
   runtime: Pick<Runtime, "clock" | "random" | "log">,
   options: ConsoleServerOptions,
 ): ConsoleServer {
-  const { backend, page, lab, token } = options;
+  const { backend, page, lab, isToken } = options;
   const { view } = backend;
   const updates = new FleetUpdates(runtime);
   const streams = new StateStreams(runtime.clock, updates);
@@ -86,19 +87,24 @@ export function startConsoleServer(
   }
 
   async function answer(request: HttpRequest): Promise<HttpResponse> {
-    const refused = checkToken(request, token);
-    if (refused !== undefined) return respondText(refused.status, refused.message);
-    const target = token === undefined ? request.target : request.target.slice(1 + token.length);
-    // The page's URLs are relative, so they need the slash.
-    if (!target.startsWith("/")) return { ...respondText(308, "moved"), headers: { location: `/${token}/` } };
+    let { target } = request;
+    if (isToken !== undefined) {
+      const given = /^\/([^/?#]*)/.exec(target)?.[1] ?? "";
+      if (!isToken(given))
+        return respondText(403, 'wrong or missing token; open the URL that "meridian console" printed');
+      target = target.slice(1 + given.length);
+      // The page's URLs are relative, so they need the slash.
+      if (!target.startsWith("/"))
+        return { ...respondText(308, "moved"), headers: { location: `/${given}/` } };
+    }
     const [, path = "", query] = /^\/([^?#]*)(?:\?([^#]*))?/.exec(target) ?? [];
     if (path.startsWith("lab/")) return lab({ ...request, target });
     if (!path.startsWith("api/"))
       return servePageFile(page, { ...request, target: documents.get(path) ?? target });
     return answerApi(request, path, new URLSearchParams(query)).catch((error: unknown) => {
-      const { code } = (error ?? {}) as { readonly code?: unknown };
-      if (code === undefined) runtime.log.error("console request failed", { path, error });
-      return respondError(code === "Usage" ? 400 : code === undefined ? 500 : 502, messageOf(error));
+      const status = statusOf(error);
+      if (status === 500) runtime.log.error("console request failed", { path, error });
+      return respondError(status, messageOf(error));
     });
   }
 
@@ -109,6 +115,14 @@ const documents: ReadonlyMap<string, string> = new Map([
   ["", "/console.html"],
   ["lab", "/index.html"],
 ]);
+
+/** See `ConsoleBackend`. An error without a code is a bug. */
+function statusOf(error: unknown): number {
+  const { code, cause } = (error ?? {}) as { readonly code?: unknown; readonly cause?: { code?: unknown } };
+  if (code === undefined) return 500;
+  if (code === "Usage") return 400;
+  return code === 403 || cause?.code === 403 ? 403 : 502;
+}
 
 function respondError(status: number, error: string): HttpResponse {
   return respondJson(status, { error } satisfies ConsoleError);

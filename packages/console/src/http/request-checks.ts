@@ -1,4 +1,3 @@
-import { createHash, timingSafeEqual } from "node:crypto";
 import type { HttpRequest } from "@meridian/runtime";
 
 export interface Refused {
@@ -44,19 +43,4 @@ export function checkCommand(request: Pick<HttpRequest, "method" | "headers">): 
   const type = (request.headers["content-type"] ?? "").split(";")[0]?.trim().toLowerCase();
   if (type !== "application/json") return { status: 415, message: "send commands as application/json" };
   return checkSameOrigin(request);
-}
-
-/** Requires the token, if there is one, as the first segment of the path. */
-export function checkToken(
-  request: Pick<HttpRequest, "target">,
-  token: string | undefined,
-): Refused | undefined {
-  if (token === undefined) return undefined;
-  const given = /^\/([^/?#]*)/.exec(request.target)?.[1] ?? "";
-  if (timingSafeEqual(digest(given), digest(token))) return undefined;
-  return { status: 403, message: 'wrong or missing token; open the URL that "meridian console" printed' };
-}
-
-function digest(text: string): Uint8Array {
-  return createHash("sha256").update(text).digest();
 }

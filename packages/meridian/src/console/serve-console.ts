@@ -10,6 +10,7 @@ import { ClosingStack, formatEndpoint, type Endpoint, type Runtime } from "@meri
 import { clusterSources } from "../clusters/cluster-sources.ts";
 import type { OpenedClusters } from "../clusters/open-clusters.ts";
 import { readPage } from "../lab/read-page.ts";
+import { isSameSecret } from "../same-secret.ts";
 import { fleetBackend } from "./fleet-backend.ts";
 
 export interface ConsoleOptions {
@@ -41,7 +42,7 @@ export async function serveConsole(runtime: Runtime, options: ConsoleOptions): P
     const server = startConsoleServer(runtime, {
       backend: fleetBackend({ clock: runtime.clock, opened, view, dnsClient, faults }),
       page,
-      token,
+      isToken: token === undefined ? undefined : (given) => isSameSecret(given, token),
       async lab(request) {
         lab ??= import("../lab/start-lab.ts").then(({ openLab }) => openLab(runtime, { page }));
         return (await lab).handler(request);

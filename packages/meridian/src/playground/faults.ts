@@ -1,3 +1,4 @@
+import type { Fault } from "@meridian/console";
 import type { KubeClient } from "@meridian/controller";
 import { gslbType, type Gslb } from "@meridian/gslb";
 import { canonicalName } from "@meridian/gslb/decide";
@@ -7,12 +8,6 @@ import { MeridianError } from "../meridian-error.ts";
 import type { FleetFileCluster } from "./fleet-file.ts";
 import type { Fleet } from "./fleet.ts";
 import { clusterClient } from "./open-fleet.ts";
-
-/** A failure that is injected into the playground. Clusters are named by their geo tags. */
-export type Fault =
-  | { readonly kind: "application"; readonly cluster: string; readonly host: string }
-  | { readonly kind: "cluster"; readonly cluster: string }
-  | { readonly kind: "link"; readonly cluster: string; readonly peer: string };
 
 type Link = Extract<Fault, { readonly kind: "link" }>;
 

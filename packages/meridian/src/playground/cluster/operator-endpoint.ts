@@ -1,7 +1,7 @@
-import { createHash, timingSafeEqual } from "node:crypto";
 import { DnsError } from "@meridian/dns";
 import type { Operator } from "@meridian/gslb";
 import type { HttpHandler, HttpResponse } from "@meridian/runtime";
+import { isSameSecret } from "../../same-secret.ts";
 
 export interface OperatorEndpointOptions {
   /** The bearer token that clients must send; the same as the API server's. */
@@ -39,14 +39,9 @@ export function operatorEndpoint(
   };
 }
 
-/** Compares fixed-length digests in constant time, so that timing reveals nothing about the token. */
 function authorized(header: string | undefined, token: string): boolean {
   const given = /^Bearer (.+)$/i.exec(header ?? "")?.[1];
-  return given !== undefined && timingSafeEqual(digest(given), digest(token));
-}
-
-function digest(text: string): Buffer {
-  return createHash("sha256").update(text).digest();
+  return given !== undefined && isSameSecret(given, token);
 }
 
 function problem(status: number, error: string): HttpResponse {

@@ -27,10 +27,10 @@ export async function call<R extends ApiRoute>(route: R, request: ApiRequest<R>)
           headers: { "content-type": "application/json" },
           body: JSON.stringify(request),
         }));
-    const body: unknown = await response.json();
-    return response.ok
-      ? { data: body as ConsoleRoutes[R]["response"] }
-      : { error: (body as ConsoleError).error };
+    if (response.ok) return { data: (await response.json()) as ConsoleRoutes[R]["response"] };
+    // A wrong token and an oversized body are refused in plain text, before the request reaches the API.
+    const isJson = response.headers.get("content-type")?.startsWith("application/json");
+    return { error: isJson ? ((await response.json()) as ConsoleError).error : await response.text() };
   } catch {
     return { error: "The console's server did not respond. Check that it is still running." };
   }
