@@ -39,14 +39,15 @@ export async function generatedConsole(size: {
       share: name === lost ? 0 : 1 / healthy.length,
       hosts: { declared: size.hosts, healthy: size.hosts, answered: size.hosts },
     })),
-    links: names.flatMap((from) =>
+    links: healthy.flatMap((from) =>
       names
         .filter((to) => to !== from)
         .map((to) => {
-          const state = from === lost ? "unknown" : to === lost ? "down" : "up";
+          const state = to === lost ? "down" : "up";
           return { from, to, state, text: `${from} to ${to}: ${state}` } as const;
         }),
     ),
+    unmatchedContexts: [{ name: "staging", state: "failed" }],
     drains: [],
     problems: [
       { severity: "error", reason: "ClusterStale", message: `${lost} is stale`, remedy: "Check it." },

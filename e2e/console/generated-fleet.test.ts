@@ -53,6 +53,9 @@ describe("the console on a generated fleet", { skip: (await browserAbsence()) ??
     await using visit = new ConsoleVisit(await newPage(browser));
     const { page } = visit;
     await page.goto(server.url);
+    await reads(visit.region("Clusters"), "staging context; geo tag unknown – No API access");
+    // Only region-1 has a view of the link, and the diagram must still draw both halves.
+    assert.equal(await page.locator(".ring line").count(), 2);
     await visit.press("Drain region-1");
     await reads(page.getByRole("dialog").getByRole("alert"), "the API server refused the request");
     assert.ok(await page.getByRole("button", { name: "Confirm drain" }).isDisabled());

@@ -50,7 +50,16 @@ if (await enterNamespace()) {
       await visit.assertAccessible();
       await visit.follow(host);
       await reads(visit.heading, "198.51.100.1");
-      await reads(page.getByRole("article", { name: "eu" }), /Unhealthy.* Endpoints .* Answer /);
+      // The clusters agree, so there is one chain, which names them only where they differ.
+      await reads(
+        page.getByRole("article", { name: "eu, us, za" }),
+        /Health eu: unhealthy .* us, za: healthy .* Decision failover picks us and za .* Answer 198/,
+      );
+      assert.equal(await page.getByRole("article").count(), 1);
+      await reads(
+        visit.region("Timeline").getByRole("listitem").first(),
+        /from us, za instead of eu .* Also in \w+, \w+$/,
+      );
       await reads(visit.region("Timeline"), "no ready endpoint");
       await visit.assertAccessible();
 
@@ -97,6 +106,23 @@ if (await enterNamespace()) {
       await page.keyboard.press("Enter");
       await healthy();
       await fleet.answers(host, eu);
+    });
+
+    test("a host's page offers to undrain a drained cluster, whatever its role", async () => {
+      const dialog = visit.page.getByRole("dialog");
+      const row = visit.region("Where traffic goes").getByRole("row", { name: /^eu/ });
+      await visit.page.goto(`${url}#/host?name=${host}`);
+      await visit.inject({ Fault: "Fail an application", Cluster: "eu" });
+      await reads(row, "Unhealthy");
+      await visit.press("Drain eu");
+      await visit.press("Confirm drain");
+      await reads(row, "Unhealthy Drained");
+      await visit.press("Dismiss");
+      await visit.press("Undrain eu");
+      await reads(dialog, `Undrain eu for ${host}`);
+      await visit.press("Confirm undrain");
+      await visit.press(`Undo ${host} is failing in eu`);
+      await reads(row, "Serving Drain");
     });
 
     test("search has a URL, and the query box sends the client subnet", async () => {
@@ -181,6 +207,10 @@ if (await enterNamespace()) {
       await reads(visit.region("Clusters").getByRole("row", { name: /^eu/ }), "Stale");
       await fleet.answers(host, others, { at: ["us", "za"] });
       await visit.assertAccessible();
+      await visit.page.goto(`${url}#/host?name=${host}`);
+      await reads(visit.page.getByRole("article", { name: "eu", exact: true }), /^eu Stale .* Answer 192/);
+      await reads(visit.page.getByRole("article", { name: "us, za" }), "Answer 198");
+      await visit.follow("Fleet");
       await visit.press("Undo eu is stopped");
       await healthy();
       await fleet.answers(host, eu);

@@ -86,7 +86,7 @@ function View({ live, route }: { readonly live: LiveFleet; readonly route: Route
   if (route.path === "/") return <FleetView fleet={fleet} faults={faults} rows={rows} />;
   if (route.path === "/hosts") return <HostsView fleet={fleet} rows={rows} route={route} />;
   if (route.path === "/host" && host)
-    return <HostView key={host} name={host} faults={faults} revision={receivedMs} />;
+    return <HostView key={host} name={host} drains={fleet.drains} faults={faults} revision={receivedMs} />;
   return (
     <h1>
       There is no such page. <a href="#/">Go to the fleet.</a>

@@ -1,8 +1,5 @@
 export const number = (value: number): string => value.toLocaleString("en");
 
-export const count = (value: number, noun: string): string =>
-  `${number(value)} ${noun}${value === 1 ? "" : "s"}`;
-
 /** Never rounds to none or all, because either would say that a cluster gets no traffic. */
 export function percent(share: number): string {
   if (share > 1e-6 && share < 0.005) return "<1%";

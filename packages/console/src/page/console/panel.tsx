@@ -40,6 +40,15 @@ export function Table(props: {
   );
 }
 
+/** The heading of a cluster's row. Only a long name wraps. */
+export function RowHeader({ children }: { readonly children: ReactNode }): ReactNode {
+  return (
+    <th scope="row">
+      <div className="row-name">{children}</div>
+    </th>
+  );
+}
+
 export function ErrorNotice({ children }: { readonly children: string | undefined }): ReactNode {
   return (
     children !== undefined && (

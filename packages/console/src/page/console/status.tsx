@@ -1,5 +1,6 @@
 import type { Cluster, HostRole, HostState, Link } from "@meridian/gslb/diagnosis";
 import type { ReactNode } from "react";
+import { number } from "./format.ts";
 
 /** Each tone has a colour and a symbol of its own. */
 export type Tone = "ok" | "warning" | "error" | "paused" | "idle" | "unknown";
@@ -40,7 +41,7 @@ export const roleLabels: Readonly<Record<HostRole, Label>> = {
 export const dataLabels: Readonly<Record<Cluster["state"], Label>> = {
   reachable: ["ok", "Current"],
   stale: ["warning", "Stale"],
-  failed: ["error", "Unreadable"],
+  failed: ["error", "No API access"],
   connecting: ["unknown", "Connecting"],
   unread: ["unknown", "No context"],
 };
@@ -54,13 +55,13 @@ export const linkLabels: Readonly<Record<Link["state"], Label>> = {
 };
 
 /** The most important fact about a cluster. */
-export function clusterLabel({ drained, hosts, name, state }: Cluster, links: readonly Link[]): Label {
+export function clusterLabel({ drained, hosts, name, share, state }: Cluster, links: readonly Link[]): Label {
   const inbound = links.filter((link) => link.to === name && link.state !== "unknown");
   const unhealthy = hosts.declared - hosts.healthy;
   if (inbound.length > 0 && inbound.every((link) => link.state === "down")) return roleLabels.unreachable;
-  if (drained === "all") return roleLabels.drained;
+  if (drained === "all") return share > 0 ? ["paused", "Drained, still serving"] : roleLabels.drained;
   if (state !== "reachable") return dataLabels[state];
-  if (unhealthy > 0) return [hosts.healthy === 0 ? "error" : "warning", `${unhealthy} unhealthy`];
+  if (unhealthy > 0) return [hosts.healthy === 0 ? "error" : "warning", `${number(unhealthy)} unhealthy`];
   if (drained === "some") return ["paused", "Partly drained"];
   return hosts.declared === 0 ? ["idle", "No hosts"] : ["ok", "Healthy"];
 }

@@ -1,11 +1,11 @@
-import type { DrainChange, DrainPreview } from "@meridian/gslb/diagnosis";
+import { counted, type DrainChange, type DrainPreview } from "@meridian/gslb/diagnosis";
 import { useEffect, useId, useRef, useState, type ReactNode } from "react";
 import type { ActionResult } from "../../../console-protocol.ts";
 import { call, useLive } from "../data/api.ts";
 import { Input, Select, submitting } from "../field.tsx";
 import { ShareBar } from "../fleet/share-bar.tsx";
-import { count, number } from "../format.ts";
-import { ErrorNotice, Table } from "../panel.tsx";
+import { number } from "../format.ts";
+import { ErrorNotice, RowHeader, Table } from "../panel.tsx";
 import { Sign, type Label } from "../status.tsx";
 import { verbs } from "./buttons.tsx";
 
@@ -56,7 +56,7 @@ export function DrainDialog({ change, onClose, onDone, revision }: DrainDialogPr
       <form onSubmit={confirm}>
         <h2 id={id}>
           {verbs[action]} {cluster} for{" "}
-          {hosts === undefined ? "all hosts" : hosts.length === 1 ? hosts[0] : count(hosts.length, "host")}
+          {hosts === undefined ? "all hosts" : hosts.length === 1 ? hosts[0] : counted(hosts.length, "host")}
         </h2>
         {preview.data === undefined ? (
           preview.error === undefined && <p>Computing the preview…</p>
@@ -113,7 +113,7 @@ function Preview({ moves, shares, stays, summary, warnings }: DrainPreview): Rea
       <Table label="Share of answers" columns={["Cluster", "Share now", "Afterwards"]}>
         {shares.map(({ after, before, cluster }) => (
           <tr key={cluster}>
-            <th scope="row">{cluster}</th>
+            <RowHeader>{cluster}</RowHeader>
             <td>
               <ShareBar share={before} />
             </td>
@@ -136,7 +136,7 @@ function HostGroup(props: {
   return (
     <details open={hosts.length <= 5}>
       <summary>
-        <Sign of={sign} /> {count(hosts.length, "host")} {children}
+        <Sign of={sign} /> {counted(hosts.length, "host")} {children}
       </summary>
       <p className="note">
         {hosts.slice(0, listedMax).join(", ")}

@@ -1,16 +1,20 @@
-import type { Fleet } from "@meridian/gslb/diagnosis";
+import type { Fleet, Link } from "@meridian/gslb/diagnosis";
 import { arc, pointRadial } from "d3-shape";
 import type { ReactNode } from "react";
 import { percent } from "../format.ts";
-import { Table } from "../panel.tsx";
+import { RowHeader, Table } from "../panel.tsx";
 import { clusterLabel, linkLabels, Sign, Status } from "../status.tsx";
 
 /** With more clusters, the lines of a full mesh can no longer be followed. */
 const ringMax = 5;
+/** A longer name does not fit into a node of the ring. */
+const nameLengthMax = 24;
 
 /** Who reaches whom: a ring for a small fleet, and a matrix for a large one. */
 export function Diagram({ fleet }: { readonly fleet: Fleet }): ReactNode {
-  return fleet.clusters.length <= ringMax ? <Ring {...fleet} /> : <Matrix {...fleet} />;
+  const { clusters } = fleet;
+  const fits = clusters.length <= ringMax && clusters.every(({ name }) => name.length <= nameLengthMax);
+  return fits ? <Ring {...fleet} /> : <Matrix {...fleet} />;
 }
 
 const gauge = (share: number): string =>
@@ -30,7 +34,17 @@ function ringPoints(total: number): (readonly [number, number])[] {
   return points.map((point) => [stretch(point, 0), stretch(point, 1)]);
 }
 
-function Ring({ clusters, links }: Fleet): ReactNode {
+/** Adds the views that a cluster without data lacks, so that no line ends halfway. */
+function withBothDirections(links: readonly Link[]): readonly Link[] {
+  const oneWay = links.filter((link) => !links.some(({ from, to }) => from === link.to && to === link.from));
+  return [
+    ...links,
+    ...oneWay.map(({ from, to }): Link => ({ from: to, to: from, state: "unknown", text: "" })),
+  ];
+}
+
+function Ring({ clusters, links: known }: Fleet): ReactNode {
+  const links = withBothDirections(known);
   const points = ringPoints(clusters.length);
   const pointOf = (name: string) => points[clusters.findIndex((each) => each.name === name)] ?? [50, 50];
   const along = (from: string, to: string, part: number) => {
@@ -105,7 +119,10 @@ function Ring({ clusters, links }: Fleet): ReactNode {
             {linkLabels[state][1]}
           </span>
         ))}
-        <span>Each half of a line is its own cluster's view. Percentages are shares of answers.</span>
+        <span>
+          Percentages are shares of DNS answers.
+          {states.length > 1 && " Each half of a line is the view of the cluster that it touches."}
+        </span>
       </p>
     </>
   );
@@ -118,10 +135,10 @@ function Matrix({ clusters, links }: Fleet): ReactNode {
       <Table label="Who reaches whom" columns={["From ↓ to →", ...clusters.map(({ name }) => name)]}>
         {clusters.map((from) => (
           <tr key={from.name}>
-            <th scope="row">
+            <RowHeader>
               <Sign of={clusterLabel(from, links)} /> {from.name}{" "}
               <span className="note">{percent(from.share)}</span>
-            </th>
+            </RowHeader>
             {clusters.map((to) => {
               const link = byPair.get(`${from.name} ${to.name}`);
               return (

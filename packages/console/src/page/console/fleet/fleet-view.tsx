@@ -1,10 +1,10 @@
-import { hostStates, type Fleet, type HostRow } from "@meridian/gslb/diagnosis";
+import { counted, hostStates, type Cluster, type Fleet, type HostRow } from "@meridian/gslb/diagnosis";
 import { useMemo, type ReactNode } from "react";
 import type { Fault } from "../../../console-protocol.ts";
 import { DrainButton } from "../actions/buttons.tsx";
 import { Playground } from "../actions/playground.tsx";
-import { count, number, time } from "../format.ts";
-import { Panel, Table } from "../panel.tsx";
+import { number, time } from "../format.ts";
+import { Panel, RowHeader, Table } from "../panel.tsx";
 import { HostLinks, Problems } from "../problems.tsx";
 import { clusterLabel, dataLabels, hostLabels, Sign, Status, type Label } from "../status.tsx";
 import { Diagram } from "./diagram.tsx";
@@ -26,7 +26,7 @@ export function FleetView(props: {
         <div>
           <h1 aria-live="polite">{fleet.summary}</h1>
           <p className="key">
-            <a href="#/hosts">{count(fleet.hosts.total, "host")}</a>
+            <a href="#/hosts">{counted(fleet.hosts.total, "host")}</a>
             {hostStates
               .filter((state) => fleet.hosts[state] > 0)
               .map((state) => (
@@ -71,38 +71,63 @@ function verdictOf({ clusters, drains, hosts, problems }: Fleet): Label {
   return drains.length + hosts.diverted > 0 ? hostLabels.diverted : ["ok", "Healthy"];
 }
 
-function Clusters({ clusters, links }: Fleet): ReactNode {
+function Clusters({ clusters, links, unmatchedContexts }: Fleet): ReactNode {
   return (
     <Panel title="Clusters">
-      <Table
-        label="Clusters"
-        columns={["Cluster", "Share of answers", "Status", "Healthy hosts", "Data", "Version", "Action"]}
-      >
-        {clusters.map((cluster) => {
-          const { detail, drained, hosts, name, share, state, stateReason, version } = cluster;
-          return (
-            <tr key={name}>
-              <th scope="row">{name}</th>
-              <td>
-                <ShareBar share={share} />
-              </td>
-              <td>
-                <Status of={clusterLabel(cluster, links)} />
-              </td>
-              <td>{detail === "none" ? "–" : `${number(hosts.healthy)} of ${number(hosts.declared)}`}</td>
+      <div className="clusters">
+        <Table
+          label="Clusters"
+          columns={["Cluster", "Share of answers", "Status", "Healthy hosts", "Version", "Action"]}
+        >
+          {clusters.map((cluster) => {
+            const { detail, drained, hosts, name, share, state, stateReason, version } = cluster;
+            const label = clusterLabel(cluster, links);
+            return (
+              <tr key={name}>
+                <RowHeader>
+                  {name}
+                  <p className="note">{contextsText(cluster)}</p>
+                </RowHeader>
+                <td>
+                  <ShareBar share={share} />
+                </td>
+                <td className="statuses" title={stateReason}>
+                  <Status of={label} />{" "}
+                  {state !== "reachable" && label !== dataLabels[state] && <Status of={dataLabels[state]} />}
+                </td>
+                <td>{detail === "none" ? "–" : `${number(hosts.healthy)} of ${number(hosts.declared)}`}</td>
+                <td>{version ?? (detail === "basic" ? "k8gb or older" : "–")}</td>
+                <td>
+                  <DrainButton cluster={name} action={drained === "all" ? "undrain" : "drain"} />
+                </td>
+              </tr>
+            );
+          })}
+          {unmatchedContexts?.map(({ name, state, stateReason }) => (
+            <tr key={` ${name}`}>
+              <RowHeader>
+                {name}
+                <p className="note">context; geo tag unknown</p>
+              </RowHeader>
+              <td>–</td>
               <td title={stateReason}>
-                {state === "reachable" ? "Current" : <Status of={dataLabels[state]} />}
+                <Status of={state === "reachable" ? ["warning", "No operator"] : dataLabels[state]} />
               </td>
-              <td>{version ?? (detail === "basic" ? "k8gb or older" : "–")}</td>
-              <td>
-                <DrainButton cluster={name} action={drained === "all" ? "undrain" : "drain"} />
-              </td>
+              <td>–</td>
+              <td>–</td>
+              <td>–</td>
             </tr>
-          );
-        })}
-      </Table>
+          ))}
+        </Table>
+      </div>
     </Panel>
   );
+}
+
+/** The contexts that lead to a cluster, unless they only repeat its name. */
+function contextsText({ contexts, name, presumedContext }: Cluster): string {
+  if (presumedContext !== undefined) return `presumably ${presumedContext}`;
+  return contexts.every((context) => context === name) ? "" : contexts.join(", ");
 }
 
 function Drains({ drains }: Fleet): ReactNode {
@@ -115,7 +140,7 @@ function Drains({ drains }: Fleet): ReactNode {
             <div>
               <p>
                 <Status of={["paused", cluster]} /> for{" "}
-                {hosts === undefined ? "all hosts" : count(hosts.length, "host")}, until{" "}
+                {hosts === undefined ? "all hosts" : counted(hosts.length, "host")}, until{" "}
                 {until === undefined ? "undrained" : time(until)}
                 {reason && `: ${reason}`}
               </p>

@@ -1,36 +1,73 @@
-import type { ChainStep, HostInCluster } from "@meridian/gslb/diagnosis";
+import {
+  groupBy,
+  type AnswerGroup,
+  type ChainStep,
+  type HostDetail,
+  type HostInCluster,
+} from "@meridian/gslb/diagnosis";
 import type { ReactNode } from "react";
-import { DrainButton } from "../actions/buttons.tsx";
-import { dataLabels, roleLabels, Sign, Status } from "../status.tsx";
+import { Panel } from "../panel.tsx";
+import { dataLabels, Sign, Status } from "../status.tsx";
 
-const detailsMax = 2;
+const stages: readonly ChainStep["stage"][] = [
+  "endpoints",
+  "health",
+  "addresses",
+  "peers",
+  "decision",
+  "answer",
+];
+const detailsMax = 3;
 
-/** The steps from a host's endpoints to its answer in one cluster. */
-export function Chain({
-  chain,
-  cluster,
-  host,
-  role,
-  state,
-  stateReason,
-}: HostInCluster & { readonly host: string }): ReactNode {
+/** The steps from a host's endpoints to its answer, once for each group of clusters that give the same answer. */
+export function Chains({ clusters, groups }: HostDetail): ReactNode {
+  const groupOf = ({ cluster, state }: HostInCluster): AnswerGroup | undefined =>
+    state === "reachable" ? groups.find((group) => group.clusters.includes(cluster)) : undefined;
+  const chains = groupBy(clusters, (each) => groupOf(each)?.clusters.join() ?? ` ${each.cluster}`);
   return (
-    <article className="chain" aria-label={cluster} data-state={state}>
-      <div className="spread">
-        <div className="key">
-          <h3>{cluster}</h3>
-          <Status of={roleLabels[role]} />
-          {state !== "reachable" && <Status of={dataLabels[state]} />}
-          <span className="note">{stateReason}</span>
-        </div>
-        {role !== "absent" && (
-          <DrainButton cluster={cluster} hosts={[host]} action={role === "drained" ? "undrain" : "drain"} />
-        )}
+    <Panel title="From endpoints to answer">
+      {chains.map((members) => (
+        <Chain key={members[0].cluster} members={members} group={groupOf(members[0])} />
+      ))}
+    </Panel>
+  );
+}
+
+function Chain(props: {
+  readonly members: readonly [HostInCluster, ...HostInCluster[]];
+  readonly group: AnswerGroup | undefined;
+}): ReactNode {
+  const { members } = props;
+  const [{ problem, state, stateReason }] = members;
+  const names = members.map(({ cluster }) => cluster).join(", ");
+  // Each cluster words the reasons from its own point of view, and the group's wording is neutral.
+  const reasons = props.group?.reasons.map(({ text }) => text);
+  const steps = members.flatMap(({ chain, cluster }) =>
+    chain.map((step) => ({
+      ...step,
+      cluster,
+      details: (step.stage === "decision" && reasons) || step.details,
+    })),
+  );
+  const byStage = groupBy(steps, ({ stage }) => stage).toSorted(
+    ([a], [b]) => stages.indexOf(a.stage) - stages.indexOf(b.stage),
+  );
+  return (
+    <article className="chain" aria-label={names} data-state={state}>
+      <div className="key">
+        <h3>{names}</h3>
+        {state !== "reachable" && <Status of={dataLabels[state]} />}
+        <span className="note">{members.length > 1 ? "give the same answer" : (stateReason ?? problem)}</span>
       </div>
-      {chain.length > 0 && (
+      {steps.length > 0 && (
         <ol>
-          {chain.map((step) => (
-            <Step key={step.stage} {...step} />
+          {byStage.map((same) => (
+            <li key={same[0].stage}>
+              <h4>{same[0].stage}</h4>
+              {groupBy(same, (step) => `${step.state} ${step.text}`).map((equal) => (
+                <Step key={equal[0].cluster} steps={equal} isNamed={equal.length < members.length} />
+              ))}
+            </li>
           ))}
         </ol>
       )}
@@ -38,18 +75,28 @@ export function Chain({
   );
 }
 
-function Step({ details, stage, state, text }: ChainStep): ReactNode {
-  const lines = details.map((line, index) => (
-    <p key={index} className="note">
+type ClusterStep = ChainStep & { readonly cluster: string };
+
+/** A step that one or more clusters have in common. It names them unless they are the whole group. */
+function Step(props: {
+  readonly steps: readonly [ClusterStep, ...ClusterStep[]];
+  readonly isNamed: boolean;
+}): ReactNode {
+  const { isNamed, steps } = props;
+  const [{ stage, state, text }] = steps;
+  const lines = [...new Set(steps.flatMap(({ details }) => details))].map((line) => (
+    <p key={line} className="note">
       {line}
     </p>
   ));
   return (
-    <li data-tone={state}>
-      <h4>
-        <Sign of={[state, state]} /> {stage}
-      </h4>
-      <p>{text}</p>
+    <div data-tone={state}>
+      <p>
+        <Sign of={[state, state]} />{" "}
+        {isNamed && <strong>{steps.map(({ cluster }) => cluster).join(", ")}: </strong>}
+        {stage === "peers" && steps.length > 1 && "each sees "}
+        {text}
+      </p>
       {lines.length <= detailsMax ? (
         lines
       ) : (
@@ -58,6 +105,6 @@ function Step({ details, stage, state, text }: ChainStep): ReactNode {
           {lines}
         </details>
       )}
-    </li>
+    </div>
   );
 }

@@ -1,24 +1,26 @@
-import type { HostDetail } from "@meridian/gslb/diagnosis";
+import type { FleetDrain, HostDetail } from "@meridian/gslb/diagnosis";
 import type { ReactNode } from "react";
 import type { Fault } from "../../../console-protocol.ts";
+import { DrainButton } from "../actions/buttons.tsx";
 import { Playground } from "../actions/playground.tsx";
 import { useLive } from "../data/api.ts";
 import { ShareBar } from "../fleet/share-bar.tsx";
-import { ErrorNotice, Panel, Table } from "../panel.tsx";
+import { ErrorNotice, Panel, RowHeader, Table } from "../panel.tsx";
 import { Problems } from "../problems.tsx";
-import { hostLabels, roleLabels, Sign, Status } from "../status.tsx";
-import { Chain } from "./chain.tsx";
+import { dataLabels, hostLabels, roleLabels, Sign, Status } from "../status.tsx";
+import { Chains } from "./chain.tsx";
 import { QueryBox } from "./query-box.tsx";
 import { Events } from "./timeline.tsx";
 
 export interface HostViewProps {
   readonly name: string;
+  readonly drains: readonly FleetDrain[];
   readonly faults: readonly Fault[] | undefined;
   readonly revision: number;
 }
 
 /** One host: its answer and the reason, then how each cluster arrives at it. */
-export function HostView({ faults, name, revision }: HostViewProps): ReactNode {
+export function HostView({ drains, faults, name, revision }: HostViewProps): ReactNode {
   const { data: detail, error } = useLive("GET api/host", { name }, revision);
   if (detail?.row === undefined) {
     return (
@@ -38,7 +40,7 @@ export function HostView({ faults, name, revision }: HostViewProps): ReactNode {
         <Sign of={[tone, state]} />
         <div aria-live="polite">
           <h1>{answer}</h1>
-          <p className="lead">Reason: {reason}</p>
+          {reason !== "" && <p className="lead">Reason: {reason}</p>}
           <p className="note">
             {[
               state,
@@ -52,10 +54,10 @@ export function HostView({ faults, name, revision }: HostViewProps): ReactNode {
       </div>
       <div className="columns">
         <div>
-          <Answers {...detail} />
+          <Traffic {...detail} drains={drains} />
           {problems.length > 0 && (
             <Panel title="Problems">
-              <Problems problems={problems} />
+              <Problems problems={problems.map(({ hosts: _thisHost, ...problem }) => problem)} />
             </Panel>
           )}
         </div>
@@ -66,44 +68,43 @@ export function HostView({ faults, name, revision }: HostViewProps): ReactNode {
           )}
         </div>
       </div>
-      <Panel title="From endpoints to answer">
-        {clusters.map((each) => (
-          <Chain key={each.cluster} host={host} {...each} />
-        ))}
-      </Panel>
+      <Chains {...detail} />
       <Events {...detail.timeline} />
     </>
   );
 }
 
-function Answers({ clusters, groups, row }: HostDetail): ReactNode {
+function Traffic(props: HostDetail & Pick<HostViewProps, "drains">): ReactNode {
+  const { clusters, drains, host, row } = props;
   return (
     <Panel title="Where traffic goes">
-      <Table label="Share of answers" columns={["Cluster", "Share of answers", "Role"]}>
-        {clusters.map(({ cluster, role }) => (
-          <tr key={cluster}>
-            <th scope="row">{cluster}</th>
-            <td>
-              <ShareBar share={row?.shares[cluster] ?? 0} />
-            </td>
-            <td>
-              <Status of={roleLabels[role]} />
-            </td>
-          </tr>
-        ))}
-      </Table>
-      <Table label="Answers" columns={["DNS servers of", "Answer from", "Addresses"]}>
-        {groups.map(({ clusters: servers, picked, targets }) => (
-          <tr key={servers.join()}>
-            <th scope="row" className="wrap">
-              {servers.join(", ")}
-            </th>
-            <td className="wrap">{picked.join(", ") || "no cluster"}</td>
-            <td className="wrap">
-              <code>{Object.values(targets).flat().join(" ") || "none"}</code>
-            </td>
-          </tr>
-        ))}
+      <Table label="Share of answers" columns={["Cluster", "Share of answers", "Role", "Action"]}>
+        {clusters.map(({ cluster, role, state }) => {
+          // The role does not tell: a drained cluster can be unhealthy, or serving as the last resort.
+          const drain = drains.find(
+            (each) => each.cluster === cluster && (each.hosts?.includes(host) ?? true),
+          );
+          return (
+            <tr key={cluster}>
+              <RowHeader>{cluster}</RowHeader>
+              <td>
+                <ShareBar share={row?.shares[cluster] ?? 0} />
+              </td>
+              <td className="statuses">
+                <Status of={roleLabels[role]} />{" "}
+                {drain && role !== "drained" && <Status of={roleLabels.drained} />}{" "}
+                {state === "stale" && <Status of={dataLabels.stale} />}
+              </td>
+              <td>
+                {drain === undefined ? (
+                  role !== "absent" && <DrainButton action="drain" cluster={cluster} hosts={[host]} />
+                ) : (
+                  <DrainButton action="undrain" cluster={cluster} hosts={drain.hosts && [host]} />
+                )}
+              </td>
+            </tr>
+          );
+        })}
       </Table>
     </Panel>
   );

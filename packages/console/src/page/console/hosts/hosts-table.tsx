@@ -8,7 +8,7 @@ import {
   useTable,
 } from "@tanstack/react-table";
 import { useVirtualizer } from "@tanstack/react-virtual";
-import { useEffect, useMemo, useRef, type ReactNode } from "react";
+import { useEffect, useMemo, useRef, type CSSProperties, type ReactNode } from "react";
 import { percent } from "../format.ts";
 import { hostUrl } from "../route.ts";
 import { hostLabels, roleLabels, Status } from "../status.tsx";
@@ -75,6 +75,7 @@ export function HostsTable({ clusters, filter, rows: data }: HostsTableProps): R
   );
   const table = useTable({ features, columns, data, defaultColumn, getRowId: (row) => row.host });
   const { rows } = table.getRowModel();
+  const hostLength = useMemo(() => data.reduce((most, { host }) => Math.max(most, host.length), 0), [data]);
   const scroller = useRef<HTMLDivElement>(null);
   const virtualizer = useVirtualizer({
     count: rows.length,
@@ -89,7 +90,14 @@ export function HostsTable({ clusters, filter, rows: data }: HostsTableProps): R
   const spacer = (height: number): ReactNode => height > 0 && <tr aria-hidden="true" style={{ height }} />;
 
   return (
-    <div className="hosts scroll" ref={scroller} tabIndex={0} role="group" aria-label="Hosts by cluster">
+    <div
+      className="hosts scroll"
+      ref={scroller}
+      tabIndex={0}
+      role="group"
+      aria-label="Hosts by cluster"
+      style={{ "--host-length": hostLength } as CSSProperties}
+    >
       <table aria-rowcount={rows.length + 1}>
         <thead>
           <tr aria-rowindex={1}>

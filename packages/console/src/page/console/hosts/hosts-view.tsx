@@ -1,7 +1,7 @@
-import { compareRows, hostStates, type Fleet, type HostRow } from "@meridian/gslb/diagnosis";
+import { compareRows, counted, hostStates, type Fleet, type HostRow } from "@meridian/gslb/diagnosis";
 import { useDeferredValue, useMemo, type ReactNode } from "react";
 import { Input, Select } from "../field.tsx";
-import { count, number } from "../format.ts";
+import { number } from "../format.ts";
 import { setParam, type Route } from "../route.ts";
 import { hostLabels } from "../status.tsx";
 import { HostsTable } from "./hosts-table.tsx";
@@ -32,7 +32,12 @@ export function HostsView({ fleet, route, rows: latest }: HostsViewProps): React
 
   return (
     <>
-      <h1>Hosts</h1>
+      <div className="key">
+        <h1>Hosts</h1>
+        <p className="note">
+          Problems come first. Percentages are each cluster's share of a host's DNS answers.
+        </p>
+      </div>
       <div className="row" role="search">
         <Input
           label="Search"
@@ -49,7 +54,7 @@ export function HostsView({ fleet, route, rows: latest }: HostsViewProps): React
         />
         <p className="note total" role="status">
           {found.length < rows.size && `${number(found.length)} of `}
-          {count(rows.size, "host")}
+          {counted(rows.size, "host")}
         </p>
       </div>
       {found.length > 0 ? (

@@ -2,7 +2,7 @@ import { useState, type ReactNode } from "react";
 import { call, type Outcome } from "../data/api.ts";
 import { Input, Select, submitting } from "../field.tsx";
 import { time } from "../format.ts";
-import { ErrorNotice, Panel, Table } from "../panel.tsx";
+import { ErrorNotice, Panel, RowHeader, Table } from "../panel.tsx";
 import { Status } from "../status.tsx";
 
 /** Sends a real query for a host to the DNS server of every cluster. */
@@ -40,9 +40,9 @@ export function QueryBox({ host }: { readonly host: string }): ReactNode {
         <Table label="Responses" columns={["Server", "Response", "TTL", ...(hasScope ? ["Scope"] : [])]}>
           {result.data.answers.map(({ addresses, cluster, outcome, scope, server, ttl }) => (
             <tr key={`${cluster} ${server}`}>
-              <th scope="row">
+              <RowHeader>
                 {cluster} <p className="note">{server}</p>
-              </th>
+              </RowHeader>
               <td className="wrap">
                 {addresses.length > 0 ? (
                   <code>{addresses.join(" ")}</code>

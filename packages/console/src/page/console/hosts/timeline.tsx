@@ -1,8 +1,9 @@
-import type { Timeline } from "@meridian/gslb/diagnosis";
+import type { Timeline, TimelineEntry } from "@meridian/gslb/diagnosis";
 import type { ReactNode } from "react";
 import { time } from "../format.ts";
-import { Panel, Table } from "../panel.tsx";
+import { Panel } from "../panel.tsx";
 import { Status } from "../status.tsx";
+import { changesOf, splitMessage } from "./timeline-changes.ts";
 
 /** A host's Kubernetes Events from all clusters, newest first. */
 export function Events({ entries, missing }: Timeline): ReactNode {
@@ -16,23 +17,44 @@ export function Events({ entries, missing }: Timeline): ReactNode {
       {entries.length === 0 ? (
         <p className="note">No recent changes. Kubernetes keeps events for an hour by default.</p>
       ) : (
-        <Table label="Events" columns={["Time", "Cluster", "Reason", "Message"]}>
-          {entries.map(({ at, cluster, count, message, reason, type }, index) => (
-            <tr key={index}>
-              <td>
-                <time dateTime={at}>{time(at)}</time>
-              </td>
-              <td>{cluster}</td>
-              <td>
-                <Status of={[type === "Warning" ? "warning" : "idle", reason]} />
-              </td>
-              <td className="wrap message">
-                {message} {count > 1 && <span className="note">({count} times)</span>}
-              </td>
-            </tr>
-          ))}
-        </Table>
+        <div className="scroll" tabIndex={0} role="group" aria-label="Events">
+          <ul className="items timeline">
+            {changesOf(entries).map((change) => (
+              <Change key={JSON.stringify(change.at(-1))} entries={change} />
+            ))}
+          </ul>
+        </div>
       )}
     </Panel>
+  );
+}
+
+/** Shows the cluster that reported the change first, and folds the other clusters' reports. */
+function Change({ entries }: { readonly entries: readonly TimelineEntry[] }): ReactNode {
+  const [first, ...others] = entries.toReversed();
+  const { at, cluster, count, message, reason, type } = first!;
+  const { what, why } = splitMessage(message);
+  return (
+    <li>
+      <time dateTime={at}>{time(at)}</time>
+      <div>
+        <p>
+          <Status of={[type === "Warning" ? "warning" : "idle", reason]} /> in {cluster}:{" "}
+          <strong>{what}</strong>
+          {count > 1 && ` (${count} times)`}
+        </p>
+        <p className="note">{why}</p>
+        {others.length > 0 && (
+          <details className="note">
+            <summary>Also in {others.map((other) => other.cluster).join(", ")}</summary>
+            {others.map((other) => (
+              <p key={other.cluster}>
+                {time(other.at)} in {other.cluster}: {other.message}
+              </p>
+            ))}
+          </details>
+        )}
+      </div>
+    </li>
   );
 }

@@ -1,0 +1,27 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { TimelineEntry } from "@meridian/gslb/diagnosis";
+import { changesOf } from "./timeline-changes.ts";
+
+const event = (second: number, cluster: string, message: string): TimelineEntry => ({
+  at: new Date(second * 1_000).toISOString(),
+  cluster,
+  type: "Normal",
+  reason: "ClustersChanged",
+  message,
+  count: 1,
+});
+
+test("reports of one change are grouped, but not a repeated, a different or a much earlier change", () => {
+  const changes = changesOf([
+    event(24, "us", "to us: eu reports no targets"),
+    event(23, "eu", "to us: eu is unhealthy"),
+    event(22, "us", "to eu: eu reports targets"),
+    event(21, "eu", "to us: eu is unhealthy"),
+    event(10, "us", "to us: eu is unreachable"),
+  ]);
+  assert.deepEqual(
+    changes.map((change) => change.map(({ at }) => Date.parse(at) / 1_000)),
+    [[24, 23], [22], [21], [10]],
+  );
+});
