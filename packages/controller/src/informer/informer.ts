@@ -271,6 +271,14 @@ export class Informer<T extends ObjectLike = KubeObject> {
   }
 
   /**
+   * Like `lister.get`, but does not keep the decoded object for the next call. That saves memory
+   * when each of many objects is read once.
+   */
+  getOnce(key: string): T | undefined {
+    return this.#cache.get(key)?.decodeOnce();
+  }
+
+  /**
    * Lists and watches until the signal aborts. No handler is called after it resolves. The cache stays readable, and a
    * later `run` resumes from it.
    *

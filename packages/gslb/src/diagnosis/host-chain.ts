@@ -2,7 +2,6 @@ import { addressFamilies, hasTargets, type FamilyTargets } from "../decide/addre
 import { explainedDecision, explainedStrategy } from "../decide/decision-record.ts";
 import { zoneOf } from "../decide/dns-name.ts";
 import { peerOnlyText, type ExplainedPeer } from "../decide/explanation.ts";
-import { addressObject } from "../references/reference-target.ts";
 import { omitUndefined } from "../resources/omit-undefined.ts";
 import type { ClusterFacts } from "./cluster-facts.ts";
 import type { ChainStep, PublishedExplanation } from "./fleet-model.ts";
@@ -22,7 +21,6 @@ export function publishedExplanation(
   const { host, gslb, record, policy, health, answer } = local;
   const zone = record?.zone ?? zoneOf(host, published?.zones.map((each) => each.zone) ?? []);
   const links = published?.zones.find((each) => each.zone === zone)?.peers;
-  const source = record?.local?.source ?? "the Gslb's status";
   const services = local.services.map((service) => {
     const count = counts?.get(`${service.namespace}/${service.name}`);
     if (count === undefined) return service;
@@ -54,8 +52,8 @@ export function publishedExplanation(
       local: {
         targets: local.exposed,
         published: local.isPublished,
-        source,
-        ...omitUndefined({ object: addressObject(local.object, source) }),
+        source: record?.local?.source ?? "the Gslb's status",
+        ...omitUndefined({ object: local.addressObject }),
       },
     }),
     peers,

@@ -1,9 +1,10 @@
 import { hasTargets, noTargets } from "../decide/address-family.ts";
 import type { PublishedPolicy } from "../decide/published-host.ts";
-import type { ReasonRule } from "../decide/strategy.ts";
+import type { Reason, ReasonRule } from "../decide/strategy.ts";
 import type { ClusterFacts } from "./cluster-facts.ts";
 import type { HostRole, HostRow } from "./fleet-model.ts";
 import { answersFor, sharesOf, unknownCluster, type Answer } from "./host-answers.ts";
+import type { LocalHost } from "./local-hosts.ts";
 import { listedAre } from "./phrases.ts";
 
 /** The role of a cluster that is not in the answer. */
@@ -46,13 +47,14 @@ function roleOf({ name, state, detail, isComplete }: ClusterFacts, answers: read
   const knowsAllHosts = isComplete && state === "reachable" && detail !== "none";
   if (own === undefined ? knowsAllHosts : own.health === undefined) return "absent";
   if (own !== undefined && (own.health !== "Healthy" || !own.isPublished)) return "unhealthy";
-  const reason = [...(own ? [own] : []), ...answers.map(({ local }) => local)]
-    .flatMap(({ decision }) => decision?.reasons ?? [])
-    .find(({ geoTag }) => geoTag === name);
+  const locals = answers.map(({ local }) => local);
+  const reasonIn = (local: LocalHost | undefined): Reason | undefined =>
+    local?.decision?.reasons.find(({ geoTag }) => geoTag === name);
+  const reason = reasonIn(own) ?? reasonIn(locals.find(reasonIn));
   if (reason === undefined) return own === undefined ? "unknown" : "standby";
-  const views = answers.flatMap(({ local }) => local.record?.views ?? []);
-  if (own === undefined && views.some(({ geoTag, carried }) => geoTag === name && carried === false))
-    return "absent";
+  const isAbsentIn = ({ record }: LocalHost): boolean =>
+    record?.views.some(({ geoTag, carried }) => geoTag === name && carried === false) === true;
+  if (own === undefined && locals.some(isAbsentIn)) return "absent";
   return roleByRule[reason.rule] ?? "standby";
 }
 
@@ -76,7 +78,7 @@ function verdict(
   if (groups > 1) return { state: "split", note: `${groups} different answers` };
   const notes = (...shown: readonly HostRole[]): readonly string[] =>
     shown.flatMap((role) => {
-      const names = roles.flatMap(([name, each]) => (each === role ? [name] : []));
+      const names = roles.filter(([, each]) => each === role).map(([name]) => name);
       return names.length === 0 ? [] : [`${listedAre(names)} ${role}`];
     });
   const broken = [...notes("unhealthy", "unreachable"), ...(fault === undefined ? [] : [fault])];

@@ -7,6 +7,7 @@ import type { HostHealth, ServiceHealthPolicy } from "../decide/health/health.ts
 import { allDownModeOf, storedHosts } from "../decide/host-records.ts";
 import type { PublishedPolicy } from "../decide/published-host.ts";
 import type { Decision } from "../decide/strategy.ts";
+import { addressObject } from "../references/reference-target.ts";
 import type { DnsEndpoint } from "../resources/dns-endpoint.ts";
 import type { Gslb } from "../resources/gslb.ts";
 import { parseDecisions } from "../status/decision-annotation.ts";
@@ -16,8 +17,8 @@ import type { PublishedExplanation } from "./fleet-model.ts";
 export interface LocalHost {
   readonly host: string;
   readonly gslb: { readonly namespace: string; readonly name: string } | undefined;
-  /** The Gslb itself, if it is readable. */
-  readonly object: Gslb | undefined;
+  /** The object that the addresses come from, such as `Ingress demo/app`. */
+  readonly addressObject: string | undefined;
   /** Absent for k8gb, for older versions, and beyond the annotation's size limit. */
   readonly record: DecisionRecord | undefined;
   readonly decision: Decision | undefined;
@@ -61,37 +62,39 @@ export function localHosts(
   hasDecisions: boolean,
 ): { readonly hosts: readonly LocalHost[]; readonly faults: readonly GslbFault[] } {
   const parsed = hasDecisions && endpoint !== undefined ? parseDecisions(endpoint) : "missing";
-  const records = new Map(typeof parsed === "string" ? [] : parsed.map((record) => [record.host, record]));
   const entries = endpoint?.spec?.endpoints ?? [];
   const storedOf = storedHosts(entries);
   const status = gslb?.status;
   const healths = byHost(Object.entries(status?.serviceHealth ?? {}));
-  const services = byHost((status?.servers ?? []).map(({ host = "", services: each }) => [host, each]));
-  const reported = byHost(endpoint === undefined ? Object.entries(status?.healthyRecords ?? {}) : []);
-  const balanced = entries.flatMap(({ dnsName = "", labels }) =>
-    labels?.["strategy"] === undefined ? [] : [canonicalName(dnsName)],
-  );
-  const names = [...new Set([...records.keys(), ...healths.keys(), ...balanced])];
+  const records = new Map<string, DecisionRecord | undefined>();
+  for (const { dnsName = "", labels } of entries)
+    if (labels?.["strategy"] !== undefined) records.set(canonicalName(dnsName), undefined);
+  for (const host of healths.keys()) records.set(host, undefined);
+  if (typeof parsed !== "string") for (const record of parsed) records.set(record.host, record);
+  // Published decisions make the rest of the Gslb redundant, and reading it is slow for thousands.
+  const basic = [...records.values()].every((record) => record?.local) ? undefined : gslb;
+  const policy = basic && parseGslbPolicy(basic).policy;
+  const services =
+    basic && byHost((status?.servers ?? []).map(({ host = "", services: each }) => [host, each]));
+  const reported = endpoint === undefined ? byHost(Object.entries(status?.healthyRecords ?? {})) : undefined;
   const faults = gslb === undefined ? [] : faultsOf(gslb, healths);
-  const policy = gslb && parseGslbPolicy(gslb).policy;
   const { namespace = "", name = "" } = (gslb ?? endpoint)?.metadata ?? {};
-  const hosts = names.map((host): LocalHost => {
-    const record = records.get(host);
+  const hosts = [...records].map(([host, record]): LocalHost => {
     const local = record?.local;
     const { answers, published } = storedOf(host);
     const addresses =
-      answers.length > 0 ? answers.flatMap(({ targets }) => targets ?? []) : reported.get(host);
+      answers.length > 0 ? answers.flatMap(({ targets }) => targets ?? []) : reported?.get(host);
     const health = local?.health ?? healthOf(healths.get(host), published);
     return {
       host,
       gslb: health === undefined ? undefined : { namespace, name },
-      object: gslb,
+      addressObject: local && addressObject(gslb, local.source),
       record,
       decision: record && decisionOf(record),
       policy: record === undefined ? policy : record.policy,
       health,
       healthPolicy: local?.healthPolicy ?? policy?.healthPolicy ?? "Any",
-      services: local?.services ?? services.get(host) ?? [],
+      services: local?.services ?? services?.get(host) ?? [],
       exposed:
         local?.targets ?? splitFamilies([...published, ...(status?.loadBalancer?.exposedIps ?? [])]).targets,
       isPublished: local?.published ?? (endpoint === undefined ? health === "Healthy" : published.length > 0),

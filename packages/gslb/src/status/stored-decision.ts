@@ -69,10 +69,11 @@ export function storedDecision(record: DecisionRecord): StoredDecision {
 /** The inverse of `storedDecision`. */
 export function restoredDecision(
   { zone, policy, local, peers, deferrals, fallback, held }: StoredDecision,
-  shared: Pick<DecisionRecord, "geoTag" | "at">,
+  { geoTag, at }: Pick<DecisionRecord, "geoTag" | "at">,
 ): Omit<DecisionRecord, "host"> {
   const views = peers.flatMap(restoredViews);
-  return { ...shared, zone, ...omitUndefined({ policy, local, fallback }), views, deferrals, held };
+  // A spread is faster at the end of a literal, and readers restore thousands of these.
+  return { geoTag, at, zone, views, deferrals, held, ...omitUndefined({ policy, local, fallback }) };
 }
 
 function storedPeer(geoTag: string, views: readonly PeerView[]): StoredPeer {

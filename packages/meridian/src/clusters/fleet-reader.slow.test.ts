@@ -476,6 +476,9 @@ test("tells a dead operator from a blocked port, and shows what it can of a clus
       },
     },
   });
+  // Only us serves a second zone, which is below the first.
+  fleet.kill("us");
+  await fleet.start("us", { DNS_ZONES: `example.com:${zone}:30;example.com:sub.${zone}:30` });
   await fleet.complete(us.client.create(gslbType, embedded(`*.${zone}`)));
   await fleet.pass(5000);
   const explained = async (sources: readonly (typeof eu)[], host: string): Promise<string> => {
@@ -516,10 +519,22 @@ test("tells a dead operator from a blocked port, and shows what it can of a clus
 
   await t.test("a wildcard covers the names that it covers in DNS", async () => {
     const view = await read();
+    assert.deepEqual(
+      view
+        .fleet()
+        .clusters[1]?.zones.map((each) => each.zone)
+        .sort(),
+      [zone, `sub.${zone}`],
+    );
     const hostOf = async (name: string): Promise<string> => (await fleet.complete(view.host(name))).host;
     assert.deepEqual(
-      [await hostOf(`A.b.${zone}.`), await hostOf(`x.${app}`), await hostOf(zone)],
-      [`*.${zone}`, `x.${app}`, zone],
+      [
+        await hostOf(`A.b.${zone}.`),
+        await hostOf(`x.${app}`),
+        await hostOf(zone),
+        await hostOf(`x.sub.${zone}`),
+      ],
+      [`*.${zone}`, `x.${app}`, zone, `x.sub.${zone}`],
     );
     assert.match(await explained(all, `x.${zone}`), /^x\.\S+ \(wildcard \*\.\S+\) is answered from us/);
     assert.match(

@@ -191,6 +191,7 @@ describe("meridian status and explain", () => {
       explained.printed,
       /^app\S+ is answered from eu: 192\.0\.2\.1\n.*\n\nclusters eu, us\n(  .*\n)+\ncontext down\n +failed .*connection refused/,
     );
+    assert.match(explained.printed, /192\.0\.2\.1 from Ingress demo\/app/);
     assert.deepEqual([partial.code, none.code, explained.code], [3, 1, 3]);
   });
 

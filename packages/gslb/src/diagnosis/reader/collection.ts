@@ -68,7 +68,7 @@ export class Collection<T extends KubeObject> {
   }
 
   get(key: string): T | undefined {
-    return this.#informer?.lister.get(key);
+    return this.#informer?.getOnce(key);
   }
 
   keys(): Iterable<string> {

@@ -2,9 +2,9 @@ import type { GslbFault, LocalHost } from "../local-hosts.ts";
 
 /** One cluster's hosts, updated one Gslb or DNSEndpoint at a time. Keys are `namespace/name`. */
 export class HostIndex {
-  /** The hosts of each key, and each host's entries by key. Several Gslbs can name a host. */
-  readonly #byKey = new Map<string, readonly string[]>();
-  readonly #byHost = new Map<string, Map<string, LocalHost>>();
+  readonly #byKey = new Map<string, readonly LocalHost[]>();
+  /** Several Gslbs can name a host. The entry whose records are served comes first. */
+  readonly #byHost = new Map<string, readonly LocalHost[]>();
   readonly #faults = new Map<string, readonly GslbFault[]>();
 
   keys(): Iterable<string> {
@@ -18,7 +18,7 @@ export class HostIndex {
   /** The geo tag in the published decisions, if there are any. */
   decidingGeoTag(): string | undefined {
     for (const entries of this.#byHost.values())
-      for (const { record } of entries.values()) if (record !== undefined) return record.geoTag;
+      for (const { record } of entries) if (record !== undefined) return record.geoTag;
     return undefined;
   }
 
@@ -36,10 +36,7 @@ export class HostIndex {
 
   /** The entry whose records are served. */
   get(host: string): LocalHost | undefined {
-    let best: LocalHost | undefined;
-    for (const entry of this.#byHost.get(host)?.values() ?? [])
-      if (best === undefined || rankOf(entry) > rankOf(best)) best = entry;
-    return best;
+    return this.#byHost.get(host)?.[0];
   }
 
   /** Replaces what a key contributes. @returns the hosts that may have changed */
@@ -47,24 +44,27 @@ export class HostIndex {
     key: string,
     { hosts, faults }: { readonly hosts: readonly LocalHost[]; readonly faults: readonly GslbFault[] },
   ): readonly string[] {
-    const names = new Set(hosts.map(({ host }) => host));
-    const changed = (this.#byKey.get(key) ?? []).filter((host) => !names.has(host));
-    for (const host of changed) {
-      const entries = this.#byHost.get(host)!;
-      entries.delete(key);
-      if (entries.size === 0) this.#byHost.delete(host);
+    const before = this.#byKey.get(key) ?? [];
+    for (const entry of before) {
+      const others = this.#byHost.get(entry.host)!.filter((each) => each !== entry);
+      if (others.length > 0) this.#byHost.set(entry.host, others);
+      else this.#byHost.delete(entry.host);
     }
     for (const entry of hosts) {
-      const entries = this.#byHost.get(entry.host) ?? new Map<string, LocalHost>();
-      changed.push(entry.host);
-      this.#byHost.set(entry.host, entries.set(key, entry));
+      const others = this.#byHost.get(entry.host);
+      this.#byHost.set(entry.host, others === undefined ? [entry] : [...others, entry].sort(servedFirst));
     }
-    if (names.size > 0) this.#byKey.set(key, [...names]);
+    if (hosts.length > 0) this.#byKey.set(key, hosts);
     else this.#byKey.delete(key);
     if (faults.length > 0) this.#faults.set(key, faults);
     else this.#faults.delete(key);
-    return changed;
+    return [...before, ...hosts].map(({ host }) => host);
   }
+}
+
+/** Ties are broken by name, so that the order of updates does not matter. */
+function servedFirst(a: LocalHost, b: LocalHost): number {
+  return rankOf(b) - rankOf(a) || (JSON.stringify(a.gslb ?? "") < JSON.stringify(b.gslb ?? "") ? -1 : 1);
 }
 
 function rankOf({ answer, record, gslb }: LocalHost): number {
