@@ -3,19 +3,19 @@ import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import path from "node:path";
 import { after, before, describe, test } from "node:test";
-import type { Fleet, HostDetail } from "@meridian/gslb/diagnosis";
-import { meridianCommand } from "../../test/conformance/child-server.ts";
+import type { Fleet } from "@meridian/gslb/diagnosis";
 import { output } from "../harness/command.ts";
 import { dig } from "../harness/dig.ts";
 import { DynamicParent } from "../harness/dynamic-parent.ts";
 import { eventually } from "../harness/eventually.ts";
-import { LoggedProcess } from "../harness/logged-process.ts";
 import { rootResolvers, RunningResolver } from "../harness/root-resolvers.ts";
+import { reads } from "../harness/visit.ts";
 import { deployApplication, setHealthy } from "./harness/application.ts";
 import { startCluster, type Cluster } from "./harness/cluster.ts";
 import type { RunningPod } from "./harness/kubelet.ts";
 import { enterPodNetwork, parentAddress, rootAddress } from "./harness/network.ts";
 import { assertAnswers, underLoad } from "./harness/queries.ts";
+import { withConsole } from "./harness/viewer-console.ts";
 import { createViewer, type Viewer } from "./harness/viewer.ts";
 
 // Two real control planes with Meridian installed by Helm and running from its image, BIND as the parent, and Unbound as
@@ -160,7 +160,7 @@ if (await enterPodNetwork())
       assert.equal(await eu.sh(`${inPod} curl -s 'http://[::1]:8080/readyz'`), "ok\n");
     });
 
-    test("a viewer sees the fleet with status, explain and the console, and cannot drain", async () => {
+    test("a viewer sees the fleet with status and explain", async () => {
       viewer = await createViewer({ eu, us }, `${folder}/viewer.kubeconfig`);
       await until("both clusters have published their decisions", async () => {
         const { code, stdout } = await viewer.meridian("status", "-o", "json");
@@ -187,34 +187,59 @@ if (await enterPodNetwork())
       );
       assert.match(explained.stdout, /demo\/app healthy, 1 ready/);
       assert.equal(explained.code, 0);
-
-      await using served = LoggedProcess.start(
-        [...meridianCommand, "console", ...viewer.options],
-        `${folder}/console.log`,
-      );
-      const url = await eventually("the console shows the host", async () => {
-        const [found = ""] = /http:\S+/.exec(await served.logTail()) ?? [];
-        const { row } = (await (await fetch(`${found}api/host?name=${hosts[0]}`)).json()) as HostDetail;
-        assert.deepEqual(row?.roles, { eu: "serving", us: "standby" });
-        return found;
-      });
-      const headers = { "content-type": "application/json" };
-      const drained = await fetch(`${url}api/drain`, { method: "POST", headers, body: '{"cluster":"eu"}' });
-      assert.match(await drained.text(), /forbidden.*docs\/drain\.md has the Role/);
     });
 
-    test("Unbound sees a failover and a failback, and explain gives the reason", async () => {
-      await setHealthy(eu, false);
-      await untilResolved(usApp);
-      await until("explain shows the failover", async () =>
-        assert.match(
-          (await viewer.meridian("explain", hosts[0]!)).stdout,
-          /^app0\S+ is answered from us: 198\.51\.100\.1\n.*\beu\b/,
-        ),
-      );
-      await setHealthy(eu, true);
-      await untilResolved(euApp);
-    });
+    test("Unbound sees a failover and a failback, and explain and the viewer's console give the reason", () =>
+      withConsole(viewer, `${folder}/failover-console.log`, async (visit) => {
+        const { page } = visit;
+        await reads(visit.heading, "60 hosts; no problems");
+        await reads(
+          visit.region("Clusters"),
+          /eu prod-eu 100% Healthy 60 of 60 .* us prod-us 0% Healthy 60 of 60/,
+        );
+        await reads(visit.region("Who reaches whom"), "Reaches");
+        assert.equal(await visit.region("Playground").count(), 0);
+        await visit.assertAccessible();
+
+        await visit.follow("Hosts");
+        const row = page.getByRole("row", { name: hosts[0]! });
+        await reads(row, "OK 100% Standby failover");
+        await setHealthy(eu, false);
+        await untilResolved(usApp);
+        await until("explain shows the failover", async () =>
+          assert.match(
+            (await viewer.meridian("explain", hosts[0]!)).stdout,
+            /^app0\S+ is answered from us: 198\.51\.100\.1\n.*\beu\b/,
+          ),
+        );
+        await reads(row, "Degraded Unhealthy 100% failover");
+        await page.getByRole("searchbox").fill("app0");
+        await visit.assertAccessible();
+
+        await visit.follow(hosts[0]!);
+        await reads(visit.heading, `is answered from us: ${usApp}`);
+        await reads(
+          page.getByRole("article", { name: "eu, us" }),
+          /eu: 0 ready endpoints .* us: 1 ready endpoint/,
+        );
+        await reads(visit.region("Timeline"), "is answered from us instead of eu");
+        await visit.press("Query");
+        await reads(
+          visit.region("Query"),
+          `eu ${eu.address}:53 ${usApp} 1 s us ${us.address}:53 ${usApp} 1 s`,
+        );
+        await visit.assertAccessible();
+        await setHealthy(eu, true);
+        await untilResolved(euApp);
+        await reads(visit.heading, `is answered from eu: ${euApp}`);
+
+        await visit.press("Drain eu");
+        await reads(page.getByRole("dialog"), "1 host from eu to us");
+        await visit.press("Confirm drain");
+        await reads(page.getByRole("dialog").getByRole("alert"), /forbidden.*docs\/drain\.md has the Role/);
+        assert.match(visit.problems.pop()!, /status of 403/);
+        visit.assertNoErrors();
+      }));
 
     test("a rolling upgrade loses and changes no answer", () => rollOut("--set k8gb.log.format=json", 2));
 
@@ -254,22 +279,29 @@ if (await enterPodNetwork())
       await untilResolved(euApp);
     });
 
-    test("a cluster keeps answering and failing over while its API server restarts", async () => {
-      await underLoad(answersAt(us, usApp, "localtargets-"), () =>
-        us.restartApiServer(async () => {
-          await setHealthy(eu, false);
-          await untilResolved(usApp);
-          const { code, stdout } = await viewer.meridian("status");
-          assert.match(stdout, /^cluster\/eu +reachable /m);
-          assert.match(stdout, /^cluster\/(prod-)?us +failed .*refused/m);
-          assert.equal(code, 3);
-        }),
-      );
-      await setHealthy(us, false);
-      await until("changes are seen again", () => assertAnswers(answersAt(eu, "ENODATA")));
-      await Promise.all([setHealthy(eu, true), setHealthy(us, true)]);
-      await untilResolved(euApp);
-    });
+    test("a cluster keeps answering and failing over while its API server restarts, and the console marks it stale", () =>
+      withConsole(viewer, `${folder}/outage-console.log`, async (visit) => {
+        const row = visit.region("Clusters").getByRole("row", { name: /^us/ });
+        await reads(row, "us prod-us 0% Healthy");
+        await underLoad(answersAt(us, usApp, "localtargets-"), () =>
+          us.restartApiServer(async () => {
+            await setHealthy(eu, false);
+            await untilResolved(usApp);
+            const { code, stdout } = await viewer.meridian("status");
+            assert.match(stdout, /^cluster\/eu +reachable /m);
+            assert.match(stdout, /^cluster\/(prod-)?us +failed .*refused/m);
+            assert.equal(code, 3);
+            await reads(row, "us prod-us 100% Stale");
+            await reads(visit.region("Problems"), "connection refused");
+          }),
+        );
+        await setHealthy(us, false);
+        await until("changes are seen again", () => assertAnswers(answersAt(eu, "ENODATA")));
+        await Promise.all([setHealthy(eu, true), setHealthy(us, true)]);
+        await untilResolved(euApp);
+        await until("the console catches up", () => reads(row, "us prod-us 0% Healthy"));
+        visit.assertNoErrors();
+      }));
 
     test("a rolling upgrade to a single replica, with the peer key, loses and changes no answer", () =>
       rollOut("--set k8gb.log.format=simple,meridian.replicas=1", 1));

@@ -20,7 +20,16 @@ export const rootAddress = "198.19.0.54";
 export async function enterPodNetwork(): Promise<boolean> {
   if (!inNamespace) {
     let absence = (await imageAbsence()) ?? (await realControlPlaneAbsence());
-    for (const tool of ["helm", "kubectl", "kube-controller-manager", "nginx", "named", "unbound", "dig"])
+    for (const tool of [
+      "helm",
+      "kubectl",
+      "kube-controller-manager",
+      "nginx",
+      "named",
+      "unbound",
+      "dig",
+      "chromium",
+    ])
       if (!(await installed(tool))) absence ??= `needs ${tool}`;
     if (absence !== undefined) {
       test("Pod network", { skip: absence }, () => {});
