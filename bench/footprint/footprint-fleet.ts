@@ -1,6 +1,6 @@
 import { chmod } from "node:fs/promises";
 import { connectionFromKubeconfig, KubeClient } from "@meridian/controller";
-import { customResourceDefinitions, dnsKeysLabel } from "@meridian/gslb";
+import { customResourceDefinitions, dnsEndpointType, dnsKeysLabel } from "@meridian/gslb";
 import { customResourceDefinitionType } from "@meridian/kube";
 import { silentLogger } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
@@ -107,6 +107,12 @@ export class FootprintFleet implements AsyncDisposable {
   async hasAllStatuses(): Promise<boolean> {
     const { items } = await this.#client.list<GslbObject>(types.gslb);
     return items.every(({ status }) => status !== undefined);
+  }
+
+  /** Changes with every write to a Gslb or a DNSEndpoint. */
+  async resourceVersions(): Promise<string> {
+    const lists = await Promise.all([this.#client.list(types.gslb), this.#client.list(dnsEndpointType)]);
+    return lists.flatMap(({ items }) => items.map(({ metadata }) => metadata.resourceVersion)).join();
   }
 
   /** Scrapes the operator's metrics, as Prometheus would. */

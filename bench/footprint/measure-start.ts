@@ -21,7 +21,7 @@ export const startFigures: readonly Figure[] = [
 export interface StartPlan {
   readonly image: Image;
   readonly container: ContainerOptions;
-  /** How long the operator keeps running after it has written every status. */
+  /** How long the operator must keep running without a write, after it has written every status. */
   readonly settleMs: number;
   /** How long to measure idle CPU after that. If unset, it is not measured. */
   readonly idleMs?: number;
@@ -41,7 +41,7 @@ export async function measureStart(fleet: FootprintFleet, plan: StartPlan): Prom
     for (const deadline = machineMs() + timeoutMs; !(await fleet.hasAllStatuses()); await sleep(2_000))
       if (!container.running || machineMs() > deadline) throw new Error("some Gslbs got no status");
     await fleet.scrape();
-    await sleep(plan.settleMs);
+    await untilSettled(fleet, plan.settleMs);
     if (plan.idleMs !== undefined) {
       const before = await cpuSeconds(container);
       await fleet.scrape();
@@ -71,6 +71,16 @@ async function firstAnswer(fleet: FootprintFleet, container: Container): Promise
   const startedMs = machineMs();
   const [answeredMs] = await untilAnswered(fleet, [fleet.gslbs - 1]);
   return { answerMs: answeredMs! - startedMs, startCpuSeconds: await cpuSeconds(container) };
+}
+
+/** A new peer key changes every status and decisions annotation. Those writes must not count towards a later run. */
+async function untilSettled(fleet: FootprintFleet, settleMs: number): Promise<void> {
+  for (const deadline = machineMs() + timeoutMs; machineMs() < deadline;) {
+    const before = await fleet.resourceVersions();
+    await sleep(settleMs);
+    if ((await fleet.resourceVersions()) === before) return;
+  }
+  throw new Error("the operator keeps writing");
 }
 
 async function untilAnswered(
