@@ -61,6 +61,7 @@ export class FleetStateStore {
   /** When the token bucket is full again, in monotonic milliseconds. */
   #refilledAtMs = 0;
   #failures = 0;
+  #resourceVersion: string | undefined;
 
   constructor(runtime: Pick<Runtime, "clock" | "log" | "random">, options: FleetStateStoreOptions) {
     this.#runtime = runtime;
@@ -78,6 +79,7 @@ export class FleetStateStore {
     const object = await absentIfNotFound(client.get<ConfigMap>(configMapType, ref, { signal }));
     if (object === undefined) return;
     this.#stored = this.#accepted = object.data;
+    this.#resourceVersion = object.metadata.resourceVersion;
     const published = parseClusterState(object);
     if (typeof published !== "string") this.#published = published;
     const state = parseFleetState(object);
@@ -91,6 +93,11 @@ export class FleetStateStore {
     return this.#failures > 0;
   }
 
+  /** The ConfigMap's last known version. */
+  get resourceVersion(): string | undefined {
+    return this.#resourceVersion;
+  }
+
   /** Watches the ConfigMap, so that `run` restores it after it was deleted or overwritten. */
   watch(signal: AbortSignal): Promise<void> {
     const { client, namespace } = this.#options;
@@ -101,7 +108,10 @@ export class FleetStateStore {
       namespace,
       fieldSelector,
     });
-    const observe = (object?: ConfigMap): void => void (this.#observed = object?.data ?? {});
+    const observe = (object?: ConfigMap): void => {
+      this.#observed = object?.data ?? {};
+      this.#resourceVersion = object?.metadata.resourceVersion;
+    };
     const { synced } = informer.addHandler({
       onAdd: observe,
       onUpdate: (_old, object) => observe(object),
@@ -166,6 +176,7 @@ export class FleetStateStore {
       });
     this.#stored = desired.data;
     this.#accepted = object.data;
+    this.#resourceVersion = object.metadata.resourceVersion;
     this.#published = described;
   }
 

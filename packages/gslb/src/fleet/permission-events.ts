@@ -1,5 +1,6 @@
 import type { EventRecorder } from "@meridian/controller";
 import type { Clock } from "@meridian/runtime";
+import { omitUndefined } from "../resources/omit-undefined.ts";
 import { fleetStateName, missingPermissionsReason } from "./cluster-state.ts";
 
 export interface PermissionEventsOptions {
@@ -7,6 +8,8 @@ export interface PermissionEventsOptions {
   readonly events: Pick<EventRecorder, "record">;
   /** The missing permissions that the cluster's state cannot show, because it is not being published. */
   readonly unpublished: () => readonly string[];
+  /** The version of the ConfigMap that could not be replaced. Readers ignore the Event once there is another. */
+  readonly resourceVersion: () => string | undefined;
 }
 
 /** Longer than an API server takes to load its roles, during which it denies everything. */
@@ -17,16 +20,21 @@ const repeatMs = 600_000;
 /** Records an Event while missing permissions keep the operator from starting, or from writing its ConfigMap. */
 export async function reportMissingPermissions(
   clock: Pick<Clock, "sleep" | "monotonicMs">,
-  { namespace, events, unpublished }: PermissionEventsOptions,
+  { namespace, events, unpublished, resourceVersion }: PermissionEventsOptions,
   signal: AbortSignal,
 ): Promise<void> {
-  const about = { apiVersion: "v1", kind: "ConfigMap", metadata: { namespace, name: fleetStateName } };
   let last = { list: "", atMs: 0 };
   for (;;) {
     await clock.sleep(intervalMs, signal);
     const now = { list: unpublished().join(", "), atMs: clock.monotonicMs() };
     if (now.list === last.list && now.atMs < last.atMs + repeatMs) continue;
     last = now;
+    const metadata = {
+      namespace,
+      name: fleetStateName,
+      ...omitUndefined({ resourceVersion: resourceVersion() }),
+    };
+    const about = { apiVersion: "v1", kind: "ConfigMap", metadata };
     const message = `missing RBAC permissions: ${now.list}`;
     if (now.list !== "") events.record(about, { type: "Warning", reason: missingPermissionsReason, message });
   }

@@ -71,8 +71,9 @@ export function assembleFleetReporting(
     watchPermissions() {
       if (missingPermissions === undefined) return;
       const unpublished = () => (isStarted && !store.isFailing ? [] : missingPermissions());
+      const resourceVersion = () => (store.isFailing ? store.resourceVersion : undefined);
       tasks.start("report missing permissions", (signal) =>
-        reportMissingPermissions(runtime.clock, { namespace, events, unpublished }, signal),
+        reportMissingPermissions(runtime.clock, { namespace, events, unpublished, resourceVersion }, signal),
       );
     },
     start() {

@@ -3,6 +3,7 @@ import { test } from "node:test";
 import type { KubeClient } from "@meridian/controller";
 import {
   dnsEndpointType,
+  drainConfigMap,
   fleetStateName,
   operatorLeaseName,
   parseClusterState,
@@ -251,6 +252,21 @@ test("the Lease shows that the operator runs, and missing permissions are publis
     await simulation.complete(client.update(roleType, { ...role, rules: kept }));
     await pass(20_000);
   };
+  const source = { name: "eu", client, namespace };
+  const runtime = simulation.node({ name: "laptop", addresses: ["10.9.9.9"] }).runtime;
+  const readMissing = async () =>
+    (await simulation.complete(readFleet(runtime, [source]))).clusters()[0]!.missingPermissions;
+
+  await deny("configmaps");
+  const drain = drainConfigMap({ cluster: "eu" }, namespace);
+  await simulation.complete(client.create(configMapType, drain));
+  await pass(20_000);
+  assert.match((await readMissing()).join(), /update configmaps/, "while the Lease is still renewed");
+  await deny();
+  await pass(100_000);
+  assert.deepEqual(await readMissing(), [], "although the Event remains");
+
+  await simulation.complete(client.delete(configMapType, { namespace, name: drain.metadata.name! }));
   await deny("leases", "configmaps");
   const { items } = await simulation.complete(client.list(seriesEventType, { namespace }));
   const notes = items.filter(({ reason }) => reason === "MissingPermissions").map(({ note }) => note);

@@ -11,6 +11,7 @@ import {
   type ConfigMap,
   type KubeObject,
   type ResourceType,
+  type SeriesEvent,
 } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
 import {
@@ -67,7 +68,7 @@ export interface ClusterObjects {
 const pollMs = 5_000;
 /** How often it is read while a suspected operator is undecided. */
 const tickMs = 500;
-/** How often an operator that does not publish is searched for in other namespaces. */
+/** How often Events are read, and an operator that does not publish is searched for in other namespaces. */
 const searchMs = 30_000;
 const reconnectMs = 1_000;
 /** The delay after any other failure. Each attempt may run a credential plugin. */
@@ -87,7 +88,8 @@ export class ClusterWatch {
   #search: Awaited<ReturnType<typeof findOperatorNamespaces>> = { found: [] };
   /** What `onChange` was last called for, of the state that changes without an event. */
   #polled = "";
-  #reportedPermissions: readonly string[] = [];
+  /** The newest Event about missing permissions. */
+  #permissionEvent: SeriesEvent | undefined;
   /** What the index was built from. */
   #indexed: { readonly objects: ClusterObjects; readonly hasDecisions: boolean } | undefined;
 
@@ -134,7 +136,12 @@ export class ClusterWatch {
 
   /** The permissions that an operator which cannot publish its state has reported in an Event. */
   get reportedPermissions(): readonly string[] {
-    return this.#reportedPermissions;
+    const event = this.#permissionEvent;
+    if (event === undefined || this.#objects === undefined) return [];
+    // A running operator's Event applies only until it succeeds in writing the ConfigMap.
+    const version = this.#objects.state?.list()[0]?.metadata.resourceVersion;
+    if (this.#isPublishing(this.#objects) && event.regarding?.resourceVersion !== version) return [];
+    return event.note?.replace(/^[^:]*: /, "").split(", ") ?? [];
   }
 
   /** `undefined` if the operator uses no Lease, so that one from an earlier version does not count. */
@@ -247,10 +254,12 @@ export class ClusterWatch {
       await this.#runtime.clock.sleep(tickMs, request.signal);
       if (namespaces.length === 0 && objects.state?.list()[0] !== undefined) return;
       if (waitedMs % pollMs === 0 || this.isUndecided) await this.#pollLease(client, namespaces, request);
-      if (waitedMs % searchMs !== 0 || this.#isPublishing(objects)) continue;
-      if ((await this.#namespaces(client, request)).join() !== namespaces.join()) return;
+      if (waitedMs % searchMs !== 0) continue;
+      const isPublishing = this.#isPublishing(objects);
+      if (!isPublishing && (await this.#namespaces(client, request)).join() !== namespaces.join()) return;
+      const before = this.reportedPermissions.join();
       await this.#readPermissionEvents(client, objects, request);
-      this.#onChange();
+      if (!isPublishing || this.reportedPermissions.join() !== before) this.#onChange();
     }
   }
 
@@ -300,11 +309,10 @@ export class ClusterWatch {
   ): Promise<void> {
     const fieldSelector = `reason=${missingPermissionsReason},regarding.name=${fleetStateName}`;
     const namespace = objects.namespaces.length === 1 ? objects.namespaces[0] : undefined;
-    const list = this.#isPublishing(objects)
-      ? undefined
-      : await client.list(seriesEventType, { ...request, namespace, fieldSelector }).catch(() => undefined);
-    const note = list?.items.toSorted((a, b) => (eventTime(a) < eventTime(b) ? 1 : -1))[0]?.note;
-    this.#reportedPermissions = note?.replace(/^[^:]*: /, "").split(", ") ?? [];
+    const list = await client
+      .list(seriesEventType, { ...request, namespace, fieldSelector })
+      .catch(() => undefined);
+    this.#permissionEvent = list?.items.toSorted((a, b) => (eventTime(a) < eventTime(b) ? 1 : -1))[0];
   }
 
   #collections(

@@ -37,7 +37,8 @@ export function denials(
 /** The permissions that the operator lacks. */
 export function missingPermissions({ watch, published }: WatchedFacts): readonly string[] {
   const isPublishing = published !== undefined && watch?.liveness?.alive !== false;
-  return isPublishing ? published.missingPermissions : (watch?.reportedPermissions ?? []);
+  const reported = watch?.reportedPermissions ?? [];
+  return isPublishing && reported.length === 0 ? published.missingPermissions : reported;
 }
 
 export function watchedFacts(watch: ClusterWatch, isLive: boolean): WatchedFacts {
