@@ -2,7 +2,8 @@ import { canonicalName, isInZone } from "@meridian/gslb/decide";
 import { formatEndpoint } from "@meridian/runtime";
 import { responseText, scopesOf, servingServers } from "./name-server.ts";
 import { error, passed, skipped, warning, type Result } from "./results.ts";
-import type { DelegatedName, Delegation, StartingPoint, ZoneProbe } from "./probe-zone.ts";
+import type { DelegatedName, Delegation, ZoneProbe } from "./probe-zone.ts";
+import type { StartingPoint } from "./identify-server.ts";
 
 type KnownDelegation = Extract<Delegation, { state: "known" }>;
 
@@ -15,7 +16,7 @@ export function checkDelegation(probe: ZoneProbe): readonly Result[] {
   const { zone } = target;
   const isDefault = target.servers.length === 0;
   const starts = isDefault ? [] : startingPoints.flatMap((point) => checkStartingPoint(point, zone));
-  if (delegation.state !== "known") return [...starts, ...checkUnread(probe, starts.length > 0)];
+  if (delegation.state !== "known") return [...starts, ...checkUnreadDelegation(probe, starts.length > 0)];
   if (delegation.nameServers.length === 0) {
     const names = target.members.map(({ nameServer }) => nameServer);
     return [
@@ -50,26 +51,26 @@ function checkStartingPoint({ role, endpoint, soa }: StartingPoint, zone: string
   return [error("name-servers", { ...about, message, remedy: serverRemedy })];
 }
 
-function checkUnread(
-  { target, delegation, nameServers, startingPoints }: ZoneProbe,
-  hasBadServer: boolean,
-): readonly Result[] {
-  const object = target.zone;
-  const tried =
-    startingPoints.map(({ endpoint }) => formatEndpoint(endpoint)).join(", ") || "none configured";
-  const message =
-    delegation.state === "failed"
-      ? `cannot query the servers of the parent zone ${delegation.parentZone} (${delegation.reason})`
-      : target.servers.length === 0
-        ? `the system's resolvers (${tried}) did not find the parent zone`
-        : "no --server leads to the parent zone";
-  const skips = skipped(["delegation", "glue"], `${message}; add one of its servers with --server`, {
+function checkUnreadDelegation(probe: ZoneProbe, hasBadServer: boolean): readonly Result[] {
+  const object = probe.target.zone;
+  const message = whyUnread(probe);
+  const skips = skipped(["delegation", "glue"], `${message}; add a server of the parent zone with --server`, {
     object,
     causedBy: ["delegation", "name-servers"],
   });
   // If nothing at all could be checked, exit code 0 would mislead a script.
-  const isDeadEnd = nameServers.length === 0 && !hasBadServer;
+  const isDeadEnd = probe.nameServers.length === 0 && !hasBadServer;
   return isDeadEnd ? [error("delegation", { object, message, remedy: serverRemedy }), ...skips] : skips;
+}
+
+function whyUnread({ target, delegation, startingPoints }: ZoneProbe): string {
+  if (delegation.state === "failed")
+    return `cannot query the servers of the parent zone ${delegation.parentZone} (${delegation.reason})`;
+  if (delegation.state === "hidden")
+    return `${formatEndpoint(delegation.server)} serves the zone itself, so it does not return the delegation`;
+  if (target.servers.length > 0) return "no --server leads to the parent zone";
+  const tried = startingPoints.map(({ endpoint }) => formatEndpoint(endpoint)).join(", ");
+  return `the system's resolvers (${tried || "none configured"}) did not find the parent zone`;
 }
 
 function undelegatedClusters(

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, describe, test } from "node:test";
-import { Authority, DnsClient, parseZoneFile, serveDns } from "@meridian/dns";
+import { Authority, DnsClient, parseZoneFile, serveDns, type Zone } from "@meridian/dns";
 import { ClosingStack, silentLogger, type Endpoint } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
 import { K8gbPeer } from "../testdata/k8gb-peer.ts";
@@ -15,10 +15,14 @@ const runtime = nodeRuntime({ dataFolder: "/nonexistent", log: silentLogger });
 const closing = new ClosingStack();
 after(() => closing.close());
 
-async function serve(origin: string, records: string): Promise<Endpoint> {
+function zoneOf(origin: string, records: string): Zone {
   const apex = `$ORIGIN ${origin}.\n$TTL 30\n@ SOA ns hostmaster 1 7200 1800 86400 30\n@ NS ns\nns A ${address}`;
+  return parseZoneFile(`${apex}\n${records}\n`).zone!;
+}
+
+async function serve(origin: string, records: string, ...others: readonly Zone[]): Promise<Endpoint> {
   const authority = new Authority(runtime);
-  authority.setZone(parseZoneFile(`${apex}\n${records}\n`).zone!);
+  for (const zone of [zoneOf(origin, records), ...others]) authority.setZone(zone);
   return closing.use(await serveDns(runtime, { authority, listen: [{ address, port: 0 }] })).local[0]!;
 }
 const parent = await serve(
@@ -115,6 +119,25 @@ describe("doctor on a k8gb fleet", { concurrency: true }, () => {
         assert.equal(checks[check], "passed", check);
     });
   }
+
+  test("a server of both zones is a name server, and its NS records are not taken for the delegation", async () => {
+    const both = await serve("example.com", "", zoneOf(zoneName, ""));
+    const alone = await doctor({ servers: [both] });
+    assert.deepEqual([alone.checks["delegation"], alone.checks["name-servers"]], ["skipped", "passed"]);
+    assert.match(alone.skipped[0]!.reason, /serves the zone itself/);
+    const withParent = await doctor({ servers: [both, parent] });
+    assert.deepEqual(findings(withParent), ["warning delegation"]);
+    assert.match(withParent.findings[0]!.message, /^ns\.cloud\S+ .* but the parent zone does not$/);
+  });
+
+  test("a k8gb server that also serves the zone above is only a cluster", async () => {
+    const k8gbSoa = (zone: string): Zone =>
+      parseZoneFile(`${zone}. 30 SOA ns1.dns.${zone}. hostmaster.dns.${zone}. 1 7200 1800 86400 30\n${zone}. 30 NS ns.example.net.\n`).zone!;
+    const nested = await serve("example.net", "", k8gbSoa("example.com"), k8gbSoa(zoneName));
+    const report = await doctor({ servers: [nested] });
+    assert.deepEqual([report.checks["name-servers"], findings(report)], ["passed", []]);
+    assert.match(report.skipped[0]!.reason, /no --server leads to the parent zone/);
+  });
 
   test("IPv6 glue is skipped on a machine without IPv6, and not called broken", async () => {
     const { findings, skipped } = await doctorOn("dual.example.com");

@@ -10,16 +10,20 @@ export interface ServingServer extends NameServer {
 }
 
 /**
- * How a server responded to a query for the zone's SOA record. k8gb's CoreDNS plugin sets no AA flag, though a cache in
- * front of it may, so it is recognized by the SOA record that it makes up: `ns1.dns.<zone> hostmaster.dns.<zone>`. The
- * label `dns` is configurable.
+ * k8gb's CoreDNS plugin sets no AA flag, though a cache in front of it may, so it is recognized by the SOA record that it
+ * synthesizes: `ns1.dns.<zone> hostmaster.dns.<zone>`. The label `dns` is configurable.
  */
+export function isK8gbSoa({ name, data }: { readonly name: string; readonly data: string }): boolean {
+  const [, suffix] = /^ns1\.([^.]+\.\S+) hostmaster\.\1 /.exec(data.toLowerCase()) ?? [];
+  return suffix?.endsWith(`.${canonicalName(name)}.`) === true;
+}
+
+/** How a server responded to a query for the zone's SOA record. */
 export function soaKind(verdict: Verdict, zone: string): "authoritative" | "k8gb" | "lame" | "unreachable" {
   if (verdict.state !== "answered") return verdict.state === "refused" ? "lame" : "unreachable";
   const soa = verdict.records.find(({ type, name }) => type === "SOA" && canonicalName(name) === zone);
   if (soa === undefined) return "lame";
-  const [, suffix] = /^ns1\.([^.]+\.\S+) hostmaster\.\1 /.exec(soa.data.toLowerCase()) ?? [];
-  if (suffix?.endsWith(`.${zone}.`)) return "k8gb";
+  if (isK8gbSoa(soa)) return "k8gb";
   return verdict.authoritative ? "authoritative" : "lame";
 }
 

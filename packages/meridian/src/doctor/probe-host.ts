@@ -4,7 +4,7 @@ import type { Clock } from "@meridian/runtime";
 import { answersDiffer } from "./host-answers.ts";
 import type { HostProbe, HostResponses, Sample } from "./host-answers.ts";
 import type { ServingServer } from "./name-server.ts";
-import { queryServer, type DnsAccess } from "./probe-zone.ts";
+import { queryServer, type DnsAccess } from "./query-server.ts";
 
 export interface HostQueries extends DnsAccess {
   readonly clock: Pick<Clock, "sleep" | "monotonicMs">;

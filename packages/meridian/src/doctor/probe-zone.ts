@@ -1,18 +1,10 @@
-import type { DnsClient, DnsQuestion, Verdict } from "@meridian/dns";
+import type { Verdict } from "@meridian/dns";
 import { lookUpAddresses, lookUpDelegation } from "@meridian/gslb";
-import { canonicalName, familyOf, isInZone } from "@meridian/gslb/decide";
+import { familyOf } from "@meridian/gslb/decide";
 import { groupBy } from "@meridian/gslb/diagnosis";
 import { formatEndpoint, type Endpoint } from "@meridian/runtime";
-
-/** How DNS queries are sent. */
-export interface DnsAccess {
-  readonly dnsClient: Pick<DnsClient, "query">;
-  /** The timeout of each query. */
-  readonly deadlineMs: number;
-  readonly signal: AbortSignal;
-  /** Whether this machine can reach IPv6 addresses other than loopback. */
-  readonly hasIpv6: boolean;
-}
+import { identifyServer, type StartingPoint } from "./identify-server.ts";
+import { queryServer, type DnsAccess } from "./query-server.ts";
 
 /** A zone to check, and where to start. */
 export interface ZoneTarget {
@@ -36,18 +28,10 @@ export interface ZoneMember {
   readonly endpoint?: Endpoint | undefined;
 }
 
-/** One of the target's servers, and what it turned out to be. */
-export interface StartingPoint {
-  readonly endpoint: Endpoint;
-  /** `unrelated` responds, but knows neither the zone nor its parent. */
-  readonly role: "parent" | "resolver" | "cluster" | "unrelated" | "unreachable";
-  readonly parentZone?: string;
-  /** Its response to a query for the zone's SOA record; a recursive one if it is a resolver. */
-  readonly soa: Verdict;
-}
-
 export type Delegation =
   | { readonly state: "known"; readonly parentZone: string; readonly nameServers: readonly DelegatedName[] }
+  /** The parent zone's server also serves the zone, so these are the zone's own NS records. */
+  | { readonly state: "hidden"; readonly server: Endpoint; readonly nameServers: readonly DelegatedName[] }
   | { readonly state: "failed"; readonly parentZone: string; readonly reason: string }
   /** No starting point leads to the parent zone. */
   | { readonly state: "unknown" };
@@ -79,11 +63,12 @@ export interface ZoneProbe {
 export async function probeZone(access: DnsAccess, target: ZoneTarget): Promise<ZoneProbe> {
   const { zone, servers, resolvers } = target;
   const startingPoints = await Promise.all(
-    (servers.length > 0 ? servers : resolvers).map((server) => identify(access, zone, server)),
+    (servers.length > 0 ? servers : resolvers).map((server) => identifyServer(access, zone, server)),
   );
-  const upstream = (["parent", "resolver"] as const).flatMap((role) =>
-    startingPoints.filter((point) => point.role === role),
-  );
+  const withRole = (wanted: StartingPoint["role"]): readonly StartingPoint[] =>
+    startingPoints.filter(({ role }) => role === wanted);
+  const preferred = [...withRole("parent"), ...withRole("resolver")];
+  const upstream = preferred.length > 0 ? preferred : withRole("both");
   const delegation = await readDelegation(access, target, upstream);
   const port = target.port ?? upstream[0]?.endpoint.port ?? 53;
   const nameServers = await Promise.all(
@@ -94,64 +79,15 @@ export async function probeZone(access: DnsAccess, target: ZoneTarget): Promise<
   return { target, startingPoints, delegation, nameServers };
 }
 
-/** Queries one server. */
-export function queryServer(
-  { dnsClient, deadlineMs, signal }: DnsAccess,
-  server: Endpoint,
-  question: Omit<DnsQuestion, "servers" | "deadlineMs">,
-): Promise<Verdict> {
-  return dnsClient.query({ ...question, servers: [server], deadlineMs, signal });
-}
-
-/** Tells the roles apart by the zone above: a parent is authoritative for it, and a cluster does not know it. */
-async function identify(access: DnsAccess, zone: string, endpoint: Endpoint): Promise<StartingPoint> {
-  const querySoa = (name: string, transport: "udp" | "tcp" = "udp"): Promise<Verdict> =>
-    queryServer(access, endpoint, { name, type: "SOA", recursionDesired: true, transport });
-  const [parent, udp, tcp] = await Promise.all([
-    findParent(zone, querySoa),
-    querySoa(zone),
-    querySoa(zone, "tcp"),
-  ]);
-  const hasData = (verdict: Verdict): boolean => verdict.state === "answered" && verdict.outcome === "data";
-  const soa = udp.state === "unreachable" && hasData(tcp) ? tcp : udp;
-  if (parent !== undefined) return { endpoint, ...parent, soa };
-  if (soa.state === "unreachable") return { endpoint, role: "unreachable", soa };
-  return { endpoint, role: hasData(soa) ? "cluster" : "unrelated", soa };
-}
-
-/** Finds the zone that contains the name one label up. */
-async function findParent(
-  name: string,
-  querySoa: (name: string) => Promise<Verdict>,
-): Promise<Pick<StartingPoint, "role" | "parentZone"> | undefined> {
-  if (name === ".") return undefined;
-  const above = name.replace(/^[^.]+\.?/, "") || ".";
-  const verdict = await querySoa(above);
-  // An alias leads to the SOA record of another zone, or to REFUSED at a server that does not have that zone.
-  const mayBeAlias =
-    verdict.state === "answered"
-      ? verdict.records.some(({ type }) => type === "CNAME")
-      : verdict.state === "refused" && verdict.rcode === "REFUSED";
-  if (mayBeAlias) return await findParent(above, querySoa);
-  if (verdict.state !== "answered") return undefined;
-  const apex = [...verdict.records, ...verdict.authority].find(
-    (record) => record.type === "SOA" && (record.name === "." || isInZone(above, record.name)),
-  );
-  return (
-    apex && {
-      role: verdict.authoritative ? "parent" : "resolver",
-      parentZone: canonicalName(apex.name) || ".",
-    }
-  );
-}
-
 async function readDelegation(
   access: DnsAccess,
   { zone, resolvers }: ZoneTarget,
   upstream: readonly StartingPoint[],
 ): Promise<Delegation> {
-  const parentZone = upstream[0]?.parentZone;
-  if (parentZone === undefined) return { state: "unknown" };
+  const [first] = upstream;
+  if (first?.parentZone === undefined) return { state: "unknown" };
+  const { parentZone } = first;
+  const hasResolver = upstream.some(({ role }) => role === "resolver");
   const servers = upstream.map(({ endpoint }) => endpoint);
   const found = await lookUpDelegation(
     { loadBalancedZone: zone, parentZone },
@@ -164,14 +100,16 @@ async function readDelegation(
       if (glue !== undefined) return { name, addresses: [...glue.A, ...glue.AAAA] };
       let lookup = await lookUpAddresses(name, { ...access, servers });
       // The parent's servers do not know a name in another zone.
-      if (lookup.state !== "known" && resolvers.length > 0 && upstream.every(({ role }) => role === "parent"))
+      if (lookup.state !== "known" && resolvers.length > 0 && !hasResolver)
         lookup = await lookUpAddresses(name, { ...access, servers: resolvers });
       return lookup.state === "known"
         ? { name, addresses: [...lookup.targets.A, ...lookup.targets.AAAA] }
         : { name, addresses: [], failure: lookup.verdict };
     }),
   );
-  return { state: "known", parentZone, nameServers };
+  return first.role === "both"
+    ? { state: "hidden", server: first.endpoint, nameServers }
+    : { state: "known", parentZone, nameServers };
 }
 
 /** Every endpoint that the parent zone, a cluster or the user names, once. */
@@ -181,18 +119,18 @@ function serversToProbe(
 ): readonly NameServer[] {
   // A system resolver that knows only this zone forwards it, and is not a cluster.
   const given = startingPoints
-    .filter(({ role }) => role === "cluster" && target.servers.length > 0)
+    .filter(({ role }) => (role === "cluster" || role === "both") && target.servers.length > 0)
     .map(({ endpoint }) => endpoint);
   const named = [
-    ...(delegation.state === "known" ? delegation.nameServers : []),
+    ...("nameServers" in delegation ? delegation.nameServers : []),
     ...target.members.map(({ nameServer, addresses }) => ({ name: nameServer, addresses })),
   ].flatMap(({ name, addresses }) =>
     addresses.flatMap((address): readonly NameServer[] => {
       const listening = target.members.find(({ nameServer }) => nameServer === name)?.endpoint;
       if (listening?.address === address) return [{ name, endpoint: listening }];
-      const here = given.filter((endpoint) => endpoint.address === address);
+      const sameAddress = given.filter((endpoint) => endpoint.address === address);
       // Clusters that share an address differ only by port, so the name of each is unknown.
-      return here.length > 1 ? [] : [{ name, endpoint: here[0] ?? { address, port } }];
+      return sameAddress.length > 1 ? [] : [{ name, endpoint: sameAddress[0] ?? { address, port } }];
     }),
   );
   const all = [...named, ...given.map((endpoint) => ({ name: undefined, endpoint }))];

@@ -1,0 +1,20 @@
+import type { DnsClient, DnsQuestion, Verdict } from "@meridian/dns";
+import type { Endpoint } from "@meridian/runtime";
+
+/** How DNS queries are sent. */
+export interface DnsAccess {
+  readonly dnsClient: Pick<DnsClient, "query">;
+  /** The timeout of each query. */
+  readonly deadlineMs: number;
+  readonly signal: AbortSignal;
+  /** Whether this machine can reach IPv6 addresses other than loopback. */
+  readonly hasIpv6: boolean;
+}
+
+export function queryServer(
+  { dnsClient, deadlineMs, signal }: DnsAccess,
+  server: Endpoint,
+  question: Omit<DnsQuestion, "servers" | "deadlineMs">,
+): Promise<Verdict> {
+  return dnsClient.query({ ...question, servers: [server], deadlineMs, signal });
+}
