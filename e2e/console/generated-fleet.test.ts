@@ -48,6 +48,27 @@ describe("the console on a generated fleet", { skip: (await browserAbsence()) ??
     visit.assertNoErrors();
   });
 
+  test("a host's page is fetched again after an update, but not at every ping", async () => {
+    await using server = await generatedConsole({ clusters: 2, hosts: 1 });
+    await using visit = new ConsoleVisit(await newPage(browser));
+    const { page } = visit;
+    // Exposes the page's stream, so that the test need not wait 5 s for each ping.
+    await page.addInitScript(
+      "window.EventSource = class extends EventSource { constructor(url) { super(url); window.stream = this; } }",
+    );
+    const ping = (): Promise<unknown> =>
+      page.evaluate("stream.dispatchEvent(new MessageEvent('ping', { data: '{}' }))");
+    const fetchesAfter = (action: () => unknown): Promise<unknown> =>
+      Promise.all([page.waitForResponse(/api\/host/), action()]);
+    await fetchesAfter(() => page.goto(`${server.url}#/host?name=a.example.com`));
+    await fetchesAfter(ping);
+    const before = visit.requests.length;
+    await ping();
+    await page.waitForTimeout(1_000);
+    assert.deepEqual(visit.requests.slice(before), []);
+    await fetchesAfter(() => server.send({ rows: [], removed: [] }));
+  });
+
   test("empty and failed views say what to do, and a drain needs its preview", async () => {
     await using server = await generatedConsole({ clusters: 2, hosts: 0 });
     await using visit = new ConsoleVisit(await newPage(browser));

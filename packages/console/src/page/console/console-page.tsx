@@ -71,7 +71,7 @@ export function ConsolePage(): ReactNode {
             </p>
           )}
         </div>
-        <ActionsProvider revision={live.receivedMs}>
+        <ActionsProvider revision={live.revision}>
           <View live={live} route={route} />
         </ActionsProvider>
       </main>
@@ -80,13 +80,13 @@ export function ConsolePage(): ReactNode {
 }
 
 function View({ live, route }: { readonly live: LiveFleet; readonly route: Route }): ReactNode {
-  const { faults, fleet, receivedMs, rows } = live;
+  const { faults, fleet, revision, rows } = live;
   const host = route.params.get("name");
   if (fleet === undefined) return <h1>Reading the clusters…</h1>;
   if (route.path === "/") return <FleetView fleet={fleet} faults={faults} rows={rows} />;
   if (route.path === "/hosts") return <HostsView fleet={fleet} rows={rows} route={route} />;
   if (route.path === "/host" && host)
-    return <HostView key={host} name={host} drains={fleet.drains} faults={faults} revision={receivedMs} />;
+    return <HostView key={host} name={host} drains={fleet.drains} faults={faults} revision={revision} />;
   return (
     <h1>
       There is no such page. <a href="#/">Go to the fleet.</a>
