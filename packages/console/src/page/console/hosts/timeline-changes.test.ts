@@ -25,3 +25,17 @@ test("reports of one change are grouped, but not a repeated, a different or a mu
     [[24, 23], [22], [21], [10]],
   );
 });
+
+test("other Events are grouped only if their whole messages are equal", () => {
+  const changes = changesOf(
+    [
+      event(3, "za", "Ingress demo/app: not found"),
+      event(2, "us", "Ingress demo/app: forbidden"),
+      event(1, "eu", "Ingress demo/app: not found"),
+    ].map((entry) => ({ ...entry, reason: "ReconcileError" })),
+  );
+  assert.deepEqual(
+    changes.map((change) => change.map(({ cluster }) => cluster)),
+    [["us"], ["za", "eu"]],
+  );
+});

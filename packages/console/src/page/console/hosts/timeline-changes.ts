@@ -3,10 +3,13 @@ import type { TimelineEntry } from "@meridian/gslb/diagnosis";
 /** Clusters that report the same thing within this time are taken to report one change. */
 const windowMs = 5_000;
 
-/** An Event's message has the form `what happened: why`. */
-export function splitMessage(message: string): { readonly what: string; readonly why: string } {
-  const [what = "", ...why] = message.split(": ");
-  return { what, why: why.join(": ") };
+/** Only `ClustersChanged` has the form `what happened: why`, where each cluster words the cause differently. */
+export function splitMessage({ message, reason }: TimelineEntry): {
+  readonly what: string;
+  readonly why?: string;
+} {
+  const colon = reason === "ClustersChanged" ? message.indexOf(": ") : -1;
+  return colon < 0 ? { what: message } : { what: message.slice(0, colon), why: message.slice(colon + 2) };
 }
 
 /** Groups the Events, newest first, in which different clusters report the same change. */
@@ -17,7 +20,7 @@ export function changesOf(entries: readonly TimelineEntry[]): readonly (readonly
       other.cluster !== entry.cluster &&
       other.reason === entry.reason &&
       Date.parse(other.at) - Date.parse(entry.at) <= windowMs &&
-      splitMessage(other.message).what === splitMessage(entry.message).what;
+      splitMessage(other).what === splitMessage(entry).what;
     const change = changes.findLast((each) => each.every(isSame));
     if (change === undefined) changes.push([entry]);
     else change.push(entry);

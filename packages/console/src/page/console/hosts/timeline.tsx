@@ -32,8 +32,8 @@ export function Events({ entries, missing }: Timeline): ReactNode {
 /** Shows the cluster that reported the change first, and folds the other clusters' reports. */
 function Change({ entries }: { readonly entries: readonly TimelineEntry[] }): ReactNode {
   const [first, ...others] = entries.toReversed();
-  const { at, cluster, count, message, reason, type } = first!;
-  const { what, why } = splitMessage(message);
+  const { at, cluster, count, reason, type } = first!;
+  const { what, why } = splitMessage(first!);
   return (
     <li>
       <time dateTime={at}>{time(at)}</time>
@@ -43,7 +43,7 @@ function Change({ entries }: { readonly entries: readonly TimelineEntry[] }): Re
           <strong>{what}</strong>
           {count > 1 && ` (${count} times)`}
         </p>
-        <p className="note">{why}</p>
+        {why !== undefined && <p className="note">{why}</p>}
         {others.length > 0 && (
           <details className="note">
             <summary>Also in {others.map((other) => other.cluster).join(", ")}</summary>
