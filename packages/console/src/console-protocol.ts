@@ -1,5 +1,5 @@
-// What the console's server and its page exchange. Every URL is relative to the page, because for real clusters the
-// console is served under a secret path: `http://127.0.0.1:8090/TOKEN/`.
+// What the console's server and its page exchange. Every URL is relative to the page, because `meridian console`
+// serves it under a secret path: `http://127.0.0.1:PORT/TOKEN/`.
 import type {
   DrainChange,
   DrainPreview,
@@ -33,7 +33,10 @@ export interface ConsoleError {
  * `EventSource` does when it reconnects, or as `?after=ID`. Beyond 32 open streams the response is 503.
  */
 export interface ConsoleEvents {
-  /** Sent once per connection, even if nothing has changed, and then whenever a watched object changes. A host's detail may have changed even if the update is empty. */
+  /**
+   * Sent once per connection, and then whenever a watched object changes. A host's detail may have changed even if the
+   * update is empty.
+   */
   fleet: FleetUpdate;
   /** Sent after 5 s without another event. */
   ping: { readonly now: number };

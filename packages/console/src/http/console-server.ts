@@ -34,7 +34,7 @@ export interface ConsoleServerOptions {
   readonly isToken?: ((given: string) => boolean) | undefined;
 }
 
-/** The console's HTTP handler. Disposing of it stops following the backend. */
+/** The console's HTTP handler. Disposing of it unsubscribes from the backend. */
 export interface ConsoleServer extends Disposable {
   readonly handler: HttpHandler;
 }
@@ -49,7 +49,7 @@ export function startConsoleServer(
   const updates = new FleetUpdates(runtime);
   const streams = new StateStreams(runtime.clock, updates);
   const actions = new Map(Object.entries(consoleActions(backend)));
-  const refreshFaults = faultsRefresher(runtime, { backend, updates });
+  const refreshFaults = faultsRefresher(runtime, backend.faults, updates);
 
   updates.apply({ fleet: view.fleet(), rows: view.rows(), removed: [] });
   if (backend.faults !== undefined) updates.setFaults([]);
@@ -131,7 +131,8 @@ function respondError(status: number, error: string): HttpResponse {
 /** Returns a function that publishes the faults in force. Lists run one at a time, and at most one waits. */
 function faultsRefresher(
   { log }: Pick<Runtime, "log">,
-  { backend: { faults }, updates }: { readonly backend: ConsoleBackend; readonly updates: FleetUpdates },
+  faults: ConsoleBackend["faults"],
+  updates: FleetUpdates,
 ): () => Promise<void> {
   let latest = Promise.resolve();
   let isWaiting = false;

@@ -3,7 +3,7 @@ import type { Runtime } from "@meridian/runtime";
 import type { Fault, FleetUpdate } from "../console-protocol.ts";
 import type { StateEvent, StateSource } from "./state-stream.ts";
 
-/** Beyond this many removed hosts they are forgotten, and a reader that may have missed one gets the whole state. */
+/** The limit on remembered removals. Beyond it they are cleared, and older readers get the whole state. */
 const tombstonesMax = 10_000;
 
 interface Revised<T> {
@@ -12,10 +12,10 @@ interface Revised<T> {
   readonly revision: number;
 }
 
-/** The latest state of a fleet with the revision of each part, from which any reader's missing changes follow. */
+/** The latest state of a fleet with the revision of each part, so that each reader gets only what it has missed. */
 export class FleetUpdates implements StateSource {
   readonly #clock: Runtime["clock"];
-  /** Starts every event ID, so that an ID from an earlier process is not taken for a revision of this one. */
+  /** Starts every event ID, so that an ID from an earlier process is not mistaken for a revision of this one. */
   readonly #epoch: string;
   readonly #listeners = new Set<() => void>();
   readonly #rows = new Map<string, Revised<HostRow>>();

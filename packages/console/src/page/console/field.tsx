@@ -34,7 +34,7 @@ export function Select({ label, options, ...props }: SelectProps): ReactNode {
   );
 }
 
-/** An `onSubmit` handler that passes on a reader of the form's fields. */
+/** An `onSubmit` handler that calls `handle` with a function that returns a field's trimmed value. */
 export function submitting(handle: (field: (name: string) => string) => Promise<void>) {
   return (event: FormEvent<HTMLFormElement>): void => {
     event.preventDefault();

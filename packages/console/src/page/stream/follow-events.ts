@@ -6,7 +6,7 @@ export interface FollowOptions<Events> {
   /** The URL of the next connection. `lastId` is empty until an event with an ID has arrived. */
   readonly url: (lastId: string) => string;
   readonly on: { readonly [Name in keyof Events]: (data: Events[Name]) => void };
-  /** Called whenever a connection ends. Another is opened by itself. */
+  /** Called whenever a connection ends. The stream then reconnects automatically. */
   readonly onLost: (cause: "error" | "idle" | "hidden") => void;
 }
 

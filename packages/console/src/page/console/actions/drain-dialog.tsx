@@ -7,7 +7,7 @@ import { ShareBar } from "../fleet/share-bar.tsx";
 import { number } from "../format.ts";
 import { ErrorNotice, RowHeader, Table } from "../panel.tsx";
 import { Sign, type Label } from "../status.tsx";
-import { verbs } from "./buttons.tsx";
+import { verbs } from "./drain-button.tsx";
 
 export interface DrainDialogProps {
   readonly change: DrainChange;

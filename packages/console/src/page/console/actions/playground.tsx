@@ -1,9 +1,8 @@
-import { use, useState, type ReactNode } from "react";
+import { use, useState, useTransition, type ReactNode } from "react";
 import type { Fault } from "../../../console-protocol.ts";
 import { Select, submitting } from "../field.tsx";
 import { Panel } from "../panel.tsx";
 import { ActionsContext } from "./actions-context.ts";
-import { FaultButton } from "./buttons.tsx";
 
 const kinds = [
   ["application", "Fail an application"],
@@ -13,9 +12,8 @@ const kinds = [
 
 function describe(fault: Fault): string {
   if (fault.kind === "application") return `${fault.host} is failing in ${fault.cluster}`;
-  return fault.kind === "cluster"
-    ? `${fault.cluster} is stopped`
-    : `${fault.cluster} is cut off from ${fault.peer}`;
+  if (fault.kind === "cluster") return `${fault.cluster} is stopped`;
+  return `${fault.cluster} is cut off from ${fault.peer}`;
 }
 
 export interface PlaygroundProps {
@@ -57,12 +55,26 @@ export function Playground({ clusters, faults, hosts }: PlaygroundProps): ReactN
         {faults.map((fault) => (
           <li key={describe(fault)} className="spread">
             {describe(fault)}
-            <FaultButton fault={fault} active target={describe(fault)}>
-              Undo
-            </FaultButton>
+            <UndoButton fault={fault} />
           </li>
         ))}
       </ul>
     </Panel>
+  );
+}
+
+function UndoButton({ fault }: { readonly fault: Fault }): ReactNode {
+  const { setFault } = use(ActionsContext);
+  const [busy, start] = useTransition();
+  return (
+    <button
+      type="button"
+      className="button"
+      aria-label={`Undo ${describe(fault)}`}
+      data-busy={busy}
+      onClick={() => busy || start(() => setFault(fault, false))}
+    >
+      Undo
+    </button>
   );
 }

@@ -23,9 +23,9 @@ const gauge = (share: number): string =>
 /** Evenly spaced points on a circle, stretched to fill a box from 0 to 100. */
 function ringPoints(total: number): (readonly [number, number])[] {
   const turn = (2 * Math.PI) / total;
-  const points = Array.from({ length: total }, (_, index) =>
-    pointRadial((index - (total % 2 ? 0 : 0.5)) * turn, 1),
-  );
+  // An even number of points is rotated by half a step, so that two are side by side and four form a square.
+  const offset = total % 2 === 0 ? 0.5 : 0;
+  const points = Array.from({ length: total }, (_, index) => pointRadial((index - offset) * turn, 1));
   const stretch = (point: readonly [number, number], axis: 0 | 1): number => {
     const values = points.map((each) => each[axis]);
     const [low, high] = [Math.min(...values), Math.max(...values)];
@@ -52,14 +52,9 @@ function Ring({ clusters, links: known }: Fleet): ReactNode {
     return { left: `${x1 + (x2 - x1) * part}%`, top: `${y1 + (y2 - y1) * part}%` };
   };
   const unusual = links.filter(({ state }) => state !== "up" && state !== "unknown");
-  const states = [
-    ...new Set(
-      links
-        .map(({ state }) => state)
-        .toSorted()
-        .toReversed(),
-    ),
-  ];
+  const states = (Object.keys(linkLabels) as Link["state"][]).filter((state) =>
+    links.some((link) => link.state === state),
+  );
   return (
     <>
       <div className="ring" data-size={clusters.length}>

@@ -1,7 +1,7 @@
 import { counted, hostStates, type Cluster, type Fleet, type HostRow } from "@meridian/gslb/diagnosis";
 import { useMemo, type ReactNode } from "react";
 import type { Fault } from "../../../console-protocol.ts";
-import { DrainButton } from "../actions/buttons.tsx";
+import { DrainButton } from "../actions/drain-button.tsx";
 import { Playground } from "../actions/playground.tsx";
 import { number, time } from "../format.ts";
 import { Panel, RowHeader, Table } from "../panel.tsx";

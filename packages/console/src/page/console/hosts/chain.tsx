@@ -23,6 +23,7 @@ const detailsMax = 3;
 export function Chains({ clusters, groups }: HostDetail): ReactNode {
   const groupOf = ({ cluster, state }: HostInCluster): AnswerGroup | undefined =>
     state === "reachable" ? groups.find((group) => group.clusters.includes(cluster)) : undefined;
+  // A cluster without a group gets its own chain. The space keeps its key apart from a group's.
   const chains = groupBy(clusters, (each) => groupOf(each)?.clusters.join() ?? ` ${each.cluster}`);
   return (
     <Panel title="From endpoints to answer">

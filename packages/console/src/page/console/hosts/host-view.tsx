@@ -1,7 +1,7 @@
 import type { FleetDrain, HostDetail } from "@meridian/gslb/diagnosis";
 import type { ReactNode } from "react";
 import type { Fault } from "../../../console-protocol.ts";
-import { DrainButton } from "../actions/buttons.tsx";
+import { DrainButton } from "../actions/drain-button.tsx";
 import { Playground } from "../actions/playground.tsx";
 import { useLive } from "../data/api.ts";
 import { ShareBar } from "../fleet/share-bar.tsx";
@@ -80,7 +80,7 @@ function Traffic(props: HostDetail & Pick<HostViewProps, "drains">): ReactNode {
     <Panel title="Where traffic goes">
       <Table label="Share of answers" columns={["Cluster", "Share of answers", "Role", "Action"]}>
         {clusters.map(({ cluster, role, state }) => {
-          // The role does not tell: a drained cluster can be unhealthy, or serving as the last resort.
+          // The role does not show this: a drained cluster can be unhealthy, or serving as the last resort.
           const drain = drains.find(
             (each) => each.cluster === cluster && (each.hosts?.includes(host) ?? true),
           );

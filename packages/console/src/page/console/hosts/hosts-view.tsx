@@ -17,15 +17,15 @@ export function HostsView({ fleet, route, rows: latest }: HostsViewProps): React
   const [search, state] = [route.params.get("q") ?? "", route.params.get("state") ?? ""];
   // Deferred, so that typing is not held up by a large table.
   const rows = useDeferredValue(latest);
-  const wanted = useDeferredValue(search);
+  const deferredSearch = useDeferredValue(search);
   const sorted = useMemo(() => [...rows.values()].toSorted(compareRows), [rows]);
   const found = useMemo(() => {
-    const words = wanted.toLowerCase().split(/\s+/);
+    const words = deferredSearch.toLowerCase().split(/\s+/);
     return sorted.filter((row) => {
       const text = `${row.host} ${row.strategy} ${row.note ?? ""}`.toLowerCase();
       return (state === "" || row.state === state) && words.every((word) => text.includes(word));
     });
-  }, [sorted, state, wanted]);
+  }, [sorted, state, deferredSearch]);
   const states = hostStates.map(
     (each) => [each, `${hostLabels[each][1]} (${number(fleet.hosts[each])})`] as const,
   );
@@ -58,7 +58,7 @@ export function HostsView({ fleet, route, rows: latest }: HostsViewProps): React
         </p>
       </div>
       {found.length > 0 ? (
-        <HostsTable rows={found} clusters={fleet.clusters} filter={`${state} ${wanted}`} />
+        <HostsTable rows={found} clusters={fleet.clusters} filter={`${state} ${deferredSearch}`} />
       ) : rows.size > 0 ? (
         <p className="card">
           <span>
