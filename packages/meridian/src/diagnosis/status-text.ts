@@ -1,4 +1,5 @@
 import type { Cluster, Fleet, FleetDrain, Problem } from "@meridian/gslb/diagnosis";
+import { percent } from "../cli/percent.ts";
 import { textTable } from "../cli/text-table.ts";
 import { hostsText } from "../drain/drain-text.ts";
 import type { ServerStatus } from "../playground/server-status.ts";
@@ -53,7 +54,7 @@ function clusterLines(fleet: Fleet): readonly string[] {
     return [
       `cluster/${name}`,
       state,
-      share > 0 && share < 0.005 ? "<1%" : `${Math.round(share * 100)}%`,
+      percent(share),
       isRead ? `${hosts.healthy}/${hosts.declared}` : "-",
       state === "reachable" && peers.length > 0 ? `${reached.length}/${peers.length}` : "-",
       version,

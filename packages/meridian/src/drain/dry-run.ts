@@ -2,6 +2,7 @@ import { drainConfigMap, localDrains, readFleet, type FleetView } from "@meridia
 import type { DrainChange, DrainPreview } from "@meridian/gslb/diagnosis";
 import { parseChoice, silentLogger } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
+import { percent } from "../cli/percent.ts";
 import type { Terminal } from "../cli/terminal.ts";
 import { textTable } from "../cli/text-table.ts";
 import { clusterSources } from "../clusters/cluster-sources.ts";
@@ -33,7 +34,8 @@ export function checkedPreview(view: FleetView, change: DrainChange, now: number
   if (!clusters.some(({ state }) => state === "reachable" || state === "stale"))
     throw new MeridianError(
       "RequestFailed",
-      problems.map(({ message, remedy }) => `${message}. ${remedy}`).join(" "),
+      problems.map(({ message, remedy }) => `${message}. ${remedy}`).join(" ") ||
+        "no cluster has been read yet",
     );
   const names = clusters.map(({ name }) => name);
   const cluster = parseChoice(change.cluster, names);
@@ -55,7 +57,6 @@ export function previewLines({ summary, moves, stays, shares }: DrainPreview): r
     ...hosts.slice(0, hostsMax).map((host) => `  ${host}`),
     ...(hosts.length > hostsMax ? [`  and ${hosts.length - hostsMax} more`] : []),
   ];
-  const percent = (share: number): string => `${Math.round(share * 100)}%`;
   const rows = shares.map(({ cluster, before, after }) => [cluster, percent(before), percent(after)]);
   return [
     `${summary} This is a dry run, so nothing was changed.`,
