@@ -1,3 +1,4 @@
+import type { DnsAnswer } from "@meridian/console";
 import type { DnsClient } from "@meridian/dns";
 import { endpointFromText } from "@meridian/dns/service/node";
 import { zoneOf } from "@meridian/gslb/decide";
@@ -13,21 +14,11 @@ export interface ClusterQuery {
   readonly clientAddress?: string | undefined;
 }
 
-export interface ClusterAnswer {
-  readonly server?: string;
-  /** `data`, or why there are no addresses. */
-  readonly outcome: string;
-  readonly addresses: readonly string[];
-  readonly ttl?: number;
-  /** The scope prefix length that the server returned for the client subnet. */
-  readonly scope?: number;
-}
-
 /** The DNS server that a cluster publishes for the host's zone. Published addresses lack the playground's ports. */
 export function dnsServerOf(
   { name, zones }: Pick<Cluster, "name" | "zones">,
   host: string,
-  playground: FleetFile | undefined,
+  playground?: FleetFile,
 ): Endpoint | undefined {
   if (playground !== undefined) return playground.clusters.find(({ geoTag }) => geoTag === name)?.dns;
   const zone = zoneOf(
@@ -43,7 +34,7 @@ export async function queryCluster(
   client: DnsClient,
   server: Endpoint | undefined,
   { host, type, clientAddress }: ClusterQuery,
-): Promise<ClusterAnswer> {
+): Promise<Omit<DnsAnswer, "cluster">> {
   if (server === undefined) return { outcome: "no DNS address is known for the host's zone", addresses: [] };
   const { verdict, addresses } = await queryAddresses(client, { server, name: host, type, clientAddress });
   const answered = verdict.state === "answered" ? verdict : undefined;

@@ -59,7 +59,7 @@ export const consoleCommand: Command = {
     await using opened = await openClusters(runtime, destination);
     const token = Buffer.from(runtime.random.bytes(24)).toString("base64url");
     await using served = await serveConsole(runtime, { listen, opened, token });
-    served.follow();
+    served.startWatching();
     terminal.print(`The console is at ${served.url}`);
     await untilAborted(terminal.stopping);
     return 0;

@@ -22,7 +22,7 @@ export interface BackendParts {
 
 /** Runs the console's requests with the checks and the actions of the command line. */
 export function fleetBackend({ clock, opened, view, dnsClient, faults }: BackendParts): ConsoleBackend {
-  const act = (action: (session: DrainSession) => Promise<boolean>): Promise<ActionResult> =>
+  const captureOutput = (action: (session: DrainSession) => Promise<boolean>): Promise<ActionResult> =>
     actOnDrains(clock, opened, async (fleet) => {
       const messages: string[] = [];
       const warnings: string[] = [];
@@ -48,23 +48,27 @@ export function fleetBackend({ clock, opened, view, dnsClient, faults }: Backend
       );
     },
     preview: (change) =>
-      checkedPreview(view, { action: change.action, ...checked(change).scope }, clock.now()),
+      checkedPreview(view, { action: change.action, ...parseDrainRequest(change).scope }, clock.now()),
     async drain(request) {
-      const { scope, durationMs } = checked(request);
-      return await act(async (session) => {
+      const { scope, durationMs } = parseDrainRequest(request);
+      return await captureOutput(async (session) => {
         await drain({ ...scope, until: expiryOf(durationMs, session.now), reason: request.reason }, session);
         return true;
       });
     },
     async undrain(request) {
-      const { scope } = checked(request);
-      return await act((session) => undrain(scope, session));
+      const { scope } = parseDrainRequest(request);
+      return await captureOutput((session) => undrain(scope, session));
     },
   };
 }
 
 /** Reads a request as the arguments of `meridian drain`. @throws MeridianError `Usage` */
-function checked({ cluster, hosts, duration }: DrainScope & { readonly duration?: string | undefined }): {
+function parseDrainRequest({
+  cluster,
+  hosts,
+  duration,
+}: DrainScope & { readonly duration?: string | undefined }): {
   readonly scope: DrainScope;
   readonly durationMs: number | undefined;
 } {

@@ -25,7 +25,7 @@ export interface RunningConsole extends AsyncDisposable {
   /** With the token, if there is one. */
   readonly url: string;
   /** Starts to watch the clusters. Until then the page shows them as connecting. */
-  follow(): void;
+  startWatching(): void;
 }
 
 /** @throws NetworkError if the address cannot be bound */
@@ -49,11 +49,11 @@ export async function serveConsole(runtime: Runtime, options: ConsoleOptions): P
       },
     });
     const stopping = new AbortController();
-    let following: Promise<void> | undefined;
+    let watching: Promise<void> | undefined;
     closing.defer(async () => {
       server[Symbol.dispose]();
       stopping.abort();
-      await following;
+      await watching;
     });
     const http = closing.use(
       await runtime.network.serveHttp({
@@ -65,7 +65,7 @@ export async function serveConsole(runtime: Runtime, options: ConsoleOptions): P
     );
     return {
       url: `http://${formatEndpoint(http.local)}/${token === undefined ? "" : `${token}/`}`,
-      follow: () => void (following ??= view.run(stopping.signal)),
+      startWatching: () => void (watching ??= view.run(stopping.signal)),
       [Symbol.asyncDispose]: () => closing.close(),
     };
   } catch (error) {

@@ -13,8 +13,8 @@ export interface PlaygroundConsole extends AsyncDisposable {
   /** Absent if only the lab is served. */
   readonly url?: string;
   readonly labUrl: string;
-  /** Call it when the clusters are ready. */
-  follow(): void;
+  /** Starts to watch the clusters and allows faults. Call it when they are ready. */
+  startWatching(): void;
 }
 
 /**
@@ -44,7 +44,7 @@ async function serve(runtime: Runtime, fleet: Fleet, listen: Endpoint): Promise<
   const closing = new ClosingStack();
   try {
     const opened = closing.use(await openPlayground(runtime, fleet.describe()));
-    // During start-up, a cluster that is not up yet is no fault, and stopping one would fail the start.
+    // During start-up, a cluster that is not up yet is not a fault, and stopping one would fail the start.
     let isReady = false;
     const injector = new PlaygroundFaults(runtime, fleet);
     const faults: ConsoleFaults = {
@@ -59,9 +59,9 @@ async function serve(runtime: Runtime, fleet: Fleet, listen: Endpoint): Promise<
     return {
       url: served.url,
       labUrl: `${served.url}lab`,
-      follow() {
+      startWatching() {
         isReady = true;
-        served.follow();
+        served.startWatching();
       },
       [Symbol.asyncDispose]: () => closing.close(),
     };
@@ -75,5 +75,5 @@ async function serve(runtime: Runtime, fleet: Fleet, listen: Endpoint): Promise<
 async function serveLabOnly(runtime: Runtime, listen: Endpoint): Promise<PlaygroundConsole> {
   const { startLab } = await import("../lab/start-lab.ts");
   const lab = await startLab(runtime, { listen, page: await readPage() });
-  return { labUrl: lab.url, follow() {}, [Symbol.asyncDispose]: () => lab[Symbol.asyncDispose]() };
+  return { labUrl: lab.url, startWatching() {}, [Symbol.asyncDispose]: () => lab[Symbol.asyncDispose]() };
 }

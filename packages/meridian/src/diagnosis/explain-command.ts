@@ -1,6 +1,6 @@
 import { isIP } from "node:net";
 import { DnsClient } from "@meridian/dns";
-import { silentLogger } from "@meridian/runtime";
+import { silentLogger, type Endpoint } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
 import { commandGroups, lastText, type Command } from "../cli/command.ts";
 import { OptionReader } from "../cli/option-values.ts";
@@ -9,10 +9,10 @@ import { jsonLines } from "../cli/printable.ts";
 import { destinationOptions, destinationText, readDestination } from "../clusters/destination.ts";
 import { readHost } from "../clusters/host-argument.ts";
 import { openClusters } from "../clusters/open-clusters.ts";
-import { queryCluster } from "../clusters/query-cluster.ts";
+import { queryCluster, type ClusterQuery } from "../clusters/query-cluster.ts";
 import { problemExitCode } from "./exit-codes.ts";
 import { explanationText, unknownHostText } from "./explanation-text.ts";
-import { readHostReport, type HostRequest, type ServedAnswer } from "./host-report.ts";
+import { readHostReport, type HostReport, type HostRequest, type ServedAnswer } from "./host-report.ts";
 
 export const explainCommand: Command = {
   words: ["explain"],
@@ -88,18 +88,7 @@ export const explainCommand: Command = {
     const types = (["A", "AAAA"] as const).filter((each) => isQueried && (type === "both" || type === each));
     const query: HostRequest["query"] = (server) =>
       Promise.all(
-        types.map(async (each) => {
-          const {
-            outcome,
-            addresses,
-            server: queried,
-          } = await queryCluster(dnsClient, server, {
-            host,
-            type: each,
-            clientAddress: client,
-          });
-          return { type: each, said: outcome, addresses, client, server: queried };
-        }),
+        types.map((each) => servedAnswer(dnsClient, server, { host, type: each, clientAddress: client })),
       );
     const report = await readHostReport(runtime, opened, { host, query });
 
@@ -108,9 +97,22 @@ export const explainCommand: Command = {
       terminal.print(line);
     const unknown = unknownHostText(report);
     if (unknown !== undefined) terminal.printError(unknown);
-    const { clusters } = report;
-    if (unknown !== undefined || clusters.every(({ unreachable }) => unreachable !== undefined)) return 1;
-    if (clusters.every(({ unreachable, stale }) => (unreachable ?? stale) === undefined)) return 0;
-    return playground === undefined ? problemExitCode : 1;
+    return exitCode(report, playground !== undefined);
   },
 };
+
+async function servedAnswer(
+  dnsClient: DnsClient,
+  endpoint: Endpoint | undefined,
+  query: ClusterQuery,
+): Promise<ServedAnswer> {
+  const { outcome, addresses, server } = await queryCluster(dnsClient, endpoint, query);
+  return { type: query.type, said: outcome, addresses, client: query.clientAddress, server };
+}
+
+function exitCode({ clusters, knownHosts }: HostReport, isPlayground: boolean): number {
+  const read = clusters.filter(({ unreachable }) => unreachable === undefined);
+  if (knownHosts !== undefined || read.length === 0) return 1;
+  if (read.length === clusters.length && read.every(({ stale }) => stale === undefined)) return 0;
+  return isPlayground ? 1 : problemExitCode;
+}

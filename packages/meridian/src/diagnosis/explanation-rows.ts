@@ -10,7 +10,7 @@ function isWeighted({ strategy }: Explanation): boolean {
   return Object.values(strategy?.weight ?? {}).some((weight) => weight > 0);
 }
 
-/** The picked clusters and the reasons. Times are shown relative to `now`; an empty one is left out. */
+/** The picked clusters and the reasons. Times are relative to `now`. The decision's time is omitted if it is empty. */
 export function decisionRows(explanation: Explanation, now: number): readonly Row[] {
   const { strategy } = explanation;
   const rows: Row[] = [];
@@ -43,7 +43,7 @@ export function decisionRows(explanation: Explanation, now: number): readonly Ro
   return rows;
 }
 
-/** What the decision rests on in this cluster: the Gslb, its backends and its addresses. */
+/** The decision's inputs in this cluster: the Gslb, its backends and its addresses. */
 export function inputRows(explanation: Explanation): readonly Row[] {
   const { strategy } = explanation;
   const rows: Row[] = [];

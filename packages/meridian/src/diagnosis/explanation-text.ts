@@ -40,7 +40,7 @@ function collapsedBlocks(
   const collapse = (members: readonly ClusterExplanation[], group?: AnswerGroup): readonly string[] =>
     block(
       members,
-      merged(members, (cluster) => clusterRows(fromOutside(cluster, group), now)),
+      mergeRows(members, (cluster) => clusterRows(sharedPart(cluster, group), now)),
     );
   return [
     ...groups.map((group) => collapse(membersOf(group), group)),
@@ -49,8 +49,8 @@ function collapsedBlocks(
   ];
 }
 
-/** Leaves out what differs between clusters that agree: the decision's time and wording, and views that are in order. */
-function fromOutside(cluster: ClusterExplanation, group: AnswerGroup | undefined): ClusterExplanation {
+/** Leaves out what differs between clusters that agree: the decision's time and wording, and healthy peer views. */
+function sharedPart(cluster: ClusterExplanation, group: AnswerGroup | undefined): ClusterExplanation {
   const { explanation } = cluster;
   if (explanation === undefined) return cluster;
   const { decision, peers } = explanation;
@@ -59,13 +59,9 @@ function fromOutside(cluster: ClusterExplanation, group: AnswerGroup | undefined
 }
 
 function needsAttention({ views, heartbeat }: ExplainedPeer): boolean {
-  return (
-    views.some(
-      ({ state, verdict }) => (state !== "fresh" && state !== "empty") || verdict.includes(" through "),
-    ) ||
-    heartbeat?.state === "restarting" ||
-    heartbeat?.flapping === true
-  );
+  const isCurrent = views.every(({ state }) => state === "fresh" || state === "empty");
+  const isRelayed = views.some(({ verdict }) => verdict.includes(" through "));
+  return !isCurrent || isRelayed || heartbeat?.state === "restarting" || heartbeat?.flapping === true;
 }
 
 function clusterRows(
@@ -103,7 +99,7 @@ function clusterRows(
 }
 
 /** Lists each distinct row once. A row that only some of the clusters have starts with their names. */
-function merged(
+function mergeRows(
   clusters: readonly ClusterExplanation[],
   rowsOf: (cluster: ClusterExplanation) => readonly Row[],
 ): readonly Row[] {

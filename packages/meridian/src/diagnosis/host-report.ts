@@ -13,11 +13,12 @@ import type { OpenedClusters } from "../clusters/open-clusters.ts";
 import { dnsServerOf } from "../clusters/query-cluster.ts";
 import { fetchExplanation } from "../playground/fetch-explanation.ts";
 import type { FleetFile } from "../playground/fleet-file.ts";
-import { troubleText } from "./status-text.ts";
+import { stateWithRemedy } from "./status-text.ts";
 
 /** A DNS server's live answer for a host. */
 export interface ServedAnswer {
   readonly type: "A" | "AAAA";
+  /** `data`, or why there are no addresses. */
   readonly said: string;
   readonly addresses: readonly string[];
   /** The DNS server, as `address:port`. */
@@ -40,7 +41,7 @@ export interface ClusterExplanation {
   readonly stale?: string | undefined;
   /** Why there is no explanation, for a cluster that is not `unreachable`. */
   readonly problem?: string | undefined;
-  /** What could not be read of it. */
+  /** The parts of the cluster that could not be read. */
   readonly warnings?: readonly string[];
   /** Empty if the DNS server was not queried. */
   readonly answers: readonly ServedAnswer[];
@@ -53,7 +54,7 @@ export interface HostReport extends Pick<HostDetail, "host" | "answer" | "reason
 
 export interface HostRequest {
   readonly host: string;
-  /** Returns a DNS server's live answers, or none if no query was asked for. */
+  /** Returns a DNS server's live answers, or none if no query was requested. */
   readonly query: (server: Endpoint | undefined) => Promise<readonly ServedAnswer[]>;
 }
 
@@ -92,27 +93,28 @@ async function publishedClusters(
     fleet.problems.filter(({ cluster }) => cluster === name);
   const explain = async (cluster: Cluster): Promise<readonly ClusterExplanation[]> => {
     const { name, state, stateReason } = cluster;
-    const trouble = troubleText(cluster, fleet);
+    const stateText = stateWithRemedy(cluster, fleet);
     // A DNS server keeps answering without its API server, and its peers know its address.
-    const server = dnsServerOf(cluster, host, undefined);
+    const server = dnsServerOf(cluster, host);
     const common = { name, geoTag: name, answers: await query(server) };
     if (state === "unread") return common.answers.length === 0 ? [] : [{ ...common, problem: stateReason }];
-    if (state === "failed") return [{ ...common, unreachable: trouble, failed: true }];
+    if (state === "failed") return [{ ...common, unreachable: stateText, failed: true }];
     const { explanation, problem } = detail.clusters.find((each) => each.cluster === name) ?? {};
     const warnings = problemsOf(name).flatMap(({ reason, message }) =>
       partialReasons.includes(reason) ? [message] : [],
     );
-    return [{ ...common, explanation, problem, warnings, stale: state === "stale" ? trouble : undefined }];
+    return [{ ...common, explanation, problem, warnings, stale: state === "stale" ? stateText : undefined }];
   };
-  const unmatched = (fleet.unmatchedContexts ?? []).map(({ name, ...context }): ClusterExplanation =>
-    context.state === "failed"
-      ? { name, unreachable: troubleText({ name, ...context }, fleet), failed: true, answers: [] }
-      : {
-          name,
-          problem: problemsOf(name)[0]?.message ?? "no operator has reported its geo tag",
-          answers: [],
-        },
-  );
+  const unmatched = (fleet.unmatchedContexts ?? []).map((context): ClusterExplanation => {
+    const { name, state } = context;
+    if (state === "failed")
+      return { name, unreachable: stateWithRemedy(context, fleet), failed: true, answers: [] };
+    return {
+      name,
+      problem: problemsOf(name)[0]?.message ?? "no operator has reported its geo tag",
+      answers: [],
+    };
+  });
   return [...(await Promise.all(fleet.clusters.map(explain))).flat(), ...unmatched];
 }
 
@@ -130,9 +132,9 @@ async function playgroundReport(
       return { name: cluster.name, geoTag: cluster.geoTag, ...fromOperator, answers };
     }),
   );
-  const knowing = clusters.flatMap(({ name, geoTag: cluster = name, explanation }) =>
+  const withHost = clusters.flatMap(({ name, geoTag: cluster = name, explanation }) =>
     explanation === undefined || explanation.knownHosts !== undefined ? [] : [{ cluster, explanation }],
   );
   const knownHosts = knownHostsOf(clusters);
-  return { host, ...hostHeadline(host, knowing), ...(knownHosts && { knownHosts }), clusters };
+  return { host, ...hostHeadline(host, withHost), ...(knownHosts && { knownHosts }), clusters };
 }

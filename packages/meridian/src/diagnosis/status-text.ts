@@ -13,14 +13,15 @@ export function statusText(fleet: Fleet, servers: readonly ServerStatus[] | unde
     servers === undefined ? [] : serverLines(servers),
     [fleet.summary],
     clusterLines(fleet),
-    fleet.problems.filter((problem) => !isInRow(problem)).flatMap(problemLines),
+    // An unreadable cluster's row already has the reason and the remedy.
+    fleet.problems.filter(({ reason }) => reason !== "ClusterUnreadable").flatMap(problemLines),
     drainLines(fleet.drains),
   ];
   return sections.flatMap((lines) => (lines.length === 0 ? [] : ["", ...lines])).slice(1);
 }
 
 /** Why a cluster is not current, and what to do about it. */
-export function troubleText(
+export function stateWithRemedy(
   { name, stateReason, state }: Pick<Cluster, "name" | "state" | "stateReason">,
   { problems }: Fleet,
 ): string {
@@ -30,10 +31,6 @@ export function troubleText(
 }
 
 const stateReasons: ReadonlySet<string> = new Set(["ClusterUnreadable", "ClusterStale", "OperatorDown"]);
-
-function isInRow({ reason }: Problem): boolean {
-  return reason === "ClusterUnreadable";
-}
 
 function serverLines(servers: readonly ServerStatus[]): readonly string[] {
   const rows = servers.map(({ name, pid, alive, dns, apiServer }) => [
@@ -63,7 +60,7 @@ function clusterLines(fleet: Fleet): readonly string[] {
   });
   for (const context of fleet.unmatchedContexts ?? []) {
     const note =
-      context.state === "failed" ? troubleText(context, fleet) : "no operator has reported its geo tag";
+      context.state === "failed" ? stateWithRemedy(context, fleet) : "no operator has reported its geo tag";
     rows.push([`context/${context.name}`, context.state, "-", "-", "-", "-", note]);
   }
   const hasNotes = rows.some((row) => row.at(-1) !== "");
@@ -78,7 +75,7 @@ function notesOf(cluster: Cluster, fleet: Fleet): readonly string[] {
   const notes: string[] = [];
   if (drained !== undefined) notes.push(drained === "all" ? "drained" : "drained for some hosts");
   if (detail === "basic") notes.push("publishes no decisions: k8gb or an older version");
-  if (state === "failed") notes.push(troubleText(cluster, fleet));
+  if (state === "failed") notes.push(stateWithRemedy(cluster, fleet));
   else if (state === "unread")
     notes.push(
       `known only from its peers; ${fleet.unmatchedContexts ? "a context below may lead to it" : "add its --context"}`,

@@ -14,7 +14,7 @@ import type { FleetFile } from "../playground/fleet-file.ts";
 import { probeApiServer } from "../playground/probe.ts";
 import { readStore, type DrainFleet, type DrainStore } from "./drain-store.ts";
 
-/** How long the other API servers have after the first has responded. A drain is urgent when a cluster is down. */
+/** How long to wait for the other API servers once one has responded. Short, because a drain is urgent when a cluster is down. */
 const graceMs = 3_000;
 
 /** Connects to the destination and runs `action`. @throws MeridianError, ControllerError */
@@ -66,19 +66,19 @@ async function playgroundFleet({ clusters }: OpenedClusters): Promise<DrainFleet
 
 /** Skips a cluster whose API server is down, unless all are. Any other failure, such as a 403, is thrown. */
 export async function realFleet(clock: Clock, clusters: readonly OpenedCluster[]): Promise<DrainFleet> {
-  const late = new AbortController();
+  const timeout = new AbortController();
   let cancelTimer: (() => void) | undefined;
   const results = await Promise.allSettled(
     clusters.map(async (cluster) => {
-      const store = await storeOf(cluster, { signal: late.signal });
-      cancelTimer ??= clock.after(graceMs, () => late.abort());
+      const store = await storeOf(cluster, { signal: timeout.signal });
+      cancelTimer ??= clock.after(graceMs, () => timeout.abort());
       return { ...store, context: cluster.name };
     }),
   );
   cancelTimer?.();
   const read = results.flatMap((result) => (result.status === "fulfilled" ? [result.value] : []));
   for (const result of results) {
-    if (result.status === "fulfilled" || result.reason === late.signal.reason) continue;
+    if (result.status === "fulfilled" || result.reason === timeout.signal.reason) continue;
     if (read.length === 0 || !isOutage(result.reason)) throw result.reason;
   }
   // Two contexts can lead to one cluster, whose drain must not be deleted as another cluster's duplicate.

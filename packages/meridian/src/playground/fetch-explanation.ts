@@ -5,7 +5,7 @@ import { operatorClient } from "./open-fleet.ts";
 
 const deadlineMs = 3_000;
 
-/** Asks a playground operator directly, which adds what API objects do not hold: times, serials and ACME challenges. */
+/** Queries a playground operator directly, which adds what API objects do not hold: times, serials and ACME challenges. */
 export async function fetchExplanation(
   runtime: Runtime,
   cluster: FleetFileCluster,

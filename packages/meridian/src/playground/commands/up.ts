@@ -150,7 +150,7 @@ async function runFleet(
     return 130;
   }
   await fleet.publish();
-  served?.follow();
+  served?.startWatching();
   for (const line of await upReport(terminal, {
     fleet,
     served,
