@@ -14,24 +14,29 @@ const serverRemedy =
 export function checkDelegation(probe: ZoneProbe): readonly Result[] {
   const { target, delegation, startingPoints } = probe;
   const { zone } = target;
-  const isDefault = target.servers.length === 0;
-  const starts = isDefault ? [] : startingPoints.flatMap((point) => checkStartingPoint(point, zone));
-  if (delegation.state !== "known") return [...starts, ...checkUnreadDelegation(probe, starts.length > 0)];
+  const usesSystemResolvers = target.servers.length === 0;
+  const serverErrors = usesSystemResolvers
+    ? []
+    : startingPoints.flatMap((point) => checkStartingPoint(point, zone));
+  if (delegation.state !== "known")
+    return [...serverErrors, ...checkUnreadDelegation(probe, serverErrors.length > 0)];
   if (delegation.nameServers.length === 0) {
     const names = target.members.map(({ nameServer }) => nameServer);
+    const nameList = names.length === 0 ? "" : ` (${names.join(", ")})`;
+    const privateHint = usesSystemResolvers ? " For a private zone, set --server." : "";
     return [
-      ...starts,
+      ...serverErrors,
       error("delegation", {
         object: zone,
         scopes: [zone, ...names.flatMap((name) => scopesOf(target, name))],
         message: `the parent zone ${delegation.parentZone} has no NS records for it`,
-        remedy: `Add an NS record and its address for each cluster${names.length === 0 ? "" : ` (${names.join(", ")})`}, or configure a provider; see docs/delegate-zone.md.${isDefault ? " For a private zone, set --server." : ""}`,
+        remedy: `Add an NS record and its address for each cluster${nameList}, or configure a provider; see docs/delegate-zone.md.${privateHint}`,
       }),
       ...skipped(["glue"], "the zone is not delegated", { object: zone, causedBy: ["delegation"] }),
     ];
   }
   return [
-    ...starts,
+    ...serverErrors,
     passed("delegation"),
     ...undelegatedClusters(probe, delegation),
     ...failingResolvers(probe),
@@ -88,27 +93,28 @@ function undelegatedClusters(
     .filter(({ type }) => type === "NS")
     .map(({ data }) => canonicalName(data))
     .filter((name) => !delegated.has(name) && !missing.some(({ nameServer }) => nameServer === name));
-  const add = (name: string): string => `Add "${zone}. NS ${name}." and that name's address to ${parentZone}`;
+  const addRemedy = (name: string): string =>
+    `Add "${zone}. NS ${name}." and that name's address to ${parentZone}`;
   return [
     ...missing.map(({ cluster, nameServer }) =>
       error("delegation", {
         object: nameServer,
         scopes: scopesOf(probe.target, nameServer),
         message: `the parent zone does not delegate ${zone} to cluster ${cluster}`,
-        remedy: `${add(nameServer)}, or check the provider in the ZoneDelegation's Programmed condition.`,
+        remedy: `${addRemedy(nameServer)}, or check the provider in the ZoneDelegation's Programmed condition.`,
       }),
     ),
     ...[...new Set(listed)].map((name) =>
       warning("delegation", {
         object: name,
         message: `the clusters list it as a name server of ${zone}, but the parent zone does not`,
-        remedy: `${add(name)}. If the cluster is gone, remove it from k8gb.extGslbClustersGeoTags.`,
+        remedy: `${addRemedy(name)}. If the cluster is gone, remove it from k8gb.extGslbClustersGeoTags.`,
       }),
     ),
   ];
 }
 
-/** A resolver's failure is news only if a name server works. */
+/** A resolver's failure is a separate fault only if a name server works. */
 function failingResolvers(probe: ZoneProbe): readonly Result[] {
   if (!servingServers(probe).some(({ transport }) => transport === "udp")) return [];
   return probe.startingPoints
@@ -134,7 +140,10 @@ function checkGlue(
     return skipped(["glue"], `cannot look up its address (${failure}); add a resolver with --server`, about);
   const member = target.members.find(({ nameServer }) => nameServer === name);
   const actual = member?.addresses ?? [];
-  const remedy = `Set its address records${isInZone(name, parentZone) ? ` in ${parentZone}` : ""} to ${actual.join(", ") || "the address of the cluster's DNS Service"}${member === undefined ? ", or remove its NS record if the cluster is gone" : ""}. If a DNS provider manages them, check its errors.`;
+  const where = isInZone(name, parentZone) ? ` in ${parentZone}` : "";
+  const wanted = actual.join(", ") || "the address of the cluster's DNS Service";
+  const orRemove = member === undefined ? ", or remove its NS record if the cluster is gone" : "";
+  const remedy = `Set its address records${where} to ${wanted}${orRemove}. If a DNS provider manages them, check its errors.`;
   if (addresses.length === 0)
     return [error("glue", { ...about, message: "has no A or AAAA record", remedy })];
   const servingOrUntested = [...servingServers(probe), ...nameServers.filter(({ responses }) => !responses)];

@@ -49,12 +49,13 @@ export function checkFleet(fleet: Fleet, dnsResults: readonly Result[]): readonl
     (hostDownReasons.has(reason) && hostCount === hosts.length && hosts.every((host) => down.has(host)));
   const unmatched = unmatchedContexts.map(({ name }) => name);
   return [
-    ...[...clusters, ...unmatchedContexts].flatMap((cluster) => coverage(cluster, unmatched)),
+    ...[...clusters, ...unmatchedContexts].flatMap((cluster) => checkReadable(cluster, unmatched)),
     ...problems.filter((problem) => !isReported(problem)).map(finding),
   ];
 }
 
-function coverage(
+/** Skips the checks of a cluster whose data is missing or stale. */
+function checkReadable(
   { name, state, presumedContext }: Pick<Cluster, "name" | "state" | "presumedContext">,
   unmatchedContexts: readonly string[],
 ): readonly Result[] {

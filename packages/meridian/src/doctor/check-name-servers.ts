@@ -27,7 +27,7 @@ function checkServer(server: NameServer, target: ZoneTarget): readonly Result[] 
   const isStale = reported.length > 0 && !reported.includes(endpoint.address);
   const causedBy: readonly Check[] = [isStale ? "glue" : "operator"];
   const [udp, tcp] = [soaKind(responses.udp, zone), soaKind(responses.tcp, zone)];
-  const staleGlue =
+  const staleGlueHint =
     reported.length > 0
       ? ""
       : " If the address is no longer a cluster's, correct the glue in the parent zone.";
@@ -37,13 +37,13 @@ function checkServer(server: NameServer, target: ZoneTarget): readonly Result[] 
         ...about,
         causedBy,
         message: "no response over UDP or TCP",
-        remedy: `Check the cluster's DNS Pods, their Service and the firewall.${staleGlue}`,
+        remedy: `Check the cluster's DNS Pods, their Service and the firewall.${staleGlueHint}`,
       }),
       ...skipped(["udp", "tcp"], "the server is unreachable", { ...about, causedBy: ["name-servers"] }),
     ];
   }
-  const lame = (["udp", "tcp"] as const).find((transport) => ({ udp, tcp })[transport] === "lame");
-  const open = (protocol: string): string =>
+  const lame = (["udp", "tcp"] as const).find((each) => soaKind(responses[each], zone) === "lame");
+  const allowRemedy = (protocol: string): string =>
     `Allow ${protocol} port ${endpoint.port} in the DNS Service, its load balancer and the firewall; see docs/expose-dns.md.`;
   return [
     lame === undefined
@@ -52,13 +52,13 @@ function checkServer(server: NameServer, target: ZoneTarget): readonly Result[] 
           ...about,
           causedBy,
           message: `lame delegation: it returned ${responseText(responses[lame])} for ${zone} over ${lame.toUpperCase()}`,
-          remedy: `Add the zone to that cluster's k8gb.dnsZones, and check that its Pods are ready.${staleGlue}`,
+          remedy: `Add the zone to that cluster's k8gb.dnsZones, and check that its Pods are ready.${staleGlueHint}`,
         }),
     udp === "unreachable"
       ? error("udp", {
           ...about,
           message: "responds over TCP but not over UDP, which resolvers use first",
-          remedy: open("UDP"),
+          remedy: allowRemedy("UDP"),
         })
       : passed("udp"),
     tcp !== "unreachable"
@@ -67,7 +67,7 @@ function checkServer(server: NameServer, target: ZoneTarget): readonly Result[] 
         (udp === "k8gb" ? warning : error)("tcp", {
           ...about,
           message: `responds over UDP but not over TCP, which ${udp === "k8gb" ? "large answers" : "zone transfers and truncated answers"} need`,
-          remedy: open("TCP"),
+          remedy: allowRemedy("TCP"),
         }),
   ];
 }

@@ -51,10 +51,10 @@ function checkReachability({ from, geoTag, reachability }: Link): readonly Resul
 
 function checkKeys(clusters: readonly ClusterProbe[], links: readonly Link[]): readonly Result[] {
   const keyless = clusters.filter(({ published }) => published?.hasPeerKey === false).map(({ name }) => name);
-  if (
-    keyless.length === clusters.length &&
-    !clusters.some(({ published }) => published?.requiresAuthentication)
-  )
+  const requiringKey = clusters
+    .filter(({ published }) => published?.requiresAuthentication)
+    .map(({ name }) => name);
+  if (keyless.length === clusters.length && requiringKey.length === 0)
     return skipped(["peer-key"], "no cluster has the optional peer key");
   const remedy =
     "Give every cluster the same key, in meridian.peerKey or the Secret labelled meridian/dns-keys; see docs/security.md.";
@@ -62,10 +62,8 @@ function checkKeys(clusters: readonly ClusterProbe[], links: readonly Link[]): r
     ({ authentication, geoTag }) =>
       (authentication === "BADKEY" || authentication === "BADSIG") && !keyless.includes(geoTag),
   );
-  const strict = clusters
-    .filter(({ published }) => published?.requiresAuthentication)
-    .map(({ name }) => name);
   const accepted = links.filter(({ authentication }) => authentication === "authenticated");
+  // A cluster that authenticates with no peer is the likelier one to have the wrong key.
   const suspects = rejected
     .flatMap(({ from, geoTag }) => [from, geoTag])
     .filter((name) => !accepted.some(({ from, geoTag }) => from === name || geoTag === name));
@@ -74,19 +72,19 @@ function checkKeys(clusters: readonly ClusterProbe[], links: readonly Link[]): r
     ...keyless.map((name) =>
       error("peer-key", {
         object: `cluster ${name}`,
-        message: "has no peer key, so it cannot authenticate its peers or they it",
+        message: "has no peer key, so it and its peers cannot authenticate each other",
         remedy,
       }),
     ),
     ...blame(rejected, suspects).map(({ cluster, others, links: own }) =>
       error("peer-key", {
         object: `cluster ${cluster}`,
-        message: `does not share its peer key with ${others} (TSIG ${distinct(own.map(({ authentication }) => authentication))})`,
+        message: `does not share its peer key with ${others} (TSIG ${distinctList(own.map(({ authentication }) => authentication))})`,
         remedy,
       }),
     ),
     ...links
-      .filter(({ authentication, from }) => authentication === "unsigned" && strict.includes(from))
+      .filter(({ authentication, from }) => authentication === "unsigned" && requiringKey.includes(from))
       .map(({ from, geoTag }) =>
         error("peer-key", {
           object: `cluster ${geoTag}`,
@@ -106,14 +104,14 @@ function checkKeys(clusters: readonly ClusterProbe[], links: readonly Link[]): r
 }
 
 function checkClocks(clusters: readonly ClusterProbe[], links: readonly Link[]): readonly Result[] {
-  const skewed = blame(
-    links.filter(
-      ({ clockSkewSeconds = 0, authentication }) => clockSkewSeconds !== 0 || authentication === "BADTIME",
-    ),
-    clusters
-      .filter(({ liveness }) => liveness.state === "running" && liveness.skewSeconds !== 0)
-      .map(({ name }) => name),
+  const skewedLinks = links.filter(
+    ({ clockSkewSeconds = 0, authentication }) => clockSkewSeconds !== 0 || authentication === "BADTIME",
   );
+  // A cluster whose clock also differs from this machine's is the likelier one to be wrong.
+  const suspects = clusters
+    .filter(({ liveness }) => liveness.state === "running" && liveness.skewSeconds !== 0)
+    .map(({ name }) => name);
+  const skewed = blame(skewedLinks, suspects);
   const betweenPeers = skewed.map(({ cluster, others, links: own }) => {
     const measured = own.find(({ clockSkewSeconds }) => clockSkewSeconds !== undefined);
     const ahead = (measured?.clockSkewSeconds ?? 0) * (measured?.from === cluster ? -1 : 1);
@@ -124,7 +122,7 @@ function checkClocks(clusters: readonly ClusterProbe[], links: readonly Link[]):
       remedy: ntpRemedy,
     });
   });
-  const fromHere = clusters
+  const againstThisMachine = clusters
     .filter(({ name }) => !skewed.some(({ cluster }) => cluster === name))
     .flatMap(({ name, liveness }) => {
       const object = `cluster ${name}`;
@@ -134,7 +132,7 @@ function checkClocks(clusters: readonly ClusterProbe[], links: readonly Link[]):
       const message = `its clock is ${offsetText(liveness.skewSeconds)} this machine's`;
       return warning("clocks", { object, message, remedy: ntpRemedy });
     });
-  return [...betweenPeers, ...fromHere];
+  return [...betweenPeers, ...againstThisMachine];
 }
 
 function offsetText(aheadSeconds: number): string {
@@ -164,7 +162,7 @@ function blame(
   if (cluster === undefined) return [];
   const involves = ({ from, geoTag }: Link): boolean => from === cluster || geoTag === cluster;
   return [
-    { cluster, others: distinct(counterparts(cluster)), links: links.filter(involves) },
+    { cluster, others: distinctList(counterparts(cluster)), links: links.filter(involves) },
     ...blame(
       links.filter((link) => !involves(link)),
       suspects,
@@ -172,6 +170,6 @@ function blame(
   ];
 }
 
-function distinct(texts: readonly string[]): string {
+function distinctList(texts: readonly string[]): string {
   return [...new Set(texts)].sort().join(", ");
 }

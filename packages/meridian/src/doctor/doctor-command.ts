@@ -46,7 +46,7 @@ export const doctorCommand: Command = {
     const servers = await Promise.all(options.servers.map((server) => resolveServer(server, signal)));
     await using dnsClient = new DnsClient(runtime);
     await using opened = destination === undefined ? undefined : await openClusters(runtime, destination);
-    const queries = {
+    const probeOptions = {
       dnsClient,
       clock: runtime.clock,
       deadlineMs: timeoutMs,
@@ -54,7 +54,7 @@ export const doctorCommand: Command = {
       signal,
       hasIpv6: hasIpv6(),
     };
-    const request = { queries, zones, hosts, port, servers, resolvers: systemResolvers() };
+    const request = { probeOptions, zones, hosts, port, servers, resolvers: systemResolvers() };
     try {
       const report = await (opened === undefined
         ? runZoneChecks(request)

@@ -2,7 +2,7 @@ import type { Verdict } from "@meridian/dns";
 import { canonicalName, isInZone } from "@meridian/gslb/decide";
 import type { Endpoint } from "@meridian/runtime";
 import { isK8gbSoa } from "./name-server.ts";
-import { queryServer, type DnsAccess } from "./query-server.ts";
+import { queryServer, type DnsOptions } from "./query-server.ts";
 
 /** A `--server` or a system resolver, and its detected role. */
 export interface StartingPoint {
@@ -15,9 +15,13 @@ export interface StartingPoint {
 }
 
 /** Detects a server's role from its responses to SOA queries for the zone and for the name above it. */
-export async function identifyServer(access: DnsAccess, zone: string, endpoint: Endpoint): Promise<StartingPoint> {
+export async function identifyServer(
+  options: DnsOptions,
+  zone: string,
+  endpoint: Endpoint,
+): Promise<StartingPoint> {
   const querySoa = (name: string, transport: "udp" | "tcp" = "udp"): Promise<Verdict> =>
-    queryServer(access, endpoint, { name, type: "SOA", recursionDesired: true, transport });
+    queryServer(options, endpoint, { name, type: "SOA", recursionDesired: true, transport });
   const [parent, udp, tcp] = await Promise.all([
     findParent(zone, querySoa),
     querySoa(zone),

@@ -5,7 +5,7 @@ import { ClosingStack, silentLogger, type Endpoint } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
 import { K8gbPeer } from "../testdata/k8gb-peer.ts";
 import { freePort, zoneName } from "../testdata/loopback-fleet.ts";
-import { runZoneChecks, type Request } from "./run-checks.ts";
+import { runZoneChecks, type DoctorRequest } from "./run-checks.ts";
 import type { Report } from "./report.ts";
 
 // Two k8gb clusters behind UDP-only load balancers, on one address and ports of their own. Further zones have one cluster.
@@ -50,15 +50,15 @@ async function startK8gb(answers: Readonly<Record<string, readonly string[]>>): 
 const eu = await startK8gb({ same: ["192.0.2.1", "192.0.2.2"], split: ["192.0.2.1"] });
 const us = await startK8gb({ same: ["192.0.2.2", "192.0.2.1"], split: ["192.0.2.2"] });
 
-function doctor(request: Partial<Request>): Promise<Report> {
-  const queries = {
+function doctor(request: Partial<DoctorRequest>): Promise<Report> {
+  const probeOptions = {
     dnsClient: closing.use(new DnsClient(runtime)),
     clock: runtime.clock,
     signal: new AbortController().signal,
     ...{ deadlineMs: 1_500, waitMs: 300, hasIpv6: false },
   };
   return runZoneChecks({
-    queries,
+    probeOptions,
     zones: [zoneName],
     hosts: [],
     port: undefined,
@@ -71,7 +71,7 @@ function doctor(request: Partial<Request>): Promise<Report> {
 /** Checks a zone whose one cluster also serves TCP. */
 async function doctorOn(
   zone: string,
-  request: Partial<Request> = {},
+  request: Partial<DoctorRequest> = {},
   authoritative = false,
 ): Promise<Report> {
   const port = await freePort();
@@ -132,7 +132,9 @@ describe("doctor on a k8gb fleet", { concurrency: true }, () => {
 
   test("a k8gb server that also serves the zone above is only a cluster", async () => {
     const k8gbSoa = (zone: string): Zone =>
-      parseZoneFile(`${zone}. 30 SOA ns1.dns.${zone}. hostmaster.dns.${zone}. 1 7200 1800 86400 30\n${zone}. 30 NS ns.example.net.\n`).zone!;
+      parseZoneFile(
+        `${zone}. 30 SOA ns1.dns.${zone}. hostmaster.dns.${zone}. 1 7200 1800 86400 30\n${zone}. 30 NS ns.example.net.\n`,
+      ).zone!;
     const nested = await serve("example.net", "", k8gbSoa("example.com"), k8gbSoa(zoneName));
     const report = await doctor({ servers: [nested] });
     assert.deepEqual([report.checks["name-servers"], findings(report)], ["passed", []]);

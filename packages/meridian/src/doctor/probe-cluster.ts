@@ -10,7 +10,7 @@ import {
 } from "@meridian/kube";
 import { messageOf, type Clock } from "@meridian/runtime";
 
-export interface ClusterQueries {
+export interface ClusterProbeOptions {
   readonly clock: Pick<Clock, "now" | "monotonicMs" | "sleep">;
   /** The timeout of each request. */
   readonly deadlineMs: number;
@@ -46,17 +46,17 @@ const leasePollMs = 500;
 
 /** Adds what only this command needs to what the fleet reader found. */
 export async function probeCluster(
-  queries: ClusterQueries,
+  options: ClusterProbeOptions,
   cluster: ReadCluster & Pick<ClusterProbe, "context">,
 ): Promise<ClusterProbe> {
   const [liveness, k8gb] = await Promise.all([
-    observeLease(queries, cluster).catch((error: unknown): Liveness => ({
+    observeLease(options, cluster).catch((error: unknown): Liveness => ({
       state: "unknown",
       reason: isNotFound(error)
         ? `there is no Lease ${operatorLeaseName}, as with k8gb and older operators`
         : failureText(error, `get the Lease ${operatorLeaseName}`),
     })),
-    findK8gb(queries, cluster.client).catch((error: unknown) => ({
+    findK8gb(options, cluster.client).catch((error: unknown) => ({
       reason: failureText(error, "list deployments.apps in all namespaces"),
     })),
   ]);
@@ -65,7 +65,7 @@ export async function probeCluster(
 
 /** A renewal time far from now means a dead operator or a wrong clock. Only waiting for a renewal tells them apart. */
 async function observeLease(
-  { clock, deadlineMs, signal }: ClusterQueries,
+  { clock, deadlineMs, signal }: ClusterProbeOptions,
   { client, namespace, published, lease }: ReadCluster,
 ): Promise<Liveness> {
   if (published?.renewsLease === false)
@@ -94,7 +94,7 @@ async function observeLease(
 
 /** k8gb's chart always names its Deployment and container `k8gb`. A Meridian release can share only the former. */
 async function findK8gb(
-  { deadlineMs, signal }: ClusterQueries,
+  { deadlineMs, signal }: ClusterProbeOptions,
   client: KubeClient,
 ): Promise<K8gbDeployments> {
   const { items } = await client.list<Deployment>(deploymentType, {

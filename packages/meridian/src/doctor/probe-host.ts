@@ -4,9 +4,9 @@ import type { Clock } from "@meridian/runtime";
 import { answersDiffer } from "./host-answers.ts";
 import type { HostProbe, HostResponses, Sample } from "./host-answers.ts";
 import type { ServingServer } from "./name-server.ts";
-import { queryServer, type DnsAccess } from "./query-server.ts";
+import { queryServer, type DnsOptions } from "./query-server.ts";
 
-export interface HostQueries extends DnsAccess {
+export interface HostProbeOptions extends DnsOptions {
   readonly clock: Pick<Clock, "sleep" | "monotonicMs">;
   /** How long answers may differ before that is reported. */
   readonly waitMs: number;
@@ -18,24 +18,24 @@ const resampleMs = 200;
 
 /** Queries every server for a host, and again while their answers differ, since a change may be propagating. */
 export async function probeHost(
-  queries: HostQueries,
+  options: HostProbeOptions,
   {
     host,
     zone,
     servers,
   }: { readonly host: string; readonly zone: string; readonly servers: readonly ServingServer[] },
 ): Promise<HostProbe> {
-  const { clock, waitMs, signal } = queries;
+  const { clock, waitMs, signal } = options;
   const query = (server: ServingServer, name: string, type: string): Promise<Verdict> =>
-    queryServer(queries, server.endpoint, { name, type, clientAddress, transport: server.transport });
+    queryServer(options, server.endpoint, { name, type, clientAddress, transport: server.transport });
   const sample = async (server: ServingServer, name: string): Promise<Sample> => {
     const [A, AAAA] = await Promise.all([query(server, name, "A"), query(server, name, "AAAA")]);
     return { A, AAAA };
   };
   // k8gb serves neither the apex nor wildcards.
-  const able = servers.filter(({ isK8gb }) => !isK8gb || (host !== zone && !host.startsWith("*.")));
+  const eligible = servers.filter(({ isK8gb }) => !isK8gb || (host !== zone && !host.startsWith("*.")));
   let responses = await Promise.all(
-    able.map(async (server): Promise<HostResponses> => {
+    eligible.map(async (server): Promise<HostResponses> => {
       const [answer, localTargets, declaration] = await Promise.all([
         sample(server, host),
         sample(server, localTargetsName(host, zone)),

@@ -4,7 +4,7 @@ import { familyOf } from "@meridian/gslb/decide";
 import { groupBy } from "@meridian/gslb/diagnosis";
 import { formatEndpoint, type Endpoint } from "@meridian/runtime";
 import { identifyServer, type StartingPoint } from "./identify-server.ts";
-import { queryServer, type DnsAccess } from "./query-server.ts";
+import { queryServer, type DnsOptions } from "./query-server.ts";
 
 /** A zone to check, and where to start. */
 export interface ZoneTarget {
@@ -60,27 +60,27 @@ export interface ZoneProbe {
 }
 
 /** Follows the path from the parent zone to every name server. The queries of each step run in parallel. */
-export async function probeZone(access: DnsAccess, target: ZoneTarget): Promise<ZoneProbe> {
+export async function probeZone(options: DnsOptions, target: ZoneTarget): Promise<ZoneProbe> {
   const { zone, servers, resolvers } = target;
   const startingPoints = await Promise.all(
-    (servers.length > 0 ? servers : resolvers).map((server) => identifyServer(access, zone, server)),
+    (servers.length > 0 ? servers : resolvers).map((server) => identifyServer(options, zone, server)),
   );
   const withRole = (wanted: StartingPoint["role"]): readonly StartingPoint[] =>
     startingPoints.filter(({ role }) => role === wanted);
   const preferred = [...withRole("parent"), ...withRole("resolver")];
   const upstream = preferred.length > 0 ? preferred : withRole("both");
-  const delegation = await readDelegation(access, target, upstream);
+  const delegation = await readDelegation(options, target, upstream);
   const port = target.port ?? upstream[0]?.endpoint.port ?? 53;
   const nameServers = await Promise.all(
     serversToProbe({ target, startingPoints, delegation }, port).map((server) =>
-      probeServer(access, zone, server),
+      probeServer(options, zone, server),
     ),
   );
   return { target, startingPoints, delegation, nameServers };
 }
 
 async function readDelegation(
-  access: DnsAccess,
+  options: DnsOptions,
   { zone, resolvers }: ZoneTarget,
   upstream: readonly StartingPoint[],
 ): Promise<Delegation> {
@@ -91,17 +91,17 @@ async function readDelegation(
   const servers = upstream.map(({ endpoint }) => endpoint);
   const found = await lookUpDelegation(
     { loadBalancedZone: zone, parentZone },
-    { ...access, edgeServers: servers },
+    { ...options, edgeServers: servers },
   );
   if (found.state === "failed") return { state: "failed", parentZone, reason: found.verdict };
   const nameServers = await Promise.all(
     found.nameServers.map(async (name): Promise<DelegatedName> => {
       const glue = found.glue.get(name);
       if (glue !== undefined) return { name, addresses: [...glue.A, ...glue.AAAA] };
-      let lookup = await lookUpAddresses(name, { ...access, servers });
+      let lookup = await lookUpAddresses(name, { ...options, servers });
       // The parent's servers do not know a name in another zone.
       if (lookup.state !== "known" && resolvers.length > 0 && !hasResolver)
-        lookup = await lookUpAddresses(name, { ...access, servers: resolvers });
+        lookup = await lookUpAddresses(name, { ...options, servers: resolvers });
       return lookup.state === "known"
         ? { name, addresses: [...lookup.targets.A, ...lookup.targets.AAAA] }
         : { name, addresses: [], failure: lookup.verdict };
@@ -137,13 +137,13 @@ function serversToProbe(
   return groupBy(all, ({ endpoint }) => formatEndpoint(endpoint)).map(([first]) => first);
 }
 
-async function probeServer(access: DnsAccess, zone: string, server: NameServer): Promise<NameServer> {
+async function probeServer(options: DnsOptions, zone: string, server: NameServer): Promise<NameServer> {
   const { endpoint } = server;
-  if (!access.hasIpv6 && familyOf(endpoint.address) === "AAAA" && endpoint.address !== "::1") return server;
+  if (!options.hasIpv6 && familyOf(endpoint.address) === "AAAA" && endpoint.address !== "::1") return server;
   const [udp, tcp, ns] = await Promise.all([
-    queryServer(access, endpoint, { name: zone, type: "SOA" }),
-    queryServer(access, endpoint, { name: zone, type: "SOA", transport: "tcp" }),
-    queryServer(access, endpoint, { name: zone, type: "NS" }),
+    queryServer(options, endpoint, { name: zone, type: "SOA" }),
+    queryServer(options, endpoint, { name: zone, type: "SOA", transport: "tcp" }),
+    queryServer(options, endpoint, { name: zone, type: "NS" }),
   ]);
   return { ...server, responses: { udp, tcp, ns } };
 }

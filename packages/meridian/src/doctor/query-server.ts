@@ -2,7 +2,7 @@ import type { DnsClient, DnsQuestion, Verdict } from "@meridian/dns";
 import type { Endpoint } from "@meridian/runtime";
 
 /** How DNS queries are sent. */
-export interface DnsAccess {
+export interface DnsOptions {
   readonly dnsClient: Pick<DnsClient, "query">;
   /** The timeout of each query. */
   readonly deadlineMs: number;
@@ -12,7 +12,7 @@ export interface DnsAccess {
 }
 
 export function queryServer(
-  { dnsClient, deadlineMs, signal }: DnsAccess,
+  { dnsClient, deadlineMs, signal }: DnsOptions,
   server: Endpoint,
   question: Omit<DnsQuestion, "servers" | "deadlineMs">,
 ): Promise<Verdict> {

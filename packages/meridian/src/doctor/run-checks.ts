@@ -5,9 +5,9 @@ import { clusterSources } from "../clusters/cluster-sources.ts";
 import type { OpenedClusters } from "../clusters/open-clusters.ts";
 import type { FleetFile } from "../playground/fleet-file.ts";
 import { nameServerName } from "../playground/fleet-layout.ts";
-import { probeCluster, type ClusterQueries } from "./probe-cluster.ts";
+import { probeCluster, type ClusterProbeOptions } from "./probe-cluster.ts";
 import { runDnsChecks } from "./run-dns-checks.ts";
-import type { HostQueries } from "./probe-host.ts";
+import type { HostProbeOptions } from "./probe-host.ts";
 import { checkCluster } from "./check-cluster.ts";
 import { checkFleet } from "./check-fleet.ts";
 import { checkPeers } from "./check-peers.ts";
@@ -15,8 +15,8 @@ import { buildReport, type Report } from "./report.ts";
 import { clusterChecks, dnsChecks, skipped, type Result } from "./results.ts";
 import type { ZoneMember } from "./probe-zone.ts";
 
-export interface Request {
-  readonly queries: HostQueries & ClusterQueries;
+export interface DoctorRequest {
+  readonly probeOptions: HostProbeOptions & ClusterProbeOptions;
   /** Empty for all zones of the clusters. */
   readonly zones: readonly string[];
   /** Empty for the clusters' hosts. */
@@ -30,10 +30,10 @@ export interface Request {
 const hostsMax = 100;
 
 /** Runs the checks that need only DNS. */
-export async function runZoneChecks(request: Request): Promise<Report> {
-  const { queries, zones, hosts, servers, resolvers, port } = request;
+export async function runZoneChecks(request: DoctorRequest): Promise<Report> {
+  const { probeOptions, zones, hosts, servers, resolvers, port } = request;
   const { results, nameServers } = await runDnsChecks(
-    queries,
+    probeOptions,
     zones.map((zone) => ({ zone, servers, resolvers, port, members: [] })),
     hosts,
   );
@@ -51,11 +51,11 @@ export async function runZoneChecks(request: Request): Promise<Report> {
 export async function runFleetChecks(
   runtime: Runtime,
   opened: OpenedClusters,
-  request: Request,
+  request: DoctorRequest,
 ): Promise<Report> {
-  const { queries, resolvers } = request;
+  const { probeOptions, resolvers } = request;
   const { playground } = opened;
-  const view = await readFleet(runtime, clusterSources(opened), { timeoutMs: queries.deadlineMs });
+  const view = await readFleet(runtime, clusterSources(opened), { timeoutMs: probeOptions.deadlineMs });
   const fleet = view.fleet();
   const failed = fleet.clusters.filter(({ state }) => state === "failed").map(({ name }) => name);
   const clusters = view.clusters().filter(({ name }) => !failed.includes(name));
@@ -83,9 +83,9 @@ export async function runFleetChecks(
       ? (fleet.clusters.find((each) => each.name === name)?.contexts[0] ?? name)
       : undefined;
   const [dns, probes] = await Promise.all([
-    runDnsChecks(queries, targets, hosts),
+    runDnsChecks(probeOptions, targets, hosts),
     Promise.all(
-      clusters.map((cluster) => probeCluster(queries, { ...cluster, context: contextOf(cluster) })),
+      clusters.map((cluster) => probeCluster(probeOptions, { ...cluster, context: contextOf(cluster) })),
     ),
   ]);
   const gaps: Result[] = [];

@@ -1,5 +1,5 @@
 import { balancedHostProblem, zoneOf } from "@meridian/gslb/decide";
-import { probeHost, type HostQueries } from "./probe-host.ts";
+import { probeHost, type HostProbeOptions } from "./probe-host.ts";
 import { checkDelegation } from "./check-delegation.ts";
 import { checkHost } from "./check-host.ts";
 import { checkNameServers } from "./check-name-servers.ts";
@@ -9,7 +9,7 @@ import { probeZone, type ZoneProbe, type ZoneTarget } from "./probe-zone.ts";
 
 /** Runs the DNS checks for all zones and hosts in parallel. Also returns how many name servers were found. */
 export async function runDnsChecks(
-  queries: HostQueries,
+  options: HostProbeOptions,
   targets: readonly ZoneTarget[],
   hosts: readonly string[],
 ): Promise<{ readonly results: readonly Result[]; readonly nameServers: number }> {
@@ -17,7 +17,7 @@ export async function runDnsChecks(
   const checked = await Promise.all(
     targets.map(async (target) => {
       const { zone } = target;
-      const probe = await probeZone(queries, target);
+      const probe = await probeZone(options, target);
       const servers = servingServers(probe);
       const ofHosts = await Promise.all(
         hosts
@@ -31,7 +31,7 @@ export async function runDnsChecks(
                 object: zone,
                 causedBy: ["delegation", "name-servers"],
               });
-            return checkHost(await probeHost(queries, { host, zone, servers }));
+            return checkHost(await probeHost(options, { host, zone, servers }));
           }),
       );
       return { probe, results: [...checkZone(probe), ...ofHosts.flat()] };
