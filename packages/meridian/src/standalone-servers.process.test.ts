@@ -127,6 +127,13 @@ test("the namespace controller can be switched off: a deleted namespace then sta
   );
 });
 
+test("explain looks up a host that is not a valid DNS name", () => {
+  const args = [main, "explain", "app-.cloud.example.com", "--data", root];
+  const { status, stderr } = spawnSync(process.execPath, args, { encoding: "utf8" });
+  assert.equal(status, 1);
+  assert.match(stderr, /for a real cluster, specify --context/);
+});
+
 test("explain rejects a URL as the host", () => {
   const args = [main, "explain", "https://app.cloud.example.com/", "--data", root];
   const { status, stderr } = spawnSync(process.execPath, args, { encoding: "utf8" });

@@ -2,9 +2,9 @@ import { isIP } from "node:net";
 import type { ActionResult, ConsoleBackend, ConsoleFaults, DrainScope } from "@meridian/console";
 import type { DnsClient } from "@meridian/dns";
 import type { FleetReader } from "@meridian/gslb";
+import { canonicalName, hostNameProblem } from "@meridian/gslb/decide";
 import type { Clock } from "@meridian/runtime";
 import { OptionReader } from "../cli/option-values.ts";
-import { readHost } from "../clusters/host-argument.ts";
 import type { OpenedClusters } from "../clusters/open-clusters.ts";
 import { dnsServerOf, queryCluster } from "../clusters/query-cluster.ts";
 import { drain, undrain, type DrainSession } from "../drain/drain-actions.ts";
@@ -37,7 +37,9 @@ export function fleetBackend({ clock, opened, view, dnsClient, faults }: Backend
     faults,
     async query({ host: given, type, subnet }) {
       const reader = new OptionReader();
-      const host = readHost(given, reader);
+      const host = canonicalName(given.trim());
+      const problem = hostNameProblem(host);
+      if (problem !== undefined) reader.problem(`host ${host}: must be a host name (${problem})`);
       const query = { host, type, clientAddress: readSubnet(subnet, reader) };
       reader.finish();
       return await Promise.all(

@@ -1,5 +1,6 @@
 import { isIP } from "node:net";
 import { DnsClient } from "@meridian/dns";
+import { canonicalName } from "@meridian/gslb/decide";
 import { silentLogger, type Endpoint } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
 import { commandGroups, lastText, type Command } from "../cli/command.ts";
@@ -7,7 +8,6 @@ import { OptionReader } from "../cli/option-values.ts";
 import { outputOption, readOutput } from "../cli/output-option.ts";
 import { jsonLines } from "../cli/printable.ts";
 import { destinationOptions, destinationText, readDestination } from "../clusters/destination.ts";
-import { readHost } from "../clusters/host-argument.ts";
 import { openClusters } from "../clusters/open-clusters.ts";
 import { queryCluster, type ClusterQuery } from "../clusters/query-cluster.ts";
 import { problemExitCode } from "./exit-codes.ts";
@@ -73,7 +73,12 @@ export const explainCommand: Command = {
     const client = lastText(invocation, "client");
     if (client !== undefined && isIP(client) === 0)
       reader.problem(`--client ${client}: must be an IP address, for example 192.0.2.77`);
-    const host = readHost(invocation.positionals[0] ?? "", reader);
+    const host = canonicalName(invocation.positionals[0]?.trim() ?? "");
+    // Other invalid names are looked up, because a Gslb may declare one.
+    if (/[/:@\s]/.test(host))
+      reader.problem(
+        `HOST ${host}: must be a host name without a scheme, port or path, for example app.cloud.example.com`,
+      );
     const destination = readDestination(invocation, reader);
     reader.finish();
 
