@@ -1,7 +1,6 @@
 import type { Verdict } from "@meridian/dns";
 import { canonicalName, isInZone } from "@meridian/gslb/decide";
 import type { Endpoint } from "@meridian/runtime";
-import { isK8gbSoa } from "./name-server.ts";
 import { queryServer, type DnsOptions } from "./query-server.ts";
 
 /** A `--server` or a system resolver, and its detected role. */
@@ -63,4 +62,13 @@ async function findParent(
   // k8gb may serve a zone above this one, but cannot delegate. Without the AA flag, it would look like a resolver.
   if (apex === undefined || isK8gbSoa(apex)) return undefined;
   return { zone: canonicalName(apex.name) || ".", isAuthoritative: verdict.authoritative };
+}
+
+/**
+ * k8gb's CoreDNS plugin sets no AA flag, though a cache in front of it may, so it is recognized by the SOA record that it
+ * synthesizes: `ns1.dns.<zone> hostmaster.dns.<zone>`. The label `dns` is configurable.
+ */
+export function isK8gbSoa({ name, data }: { readonly name: string; readonly data: string }): boolean {
+  const [, suffix] = /^ns1\.([^.]+\.\S+) hostmaster\.\1 /.exec(data.toLowerCase()) ?? [];
+  return suffix?.endsWith(`.${canonicalName(name)}.`) === true;
 }

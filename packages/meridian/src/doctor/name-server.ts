@@ -1,21 +1,13 @@
 import type { Verdict } from "@meridian/dns";
 import { canonicalName } from "@meridian/gslb/decide";
 import { formatEndpoint } from "@meridian/runtime";
+import { isK8gbSoa } from "./identify-server.ts";
 import type { NameServer, ZoneProbe, ZoneTarget } from "./probe-zone.ts";
 
 /** A name server that answers for the zone. */
 export interface ServingServer extends NameServer {
   readonly isK8gb: boolean;
   readonly transport: "udp" | "tcp";
-}
-
-/**
- * k8gb's CoreDNS plugin sets no AA flag, though a cache in front of it may, so it is recognized by the SOA record that it
- * synthesizes: `ns1.dns.<zone> hostmaster.dns.<zone>`. The label `dns` is configurable.
- */
-export function isK8gbSoa({ name, data }: { readonly name: string; readonly data: string }): boolean {
-  const [, suffix] = /^ns1\.([^.]+\.\S+) hostmaster\.\1 /.exec(data.toLowerCase()) ?? [];
-  return suffix?.endsWith(`.${canonicalName(name)}.`) === true;
 }
 
 /** How a server responded to a query for the zone's SOA record. */
