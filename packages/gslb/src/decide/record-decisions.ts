@@ -14,7 +14,7 @@ export interface LatestPlan {
   readonly at: number;
 }
 
-/** The records of a Gslb's decisions, for all its hosts or the given ones. */
+/** Builds a `DecisionRecord` for each host of a Gslb, or for the given ones. */
 export function recordDecisions(
   { plan, exposed: { source }, at }: LatestPlan,
   hosts: readonly HostPlan[] = plan.hosts,
@@ -27,14 +27,15 @@ export function recordDecisions(
       (targets ?? []).length > 0 ? [canonicalName(dnsName)] : [],
     ),
   );
-  return hosts.map(({ zone, health, cause, check, views, deferrals = [], decision, held, ...rest }) => {
-    const host = canonicalName(rest.host);
+  return hosts.map((hostPlan) => {
+    const { zone, health, cause, check, services, exposed, views, deferrals = [], decision, held } = hostPlan;
+    const host = canonicalName(hostPlan.host);
     const localName = canonicalName(localTargetsName(host, zone));
     const local = {
       health,
       healthPolicy: policy?.healthPolicy ?? "Any",
-      services: rest.services.map(({ namespace, name, state }) => ({ namespace, name, state })),
-      targets: rest.exposed,
+      services: services.map(({ namespace, name, state }) => ({ namespace, name, state })),
+      targets: exposed,
       source,
       published: served.has(localName) && recordRefusals?.has(localName) !== true,
       ...omitUndefined({ cause, check, refusal: recordRefusals?.get(host) }),

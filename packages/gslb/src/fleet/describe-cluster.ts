@@ -14,6 +14,7 @@ export type DescribedOptions = Pick<
   "config" | "dnsClient" | "version" | "missingPermissions" | "renewsLease"
 >;
 
+/** The published name of each `PeerContact.mode`. */
 const modes = { copy: "transfer", questions: "polling", nothing: undefined } as const;
 
 /**
@@ -77,9 +78,9 @@ function describeLink(
     ...link,
   };
   if (link.reachability === "unreachable") {
-    // Heartbeats and queries word a lack of response differently, which is not worth a write.
-    const isSame = before?.servers.join() === described.servers.join();
-    return isSame && isNoResponse(before.reason) && isNoResponse(link.reason)
+    // Heartbeats and queries describe a timeout in different words. The published reason is kept, to avoid a write.
+    const hasSameServers = before?.servers.join() === described.servers.join();
+    return hasSameServers && isNoResponse(before.reason) && isNoResponse(link.reason)
       ? { ...described, reason: before.reason }
       : described;
   }

@@ -53,10 +53,11 @@ export class FleetStateStore {
   readonly #changed = new Wakeup();
   /** The data that was last loaded or written. `undefined` if the next sample must be written. */
   #stored: ConfigMap["data"];
-  /** What the API server made of `#stored`. It differs if admission control changed or rejected a part. */
+  /** The data that the API server returned for `#stored`. It differs if admission control changed or rejected a part. */
   #accepted: ConfigMap["data"];
   /** The data in the last watch event since the last write. It is empty if the ConfigMap was deleted. */
   #observed: ConfigMap["data"];
+  /** The state that was last loaded or written. */
   #published: ClusterState | undefined;
   /** When the token bucket is full again, in monotonic milliseconds. */
   #refilledAtMs = 0;
@@ -158,8 +159,8 @@ export class FleetStateStore {
     const isIntact = this.#observed === undefined || deepEqual(this.#observed, this.#accepted);
     if (isIntact && deepEqual(desired.data, this.#stored)) return;
     // A change in the persisted part is never rate limited, because a restart needs it.
-    const { [clusterStateKey]: _published, ...stored } = this.#stored ?? {};
-    if (deepEqual(persisted.data, stored) && !this.#takeToken()) return;
+    const { [clusterStateKey]: _published, ...persistedBefore } = this.#stored ?? {};
+    if (deepEqual(persisted.data, persistedBefore) && !this.#takeToken()) return;
     // A write that fails may still have been applied.
     this.#stored = this.#observed = undefined;
     const write = (object: ConfigMap) => createOrUpdate(client, configMapType, { desired: object, signal });

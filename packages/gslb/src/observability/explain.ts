@@ -18,6 +18,7 @@ export interface ExplainFacts {
   readonly geoTag: string;
   /** `namespace/name` of the Gslb that owns the host. */
   readonly holder: string | undefined;
+  /** That Gslb. */
   readonly gslb?: Gslb | undefined;
   /** No local Gslb owns the host, and it is served from peer data. */
   readonly isPeerOnly: boolean;

@@ -314,7 +314,7 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
     this.#changed(key);
   }
 
-  /** The decision may change even if the records do not. */
+  /** Plans a host and enqueues its DNSEndpoint, because the decision may change even if the records do not. */
   #planAndStore(host: string): void {
     this.#plan(host);
     this.controller.enqueueAfter(this.#keyOf(this.#hosts.get(host)!.zone, host), storeAfterMs);

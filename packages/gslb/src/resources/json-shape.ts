@@ -4,6 +4,7 @@ import { utf8Length } from "@meridian/kube";
 export type Shape<T> = (value: unknown) => value is T;
 
 export const isString: Shape<string> = (value) => typeof value === "string";
+export const isStrings: Shape<readonly string[]> = arrayOf(isString);
 export const isBoolean: Shape<boolean> = (value) => typeof value === "boolean";
 export const isNumber: Shape<number> = (value): value is number => Number.isFinite(value);
 /** Wall-clock milliseconds that a `Date` can hold. */

@@ -80,9 +80,10 @@ export function decisionAnnotator(
     const digest = digestOf(endpoint);
     const textAt = (at: number): string =>
       JSON.stringify({ format: document.format, geoTag, at, digest, entries });
-    // A restart checks every DNSEndpoint. Most differ only in the time, which can be seen without parsing them.
+    // A restart checks every DNSEndpoint. Most annotations differ only in `at`, which needs no parsing to see.
     const storedText = metadata.annotations?.[decisionsAnnotation] ?? "";
-    if (storedText === textAt(Number(/"at":(\d{1,15}),/.exec(storedText)?.[1] ?? 0))) return endpoint;
+    const storedAt = Number(/"at":(\d{1,15}),/.exec(storedText)?.[1] ?? 0);
+    if (storedText === textAt(storedAt)) return endpoint;
     const stored = storedDecisions(endpoint);
     if (typeof stored !== "string" && isEquivalent(stored, entries, records)) return endpoint;
     const text = textAt(records.reduce((latest, { at }) => Math.max(latest, at), 0));
@@ -118,7 +119,7 @@ function entriesOf(records: readonly DecisionRecord[]): readonly Entry[] {
   return [...entries.values()];
 }
 
-/** Whether the stored decisions differ too little for a write of their own. The DNS records are known to be equal. */
+/** Whether the stored decisions can stay, given equal DNS records. Only their `settledPart` is compared. */
 function isEquivalent(
   stored: StoredDecisions,
   entries: readonly Entry[],
@@ -126,6 +127,7 @@ function isEquivalent(
 ): boolean {
   const [before, after] = [byHost(stored.entries), byHost(entries)];
   if (before.size !== after.size || stored.geoTag !== records[0]?.geoTag) return false;
+  // `entries` has only the records within the size limit.
   return records.slice(0, after.size).every((record) => {
     const decision = before.get(record.host);
     return decision && deepEqual(settledPart(decision, record), settledPart(after.get(record.host)!, record));
@@ -137,8 +139,9 @@ function byHost(entries: readonly Entry[]): ReadonlyMap<string, StoredDecision> 
 }
 
 /**
- * The part of a decision that is worth a write. It leaves out error messages, and whatever `current` does not know yet
- * or has only just seen fail. Otherwise each restart of this operator or of a peer would rewrite every DNSEndpoint.
+ * The part of a decision whose change causes a write. It omits error messages, the peers and health checks that `current`
+ * has no result for, and outages within their grace period. Otherwise each restart of this operator or of a peer would
+ * rewrite every DNSEndpoint.
  */
 function settledPart(
   { peers, local, held, fallback, ...rest }: StoredDecision,

@@ -19,6 +19,7 @@ import {
   isBoolean,
   isNumber,
   isString,
+  isStrings,
   isTime,
   objectOf,
   oneOf,
@@ -101,7 +102,7 @@ function restoredViews({ geoTag, hasGslb, ...families }: StoredPeer): readonly P
   });
 }
 
-/** A `GslbPolicy` has further fields. */
+/** Copies the fields one by one, because the caller may pass a `GslbPolicy`, which has more. */
 function storedPolicy(policy: PublishedPolicy): PublishedPolicy {
   const {
     strategy,
@@ -128,7 +129,6 @@ function storedLocal(local: LocalRecord): LocalRecord {
   };
 }
 
-const isStrings = arrayOf(isString);
 const isTargets = objectOf<FamilyTargets>({ A: isStrings, AAAA: isStrings });
 
 const isStrategy = either(
