@@ -6,10 +6,10 @@ import type { Drain } from "../decide/traffic/fleet-state.ts";
 import { ignoredDrainText } from "../fleet/drain-events.ts";
 import type { ClusterFacts, FleetFacts } from "./cluster-facts.ts";
 import type { DrainChange, DrainPreview, HostMove, HostStay } from "./fleet-model.ts";
-import { fleetShares } from "./fleet-summary.ts";
 import { groupBy } from "./group-by.ts";
-import { answersFor, isDecided, pickedBy, sharesOf, type Answer } from "./host-answers.ts";
+import { answersFor, isDecided, pickedClusters, type Answer } from "./host-answers.ts";
 import { counted, listed } from "./phrases.ts";
+import { fleetShares, sharesOf } from "./shares.ts";
 
 type Outcome = Omit<HostMove, "hosts"> | Omit<HostStay, "hosts">;
 
@@ -27,17 +27,7 @@ export function drainPreview(
 ): DrainPreview {
   const cluster = clusters.find(({ name }) => isSameTag(name, given.cluster))?.name ?? given.cluster;
   const change = { ...given, cluster, hosts: given.hosts?.map(canonicalName) };
-  const all = [...hosts].sort().map((host) => {
-    const answers = answersFor(host, clusters);
-    const isInScope = change.hosts?.includes(host) ?? true;
-    const forecasts = isInScope ? answers.flatMap((answer) => forecast(answer, change, clusters)) : [];
-    const changed = answers.map((answer) => {
-      const picks = forecasts.find((each) => each.answer === answer)?.after.targets ?? answer.picks;
-      return { ...answer, picks };
-    });
-    const outcome = isInScope ? outcomeOf(forecasts, change) : undefined;
-    return { host, outcome, before: sharesOf(answers), after: sharesOf(changed) };
-  });
+  const all = [...hosts].sort().map((host) => previewHost(host, change, clusters));
   const inScope = all.filter(({ outcome }) => outcome !== undefined);
   const groups = groupBy(inScope, ({ outcome }) => JSON.stringify(outcome))
     .sort((a, b) => b.length - a.length)
@@ -66,6 +56,20 @@ export function drainPreview(
   };
 }
 
+/** One host's shares before and after the change. It has an outcome only if the change applies to it. */
+function previewHost(host: string, change: DrainChange, clusters: readonly ClusterFacts[]) {
+  const answers = answersFor(host, clusters);
+  const before = sharesOf(answers);
+  if (change.hosts?.includes(host) === false) return { host, outcome: undefined, before, after: before };
+  const forecasts = answers.flatMap((answer) => forecast(answer, change, clusters));
+  const answersAfter = answers.map((answer) => {
+    const picks = forecasts.find((each) => each.answer === answer)?.after.targets ?? answer.picks;
+    return { ...answer, picks };
+  });
+  return { host, outcome: outcomeOf(forecasts, change), before, after: sharesOf(answersAfter) };
+}
+
+/** Empty if the cluster's next decision is unknown, or if it would not learn of the drain. */
 function forecast(
   answer: Answer,
   change: DrainChange,
@@ -81,10 +85,12 @@ function forecast(
     (change.hosts === undefined || drain.hosts !== undefined) &&
     clusters.some(({ name, isConnected }) => isConnected && name === (drain.storedIn ?? cluster.name));
   // The record's own drains are used, because reading the cluster's state needs another permission.
-  const current = local.record!.deferrals.flatMap(({ geoTag, rule }) => (rule === "Drained" ? [geoTag] : []));
+  const drainedNow = local.record!.deferrals.flatMap(({ geoTag, rule }) =>
+    rule === "Drained" ? [geoTag] : [],
+  );
   const next =
     change.action === "drain"
-      ? [...current, change.cluster].map((geoTag) => ({ geoTag, source: "" }))
+      ? [...drainedNow, change.cluster].map((geoTag) => ({ geoTag, source: "" }))
       : drains!.filter((drain) => !isRemoved(drain));
   return [{ answer, after: decisionOf(local.record!, next)! }];
 }
@@ -109,18 +115,18 @@ function outcomeOf(forecasts: readonly Forecast[], change: DrainChange): Outcome
     ({ answer, after }) => JSON.stringify([...answer.picks]) !== JSON.stringify([...after.targets]),
   );
   if (moving.length === 0) return stayOf(forecasts, change);
-  const partial = moving.flatMap(({ after }) => after.reasons).find(({ family }) => family !== undefined);
+  const oneFamily = moving.flatMap(({ after }) => after.reasons).find(({ family }) => family !== undefined);
   const notes = [
-    ...(partial
-      ? [`${partial.geoTag} is used only for ${partial.family} records, which the others lack`]
+    ...(oneFamily
+      ? [`${oneFamily.geoTag} is used only for ${oneFamily.family} records, which the others lack`]
       : []),
     ...(moving.length < forecasts.length
       ? [`only in the answers of ${listed(moving.map(({ answer }) => answer.cluster.name))}`]
       : []),
   ];
   return {
-    from: pickedBy(moving.map(({ answer }) => answer.picks)),
-    to: pickedBy(moving.map(({ after }) => after.targets)),
+    from: pickedClusters(moving.map(({ answer }) => answer.picks)),
+    to: pickedClusters(moving.map(({ after }) => after.targets)),
     ...(notes.length > 0 && { note: notes.join("; ") }),
   };
 }
@@ -155,28 +161,25 @@ function stayOf(forecasts: readonly Forecast[], { action, cluster }: DrainChange
 function warningsOf(
   change: DrainChange,
   clusters: readonly ClusterFacts[],
-  known: ReadonlySet<string>,
+  knownHosts: ReadonlySet<string>,
 ): readonly string[] {
+  const warnings: string[] = [];
+  const keyless = clusters.filter((each) => each.isConnected && missesDrain(each, change, clusters));
+  if (keyless.length > 0) {
+    const names = listed(keyless.map(({ name }) => name));
+    warnings.push(
+      `${names} would not follow without the peer key, because ${change.cluster} cannot pass the drain on`,
+    );
+  }
+  if (!clusters.some(({ name }) => name === change.cluster))
+    warnings.push(`no cluster has the geo tag ${change.cluster}`);
+  for (const host of change.hosts ?? [])
+    if (!knownHosts.has(host)) warnings.push(`no Gslb has the host ${host}`);
   const ignoring = [...new Set(clusters.flatMap(({ peersWithoutDrains }) => peersWithoutDrains))].sort();
-  const keyless = clusters.flatMap((each) =>
-    each.isConnected && missesDrain(each, change, clusters) ? [each.name] : [],
-  );
-  return [
-    ...(keyless.length === 0
-      ? []
-      : [
-          `${listed(keyless)} would not follow without the peer key, because ${change.cluster} cannot pass the drain on`,
-        ]),
-    ...(clusters.some(({ name }) => name === change.cluster)
-      ? []
-      : [`no cluster has the geo tag ${change.cluster}`]),
-    ...(change.hosts ?? []).filter((host) => !known.has(host)).map((host) => `no Gslb has the host ${host}`),
-    ...(change.action === "drain" && ignoring.length > 0 ? [ignoredDrainText(change.cluster, ignoring)] : []),
-    ...clusters.flatMap(({ name, state, stateReason, isComplete }) => {
-      if (state === "unread" || (state === "reachable" && isComplete)) return [];
-      return [
-        `the preview may be incomplete for ${name}: ${stateReason ?? "not all of its Gslbs can be listed"}`,
-      ];
-    }),
-  ];
+  if (change.action === "drain" && ignoring.length > 0)
+    warnings.push(ignoredDrainText(change.cluster, ignoring));
+  for (const { name, state, stateReason = "not all of its Gslbs can be listed", isComplete } of clusters)
+    if (state !== "unread" && (state !== "reachable" || !isComplete))
+      warnings.push(`the preview may be incomplete for ${name}: ${stateReason}`);
+  return warnings;
 }

@@ -17,7 +17,7 @@ export type ReadState = "reachable" | "stale" | "failed" | "connecting" | "unrea
 
 /** The clusters of a fleet, and what is wrong with them. */
 export interface Fleet {
-  /** One sentence, such as "3 clusters serve 4 hosts; eu is drained." */
+  /** One sentence, such as "2 of 3 clusters serve 4 hosts; eu is drained; no problems." */
   readonly summary: string;
   /** Sorted by name. */
   readonly clusters: readonly Cluster[];
@@ -150,7 +150,7 @@ export interface HostDetail {
   readonly row?: HostRow;
   /** One line, such as "app.example.com is answered from us: 198.51.100.1, 198.51.100.2". */
   readonly answer: string;
-  /** One line, such as "The primary eu has no healthy backend". */
+  /** One line, such as "the primary eu has no healthy backend". */
   readonly reason: string;
   /** The clusters that give the same answer, largest group first. */
   readonly groups: readonly AnswerGroup[];
@@ -167,7 +167,7 @@ export interface AnswerGroup {
   /** The clusters that the answer leads to. */
   readonly picked: readonly string[];
   readonly targets: FamilyTargets;
-  /** One per cluster of the fleet, worded from no cluster's point of view. Empty if no decision is published. */
+  /** One per cluster of the fleet, without the words "this cluster". Empty if no decision is published. */
   readonly reasons: readonly Reason[];
 }
 
@@ -235,7 +235,7 @@ export interface DrainPreview {
   readonly stays: readonly HostStay[];
   /** Each cluster's share of all answers, now and afterwards. */
   readonly shares: readonly { readonly cluster: string; readonly before: number; readonly after: number }[];
-  /** What the preview cannot tell, and which clusters would not follow. */
+  /** Why the preview may be incomplete, and which clusters would ignore the change. */
   readonly warnings: readonly string[];
 }
 
@@ -245,7 +245,7 @@ export interface HostMove {
   readonly to: readonly string[];
   /** Sorted. */
   readonly hosts: readonly string[];
-  /** Such as "eu keeps its A records, because no other cluster has any". */
+  /** Such as "eu is used only for A records, which the others lack". */
   readonly note?: string;
 }
 
@@ -253,7 +253,7 @@ export interface HostMove {
 export interface HostStay {
   /** `LastResort`: the drained cluster would keep getting traffic. `Unknown`: no decision is published. */
   readonly reason: "LastResort" | "NotInAnswer" | "NotDrained" | "StillDrained" | "NotPreferred" | "Unknown";
-  /** Such as "no other cluster is healthy". */
+  /** Such as "eu is not in the answer". */
   readonly text: string;
   readonly hosts: readonly string[];
 }

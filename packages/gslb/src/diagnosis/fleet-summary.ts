@@ -1,21 +1,18 @@
 import { formatTime } from "@meridian/kube";
-import { formatEndpoint } from "@meridian/runtime";
-import { canonicalName } from "../decide/dns-name.ts";
-import { defaultNameServerPrefix, geoTagOfNameServer } from "../decide/zone-names.ts";
 import type { PeerLinkState } from "../fleet/cluster-state.ts";
 import { omitUndefined } from "../resources/omit-undefined.ts";
 import { freshest, type ClusterFacts, type FleetFacts } from "./cluster-facts.ts";
 import type { Cluster, Fleet, FleetDrain, HostRow, Link } from "./fleet-model.ts";
 import { groupBy } from "./group-by.ts";
-import { meanShares } from "./host-answers.ts";
+import { knownServers, serversByZone } from "./known-servers.ts";
 import { counted, listedAre } from "./phrases.ts";
 import { fleetProblems } from "./problems.ts";
+import { fleetShares } from "./shares.ts";
 
-const dnsPort = 53;
 /** From worst to best. A link is as bad as in its worst zone. */
 const linkStates: readonly Link["state"][] = ["down", "relayed", "flapping", "unknown", "up"];
 
-/** @param now wall-clock milliseconds */
+/** Builds the fleet's overview from its clusters and host rows. @param now wall-clock milliseconds */
 export function fleetSummary(
   { clusters: facts, unmatched }: FleetFacts,
   rows: readonly HostRow[],
@@ -26,8 +23,7 @@ export function fleetSummary(
   const servers = facts.flatMap(knownServers);
   const clusters = facts.map((cluster): Cluster => {
     const { name, contexts, presumedContext, state, stateReason, detail, namespace, published } = cluster;
-    const own = drains.filter((drain) => drain.cluster === name);
-    const drained = own.length === 0 ? undefined : own.some(({ hosts }) => !hosts) ? "all" : "some";
+    const drained = drainedHosts(drains.filter((drain) => drain.cluster === name));
     return {
       name,
       contexts,
@@ -40,7 +36,7 @@ export function fleetSummary(
         version: published?.version,
         drained,
       } as const),
-      zones: zonesOf(servers.filter(({ geoTag }) => geoTag === name)),
+      zones: serversByZone(servers.filter(({ geoTag }) => geoTag === name)),
       share: shares.get(name) ?? 0,
       hosts: hostCounts(name, rows),
     };
@@ -64,47 +60,9 @@ export function fleetSummary(
   return { summary: summaryText(fleet), ...fleet };
 }
 
-/** Each cluster's mean share of the given hosts. */
-export function fleetShares(byHost: readonly HostRow["shares"][]): ReadonlyMap<string, number> {
-  return new Map(meanShares(byHost.map((shares) => Object.entries(shares))));
-}
-
-interface KnownServers {
-  readonly geoTag: string;
-  readonly zone: string;
-  readonly servers: readonly string[];
-  /** Peers know the port that they query. Glue records have none. */
-  readonly hasPort: boolean;
-}
-
-/** The DNS servers that a cluster knows of, including its own. */
-export function knownServers({ name, published, zoneDelegations }: ClusterFacts): readonly KnownServers[] {
-  const glue = (geoTag: string, zone: string, addresses: readonly string[]): KnownServers => {
-    const servers = addresses.map((address) => formatEndpoint({ address, port: dnsPort }));
-    return { geoTag, zone, servers, hasPort: false };
-  };
-  if (published !== undefined)
-    return published.zones.flatMap(({ zone, addresses, peers }) => [
-      glue(name, zone, addresses),
-      ...peers.map(({ geoTag, servers }) => ({ geoTag, zone, servers, hasPort: servers.length > 0 })),
-    ]);
-  return zoneDelegations.flatMap(({ spec, status }) =>
-    (status?.dnsServers ?? []).flatMap(({ name: nameServer, address }) => {
-      // With another GLUEA_PREFIX, the geo tag cannot be told from the name.
-      const geoTag =
-        spec &&
-        nameServer.startsWith(defaultNameServerPrefix) &&
-        geoTagOfNameServer(spec, nameServer, defaultNameServerPrefix);
-      return spec && geoTag ? [glue(geoTag, canonicalName(spec.loadBalancedZone), [address])] : [];
-    }),
-  );
-}
-
-function zonesOf(known: readonly KnownServers[]): Cluster["zones"] {
-  return groupBy(known, ({ zone }) => zone).map((group) => {
-    const best = group.some(({ hasPort }) => hasPort) ? group.filter(({ hasPort }) => hasPort) : group;
-    return { zone: group[0].zone, servers: [...new Set(best.flatMap(({ servers }) => servers))] };
-  });
+function drainedHosts(drains: readonly FleetDrain[]): Cluster["drained"] {
+  if (drains.length === 0) return undefined;
+  return drains.some(({ hosts }) => hosts === undefined) ? "all" : "some";
 }
 
 function hostCounts(name: string, rows: readonly HostRow[]): Cluster["hosts"] {
@@ -171,7 +129,7 @@ function summaryText({ clusters, links, hosts, problems }: Omit<Fleet, "summary"
     return clusters.some(({ state }) => state === "connecting")
       ? "Connecting to the clusters."
       : "No cluster could be read.";
-  const those = (text: string, test: (cluster: Cluster) => boolean): readonly string[] => {
+  const clustersThatAre = (text: string, test: (cluster: Cluster) => boolean): readonly string[] => {
     const names = clusters.filter(test).map(({ name }) => name);
     return names.length === 0 ? [] : [`${listedAre(names)} ${text}`];
   };
@@ -180,12 +138,13 @@ function summaryText({ clusters, links, hosts, problems }: Omit<Fleet, "summary"
     return known.length > 0 && known.every(({ state }) => state === "down");
   };
   const serving = clusters.filter((cluster) => cluster.hosts.answered > 0).length;
+  const subject = `${serving === clusters.length ? "" : `${serving} of `}${counted(clusters.length, "cluster")}`;
   const parts = [
-    `${serving === clusters.length ? "" : `${serving} of `}${counted(clusters.length, "cluster")} ${serving === 1 ? "serves" : "serve"} ${counted(hosts.total - hosts.down, "host")}`,
+    `${subject} ${serving === 1 ? "serves" : "serve"} ${counted(hosts.total - hosts.down, "host")}`,
     ...(hosts.down > 0 ? [`${counted(hosts.down, "host")} ${hosts.down === 1 ? "is" : "are"} down`] : []),
-    ...those("unreachable", isCutOff),
-    ...those("drained", ({ drained }) => drained === "all"),
-    ...those("partly drained", ({ drained }) => drained === "some"),
+    ...clustersThatAre("unreachable", isCutOff),
+    ...clustersThatAre("drained", ({ drained }) => drained === "all"),
+    ...clustersThatAre("partly drained", ({ drained }) => drained === "some"),
     problems.length === 0 ? "no problems" : counted(problems.length, "problem"),
   ];
   return `${parts.join("; ")}.`;

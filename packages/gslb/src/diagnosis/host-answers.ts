@@ -1,6 +1,4 @@
-import { addressFamilies, hasTargets, type FamilyTargets } from "../decide/address-family.ts";
-import type { Strategy } from "../decide/strategy.ts";
-import { weightGroups, weightLabels } from "../decide/weight-labels.ts";
+import { hasTargets, type FamilyTargets } from "../decide/address-family.ts";
 import { freshest, type ClusterFacts } from "./cluster-facts.ts";
 import { groupBy } from "./group-by.ts";
 import type { LocalHost } from "./local-hosts.ts";
@@ -8,7 +6,7 @@ import type { LocalHost } from "./local-hosts.ts";
 /** The addresses in an answer, by the cluster that they lead to. */
 export type Picks = ReadonlyMap<string, FamilyTargets>;
 
-/** Stands for the clusters behind addresses that cannot be attributed, so that they do not inflate the other shares. */
+/** The key in `Picks` for addresses whose cluster is unknown. Dropping them would inflate the other shares. */
 export const unknownCluster = "";
 
 /** One cluster's answer for a host. */
@@ -52,12 +50,12 @@ function picksByAddress(
   ]);
   const unread = clusters.filter(({ state }) => state !== "reachable" && state !== "stale");
   // A context that is not matched to a geo tag may not be in the fleet.
-  const owner =
+  const ownerOfRest =
     unread.length === 1 && unread[0]!.isNamedByContext !== true ? unread[0]!.name : unknownCluster;
   const rest = [...answer.A, ...answer.AAAA].filter(
     (address) => !owned.some(({ targets }) => targets.includes(address)),
   );
-  const picks = groupBy([...owned, { geoTag: owner, targets: rest }], ({ geoTag }) => geoTag).map(
+  const picks = groupBy([...owned, { geoTag: ownerOfRest, targets: rest }], ({ geoTag }) => geoTag).map(
     (group): [string, FamilyTargets] => {
       const isOwn = (address: string): boolean => group.some(({ targets }) => targets.includes(address));
       return [group[0].geoTag, { A: answer.A.filter(isOwn), AAAA: answer.AAAA.filter(isOwn) }];
@@ -66,54 +64,7 @@ function picksByAddress(
   return new Map(picks.filter(([, targets]) => hasTargets(targets)));
 }
 
-export function pickedBy(picks: readonly Picks[]): readonly string[] {
+/** The clusters that any of the answers leads to, sorted. */
+export function pickedClusters(picks: readonly Picks[]): readonly string[] {
   return [...new Set(picks.flatMap((each) => [...each.keys()]))].sort();
-}
-
-/**
- * Each cluster's fraction of a host's answers, averaged over the DNS servers that have an answer. Without weights it
- * follows the number of addresses, which for `geoip` is only an estimate.
- */
-export function sharesOf(
-  answers: readonly { readonly picks: Picks; readonly local: Pick<LocalHost, "policy"> }[],
-): Readonly<Record<string, number>> {
-  const each = answers
-    .filter(({ picks }) => picks.size > 0)
-    .map(({ picks, local }) => fractions(picks, local.policy?.strategy));
-  const shares = meanShares(each);
-  return Object.fromEntries(shares.filter(([, share]) => share > 0));
-}
-
-/** Averages shares by cluster, and rounds them to 4 digits. */
-export function meanShares(all: readonly (readonly (readonly [string, number])[])[]): [string, number][] {
-  const sums = new Map<string, number>();
-  for (const shares of all) for (const [name, share] of shares) sums.set(name, (sums.get(name) ?? 0) + share);
-  return [...sums].map(([name, sum]) => [name, Math.round((sum / all.length) * 10_000) / 10_000]);
-}
-
-/** Uses the DNS server's weight groups. Within a group, and if all weights are 0, each address counts the same. */
-function fractions(picks: Picks, strategy: Strategy | undefined): [string, number][] {
-  const all = [...picks];
-  const family = addressFamilies.find((each) => all.some(([, targets]) => targets[each].length > 0)) ?? "A";
-  const weights = strategy?.type === "roundRobin" ? strategy.weight : undefined;
-  const groups =
-    weights &&
-    weightGroups(
-      weightLabels(weights, picks, family),
-      all.flatMap(([, targets]) => targets[family]),
-    );
-  const weightOf = (address: string): number => {
-    const { weight, targets } = groups!.find((group) => group.targets.includes(address))!;
-    return weight / targets.length;
-  };
-  const isWeighted = groups?.some(({ weight }) => weight > 0) === true;
-  const parts = all.map(([, { [family]: addresses }]) =>
-    isWeighted ? sumOf(addresses.map(weightOf)) : addresses.length,
-  );
-  const total = sumOf(parts);
-  return all.map(([name], index) => [name, parts[index]! / total]);
-}
-
-function sumOf(values: readonly number[]): number {
-  return values.reduce((sum, value) => sum + value, 0);
 }

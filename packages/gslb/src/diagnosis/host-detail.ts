@@ -2,12 +2,13 @@ import { canonicalName, isInZone, zoneOf } from "../decide/dns-name.ts";
 import { omitUndefined } from "../resources/omit-undefined.ts";
 import type { ClusterFacts } from "./cluster-facts.ts";
 import type { HostDetail, HostInCluster } from "./fleet-model.ts";
-import { knownServers } from "./fleet-summary.ts";
 import { answersFor } from "./host-answers.ts";
-import { hostChain, publishedExplanation, type EndpointCounts } from "./host-chain.ts";
+import { hostChain } from "./host-chain.ts";
 import { hostHeadline } from "./host-headline.ts";
 import { hostRow } from "./host-row.ts";
+import { knownServers } from "./known-servers.ts";
 import { gslbProblems, hostProblems, worstFirst } from "./problems.ts";
+import { publishedExplanation, type EndpointCounts } from "./published-explanation.ts";
 
 const knownHostsMax = 50;
 const gslbsMax = 5;
@@ -30,21 +31,21 @@ export function matchingHost(
   return closest !== name && hosts.includes(`*.${closest}`) ? `*.${closest}` : name;
 }
 
-/** @param extra the requested name, the endpoint counts by cluster, and all hosts of the fleet */
-export function hostDetail(
-  host: string,
-  facts: readonly ClusterFacts[],
-  extra: {
-    readonly name: string;
-    readonly counts: ReadonlyMap<string, EndpointCounts>;
-    readonly hosts: Iterable<string>;
-  },
-): HostDetail {
+export interface HostRequest {
+  /** The name that the user gave. It differs from the host if that is a wildcard. */
+  readonly name: string;
+  /** By cluster. */
+  readonly counts: ReadonlyMap<string, EndpointCounts>;
+  /** All hosts of the fleet, to suggest if this one is unknown. */
+  readonly hosts: Iterable<string>;
+}
+
+export function hostDetail(host: string, facts: readonly ClusterFacts[], request: HostRequest): HostDetail {
   const row = hostRow(host, facts);
   const clusters = facts.map((cluster): HostInCluster => {
     const { name, state, stateReason } = cluster;
     const local = cluster.host(host);
-    const explanation = local && publishedExplanation(local, cluster, extra.counts.get(name));
+    const explanation = local && publishedExplanation(local, cluster, request.counts.get(name));
     const chain = explanation === undefined ? [] : hostChain(explanation);
     return {
       cluster: name,
@@ -60,11 +61,11 @@ export function hostDetail(
       ? [{ cluster, explanation }]
       : [],
   );
-  const subject =
-    canonicalName(extra.name) === host ? host : `${canonicalName(extra.name)} (wildcard ${host})`;
+  const requested = canonicalName(request.name);
+  const subject = requested === host ? host : `${requested} (wildcard ${host})`;
   const common = { host, ...hostHeadline(subject, explanations), clusters };
   if (row === undefined)
-    return { ...common, problems: [], knownHosts: [...extra.hosts].sort().slice(0, knownHostsMax) };
+    return { ...common, problems: [], knownHosts: [...request.hosts].sort().slice(0, knownHostsMax) };
   const faults = answers.flatMap(({ cluster, local }) =>
     gslbProblems(
       cluster,

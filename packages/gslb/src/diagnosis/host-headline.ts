@@ -19,7 +19,7 @@ const routineRules: readonly ReasonRule[] = [
   "PeerFresh",
 ];
 
-/** Groups the clusters that give the same answer, and words the answer and its reason in one line each. */
+/** Groups the clusters that give the same answer, and describes the answer and its reason in one line each. */
 export function hostHeadline(
   host: string,
   clusters: readonly ClusterExplanation[],
@@ -55,9 +55,9 @@ export function hostHeadline(
 }
 
 function targetsOf({ dns }: PublishedExplanation): FamilyTargets {
-  const of = (type: string): readonly string[] =>
+  const recordsOf = (type: string): readonly string[] =>
     dns.find((each) => each.type === type)?.records.toSorted() ?? [];
-  return { A: of("A"), AAAA: of("AAAA") };
+  return { A: recordsOf("A"), AAAA: recordsOf("AAAA") };
 }
 
 /** Without a decision in effect, the addresses show which clusters are picked. */
@@ -96,19 +96,20 @@ function reasonText(
   members: readonly [ClusterExplanation, ...ClusterExplanation[]],
   all: readonly ClusterExplanation[],
 ): string {
-  const owners = members.filter(({ explanation }) => explanation.health !== undefined);
-  const { decision, strategy, problem, health } = (
-    [...owners, ...members].find(({ explanation }) => explanation.decision !== undefined) ??
-    owners[0] ??
-    members[0]
-  ).explanation;
+  const withGslb = members.filter(({ explanation }) => explanation.health !== undefined);
+  // A cluster with a decision explains most, and one with a Gslb more than one without.
+  const candidates = [...withGslb, ...members];
+  const best = candidates.find(({ explanation }) => explanation.decision !== undefined) ?? candidates[0]!;
+  const { decision, strategy, problem, health } = best.explanation;
+  // For a peer-only host, `problem` says only that there is no Gslb, so its decision is more useful.
   if (problem !== undefined && (health !== undefined || decision === undefined)) return problem;
   if (decision === undefined) {
     if (strategy === undefined) return "the Gslb's spec is invalid, so the previous answer is kept";
-    const unhealthy = owners.flatMap(({ cluster, explanation }) =>
+    const unhealthy = withGslb.flatMap(({ cluster, explanation }) =>
       explanation.health?.verdict === "Healthy" ? [] : [cluster],
     );
-    return `${unhealthy.length === 0 ? "" : `${listedAre(unhealthy)} unhealthy; `}the operator publishes no decision for this host`;
+    const text = "the operator publishes no decision for this host";
+    return unhealthy.length === 0 ? text : `${listedAre(unhealthy)} unhealthy; ${text}`;
   }
   if (decision.held) return "the previous answer is kept until every peer has been queried";
   const primary = strategy?.primaryGeoTag;
@@ -123,11 +124,10 @@ function reasonText(
   if (reasons.some(({ rule }) => rule === "Primary")) return `${primary} is healthy and is the primary`;
   if (causes.length > 0) return causes.join("; ");
   if (primary !== undefined) return reasons.find((each) => each.picked)!.text;
-  const choice =
-    strategy?.type === "geoip"
-      ? "chosen by the client's location"
-      : strategy?.weight
-        ? "chosen by weight"
-        : "rotated";
-  return `every cluster with this host is healthy, and the addresses are ${choice}`;
+  return `every cluster with this host is healthy, and the addresses are ${selectionText(strategy)}`;
+}
+
+function selectionText(strategy: PublishedExplanation["strategy"]): string {
+  if (strategy?.type === "geoip") return "chosen by the client's location";
+  return strategy?.weight ? "chosen by weight" : "rotated";
 }

@@ -3,9 +3,10 @@ import type { PublishedPolicy } from "../decide/published-host.ts";
 import type { Reason, ReasonRule } from "../decide/strategy.ts";
 import type { ClusterFacts } from "./cluster-facts.ts";
 import type { HostRole, HostRow } from "./fleet-model.ts";
-import { answersFor, sharesOf, unknownCluster, type Answer } from "./host-answers.ts";
+import { answersFor, unknownCluster, type Answer } from "./host-answers.ts";
 import type { LocalHost } from "./local-hosts.ts";
 import { listedAre } from "./phrases.ts";
+import { sharesOf } from "./shares.ts";
 
 /** The role of a cluster that is not in the answer. */
 const roleByRule: Partial<Record<ReasonRule, HostRole>> = {
@@ -19,7 +20,7 @@ const roleByRule: Partial<Record<ReasonRule, HostRole>> = {
   Flapping: "deferred",
 };
 
-/** Conditions that the roles already show, per host instead of per Gslb. */
+/** Gslb conditions that a row's note omits, because its roles show the same per host. */
 const shownAsRoles = ["Healthy", "PeersReachable", "PeersCarry"];
 
 /** A host's row, or `undefined` if no cluster knows the host. */
@@ -27,7 +28,7 @@ export function hostRow(host: string, clusters: readonly ClusterFacts[]): HostRo
   const answers = answersFor(host, clusters);
   if (answers.length === 0) return undefined;
   const roles = clusters.map((cluster) => [cluster.name, roleOf(cluster, answers)] as const);
-  const { state, ...why } = verdict(answers, roles);
+  const { state, ...why } = stateOf(answers, roles);
   const { [unknownCluster]: _unknown, ...shares } = sharesOf(answers);
   return {
     host,
@@ -45,11 +46,13 @@ function roleOf({ name, state, detail, isComplete }: ClusterFacts, answers: read
   const own = answers.find(({ cluster }) => cluster.name === name)?.local;
   // Without an operator, a Gslb has no status that lists its hosts.
   const knowsAllHosts = isComplete && state === "reachable" && detail !== "none";
-  if (own === undefined ? knowsAllHosts : own.health === undefined) return "absent";
+  const hasNoGslb = own === undefined ? knowsAllHosts : own.health === undefined;
+  if (hasNoGslb) return "absent";
   if (own !== undefined && (own.health !== "Healthy" || !own.isPublished)) return "unhealthy";
   const locals = answers.map(({ local }) => local);
   const reasonIn = (local: LocalHost | undefined): Reason | undefined =>
     local?.decision?.reasons.find(({ geoTag }) => geoTag === name);
+  // The cluster's own decision is preferred to a peer's.
   const reason = reasonIn(own) ?? reasonIn(locals.find(reasonIn));
   if (reason === undefined) return own === undefined ? "unknown" : "standby";
   const isAbsentIn = ({ record }: LocalHost): boolean =>
@@ -58,7 +61,7 @@ function roleOf({ name, state, detail, isComplete }: ClusterFacts, answers: read
   return roleByRule[reason.rule] ?? "standby";
 }
 
-function verdict(
+function stateOf(
   answers: readonly Answer[],
   roles: readonly (readonly [string, HostRole])[],
 ): Pick<HostRow, "state" | "note" | "noRecords"> {
@@ -74,8 +77,8 @@ function verdict(
       return { state: "down", note: "no cluster is healthy" };
     return { state: "down", note: `no records${fault ? `: ${fault}` : ""}`, noRecords: true };
   }
-  const groups = new Set(answers.map(({ local }) => JSON.stringify(local.answer ?? noTargets))).size;
-  if (groups > 1) return { state: "split", note: `${groups} different answers` };
+  const distinct = new Set(answers.map(({ local }) => JSON.stringify(local.answer ?? noTargets))).size;
+  if (distinct > 1) return { state: "split", note: `${distinct} different answers` };
   const notes = (...shown: readonly HostRole[]): readonly string[] =>
     shown.flatMap((role) => {
       const names = roles.filter(([, each]) => each === role).map(([name]) => name);

@@ -29,6 +29,7 @@ export interface LocalHost {
   readonly services: NonNullable<PublishedExplanation["health"]>["services"];
   /** The cluster's own addresses, whether it is healthy or not. */
   readonly exposed: FamilyTargets;
+  /** Whether those addresses are published to peers. */
   readonly isPublished: boolean;
   /** What its DNS server answers. Absent if the host has no records. */
   readonly answer: FamilyTargets | undefined;
@@ -44,11 +45,17 @@ export interface GslbFault extends Pick<Condition, "type" | "status" | "reason" 
   readonly hosts: readonly string[];
 }
 
+/** The hosts and faults of one Gslb. */
+export interface LocalHosts {
+  readonly hosts: readonly LocalHost[];
+  readonly faults: readonly GslbFault[];
+}
+
 /** Reasons that only follow from another condition. */
-const consequences = ["NothingToPublish", "NotAccepted"];
+const secondaryReasons = ["NothingToPublish", "NotAccepted"];
 
 export function needsAttention({ status, reason }: Condition): boolean {
-  return (status === "False" && !consequences.includes(reason)) || reason === "AcceptedWithWarnings";
+  return (status === "False" && !secondaryReasons.includes(reason)) || reason === "AcceptedWithWarnings";
 }
 
 /**
@@ -60,30 +67,32 @@ export function localHosts(
   gslb: Gslb | undefined,
   endpoint: DnsEndpoint | undefined,
   hasDecisions: boolean,
-): { readonly hosts: readonly LocalHost[]; readonly faults: readonly GslbFault[] } {
+): LocalHosts {
   const parsed = hasDecisions && endpoint !== undefined ? parseDecisions(endpoint) : "missing";
   const entries = endpoint?.spec?.endpoints ?? [];
   const storedOf = storedHosts(entries);
   const status = gslb?.status;
   const healths = byHost(Object.entries(status?.serviceHealth ?? {}));
+  // A host is known from its DNS records, from the Gslb's status or from its decision.
   const records = new Map<string, DecisionRecord | undefined>();
   for (const { dnsName = "", labels } of entries)
     if (labels?.["strategy"] !== undefined) records.set(canonicalName(dnsName), undefined);
   for (const host of healths.keys()) records.set(host, undefined);
   if (typeof parsed !== "string") for (const record of parsed) records.set(record.host, record);
-  // Published decisions make the rest of the Gslb redundant, and reading it is slow for thousands.
-  const basic = [...records.values()].every((record) => record?.local) ? undefined : gslb;
-  const policy = basic && parseGslbPolicy(basic).policy;
-  const services =
-    basic && byHost((status?.servers ?? []).map(({ host = "", services: each }) => [host, each]));
-  const reported = endpoint === undefined ? byHost(Object.entries(status?.healthyRecords ?? {})) : undefined;
+  // Parsing thousands of Gslbs is slow, and unnecessary if every host has a decision.
+  const needsGslb = gslb !== undefined && [...records.values()].some((record) => record?.local === undefined);
+  const policy = needsGslb ? parseGslbPolicy(gslb).policy : undefined;
+  const servers = needsGslb ? (status?.servers ?? []) : [];
+  const services = byHost(servers.map((server) => [server.host ?? "", server.services]));
+  // Without a DNSEndpoint, the Gslb's status is the only source of the answer.
+  const statusAnswers = byHost(endpoint === undefined ? Object.entries(status?.healthyRecords ?? {}) : []);
   const faults = gslb === undefined ? [] : faultsOf(gslb, healths);
   const { namespace = "", name = "" } = (gslb ?? endpoint)?.metadata ?? {};
   const hosts = [...records].map(([host, record]): LocalHost => {
     const local = record?.local;
     const { answers, published } = storedOf(host);
     const addresses =
-      answers.length > 0 ? answers.flatMap(({ targets }) => targets ?? []) : reported?.get(host);
+      answers.length > 0 ? answers.flatMap(({ targets }) => targets ?? []) : statusAnswers.get(host);
     const health = local?.health ?? healthOf(healths.get(host), published);
     return {
       host,
@@ -94,7 +103,7 @@ export function localHosts(
       policy: record === undefined ? policy : record.policy,
       health,
       healthPolicy: local?.healthPolicy ?? policy?.healthPolicy ?? "Any",
-      services: local?.services ?? services?.get(host) ?? [],
+      services: local?.services ?? services.get(host) ?? [],
       exposed:
         local?.targets ?? splitFamilies([...published, ...(status?.loadBalancer?.exposedIps ?? [])]).targets,
       isPublished: local?.published ?? (endpoint === undefined ? health === "Healthy" : published.length > 0),

@@ -1,12 +1,11 @@
-import type { PeerLinkState } from "../fleet/cluster-state.ts";
 import type { ClusterFacts } from "./cluster-facts.ts";
 import type { HostRow, Problem } from "./fleet-model.ts";
 import { groupBy } from "./group-by.ts";
 import { needsAttention, type GslbFault } from "./local-hosts.ts";
-import { counted, listed } from "./phrases.ts";
+import { networkRemedy, peerProblems } from "./peer-problems.ts";
+import { counted } from "./phrases.ts";
 
 const sampleMax = 5;
-const networkRemedy = "Check that cluster's operator, and that its DNS port is reachable over UDP and TCP.";
 
 /** By condition type. docs/reference/conditions.md has one for each reason. */
 const gslbRemedies = new Map([
@@ -31,6 +30,34 @@ const zoneRemedies = new Map([
 ]);
 const otherRemedy = "See docs/reference/conditions.md.";
 
+/** The problems that follow from the hosts' rows. */
+const hostChecks: readonly (Omit<Problem, "message"> & {
+  readonly text: string;
+  readonly affects: (row: HostRow) => boolean;
+})[] = [
+  {
+    affects: ({ state, noRecords }) => state === "down" && noRecords === true,
+    text: "no cluster has records",
+    severity: "error",
+    reason: "NoRecords",
+    remedy: "Correct the problem that the Gslb's conditions report.",
+  },
+  {
+    affects: ({ state, noRecords }) => state === "down" && noRecords !== true,
+    text: "no cluster is healthy",
+    severity: "error",
+    reason: "NoHealthyCluster",
+    remedy: "Restore the application in at least one cluster.",
+  },
+  {
+    affects: ({ state }) => state === "split",
+    text: "clusters give different answers",
+    severity: "warning",
+    reason: "AnswersDiffer",
+    remedy: "If it lasts, check that the clusters reach each other and have the same Gslb spec.",
+  },
+];
+
 export function worstFirst(problems: readonly Problem[]): readonly Problem[] {
   return ["error", "warning"].flatMap((severity) => problems.filter((each) => each.severity === severity));
 }
@@ -50,45 +77,11 @@ export function fleetProblems(
 }
 
 export function hostProblems(rows: readonly HostRow[]): readonly Problem[] {
-  const about = (
-    affected: readonly HostRow[],
-    text: string,
-    rest: Omit<Problem, "message">,
-  ): readonly Problem[] => {
-    const hosts = affected.map(({ host }) => host);
+  return hostChecks.flatMap(({ affects, text, ...problem }) => {
+    const hosts = rows.filter(affects).map(({ host }) => host);
     const subject = hosts.length === 1 ? hosts[0] : counted(hosts.length, "host");
-    return hosts.length === 0 ? [] : [{ ...rest, message: `${text} for ${subject}`, ...sample(hosts) }];
-  };
-  const down = rows.filter(({ state }) => state === "down");
-  return [
-    ...about(
-      down.filter(({ noRecords }) => noRecords),
-      "no cluster has records",
-      {
-        severity: "error",
-        reason: "NoRecords",
-        remedy: "Correct the problem that the Gslb's conditions report.",
-      },
-    ),
-    ...about(
-      down.filter(({ noRecords }) => !noRecords),
-      "no cluster is healthy",
-      {
-        severity: "error",
-        reason: "NoHealthyCluster",
-        remedy: "Restore the application in at least one cluster.",
-      },
-    ),
-    ...about(
-      rows.filter(({ state }) => state === "split"),
-      "clusters give different answers",
-      {
-        severity: "warning",
-        reason: "AnswersDiffer",
-        remedy: "If it lasts, check that the clusters reach each other and have the same Gslb spec.",
-      },
-    ),
-  ];
+    return hosts.length === 0 ? [] : [{ ...problem, message: `${text} for ${subject}`, ...sample(hosts) }];
+  });
 }
 
 /** One problem per reason. `PeersReachable` is skipped if the published links already show it. */
@@ -123,67 +116,6 @@ function zoneProblems({ name, published, zoneDelegations }: ClusterFacts): reado
         remedy: zoneRemedies.get(type) ?? otherRemedy,
       })),
   );
-}
-
-/** A problem with a peer, as a predicate for the clusters that see it. */
-type PeerFault = Pick<Problem, "severity" | "reason" | "remedy"> & {
-  readonly text: string;
-  readonly cause?: string | undefined;
-};
-
-/** One problem per peer and reason, however many clusters and zones see it. */
-function peerProblems(clusters: readonly ClusterFacts[]): readonly Problem[] {
-  const seen = clusters.flatMap(({ name, published }) =>
-    (published?.zones ?? [])
-      .flatMap(({ peers }) => peers)
-      .flatMap((peer) => peerFaults(peer).map((fault) => ({ ...fault, from: name, to: peer.geoTag }))),
-  );
-  return groupBy(seen, ({ to, text }) => `${to} ${text}`).map((group) => {
-    const { severity, reason, remedy, to, text, cause } = group[0];
-    const from = listed([...new Set(group.map((each) => each.from))]);
-    return { severity, reason, cluster: to, message: `${from} ${text}${cause ? `: ${cause}` : ""}`, remedy };
-  });
-}
-
-function peerFaults(peer: PeerLinkState): readonly PeerFault[] {
-  const { geoTag, reachability, reason: cause, via, flapping, authentication, transferFailure } = peer;
-  const faults: PeerFault[] = [];
-  const warn = (reason: string, text: string, remedy = networkRemedy): number =>
-    faults.push({ severity: "warning", reason, text, remedy });
-  if (reachability === "unreachable") {
-    const remedy =
-      peer.servers.length === 0 ? `Check the glue record of ${geoTag} in the parent zone.` : networkRemedy;
-    faults.push({
-      severity: "error",
-      reason: "PeerUnreachable",
-      text: `cannot reach ${geoTag}`,
-      cause,
-      remedy,
-    });
-  } else if (via !== undefined) warn("PeerRelayed", `can reach ${geoTag} only through ${via}`);
-  else if (flapping) warn("PeerFlapping", `lost ${geoTag} repeatedly, so it is avoided for now`);
-  else if (transferFailure !== undefined)
-    warn(
-      "TransferFailed",
-      `cannot transfer zones from ${geoTag}: ${transferFailure}`,
-      "Expose its DNS port over TCP.",
-    );
-  const clockRemedy = "Synchronize the clusters' clocks with NTP.";
-  if (authentication === "BADKEY" || authentication === "BADSIG")
-    warn(
-      "PeerKeyMismatch",
-      `cannot authenticate with ${geoTag} (TSIG ${authentication})`,
-      "Install the same peer key in every cluster.",
-    );
-  else if (authentication === "BADTIME")
-    warn("PeerClockSkew", `cannot authenticate with ${geoTag} (TSIG BADTIME)`, clockRemedy);
-  else if (peer.clockSkewSeconds)
-    warn(
-      "PeerClockSkew",
-      `measured a clock skew of ${Math.abs(peer.clockSkewSeconds)} s to ${geoTag}`,
-      clockRemedy,
-    );
-  return faults;
 }
 
 function sample(hosts: readonly string[]): Pick<Problem, "hosts" | "hostCount"> {

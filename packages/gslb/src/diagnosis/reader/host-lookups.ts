@@ -3,7 +3,7 @@ import { endpointSliceType, seriesEventType, type SeriesEvent } from "@meridian/
 import { serviceNameLabel } from "../../cache/cache-transforms.ts";
 import { countEndpoints } from "../../decide/health/health.ts";
 import type { TimelineEntry } from "../fleet-model.ts";
-import type { EndpointCounts } from "../host-chain.ts";
+import type { EndpointCounts } from "../published-explanation.ts";
 import type { LocalHost } from "../local-hosts.ts";
 
 // EndpointSlices and Events are too many to watch, so they are listed for one host at a time.
