@@ -32,7 +32,8 @@ export type { DrainSpec, ParsedDrain } from "./fleet/drain-object.ts";
 export { ignoredDrainText } from "./fleet/drain-events.ts";
 export { localDrains } from "./fleet/local-drains.ts";
 export type { DrainContext, LocalDrain } from "./fleet/local-drains.ts";
-export { fleetStateName, operatorLeaseName, parseClusterState } from "./fleet/cluster-state.ts";
+export { operatorLeaseName } from "./fleet/operator-lease.ts";
+export { fleetStateName, parseClusterState } from "./fleet/cluster-state.ts";
 export type { ClusterState, PeerAuthentication, PeerLinkState, ZoneState } from "./fleet/cluster-state.ts";
 export { parseDecisions } from "./status/decision-annotation.ts";
 export type { Unreadable } from "./resources/json-shape.ts";
@@ -46,5 +47,6 @@ export type { ClusterSource, ReaderRuntime } from "./diagnosis/reader/cluster-wa
 export type { Denial } from "./diagnosis/reader/collection.ts";
 export type { OperatorLiveness } from "./diagnosis/reader/lease-monitor.ts";
 export { defaultOperatorNamespace, findOperatorNamespaces } from "./diagnosis/reader/operator-namespace.ts";
+export type { OperatorSearch } from "./diagnosis/reader/operator-namespace.ts";
 export type { Gslb } from "./resources/gslb.ts";
 export type { ZoneDelegation } from "./resources/zone-delegation.ts";

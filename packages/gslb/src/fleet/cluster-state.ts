@@ -5,6 +5,7 @@ import {
   isBoolean,
   isNumber,
   isString,
+  isStrings,
   isTime,
   objectOf,
   oneOf,
@@ -17,10 +18,6 @@ import {
 export const fleetStateName = "meridian-fleet-state";
 /** The key of the `ClusterState` in that ConfigMap. */
 export const clusterStateKey = "state.json";
-/** The Lease that a running operator renews, in the same namespace. It has no holder after a clean shutdown. */
-export const operatorLeaseName = "meridian-operator";
-/** The reason of the Event on that ConfigMap that lists missing permissions while the state cannot be published. */
-export const missingPermissionsReason = "MissingPermissions";
 
 /** What the leading operator publishes about its cluster. It has no timestamps or counters, so it rarely changes. */
 export interface ClusterState {
@@ -86,8 +83,6 @@ export interface PeerLinkState {
   readonly transferFailure?: string;
 }
 
-const isStrings = arrayOf(isString);
-
 const isClusterState = objectOf<ClusterState>({
   geoTag: isString,
   version: optional(isString),
@@ -135,19 +130,6 @@ const document = { format: 1, bytesMax: 256 * 1024, shape: isClusterState };
 /** Reads the state from the ConfigMap `meridian-fleet-state`. It is `missing` for k8gb and for older operators. */
 export function parseClusterState(object: Pick<ConfigMap, "data"> | undefined): ClusterState | Unreadable {
   return parseDocument(object?.data?.[clusterStateKey], document);
-}
-
-/** The name under which an operator that publishes its state takes part in the leader election. */
-export function leaseCandidate(geoTag: string): string {
-  return `${geoTag}-operator`;
-}
-
-/**
- * Whether the Lease's holder is a version that publishes nothing, so that the state and the decisions are left over from
- * before a rollback. Such a version uses the bare geo tag as its candidate name.
- */
-export function isLeftOver({ geoTag }: ClusterState, holderIdentity: string): boolean {
-  return holderIdentity.startsWith(`${geoTag}_`);
 }
 
 /** The ConfigMap data that holds a state. Empty if it is too large. */

@@ -1,7 +1,7 @@
 import type { EventRecorder } from "@meridian/controller";
 import type { Clock } from "@meridian/runtime";
 import { omitUndefined } from "../resources/omit-undefined.ts";
-import { fleetStateName, missingPermissionsReason } from "./cluster-state.ts";
+import { fleetStateName } from "./cluster-state.ts";
 
 export interface PermissionEventsOptions {
   readonly namespace: string;
@@ -11,6 +11,9 @@ export interface PermissionEventsOptions {
   /** The version of the ConfigMap that could not be replaced. Readers ignore the Event once there is another. */
   readonly resourceVersion: () => string | undefined;
 }
+
+/** The reason of the Event. It is about the ConfigMap `meridian-fleet-state`. */
+export const missingPermissionsReason = "MissingPermissions";
 
 /** Longer than an API server takes to load its roles, during which it denies everything. */
 const intervalMs = 3_000;
@@ -26,16 +29,24 @@ export async function reportMissingPermissions(
   let last = { list: "", atMs: 0 };
   for (;;) {
     await clock.sleep(intervalMs, signal);
-    const now = { list: unpublished().join(", "), atMs: clock.monotonicMs() };
-    if (now.list === last.list && now.atMs < last.atMs + repeatMs) continue;
-    last = now;
+    const list = unpublished().join(", ");
+    const nowMs = clock.monotonicMs();
+    if (list === last.list && nowMs < last.atMs + repeatMs) continue;
+    last = { list, atMs: nowMs };
+    if (list === "") continue;
     const metadata = {
       namespace,
       name: fleetStateName,
       ...omitUndefined({ resourceVersion: resourceVersion() }),
     };
-    const about = { apiVersion: "v1", kind: "ConfigMap", metadata };
-    const message = `missing RBAC permissions: ${now.list}`;
-    if (now.list !== "") events.record(about, { type: "Warning", reason: missingPermissionsReason, message });
+    events.record(
+      { apiVersion: "v1", kind: "ConfigMap", metadata },
+      { type: "Warning", reason: missingPermissionsReason, message: `missing RBAC permissions: ${list}` },
+    );
   }
+}
+
+/** The permissions that such an Event's message lists. */
+export function permissionsIn(message: string | undefined): readonly string[] {
+  return message?.replace(/^[^:]*: /, "").split(", ") ?? [];
 }

@@ -6,7 +6,7 @@ import { pollingIntervalMs } from "../config/operator-config.ts";
 import { EdgeServers } from "../delegation/discovery/edge-servers.ts";
 import { ZoneMembers } from "../delegation/discovery/zone-members.ts";
 import { ServedZones } from "../delegation/served-zones.ts";
-import { leaseCandidate } from "../fleet/cluster-state.ts";
+import { leaseCandidate } from "../fleet/operator-lease.ts";
 import { DrainWatcher } from "../fleet/drain-watcher.ts";
 import { FleetStatus } from "../fleet/fleet-status.ts";
 import { PeerReports } from "../fleet/peer-reports.ts";

@@ -42,6 +42,7 @@ export class Collection<T extends KubeObject> {
   readonly #denials = new Map<string, Denial>();
   #informer: Informer<T> | undefined;
   #setReady = (): void => {};
+  /** Whether only the context's namespace is listed. */
   #isNarrowed = false;
   #failure: ApiError | undefined;
 
@@ -96,21 +97,24 @@ export class Collection<T extends KubeObject> {
       ...options,
       transform: dropManagedFields,
       onFailure: (error, { kind }) => {
+        const isListed = informer.hasSynced;
         const before = this.#failure;
         this.#failure = isOptional && isServerError(error) ? error : undefined;
         if (before?.message !== this.#failure?.message) onChange();
         if (isApiError(error) && isForbidden(error)) {
-          const isKnown = this.#denials.has(error.verb) && !informer.hasSynced;
+          const isRepeated = this.#denials.has(error.verb) && !isListed;
           this.#denials.set(error.verb, { verb: error.verb, resource: error.resource });
-          if (!isKnown) onChange();
-          if (canNarrow && !informer.hasSynced) return "stop";
+          if (!isRepeated) onChange();
+          // `run` tries again in the context's namespace.
+          if (canNarrow && !isListed) return "stop";
         } else if (!isNotFound(error) && this.#failure === undefined) {
           // The informer recovers from the other kinds, but a first list that is throttled may never end.
           const isFatal =
-            ["unreachable", "refused", "other"].includes(kind) || (kind === "busy" && !informer.hasSynced);
+            ["unreachable", "refused", "other"].includes(kind) || (kind === "busy" && !isListed);
           return isFatal ? "stop" : undefined;
         }
-        if (!informer.hasSynced) this.#setReady();
+        // The resource is forbidden, missing or optional, so the cluster is shown without it while the informer retries.
+        if (!isListed) this.#setReady();
         return undefined;
       },
     });

@@ -24,9 +24,11 @@ import { hostRow } from "../host-row.ts";
 import { compareRows } from "../row-order.ts";
 import { ClusterWatch, type ClusterSource, type ReaderRuntime } from "./cluster-watch.ts";
 import type { Denial } from "./collection.ts";
-import { fleetFacts, suspectOperators } from "./fleet-facts.ts";
-import { endpointCounts, hostEvents, type HostLookup } from "./host-lookups.ts";
+import { hostEvents } from "./events.ts";
+import { fleetFacts } from "./fleet-facts.ts";
+import { endpointCounts, type HostLookup } from "./host-lookups.ts";
 import type { OperatorLiveness } from "./lease-monitor.ts";
+import { suspectOperators } from "./suspect-operators.ts";
 import { denials, missingPermissions, type WatchedFacts } from "./watched-facts.ts";
 
 /** A fleet that has been read. No method fails because a cluster does. */
@@ -91,7 +93,7 @@ export async function readFleet(
 }
 
 /**
- * Watches the clusters of a fleet, with read-only requests. A changed object costs only the rows of its hosts. Reads
+ * Watches the clusters of a fleet, with read-only requests. A change to an object recomputes only its hosts' rows. Reads
  * return the state as of the last `FleetChange`, so `rows` followed by `subscribe` misses nothing.
  */
 export class FleetReader implements FleetView {
@@ -126,8 +128,8 @@ export class FleetReader implements FleetView {
       while (!signal.aborted) {
         suspectOperators(this.#watches);
         const isSettled = this.#watches.every(
-          ({ objects, failure, isUndecided }) =>
-            (objects !== undefined || failure !== undefined) && !isUndecided,
+          ({ objects, failure, isAwaitingRenewal }) =>
+            (objects !== undefined || failure !== undefined) && !isAwaitingRenewal,
         );
         if (isSettled || this.#options.live) this.#update();
         if (isSettled) this.#setSettled();
@@ -154,7 +156,7 @@ export class FleetReader implements FleetView {
   }
 
   async host(name: string): Promise<HostDetail> {
-    const host = this.#matching(name);
+    const host = this.#matchingHost(name);
     const counts = this.#lookups(host).map(
       async (lookup) => [lookup.cluster, await endpointCounts(lookup)] as const,
     );
@@ -169,7 +171,7 @@ export class FleetReader implements FleetView {
     const missing = this.#facts.clusters.flatMap(({ name: cluster, isConnected, stateReason = "" }) =>
       isConnected ? [] : [{ cluster, reason: stateReason }],
     );
-    const lists = this.#lookups(this.#matching(name)).map((lookup) =>
+    const lists = this.#lookups(this.#matchingHost(name)).map((lookup) =>
       hostEvents(lookup).catch((error: unknown) => {
         missing.push({ cluster: lookup.cluster, reason: messageOf(error) });
         return [];
@@ -188,25 +190,25 @@ export class FleetReader implements FleetView {
     return [...clusters, ...unmatched.filter(({ state }) => state !== "failed")].flatMap((facts) => {
       const { name, namespace, published, zoneDelegations, watch } = facts;
       if (watch?.objects === undefined || watch.source.client instanceof Error) return [];
-      const [object] = watch.objects.state?.list() ?? [];
+      const { configMap } = watch.objects;
       return {
         name,
         client: watch.source.client,
         ...omitUndefined({
           namespace,
           published,
-          state: object && parseFleetState(object),
+          state: configMap && parseFleetState(configMap),
           lease: watch.liveness,
         }),
         missingPermissions: missingPermissions(facts),
         denied: denials(watch, this.#options.live),
-        gslbs: [...watch.gslbs()],
+        gslbs: [...watch.objects.effectiveGslbs()],
         zoneDelegations,
       };
     });
   }
 
-  #matching(name: string): string {
+  #matchingHost(name: string): string {
     return matchingHost(name, this.#facts.clusters, [...this.#rows.keys()]);
   }
 
@@ -220,13 +222,17 @@ export class FleetReader implements FleetView {
     });
   }
 
+  /** The hosts that have a row, and those that need one. */
+  *#allHosts(): Generator<string> {
+    yield* this.#rows.keys();
+    for (const { index } of this.#watches) yield* index.hosts();
+  }
+
   #update(): void {
     const hosts = new Set(this.#watches.flatMap((watch) => watch.refresh()));
     const before = this.#facts;
     this.#facts = fleetFacts(this.#watches, this.#options.live);
-    if (rowInputs(before) !== rowInputs(this.#facts))
-      for (const all of [this.#rows.keys(), ...this.#watches.map(({ index }) => index.hosts())])
-        for (const host of all) hosts.add(host);
+    if (rowInputs(before) !== rowInputs(this.#facts)) for (const host of this.#allHosts()) hosts.add(host);
     const rows: HostRow[] = [];
     const removed: string[] = [];
     for (const host of hosts) {

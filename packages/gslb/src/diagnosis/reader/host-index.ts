@@ -1,14 +1,20 @@
-import type { GslbFault, LocalHost } from "../local-hosts.ts";
+import type { Logger } from "@meridian/runtime";
+import { isLocalDnsEndpoint } from "../../resources/dns-endpoint.ts";
+import { localHosts, type GslbFault, type LocalHost, type LocalHosts } from "../local-hosts.ts";
+import type { ClusterObjects } from "./cluster-objects.ts";
 
 /** One cluster's hosts, updated one Gslb or DNSEndpoint at a time. Keys are `namespace/name`. */
 export class HostIndex {
+  readonly #log: Logger;
   readonly #byKey = new Map<string, readonly LocalHost[]>();
   /** Several Gslbs can name a host. The entry whose records are served comes first. */
   readonly #byHost = new Map<string, readonly LocalHost[]>();
   readonly #faults = new Map<string, readonly GslbFault[]>();
+  /** The arguments of the last `update`. */
+  #builtFrom: { readonly objects: ClusterObjects; readonly hasDecisions: boolean } | undefined;
 
-  keys(): Iterable<string> {
-    return new Set([...this.#byKey.keys(), ...this.#faults.keys()]);
+  constructor(log: Logger) {
+    this.#log = log;
   }
 
   hosts(): Iterable<string> {
@@ -39,11 +45,40 @@ export class HostIndex {
     return this.#byHost.get(host)?.[0];
   }
 
-  /** Replaces what a key contributes. @returns the hosts that may have changed */
-  set(
-    key: string,
-    { hosts, faults }: { readonly hosts: readonly LocalHost[]; readonly faults: readonly GslbFault[] },
-  ): readonly string[] {
+  /**
+   * Applies the changed objects, or all objects if an argument differs from the last call.
+   *
+   * @param hasDecisions see `localHosts`
+   * @returns the hosts that may have changed
+   */
+  update(objects: ClusterObjects, hasDecisions: boolean): readonly string[] {
+    const changedKeys = objects.takeChangedKeys();
+    const isIncremental =
+      this.#builtFrom?.objects === objects && this.#builtFrom.hasDecisions === hasDecisions;
+    const keys = isIncremental
+      ? changedKeys
+      : new Set([
+          ...this.#byKey.keys(),
+          ...this.#faults.keys(),
+          ...objects.gslbKeys(),
+          ...objects.endpoints.keys(),
+        ]);
+    this.#builtFrom = { objects, hasDecisions };
+    return [...keys].flatMap((key) => {
+      const endpoint = objects.endpoints.get(key);
+      const served = endpoint && isLocalDnsEndpoint(endpoint) ? endpoint : undefined;
+      try {
+        return this.#set(key, localHosts(objects.gslb(key), served, hasDecisions));
+      } catch (error) {
+        // A CRD without a schema admits anything, and one such object must not hide the others.
+        this.#log.warn("skipping a malformed Gslb or DNSEndpoint", { key, error });
+        return this.#set(key, { hosts: [], faults: [] });
+      }
+    });
+  }
+
+  /** Replaces what a key contributes, and returns its old and new hosts. */
+  #set(key: string, { hosts, faults }: LocalHosts): readonly string[] {
     const before = this.#byKey.get(key) ?? [];
     for (const entry of before) {
       const others = this.#byHost.get(entry.host)!.filter((each) => each !== entry);
@@ -67,6 +102,7 @@ function servedFirst(a: LocalHost, b: LocalHost): number {
   return rankOf(b) - rankOf(a) || (JSON.stringify(a.gslb ?? "") < JSON.stringify(b.gslb ?? "") ? -1 : 1);
 }
 
+/** Served records count most, then having a Gslb, then having a decision. */
 function rankOf({ answer, record, gslb }: LocalHost): number {
   const isServed = answer !== undefined && record?.local?.refusal === undefined;
   return 4 * Number(isServed) + 2 * Number(gslb !== undefined) + Number(record !== undefined);

@@ -1,14 +1,11 @@
 import type { KubeClient } from "@meridian/controller";
-import { endpointSliceType, seriesEventType, type SeriesEvent } from "@meridian/kube";
+import { endpointSliceType } from "@meridian/kube";
 import { serviceNameLabel } from "../../cache/cache-transforms.ts";
 import { countEndpoints } from "../../decide/health/health.ts";
-import type { TimelineEntry } from "../fleet-model.ts";
-import type { EndpointCounts } from "../published-explanation.ts";
 import type { LocalHost } from "../local-hosts.ts";
+import type { EndpointCounts } from "../published-explanation.ts";
 
-// EndpointSlices and Events are too many to watch, so they are listed for one host at a time.
-
-/** One host in one cluster. */
+/** One host in one cluster. EndpointSlices and Events are too many to watch, so they are listed per host. */
 export interface HostLookup {
   readonly cluster: string;
   readonly client: KubeClient;
@@ -26,40 +23,4 @@ export async function endpointCounts({ client, local, deadlineMs }: HostLookup):
     return list === undefined ? [] : [[`${namespace}/${name}`, countEndpoints(list.items)] as const];
   });
   return new Map((await Promise.all(counts)).flat());
-}
-
-/** The Events of a host's Gslb, without the moves of its other hosts. @throws ApiError */
-export async function hostEvents({
-  cluster,
-  client,
-  local,
-  deadlineMs,
-}: HostLookup): Promise<readonly TimelineEntry[]> {
-  if (local.gslb === undefined) return [];
-  const { namespace, name } = local.gslb;
-  const fieldSelector = `regarding.kind=Gslb,regarding.name=${name}`;
-  const { items } = await client.list(seriesEventType, { namespace, fieldSelector, deadlineMs });
-  return items
-    .filter(
-      ({ reason, note }) => reason !== "ClustersChanged" || note?.toLowerCase().startsWith(`${local.host} `),
-    )
-    .map((event) => ({
-      at: eventTime(event),
-      cluster,
-      type: event.type === "Warning" ? "Warning" : "Normal",
-      reason: event.reason ?? "",
-      message: event.note ?? "",
-      count: event.series?.count ?? event.deprecatedCount ?? 1,
-    }));
-}
-
-/** When an Event last occurred, in a form that sorts as text. k8gb sets only the deprecated fields. */
-export function eventTime({
-  series,
-  deprecatedLastTimestamp,
-  eventTime: first,
-  metadata,
-}: SeriesEvent): string {
-  const text = series?.lastObservedTime ?? deprecatedLastTimestamp ?? first ?? metadata.creationTimestamp;
-  return new Date(Date.parse(text ?? "") || 0).toISOString();
 }

@@ -1,7 +1,7 @@
 import type { ApiError, KubeClient, RequestOptions } from "@meridian/controller";
 import { isForbidden, isNotFound, leaseType, type Lease } from "@meridian/kube";
 import type { Clock } from "@meridian/runtime";
-import { operatorLeaseName } from "../../fleet/cluster-state.ts";
+import { operatorLeaseName } from "../../fleet/operator-lease.ts";
 import { isServerError } from "./collection.ts";
 
 /** The operator's Lease, as last read. */
@@ -13,9 +13,9 @@ export interface OperatorLiveness {
   readonly alive: boolean;
 }
 
-/** An operator renews its Lease at least every 5 s. */
+/** How long a suspected operator may go without a renewal. A running one renews at least every 5 s. */
 const overdueMs = 7_000;
-/** A reading that is older may be from before the operator's last renewal. */
+/** When suspicion starts, an older reading is discarded, because it may predate the operator's last renewal. */
 const recentMs = 1_000;
 
 /**
@@ -28,6 +28,7 @@ const recentMs = 1_000;
 export class LeaseMonitor {
   readonly #clock: Clock;
   #liveness: OperatorLiveness | undefined;
+  /** When the Lease was last renewed and last read, in monotonic milliseconds. */
   #renewedAtMs = 0;
   #readAtMs = 0;
   #failure: unknown;
@@ -52,8 +53,8 @@ export class LeaseMonitor {
   }
 
   /** Whether the operator is suspected, and its next renewal is neither seen nor overdue. */
-  get isUndecided(): boolean {
-    return this.#liveness?.alive === true && this.#awaitsRenewal(this.#liveness.renewTime);
+  get isAwaitingRenewal(): boolean {
+    return this.#liveness?.alive === true && this.#isSuspectedAt(this.#liveness.renewTime);
   }
 
   setSuspected(isSuspected: boolean): void {
@@ -74,7 +75,8 @@ export class LeaseMonitor {
     }
   }
 
-  #awaitsRenewal(renewTime: string): boolean {
+  /** Whether the operator is suspected, and `renewTime` shows no renewal since then. */
+  #isSuspectedAt(renewTime: string): boolean {
     return this.#suspicion !== undefined && (this.#suspicion.renewTime ?? renewTime) === renewTime;
   }
 
@@ -88,7 +90,7 @@ export class LeaseMonitor {
       this.#renewedAtMs = this.#readAtMs - ageMs;
     }
     if (this.#suspicion !== undefined) this.#suspicion.renewTime ??= renewTime;
-    const validMs = this.#awaitsRenewal(renewTime) ? overdueMs : durationSeconds * 1000;
+    const validMs = this.#isSuspectedAt(renewTime) ? overdueMs : durationSeconds * 1000;
     const alive = holder !== "" && this.#readAtMs < this.#renewedAtMs + validMs;
     this.#liveness = { holder, renewTime, durationSeconds, alive };
   }

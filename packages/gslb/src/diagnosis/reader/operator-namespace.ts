@@ -5,20 +5,30 @@ import { fleetStateName } from "../../fleet/cluster-state.ts";
 /** The default of `POD_NAMESPACE`, which the playground uses. */
 export const defaultOperatorNamespace = "k8gb";
 
+/** The result of a search for the operator's namespace. */
+export interface OperatorSearch {
+  /** The namespaces in which an operator has stored its state. */
+  readonly found: readonly string[];
+  /** The namespaces that were tried one by one. Absent if all could be searched. */
+  readonly searched?: readonly string[];
+  /** Whether RBAC forbids reading the state in each of `searched`. */
+  readonly isDenied?: boolean;
+}
+
+/** The operator's namespace, if exactly one was found. */
+export function soleNamespace({ found }: OperatorSearch): string | undefined {
+  return found.length === 1 ? found[0] : undefined;
+}
+
 /**
- * Finds the namespaces in which an operator has stored its state. If RBAC forbids searching all of them, it tries the
- * usual ones, and returns those as `searched`. `isDenied` means that RBAC forbids all of those too.
+ * Searches all namespaces for an operator's state, or the usual ones if RBAC forbids that.
  *
  * @throws ApiError
  */
 export async function findOperatorNamespaces(
   client: KubeClient,
   options: RequestOptions = {},
-): Promise<{
-  readonly found: readonly string[];
-  readonly searched?: readonly string[];
-  readonly isDenied?: boolean;
-}> {
+): Promise<OperatorSearch> {
   try {
     const { items } = await client.list(configMapType, {
       ...options,
