@@ -19,7 +19,7 @@ export function checkHost(
   if (isAddress || name === "localhost" || names.includes(name)) return undefined;
   return {
     status: 403,
-    message: "Host header not allowed; use an IP address, localhost or a name passed with --host",
+    message: "Host header not allowed; use an IP address or localhost",
   };
 }
 

@@ -52,10 +52,7 @@ export async function drain(request: DrainSpec, session: DrainSession): Promise<
     );
   for (const [index, desired] of objects.entries()) {
     await createOrUpdate(client, configMapType, { desired, mutate: (current) => replaced(current, desired) });
-    const end =
-      until === undefined
-        ? `you run "meridian undrain ${cluster}", because --for is not set`
-        : untilText(until);
+    const end = until === undefined ? "it is undrained" : untilText(until);
     terminal.print(`Drained ${cluster} for ${hostsText(scopes[index])} until ${end}.`);
     terminal.print(`Stored as ${placeOf(store, desired)}.`);
   }

@@ -106,6 +106,11 @@ function Traffic(props: HostDetail & Pick<HostViewProps, "drains">): ReactNode {
           );
         })}
       </Table>
+      {row?.strategy.startsWith("geoip") && (
+        <p className="note">
+          These shares ignore where clients are. Query with a subnet to see a client's answer.
+        </p>
+      )}
     </Panel>
   );
 }

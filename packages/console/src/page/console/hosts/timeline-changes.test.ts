@@ -26,6 +26,18 @@ test("reports of one change are grouped, but not a repeated, a different or a mu
   );
 });
 
+test("a cluster's last report is never folded into a change below its previous one", () => {
+  const changes = changesOf([
+    event(3, "us", "to all: za reports targets"),
+    event(2, "us", "to eu, us: za reports no targets"),
+    event(1, "eu", "to all: za reports targets"),
+  ]);
+  assert.deepEqual(
+    changes.map((change) => change.map(({ at }) => Date.parse(at) / 1_000)),
+    [[3], [2], [1]],
+  );
+});
+
 test("other Events are grouped only if their whole messages are equal", () => {
   const changes = changesOf(
     [

@@ -15,16 +15,18 @@ export function splitMessage({ message, reason }: TimelineEntry): {
 /** Groups the Events, newest first, in which different clusters report the same change. */
 export function changesOf(entries: readonly TimelineEntry[]): readonly (readonly TimelineEntry[])[] {
   const changes: TimelineEntry[][] = [];
-  for (const entry of entries) {
+  for (const entry of entries.toReversed()) {
     const isSame = (other: TimelineEntry): boolean =>
-      other.cluster !== entry.cluster &&
       other.reason === entry.reason &&
-      Date.parse(other.at) - Date.parse(entry.at) <= windowMs &&
+      Date.parse(entry.at) - Date.parse(other.at) <= windowMs &&
       splitMessage(other).what === splitMessage(entry).what;
-    const change = changes.findLast((each) => each.every(isSame));
+    // Joining an older change would move the report behind one that it supersedes.
+    const previous = changes.findLastIndex((each) =>
+      each.some(({ cluster, reason }) => cluster === entry.cluster && reason === entry.reason),
+    );
+    const change = changes.slice(previous + 1).find((each) => each.every(isSame));
     if (change === undefined) changes.push([entry]);
-    else change.push(entry);
+    else change.unshift(entry);
   }
-  // A change is shown with the time of its first report, and must sort after its cause.
-  return changes.toSorted((a, b) => Date.parse(b.at(-1)!.at) - Date.parse(a.at(-1)!.at));
+  return changes.toReversed();
 }
