@@ -5,7 +5,7 @@ import { freshest, type ClusterFacts, type FleetFacts } from "./cluster-facts.ts
 import type { Cluster, Fleet, FleetDrain, HostRow, Link } from "./fleet-model.ts";
 import { groupBy } from "./group-by.ts";
 import { knownServers, serversByZone } from "./known-servers.ts";
-import { counted, listedAre } from "./phrases.ts";
+import { counted, listed, listedAre } from "./phrases.ts";
 import { fleetProblems } from "./problems.ts";
 import { fleetShares } from "./shares.ts";
 
@@ -124,7 +124,9 @@ function fleetDrains(facts: readonly ClusterFacts[], now: number): readonly Flee
     .sort((a, b) => a.cluster.localeCompare(b.cluster, "en"));
 }
 
-function summaryText({ clusters, links, hosts, problems }: Omit<Fleet, "summary">): string {
+/** Never starts with a geo tag, because scripts select the lines of `meridian status` by their first word. */
+function summaryText(fleet: Omit<Fleet, "summary">): string {
+  const { clusters, unmatchedContexts = [], links, hosts, problems } = fleet;
   if (!clusters.some(({ state }) => state === "reachable" || state === "stale"))
     return clusters.some(({ state }) => state === "connecting")
       ? "Connecting to the clusters."
@@ -139,13 +141,26 @@ function summaryText({ clusters, links, hosts, problems }: Omit<Fleet, "summary"
   };
   const serving = clusters.filter((cluster) => cluster.hosts.answered > 0).length;
   const subject = `${serving === clusters.length ? "" : `${serving} of `}${counted(clusters.length, "cluster")}`;
+  const failed = [
+    ...clusters,
+    ...unmatchedContexts.map((each) => ({ ...each, name: `context ${each.name}` })),
+  ]
+    .filter(({ state }) => state === "failed")
+    .map(({ name }) => name);
+  const notCurrent = [
+    ...(failed.length === 0 ? [] : [`${listed(failed)} cannot be read`]),
+    ...clustersThatAre("stale", ({ state }) => state === "stale"),
+  ];
+  const isCurrent = clusters.some(({ state }) => state === "reachable");
   const parts = [
     `${subject} ${serving === 1 ? "serves" : "serve"} ${counted(hosts.total - hosts.down, "host")}`,
+    ...(isCurrent ? notCurrent : []),
     ...(hosts.down > 0 ? [`${counted(hosts.down, "host")} ${hosts.down === 1 ? "is" : "are"} down`] : []),
     ...clustersThatAre("unreachable", isCutOff),
     ...clustersThatAre("drained", ({ drained }) => drained === "all"),
     ...clustersThatAre("partly drained", ({ drained }) => drained === "some"),
     problems.length === 0 ? "no problems" : counted(problems.length, "problem"),
   ];
-  return `${parts.join("; ")}.`;
+  const lead = isCurrent ? "" : `No cluster has current data: ${notCurrent.join("; ")}. Last known: `;
+  return `${lead}${parts.join("; ")}.`;
 }

@@ -1,4 +1,4 @@
-import { objectKey, type Condition } from "@meridian/kube";
+import { findCondition, objectKey, type Condition } from "@meridian/kube";
 import { splitFamilies, type FamilyTargets } from "../decide/address-family.ts";
 import { decisionOf, type DecisionRecord } from "../decide/decision-record.ts";
 import { canonicalName } from "../decide/dns-name.ts";
@@ -35,6 +35,8 @@ export interface LocalHost {
   readonly answer: FamilyTargets | undefined;
   /** Whether the answer comes from the all-down policy. */
   readonly isAllDown: boolean;
+  /** Whether the operator could not write the DNSEndpoint. It is then ignored, and only the Gslb's status counts. */
+  readonly isEndpointOutdated: boolean;
   readonly faults: readonly GslbFault[];
 }
 
@@ -65,9 +67,12 @@ export function needsAttention({ status, reason }: Condition): boolean {
  */
 export function localHosts(
   gslb: Gslb | undefined,
-  endpoint: DnsEndpoint | undefined,
+  stored: DnsEndpoint | undefined,
   hasDecisions: boolean,
 ): LocalHosts {
+  const programmed = findCondition(gslb?.status?.conditions ?? [], "Programmed");
+  const isEndpointOutdated = programmed?.reason === "WriteRefused";
+  const endpoint = isEndpointOutdated ? undefined : stored;
   const parsed = hasDecisions && endpoint !== undefined ? parseDecisions(endpoint) : "missing";
   const entries = endpoint?.spec?.endpoints ?? [];
   const storedOf = storedHosts(entries);
@@ -91,8 +96,9 @@ export function localHosts(
   const hosts = [...records].map(([host, record]): LocalHost => {
     const local = record?.local;
     const { answers, published } = storedOf(host);
-    const addresses =
-      answers.length > 0 ? answers.flatMap(({ targets }) => targets ?? []) : statusAnswers.get(host);
+    // The status omits a host that is answered with no addresses.
+    const reported = statusAnswers.get(host) ?? (isEndpointOutdated ? [] : undefined);
+    const addresses = answers.length > 0 ? answers.flatMap(({ targets }) => targets ?? []) : reported;
     const health = local?.health ?? healthOf(healths.get(host), published);
     return {
       host,
@@ -109,6 +115,7 @@ export function localHosts(
       isPublished: local?.published ?? (endpoint === undefined ? health === "Healthy" : published.length > 0),
       answer: addresses ? splitFamilies(addresses.toSorted()).targets : undefined,
       isAllDown: answers.some((each) => allDownModeOf(each) !== undefined),
+      isEndpointOutdated,
       faults,
     };
   });

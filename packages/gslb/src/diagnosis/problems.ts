@@ -7,11 +7,12 @@ import { counted } from "./phrases.ts";
 
 const sampleMax = 5;
 
-/** By condition type. docs/reference/conditions.md has one for each reason. */
+/** By reason, or else by condition type. docs/reference/conditions.md has one for each reason. */
 const gslbRemedies = new Map([
   ["Accepted", "Correct the field, annotation or host that the message names."],
   ["ResolvedRefs", "Create or correct the object that the message names, or spec.resourceRef."],
-  ["Programmed", "Delete the conflicting DNSEndpoint, or check admission policies, quotas and RBAC."],
+  ["Programmed", "Delete or correct the conflicting DNSEndpoint."],
+  ["WriteRefused", "Check the operator's RBAC permissions, admission policies and quotas."],
   ["Healthy", "Check the readiness of the Pods behind these Services, and the load balancer's address."],
   [
     "HealthChecksPassing",
@@ -98,7 +99,7 @@ export function gslbProblems(
       reason,
       cluster: name,
       message: `Gslb ${gslb} in ${name}: ${message}${more}`,
-      remedy: gslbRemedies.get(type) ?? otherRemedy,
+      remedy: gslbRemedies.get(reason) ?? gslbRemedies.get(type) ?? otherRemedy,
       ...sample(group.flatMap(({ hosts }) => hosts)),
     };
   });

@@ -67,8 +67,10 @@ export function publishedExplanation(
   };
 }
 
-function problemOf({ host, health, record, answer }: LocalHost): string | undefined {
+function problemOf({ host, health, record, answer, isEndpointOutdated }: LocalHost): string | undefined {
   if (health === undefined) return peerOnlyText(host);
+  if (isEndpointOutdated)
+    return "the DNSEndpoint's records and decision are outdated, so only the Gslb's status is shown";
   if (record?.local?.refusal !== undefined)
     return `the Gslb's records are not served: ${record.local.refusal}`;
   return answer === undefined ? "the host has no records; see the Gslb's conditions" : undefined;

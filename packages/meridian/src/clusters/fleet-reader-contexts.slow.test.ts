@@ -233,6 +233,10 @@ test("matches contexts to clusters, and names to wildcard hosts", async (t) => {
     const down = source("arn:aws:eks:eu-west-1:1:cluster/prod-us", 9);
     const view = await read([eu, down]);
     assert.deepEqual(states(view), ["eu reachable", "us failed"]);
+    assert.match(
+      statusText(view.fleet(), undefined).join("\n"),
+      /^2 clusters serve 3 hosts; us cannot be read; [^]*\nerror: .*\(ClusterUnreadable\)\n  fix: /,
+    );
     const { contexts, presumedContext } = view.fleet().clusters[1]!;
     assert.deepEqual([contexts, presumedContext], [[], down.name]);
     assert.match(view.fleet().problems[0]!.message, /^context arn:\S+ cannot be read/);

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { customResourceDefinitions, dnsEndpointType, readFleet } from "@meridian/gslb";
+import { customResourceDefinitions, dnsEndpointType, gslbType, readFleet, type Gslb } from "@meridian/gslb";
 import {
   configMapType,
   formatMicroTime,
@@ -76,6 +76,42 @@ test("tells a dead operator from a blocked port, and shows what it can of a clus
     broken = undefined;
   });
 
+  await t.test("a namespace without the operator's state is an error", async () => {
+    const view = await read([{ ...eu, namespace: "k8bg" }]);
+    assert.deepEqual([reasons(view), view.fleet().clusters[0]?.detail], [["WrongNamespace eu"], "none"]);
+    assert.match(view.fleet().problems[0]!.message, /^the namespace k8bg of eu /);
+    assert.deepEqual(reasons(await read([{ ...eu, namespace: "k8gb" }])), []);
+  });
+
+  await t.test("a DNSEndpoint that the operator could not write does not count", async () => {
+    const key = { namespace: "demo", name: "main" };
+    await fleet.setReady("eu", "main", false);
+    await fleet.pass(3000);
+    const { apiVersion, kind, spec, status } = await fleet.complete(eu.client.get<Gslb>(gslbType, key));
+    const conditions = status!.conditions!.map((each) =>
+      each.type === "Programmed" ? { ...each, status: "False" as const, reason: "WriteRefused" } : each,
+    );
+    const created: Gslb = await fleet.complete(
+      copy.client.create(gslbType, { apiVersion, kind, metadata: key, spec } as Gslb),
+    );
+    await fleet.complete(
+      copy.client.updateStatus<Gslb>(gslbType, { ...created, status: { ...status!, conditions } }),
+    );
+    await renew();
+    const view = await read([copy, us]);
+    const { roles, shares } = rowOf(view, main);
+    assert.deepEqual([roles["eu"], shares], ["unhealthy", { us: 1 }]);
+    assert.deepEqual(reasons(view).sort(), ["Unhealthy eu", "WriteRefused eu"]);
+    assert.match(
+      view.fleet().problems.find(({ reason }) => reason === "WriteRefused")!.remedy,
+      /^Check .*RBAC/,
+    );
+    assert.match((await fleet.complete(view.host(main))).clusters[0]!.explanation!.problem!, /outdated/);
+    await fleet.complete(copy.client.delete(gslbType, key));
+    await fleet.setReady("eu", "main", true);
+    await fleet.pass(3000);
+  });
+
   await t.test(
     "drain skips a context that does not respond, and refuses two clusters with one geo tag",
     async () => {
@@ -103,6 +139,16 @@ test("tells a dead operator from a blocked port, and shows what it can of a clus
     await fleet.pass(25_000);
     for (const view of [live, await read([copy, us])])
       assert.deepEqual([states(view)[0], reasons(view)[0]], ["eu stale", "OperatorDown eu"]);
+    assert.match(live.fleet().summary, /^2 clusters serve 2 hosts; eu is stale; /);
+    assert.match(
+      (await read([copy])).fleet().summary,
+      /^No cluster has current data: eu is stale\. Last known: /,
+    );
+    // A server error on the Lease does not revive the operator.
+    broken = /leases/;
+    await fleet.pass(6000);
+    assert.equal(states(live)[0], "eu stale");
+    broken = undefined;
     await renew();
     await fleet.pass(5000);
   });

@@ -59,7 +59,13 @@ export interface HostRequest {
 }
 
 /** The problems that mean that a cluster's explanation may lack something. */
-const partialReasons: readonly string[] = ["PartialAccess", "PartialRead", "NotInstalled", "StateUnreadable"];
+const partialReasons: readonly string[] = [
+  "PartialAccess",
+  "PartialRead",
+  "NotInstalled",
+  "StateUnreadable",
+  "WrongNamespace",
+];
 
 export async function readHostReport(
   runtime: Runtime,

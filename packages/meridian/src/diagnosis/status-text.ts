@@ -13,8 +13,7 @@ export function statusText(fleet: Fleet, servers: readonly ServerStatus[] | unde
     servers === undefined ? [] : serverLines(servers),
     [fleet.summary],
     clusterLines(fleet),
-    // An unreadable cluster's row already has the reason and the remedy.
-    fleet.problems.filter(({ reason }) => reason !== "ClusterUnreadable").flatMap(problemLines),
+    fleet.problems.flatMap(problemLines),
     drainLines(fleet.drains),
   ];
   return sections.flatMap((lines) => (lines.length === 0 ? [] : ["", ...lines])).slice(1);
@@ -60,7 +59,7 @@ function clusterLines(fleet: Fleet): readonly string[] {
   });
   for (const context of fleet.unmatchedContexts ?? []) {
     const note =
-      context.state === "failed" ? stateWithRemedy(context, fleet) : "no operator has reported its geo tag";
+      context.state === "failed" ? (context.stateReason ?? "") : "no operator has reported its geo tag";
     rows.push([`context/${context.name}`, context.state, "-", "-", "-", "-", note]);
   }
   const hasNotes = rows.some((row) => row.at(-1) !== "");
@@ -75,8 +74,7 @@ function notesOf(cluster: Cluster, fleet: Fleet): readonly string[] {
   const notes: string[] = [];
   if (drained !== undefined) notes.push(drained === "all" ? "drained" : "drained for some hosts");
   if (detail === "basic") notes.push("publishes no decisions: k8gb or an older version");
-  if (state === "failed") notes.push(stateWithRemedy(cluster, fleet));
-  else if (state === "unread")
+  if (state === "unread")
     notes.push(
       `known only from its peers; ${fleet.unmatchedContexts ? "a context below may lead to it" : "add its --context"}`,
     );

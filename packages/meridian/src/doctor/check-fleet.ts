@@ -22,6 +22,7 @@ const rules = new Map<string, Rule>([
   ["SeveralOperators", { check: "access" }],
   ["StateUnreadable", { check: "access" }],
   ["NoOperator", { check: "resources", causedBy: ["operator"] }],
+  ["WrongNamespace", { check: "resources", causedBy: ["operator"] }],
   ["MissingPermissions", { check: "permissions" }],
   ["PeerUnreachable", { check: "peers", causedBy: linkFaults }],
   ["PeerRelayed", { check: "peers", causedBy: linkFaults }],

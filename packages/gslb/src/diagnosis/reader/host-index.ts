@@ -1,5 +1,6 @@
 import type { Logger } from "@meridian/runtime";
 import { isLocalDnsEndpoint } from "../../resources/dns-endpoint.ts";
+import { parseDecisions } from "../../status/decision-annotation.ts";
 import { localHosts, type GslbFault, type LocalHost, type LocalHosts } from "../local-hosts.ts";
 import type { ClusterObjects } from "./cluster-objects.ts";
 
@@ -10,6 +11,8 @@ export class HostIndex {
   /** Several Gslbs can name a host. The entry whose records are served comes first. */
   readonly #byHost = new Map<string, readonly LocalHost[]>();
   readonly #faults = new Map<string, readonly GslbFault[]>();
+  /** The keys of the DNSEndpoints whose decisions are ignored. */
+  readonly #ignored = new Set<string>();
   /** The arguments of the last `update`. */
   #builtFrom: { readonly objects: ClusterObjects; readonly hasDecisions: boolean } | undefined;
 
@@ -30,6 +33,11 @@ export class HostIndex {
 
   get hasHosts(): boolean {
     return this.#byHost.size > 0;
+  }
+
+  /** Whether DNSEndpoints have decisions, although the operator's state was not found. */
+  get hasIgnoredDecisions(): boolean {
+    return this.#ignored.size > 0;
   }
 
   hasHostsFor(key: string): boolean {
@@ -63,11 +71,14 @@ export class HostIndex {
           ...objects.gslbKeys(),
           ...objects.endpoints.keys(),
         ]);
+    if (!isIncremental) this.#ignored.clear();
     this.#builtFrom = { objects, hasDecisions };
     return [...keys].flatMap((key) => {
       const endpoint = objects.endpoints.get(key);
       const served = endpoint && isLocalDnsEndpoint(endpoint) ? endpoint : undefined;
+      this.#ignored.delete(key);
       try {
+        if (!hasDecisions && served && parseDecisions(served) !== "missing") this.#ignored.add(key);
         return this.#set(key, localHosts(objects.gslb(key), served, hasDecisions));
       } catch (error) {
         // A CRD without a schema admits anything, and one such object must not hide the others.

@@ -39,7 +39,7 @@ export class LeaseMonitor {
     this.#clock = clock;
   }
 
-  /** `undefined` if there is no Lease, as with k8gb, or if it cannot be read. */
+  /** `undefined` if there is no Lease, as with k8gb, or if RBAC hides it. A server error keeps the last reading. */
   get liveness(): OperatorLiveness | undefined {
     return this.#liveness;
   }
@@ -54,6 +54,8 @@ export class LeaseMonitor {
 
   /** Whether the operator is suspected, and its next renewal is neither seen nor overdue. */
   get isAwaitingRenewal(): boolean {
+    // While the Lease cannot be read, waiting would decide nothing.
+    if (this.#failure !== undefined) return false;
     return this.#liveness?.alive === true && this.#isSuspectedAt(this.#liveness.renewTime);
   }
 
@@ -70,7 +72,7 @@ export class LeaseMonitor {
       this.#failure = undefined;
     } catch (error) {
       if (!isForbidden(error) && !isNotFound(error) && !isServerError(error)) throw error;
-      this.#liveness = undefined;
+      if (!isServerError(error)) this.#liveness = undefined;
       this.#failure = error;
     }
   }

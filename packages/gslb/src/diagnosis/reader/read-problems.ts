@@ -90,6 +90,13 @@ export function* setupProblems(
       message: `no operator has reconciled the Gslbs in ${subject}`,
       remedy: "Check the operator's Pods and logs.",
     };
+  if (isWrongNamespace(watch))
+    yield {
+      severity: "error",
+      reason: "WrongNamespace",
+      message: `the namespace ${objects.namespace} of ${subject} has no ConfigMap ${fleetStateName}, although DNSEndpoints have a Meridian operator's decisions`,
+      remedy: "Set --namespace to the operator's namespace, or omit it to search for the operator.",
+    };
   if (objects.namespaces.length > 1)
     yield warning(
       "SeveralOperators",
@@ -102,6 +109,11 @@ export function* setupProblems(
       `the state in the ConfigMap ${fleetStateName} of ${subject} is ${parsedState === "newer" ? "in a newer format" : parsedState}`,
       "Use the same version of meridian as the operator.",
     );
+}
+
+/** Whether an operator has published decisions, but has no state in the namespace that the user gave. */
+export function isWrongNamespace({ source, objects, index }: ClusterWatch): boolean {
+  return source.namespace !== undefined && objects?.configMap === undefined && index.hasIgnoredDecisions;
 }
 
 /** Whether there are Gslbs, but neither an operator's state nor a status, which k8gb writes too. */

@@ -5,7 +5,7 @@ import { omitUndefined } from "../../resources/omit-undefined.ts";
 import type { ClusterFacts } from "../cluster-facts.ts";
 import type { ClusterWatch } from "./cluster-watch.ts";
 import type { Denial } from "./collection.ts";
-import { readStatusOf, setupProblems } from "./read-problems.ts";
+import { isWrongNamespace, readStatusOf, setupProblems } from "./read-problems.ts";
 
 /** A cluster's facts, with the watch that they come from. */
 export interface WatchedFacts extends ClusterFacts {
@@ -74,14 +74,17 @@ export function watchedFacts(watch: ClusterWatch, isLive: boolean): WatchedFacts
       severity: "error",
       reason: "MissingPermissions",
       message: `the operator in ${subject} lacks RBAC permissions: ${missing.join(", ")}`,
-      remedy: "Upgrade the Helm release, or add them to the operator's roles.",
+      remedy:
+        "Upgrade the Helm release, or add them to the operator's roles. The operator retries with backoff, so this can be reported for up to 90 s after the fix.",
     });
   if (facts.state === "reachable") problems.push(...setupProblems(watch, subject, denied));
   return { ...facts, problems: problems.map((each) => ({ ...each, cluster: name })) };
 }
 
 /** `basic` needs evidence: a ConfigMap without the published state, or hosts without decisions. */
-function detailOf({ objects, parsedState, index }: ClusterWatch): ClusterFacts["detail"] {
+function detailOf(watch: ClusterWatch): ClusterFacts["detail"] {
+  const { objects, parsedState, index } = watch;
+  if (isWrongNamespace(watch)) return "none";
   if (parsedState !== "missing" || index.decidingGeoTag() !== undefined) return "full";
   const hasOldState = objects?.configMap !== undefined;
   return hasOldState || (index.hasHosts && objects?.endpoints.isListed === true) ? "basic" : "none";
