@@ -22,6 +22,7 @@ import { withCommands } from "./harness/with-commands.ts";
 // except that za stays broken through the last three.
 
 interface Report {
+  readonly checked: { readonly nameServers: number };
   readonly checks: Readonly<Record<string, string>>;
   readonly findings: readonly (Record<"status" | "check" | "message", string> & { related?: string[] })[];
   readonly skipped: readonly Record<"check" | "object" | "reason", string>[];
@@ -31,6 +32,7 @@ const addresses = { eu: "10.53.0.1", us: "10.53.0.2", za: "10.53.0.3" } as const
 type Tag = keyof typeof addresses;
 const tags = Object.keys(addresses) as Tag[];
 const parentAddress = "10.53.0.53";
+const unbound = rootResolvers[0]!;
 const applications = [
   { name: "rotating", strategy: "{ type: roundRobin }" },
   { name: "weighted", strategy: "{ type: roundRobin, weight: { eu: 1, us: 1, za: 1 } }" },
@@ -75,8 +77,10 @@ function expectFindings(args: readonly string[], patterns: readonly RegExp[]): P
 function define(): void {
   let folder: string;
   let parent: DynamicParent;
+  let resolver: RunningResolver;
   let clusters: Record<Tag, OperatorProcess>;
   let viewerRules: readonly PermissionRule[];
+  let contexts: readonly string[];
   let withClusters: readonly string[];
   const zoneAt = (server: string): readonly string[] => ["--zone", balancedZone, "--server", server];
   const dnsOnly = [...zoneAt(parentAddress), ...applications.flatMap((each) => ["--host", hostOf(each)])];
@@ -116,6 +120,7 @@ function define(): void {
       root: "10.53.0.52",
     });
     await update(...tags.flatMap((tag) => [...glue(tag, addresses[tag]), delegate(tag)]));
+    resolver = await RunningResolver.start(unbound, { root: parent.root, known: "ns.example.com" });
     const args = [
       ...["--ext-gslb-clusters-geo-tags", tags.join(), "--edge-dns-servers", parentAddress],
       ...["--dns-zones", `example.com:${balancedZone}:1`, "--reconcile-requeue-seconds", "1"],
@@ -147,16 +152,12 @@ function define(): void {
     ]);
     const kubeconfig = path.join(folder, "viewer.kubeconfig");
     await writeFile(kubeconfig, JSON.stringify(Object.fromEntries(merged)));
-    withClusters = [
-      "--kubeconfig",
-      kubeconfig,
-      ...tags.flatMap((tag) => ["--context", tag]),
-      "--server",
-      parentAddress,
-    ];
+    contexts = ["--kubeconfig", kubeconfig, ...tags.flatMap((tag) => ["--context", tag])];
+    withClusters = [...contexts, "--server", parentAddress];
   });
   after(async () => {
     for (const cluster of Object.values(clusters)) await cluster[Symbol.asyncDispose]();
+    await resolver[Symbol.asyncDispose]();
     await parent[Symbol.asyncDispose]();
     await rm(folder, { recursive: true, force: true });
   });
@@ -173,11 +174,6 @@ function define(): void {
   });
 
   test("--server can be a resolver or a cluster, and checks that cannot run are skipped", async () => {
-    const unbound = rootResolvers[0]!;
-    await using _resolver = await RunningResolver.start(unbound, {
-      root: parent.root,
-      known: "ns.example.com",
-    });
     const { checks } = await expectFindings(zoneAt(unbound.address), []);
     assert.deepEqual(
       [checks["delegation"], checks["glue"], checks["tcp"], checks["operator"]],
@@ -187,7 +183,13 @@ function define(): void {
     assert.deepEqual([direct.checks["delegation"], direct.checks["tcp"]], ["skipped", "passed"]);
   });
 
-  test("a zone or a cluster that is not delegated", async () => {
+  test("a zone that no cluster serves, and a zone or a cluster that is not delegated", async () => {
+    await expectFindings(
+      [...withClusters, "--zone", "clod.example.com"],
+      [
+        /^error delegation clod.example.com: none of the given clusters serves this zone; they serve cloud.example.com$/,
+      ],
+    );
     await update(`delete ${balancedZone} NS ${nameServerOf("za")}`);
     await expectFindings(withClusters, [/^error delegation gslb-ns-za-\S+ .* to cluster za$/]);
     await expectFindings(dnsOnly, [/^warning delegation gslb-ns-za-\S+ the clusters list it/]);
@@ -207,11 +209,23 @@ function define(): void {
     await update(...["lame", "gone"].map((tag) => `delete ${balancedZone} NS ${nameServerOf(tag)}`));
   });
 
-  test("stale glue", async () => {
-    await update(`add ${nameServerOf("us")} 1 A 127.0.0.99`);
-    await expectFindings(withClusters, [
-      /^error glue gslb-ns-us-\S+ the parent zone has 127.0.0.99, but cluster us reports 10.53.0.2 \+ gslb-ns-us-\S+ \(127.0.0.99:53\): no response over UDP or TCP$/,
-    ]);
+  test("stale glue, also while a resolver caches the right address", async () => {
+    const name = nameServerOf("us");
+    await update(`delete ${name} A`, `add ${name} 3600 A ${addresses.us}`);
+    const isCached = async (): Promise<void> =>
+      assert.match((await resolver.query(name)).answer.join(), /^\S+\s+\d{3,}\s+IN\s+A\s+10\.53\.0\.2$/);
+    await eventually("the resolver caches the address", isCached);
+    await update(`add ${name} 1 A 127.0.0.99`);
+    for (const server of [parentAddress, unbound.address]) {
+      const { checked } = await expectFindings(
+        [...contexts, "--server", server],
+        [
+          /^error glue gslb-ns-us-\S+ the parent zone has 127.0.0.99, but cluster us reports 10.53.0.2 \+ gslb-ns-us-\S+ \(127.0.0.99:53\): no response over UDP or TCP$/,
+        ],
+      );
+      assert.equal(checked.nameServers, 3);
+    }
+    await isCached();
     await update(...glue("us", addresses.us));
   });
 
@@ -283,7 +297,7 @@ function define(): void {
   test("a wrong or missing peer key is blamed on the cluster that has it", async () => {
     await clusters.us.apply(peerKey("B"));
     await expectFindings(withClusters, [
-      /^error peer-key cluster us: does not share its peer key with eu, za \(TSIG BADSIG\)/,
+      /^error peer-key cluster us: does not share its peer key with eu and za \(TSIG BADSIG\)/,
     ]);
     await clusters.us.kubectl(["-n", "k8gb", "delete", "secret", "peers"]);
     await expectFindings(withClusters, [/^error peer-key cluster us: has no peer key/]);
@@ -293,7 +307,7 @@ function define(): void {
   test("an operator whose clock is behind is not taken for a dead one", async () => {
     await clusters.za.start({ clockAheadMs: -600_000 });
     await expectFindings(withClusters, [
-      /^error clocks cluster za: its clock is about 600 s behind that of eu, us/,
+      /^error clocks cluster za: its clock is about 600 s behind eu and us$/,
     ]);
   });
 

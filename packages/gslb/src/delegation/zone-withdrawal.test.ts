@@ -25,7 +25,14 @@ function openWithdrawal() {
           const { nameServers } = harness;
           return nameServers === undefined
             ? { state: "failed", verdict: "no reply in time" }
-            : { state: "known", nameServers, ttlSeconds: 60, glue: new Map() };
+            : {
+                state: "known",
+                nameServers,
+                ttlSeconds: 60,
+                glue: new Map(),
+                server: { address: "192.0.2.53", port: 53 },
+                isReferral: true,
+              };
         },
       },
     },

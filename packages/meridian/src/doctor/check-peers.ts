@@ -1,4 +1,5 @@
 import type { PeerLinkState } from "@meridian/gslb";
+import { listed } from "@meridian/gslb/diagnosis";
 import type { ClusterProbe } from "./probe-cluster.ts";
 import { whyStateIsUnusable } from "./check-cluster.ts";
 import { error, passed, skipped, warning, type Result } from "./results.ts";
@@ -115,10 +116,10 @@ function checkClocks(clusters: readonly ClusterProbe[], links: readonly Link[]):
   const betweenPeers = skewed.map(({ cluster, others, links: own }) => {
     const measured = own.find(({ clockSkewSeconds }) => clockSkewSeconds !== undefined);
     const ahead = (measured?.clockSkewSeconds ?? 0) * (measured?.from === cluster ? -1 : 1);
-    const offset = ahead === 0 ? "more than 300 s from" : offsetText(ahead);
+    const offset = ahead === 0 ? "more than 300 s ahead of or behind" : offsetText(ahead);
     return error("clocks", {
       object: `cluster ${cluster}`,
-      message: `its clock is ${offset} that of ${others}`,
+      message: `its clock is ${offset} ${others}`,
       remedy: ntpRemedy,
     });
   });
@@ -162,7 +163,7 @@ function blame(
   if (cluster === undefined) return [];
   const involves = ({ from, geoTag }: Link): boolean => from === cluster || geoTag === cluster;
   return [
-    { cluster, others: distinctList(counterparts(cluster)), links: links.filter(involves) },
+    { cluster, others: listed(counterparts(cluster).toSorted()), links: links.filter(involves) },
     ...blame(
       links.filter((link) => !involves(link)),
       suspects,

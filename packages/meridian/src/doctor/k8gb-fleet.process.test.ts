@@ -50,9 +50,12 @@ async function startK8gb(answers: Readonly<Record<string, readonly string[]>>): 
 const eu = await startK8gb({ same: ["192.0.2.1", "192.0.2.2"], split: ["192.0.2.1"] });
 const us = await startK8gb({ same: ["192.0.2.2", "192.0.2.1"], split: ["192.0.2.2"] });
 
-function doctor(request: Partial<DoctorRequest>): Promise<Report> {
+function doctor(
+  request: Partial<DoctorRequest>,
+  dnsClient: Pick<DnsClient, "query"> = closing.use(new DnsClient(runtime)),
+): Promise<Report> {
   const probeOptions = {
-    dnsClient: closing.use(new DnsClient(runtime)),
+    dnsClient,
     clock: runtime.clock,
     signal: new AbortController().signal,
     ...{ deadlineMs: 1_500, waitMs: 300, hasIpv6: false },
@@ -128,6 +131,21 @@ describe("doctor on a k8gb fleet", { concurrency: true }, () => {
     const withParent = await doctor({ servers: [both, parent] });
     assert.deepEqual(findings(withParent), ["warning delegation"]);
     assert.match(withParent.findings[0]!.message, /^ns\.cloud\S+ .* but the parent zone does not$/);
+  });
+
+  test("a server of both zones is also recognized if a resolver leads to it", async () => {
+    const both = await serve("example.com", "", zoneOf(zoneName, ""));
+    const resolver = { address: "127.0.0.2", port: both.port };
+    await using client = new DnsClient(runtime);
+    // Stands in for a resolver: the same data, without the AA flag.
+    const query: DnsClient["query"] = async (question) => {
+      if (question.servers[0]?.address !== resolver.address) return await client.query(question);
+      const verdict = await client.query({ ...question, servers: [both] });
+      return verdict.state === "answered" ? { ...verdict, authoritative: false, server: resolver } : verdict;
+    };
+    const { checks, skipped } = await doctor({ servers: [resolver] }, { query });
+    assert.deepEqual([checks["delegation"], checks["name-servers"]], ["skipped", "passed"]);
+    assert.match(skipped[0]!.reason, /^127\.0\.0\.1:\d+ serves the zone itself/);
   });
 
   test("a k8gb server that also serves the zone above is only a cluster", async () => {

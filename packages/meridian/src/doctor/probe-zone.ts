@@ -1,6 +1,6 @@
 import type { Verdict } from "@meridian/dns";
 import { lookUpAddresses, lookUpDelegation } from "@meridian/gslb";
-import { familyOf } from "@meridian/gslb/decide";
+import { familyOf, isInZone } from "@meridian/gslb/decide";
 import { groupBy } from "@meridian/gslb/diagnosis";
 import { formatEndpoint, type Endpoint } from "@meridian/runtime";
 import { identifyServer, type StartingPoint } from "./identify-server.ts";
@@ -87,29 +87,55 @@ async function readDelegation(
   const [first] = upstream;
   if (first?.parentZone === undefined) return { state: "unknown" };
   const { parentZone } = first;
-  const hasResolver = upstream.some(({ role }) => role === "resolver");
-  const servers = upstream.map(({ endpoint }) => endpoint);
-  const found = await lookUpDelegation(
-    { loadBalancedZone: zone, parentZone },
-    { ...options, edgeServers: servers },
-  );
+  const edgeServers = upstream.map(({ endpoint }) => endpoint);
+  const found = await lookUpDelegation({ loadBalancedZone: zone, parentZone }, { ...options, edgeServers });
   if (found.state === "failed") return { state: "failed", parentZone, reason: found.verdict };
+  const { server } = found;
+  const upstreamResolvers = upstream
+    .filter(({ role }) => role === "resolver")
+    .map(({ endpoint }) => endpoint);
+  // A server of the parent zone may offer recursion too.
+  const fallbacks = upstreamResolvers.length > 0 ? [upstreamResolvers] : [edgeServers, resolvers];
   const nameServers = await Promise.all(
     found.nameServers.map(async (name): Promise<DelegatedName> => {
       const glue = found.glue.get(name);
       if (glue !== undefined) return { name, addresses: [...glue.A, ...glue.AAAA] };
-      let lookup = await lookUpAddresses(name, { ...options, servers });
-      // The parent's servers do not know a name in another zone.
-      if (lookup.state !== "known" && resolvers.length > 0 && !hasResolver)
-        lookup = await lookUpAddresses(name, { ...options, servers: resolvers });
-      return lookup.state === "known"
-        ? { name, addresses: [...lookup.targets.A, ...lookup.targets.AAAA] }
-        : { name, addresses: [], failure: lookup.verdict };
+      // A resolver's cache would hide a wrong address until its TTL expires.
+      const isOwn = await isAuthoritativeFor(options, { server, parentZone }, name);
+      return await resolveName(options, name, isOwn ? [[server]] : fallbacks);
     }),
   );
-  return first.role === "both"
-    ? { state: "hidden", server: first.endpoint, nameServers }
-    : { state: "known", parentZone, nameServers };
+  // Some servers put a delegation in the answer section, so the lack of a referral is not enough.
+  const isHidden = !found.isReferral && (await identifyServer(options, zone, server)).role === "both";
+  return isHidden ? { state: "hidden", server, nameServers } : { state: "known", parentZone, nameServers };
+}
+
+/** Whether the parent zone's server holds the name's addresses. It may also serve other zones, or delegate the name. */
+async function isAuthoritativeFor(
+  options: DnsOptions,
+  { server, parentZone }: { readonly server: Endpoint; readonly parentZone: string },
+  name: string,
+): Promise<boolean> {
+  const verdict = await queryServer(options, server, { name, type: "A" });
+  if (verdict.state !== "answered") return isInZone(name, parentZone);
+  const types = verdict.records.map(({ type }) => type);
+  const isAliasToOtherZone = types.includes("CNAME") && !types.includes("A");
+  return verdict.authoritative && verdict.outcome !== "referral" && !isAliasToOtherZone;
+}
+
+/** Tries each group of servers in turn, until one knows the name's addresses. */
+async function resolveName(
+  options: DnsOptions,
+  name: string,
+  groups: readonly (readonly Endpoint[])[],
+): Promise<DelegatedName> {
+  let failure = "no server to query";
+  for (const servers of groups.filter((group) => group.length > 0)) {
+    const lookup = await lookUpAddresses(name, { ...options, servers });
+    if (lookup.state === "known") return { name, addresses: [...lookup.targets.A, ...lookup.targets.AAAA] };
+    failure = lookup.verdict;
+  }
+  return { name, addresses: [], failure };
 }
 
 /** Every endpoint that the parent zone, a cluster or the user names, once. */

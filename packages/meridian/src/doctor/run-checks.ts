@@ -1,5 +1,6 @@
 import { readFleet, type ReadCluster } from "@meridian/gslb";
 import { canonicalName, hostNameProblem, zoneOf } from "@meridian/gslb/decide";
+import { listed } from "@meridian/gslb/diagnosis";
 import type { Endpoint, Runtime } from "@meridian/runtime";
 import { clusterSources } from "../clusters/cluster-sources.ts";
 import type { OpenedClusters } from "../clusters/open-clusters.ts";
@@ -12,7 +13,7 @@ import { checkCluster } from "./check-cluster.ts";
 import { checkFleet } from "./check-fleet.ts";
 import { checkPeers } from "./check-peers.ts";
 import { buildReport, type Report } from "./report.ts";
-import { clusterChecks, dnsChecks, skipped, type Result } from "./results.ts";
+import { clusterChecks, dnsChecks, error, skipped, type Result } from "./results.ts";
 import type { ZoneMember } from "./probe-zone.ts";
 
 export interface DoctorRequest {
@@ -60,7 +61,14 @@ export async function runFleetChecks(
   const failed = fleet.clusters.filter(({ state }) => state === "failed").map(({ name }) => name);
   const clusters = view.clusters().filter(({ name }) => !failed.includes(name));
 
-  const zones = request.zones.length > 0 ? request.zones : zonesOf(clusters, playground);
+  const served = zonesOf(clusters, playground);
+  // A cluster that cannot be read, or that reports no zones, may serve any zone.
+  const knowsAllZones =
+    clusters.length > 0 &&
+    !fleet.problems.some(({ reason }) => reason === "ClusterUnreadable") &&
+    clusters.every((cluster) => zonesOf([cluster], playground).length > 0);
+  const unserved = request.zones.filter((zone) => knowsAllZones && !served.includes(zone));
+  const zones = request.zones.length > 0 ? request.zones.filter((zone) => !unserved.includes(zone)) : served;
   const servers =
     request.servers.length > 0 || playground === undefined ? request.servers : [playground.parent.dns];
   const port = request.port ?? playground?.clusters[0]?.dns.port;
@@ -88,8 +96,8 @@ export async function runFleetChecks(
       clusters.map((cluster) => probeCluster(probeOptions, { ...cluster, context: contextOf(cluster) })),
     ),
   ]);
-  const gaps: Result[] = [];
-  if (zones.length === 0)
+  const gaps = unserved.flatMap((zone) => unservedZone(zone, served));
+  if (zones.length === 0 && unserved.length === 0)
     gaps.push(...skipped(dnsChecks, "no zone was found in the clusters; specify --zone"));
   if (request.hosts.length === 0 && known.length > hostsMax) {
     const reason = `queried ${hostsMax} of ${known.length} hosts, those with problems first; choose others with --host`;
@@ -105,6 +113,18 @@ export async function runFleetChecks(
     ],
     { zones: zones.length, nameServers: dns.nameServers, hosts: hosts.length, clusters: probes.length },
   );
+}
+
+function unservedZone(zone: string, served: readonly string[]): readonly Result[] {
+  return [
+    error("delegation", {
+      object: zone,
+      message: `none of the given clusters serves this zone; they serve ${listed(served)}`,
+      remedy:
+        "Check --zone and --context, or add the zone to k8gb.dnsZones. To check only DNS, use --zone without clusters.",
+    }),
+    ...skipped(dnsChecks, "no cluster serves it", { object: zone, causedBy: ["delegation"] }),
+  ];
 }
 
 function zonesOf(clusters: readonly ReadCluster[], playground: FleetFile | undefined): readonly string[] {

@@ -49,8 +49,13 @@ export async function runDnsChecks(
     );
   return {
     results: [...checked.flatMap(({ results }) => results), ...outside],
-    nameServers: checked.reduce((sum, { probe }) => sum + probe.nameServers.length, 0),
+    nameServers: checked.reduce((sum, { probe }) => sum + countNameServers(probe), 0),
   };
+}
+
+/** A name server with several addresses counts once. */
+function countNameServers({ nameServers }: ZoneProbe): number {
+  return new Set(nameServers.map((server) => server.name ?? server)).size;
 }
 
 function checkZone(probe: ZoneProbe): readonly Result[] {

@@ -14,6 +14,10 @@ export type ParentDelegation =
       readonly ttlSeconds: number;
       /** The glue records in the response, by name. */
       readonly glue: ReadonlyMap<string, FamilyTargets>;
+      /** The parent zone's server that responded. */
+      readonly server: Endpoint;
+      /** False if it answered the query itself, as a server that also has the load-balanced zone does. */
+      readonly isReferral: boolean;
     }
   | { readonly state: "failed"; readonly verdict: string };
 
@@ -45,6 +49,8 @@ export async function lookUpDelegation(zone: ZonePair, lookup: DelegationLookup)
     nameServers: [...new Set(records.map(({ data }) => canonicalName(data)))].sort(),
     ttlSeconds: Math.max(0, ...records.map(({ ttl }) => ttl)),
     glue: addressesIn(verdict),
+    server: verdict.server,
+    isReferral: verdict.outcome === "referral",
   };
 }
 
