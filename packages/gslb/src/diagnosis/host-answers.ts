@@ -29,6 +29,17 @@ export function answersFor(host: string, clusters: readonly ClusterFacts[]): rea
   }));
 }
 
+/** The stale clusters that the answers come from. Empty if the answers are current. */
+export function staleSources(answers: readonly Answer[]): readonly string[] {
+  return answers.flatMap(({ cluster }) => (cluster.state === "reachable" ? [] : [cluster.name]));
+}
+
+/** What to do about stale answers. Empty if every cluster is known to have a context already. */
+export function staleAdvice(clusters: readonly ClusterFacts[]): string {
+  const mayHelp = clusters.length === 1 || clusters.some(({ state }) => state === "unread");
+  return mayHelp ? "; add a --context for another cluster" : "";
+}
+
 /** Whether the published decision is what the DNS server answers. */
 export function isDecided({ decision, record }: LocalHost): boolean {
   return decision !== undefined && record?.held === false && record.local?.refusal === undefined;

@@ -2,11 +2,12 @@ import { canonicalName, isInZone, zoneOf } from "../decide/dns-name.ts";
 import { omitUndefined } from "../resources/omit-undefined.ts";
 import type { ClusterFacts } from "./cluster-facts.ts";
 import type { HostDetail, HostInCluster } from "./fleet-model.ts";
-import { answersFor } from "./host-answers.ts";
+import { answersFor, staleAdvice, staleSources } from "./host-answers.ts";
 import { hostChain } from "./host-chain.ts";
 import { hostHeadline } from "./host-headline.ts";
 import { hostRow } from "./host-row.ts";
 import { knownServers } from "./known-servers.ts";
+import { listedAre } from "./phrases.ts";
 import { gslbProblems, hostProblems, worstFirst } from "./problems.ts";
 import { publishedExplanation, type EndpointCounts } from "./published-explanation.ts";
 
@@ -56,23 +57,39 @@ export function hostDetail(host: string, facts: readonly ClusterFacts[], request
     };
   });
   const answers = answersFor(host, facts);
-  const explanations = clusters.flatMap(({ cluster, explanation }) =>
-    explanation && answers.some((answer) => answer.cluster.name === cluster)
-      ? [{ cluster, explanation }]
-      : [],
-  );
+  const explanations = clusters.flatMap(({ cluster, explanation }) => {
+    const picks = answers.find((answer) => answer.cluster.name === cluster)?.picks;
+    return explanation && picks ? [{ cluster, explanation, picks }] : [];
+  });
   const requested = canonicalName(request.name);
   const subject = requested === host ? host : `${requested} (wildcard ${host})`;
   const common = { host, ...hostHeadline(subject, explanations), clusters };
-  if (row === undefined)
-    return { ...common, problems: [], knownHosts: [...request.hosts].sort().slice(0, knownHostsMax) };
+  if (row === undefined) {
+    const knownHosts = [...request.hosts].sort().slice(0, knownHostsMax);
+    return { ...common, reason: commonProblem(clusters) ?? common.reason, problems: [], knownHosts };
+  }
   const faults = answers.flatMap(({ cluster, local }) =>
     gslbProblems(
       cluster,
       local.faults.filter(({ hosts }) => hosts.includes(host)),
     ),
   );
-  return { ...common, row, problems: worstFirst([...hostProblems([row]), ...faults]) };
+  const detail = { ...common, row, problems: worstFirst([...hostProblems([row]), ...faults]) };
+  const stale = staleSources(answers);
+  if (stale.length === 0) return detail;
+  return {
+    ...detail,
+    answer: `the current answer for ${subject} is unknown, because ${listedAre(stale)} stale${staleAdvice(facts)}`,
+    reason: `last known: ${common.answer} (${common.reason})`,
+  };
+}
+
+/** Why the host is unknown, if every cluster is reachable and gives the same reason. */
+function commonProblem(clusters: readonly HostInCluster[]): string | undefined {
+  const first = clusters[0]?.problem;
+  return clusters.every(({ state, problem }) => state === "reachable" && problem === first)
+    ? first
+    : undefined;
 }
 
 function whyUnknown(

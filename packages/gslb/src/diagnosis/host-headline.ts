@@ -2,12 +2,16 @@ import { hasTargets, type FamilyTargets } from "../decide/address-family.ts";
 import { fallbackText, type Reason, type ReasonRule } from "../decide/strategy.ts";
 import type { AnswerGroup, HostDetail, PublishedExplanation } from "./fleet-model.ts";
 import { groupBy } from "./group-by.ts";
+import { pickedClusters, unknownCluster, type Picks } from "./host-answers.ts";
 import { listed, listedAre } from "./phrases.ts";
+import { answeredPicks } from "./shares.ts";
 
 /** One cluster's explanation of a host. */
 export interface ClusterExplanation {
   readonly cluster: string;
   readonly explanation: PublishedExplanation;
+  /** The addresses by cluster. Default: derived from the explanations. */
+  readonly picks?: Picks;
 }
 
 /** The rules that need no mention, because they are what the strategy normally does. */
@@ -29,11 +33,15 @@ export function hostHeadline(
     .map((members) => {
       const group: AnswerGroup = {
         clusters: members.map(({ cluster }) => cluster),
-        picked: [...new Set(members.flatMap(({ explanation }) => pickedBy(explanation, clusters)))].sort(),
+        picked: namedClusters(members.map((member) => picksOf(member, clusters))),
         targets: targetsOf(members[0].explanation),
         reasons: reasonsOf(members),
       };
-      return { group, answer: answerText(group), reason: reasonText(group, members, clusters) };
+      return {
+        group,
+        answer: answerText(group, members, clusters),
+        reason: reasonText(group, members, clusters),
+      };
     });
   const groups = described.map(({ group }) => group);
   const [first] = described;
@@ -61,15 +69,32 @@ function targetsOf({ dns }: PublishedExplanation): FamilyTargets {
 }
 
 /** Without a decision in effect, the addresses show which clusters are picked. */
-function pickedBy(explanation: PublishedExplanation, all: readonly ClusterExplanation[]): readonly string[] {
-  if (explanation.decision?.held === false) return explanation.decision.picked;
-  const answered = new Set(explanation.dns.flatMap(({ records }) => records));
-  return all
-    .flatMap(({ explanation: { geoTag, local, peers } }) => [
-      { geoTag, targets: [...(local?.targets.A ?? []), ...(local?.targets.AAAA ?? [])] },
-      ...peers.flatMap((peer) => peer.views.map(({ targets }) => ({ geoTag: peer.geoTag, targets }))),
-    ])
-    .flatMap(({ geoTag, targets }) => (targets.some((address) => answered.has(address)) ? [geoTag] : []));
+function picksOf({ explanation, picks }: ClusterExplanation, all: readonly ClusterExplanation[]): Picks {
+  if (picks !== undefined) return picks;
+  const { decision } = explanation;
+  const owned = all.flatMap(({ explanation: { geoTag, local, peers } }) => [
+    { geoTag, targets: local === undefined ? [] : addressesOf(local.targets) },
+    ...peers.flatMap((peer) => peer.views.map(({ targets }) => ({ geoTag: peer.geoTag, targets }))),
+  ]);
+  const { A, AAAA } = targetsOf(explanation);
+  const ownedBy = (name: string): FamilyTargets => {
+    const isOwn = (address: string): boolean =>
+      owned.some(({ geoTag, targets }) => geoTag === name && targets.includes(address));
+    return { A: A.filter(isOwn), AAAA: AAAA.filter(isOwn) };
+  };
+  const picked =
+    decision?.held === false
+      ? decision.picked
+      : owned.map(({ geoTag }) => geoTag).filter((name) => hasTargets(ownedBy(name)));
+  return new Map(picked.map((name) => [name, ownedBy(name)]));
+}
+
+function namedClusters(picks: readonly Picks[]): readonly string[] {
+  return pickedClusters(picks).filter((name) => name !== unknownCluster);
+}
+
+function addressesOf({ A, AAAA }: FamilyTargets): readonly string[] {
+  return [...A, ...AAAA];
 }
 
 /** A cluster's own reason is preferred, because only it knows why it is unhealthy. */
@@ -83,12 +108,34 @@ function reasonsOf(members: readonly ClusterExplanation[]): readonly Reason[] {
     .sort((a, b) => (a.geoTag < b.geoTag ? -1 : 1));
 }
 
-function answerText({ picked, targets }: AnswerGroup): string {
+/** Names only the clusters and addresses that get a share of the answers. */
+function answerText(
+  { targets }: AnswerGroup,
+  members: readonly ClusterExplanation[],
+  all: readonly ClusterExplanation[],
+): string {
   if (!hasTargets(targets)) return "is answered with no addresses";
-  const addresses = [...targets.A, ...targets.AAAA].join(", ");
-  return picked.length === 0
-    ? `is answered with ${addresses}`
-    : `is answered from ${listed(picked)}: ${addresses}`;
+  const candidates = members.map((member) => picksOf(member, all));
+  const answered = members.map(({ explanation }, at) =>
+    answeredPicks(candidates[at]!, explanation.strategy?.weight),
+  );
+  const owners = (picks: readonly Picks[], address: string): readonly string[] =>
+    picks.flatMap((each) =>
+      [...each].flatMap(([name, own]) => (addressesOf(own).includes(address) ? [name] : [])),
+    );
+  const addresses = addressesOf(targets).filter(
+    (address) => owners(answered, address).length > 0 || owners(candidates, address).length === 0,
+  );
+  const names = namedClusters(answered);
+  if (names.length === 0) return `is answered with ${addresses.join(", ")}`;
+  const unidentified = addresses.filter((address) => {
+    const found = owners(answered, address);
+    return found.length > 0 && found.every((name) => name === unknownCluster);
+  });
+  const identified = addresses.filter((address) => !unidentified.includes(address));
+  const rest =
+    unidentified.length === 0 ? "" : `, and from unidentified clusters: ${unidentified.join(", ")}`;
+  return `is answered from ${listed(names)}: ${identified.join(", ")}${rest}`;
 }
 
 function reasonText(

@@ -1,6 +1,5 @@
-import { addressFamilies } from "../decide/address-family.ts";
-import type { Strategy } from "../decide/strategy.ts";
-import { weightGroups, weightLabels } from "../decide/weight-labels.ts";
+import { addressFamilies, hasTargets, type FamilyTargets } from "../decide/address-family.ts";
+import { weightGroups, weightLabels, type WeightGroup } from "../decide/weight-labels.ts";
 import type { HostRow } from "./fleet-model.ts";
 import type { Picks } from "./host-answers.ts";
 import type { LocalHost } from "./local-hosts.ts";
@@ -17,8 +16,36 @@ export function sharesOf(
 ): Readonly<Record<string, number>> {
   const byServer = answers
     .filter(({ picks }) => picks.size > 0)
-    .map(({ picks, local }) => fractions(picks, local.policy?.strategy));
+    .map(({ picks, local }) => fractions(picks, weightsOf(local)));
   return Object.fromEntries(meanShares(byServer).filter(([, share]) => share > 0));
+}
+
+type Weights = Readonly<Record<string, number>>;
+
+export function weightsOf({ policy }: Pick<LocalHost, "policy">): Weights | undefined {
+  return policy?.strategy.type === "roundRobin" ? policy.strategy.weight : undefined;
+}
+
+/** Leaves out the addresses that the DNS server never returns: those with weight 0, unless their whole family has it. */
+export function answeredPicks(picks: Picks, weights: Weights | undefined): Picks {
+  if (weights === undefined) return picks;
+  const idle = addressFamilies.flatMap((family) => {
+    const groups = groupsOf(picks, weights, family);
+    if (groups.every(({ weight }) => weight === 0)) return [];
+    return groups.flatMap(({ weight, targets }) => (weight === 0 ? targets : []));
+  });
+  const isUsed = (address: string): boolean => !idle.includes(address);
+  return new Map(
+    [...picks].flatMap(([name, { A, AAAA }]) => {
+      const used = { A: A.filter(isUsed), AAAA: AAAA.filter(isUsed) };
+      return hasTargets(used) ? [[name, used] as const] : [];
+    }),
+  );
+}
+
+function groupsOf(picks: Picks, weights: Weights, family: keyof FamilyTargets): readonly WeightGroup[] {
+  const addresses = [...picks.values()].flatMap((targets) => targets[family]);
+  return weightGroups(weightLabels(weights, picks, family), addresses) ?? [];
 }
 
 /** Each cluster's mean share of the given hosts. */
@@ -34,21 +61,15 @@ function meanShares(all: readonly (readonly Share[])[]): readonly Share[] {
 }
 
 /** Uses the DNS server's weight groups. Within a group, and if all weights are 0, each address counts the same. */
-function fractions(picks: Picks, strategy: Strategy | undefined): readonly Share[] {
+function fractions(picks: Picks, weights: Weights | undefined): readonly Share[] {
   const all = [...picks];
   const family = addressFamilies.find((each) => all.some(([, targets]) => targets[each].length > 0)) ?? "A";
-  const weights = strategy?.type === "roundRobin" ? strategy.weight : undefined;
-  const groups =
-    weights &&
-    weightGroups(
-      weightLabels(weights, picks, family),
-      all.flatMap(([, targets]) => targets[family]),
-    );
+  const groups = weights === undefined ? [] : groupsOf(picks, weights, family);
   const weightOf = (address: string): number => {
-    const { weight, targets } = groups!.find((group) => group.targets.includes(address))!;
+    const { weight, targets } = groups.find((group) => group.targets.includes(address))!;
     return weight / targets.length;
   };
-  const isWeighted = groups?.some(({ weight }) => weight > 0) === true;
+  const isWeighted = groups.some(({ weight }) => weight > 0);
   const parts = all.map(([, { [family]: addresses }]) =>
     isWeighted ? sumOf(addresses.map(weightOf)) : addresses.length,
   );

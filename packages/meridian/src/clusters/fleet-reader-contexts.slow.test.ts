@@ -98,6 +98,10 @@ test("copes with k8gb, missing CRDs, partial RBAC, duplicate contexts and unreac
     await fleet.complete(installK8gb(runtime, k8gb));
     // The other address belongs to the only cluster that was not read, or else to none that is known.
     assert.deepEqual(rowOf(await read([k8gb]), app).shares, { za: 0.5 });
+    assert.equal(
+      (await fleet.complete((await read([k8gb])).host(app))).answer,
+      `${app} is answered from za: 192.0.2.3, and from unidentified clusters: 192.0.2.1`,
+    );
     assert.deepEqual(rowOf(await read([k8gb, { ...source("gone", 9), geoTag: "eu" }]), app).shares, {
       za: 0.5,
       eu: 0.5,

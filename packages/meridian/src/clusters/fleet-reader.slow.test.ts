@@ -7,7 +7,7 @@ import { zone } from "../testdata/drain-fleet.ts";
 import { app, main, openReaderFleet, reasons, rowOf, states } from "../testdata/reader-fleet.ts";
 
 test("the live reader follows a failover, a drain and a cluster's outage, and agrees with a fresh read", async () => {
-  const { fleet, read, watch } = await openReaderFleet({ eu: "keyed", us: "keyed", za: "keyed" });
+  const { fleet, all, read, watch } = await openReaderFleet({ eu: "keyed", us: "keyed", za: "keyed" });
   await fleet.addHost("us", "solo");
   for (const tag of fleet.clusters.keys())
     await fleet.addHost(tag, "weighted", {
@@ -35,6 +35,14 @@ test("the live reader follows a failover, a drain and a cluster's outage, and ag
     shares: { eu: 1 },
   });
   assert.deepEqual(rowOf(reader, `weighted.${zone}`).shares, { eu: 0.6, us: 0.4 });
+  const weighted = `weighted.${zone}`;
+  assert.equal(
+    (await fleet.complete(reader.host(weighted))).answer,
+    `${weighted} is answered from eu and us: 192.0.2.1, 192.0.2.2`,
+  );
+  const movesOf = (cluster: string) => reader.preview({ action: "drain", cluster, hosts: [weighted] }).moves;
+  assert.deepEqual(movesOf("eu"), [{ from: ["eu", "us"], to: ["us"], hosts: [weighted] }]);
+  assert.deepEqual(movesOf("za"), []);
   assert.deepEqual(rowOf(reader, `solo.${zone}`).roles, { eu: "absent", us: "serving", za: "absent" });
   assert.deepEqual(
     reader.fleet().clusters.map(({ share }) => share),
@@ -82,6 +90,7 @@ test("the live reader follows a failover, a drain and a cluster's outage, and ag
     /from us, za instead of eu/,
   );
   assert.deepEqual((await fleet.complete(reader.host("typo.example.com"))).knownHosts?.length, 4);
+  assert.match((await fleet.complete(reader.host("typo.example.com"))).reason, /not in a zone/);
 
   await fleet.setReady("us", "solo", false);
   await fleet.setReady("eu", "main", true);
@@ -103,11 +112,23 @@ test("the live reader follows a failover, a drain and a cluster's outage, and ag
   await settle(60_000);
   assert.equal(reader.fleet().summary, "3 clusters serve 3 hosts; no problems.");
 
+  const onlyEu = await watch([all[0]!]);
   fleet.kill("eu");
   await fleet.pass(20_000);
   assert.deepEqual(states(reader), ["eu stale", "us reachable", "za reachable"]);
   assert.deepEqual(reasons(reader), ["ClusterStale eu", "PeerUnreachable eu"]);
   assert.deepEqual(rowOf(reader, main).roles, { eu: "unreachable", us: "serving", za: "serving" });
+  const stale = await fleet.complete(onlyEu.host(main));
+  assert.equal(
+    stale.answer,
+    `the current answer for ${main} is unknown, because eu is stale; add a --context for another cluster`,
+  );
+  assert.match(stale.reason, /^last known: \S+ is answered from eu: 192\.0\.2\.1 /);
+  const { summary, moves, stays, shares } = onlyEu.preview({ action: "drain", cluster: "us" });
+  assert.deepEqual(
+    [summary, moves, stays.map(({ reason }) => reason), shares],
+    ["The effect of draining us is unknown.", [], ["Unknown"], []],
+  );
   await fleet.start("eu");
   await settle(60_000);
   assert.equal(reader.fleet().summary, "3 clusters serve 3 hosts; no problems.");
@@ -173,6 +194,9 @@ test("a preview equals what the operators answer after the drain or undrain", as
   ]);
   await check({ action: "drain", cluster: "eu" });
   await check({ action: "drain", cluster: "za", hosts: [main] });
+  assert.deepEqual(reader.preview({ action: "drain", cluster: "us", hosts: [main] }).warnings, [
+    "eu is drained but would get traffic again for 1 host, because no healthy, undrained cluster would be left",
+  ]);
   await check({ action: "drain", cluster: "us" });
   await check({ action: "undrain", cluster: "us", hosts: [app] });
   await check({ action: "undrain", cluster: "za" });

@@ -23,8 +23,14 @@ export async function dryRun(
   await using opened = await openClusters(runtime, destination);
   const view = await readFleet(runtime, clusterSources(opened));
   const preview = checkedPreview(view, change, runtime.clock.now());
-  for (const line of previewLines(preview)) terminal.print(line);
+  const hasNoHost = change.hosts !== undefined && preview.moves.length + preview.stays.length === 0;
+  if (!hasNoHost) for (const line of previewLines(preview)) terminal.print(line);
   for (const warning of preview.warnings) terminal.printError(`warning: ${warning}`);
+  if (hasNoHost)
+    throw new MeridianError(
+      "RequestFailed",
+      "nothing to preview; check the spelling of --host, and name a wildcard host as *.DOMAIN",
+    );
 }
 
 /** @throws MeridianError if no cluster could be read, or if the command itself would refuse the change */
@@ -66,7 +72,6 @@ export function previewLines({ summary, moves, stays, shares }: DrainPreview): r
     ...stays.flatMap(({ reason, text, hosts }) =>
       section(`${reason === "Unknown" ? "Unknown" : "Not moved"} (${text})`, hosts),
     ),
-    "",
-    ...textTable([["CLUSTER", "SHARE NOW", "SHARE AFTER"], ...rows], ""),
+    ...(rows.length === 0 ? [] : ["", ...textTable([["CLUSTER", "SHARE NOW", "SHARE AFTER"], ...rows], "")]),
   ];
 }

@@ -110,19 +110,21 @@ function Preview({ moves, shares, stays, summary, warnings }: DrainPreview): Rea
           </HostGroup>
         ))}
       </div>
-      <Table label="Share of answers" columns={["Cluster", "Share now", "Afterwards"]}>
-        {shares.map(({ after, before, cluster }) => (
-          <tr key={cluster}>
-            <RowHeader>{cluster}</RowHeader>
-            <td>
-              <ShareBar share={before} />
-            </td>
-            <td>
-              <ShareBar share={after} />
-            </td>
-          </tr>
-        ))}
-      </Table>
+      {shares.length > 0 && (
+        <Table label="Share of answers" columns={["Cluster", "Share now", "Afterwards"]}>
+          {shares.map(({ after, before, cluster }) => (
+            <tr key={cluster}>
+              <RowHeader>{cluster}</RowHeader>
+              <td>
+                <ShareBar share={before} />
+              </td>
+              <td>
+                <ShareBar share={after} />
+              </td>
+            </tr>
+          ))}
+        </Table>
+      )}
     </>
   );
 }
