@@ -9,6 +9,6 @@ export type * from "./fleet-model.ts";
 export { groupBy } from "./group-by.ts";
 export { hostHeadline } from "./host-headline.ts";
 export type { ClusterExplanation } from "./host-headline.ts";
-export { counted, listed } from "./phrases.ts";
+export { counted, listed, percent } from "./phrases.ts";
 export { compareRows, hostStates } from "./row-order.ts";
 export type { ClusterState, PeerAuthentication, PeerLinkState, ZoneState } from "../fleet/cluster-state.ts";

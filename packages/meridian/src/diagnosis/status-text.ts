@@ -1,5 +1,4 @@
-import type { Cluster, Fleet, FleetDrain, Problem } from "@meridian/gslb/diagnosis";
-import { percent } from "../cli/percent.ts";
+import { percent, type Cluster, type Fleet, type FleetDrain, type Problem } from "@meridian/gslb/diagnosis";
 import { textTable } from "../cli/text-table.ts";
 import { hostsText } from "../drain/drain-text.ts";
 import type { ServerStatus } from "../playground/server-status.ts";

@@ -1,8 +1,7 @@
 import { drainConfigMap, localDrains, readFleet, type FleetView } from "@meridian/gslb";
-import type { DrainChange, DrainPreview } from "@meridian/gslb/diagnosis";
+import { percent, type DrainChange, type DrainPreview } from "@meridian/gslb/diagnosis";
 import { parseChoice, silentLogger } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
-import { percent } from "../cli/percent.ts";
 import type { Terminal } from "../cli/terminal.ts";
 import { textTable } from "../cli/text-table.ts";
 import { clusterSources } from "../clusters/cluster-sources.ts";

@@ -1,7 +1,6 @@
-import type { Fleet, Link } from "@meridian/gslb/diagnosis";
+import { percent, type Fleet, type Link } from "@meridian/gslb/diagnosis";
 import { arc, pointRadial } from "d3-shape";
 import type { ReactNode } from "react";
-import { percent } from "../format.ts";
 import { RowHeader, Table } from "../panel.tsx";
 import { clusterLabel, linkLabels, Sign, Status } from "../status.tsx";
 

@@ -1,5 +1,5 @@
+import { percent } from "@meridian/gslb/diagnosis";
 import type { ReactNode } from "react";
-import { percent } from "../format.ts";
 
 /** A fraction from 0 to 1, as a number and a bar. */
 export function ShareBar({ share }: { readonly share: number }): ReactNode {

@@ -1,4 +1,4 @@
-import { hostStates, type Cluster, type HostRow } from "@meridian/gslb/diagnosis";
+import { hostStates, percent, type Cluster, type HostRow } from "@meridian/gslb/diagnosis";
 import {
   createColumnHelper,
   createSortedRowModel,
@@ -9,7 +9,6 @@ import {
 } from "@tanstack/react-table";
 import { useVirtualizer } from "@tanstack/react-virtual";
 import { useEffect, useMemo, useRef, type CSSProperties, type ReactNode } from "react";
-import { percent } from "../format.ts";
 import { hostUrl } from "../route.ts";
 import { hostLabels, roleLabels, Status } from "../status.tsx";
 
