@@ -16,7 +16,9 @@ export async function hostEvents({
   const { namespace, name } = local.gslb;
   const fieldSelector = `regarding.kind=Gslb,regarding.name=${name}`;
   const { items } = await client.list(seriesEventType, { namespace, fieldSelector, deadlineMs });
+  // Last written first, which orders Events of the same millisecond. Their names end randomly.
   return items
+    .toSorted((a, b) => Number(b.metadata.resourceVersion) - Number(a.metadata.resourceVersion) || 0)
     .filter(
       ({ reason, note }) => reason !== "ClustersChanged" || note?.toLowerCase().startsWith(`${local.host} `),
     )

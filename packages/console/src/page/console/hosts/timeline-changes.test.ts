@@ -38,6 +38,20 @@ test("a cluster's last report is never folded into a change below its previous o
   );
 });
 
+test("a move is shown above its cause, even if a peer reported it first or the times are equal", () => {
+  const cause = { ...event(2, "eu", "no ready endpoint"), reason: "Unhealthy" };
+  const move = event(2, "eu", "to us: eu is unhealthy");
+  for (const entries of [
+    [cause, move],
+    [move, cause],
+    [cause, move, event(1, "us", "to us: eu reports no targets")],
+  ])
+    assert.deepEqual(
+      changesOf(entries).map(([first]) => first!.reason),
+      ["ClustersChanged", "Unhealthy"],
+    );
+});
+
 test("other Events are grouped only if their whole messages are equal", () => {
   const changes = changesOf(
     [
