@@ -29,6 +29,8 @@ export type { SignedZonesOptions } from "./keys/signed-zones.ts";
 export { viewTransferServer } from "./publish/view-transfer-server.ts";
 export { drainConfigMap, drainLabel, isDrainConfigMap, parseDrain } from "./fleet/drain-object.ts";
 export type { DrainSpec, ParsedDrain } from "./fleet/drain-object.ts";
+export { failbackConfigMap, failbackLabel, localFailbacks } from "./fleet/failback-object.ts";
+export type { FailbackRequest, FailbackSpec, LocalFailback } from "./fleet/failback-object.ts";
 export { ignoredDrainText } from "./fleet/drain-events.ts";
 export { localDrains } from "./fleet/local-drains.ts";
 export type { DrainContext, LocalDrain } from "./fleet/local-drains.ts";

@@ -1,10 +1,8 @@
 import { createHash } from "node:crypto";
 import { formatTime, parseTime, type ConfigMap } from "@meridian/kube";
-import { parseBoolean } from "@meridian/runtime";
-import { canonicalName } from "../decide/dns-name.ts";
 import { isGeoTag } from "../decide/geo-tag.ts";
-import { balancedHostProblem } from "../decide/local-targets-name.ts";
 import { omitUndefined } from "../resources/omit-undefined.ts";
+import { distinctHosts, hasRequestLabel, readFields, readHosts, shown } from "./request-fields.ts";
 
 /** The label of a ConfigMap in the operator's namespace that drains a cluster. */
 export const drainLabel = "meridian/drain";
@@ -27,8 +25,6 @@ export type ParsedDrain =
   | { readonly spec?: undefined; readonly problems: readonly string[] };
 
 const fields = ["cluster", "until", "hosts", "reason"];
-const hostsMax = 100;
-const shownLengthMax = 80;
 
 /** Builds a drain's ConfigMap. Its name depends only on the cluster and the hosts, so draining again replaces it. */
 export function drainConfigMap({ cluster, until, hosts, reason }: DrainSpec, namespace: string): ConfigMap {
@@ -50,21 +46,14 @@ export function drainConfigMap({ cluster, until, hosts, reason }: DrainSpec, nam
 }
 
 /** Whether a ConfigMap has the label with any value but `false`, and is not being deleted. */
-export function isDrainConfigMap({ metadata }: ConfigMap): boolean {
-  const label = metadata.labels?.[drainLabel];
-  return label !== undefined && parseBoolean(label) !== false && metadata.deletionTimestamp === undefined;
+export function isDrainConfigMap(object: ConfigMap): boolean {
+  return hasRequestLabel(object, drainLabel);
 }
 
 /** Reads a drain's ConfigMap. An unknown field is an error, because a misspelled `hosts` or `until` would widen the drain. */
-export function parseDrain({ data = {} }: Pick<ConfigMap, "data">): ParsedDrain {
-  const values = new Map<string, string>();
-  const problems: string[] = [];
-  for (const [key, value] of Object.entries(data)) {
-    const field = key.toLowerCase();
-    if (!fields.includes(field)) problems.push(`data.${key} is unknown; use only ${fields.join(", ")}`);
-    else if (values.has(field)) problems.push(`data.${field} is set twice; remove data.${key}`);
-    else values.set(field, value.trim());
-  }
+export function parseDrain(object: Pick<ConfigMap, "data">): ParsedDrain {
+  const { values, problems: unknown } = readFields(object, fields);
+  const problems = [...unknown];
 
   const cluster = values.get("cluster") ?? "";
   if (!isGeoTag(cluster))
@@ -77,10 +66,8 @@ export function parseDrain({ data = {} }: Pick<ConfigMap, "data">): ParsedDrain 
       `data.until is ${shown(untilText)}; set it to a time with a time zone, for example 2030-01-31T18:00:00Z, or remove it`,
     );
 
-  const hostsText = values.get("hosts");
-  const hosts = hostsText === undefined ? undefined : splitHosts(hostsText);
-  const hostsProblem = hosts && hostListProblem(hosts);
-  if (hostsProblem !== undefined) problems.push(`data.hosts ${hostsProblem}`);
+  const { hosts, problem } = readHosts(values.get("hosts"), "drain");
+  if (problem !== undefined) problems.push(problem);
 
   if (problems.length > 0) return { problems };
   return { spec: { cluster, ...omitUndefined({ until, hosts, reason: values.get("reason") || undefined }) } };
@@ -94,27 +81,4 @@ function parseUntil(text: string): number | undefined {
   if (parts === null) return undefined;
   const [, date, time, seconds = ":00", offsetHours = "+00", offsetMinutes = "00"] = parts;
   return parseTime(`${date}T${time}${seconds}${offsetHours}:${offsetMinutes}`);
-}
-
-/** Accepts commas, whitespace, and a YAML or JSON list written as text. */
-function splitHosts(text: string): readonly string[] {
-  return distinctHosts(text.split(/[\s,[\]"']+/).filter((item) => item !== "" && item !== "-"));
-}
-
-function distinctHosts(hosts: readonly string[]): readonly string[] {
-  return [...new Set(hosts.map(canonicalName))].sort();
-}
-
-function hostListProblem(hosts: readonly string[]): string | undefined {
-  if (hosts.length === 0) return "is empty; list at least one host, or remove the field to drain all hosts";
-  if (hosts.length > hostsMax)
-    return `lists ${hosts.length} hosts (the limit is ${hostsMax}); split the drain, or remove the field to drain all hosts`;
-  const invalid = hosts.find((host) => balancedHostProblem(host) !== undefined);
-  return invalid === undefined
-    ? undefined
-    : `contains ${shown(invalid)}; list host names of at most 240 characters without a scheme, port or path, separated by commas`;
-}
-
-function shown(text: string): string {
-  return JSON.stringify(text.length > shownLengthMax ? `${text.slice(0, shownLengthMax)}...` : text);
 }

@@ -4,6 +4,7 @@ import type { Drain } from "../decide/traffic/fleet-state.ts";
 import { peerKeyName } from "../keys/peer-key.ts";
 import { drainBytes, drainBytesMax } from "./cluster-report.ts";
 import { isDrainConfigMap, parseDrain } from "./drain-object.ts";
+import { oldestFirst } from "./request-fields.ts";
 
 /** What one drain ConfigMap of this cluster currently does. */
 export type LocalDrain = { readonly object: ConfigMap } & (
@@ -28,8 +29,7 @@ const reasonLengthMax = 200;
 
 /** Evaluates a cluster's drain ConfigMaps. Older ones come first, so that a new one cannot push them over the size limit. */
 export function localDrains(objects: readonly ConfigMap[], context: DrainContext): readonly LocalDrain[] {
-  const age = ({ metadata }: ConfigMap): string => `${metadata.creationTimestamp ?? "new"} ${metadata.name}`;
-  const sorted = objects.filter(isDrainConfigMap).sort((a, b) => (age(a) < age(b) ? -1 : 1));
+  const sorted = oldestFirst(objects.filter(isDrainConfigMap));
   let bytes = 0;
   return sorted.map((object) => {
     const local = evaluate(object, context);
