@@ -74,6 +74,12 @@ export function metadataName(label: string, zone: string): string {
   return `--${label}.${localTargetsZone(zone)}`;
 }
 
+/** A name in the zone of records that a replica serves from memory, or its apex if the label is empty. See `LiveZone`. */
+export function liveName(label: string, zone: string): string {
+  const origin = metadataName("cluster", zone);
+  return label === "" ? origin : `${label}.${origin}`;
+}
+
 /** The inverse of `metadataName`, or `undefined` for any other name. */
 export function metadataLabel(name: string, zone: string): string | undefined {
   const label = /^--([^.]+)\./.exec(name)?.[1]?.toLowerCase();

@@ -14,7 +14,7 @@ export interface ReportPublisherOptions {
   readonly peers: Peers;
   readonly servedZones: ServedZones;
   readonly gslbs: GslbController;
-  readonly publisher: Pick<ZonePublisher, "setMetadata">;
+  readonly publisher: Pick<ZonePublisher, "setMetadata" | "setLive">;
   readonly tasks: TaskScope;
 }
 
@@ -105,6 +105,7 @@ export class ReportPublisher {
       expiries.push(...known.map((outage) => (outage.start > now ? outage.start : expiryOf(outage))));
       const records = reportRecords({ drains, outages });
       if (records.join() === this.#published.get(zone)) continue;
+      publisher.setLive(zone, "", records);
       // A zone's members can change before it has a view. Another refresh follows once it has one.
       if (publisher.setMetadata(zone, reportLabel, records)) this.#published.set(zone, records.join());
     }

@@ -25,6 +25,7 @@ import type { Peers } from "../peers/peers.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 import type { IndexedEndpoint } from "./indexed-endpoint.ts";
 import { RecordIndex, type EndpointProblem } from "./record-index.ts";
+import { LiveZone } from "./live-zone.ts";
 import { LocalView } from "./local-view.ts";
 import type { RecordProblems } from "./record-problems.ts";
 import { reservedSubtree } from "./reserved-names.ts";
@@ -59,6 +60,7 @@ const reportedMax = 1_000;
 interface PublishedZone {
   readonly zone: Zone;
   readonly view: LocalView;
+  readonly live: LiveZone;
   /** The policy of each host that this cluster declares, as a TXT record set. */
   readonly policies: Map<string, RecordSet>;
 }
@@ -130,6 +132,7 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
     const published = this.#zones.get(origin);
     if (published === undefined || !this.#zones.delete(origin)) return;
     published.view.close();
+    published.live.close(this.#options.authority);
     this.#options.signed?.removeZone(origin);
     this.#options.authority.removeZone(origin);
     // Its names move to the enclosing zone, if there is one.
@@ -198,6 +201,13 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
     return true;
   }
 
+  /** Like `setMetadata`, for a record of the `LiveZone`. */
+  setLive(zone: string, label: string, data: readonly string[]): boolean {
+    const live = this.#zones.get(canonicalName(zone))?.live;
+    live?.set(label, data);
+    return live !== undefined;
+  }
+
   notifyPeer({ zone, notifyServers: servers, sharedKey: key }: PeerSession): void {
     if (this.#options.notify) this.#zones.get(zone)?.view.notifyPeer({ servers, key });
   }
@@ -258,10 +268,11 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
           : [],
     });
     view.withhold(this.#isWithheld);
-    return { zone, view, policies: new Map() };
+    return { zone, view, live: new LiveZone(origin, mname), policies: new Map() };
   }
 
   #openZone(published: PublishedZone): void {
+    published.live.open(this.#options.authority);
     published.zone.setReady();
     if (this.#options.authority.zone(published.zone.origin) !== published.zone)
       this.#options.authority.setZone(published.zone);
