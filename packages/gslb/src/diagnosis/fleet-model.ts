@@ -126,6 +126,8 @@ export interface HostRow {
   readonly shares: Readonly<Record<string, number>>;
   /** Set if the host is `down` because no cluster has records for it, whatever its health. */
   readonly noRecords?: true;
+  /** Set if the host is `down`, and a cluster has ready endpoints but fewer than `meridian/min-ready` requires. */
+  readonly belowMinReady?: true;
   /** A few words on why the state is not `ok`. */
   readonly note?: string;
   /** Set if only stale clusters know the host. */

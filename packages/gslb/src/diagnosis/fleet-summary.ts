@@ -135,10 +135,14 @@ function summaryText(fleet: Omit<Fleet, "summary">): string {
     const names = clusters.filter(test).map(({ name }) => name);
     return names.length === 0 ? [] : [`${listedAre(names)} ${text}`];
   };
+  const known = links.filter(({ state }) => state !== "unknown");
   const isCutOff = ({ name }: Cluster): boolean => {
-    const known = links.filter(({ to, state }) => to === name && state !== "unknown");
-    return known.length > 0 && known.every(({ state }) => state === "down");
+    const inbound = known.filter(({ to }) => to === name);
+    return inbound.length > 0 && inbound.every(({ state }) => state === "down");
   };
+  // If no link is up, no cluster is the odd one out.
+  const reporting = [...new Set(known.map(({ from }) => from))];
+  const partitioned = reporting.length > 1 && known.every(({ state }) => state === "down") ? reporting : [];
   const serving = clusters.filter((cluster) => cluster.hosts.answered > 0).length;
   const subject = `${serving === clusters.length ? "" : `${serving} of `}${counted(clusters.length, "cluster")}`;
   const failed = [
@@ -156,7 +160,8 @@ function summaryText(fleet: Omit<Fleet, "summary">): string {
     `${subject} ${serving === 1 ? "serves" : "serve"} ${counted(hosts.total - hosts.down, "host")}`,
     ...(isCurrent ? notCurrent : []),
     ...(hosts.down > 0 ? [`${counted(hosts.down, "host")} ${hosts.down === 1 ? "is" : "are"} down`] : []),
-    ...clustersThatAre("unreachable", isCutOff),
+    ...(partitioned.length === 0 ? [] : [`${listed(partitioned)} cannot reach each other`]),
+    ...clustersThatAre("unreachable", (cluster) => isCutOff(cluster) && !partitioned.includes(cluster.name)),
     ...clustersThatAre("drained", ({ drained }) => drained === "all"),
     ...clustersThatAre("partly drained", ({ drained }) => drained === "some"),
     problems.length === 0 ? "no problems" : counted(problems.length, "problem"),

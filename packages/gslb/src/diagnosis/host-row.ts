@@ -1,6 +1,7 @@
 import { hasTargets, noTargets } from "../decide/address-family.ts";
 import type { PublishedPolicy } from "../decide/published-host.ts";
 import type { Reason, ReasonRule } from "../decide/strategy.ts";
+import { minReadyAnnotation } from "../resources/gslb-annotations.ts";
 import type { ClusterFacts } from "./cluster-facts.ts";
 import type { HostRole, HostRow } from "./fleet-model.ts";
 import { answersFor, unknownCluster, type Answer } from "./host-answers.ts";
@@ -37,6 +38,7 @@ export function hostRow(host: string, clusters: readonly ClusterFacts[]): HostRo
     roles: Object.fromEntries(roles),
     shares,
     ...why,
+    ...(state === "down" && answers.some(isBelowMinReady) && { belowMinReady: true }),
     ...(answers[0]!.cluster.state !== "reachable" && { stale: true }),
   };
 }
@@ -88,6 +90,10 @@ function stateOf(
   const avoided = notes("drained", "deferred");
   if (broken.length + avoided.length === 0) return { state: "ok" };
   return { state: broken.length > 0 ? "degraded" : "diverted", note: [...broken, ...avoided].join("; ") };
+}
+
+function isBelowMinReady({ local: { record } }: Answer): boolean {
+  return record?.local?.cause?.includes(minReadyAnnotation) === true;
 }
 
 function strategyText(policy: PublishedPolicy | undefined): string {

@@ -1,3 +1,4 @@
+import { minReadyAnnotation } from "../resources/gslb-annotations.ts";
 import type { ClusterFacts } from "./cluster-facts.ts";
 import type { HostRow, Problem } from "./fleet-model.ts";
 import { groupBy } from "./group-by.ts";
@@ -44,11 +45,18 @@ const hostChecks: readonly (Omit<Problem, "message"> & {
     remedy: "Correct the problem that the Gslb's conditions report.",
   },
   {
-    affects: ({ state, noRecords }) => state === "down" && noRecords !== true,
+    affects: ({ state, noRecords, belowMinReady }) => state === "down" && !noRecords && !belowMinReady,
     text: "no cluster is healthy",
     severity: "error",
     reason: "NoHealthyCluster",
     remedy: "Restore the application in at least one cluster.",
+  },
+  {
+    affects: ({ noRecords, belowMinReady }) => !noRecords && belowMinReady === true,
+    text: "no cluster is healthy",
+    severity: "error",
+    reason: "NoHealthyCluster",
+    remedy: `Lower the Gslb's annotation ${minReadyAnnotation}, or add ready endpoints in at least one cluster.`,
   },
   {
     affects: ({ state }) => state === "split",

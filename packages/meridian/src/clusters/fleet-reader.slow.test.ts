@@ -249,3 +249,15 @@ test("reports a wrong key, an invalid Gslb and missing permissions, and knows wh
   const [za] = (await read([all[2]!])).clusters();
   assert.deepEqual(za?.missingPermissions, ["list services", "update configmaps"]);
 });
+
+test("a partition and too high a min-ready are named as such", async () => {
+  const { fleet, read } = await openReaderFleet({ eu: "keyed", us: "keyed" }, { "meridian/min-ready": "30" });
+  const [problem] = (await read()).fleet().problems;
+  assert.deepEqual([problem?.reason, problem?.hosts], ["NoHealthyCluster", [main]]);
+  assert.match(problem!.remedy, /^Lower the Gslb's annotation meridian\/min-ready/);
+  fleet.simulation.partition("eu", "us");
+  await fleet.pass(30_000);
+  const { summary } = (await read()).fleet();
+  assert.match(summary, /; eu and us cannot reach each other; /);
+  assert.doesNotMatch(summary, /unreachable/);
+});
