@@ -57,6 +57,11 @@ export async function drain(request: DrainSpec, session: DrainSession): Promise<
     terminal.print(`Stored as ${placeOf(store, desired)}.`);
   }
 
+  if (store.geoTag !== undefined && store.geoTag !== cluster && until === undefined)
+    terminal.printError(
+      `warning: this drain cannot be removed while ${store.geoTag}, which stores it, is down; drain again with --for to give it an expiry`,
+    );
+
   const others: FoundDrain[] = [...drainsElsewhere(fleet)];
   for (const stored of storedDrains(fleet)) {
     if (!hasName(objects, stored.object)) others.push(stored);

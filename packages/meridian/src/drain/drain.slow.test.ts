@@ -83,7 +83,10 @@ test("a cluster whose API server is down is drained through another, for only th
 
 test("a drain that is removed while the drained cluster is down does not return with it", async () => {
   const fleet = await DrainTestFleet.open(keyed);
+  await fleet.drain("us", { cluster: "eu", forMs: 60_000 });
+  assert.match(fleet.output.at(-1)!, /^Stored as /);
   await fleet.drain("us", { cluster: "eu" });
+  assert.match(fleet.output.at(-1)!, /^warning: this drain cannot be removed while us, .* --for /);
   await fleet.pass(1000);
   fleet.kill("eu");
   await fleet.undrain("us", { cluster: "eu" });
