@@ -92,10 +92,10 @@ if (await enterNamespace()) {
       await page.keyboard.press("Enter");
       await reads(dialog, "from eu to us, za");
       await tabTo("Reason (optional)");
-      await page.keyboard.insertText(markup);
+      await page.keyboard.insertText(`${markup}\u202e\u001b`);
       await page.keyboard.press("Enter");
       await reads(visit.node("eu"), "0% eu Drained");
-      await reads(visit.region("Drains"), markup);
+      await reads(visit.region("Drains"), String.raw`${markup}\u202e\u001b`);
       assert.equal(await page.locator("img, b").count(), 0);
       await fleet.answers(host, others);
 

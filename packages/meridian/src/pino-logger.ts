@@ -1,6 +1,5 @@
-import type { LogFields, Logger } from "@meridian/runtime";
+import { printable, type LogFields, type Logger } from "@meridian/runtime";
 import { destination, pino, type DestinationStream, type Logger as Pino } from "pino";
-import { printable } from "./cli/printable.ts";
 
 /** `json` for log collectors, `pretty` for a terminal. */
 export type LogFormat = "json" | "pretty";

@@ -6,6 +6,7 @@
  */
 
 export type * from "./fleet-model.ts";
+export { printable } from "@meridian/runtime";
 export { groupBy } from "./group-by.ts";
 export { hostHeadline } from "./host-headline.ts";
 export type { ClusterExplanation } from "./host-headline.ts";

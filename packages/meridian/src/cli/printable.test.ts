@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { printable } from "@meridian/runtime";
 import { prettyLine } from "../pino-logger.ts";
-import { jsonLines, printable } from "./printable.ts";
+import { jsonLines } from "./json-lines.ts";
 import { textTable } from "./text-table.ts";
 
 const hostile = "a\u001b[2J\u009b31m\u001b]0;title\u0007\r\n\u007f\u202e\u2066\u2028z";

@@ -1,9 +1,9 @@
+import { printable } from "@meridian/runtime";
 import { exitCodeOf, MeridianError } from "../meridian-error.ts";
 import { asMeridianError } from "./as-meridian-error.ts";
 import { loadCommands } from "./load-commands.ts";
 import { logFailure } from "./log-failure.ts";
 import { asksForVersion, parseCommandLine } from "./parse-command-line.ts";
-import { printable } from "./printable.ts";
 import { programVersion } from "./program-version.ts";
 import { processTerminal, type Terminal } from "./terminal.ts";
 

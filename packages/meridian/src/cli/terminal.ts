@@ -1,4 +1,4 @@
-import { printable } from "./printable.ts";
+import { printable } from "@meridian/runtime";
 
 /** A command's output streams, environment and signals. Output is escaped by `printable`, so print one line per call. */
 export interface Terminal {

@@ -1,4 +1,4 @@
-import { printable } from "./printable.ts";
+import { printable } from "@meridian/runtime";
 
 /** Formats rows as aligned columns, without trailing spaces. */
 export function textTable(cells: readonly (readonly string[])[], indent: string): readonly string[] {

@@ -6,7 +6,7 @@ import { nodeRuntime } from "@meridian/runtime/node";
 import { commandGroups, lastText, type Command } from "../cli/command.ts";
 import { OptionReader } from "../cli/option-values.ts";
 import { outputOption, readOutput } from "../cli/output-option.ts";
-import { jsonLines } from "../cli/printable.ts";
+import { jsonLines } from "../cli/json-lines.ts";
 import { destinationOptions, destinationText, readDestination } from "../clusters/destination.ts";
 import { openClusters } from "../clusters/open-clusters.ts";
 import { queryCluster, type ClusterQuery } from "../clusters/query-cluster.ts";

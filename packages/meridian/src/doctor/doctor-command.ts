@@ -3,7 +3,7 @@ import { DnsClient } from "@meridian/dns";
 import { silentLogger } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
 import { commandGroups, type Command } from "../cli/command.ts";
-import { jsonLines } from "../cli/printable.ts";
+import { jsonLines } from "../cli/json-lines.ts";
 import { openClusters } from "../clusters/open-clusters.ts";
 import { doctorOptions, parseDoctorOptions } from "./doctor-options.ts";
 import { runFleetChecks, runZoneChecks } from "./run-checks.ts";

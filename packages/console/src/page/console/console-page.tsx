@@ -1,3 +1,4 @@
+import { printable } from "@meridian/gslb/diagnosis";
 import { useEffect, useLayoutEffect, useRef, type ReactNode } from "react";
 import { keepFocus } from "../browser/keep-focus.ts";
 import { applyTheme, themes, type Theme } from "../browser/theme.ts";
@@ -32,7 +33,7 @@ export function ConsolePage(): ReactNode {
   const live = useFleet();
   const route = useRoute();
   const main = useRef<HTMLElement>(null);
-  const title = route.params.get("name") ?? sections[route.path] ?? "Not found";
+  const title = printable(route.params.get("name") ?? sections[route.path] ?? "Not found");
   const shownTitle = useRef(title);
 
   useLayoutEffect(() => applyTheme(theme), [theme]);
@@ -81,7 +82,7 @@ export function ConsolePage(): ReactNode {
 
 function View({ live, route }: { readonly live: LiveFleet; readonly route: Route }): ReactNode {
   const { faults, fleet, revision, rows } = live;
-  const host = route.params.get("name");
+  const host = printable(route.params.get("name") ?? "");
   if (fleet === undefined) return <h1>Reading the clusters…</h1>;
   if (route.path === "/") return <FleetView fleet={fleet} faults={faults} rows={rows} />;
   if (route.path === "/hosts") return <HostsView fleet={fleet} rows={rows} route={route} />;

@@ -5,6 +5,8 @@ const idleTimeoutMs = 15_000;
 export interface FollowOptions<Events> {
   /** The URL of the next connection. `lastId` is empty until an event with an ID has arrived. */
   readonly url: (lastId: string) => string;
+  /** Default: `JSON.parse`. */
+  readonly parse?: (json: string) => unknown;
   readonly on: { readonly [Name in keyof Events]: (data: Events[Name]) => void };
   /** Called whenever a connection ends. The stream then reconnects automatically. */
   readonly onLost: (cause: "error" | "idle" | "hidden") => void;
@@ -14,7 +16,12 @@ export interface FollowOptions<Events> {
  * Follows server-sent events with JSON data until the returned function is called. The stream is closed while the page
  * is hidden: a browser opens at most six connections to a server, so a seventh tab could otherwise not load.
  */
-export function followEvents<Events>({ on, onLost, url }: FollowOptions<Events>): () => void {
+export function followEvents<Events>({
+  on,
+  onLost,
+  parse = JSON.parse,
+  url,
+}: FollowOptions<Events>): () => void {
   let source: EventSource | undefined;
   let timer: ReturnType<typeof setTimeout> | undefined;
   let lastId = "";
@@ -42,7 +49,7 @@ export function followEvents<Events>({ on, onLost, url }: FollowOptions<Events>)
       source.addEventListener(name, (event: MessageEvent<string>) => {
         resetIdleTimer();
         lastId = event.lastEventId || lastId;
-        on[name](JSON.parse(event.data) as Events[typeof name]);
+        on[name](parse(event.data) as Events[typeof name]);
       });
     }
   };

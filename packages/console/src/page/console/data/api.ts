@@ -1,5 +1,6 @@
 import { useEffect, useEffectEvent, useState } from "react";
 import type { ConsoleError, ConsoleRoutes } from "../../../console-protocol.ts";
+import { parsePrintable } from "./parse-json.ts";
 
 export type ApiRoute = keyof ConsoleRoutes;
 export type ApiRequest<R extends ApiRoute> = ConsoleRoutes[R]["request"];
@@ -27,10 +28,11 @@ export async function call<R extends ApiRoute>(route: R, request: ApiRequest<R>)
           headers: { "content-type": "application/json" },
           body: JSON.stringify(request),
         }));
-    if (response.ok) return { data: (await response.json()) as ConsoleRoutes[R]["response"] };
+    const text = await response.text();
+    if (response.ok) return { data: parsePrintable(text) as ConsoleRoutes[R]["response"] };
     // A wrong token and an oversized body are refused in plain text, before the request reaches the API.
     const isJson = response.headers.get("content-type")?.startsWith("application/json");
-    return { error: isJson ? ((await response.json()) as ConsoleError).error : await response.text() };
+    return { error: isJson ? (parsePrintable(text) as ConsoleError).error : text };
   } catch {
     return { error: "The console's server did not respond. Check that it is still running." };
   }

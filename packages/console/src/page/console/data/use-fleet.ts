@@ -2,6 +2,7 @@ import type { Fleet, HostRow } from "@meridian/gslb/diagnosis";
 import { useEffect, useState } from "react";
 import type { ConsoleEvents, Fault, FleetUpdate } from "../../../console-protocol.ts";
 import { followEvents } from "../../stream/follow-events.ts";
+import { parsePrintable } from "./parse-json.ts";
 
 /** The fleet as the server last sent it. */
 export interface LiveFleet {
@@ -47,6 +48,7 @@ export function useFleet(): LiveFleet {
     };
     return followEvents<ConsoleEvents>({
       url: (after) => (after === "" ? "api/events" : `api/events?${new URLSearchParams({ after })}`),
+      parse: parsePrintable,
       on: { fleet: receive, ping: () => receive() },
       onLost: (cause) => setLive((old) => ({ ...old, link: cause === "hidden" ? "connecting" : "away" })),
     });
