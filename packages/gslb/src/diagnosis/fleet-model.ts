@@ -28,6 +28,8 @@ export interface Fleet {
   readonly unmatchedContexts?: readonly Pick<Cluster, "name" | "state" | "stateReason">[];
   readonly links: readonly Link[];
   readonly drains: readonly FleetDrain[];
+  /** The running failback delays. Absent if there are none. */
+  readonly delays?: readonly FleetDelay[];
   /** Errors first. A problem that many hosts have appears once. */
   readonly problems: readonly Problem[];
   readonly hosts: Readonly<Record<HostState | "total", number>>;
@@ -83,6 +85,22 @@ export interface FleetDrain {
   readonly source: string;
 }
 
+/** A recovered cluster that is waiting for its failback delay to end. */
+export interface HostDelay {
+  readonly cluster: string;
+  /** Whether it waits for `meridian failback`. */
+  readonly isManual: boolean;
+  /** Absent if it is manual, or if its end is not known yet. */
+  readonly until?: string;
+}
+
+/** The delays of one cluster for many hosts. `until` is the end of the last. */
+export interface FleetDelay extends HostDelay {
+  /** Up to 5 of the hosts, and how many there are. */
+  readonly hosts: readonly string[];
+  readonly hostCount: number;
+}
+
 /** Something that needs attention. */
 export interface Problem {
   readonly severity: "error" | "warning";
@@ -128,6 +146,8 @@ export interface HostRow {
   readonly noRecords?: true;
   /** Set if the host is `down`, and a cluster has ready endpoints but fewer than `meridian/min-ready` requires. */
   readonly belowMinReady?: true;
+  /** The running failback delays. Absent if there are none. */
+  readonly delays?: readonly HostDelay[];
   /** A few words on why the state is not `ok`. */
   readonly note?: string;
   /** Set if only stale clusters know the host. */
@@ -239,6 +259,20 @@ export interface DrainPreview {
   readonly shares: readonly { readonly cluster: string; readonly before: number; readonly after: number }[];
   /** Why the preview may be incomplete, and which clusters would ignore the change. */
   readonly warnings: readonly string[];
+}
+
+/** What a failback request would do. `moves` and `stays` list only the hosts for which a delay is or may be running. */
+export interface FailbackPreview extends DrainPreview {
+  readonly delays: readonly FleetDelay[];
+  /** The requested hosts that no Gslb has. */
+  readonly unknownHosts: readonly string[];
+  /** Absent if no delay is running. */
+  readonly request?: {
+    /** The requested hosts for which a delay is or may be running. Absent for all hosts. */
+    readonly hosts?: readonly string[];
+    /** The clusters that should store it. Empty if no waiting cluster would accept it. */
+    readonly storeIn: readonly string[];
+  };
 }
 
 /** Hosts whose answers would lead to other clusters. */

@@ -2,6 +2,7 @@ import { formatTime } from "@meridian/kube";
 import type { PeerLinkState } from "../fleet/cluster-state.ts";
 import { omitUndefined } from "../resources/omit-undefined.ts";
 import { freshest, type ClusterFacts, type FleetFacts } from "./cluster-facts.ts";
+import { fleetDelays } from "./failback-delays.ts";
 import type { Cluster, Fleet, FleetDrain, HostRow, Link } from "./fleet-model.ts";
 import { groupBy } from "./group-by.ts";
 import { knownServers, serversByZone } from "./known-servers.ts";
@@ -43,6 +44,7 @@ export function fleetSummary(
   });
   const hosts = { total: rows.length, down: 0, split: 0, degraded: 0, diverted: 0, ok: 0 };
   for (const { state } of rows) hosts[state] += 1;
+  const delays = fleetDelays(rows);
   const fleet = {
     clusters,
     ...(unmatched.length > 0 && {
@@ -54,6 +56,7 @@ export function fleetSummary(
     }),
     links: facts.flatMap(linksOf),
     drains,
+    ...(delays.length > 0 && { delays }),
     problems: fleetProblems([...facts, ...unmatched], rows),
     hosts,
   };

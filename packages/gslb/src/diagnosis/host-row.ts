@@ -3,6 +3,7 @@ import type { PublishedPolicy } from "../decide/published-host.ts";
 import type { Reason, ReasonRule } from "../decide/strategy.ts";
 import { minReadyAnnotation } from "../resources/gslb-annotations.ts";
 import type { ClusterFacts } from "./cluster-facts.ts";
+import { hostDelays } from "./failback-delays.ts";
 import type { HostRole, HostRow } from "./fleet-model.ts";
 import { answersFor, unknownCluster, type Answer } from "./host-answers.ts";
 import type { LocalHost } from "./local-hosts.ts";
@@ -31,12 +32,14 @@ export function hostRow(host: string, clusters: readonly ClusterFacts[]): HostRo
   const roles = clusters.map((cluster) => [cluster.name, roleOf(cluster, answers)] as const);
   const { state, ...why } = stateOf(answers, roles);
   const { [unknownCluster]: _unknown, ...shares } = sharesOf(answers);
+  const delays = hostDelays(answers);
   return {
     host,
     state,
     strategy: strategyText(answers.find(({ local }) => local.policy)?.local.policy),
     roles: Object.fromEntries(roles),
     shares,
+    ...(delays.length > 0 && { delays }),
     ...why,
     ...(state === "down" && answers.some(isBelowMinReady) && { belowMinReady: true }),
     ...(answers[0]!.cluster.state !== "reachable" && { stale: true }),

@@ -10,6 +10,6 @@ export { printable } from "@meridian/runtime";
 export { groupBy } from "./group-by.ts";
 export { hostHeadline } from "./host-headline.ts";
 export type { ClusterExplanation } from "./host-headline.ts";
-export { counted, listed, percent } from "./phrases.ts";
+export { counted, delayEnd, durationText, listed, percent } from "./phrases.ts";
 export { compareRows, hostStates } from "./row-order.ts";
 export type { ClusterState, PeerAuthentication, PeerLinkState, ZoneState } from "../fleet/cluster-state.ts";

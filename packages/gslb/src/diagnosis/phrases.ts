@@ -1,3 +1,5 @@
+import type { HostDelay } from "./fleet-model.ts";
+
 /** "eu", "eu and us", "eu, us and za". */
 export function listed(names: readonly string[]): string {
   return names.length < 2 ? names.join("") : `${names.slice(0, -1).join(", ")} and ${names.at(-1)}`;
@@ -18,4 +20,19 @@ export function percent(share: number): string {
   if (share > 1e-6 && share < 0.005) return "<1%";
   if (share >= 0.995 && share < 1 - 1e-6) return ">99%";
   return `${Math.round(share * 100)}%`;
+}
+
+/** "45 s", "12 min", "3 h". */
+export function durationText(ms: number): string {
+  const seconds = Math.max(0, Math.round(ms / 1000));
+  if (seconds < 60) return `${seconds} s`;
+  return seconds < 7200 ? `${Math.round(seconds / 60)} min` : `${Math.round(seconds / 3600)} h`;
+}
+
+/** Completes "eu waits": "for another 12 min". @param now wall-clock milliseconds */
+export function delayEnd({ isManual, until }: HostDelay, now: number): string {
+  if (isManual) return 'until "meridian failback"';
+  return until === undefined
+    ? "for its failback delay"
+    : `for another ${durationText(Date.parse(until) - now)}`;
 }

@@ -9,9 +9,11 @@ import type { ZoneDelegation } from "../../resources/zone-delegation.ts";
 import { TaskScope } from "../../tasks/task-scope.ts";
 import type { FleetFacts } from "../cluster-facts.ts";
 import { drainPreview } from "../drain-preview.ts";
+import { failbackPreview } from "../failback-preview.ts";
 import type {
   DrainChange,
   DrainPreview,
+  FailbackPreview,
   Fleet,
   FleetChange,
   HostDetail,
@@ -41,6 +43,8 @@ export interface FleetView {
   /** Lists the Events of the host's Gslbs. */
   timeline(name: string): Promise<Timeline>;
   preview(change: DrainChange): DrainPreview;
+  /** @param hosts default: all */
+  previewFailback(hosts?: readonly string[]): FailbackPreview;
   /** The objects behind the model, for the clusters that have been read. */
   clusters(): readonly ReadCluster[];
 }
@@ -183,6 +187,10 @@ export class FleetReader implements FleetView {
 
   preview(change: DrainChange): DrainPreview {
     return drainPreview(change, this.#facts, this.#rows.keys());
+  }
+
+  previewFailback(hosts?: readonly string[]): FailbackPreview {
+    return failbackPreview(hosts, this.#facts, this.#rows.keys());
   }
 
   clusters(): readonly ReadCluster[] {
