@@ -40,7 +40,7 @@ export interface Invocation {
 export interface Command {
   /** The words that name it: `["demo", "failover"]`. */
   readonly words: readonly string[];
-  /** Names of the positional arguments, all required. The last can be repeated if its name ends in `...`. */
+  /** Names of the positional arguments. The last can be repeated if it has `...`, and omitted if it is in brackets. */
   readonly positionals: readonly string[];
   /** The heading that `meridian --help` lists the command under. */
   readonly group?: string;

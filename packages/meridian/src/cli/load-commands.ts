@@ -13,6 +13,7 @@ const loaders: readonly (readonly [string, () => Promise<Command>])[] = [
   ["doctor", async () => (await import("../doctor/doctor-command.ts")).doctorCommand],
   ["drain", async () => (await import("../drain/drain-commands.ts")).drainCommand],
   ["undrain", async () => (await import("../drain/drain-commands.ts")).undrainCommand],
+  ["failback", async () => (await import("../failback/failback-command.ts")).failbackCommand],
   ["crds", async () => (await import("../operator/crds-command.ts")).crdsCommand],
   ["types", async () => (await import("../crds/types-command.ts")).typesCommand],
   // Subcommands come before their parent command, because the first match wins.

@@ -100,9 +100,9 @@ function optionProblem(message: string): string {
 
 function positionalError(command: Command, given: readonly string[]): string | undefined {
   const wanted = command.positionals;
-  if (given.length < wanted.length)
-    return usageError(command, `missing argument ${wanted.slice(given.length).join(" ")}`);
-  if (given.length > wanted.length && wanted.at(-1)?.endsWith("...") !== true)
+  const missing = wanted.slice(given.length).filter((name) => !name.startsWith("["));
+  if (missing.length > 0) return usageError(command, `missing argument ${missing.join(" ")}`);
+  if (given.length > wanted.length && wanted.at(-1)?.includes("...") !== true)
     return usageError(command, `unexpected argument "${given.slice(wanted.length).join(" ")}"`);
   return undefined;
 }

@@ -1,5 +1,5 @@
 import type { ExplainedPeer } from "@meridian/gslb";
-import type { PublishedExplanation as Explanation } from "@meridian/gslb/diagnosis";
+import { durationText, type PublishedExplanation as Explanation } from "@meridian/gslb/diagnosis";
 
 /** A label and its text. */
 export type Row = readonly [string, string];
@@ -39,6 +39,8 @@ export function decisionRows(explanation: Explanation, now: number): readonly Ro
           `${reason.geoTag} has weight 0, so it is a fallback for when no cluster with a positive weight is healthy`,
         ]);
     }
+    if (explanation.decision.reasons.some(({ rule }) => rule === "FailbackDelay"))
+      rows.push(["failback", `to end the delay now, run "meridian failback ${explanation.host}"`]);
   }
   return rows;
 }
@@ -185,12 +187,6 @@ function heartbeatTexts({ heartbeat }: ExplainedPeer, now: number): readonly str
 
 function addressesText(addresses: readonly string[]): string {
   return addresses.length === 0 ? "no addresses" : addresses.join(" ");
-}
-
-function durationText(ms: number): string {
-  const seconds = Math.max(0, Math.round(ms / 1000));
-  if (seconds < 60) return `${seconds} s`;
-  return seconds < 7200 ? `${Math.round(seconds / 60)} min` : `${Math.round(seconds / 3600)} h`;
 }
 
 function agoText(time: string, now: number): string {

@@ -1,10 +1,17 @@
-import { percent, type Cluster, type Fleet, type FleetDrain, type Problem } from "@meridian/gslb/diagnosis";
+import {
+  percent,
+  type Cluster,
+  type Fleet,
+  type FleetDelay,
+  type FleetDrain,
+  type Problem,
+} from "@meridian/gslb/diagnosis";
 import { textTable } from "../cli/text-table.ts";
-import { hostsText } from "../drain/drain-text.ts";
+import { hostsText, sampleText } from "../drain/drain-text.ts";
 import type { ServerStatus } from "../playground/server-status.ts";
 
 /**
- * The playground's servers, the clusters, the problems and the drains. Scripts select a playground server by the first
+ * The playground's servers, the clusters, the problems, the drains and the failback delays. Scripts select a playground server by the first
  * column, so no other line starts with a bare geo tag.
  */
 export function statusText(fleet: Fleet, servers: readonly ServerStatus[] | undefined): readonly string[] {
@@ -14,6 +21,7 @@ export function statusText(fleet: Fleet, servers: readonly ServerStatus[] | unde
     clusterLines(fleet),
     fleet.problems.flatMap(problemLines),
     drainLines(fleet.drains),
+    delayLines(fleet.delays ?? []),
   ];
   return sections.flatMap((lines) => (lines.length === 0 ? [] : ["", ...lines])).slice(1);
 }
@@ -91,10 +99,9 @@ function problemLines({
   hosts = [],
   hostCount = 0,
 }: Problem): readonly string[] {
-  const more = hostCount > hosts.length ? ` and ${hostCount - hosts.length} more` : "";
   return [
     `${severity}: ${message} (${reason})`,
-    ...(hosts.length === 0 ? [] : [`  hosts: ${hosts.join(", ")}${more}`]),
+    ...(hosts.length === 0 ? [] : [`  hosts: ${sampleText(hosts, hostCount)}`]),
     `  fix: ${remedy}`,
   ];
 }
@@ -110,4 +117,17 @@ function drainLines(drains: readonly FleetDrain[]): readonly string[] {
   return rows.length === 0
     ? []
     : textTable([["DRAIN", "HOSTS", "UNTIL", "STORED AS", "REASON"], ...rows], "");
+}
+
+function delayLines(delays: readonly FleetDelay[]): readonly string[] {
+  if (delays.length === 0) return [];
+  const rows = delays.map(({ cluster, hosts, hostCount, isManual, until = isManual ? "manual" : "-" }) => [
+    `delay/${cluster}`,
+    sampleText(hosts, hostCount),
+    until,
+  ]);
+  return [
+    ...textTable([["FAILBACK DELAY", "HOSTS", "UNTIL"], ...rows], ""),
+    'To end a delay now, run "meridian failback HOST".',
+  ];
 }

@@ -112,7 +112,8 @@ function knownCluster(cluster: string, { geoTags }: DrainFleet): string {
   throw new MeridianError("Usage", `CLUSTER ${cluster}: must be one of ${geoTags?.join(", ")}`);
 }
 
-function firstStore({ stores: [store] }: DrainFleet): DrainStore {
+/** @throws MeridianError if there is none */
+export function firstStore({ stores: [store] }: DrainFleet): DrainStore {
   if (store !== undefined) return store;
   throw new MeridianError(
     "RequestFailed",

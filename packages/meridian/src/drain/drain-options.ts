@@ -21,13 +21,18 @@ export function readScope(invocation: Invocation, reader: OptionReader): DrainSc
   const lists = invocation.text.get("host")?.map((text) => splitList(text));
   if (lists?.some((list) => list.length === 0) === true)
     reader.problem("--host is empty; name a host, or omit the option for all hosts");
-  const hosts = lists && [...new Set(lists.flat().map(canonicalName))];
-  for (const host of hosts ?? [])
+  return { cluster, hosts: lists && readHosts(lists.flat(), "--host", reader) };
+}
+
+/** The distinct hosts in canonical form. @param source what an error calls the option or argument */
+export function readHosts(given: readonly string[], source: string, reader: OptionReader): readonly string[] {
+  const hosts = [...new Set(given.map(canonicalName))];
+  for (const host of hosts)
     if (balancedHostProblem(host) !== undefined)
       reader.problem(
-        `--host ${JSON.stringify(host)}: must be a host name without a scheme, port or path, for example app.cloud.example.com`,
+        `${source} ${JSON.stringify(host)}: must be a host name without a scheme, port or path, for example app.cloud.example.com`,
       );
-  return { cluster, hosts };
+  return hosts;
 }
 
 /** Reads `--for` in milliseconds: a Kubernetes duration, which may start with a number of days. */

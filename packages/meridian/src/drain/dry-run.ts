@@ -34,15 +34,9 @@ export async function dryRun(
 
 /** @throws MeridianError if no cluster could be read, or if the command itself would refuse the change */
 export function checkedPreview(view: FleetView, change: DrainChange, now: number): DrainPreview {
-  const { clusters, problems } = view.fleet();
+  checkReadable(view);
   const read = view.clusters();
-  if (!clusters.some(({ state }) => state === "reachable" || state === "stale"))
-    throw new MeridianError(
-      "RequestFailed",
-      problems.map(({ message, remedy }) => `${message}. ${remedy}`).join(" ") ||
-        "no cluster has been read yet",
-    );
-  const names = clusters.map(({ name }) => name);
+  const names = view.fleet().clusters.map(({ name }) => name);
   const cluster = parseChoice(change.cluster, names);
   if (cluster === undefined)
     throw new MeridianError("Usage", `CLUSTER ${change.cluster}: must be one of ${names.join(", ")}`);
@@ -55,22 +49,40 @@ export function checkedPreview(view: FleetView, change: DrainChange, now: number
   return view.preview(change);
 }
 
-export function previewLines({ summary, moves, stays, shares }: DrainPreview): readonly string[] {
+/** @throws MeridianError if no cluster could be read */
+export function checkReadable(view: FleetView): void {
+  const { clusters, problems } = view.fleet();
+  if (clusters.some(({ state }) => state === "reachable" || state === "stale")) return;
+  throw new MeridianError(
+    "RequestFailed",
+    problems.map(({ message, remedy }) => `${message}. ${remedy}`).join(" ") ||
+      "no cluster has been read yet",
+  );
+}
+
+export function previewLines(preview: DrainPreview): readonly string[] {
+  const rows = preview.shares.map(({ cluster, before, after }) => [cluster, percent(before), percent(after)]);
+  return [
+    `${preview.summary} This is a dry run, so nothing was changed.`,
+    ...outcomeLines(preview),
+    ...(rows.length === 0 ? [] : ["", ...textTable([["CLUSTER", "SHARE NOW", "SHARE AFTER"], ...rows], "")]),
+  ];
+}
+
+/** A section for each group of hosts that move or stay. */
+export function outcomeLines({ moves, stays }: DrainPreview): readonly string[] {
   const section = (title: string, hosts: readonly string[]): readonly string[] => [
     "",
     `${title}:`,
     ...hosts.slice(0, hostsMax).map((host) => `  ${host}`),
     ...(hosts.length > hostsMax ? [`  and ${hosts.length - hostsMax} more`] : []),
   ];
-  const rows = shares.map(({ cluster, before, after }) => [cluster, percent(before), percent(after)]);
   return [
-    `${summary} This is a dry run, so nothing was changed.`,
     ...moves.flatMap(({ from, to, note, hosts }) =>
       section(`From ${from.join(", ")} to ${to.join(", ")}${note === undefined ? "" : ` (${note})`}`, hosts),
     ),
     ...stays.flatMap(({ reason, text, hosts }) =>
       section(`${reason === "Unknown" ? "Unknown" : "Not moved"} (${text})`, hosts),
     ),
-    ...(rows.length === 0 ? [] : ["", ...textTable([["CLUSTER", "SHARE NOW", "SHARE AFTER"], ...rows], "")]),
   ];
 }
