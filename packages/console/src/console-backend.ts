@@ -1,6 +1,7 @@
 import type {
   DrainChange,
   DrainPreview,
+  FailbackPreview,
   Fleet,
   FleetChange,
   HostDetail,
@@ -13,6 +14,7 @@ import type {
   DnsQuery,
   DrainRequest,
   DrainScope,
+  FailbackRequest,
   Fault,
 } from "./console-protocol.ts";
 
@@ -34,8 +36,16 @@ export interface ConsoleBackend {
   preview(change: DrainChange): DrainPreview;
   drain(request: DrainRequest): Promise<ActionResult>;
   undrain(scope: DrainScope): Promise<ActionResult>;
+  /** Without it, the failback routes respond with 404. */
+  readonly failback?: ConsoleFailback | undefined;
   /** Absent for real clusters. */
   readonly faults?: ConsoleFaults | undefined;
+}
+
+/** Ends a host's failback delays. */
+export interface ConsoleFailback {
+  preview(request: Pick<FailbackRequest, "host">): FailbackPreview;
+  request(request: FailbackRequest): Promise<ActionResult>;
 }
 
 /** Injects failures into the playground. */

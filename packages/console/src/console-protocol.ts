@@ -3,6 +3,7 @@
 import type {
   DrainChange,
   DrainPreview,
+  FailbackPreview,
   Fleet,
   HostDetail,
   HostRow,
@@ -19,6 +20,8 @@ export interface ConsoleRoutes {
   "POST api/drain-preview": { request: DrainChange; response: DrainPreview };
   "POST api/drain": { request: DrainRequest; response: ActionResult };
   "POST api/undrain": { request: DrainScope; response: ActionResult };
+  "POST api/failback-preview": { request: Pick<FailbackRequest, "host">; response: FailbackPreview };
+  "POST api/failback": { request: FailbackRequest; response: ActionResult };
   /** 404 outside the playground. */
   "POST api/fault": { request: { readonly fault: Fault; readonly active: boolean }; response: ActionResult };
 }
@@ -94,6 +97,12 @@ export interface DrainScope {
 export interface DrainRequest extends DrainScope {
   /** As for `meridian drain --for`, such as `30m`. Default: until undrained. */
   readonly duration?: string | undefined;
+  readonly reason?: string | undefined;
+}
+
+/** Ends the running failback delays of one host. */
+export interface FailbackRequest {
+  readonly host: string;
   readonly reason?: string | undefined;
 }
 

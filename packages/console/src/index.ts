@@ -1,4 +1,4 @@
-export type { ConsoleBackend, ConsoleFaults } from "./console-backend.ts";
+export type { ConsoleBackend, ConsoleFailback, ConsoleFaults } from "./console-backend.ts";
 export type {
   ActionResult,
   ConsoleError,
@@ -8,6 +8,7 @@ export type {
   DnsQuery,
   DrainRequest,
   DrainScope,
+  FailbackRequest,
   Fault,
   FleetUpdate,
 } from "./console-protocol.ts";

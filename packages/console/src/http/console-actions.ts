@@ -10,7 +10,7 @@ type Actions = {
 
 /** The `POST` routes. Each checks the shape of its body and calls the backend. */
 export function consoleActions(backend: ConsoleBackend): Actions {
-  const { faults } = backend;
+  const { failback, faults } = backend;
   return {
     async "POST api/query"(body) {
       const fields = new Fields(body, ["host", "type", "subnet"]);
@@ -28,6 +28,14 @@ export function consoleActions(backend: ConsoleBackend): Actions {
       return backend.drain({ ...scopeOf(fields), duration, reason });
     },
     "POST api/undrain": (body) => backend.undrain(scopeOf(new Fields(body, ["cluster", "hosts"]))),
+    ...(failback !== undefined && {
+      "POST api/failback-preview": (body) =>
+        failback.preview({ host: new Fields(body, ["host"]).text("host") }),
+      "POST api/failback"(body) {
+        const fields = new Fields(body, ["host", "reason"]);
+        return failback.request({ host: fields.text("host"), reason: fields.optionalText("reason") });
+      },
+    }),
     ...(faults !== undefined && {
       async "POST api/fault"(body) {
         const fields = new Fields(body, ["fault", "active"]);

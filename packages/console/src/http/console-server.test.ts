@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { DrainPreview, Fleet, HostDetail } from "@meridian/gslb/diagnosis";
+import type { DrainPreview, FailbackPreview, Fleet, HostDetail } from "@meridian/gslb/diagnosis";
 import type { HttpResponse } from "@meridian/runtime";
 import { Simulation } from "@meridian/runtime/sim";
 import type { ConsoleBackend } from "../console-backend.ts";
@@ -17,6 +17,8 @@ const posts = {
   "api/drain-preview": { action: "drain", ...eu },
   "api/drain": eu,
   "api/undrain": eu,
+  "api/failback-preview": { host: "a" },
+  "api/failback": { host: "a" },
   "api/fault": stop,
 };
 const gets = ["api/events", "api/host?name=a"];
@@ -53,6 +55,10 @@ function fixture(overrides: Partial<ConsoleBackend> = {}) {
       preview: (change) => ({ summary: String(calls.push(change)) }) as DrainPreview,
       drain: record(done),
       undrain: record(done),
+      failback: {
+        preview: (request) => ({ summary: String(calls.push(request)) }) as FailbackPreview,
+        request: record(done),
+      },
       faults: {
         list: () => Promise.resolve([...faults]),
         set: (fault) => Promise.resolve(void faults.push(fault)),

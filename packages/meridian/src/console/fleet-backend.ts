@@ -8,9 +8,10 @@ import { OptionReader } from "../cli/option-values.ts";
 import type { OpenedClusters } from "../clusters/open-clusters.ts";
 import { dnsServerOf, queryCluster } from "../clusters/query-cluster.ts";
 import { drain, undrain, type DrainSession } from "../drain/drain-actions.ts";
-import { expiryOf, readDuration, readScope } from "../drain/drain-options.ts";
+import { expiryOf, readDuration, readHosts, readScope } from "../drain/drain-options.ts";
 import { checkedPreview } from "../drain/dry-run.ts";
 import { actOnDrains } from "../drain/open-drain-fleet.ts";
+import { checkedFailback, failback } from "../failback/failback-actions.ts";
 
 export interface BackendParts {
   readonly clock: Clock;
@@ -27,7 +28,7 @@ export function fleetBackend({ clock, opened, view, dnsClient, faults }: Backend
       const messages: string[] = [];
       const warnings: string[] = [];
       const terminal = {
-        print: (line: string) => void messages.push(line),
+        print: (line: string) => void (line !== "" && messages.push(line)),
         printError: (line: string) => void warnings.push(line.replace(/^(warning|meridian): /, "")),
       };
       return { done: await action({ fleet, terminal, now: clock.now() }), messages, warnings };
@@ -62,6 +63,16 @@ export function fleetBackend({ clock, opened, view, dnsClient, faults }: Backend
       const { scope } = parseDrainRequest(request);
       return await captureOutput((session) => undrain(scope, session));
     },
+    failback: {
+      preview: ({ host }) => checkedFailback(view, parseHost(host)),
+      async request({ host, reason }) {
+        const hosts = parseHost(host);
+        return await captureOutput(async (session) => {
+          await failback({ hosts, reason }, view, session);
+          return true;
+        });
+      },
+    },
   };
 }
 
@@ -82,6 +93,14 @@ function parseDrainRequest({
   const read = { scope: readScope(invocation, reader), durationMs: readDuration(invocation, reader) };
   reader.finish();
   return read;
+}
+
+/** @throws MeridianError `Usage` */
+function parseHost(host: string): readonly string[] {
+  const reader = new OptionReader();
+  const hosts = readHosts([host.trim()], "host", reader);
+  reader.finish();
+  return hosts;
 }
 
 function readSubnet(subnet: string | undefined, reader: OptionReader): string | undefined {

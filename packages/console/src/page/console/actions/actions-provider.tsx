@@ -1,10 +1,10 @@
-import type { DrainChange } from "@meridian/gslb/diagnosis";
 import { useEffect, useMemo, useState, type ReactNode } from "react";
 import type { ActionResult } from "../../../console-protocol.ts";
 import { call } from "../data/api.ts";
 import { useRoute } from "../route.ts";
-import { ActionsContext, type Actions } from "./actions-context.ts";
+import { ActionsContext, type Actions, type Change } from "./actions-context.ts";
 import { DrainDialog } from "./drain-dialog.tsx";
+import { FailbackDialog } from "./failback.tsx";
 
 /** Runs actions and shows the last result, which must outlive the button that started it. */
 export function ActionsProvider(props: {
@@ -12,7 +12,7 @@ export function ActionsProvider(props: {
   readonly children: ReactNode;
 }): ReactNode {
   const route = useRoute();
-  const [change, setChange] = useState<DrainChange>();
+  const [change, setChange] = useState<Change>();
   const [result, setResult] = useState<ActionResult>();
   // The browser's Back button leaves the view, so it cancels the dialog too.
   useEffect(() => setChange(undefined), [route]);
@@ -26,16 +26,14 @@ export function ActionsProvider(props: {
     }),
     [],
   );
+  const dialog = { revision: props.revision, onDone: setResult, onClose: () => setChange(undefined) };
   return (
     <ActionsContext value={actions}>
       <div className="view">{props.children}</div>
-      {change !== undefined && (
-        <DrainDialog
-          change={change}
-          revision={props.revision}
-          onDone={setResult}
-          onClose={() => setChange(undefined)}
-        />
+      {change?.action === "failback" ? (
+        <FailbackDialog host={change.host} {...dialog} />
+      ) : (
+        change && <DrainDialog change={change} {...dialog} />
       )}
       <div className="result" role="status">
         {result !== undefined && (

@@ -1,48 +1,49 @@
-import { counted, type DrainChange, type DrainPreview } from "@meridian/gslb/diagnosis";
+import { counted, type DrainPreview } from "@meridian/gslb/diagnosis";
 import { useEffect, useId, useRef, useState, type ReactNode } from "react";
 import type { ActionResult } from "../../../console-protocol.ts";
-import { call, useLive } from "../data/api.ts";
-import { Input, Select, submitting } from "../field.tsx";
+import { submitting } from "../field.tsx";
 import { ShareBar } from "../fleet/share-bar.tsx";
 import { number } from "../format.ts";
 import { ErrorNotice, RowHeader, Table } from "../panel.tsx";
 import { Sign, type Label } from "../status.tsx";
-import { verbs } from "./drain-button.tsx";
 
-export interface DrainDialogProps {
-  readonly change: DrainChange;
+/** What the page passes to the dialog of any action. */
+export interface DialogProps {
   readonly revision: number;
   readonly onDone: (result: ActionResult) => void;
   readonly onClose: () => void;
 }
 
-const durations = [
-  ["30m", "30 minutes"],
-  ["2h", "2 hours"],
-  ["24h", "24 hours"],
-  ["", "Until undrained"],
-] as const;
+interface PreviewDialogProps extends DialogProps {
+  readonly title: string;
+  /** Completes "Confirm". */
+  readonly action: string;
+  readonly preview: { readonly data?: DrainPreview; readonly error?: string };
+  /** Whether the action has nothing to do. */
+  readonly isMoot?: boolean;
+  readonly apply: (
+    field: (name: string) => string,
+  ) => Promise<{ readonly data?: ActionResult; readonly error?: string }>;
+  /** The form's fields. */
+  readonly children: ReactNode;
+}
+
 const listedMax = 200;
 
-/** Previews a drain or an undrain, and applies it on confirmation. The preview follows the fleet while it is open. */
-export function DrainDialog({ change, onClose, onDone, revision }: DrainDialogProps): ReactNode {
-  const { action, cluster, hosts } = change;
-  const scope = { cluster, ...(hosts && { hosts }) };
-  const preview = useLive("POST api/drain-preview", change, revision);
+/** Shows which hosts an action would move, and applies it on confirmation. */
+export function PreviewDialog(props: PreviewDialogProps): ReactNode {
+  const { action, apply, children, isMoot = false, onClose, onDone, preview, title } = props;
   const [error, setError] = useState<string>();
   const [busy, setBusy] = useState(false);
   const dialog = useRef<HTMLDialogElement>(null);
   const id = useId();
   useEffect(() => dialog.current?.showModal(), []);
 
-  const blocked = busy || preview.data === undefined || preview.error !== undefined;
+  const blocked = busy || isMoot || preview.data === undefined || preview.error !== undefined;
   const confirm = submitting(async (field) => {
     if (blocked) return;
     setBusy(true);
-    const [duration, reason] = [field("duration"), field("reason")];
-    const outcome = await (action === "drain"
-      ? call("POST api/drain", { ...scope, ...(duration && { duration }), ...(reason && { reason }) })
-      : call("POST api/undrain", scope));
+    const outcome = await apply(field);
     setBusy(false);
     setError(outcome.error);
     // If the dialog was closed meanwhile, an error must still be shown.
@@ -54,21 +55,13 @@ export function DrainDialog({ change, onClose, onDone, revision }: DrainDialogPr
   return (
     <dialog ref={dialog} aria-labelledby={id} onClose={onClose}>
       <form onSubmit={confirm}>
-        <h2 id={id}>
-          {verbs[action]} {cluster} for{" "}
-          {hosts === undefined ? "all hosts" : hosts.length === 1 ? hosts[0] : counted(hosts.length, "host")}
-        </h2>
+        <h2 id={id}>{title}</h2>
         {preview.data === undefined ? (
           preview.error === undefined && <p>Computing the preview…</p>
         ) : (
           <Preview {...preview.data} />
         )}
-        {action === "drain" && (
-          <div className="row">
-            <Select label="Duration" name="duration" options={durations} defaultValue="" />
-            <Input label="Reason (optional)" name="reason" />
-          </div>
-        )}
+        {children}
         <ErrorNotice>{error ?? preview.error}</ErrorNotice>
         <div className="row end">
           <button type="button" className="button" onClick={() => dialog.current?.close()}>

@@ -2,6 +2,7 @@ import type { FleetDrain, HostDetail } from "@meridian/gslb/diagnosis";
 import type { ReactNode } from "react";
 import type { Fault } from "../../../console-protocol.ts";
 import { DrainButton } from "../actions/drain-button.tsx";
+import { FailbackPanel } from "../actions/failback.tsx";
 import { Playground } from "../actions/playground.tsx";
 import { useLive } from "../data/api.ts";
 import { ShareBar } from "../fleet/share-bar.tsx";
@@ -54,6 +55,7 @@ export function HostView({ drains, faults, name, revision }: HostViewProps): Rea
       </div>
       <div className="columns">
         <div>
+          {row.delays !== undefined && <FailbackPanel host={host} delays={row.delays} />}
           <Traffic {...detail} drains={drains} />
           {problems.length > 0 && (
             <Panel title="Problems">
