@@ -75,6 +75,11 @@ export class LeaderElector {
     return this.#options.name;
   }
 
+  /** When this candidate last saw the Lease change, as by a renewal, in monotonic milliseconds. */
+  get leaseChangedAtMs(): number {
+    return this.#view.unchangedSinceMs;
+  }
+
   get status(): LeaderStatus {
     const holder = this.#view.record?.holderIdentity ?? "";
     return {

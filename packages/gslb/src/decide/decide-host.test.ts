@@ -4,7 +4,7 @@ import { Simulation } from "@meridian/runtime/sim";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import { host, now, view } from "../testdata/gslb-plans.ts";
 import { noTargets } from "./address-family.ts";
-import { decideHost } from "./decide-host.ts";
+import { decideHost, type HostStanding } from "./decide-host.ts";
 import { steadyFleet, type FleetState } from "./traffic/fleet-state.ts";
 import type { GslbPolicy } from "./gslb-policy.ts";
 import { decidedRecords } from "./host-records.ts";
@@ -21,6 +21,8 @@ const plain: PublishedPolicy = {
   splitBrainThresholdSeconds: 0,
 };
 const delayed = { failbackDelaySeconds: 60 };
+const manual = { failbackDelaySeconds: 86_400, isFailbackManual: true };
+const asIfHealthy = { whenAllDown: { mode: "all" } } as const;
 const lastHealthy = { whenAllDown: { mode: "last-healthy" } } as const;
 const fallback = { whenAllDown: { mode: "fallback", addresses: { A: ["203.0.113.9"], AAAA: [] } } } as const;
 
@@ -31,19 +33,59 @@ interface Step {
   readonly fleet?: FleetState;
 }
 
-/** One cluster's answers, as geo tags or foreign addresses. As after a restart, it remembers only its records. */
-function answersOf(self: string, steps: readonly Step[]): readonly string[] {
-  let stored: readonly DnsEndpointRecord[] = [];
-  return steps.map(({ second, healthy, policy, fleet = steadyFleet }) => {
-    const views = tags
-      .filter((tag) => tag !== self)
-      .map((tag) => (healthy.includes(tag) ? view(tag, "fresh", addressOf(tag)) : view(tag, "empty")));
-    const local = { healthy: healthy.includes(self), targets: { A: [addressOf(self)], AAAA: [] } };
-    const decided = decideHost({ host, policy, self, local, views, fleet, stored, now: now + second * 1000 });
-    stored = decidedRecords(host, { ...policy, healthPolicy: "Any" }, { ...decided, published: noTargets });
-    const { A } = answeredTargets(decided.decision);
-    return A.map((address) => tags.find((tag) => addressOf(tag) === address) ?? address).join(" ");
-  });
+/** Each cluster's answers, as geo tags or foreign addresses. `exchange` says whether they publish their standings. */
+function answersOf(steps: readonly Step[], exchange = true): ReadonlyMap<string, readonly string[]> {
+  const clusters = tags.map((self) => ({
+    self,
+    stored: [] as readonly DnsEndpointRecord[],
+    standing: {} as HostStanding,
+    answers: [] as string[],
+  }));
+  for (const [index, { second, healthy, policy, fleet = steadyFleet }] of steps.entries()) {
+    // Timers fire just before the step, and each change takes a few rounds to spread.
+    const before = steps[index - 1];
+    const moments = [{ second, healthy, policy, fleet }];
+    if (before !== undefined && before.second < second - 1)
+      moments.unshift({ fleet, ...before, second: second - 1 });
+    for (const moment of moments)
+      for (let round = 0; round < 4; round += 1)
+        for (const cluster of clusters) {
+          const { self, stored, standing } = cluster;
+          const views = clusters.flatMap(({ self: tag, standing: { reportText } }) => {
+            if (tag === self) return [];
+            const plainView = moment.healthy.includes(tag)
+              ? view(tag, "fresh", addressOf(tag))
+              : view(tag, "empty");
+            return [exchange && reportText !== undefined ? { ...plainView, reportText } : plainView];
+          });
+          const local = {
+            healthy: moment.healthy.includes(self),
+            targets: { A: [addressOf(self)], AAAA: [] },
+          };
+          // Events are those of the primary.
+          const own = self === "eu" ? moment.fleet : { ...moment.fleet, events: [] };
+          const at = now + moment.second * 1000;
+          const decided = decideHost({
+            ...moment,
+            fleet: own,
+            host,
+            self,
+            local,
+            views,
+            stored,
+            state: standing.state,
+            now: at,
+          });
+          const outcome = { ...decided, published: noTargets };
+          cluster.stored = decidedRecords(host, { ...moment.policy, healthPolicy: "Any" }, outcome);
+          cluster.standing = decided.standing;
+          const { A } = answeredTargets(decided.decision);
+          cluster.answers[index] = A.map((each) => tags.find((tag) => addressOf(tag) === each) ?? each).join(
+            " ",
+          );
+        }
+  }
+  return new Map(clusters.map(({ self, answers }) => [self, answers]));
 }
 
 type Row = readonly [second: number, healthy: string, answer: string, settings?: Partial<GslbPolicy>];
@@ -183,6 +225,37 @@ const timelines: readonly (readonly [title: string, settings: Partial<GslbPolicy
       ],
     ],
     [
+      "a manual failback waits while the serving cluster is healthy",
+      manual,
+      [
+        [0, "eu za", "eu"],
+        [10, "za", "za"],
+        [20, "eu za", "za"],
+        [900_000, "eu za", "za"],
+        [900_010, "eu", "eu"],
+        [900_020, "eu za", "eu"],
+      ],
+    ],
+    [
+      "a standby that recovers while the primary serves keeps its place in the order under a manual failback",
+      manual,
+      [
+        [0, "eu za us", "eu"],
+        [10, "eu us", "eu"],
+        [20, "eu za us", "eu"],
+        [9000, "za us", "za"],
+      ],
+    ],
+    [
+      "all applies the strategy as if every cluster were healthy",
+      asIfHealthy,
+      [
+        [0, "", "eu"],
+        [1, "us", "us"],
+        [2, "", "eu"],
+      ],
+    ],
+    [
       "last-healthy keeps the last answer, if there was one",
       lastHealthy,
       [
@@ -221,18 +294,18 @@ for (const [title, settings, rows] of timelines)
       healthy: healthy.split(" "),
       policy: { ...plain, ...own },
     }));
-    for (const self of tags)
-      assert.deepEqual(
-        answersOf(self, steps),
-        rows.map(([, , answer]) => answer),
-        self,
-      );
+    const expected = rows.map(([, , answer]) => answer);
+    for (const [self, answers] of answersOf(steps)) assert.deepEqual(answers, expected, self);
+    // Peers that publish no standing are observed instead, which is enough while no link fails.
+    if (settings.whenAllDown?.mode === "all") return;
+    for (const [self, answers] of answersOf(steps, false))
+      assert.deepEqual(answers, expected, `${self} observing`);
   });
 
 test("a flapping peer is avoided, unless the host has a split-brain threshold", () => {
   const step = { second: 0, healthy: tags, policy: plain, fleet: { drains: [], flapping: ["eu"] } };
   const tolerant = { ...step, policy: { ...plain, splitBrainThresholdSeconds: 60 } };
-  assert.deepEqual(answersOf("us", [step, tolerant]), ["za", "eu"]);
+  assert.deepEqual(answersOf([step, tolerant]).get("us"), ["za", "eu"]);
 });
 
 test("under any policy and history, clusters agree and answer from healthy clusters while there is one", () => {
@@ -247,13 +320,13 @@ test("under any policy and history, clusters agree and answer from healthy clust
       { type: "roundRobin", weight: Object.fromEntries(order.map((tag) => [tag, pick([0, 1, 1000])])) },
       { type: "geoip" },
     ]);
-    const delay = strategy.type === "failover" ? pick([{}, delayed]) : {};
+    const delay = strategy.type === "failover" ? pick([{}, delayed, manual]) : {};
     const policy = {
       ...plain,
       strategy,
       strategyName: strategy.type,
       ...delay,
-      ...pick([{}, lastHealthy, fallback]),
+      ...pick([{}, lastHealthy, asIfHealthy, fallback]),
     };
     assert.deepEqual(parsePublishedPolicy(publishedPolicyText(policy), 5), policy);
 
@@ -263,8 +336,9 @@ test("under any policy and history, clusters agree and answer from healthy clust
       const fleet = pick([steadyFleet, { drains, flapping: some() }]);
       return { second: (second += pick([1, 20, 70])), healthy: some(), policy, fleet };
     });
-    const answers = answersOf("eu", steps);
-    for (const self of tags) assert.deepEqual(answersOf(self, steps), answers, `round ${round}`);
+    const all = answersOf(steps);
+    const answers = all.get("eu")!;
+    for (const self of tags) assert.deepEqual(all.get(self), answers, `round ${round}`);
     for (const [at, { healthy, fleet }] of steps.entries()) {
       const undrained = healthy.filter((tag) => !fleet.drains.some(({ geoTag }) => geoTag === tag));
       const allowed = undrained.length > 0 ? undrained : healthy;
@@ -280,14 +354,17 @@ test("under any policy and history, clusters agree and answer from healthy clust
 test("an outage of this cluster starts the delay only if it ended after the delay was added", () => {
   const healthy = ["eu", "za"];
   const policy = { ...plain, ...delayed };
-  const after = (second: number): FleetState => ({ ...steadyFleet, ownOutageEnd: now + second * 1000 });
-  const answers = answersOf("eu", [
+  const after = (second: number): FleetState => ({
+    ...steadyFleet,
+    events: [{ kind: "recovery", number: second, wasCutOff: false, outageSeconds: 3 }],
+  });
+  const answers = answersOf([
     { second: 0, healthy, policy: plain },
-    { second: 10, healthy, policy },
+    { second: 10, healthy, policy, fleet: after(5) },
     { second: 11, healthy, policy, fleet: after(5) },
     { second: 20, healthy, policy, fleet: after(19) },
   ]);
-  assert.deepEqual(answers, ["eu", "eu", "eu", "za"]);
+  assert.deepEqual(answers.get("eu"), ["eu", "eu", "eu", "za"]);
 });
 
 test("last-healthy ignores a stored record that the operator did not write", () => {

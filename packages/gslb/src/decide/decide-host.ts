@@ -1,85 +1,110 @@
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
-import { hasTargets, splitFamilies } from "./address-family.ts";
-import {
-  assumedHistory,
-  failbackDeferrals,
-  failbackWindow,
-  historyLabels,
-  nextHistory,
-  storedHistory,
-  windowLabels,
-} from "./traffic/failback.ts";
-import { activeDrains, drainDeferral, type FleetState } from "./traffic/fleet-state.ts";
-import { allDownModeOf, haveTargets } from "./host-records.ts";
 import type { PeerView } from "./peer-view.ts";
 import type { PublishedPolicy } from "./published-host.ts";
 import {
   candidatesOf,
   decide,
+  preferredClusters,
   type DecideInput,
   type Decision,
   type Deferral,
-  type Fallback,
   type LocalTargets,
 } from "./strategy.ts";
+import { fallbackOf } from "./traffic/all-down.ts";
+import { failbackLabels } from "./traffic/failback-labels.ts";
+import { failbackDeferrals, waitDeadlines } from "./traffic/failback.ts";
+import { activeDrains, drainDeferral, type FleetState } from "./traffic/fleet-state.ts";
+import { hasHostReport, hostReportText } from "./traffic/host-report.ts";
+import { afterDecision, previousAnswer, reportOf, stateOf, withStandings } from "./traffic/host-standings.ts";
+import { membersOf, type Member } from "./traffic/members.ts";
+import { droppedPeers, withoutDropped } from "./traffic/retained-targets.ts";
+import { whileDeleted, type HostState } from "./traffic/standing.ts";
 
-/** Everything that one host's answer depends on, including its past. */
+/** Everything that one host's answer depends on. */
 export interface HostFacts {
   readonly host: string;
   readonly policy: PublishedPolicy;
   readonly self: string;
   readonly local: LocalTargets;
+  /** With the split-brain threshold applied. */
   readonly views: readonly PeerView[];
   readonly fleet: FleetState;
+  /** The `state` of the previous decision. */
+  readonly state?: HostState | undefined;
   /** The host's previous address records. */
   readonly stored: readonly DnsEndpointRecord[];
   /** Wall-clock milliseconds. */
   readonly now: number;
 }
 
+/** What this cluster stores and publishes about a host. Both are absent unless the policy depends on the past. */
+export interface HostStanding {
+  readonly state?: HostState | undefined;
+  /** See `hostReportText`. */
+  readonly reportText?: string | undefined;
+}
+
 export interface HostDecision {
   readonly decision: Decision;
+  /** The views that the decision used. See `withoutDropped`. */
+  readonly views: readonly PeerView[];
   /** The deferrals in force, each with its end only if that is fixed. */
   readonly deferrals: readonly Deferral[];
-  /** The state of the failback delay, to be stored with the records. */
+  readonly standing: HostStanding;
+  /** To be stored with the records. See `failbackLabels`. */
   readonly labels: Readonly<Record<string, string>>;
-  /** When a drain or a failback delay ends, in wall-clock milliseconds. */
+  /** When the decision may change by itself, in wall-clock milliseconds. */
   readonly deadlines: readonly number[];
 }
 
 /** Applies drains, flap damping, the failback delay and the all-down policy to a host's strategy. */
 export function decideHost(facts: HostFacts): HostDecision {
-  const { host, policy, self, local, views, fleet, stored, now } = facts;
-  const { strategy, splitBrainThresholdSeconds, failbackDelaySeconds: delaySeconds } = policy;
+  const { host, policy, self, local, views, fleet, now } = facts;
+  const { strategy, splitBrainThresholdSeconds } = policy;
   const input: DecideInput = { strategy, self, local, peers: views, splitBrainThresholdSeconds, now };
-  const drains = activeDrains(fleet, host, now);
   // A threshold means that short outages change nothing, however many there are.
   const flapping = splitBrainThresholdSeconds === 0 ? fleet.flapping : [];
-  const deferrals = [...drains.map(drainDeferral), ...flapping.map(flappingDeferral)];
+  const deferrals = [...activeDrains(fleet, host, now).map(drainDeferral), ...flapping.map(flappingDeferral)];
+  if (hasHostReport(policy)) return decideWithStandings(facts, { ...input, deferrals });
+  const fallback = fallbackOf(policy, { views, members: [], deferrals });
+  const decision = decide({ ...input, deferrals, fallback });
+  return { decision, views, deferrals, standing: {}, labels: {}, deadlines: endsOf(deferrals) };
+}
 
-  let labels = {};
-  if (delaySeconds !== undefined) {
-    const candidates = candidatesOf(input);
-    const before = storedHistory(stored);
-    // The delay is often added during an outage, to keep traffic from returning at once.
-    const isJustEnabled = before.size === 0 && haveTargets(onceHealthy(stored));
-    const history = nextHistory(isJustEnabled ? assumedHistory(self, views) : before, candidates, now);
-    const window = failbackWindow(delaySeconds, stored, now);
-    labels = { ...historyLabels(history), ...windowLabels(window) };
-    const { ownOutageEnd } = fleet;
-    deferrals.push(
-      ...failbackDeferrals(candidates, { ...window, strategy, history, self, ownOutageEnd, now }),
-    );
-  }
+function decideWithStandings(
+  hostFacts: HostFacts,
+  input: DecideInput & { readonly deferrals: readonly Deferral[] },
+): HostDecision {
+  const { host, policy, now } = hostFacts;
+  const facts = { ...hostFacts, state: hostFacts.state };
+  const seen = membersOf(candidatesOf(input), input);
+  const views = withoutDropped(input.peers, seen);
+  const agreed = { ...input, peers: views };
+  const deferralsOf = (members: readonly Member[]): readonly Deferral[] => [
+    ...input.deferrals,
+    ...failbackDeferrals(members, facts),
+  ];
 
-  // Until peers have seen this cluster recover, the end of its own delay moves with the clock.
-  const isOpenEnded = ({ geoTag, rule }: Deferral): boolean =>
-    rule === "FailbackDelay" && geoTag === self && (fleet.ownOutageEnd ?? 0) > now;
+  const before = withStandings(membersOf(candidatesOf(agreed), agreed), facts);
+  const picked = preferredClusters(decide({ ...agreed, deferrals: deferralsOf(before) }));
+  const members = afterDecision({ members: before, picked, previous: previousAnswer(facts.stored) }, facts);
+
+  const deferrals = deferralsOf(members);
+  const fallback = picked.length === 0 ? fallbackOf(policy, { views, members, deferrals }) : undefined;
+  const state = stateOf(members, facts);
+  const dropped = policy.splitBrainThresholdSeconds > 0 ? droppedPeers(seen) : [];
+  const report = { ...(state && whileDeleted(state, reportOf(members))), dropped };
+  const delaySeconds = policy.failbackDelaySeconds;
   return {
-    decision: decide({ ...input, deferrals, fallback: fallbackOf(facts) }),
-    deferrals: deferrals.map((each) => (isOpenEnded(each) ? { ...each, until: undefined } : each)),
-    labels,
-    deadlines: deferrals.flatMap(({ until }) => until ?? []),
+    decision: decide({ ...agreed, deferrals, fallback }),
+    views,
+    deferrals,
+    standing: {
+      state,
+      reportText: state !== undefined || dropped.length > 0 ? hostReportText(host, report) : undefined,
+    },
+    labels: delaySeconds === undefined ? {} : failbackLabels(members, delaySeconds),
+    deadlines: [...endsOf(input.deferrals), ...waitDeadlines(members, policy).filter((at) => at > now)],
   };
 }
 
@@ -87,20 +112,6 @@ function flappingDeferral(geoTag: string): Deferral {
   return { geoTag, rule: "Flapping", text: "has been unreachable repeatedly" };
 }
 
-function fallbackOf({ policy: { whenAllDown }, views, stored }: HostFacts): Fallback | undefined {
-  if (whenAllDown === undefined) return undefined;
-  if (whenAllDown.mode === "fallback") {
-    // A peer that has not been queried yet is not down.
-    const isKnown = views.every(({ state }) => state !== "unknown");
-    return isKnown ? { mode: "fallback", targets: whenAllDown.addresses } : undefined;
-  }
-  const { targets } = splitFamilies(onceHealthy(stored).flatMap((record) => record.targets ?? []));
-  return hasTargets(targets) ? { mode: "last-healthy", targets } : undefined;
-}
-
-/** Leaves out what was never healthy: fallback addresses, and records that no operator wrote, which have no strategy. */
-function onceHealthy(stored: readonly DnsEndpointRecord[]): readonly DnsEndpointRecord[] {
-  return stored.filter(
-    (record) => record.labels?.["strategy"] !== undefined && allDownModeOf(record) !== "fallback",
-  );
+function endsOf(deferrals: readonly Deferral[]): readonly number[] {
+  return deferrals.flatMap(({ until }) => until ?? []);
 }

@@ -108,6 +108,7 @@ export function explainedStrategy(policy: PublishedPolicy): NonNullable<Explanat
       weight: given.type === "roundRobin" ? given.weight : undefined,
       failoverOrder: given.type === "failover" ? given.order : undefined,
       failbackDelaySeconds: policy.failbackDelaySeconds,
+      isFailbackManual: policy.isFailbackManual,
       whenAllDown: policy.whenAllDown,
     }),
     dnsTtlSeconds: policy.ttlSeconds,

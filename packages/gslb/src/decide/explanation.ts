@@ -27,6 +27,8 @@ export interface Explanation {
     readonly weight?: Readonly<Record<string, number>>;
     readonly failoverOrder?: readonly string[];
     readonly failbackDelaySeconds?: number;
+    /** If true, the delay ends only on request, and `failbackDelaySeconds` has no meaning. */
+    readonly isFailbackManual?: boolean;
     /** Absent if the answer is empty when no cluster is healthy. */
     readonly whenAllDown?: WhenAllDown;
     readonly dnsTtlSeconds: number;

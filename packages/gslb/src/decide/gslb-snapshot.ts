@@ -2,6 +2,7 @@ import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import type { Gslb, GslbProxy } from "../resources/gslb.ts";
 import type { AddressFamily, FamilyTargets } from "./address-family.ts";
 import type { FleetState } from "./traffic/fleet-state.ts";
+import type { HostState } from "./traffic/standing.ts";
 import type { CheckVerdicts } from "./health/health-check-plan.ts";
 import type { BackendHealth } from "./health/health.ts";
 import type { PeerView } from "./peer-view.ts";
@@ -154,6 +155,8 @@ export interface GslbSnapshot {
   readonly views: (host: string) => readonly PeerView[];
   /** Returns the drains and other cluster-wide state of a zone. Default: there are none. */
   readonly fleet?: ((zone: string) => FleetState) | undefined;
+  /** Returns what this cluster has stored about a host. Default: nothing. */
+  readonly hostState?: ((host: string) => HostState | undefined) | undefined;
   /** The verdicts of this Gslb's active checks. Default: checks are disabled. */
   readonly checks?: CheckVerdicts | undefined;
   /** The DNSEndpoint's records as last planned, or as stored after a restart. `undefined` if there is none. */

@@ -1,4 +1,5 @@
 import type { FamilyTargets } from "./address-family.ts";
+import type { HostStanding } from "./decide-host.ts";
 import type { BackendState, ServiceRef } from "./gslb-snapshot.ts";
 import type { HostCheck } from "./health/health-check-plan.ts";
 import type { HostHealth } from "./health/health.ts";
@@ -21,6 +22,8 @@ export interface HostPlan {
   readonly check?: HostCheck;
   /** True if the host is unhealthy only because every address, or every IPv4 address, fails the check. */
   readonly failsCheck?: boolean;
+  /** True if the referenced object does not exist, so that `exposed` is only what it last had. */
+  readonly isGone?: boolean;
   /** The addresses that this cluster publishes as `localtargets-<host>`. */
   readonly published: FamilyTargets;
   /** The peer views, with this Gslb's split-brain threshold applied. */
@@ -29,6 +32,8 @@ export interface HostPlan {
   readonly cause?: string;
   /** See `HostDecision.deferrals`. */
   readonly deferrals?: readonly Deferral[];
+  /** Absent if the spec is invalid. */
+  readonly standing?: HostStanding;
   /** Absent if the spec is invalid. */
   readonly decision?: Decision;
   /** True if the stored answer is served instead of the decision. */

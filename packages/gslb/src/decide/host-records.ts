@@ -37,6 +37,9 @@ export function decidedRecords(
   const { published, decision, zone, labels } = outcome;
   const answered = answeredTargets(decision);
   const weights = policy.strategy.type === "roundRobin" ? (policy.strategy.weight ?? {}) : {};
+  const { fallback } = decision;
+  const weighted =
+    fallback?.mode === "all" ? new Map(Object.entries(fallback.clusters ?? {})) : decision.targets;
   const records = [...localTargetsRecords({ host, zone }, policy.ttlSeconds, published)];
   for (const family of familiesToWrite(answered)) {
     records.push({
@@ -46,9 +49,9 @@ export function decidedRecords(
       targets: answered[family],
       labels: {
         strategy: policy.strategyName,
-        ...weightLabels(weights, decision.targets, family),
+        ...weightLabels(weights, weighted, family),
         ...labels,
-        ...(decision.fallback && { [allDownLabel]: decision.fallback.mode }),
+        ...(fallback && { [allDownLabel]: fallback.mode }),
       },
     });
   }

@@ -1,8 +1,9 @@
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import { noTargets } from "./address-family.ts";
-import { decideHost } from "./decide-host.ts";
+import { decideHost, type HostStanding } from "./decide-host.ts";
 import { withoutGslb, type DecisionRecord } from "./decision-record.ts";
 import { steadyFleet, type FleetState } from "./traffic/fleet-state.ts";
+import type { HostState } from "./traffic/standing.ts";
 import { decidedRecords, haveTargets, heldRecords, storedHosts } from "./host-records.ts";
 import { expiresAt, nextOutageReportAt, viewAt, type PeerView } from "./peer-view.ts";
 import type { PublishedPolicy } from "./published-host.ts";
@@ -16,6 +17,7 @@ export interface PeerOnlyHostSnapshot {
   /** This cluster's view of each peer's targets, for both families. */
   readonly views: readonly PeerView[];
   readonly fleet?: FleetState | undefined;
+  readonly state?: HostState | undefined;
   readonly stored: readonly DnsEndpointRecord[];
   /** Wall-clock milliseconds. */
   readonly now: number;
@@ -25,6 +27,7 @@ export interface PeerOnlyHostSnapshot {
 export interface PeerOnlyHostPlan {
   readonly records: readonly DnsEndpointRecord[];
   readonly decision: Omit<DecisionRecord, "zone">;
+  readonly standing: HostStanding;
   readonly afterMs?: number;
 }
 
@@ -41,22 +44,22 @@ const defaultPolicy: PublishedPolicy = {
  * targets, and so answers as they do. A host that no cluster serves keeps an empty record and gets NODATA.
  */
 export function planPeerOnlyHost(snapshot: PeerOnlyHostSnapshot): PeerOnlyHostPlan {
-  const { host, policy = defaultPolicy, geoTag, fleet = steadyFleet, stored, now } = snapshot;
+  const { host, policy = defaultPolicy, geoTag, fleet = steadyFleet, state, stored, now } = snapshot;
   const threshold = policy.splitBrainThresholdSeconds;
-  const views = snapshot.views.map((view) => viewAt(view, threshold, now));
   const held = heldRecords(storedHosts(stored)(host), noTargets);
-  const { decision, deferrals, labels, deadlines } = decideHost({
+  const { decision, views, deferrals, standing, labels, deadlines } = decideHost({
     host,
     policy,
     self: geoTag,
     local: withoutGslb,
-    views,
+    views: snapshot.views.map((view) => viewAt(view, threshold, now)),
     fleet,
+    state,
     stored: held,
     now,
   });
   // Serve the stored answer until every peer has been queried, so that a restart does not cause a failover.
-  const isHeld = views.some(({ state }) => state === "unknown") && haveTargets(held);
+  const isHeld = views.some((view) => view.state === "unknown") && haveTargets(held);
   const records = isHeld
     ? held
     : decidedRecords(host, { ...policy, healthPolicy: "Any" }, { published: noTargets, decision, labels });
@@ -77,5 +80,10 @@ export function planPeerOnlyHost(snapshot: PeerOnlyHostSnapshot): PeerOnlyHostPl
     nextOutageReportAt(views, now),
   ];
   const dueAt = Math.min(...expiries.filter((at) => at !== undefined));
-  return { records, decision: record, ...(dueAt < Infinity && { afterMs: Math.max(1, dueAt - now) }) };
+  return {
+    records,
+    decision: record,
+    standing,
+    ...(dueAt < Infinity && { afterMs: Math.max(1, dueAt - now) }),
+  };
 }

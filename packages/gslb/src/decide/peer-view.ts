@@ -32,6 +32,8 @@ export interface PeerView {
   readonly policyText?: string;
   /** The TTL of that policy, in seconds. */
   readonly policyTtl?: number;
+  /** The `HostReport` that the peer publishes for the host, as TXT data. */
+  readonly reportText?: string;
   /** The last result in human-readable form, such as `NXDOMAIN` or `SERVFAIL from 192.0.2.1:53`. */
   readonly verdict: string;
 }
@@ -45,6 +47,8 @@ export type PeerAnswer =
       readonly carried?: boolean;
       readonly policyText?: string | undefined;
       readonly policyTtl?: number | undefined;
+      /** `null` if the query for it failed, in which case the last one is kept. */
+      readonly reportText?: string | null | undefined;
     }
   | { readonly kind: "failed"; readonly verdict: string };
 
@@ -75,7 +79,8 @@ export function afterAnswer(view: PeerView, answer: PeerAnswer, now: number): Pe
     const targets = [...new Set(answer.targets)].sort();
     const state = targets.length > 0 ? "fresh" : "empty";
     const { verdict, carried, policyText, policyTtl } = answer;
-    const declared = omitUndefined({ carried, policyText, policyTtl });
+    const reportText = answer.reportText === null ? view.reportText : answer.reportText;
+    const declared = omitUndefined({ carried, policyText, policyTtl, reportText });
     return { geoTag, family, state, targets, asOf: now, verdict, ...declared };
   }
   return {
@@ -145,6 +150,7 @@ export function sameView(a: PeerView, b: PeerView): boolean {
     a.carried === b.carried &&
     a.policyText === b.policyText &&
     a.policyTtl === b.policyTtl &&
+    a.reportText === b.reportText &&
     a.targets.length === b.targets.length &&
     a.targets.every((target, index) => target === b.targets[index])
   );

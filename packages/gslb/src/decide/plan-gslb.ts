@@ -16,7 +16,7 @@ import type { HostPlan, RefusedHost } from "./host-plan.ts";
 import { allDownModeOf, storedHosts, type StoredHost } from "./host-records.ts";
 import { balancedHostProblem, isLocalTargetsName } from "./local-targets-name.ts";
 import { nextOutageReportAt } from "./peer-view.ts";
-import { answerHost, planHost, type FleetSnapshot } from "./plan-host.ts";
+import { answerHost, planHost, type FleetSnapshot, type PlannedHost } from "./plan-host.ts";
 
 /** The desired records and status of a Gslb, with the decisions behind them. */
 export interface GslbPlan {
@@ -131,16 +131,16 @@ export function planGslb(snapshot: GslbSnapshot, before?: GslbPlan): GslbPlan {
 }
 
 /**
- * The records that `planGslb` would return if only the fleet had changed since a plan. It needs no Kubernetes objects and
+ * The hosts and records that `planGslb` would return if only the fleet had changed since a plan. It needs no Kubernetes objects and
  * builds no status, which makes it several times cheaper.
  */
-export function replanRecords(
+export function replanHosts(
   { hosts, policy: { policy } }: GslbPlan,
   current: readonly DnsEndpointRecord[],
   snapshot: FleetSnapshot,
-): readonly DnsEndpointRecord[] {
+): readonly PlannedHost[] {
   const stored = storedHosts(current);
-  return hosts.flatMap((host) => answerHost(host, { snapshot, policy, stored: stored(host.host) }).records);
+  return hosts.map((host) => answerHost(host, { snapshot, policy, stored: stored(host.host) }));
 }
 
 /**

@@ -38,10 +38,10 @@ export interface HostContext {
 }
 
 /** The part of a host's plan that does not depend on other clusters. */
-type LocalHost = Omit<HostPlan, "published" | "views" | "deferrals" | "decision" | "held">;
+type LocalHost = Omit<HostPlan, "published" | "views" | "deferrals" | "standing" | "decision" | "held">;
 
 /** The part of a snapshot that changes when a peer fails or a cluster is drained. */
-export type FleetSnapshot = Pick<GslbSnapshot, "geoTag" | "views" | "fleet" | "now">;
+export type FleetSnapshot = Pick<GslbSnapshot, "geoTag" | "views" | "fleet" | "hostState" | "now">;
 
 interface AnswerContext {
   readonly snapshot: FleetSnapshot;
@@ -89,6 +89,7 @@ export function planHost(server: Server, context: HostContext): PlannedHost {
     ...(unverifiable && { unverifiable }),
     ...(check && { check }),
     ...(failsCheck && { failsCheck }),
+    ...(context.isGone && { isGone: true }),
   };
   const cause = unhealthyCause(local, context);
   return answerHost(cause === undefined ? local : { ...local, cause }, { snapshot, policy, stored });
@@ -115,16 +116,24 @@ export function answerHost(local: LocalHost, context: AnswerContext): PlannedHos
     };
   }
 
-  const { decision, deferrals, labels, deadlines } = decideHost({
+  const { labels, deadlines, ...decided } = decideHost({
     host,
     policy,
     self: snapshot.geoTag,
-    local: { healthy: health === "Healthy", cause, targets: usable },
+    local: {
+      healthy: health === "Healthy",
+      cause,
+      targets: usable,
+      addresses: local.isGone === true ? noTargets : local.exposed,
+      lacksBackend: health === "NotFound" || undefined,
+    },
     views,
     fleet: snapshot.fleet?.(zone) ?? steadyFleet,
+    state: snapshot.hostState?.(host),
     stored: stored.answers,
     now: snapshot.now,
   });
+  const { decision } = decided;
   const expiries = [...views.flatMap((view) => expiresAt(view, threshold) ?? []), ...deadlines];
   // Serve a non-empty stored answer until every peer has been queried, so that a restart does not cause a failover.
   const isHeld = views.some((view) => view.state === "unknown") && haveTargets(held);
@@ -132,7 +141,7 @@ export function answerHost(local: LocalHost, context: AnswerContext): PlannedHos
     ? inWrittenOrder([...localTargetsRecords({ host, zone }, policy.ttlSeconds, published), ...held])
     : decidedRecords(host, policy, { published, decision, zone, labels });
   return {
-    plan: { ...local, views, deferrals, decision, held: isHeld, published },
+    plan: { ...local, ...decided, held: isHeld, published },
     records: withFailureLabels(records, local),
     expiries,
   };

@@ -18,6 +18,7 @@ export type PublishedPolicy = Pick<
   | "ttlSeconds"
   | "splitBrainThresholdSeconds"
   | "failbackDelaySeconds"
+  | "isFailbackManual"
   | "whenAllDown"
 >;
 
@@ -139,13 +140,15 @@ export function withoutNamespace(policyText: string): string {
 }
 
 /** The settings that come from annotations. Older versions ignore these keys. */
-function annotatedParts({ strategy, failbackDelaySeconds, whenAllDown }: PublishedPolicy): readonly string[] {
+function annotatedParts(policy: PublishedPolicy): readonly string[] {
+  const { strategy, failbackDelaySeconds, isFailbackManual, whenAllDown } = policy;
   const order = strategy.type === "failover" ? (strategy.order ?? []) : [];
   const addresses =
     whenAllDown?.mode === "fallback" ? [...whenAllDown.addresses.A, ...whenAllDown.addresses.AAAA] : [];
   return [
     ...order.map((tag) => `order=${tag}`),
     ...(failbackDelaySeconds === undefined ? [] : [`failback=${failbackDelaySeconds}`]),
+    ...(isFailbackManual === true ? ["failback-mode=manual"] : []),
     ...(whenAllDown === undefined ? [] : [`all-down=${whenAllDown.mode}`]),
     ...addresses.toSorted().map((address) => `fallback=${address}`),
   ];
@@ -173,6 +176,7 @@ export function parsePublishedPolicy(data: string, ttlSeconds: number): Publishe
   return {
     strategy: strategy.type === "failover" && order !== undefined ? { ...strategy, order } : strategy,
     ...(failbackDelaySeconds !== undefined && { failbackDelaySeconds }),
+    ...(values("failback-mode").includes("manual") && { isFailbackManual: true }),
     ...(whenAllDown && { whenAllDown }),
     strategyName,
     ttlSeconds,
@@ -181,7 +185,7 @@ export function parsePublishedPolicy(data: string, ttlSeconds: number): Publishe
 }
 
 function publishedAllDown(mode: string | undefined, fallback: readonly string[]): WhenAllDown | undefined {
-  if (mode === "last-healthy") return { mode };
+  if (mode === "last-healthy" || mode === "all") return { mode };
   const addresses = parseAddresses(fallback.join());
   return mode === "fallback" && addresses !== undefined ? { mode, addresses } : undefined;
 }

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { now, plan, view, type Given } from "../testdata/gslb-plans.ts";
 import { steadyFleet } from "./traffic/fleet-state.ts";
-import { replanRecords } from "./plan-gslb.ts";
+import { replanHosts } from "./plan-gslb.ts";
 
 const locals: readonly Given[] = [
   {},
@@ -27,12 +27,12 @@ test("after any change in the fleet, replanned records are those of a full plan,
       for (const to of fleets) {
         const before = plan({ ...local, ...from });
         if (before.records === undefined) continue;
-        const records = replanRecords(before, before.records, {
+        const records = replanHosts(before, before.records, {
           geoTag: "eu",
           views: () => to.views,
           fleet: () => to.fleet,
           now,
-        });
+        }).flatMap((host) => host.records);
         for (const stored of [before.records, records])
           assert.deepEqual(plan({ ...local, ...to, stored }).records, records);
       }

@@ -37,8 +37,10 @@ export interface Deferral {
 
 /** The answer for when no cluster is healthy. */
 export interface Fallback {
-  readonly mode: "last-healthy" | "fallback";
+  readonly mode: "last-healthy" | "all" | "fallback";
   readonly targets: FamilyTargets;
+  /** The targets by geo tag. Absent for fallback addresses. */
+  readonly clusters?: Readonly<Record<string, FamilyTargets>>;
 }
 
 /** This cluster's health and addresses for a host. */
@@ -47,6 +49,10 @@ export interface LocalTargets {
   /** Why it is unhealthy, as a clause that follows "because". Default: it has no healthy backend. */
   readonly cause?: string | undefined;
   readonly targets: FamilyTargets;
+  /** All its addresses, for the all-down policy. Default: `targets`. */
+  readonly addresses?: FamilyTargets | undefined;
+  /** True if the host's backends do not exist. */
+  readonly lacksBackend?: boolean | undefined;
   /** True if only peers have a Gslb for the host. */
   readonly isPeerOnly?: boolean;
 }
@@ -155,9 +161,15 @@ export function isDeferralRule(rule: ReasonRule): rule is DeferralRule {
   return deferralRules.some((each) => each === rule);
 }
 
+/** What each all-down mode answers with. */
+export const fallbackNames: Readonly<Record<Fallback["mode"], string>> = {
+  "last-healthy": "last healthy targets",
+  all: "addresses of the unhealthy clusters",
+  fallback: "fallback addresses",
+};
+
 export function fallbackText({ mode }: Fallback): string {
-  const targets = mode === "fallback" ? "fallback addresses" : "last healthy targets";
-  return `no cluster is healthy, so the ${targets} are answered`;
+  return `no cluster is healthy, so the ${fallbackNames[mode]} are answered`;
 }
 
 /** The distinct targets of all picked clusters by family, in geo tag order, or else the fallback targets. */

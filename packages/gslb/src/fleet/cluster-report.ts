@@ -3,6 +3,7 @@ import { isGeoTag } from "../decide/geo-tag.ts";
 import { balancedHostProblem } from "../decide/local-targets-name.ts";
 import { stringsOf } from "../decide/published-host.ts";
 import { omitUndefined } from "../resources/omit-undefined.ts";
+import type { FailbackRequest } from "./failback-object.ts";
 
 /** The label of the metadata record that holds a cluster's report. See `metadataName`. */
 export const reportLabel = "cluster";
@@ -10,7 +11,35 @@ export const reportLabel = "cluster";
 /** What a cluster publishes about the clusters of a zone. Times are wall-clock milliseconds, sent as whole seconds. */
 export interface ClusterReport {
   readonly drains: readonly ReportedDrain[];
+  /** Only for peers that run 0.2.0. */
   readonly outages: readonly ReportedOutage[];
+  /** Absent for 0.2.0. */
+  readonly standing?: ReportedStanding | undefined;
+}
+
+/** What a cluster says about its own standing, and the evidence that it has for its peers to judge theirs. */
+export interface ReportedStanding {
+  readonly losses: readonly ReportedLoss[];
+  /** For each peer, the last of its reports on this cluster that the standing reflects. */
+  readonly acknowledgements: readonly { readonly geoTag: string; readonly id: number }[];
+  readonly requests: readonly FailbackRequest[];
+  /** Set while the cluster is flapping. That ends when the field goes, which is expected at this time. */
+  readonly flappingUntil?: number | undefined;
+}
+
+/** An outage of a peer, as the reporting cluster saw it. */
+export interface ReportedLoss {
+  readonly geoTag: string;
+  readonly id: number;
+  readonly isOngoing: boolean;
+  /** Whether it has lasted for 30 s. */
+  readonly isLong: boolean;
+  /** Its length, or a lower limit while it lasts. */
+  readonly seconds: number;
+  /** Set if a majority lost the peer. `long` if that lasted for 30 s. */
+  readonly isolation?: "short" | "long" | undefined;
+  /** Whether the parent zone's servers kept responding during a long outage. */
+  readonly parent?: "reached" | "lost" | undefined;
 }
 
 /** A drain as peers see it. */
@@ -33,13 +62,19 @@ export const drainBytesMax = 24_000;
 /** A record's compressed owner name, type, class, TTL and length. */
 const recordOverheadBytes = 12;
 const version = "v=1";
+const standingVersion = "standing=1";
 
-/** Encodes a report as sorted TXT data: one record for the version, and one for each drain and outage. */
-export function reportRecords({ drains, outages }: ClusterReport): readonly string[] {
+/** Encodes a report as sorted TXT data: one record for the version, and one for each item. */
+export function reportRecords({ drains, outages, standing }: ClusterReport): readonly string[] {
   const outageRecords = outages.map(({ geoTag, end }) =>
     record([`outage=${geoTag}`, ...timePart("end", end)]),
   );
-  return [...new Set([record([version]), ...drains.map(drainRecord), ...outageRecords])].sort();
+  const others = [
+    ...drains.map(drainRecord),
+    ...outageRecords,
+    ...(standing ? standingRecords(standing) : []),
+  ];
+  return [...new Set([record([version]), ...others])].sort();
 }
 
 /** An upper bound on the size of a drain in a report. */
@@ -51,7 +86,72 @@ export function drainBytes(drain: ReportedDrain): number {
 export function parseReport(records: readonly string[]): ClusterReport | undefined {
   const all = records.toSorted().map(stringsOf);
   if (!all.some((parts) => parts.includes(version))) return undefined;
-  return { drains: all.flatMap(parseDrainRecord), outages: all.flatMap(parseOutageRecord) };
+  const standing = omitUndefined({ standing: parseStanding(all) });
+  return { drains: all.flatMap(parseDrainRecord), outages: all.flatMap(parseOutageRecord), ...standing };
+}
+
+function standingRecords({
+  losses,
+  acknowledgements,
+  requests,
+  flappingUntil,
+}: ReportedStanding): readonly string[] {
+  return [
+    record([standingVersion, ...timePart("flapping", flappingUntil)]),
+    ...losses.map(lossRecord),
+    ...acknowledgements.map(({ geoTag, id }) => record([`ack=${geoTag}`, `id=${id}`])),
+    ...requests.map(({ id, hosts = [] }) =>
+      record([`failback=${id}`, ...hosts.map((host) => `host=${host}`)]),
+    ),
+  ];
+}
+
+function parseStanding(all: readonly (readonly string[])[]): ReportedStanding | undefined {
+  const head = all.find((parts) => parts.includes(standingVersion));
+  if (head === undefined) return undefined;
+  const acknowledgements = all.flatMap((parts) => {
+    const [geoTag = ""] = valuesOf(parts, "ack");
+    const id = numberOf(parts, "id");
+    return isGeoTag(geoTag) && id !== undefined ? [{ geoTag, id }] : [];
+  });
+  const requests = all.flatMap((parts) => {
+    const [id = ""] = valuesOf(parts, "failback");
+    const hosts = valuesOf(parts, "host").map(canonicalName);
+    return /^[0-9a-f]{16}$/.test(id) ? [{ id, ...(hosts.length > 0 && { hosts }) }] : [];
+  });
+  const flapping = omitUndefined({ flappingUntil: timeOf(head, "flapping") || undefined });
+  return { losses: all.flatMap(parseLossRecord), acknowledgements, requests, ...flapping };
+}
+
+function lossRecord({ geoTag, id, isOngoing, isLong, seconds, isolation, parent }: ReportedLoss): string {
+  const fields = omitUndefined({ lost: geoTag, id, seconds, isolation, parent });
+  const flags = [...(isOngoing ? ["ongoing"] : []), ...(isLong ? ["long"] : [])];
+  return record([...Object.entries(fields).map(([key, value]) => `${key}=${value}`), ...flags]);
+}
+
+function parseLossRecord(parts: readonly string[]): readonly ReportedLoss[] {
+  const [geoTag = ""] = valuesOf(parts, "lost");
+  const [id, seconds] = [numberOf(parts, "id"), numberOf(parts, "seconds")];
+  if (!isGeoTag(geoTag) || id === undefined || seconds === undefined) return [];
+  const evidence = omitUndefined({
+    isolation: (["short", "long"] as const).find((each) => parts.includes(`isolation=${each}`)),
+    parent: (["reached", "lost"] as const).find((each) => parts.includes(`parent=${each}`)),
+  });
+  return [
+    {
+      geoTag,
+      id,
+      seconds,
+      isOngoing: parts.includes("ongoing"),
+      isLong: parts.includes("long"),
+      ...evidence,
+    },
+  ];
+}
+
+function numberOf(parts: readonly string[], key: string): number | undefined {
+  const [text = ""] = valuesOf(parts, key);
+  return /^\d{1,12}$/.test(text) ? Number(text) : undefined;
 }
 
 function drainRecord({ geoTag, hosts = [], until, from }: ReportedDrain): string {

@@ -36,7 +36,8 @@ export function describeCluster(
     const known = before?.zones.find((each) => each.zone === zone)?.peers;
     const links = peers.sessions(zone).map((session) => {
       const link = known?.find((each) => each.geoTag === session.geoTag);
-      return describeLink(session, { dnsClient, hasPeerKey, before: link });
+      const flapping = fleet.of(zone).flapping.includes(session.geoTag);
+      return describeLink(session, { dnsClient, hasPeerKey, flapping, before: link });
     });
     return {
       zone,
@@ -63,11 +64,12 @@ function describeLink(
   facts: {
     readonly dnsClient: Pick<DnsClient, "clockOffsetSeconds">;
     readonly hasPeerKey: boolean;
+    readonly flapping: boolean;
     readonly before: PeerLinkState | undefined;
   },
 ): PeerLinkState {
-  const { dnsClient, hasPeerKey, before } = facts;
-  const { geoTag, servers, link, contact, isFlapping: flapping, transferFailure } = session;
+  const { dnsClient, hasPeerKey, flapping, before } = facts;
+  const { geoTag, servers, link, contact, transferFailure } = session;
   if (link.reachability === "unknown" && before !== undefined) return before;
   const authentication = hasPeerKey ? (session.authentication ?? before?.authentication) : undefined;
   const described = {

@@ -195,6 +195,7 @@ function reportsToKeep({ active, peers }: ZoneStatus): ReadonlyMap<string, Clust
   const kept = new Map<string, ClusterReport>();
   if (active.length === 0) return kept;
   for (const { geoTag, report } of peers)
-    if (typeof report === "object" && report.drains.length > 0) kept.set(geoTag, { ...report, outages: [] });
+    if (typeof report === "object" && report.drains.length > 0)
+      kept.set(geoTag, { drains: report.drains, outages: [] });
   return kept;
 }

@@ -8,7 +8,11 @@ import type { ZoneMembers } from "../delegation/discovery/zone-members.ts";
 import type { ServedZones } from "../delegation/served-zones.ts";
 import type { Peers } from "../peers/peers.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
-import type { DrainWatcher } from "./drain-watcher.ts";
+import type { StandingTracker } from "../standing/standing-tracker.ts";
+import type { ZoneStanding } from "../standing/zone-standing.ts";
+import type { ConfigMapWatcher } from "./config-map-watcher.ts";
+import type { LocalFailback } from "./failback-object.ts";
+import type { PeerClocks } from "./peer-clocks.ts";
 import { localDrains, type LocalDrain } from "./local-drains.ts";
 import type { PeerReports } from "./peer-reports.ts";
 import { WallClockTimer } from "./wall-clock-timer.ts";
@@ -16,7 +20,9 @@ import { zoneDrains, type PeerFacts, type ZoneDrains } from "./zone-drains.ts";
 
 export interface FleetStatusOptions {
   readonly geoTag: string;
-  readonly watcher: DrainWatcher;
+  readonly watcher: ConfigMapWatcher;
+  readonly standings: StandingTracker;
+  readonly clocks: PeerClocks;
   readonly reports: PeerReports;
   readonly peers: Peers;
   readonly members: ZoneMembers;
@@ -27,42 +33,41 @@ export interface FleetStatusOptions {
 /** What is known about one zone's clusters. */
 export interface ZoneStatus extends ZoneDrains {
   readonly peers: readonly PeerFacts[];
+  readonly standing: ZoneStanding | undefined;
+  /** When each flapping cluster is expected to be trusted again, in wall-clock milliseconds. */
+  readonly dampedUntil: ReadonlyMap<string, number>;
   readonly state: FleetState;
 }
-
-const clockSkewMsMax = 60_000;
 
 interface FleetStatusEvents {
   /** The result of `of` has changed in a way that affects these hosts of a zone. */
   change: [zone: string, hosts: ReadonlySet<string> | "all"];
-  /** `ownOutageEnd` has changed for some zone. */
-  ownOutageChange: [];
+  /** The result of `of` has changed in a way that affects the hosts with a failback delay. */
+  failbackChange: [];
   /** `zones` and `local` have been recomputed, and may be unchanged. */
   refresh: [];
 }
 
-/** Combines local drains, peer reports and flap damping into each zone's `FleetState`. */
+/** Combines local drains, peer reports and the standings into each zone's `FleetState`. */
 export class FleetStatus extends EventEmitter<FleetStatusEvents> {
   readonly #clock: Clock;
   readonly #options: FleetStatusOptions;
   readonly #expiry: WallClockTimer;
   #zones: ReadonlyMap<string, ZoneStatus> = new Map();
   #local: readonly LocalDrain[] = [];
-  /** The latest recovery of this cluster that a peer has reported, by zone. A peer that restarts forgets it. */
-  readonly #recoveries = new Map<string, number>();
 
   constructor(clock: Clock, options: FleetStatusOptions) {
     super();
     this.#clock = clock;
     this.#options = options;
-    const { watcher, reports, peers, members, servedZones, tasks } = options;
+    const { watcher, standings, reports, peers, members, servedZones, tasks } = options;
     const refresh = (): void => this.refresh();
     this.#expiry = new WallClockTimer(clock, tasks.signal, refresh);
     watcher.on("change", refresh);
     reports.on("change", refresh);
     members.on("change", refresh);
     servedZones.on("change", refresh);
-    peers.on("flappingChange", refresh);
+    standings.on("change", refresh);
     peers.on("reachabilityChange", refresh);
     peers.on("authenticated", refresh);
     peers.on("declaredHostsChange", refresh);
@@ -79,6 +84,10 @@ export class FleetStatus extends EventEmitter<FleetStatusEvents> {
 
   get local(): readonly LocalDrain[] {
     return this.#local;
+  }
+
+  get failbacks(): readonly LocalFailback[] {
+    return this.#options.standings.failbacks;
   }
 
   /** The geo tags of the peers that cannot learn of drains: k8gb and older versions. */
@@ -98,14 +107,18 @@ export class FleetStatus extends EventEmitter<FleetStatusEvents> {
     this.#zones = new Map(zones.map((zone) => [zone, this.#statusOf(zone, local, now)]));
 
     const drains = [...local, ...[...this.#zones.values()].flatMap(({ active }) => active)];
-    this.#expiry.set(drains.map(({ until = Infinity }) => until));
+    const dampings = [...this.#zones.values()].flatMap(({ dampedUntil }) => [...dampedUntil.values()]);
+    this.#expiry.set([
+      ...drains.map(({ until = Infinity }) => until),
+      ...dampings.filter((until) => until > now),
+    ]);
     for (const [zone, { state }] of this.#zones)
       this.#emitChanges(zone, before.get(zone)?.state ?? steadyFleet, state);
     this.emit("refresh");
   }
 
   #statusOf(zone: string, local: readonly Drain[], now: number): ZoneStatus {
-    const { geoTag: self, reports } = this.#options;
+    const { geoTag: self, reports, standings, clocks } = this.#options;
     const sessions = this.#options.peers.sessions(zone);
     const peers = sessions.map((session) => ({
       geoTag: session.geoTag,
@@ -115,27 +128,23 @@ export class FleetStatus extends EventEmitter<FleetStatusEvents> {
       isPolled: session.contact.mode === "questions",
     }));
     const { active, reported } = zoneDrains({ zone, self, local, peers, now });
+    const standing = standings.of(zone);
+    const clockOffsets = Object.fromEntries(
+      sessions.map((session) => [session.geoTag, clocks.offsetOf(session)]),
+    );
+    // A lost peer cannot publish the end of its damping.
+    const isLost = (geoTag: string): boolean => peers.some((peer) => peer.geoTag === geoTag && !peer.isUp);
+    const ends = Object.entries(standing?.flappingUntil ?? {})
+      .map(([geoTag, until]) => [geoTag, until - (clockOffsets[geoTag] ?? 0)] as const)
+      .filter(([geoTag, until]) => until > now || !isLost(geoTag));
     const state = {
+      ...standing?.state,
       drains: active,
-      flapping: sessions.flatMap(({ geoTag, isFlapping }) => (isFlapping ? [geoTag] : [])),
-      ownOutageEnd: this.#ownOutageEnd(zone, peers, now),
+      flapping: ends.map(([geoTag]) => geoTag),
+      clockOffsets,
+      ownOutageEnd: legacyOutageEnd(self, peers, now),
     };
-    return { active, reported, peers, state };
-  }
-
-  #ownOutageEnd(zone: string, peers: readonly PeerFacts[], now: number): number | undefined {
-    let isOngoing = false;
-    for (const { report, isUp } of peers) {
-      for (const { geoTag, end } of typeof report === "object" ? report.outages : []) {
-        if (!isSameTag(geoTag, this.#options.geoTag)) continue;
-        // An unreachable peer cannot report the end of the outage.
-        if (end === undefined) isOngoing ||= isUp;
-        // A peer whose clock is far ahead must not extend the delay without limit.
-        else if (end < now + clockSkewMsMax)
-          this.#recoveries.set(zone, Math.max(end, this.#recoveries.get(zone) ?? 0));
-      }
-    }
-    return isOngoing ? Infinity : this.#recoveries.get(zone);
+    return { active, reported, peers, standing, dampedUntil: new Map(ends), state };
   }
 
   #emitChanges(zone: string, before: FleetState, after: FleetState): void {
@@ -147,8 +156,18 @@ export class FleetStatus extends EventEmitter<FleetStatusEvents> {
       this.emit("change", zone, "all");
     else if (changed.length > 0)
       this.emit("change", zone, new Set(changed.flatMap(({ hosts = [] }) => hosts)));
-    if (before.ownOutageEnd !== after.ownOutageEnd) this.emit("ownOutageChange");
+    const hasNewEvent = (after.events?.at(-1)?.number ?? 0) > (before.events?.at(-1)?.number ?? 0);
+    const fields = ["returning", "isolatedSince", "clockOffsets"] as const;
+    if (hasNewEvent || fields.some((field) => !deepEqual(before[field], after[field])))
+      this.emit("failbackChange");
   }
+}
+
+/** The latest recovery of this cluster in the peers' records for 0.2.0. A clock that is ahead must not extend a delay. */
+function legacyOutageEnd(self: string, peers: readonly PeerFacts[], now: number): number | undefined {
+  const outages = peers.flatMap(({ report }) => (typeof report === "object" ? report.outages : []));
+  const ends = outages.flatMap(({ geoTag, end }) => (isSameTag(geoTag, self) ? (end ?? []) : []));
+  return ends.length === 0 ? undefined : Math.min(now, Math.max(...ends));
 }
 
 function missingFrom(known: readonly Drain[], drains: readonly Drain[]): readonly Drain[] {

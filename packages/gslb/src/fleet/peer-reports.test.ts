@@ -7,7 +7,10 @@ import { PeerReports, type PeerReportsOptions } from "./peer-reports.ts";
 
 test("a persisted drain does not return with a peer that leaves and rejoins", () => {
   const { clock } = new Simulation({ seed: 1 }).node({ name: "eu", addresses: [] }).runtime;
-  const reports = new PeerReports(clock, { peers: new EventEmitter() } as PeerReportsOptions);
+  const reports = new PeerReports(clock, {
+    peers: new EventEmitter(),
+    clocks: new EventEmitter(),
+  } as PeerReportsOptions);
   const zone = "cloud.example.com";
   const newSession = (): PeerSession => ({ zone, geoTag: "us" }) as PeerSession;
   const report = { drains: [{ geoTag: "us" }], outages: [] };

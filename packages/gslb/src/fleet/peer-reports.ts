@@ -1,5 +1,4 @@
 import { EventEmitter } from "node:events";
-import type { DnsClient } from "@meridian/dns";
 import { deepEqual } from "@meridian/kube";
 import { Wakeup, type Clock } from "@meridian/runtime";
 import { isSameTag } from "../decide/geo-tag.ts";
@@ -8,7 +7,9 @@ import type { PeerSession } from "../peers/peer-session.ts";
 import type { Peers } from "../peers/peers.ts";
 import { oneAtATime } from "../tasks/one-at-a-time.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
-import { parseReport, reportLabel, type ClusterReport } from "./cluster-report.ts";
+import { parseReport, reportLabel, type ClusterReport, type ReportedDrain } from "./cluster-report.ts";
+import { copyLabel, isNewerCopy, parseCopy, type DrainCopy } from "./lost-drains.ts";
+import type { PeerClocks, PeerClocksOptions } from "./peer-clocks.ts";
 
 /** A peer's last report, or `none` if it publishes none, like k8gb and older versions. */
 export type PeerReport = ClusterReport | "none";
@@ -18,8 +19,8 @@ export type FleetReports = ReadonlyMap<string, ReadonlyMap<string, ClusterReport
 
 export interface PeerReportsOptions {
   readonly peers: Peers;
-  readonly dnsClient: Pick<DnsClient, "query">;
-  readonly deadlineMs: number;
+  readonly clocks: PeerClocks;
+  readonly query: PeerClocksOptions["query"];
   readonly tasks: TaskScope;
 }
 
@@ -27,6 +28,8 @@ interface ReportState {
   /** The report from before a restart, which is used until the peer has responded. */
   readonly persisted: ClusterReport | undefined;
   report: PeerReport | undefined;
+  /** Replaces the drains of a lost peer. Its times are on this cluster's clock, like those in `persisted`. */
+  adopted?: DrainCopy | undefined;
   /** Whether the last response lacked the report that the peer had published before. */
   isMissing: boolean;
   readonly query: () => Promise<void>;
@@ -47,8 +50,15 @@ export class PeerReports extends EventEmitter<{ change: [] }> {
     super();
     this.#clock = clock;
     this.#options = options;
-    const { peers, tasks } = options;
-    peers.on("metadataChange", (session) => this.#readView(session));
+    const { peers, clocks, tasks } = options;
+    clocks.on("change", () => this.emit("change"));
+    peers.on("metadataChange", (session) => {
+      this.#readView(session);
+      this.#adoptCopies(session.zone);
+      // A peer's new copy may call for one from this cluster.
+      this.emit("change");
+    });
+    peers.on("reachabilityChange", ({ zone }) => this.#adoptCopies(zone));
     // The first transfer from an older version changes no metadata.
     peers.on("declaredHostsChange", (zone) => {
       for (const session of peers.sessions(zone)) if (isTransferred(session)) this.#readView(session);
@@ -66,16 +76,70 @@ export class PeerReports extends EventEmitter<{ change: [] }> {
     this.#persisted = new Map();
   }
 
-  /** `undefined` if nothing is known yet. */
+  /** The expiry times of its drains are on this cluster's clock. `undefined` if nothing is known yet. */
   of(session: PeerSession): PeerReport | undefined {
-    const { report, persisted } = this.#stateOf(session);
-    return report ?? persisted;
+    const { report, persisted, adopted } = this.#stateOf(session);
+    const read = typeof report === "object" ? report : undefined;
+    if (adopted !== undefined) return { outages: [], ...read, drains: adopted.drains };
+    return read === undefined
+      ? (report ?? persisted)
+      : { ...read, drains: this.#onOwnClock(read.drains, session) };
+  }
+
+  /** False for k8gb and earlier versions. `undefined` until the peer has responded. */
+  publishesStanding(session: PeerSession): boolean | undefined {
+    const { report } = this.#stateOf(session);
+    return report && report !== "none" && report.standing !== undefined;
+  }
+
+  /** This cluster's copy of a lost peer's drains, if it or another cluster's copy has any. */
+  copyToPublish(session: PeerSession): DrainCopy | undefined {
+    if (session.contact.isUp || this.#options.peers.key === undefined) return undefined;
+    const own = this.#ownCopy(session);
+    return [own, ...this.#copiesOf(session)].some((copy) => (copy?.drains.length ?? 0) > 0) ? own : undefined;
   }
 
   /** Resolves once these peers have responded since startup, or the signal aborts. Only for one caller at a time. */
   async received(sessions: readonly PeerSession[], signal: AbortSignal): Promise<void> {
     while (!signal.aborted && sessions.some((session) => this.#stateOf(session).report === undefined))
       await this.#received.wait(signal);
+  }
+
+  #adoptCopies(zone: string): void {
+    for (const session of this.#options.peers.sessions(zone)) {
+      if (session.contact.isUp) continue;
+      for (const copy of this.#copiesOf(session)) {
+        if (!isNewerCopy(copy, this.#ownCopy(session))) continue;
+        this.#stateOf(session).adopted = copy;
+        this.emit("change");
+      }
+    }
+  }
+
+  /** `undefined` for a peer without the key, whose drains concern only itself. */
+  #ownCopy(session: PeerSession): DrainCopy | undefined {
+    const { adopted, report: read } = this.#stateOf(session);
+    const report = this.of(session);
+    const serial = read === undefined ? 0 : session.transferredView.serial;
+    if (adopted !== undefined || typeof report !== "object" || serial === undefined) return adopted;
+    return { serial, drains: report.drains.filter(({ from }) => from === undefined) };
+  }
+
+  #copiesOf(lost: PeerSession): readonly DrainCopy[] {
+    const label = copyLabel(lost.geoTag);
+    return this.#options.peers.sessions(lost.zone).flatMap((session) => {
+      const copy = isTransferred(session)
+        ? parseCopy(session.transferredView.metadata.get(label) ?? [])
+        : undefined;
+      return copy === undefined ? [] : [{ ...copy, drains: this.#onOwnClock(copy.drains, session) }];
+    });
+  }
+
+  #onOwnClock(drains: readonly ReportedDrain[], author: PeerSession): readonly ReportedDrain[] {
+    const offsetMs = this.#options.clocks.offsetOf(author);
+    return drains.map((drain) =>
+      drain.until === undefined ? drain : { ...drain, until: drain.until - offsetMs },
+    );
   }
 
   #readView(session: PeerSession): void {
@@ -91,37 +155,29 @@ export class PeerReports extends EventEmitter<{ change: [] }> {
   }
 
   async #query(session: PeerSession): Promise<void> {
-    const { dnsClient, deadlineMs, tasks } = this.#options;
-    const { zone, sharedKey: key, notifyServers } = session;
-    const servers = [...new Set([...notifyServers, ...session.servers])];
-    if (servers.length === 0) return;
-    const name = metadataName(reportLabel, zone);
-    const verdict = await dnsClient.query({
-      name,
-      type: "TXT",
-      servers,
-      deadlineMs,
-      key,
-      signal: tasks.signal,
-    });
+    const isSigned = session.sharedKey !== undefined;
+    const records = await this.#options.query(session, metadataName(reportLabel, session.zone));
     if (isTransferred(session)) return;
     const previous = this.of(session);
-    if (verdict.state !== "answered") {
+    if (records === undefined) {
       // A server that answers other queries may drop or refuse this one.
       if (previous === undefined && session.contact.isUp) this.#set(session, "none");
       return;
     }
-    const report = parseReport(verdict.records.flatMap(({ type, data }) => (type === "TXT" ? [data] : [])));
+    const report = parseReport(records);
     const state = this.#stateOf(session);
-    if (report !== undefined) this.#set(session, key === undefined ? aboutItself(report, session) : report);
+    const hasOwnKey = this.#options.peers.key !== undefined;
+    if (report !== undefined)
+      this.#set(session, isSigned ? report : unauthenticated(report, session, hasOwnKey));
     // A starting peer answers NXDOMAIN for a moment, until it has published its view.
     else if (typeof previous === "object" && !state.isMissing) state.isMissing = true;
     else this.#set(session, "none");
   }
 
   #set(session: PeerSession, report: PeerReport): void {
-    const isChanged = !deepEqual(report, this.of(session));
-    Object.assign(this.#stateOf(session), { report, isMissing: false });
+    const state = this.#stateOf(session);
+    const isChanged = state.adopted !== undefined || !deepEqual(report, state.report);
+    Object.assign(state, { report, adopted: undefined, isMissing: false });
     if (isChanged) this.emit("change");
     this.#received.wake();
   }
@@ -146,8 +202,12 @@ function isTransferred(session: PeerSession): boolean {
   return session.contact.mode === "copy";
 }
 
-/** An unauthenticated peer may drain only itself, which it could equally do by withdrawing its targets. */
-function aboutItself(report: ClusterReport, { geoTag }: PeerSession): ClusterReport {
+/**
+ * An unauthenticated peer may drain only itself, which it could equally do by withdrawing its targets. A cluster with the
+ * key takes no failback requests from it.
+ */
+function unauthenticated(report: ClusterReport, { geoTag }: PeerSession, hasOwnKey: boolean): ClusterReport {
   const drains = report.drains.filter((drain) => isSameTag(drain.geoTag, geoTag));
-  return { ...report, drains };
+  const { standing } = report;
+  return { ...report, drains, ...(hasOwnKey && standing && { standing: { ...standing, requests: [] } }) };
 }

@@ -4,6 +4,8 @@ import type { Sources } from "../operator/sources.ts";
 import type { ZonePublisher } from "../publish/zone-publisher.ts";
 import type { GslbController } from "../reconcile/gslb-controller.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
+import { exchangeClocks } from "./clock-exchange.ts";
+import { logFlapping } from "./flapping-log.ts";
 import { describeCluster } from "./describe-cluster.ts";
 import { DrainEvents } from "./drain-events.ts";
 import { FleetStateStore } from "./fleet-state-store.ts";
@@ -39,7 +41,7 @@ export function assembleFleetReporting(
   const { client, config, missingPermissions } = options;
   const { fleet, reports, peers, gslbs, events, leadership, tasks } = inputs;
   const { geoTag, podNamespace: namespace } = config;
-  const publisher = new ReportPublisher(runtime.clock, inputs);
+  new ReportPublisher(inputs);
   const store = new FleetStateStore(runtime, {
     ...inputs,
     client,
@@ -58,15 +60,13 @@ export function assembleFleetReporting(
     if (leadership.isLeading) drainEvents.record();
   };
 
-  fleet.on("ownOutageChange", () => {
-    for (const key of publisher.delayedGslbs) gslbs.controller.enqueue(key);
-  });
+  logFlapping(fleet, runtime.log);
 
   return {
     store,
     async ownOutageKnown(signal) {
       const sessions = [...fleet.zones.keys()].flatMap((zone) => peers.sessions(zone));
-      if (publisher.delayedGslbs.length > 0) await reports.received(sessions, signal);
+      if (inputs.hostStates.longestDelaySeconds > 0) await reports.received(sessions, signal);
     },
     watchPermissions() {
       if (missingPermissions === undefined) return;
@@ -80,6 +80,7 @@ export function assembleFleetReporting(
       isStarted = true;
       reports.finishRestore();
       tasks.start("persist fleet state", (signal) => store.run(signal));
+      tasks.start("exchange clocks", (signal) => exchangeClocks(runtime.clock, inputs, signal));
       tasks.start("watch fleet state", (signal) => store.watch(signal));
       fleet.on("refresh", report);
       leadership.on("elected", report);

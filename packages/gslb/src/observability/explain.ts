@@ -34,7 +34,9 @@ export interface ExplainFacts {
   /** The current peer views, which may be newer than those behind the latest plan. */
   readonly views: readonly PeerView[];
   readonly sessions: readonly (Pick<PeerSession, "geoTag" | "servers"> &
-    Partial<Pick<PeerSession, "heartbeat" | "dampingRemainingMs">>)[];
+    Partial<Pick<PeerSession, "heartbeat">>)[];
+  /** When each flapping cluster is expected to be trusted again. */
+  readonly dampedUntil?: ReadonlyMap<string, number> | undefined;
   readonly zone: Zone | undefined;
   /** Wall-clock milliseconds. */
   readonly now: number;
@@ -62,7 +64,9 @@ export function explain(facts: ExplainFacts): Explanation {
       : { gslb: { namespace: parseObjectKey(holder).namespace ?? "", name: parseObjectKey(holder).name } }),
     ...(policy && { strategy: explainedStrategy(policy) }),
     ...(record && decisionPart(record, plan, facts.gslb)),
-    peers: facts.sessions.map((session) => explainedPeer(session, views, facts.now)),
+    peers: facts.sessions.map((session) =>
+      explainedPeer(session, views, facts.dampedUntil?.get(session.geoTag)),
+    ),
     dns: zone === undefined ? [] : addressFamilies.map((type) => answer(zone, host, type)),
     warnings: (latest?.plan.status.conditions ?? [])
       .filter((condition) => condition.status !== "True" || condition.reason === "AcceptedWithWarnings")
@@ -121,12 +125,12 @@ function decisionPart(
 function explainedPeer(
   session: ExplainFacts["sessions"][number],
   views: readonly PeerView[],
-  now: number,
+  dampedUntil: number | undefined,
 ): ExplainedPeer {
   return {
     geoTag: session.geoTag,
     servers: session.servers.map(formatEndpoint),
-    ...explainedHeartbeat(session, now),
+    ...explainedHeartbeat(session, dampedUntil),
     views: views
       .filter((view) => view.geoTag === session.geoTag)
       .map(({ family, state, targets, asOf, unreachableSince, verdict }) => ({
@@ -143,16 +147,16 @@ function explainedPeer(
 }
 
 function explainedHeartbeat(
-  { heartbeat, dampingRemainingMs }: ExplainFacts["sessions"][number],
-  now: number,
+  { heartbeat }: ExplainFacts["sessions"][number],
+  dampedUntil: number | undefined,
 ): Pick<ExplainedPeer, "heartbeat"> {
   if (heartbeat === undefined) return {};
   const { status: state, roundTripMs } = heartbeat;
   const roundTrip = roundTripMs === undefined ? {} : { roundTripMs: Math.round(roundTripMs) };
   const damping =
-    dampingRemainingMs === undefined
+    dampedUntil === undefined
       ? { flapping: false }
-      : { flapping: true, dampedUntil: new Date(now + dampingRemainingMs).toISOString() };
+      : { flapping: true, dampedUntil: new Date(dampedUntil).toISOString() };
   return { heartbeat: { state, ...roundTrip, ...damping } };
 }
 

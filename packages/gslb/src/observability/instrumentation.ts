@@ -23,7 +23,7 @@ export interface ObservedParts {
   readonly gslbs: Pick<GslbController, "plans">;
   readonly checks: Pick<HealthChecks, "counts">;
   readonly peers: Peers;
-  readonly fleet: Pick<FleetStatus, "zones">;
+  readonly fleet: Pick<FleetStatus, "zones" | "of">;
   readonly publisher: Pick<ZonePublisher, "challenges">;
   readonly zones: () => readonly string[];
   readonly lease: Pick<OperatorLease, "isWithheld">;
@@ -106,7 +106,14 @@ export class Instrumentation implements GslbObserver {
       },
       get peers() {
         const nowMs = clock.monotonicMs();
-        return zones().flatMap((zone) => peers.sessions(zone).map((session) => readingOf(session, nowMs)));
+        return zones().flatMap((zone) =>
+          peers
+            .sessions(zone)
+            .map((session) => ({
+              ...readingOf(session, nowMs),
+              isFlapping: fleet.of(zone).flapping.includes(session.geoTag),
+            })),
+        );
       },
       get probes() {
         return checks.counts;
@@ -138,7 +145,6 @@ function readingOf(session: ReturnType<Peers["sessions"]>[number], nowMs: number
     ...contact,
     serial: session.transferredView.serial,
     heartbeat: session.heartbeat,
-    isFlapping: session.isFlapping,
     ageSeconds: lastResponseAtMs === undefined ? undefined : (nowMs - lastResponseAtMs) / 1000,
   };
 }

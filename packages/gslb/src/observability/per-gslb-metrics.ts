@@ -71,7 +71,7 @@ const families: Readonly<Record<string, Family>> = {
   meridian_gslb_fallback_addresses: [
     "gauge",
     ["host", "policy"],
-    "Addresses that a host is answered with while no cluster is healthy, by all-down policy: last-healthy or fallback. Otherwise there is no series.",
+    "Addresses that a host is answered with while no cluster is healthy, by all-down policy: last-healthy, all or fallback. Otherwise there is no series.",
   ],
   meridian_gslb_health_check_addresses: [
     "gauge",

@@ -66,7 +66,11 @@ export function startOperator(runtime: Runtime, options: OperatorOptions): Opera
   // After a restart the stored records are served until the peers reply. The wait only rejects if the operator has
   // already stopped.
   const flushWrites = (): Promise<void> =>
-    waitAtMost(runtime, { ms: drainMs, signal: tasks.signal }, parts.gslbs.drain()).catch(() => {});
+    waitAtMost(
+      runtime,
+      { ms: drainMs, signal: tasks.signal },
+      Promise.all([parts.gslbs.drain(), parts.standingStore.drain()]),
+    ).catch(() => {});
   return {
     ready,
     explain: (host) => explainHost(parts, { host, geoTag: options.config.geoTag, now: runtime.clock.now() }),
@@ -102,7 +106,7 @@ export function startOperator(runtime: Runtime, options: OperatorOptions): Opera
 }
 
 function explainHost(
-  { cache, gslbs, views, peers, publisher, peerOnlyHosts }: OperatorParts,
+  { cache, gslbs, views, peers, publisher, peerOnlyHosts, fleet }: OperatorParts,
   query: Pick<ExplainFacts, "host" | "geoTag" | "now">,
 ): Explanation {
   const { host } = query;
@@ -120,6 +124,7 @@ function explainHost(
     plans: gslbs.plans,
     views: views.of(host),
     sessions: zone === undefined ? [] : peers.sessions(zone.origin),
+    dampedUntil: zone && fleet.zones.get(zone.origin)?.dampedUntil,
     zone,
   });
   return withChallenges(explanation, publisher.challenges);

@@ -7,7 +7,11 @@ import { EdgeServers } from "../delegation/discovery/edge-servers.ts";
 import { ZoneMembers } from "../delegation/discovery/zone-members.ts";
 import { ServedZones } from "../delegation/served-zones.ts";
 import { leaseCandidate } from "../fleet/operator-lease.ts";
-import { DrainWatcher } from "../fleet/drain-watcher.ts";
+import { lookUpDelegation } from "../delegation/discovery/parent-delegation.ts";
+import { ConfigMapWatcher } from "../fleet/config-map-watcher.ts";
+import { drainLabel } from "../fleet/drain-object.ts";
+import { failbackLabel } from "../fleet/failback-object.ts";
+import { PeerClocks } from "../fleet/peer-clocks.ts";
 import { FleetStatus } from "../fleet/fleet-status.ts";
 import { PeerReports } from "../fleet/peer-reports.ts";
 import { GeoLoader } from "../geoip/geo-loader.ts";
@@ -18,6 +22,11 @@ import { Peers } from "../peers/peers.ts";
 import { RecordProblems } from "../publish/record-problems.ts";
 import { AddressCache } from "../references/addresses/address-cache.ts";
 import { Leadership } from "../replicas/leadership.ts";
+import type { PeerSession } from "../peers/peer-session.ts";
+import { queryText } from "../peers/query-text.ts";
+import { HostStates } from "../standing/host-states.ts";
+import { StandingStore } from "../standing/standing-store.ts";
+import { StandingTracker } from "../standing/standing-tracker.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 import type { OperatorOptions } from "./options.ts";
 
@@ -34,7 +43,12 @@ export interface Sources {
   readonly viewStore: ConfigMapPeerViewStore;
   readonly views: PeerViews;
   readonly peers: Peers;
-  readonly drains: DrainWatcher;
+  readonly drains: ConfigMapWatcher;
+  readonly failbackWatcher: ConfigMapWatcher;
+  readonly clocks: PeerClocks;
+  readonly standingStore: StandingStore;
+  readonly hostStates: HostStates;
+  readonly standings: StandingTracker;
   readonly reports: PeerReports;
   readonly fleet: FleetStatus;
   readonly members: ZoneMembers;
@@ -95,11 +109,37 @@ export function createSources(runtime: Runtime, options: OperatorOptions, tasks:
   const servedZones = new ServedZones({ peers, members, config });
 
   // The fleet as a whole.
-  const drains = new DrainWatcher(runtime, { client, namespace });
-  const reports = new PeerReports(runtime.clock, { peers, dnsClient, deadlineMs, tasks });
+  const drains = new ConfigMapWatcher(runtime, { client, namespace, label: drainLabel });
+  const failbackWatcher = new ConfigMapWatcher(runtime, { client, namespace, label: failbackLabel });
+  const query = (session: PeerSession, name: string) =>
+    queryText(session, { dnsClient, name, deadlineMs, signal: tasks.signal });
+  const clocks = new PeerClocks(runtime.clock, { geoTag, peers, query });
+  const reports = new PeerReports(runtime.clock, { peers, clocks, query, tasks });
+  const standingStore = new StandingStore(runtime, { client, namespace, leadership });
+  const hostStates = new HostStates(runtime.clock, standingStore);
+  const parentResponds = async (zone: string, signal: AbortSignal): Promise<boolean> => {
+    const lookup = { dnsClient, edgeServers: servers(), deadlineMs, signal };
+    return (await lookUpDelegation(servedZones.pair(zone)!, lookup)).state === "known";
+  };
+  const standings = new StandingTracker(runtime, {
+    geoTag,
+    peers,
+    reports,
+    clocks,
+    servedZones,
+    failbackWatcher,
+    store: standingStore,
+    hostStates,
+    leadership,
+    tasks,
+    pollingLagMs: (config.heartbeatMs ?? 0) === 0 ? periodMs : 0,
+    parentResponds: config.edgeDnsServers.length === 0 ? undefined : parentResponds,
+  });
   const fleet = new FleetStatus(runtime.clock, {
     geoTag,
     watcher: drains,
+    standings,
+    clocks,
     reports,
     peers,
     members,
@@ -126,6 +166,11 @@ export function createSources(runtime: Runtime, options: OperatorOptions, tasks:
     views,
     peers,
     drains,
+    failbackWatcher,
+    clocks,
+    standingStore,
+    hostStates,
+    standings,
     reports,
     fleet,
     members,

@@ -21,6 +21,7 @@ const forbiddenGraceMs = 2_000;
 /** The delay before a deleted ZoneDelegation from the settings is recreated. Its zone is served meanwhile. */
 const restoreAfterMs = 1_000;
 const pollIntervalMs = 20;
+const pruneIntervalMs = 3_600_000;
 
 /**
  * Starts the operator's parts in dependency order, and resolves when its zones are served. Rejects with the signal's
@@ -36,7 +37,7 @@ export async function startUp(
     runtime.log.warn("a deprecated setting is in use", { setting: message });
   parts.fleetReporting.watchPermissions();
   await syncCaches(runtime, parts, options);
-  await Promise.all([loadKeys(runtime, parts, config), loadDrains(runtime, parts)]);
+  await Promise.all([loadKeys(runtime, parts, config), loadFleetState(runtime, parts)]);
   if (config.peerProof === "required" && parts.peers.key === undefined)
     runtime.log.warn(
       "MERIDIAN_PEER_PROOF=required has no effect until a Secret holds the key meridian-peers",
@@ -98,12 +99,20 @@ async function loadKeys(
   await waitAtMost(runtime, { ms: forbiddenGraceMs, signal }, keys.synced);
 }
 
-/** Loads this cluster's drains and the last known ones of its peers. If RBAC forbids it, the operator starts without them. */
-async function loadDrains(runtime: Runtime, { tasks, drains, fleetReporting }: OperatorParts): Promise<void> {
+/** Loads this cluster's standing and requests, and its peers' last drains. If RBAC forbids it, the operator starts without them. */
+async function loadFleetState(runtime: Runtime, parts: OperatorParts): Promise<void> {
+  const { tasks, drains, failbackWatcher, standingStore, fleetReporting } = parts;
   const { signal } = tasks;
   tasks.start("watch drains", () => drains.run(signal));
+  tasks.start("watch failback requests", () => failbackWatcher.run(signal));
+  tasks.start("store the standing", () => standingStore.run(signal));
   await retry(runtime, signal, () => fleetReporting.store.load(signal).catch(ignoreForbidden));
-  await waitAtMost(runtime, { ms: stepTimeoutMs, signal }, drains.loaded);
+  await waitAtMost(
+    runtime,
+    { ms: stepTimeoutMs, signal },
+    Promise.all([drains.loaded, failbackWatcher.loaded, standingStore.loaded]),
+  );
+  tasks.start("track the standing", () => parts.standings.run(signal));
 }
 
 /** Registers every zone and host claim before the first reconcile, so that plans do not depend on reconcile order. */
@@ -129,7 +138,13 @@ async function registerZonesAndHosts(
   // No timeout: until all claims are known, any host may belong to a Gslb.
   tasks.start("prune persisted peer state", async () => {
     await whileWaiting(registered, signal);
-    viewStore.retain((host) => gslbs.claims.holder(host) !== undefined || peerOnlyHosts.has(host));
+    const isInUse = (host: string): boolean =>
+      gslbs.claims.holder(host) !== undefined || peerOnlyHosts.has(host);
+    viewStore.retain(isInUse);
+    for (;;) {
+      parts.hostStates.releaseUnused(isInUse);
+      await runtime.clock.sleep(pruneIntervalMs, signal);
+    }
   });
 }
 
@@ -204,10 +219,12 @@ async function waitForFirstPlans(
 }
 
 /** Loads the DNSEndpoints that have no plan, starts answering, and only then delegates the zones. */
-function startServing({ tasks, cache, gslbs, publisher, lease, delegation, signing }: OperatorParts): void {
+function startServing(parts: OperatorParts): void {
+  const { tasks, cache, gslbs, publisher, standings, lease, delegation, signing } = parts;
   for (const key of cache.endpoints.lister.keys()) if (!gslbs.plans.has(key)) publisher.touch(key);
   publisher.flush();
   publisher.open();
+  standings.startServing();
   tasks.start("lease", (signal) => lease.run(signal));
   delegation.start();
   const { keyExchanges } = signing;

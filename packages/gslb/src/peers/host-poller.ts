@@ -1,8 +1,11 @@
 import type { DnsClient, TsigKey, Verdict } from "@meridian/dns";
 import { forEachParallel, type Clock, type Endpoint } from "@meridian/runtime";
 import { addressFamilies, type AddressFamily } from "../decide/address-family.ts";
+import { nameLengthMax } from "../decide/dns-name.ts";
 import { localTargetsName } from "../decide/local-targets-name.ts";
 import type { PeerAnswer } from "../decide/peer-view.ts";
+import { liveName } from "../decide/published-host.ts";
+import { hostReportLabel, reportedHost } from "../decide/traffic/host-report.ts";
 import { textHash } from "../decide/text-hash.ts";
 import { ChildAbort } from "../tasks/child-abort.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
@@ -47,6 +50,8 @@ export interface HostPollerOptions extends PeerTimeouts {
   /** The peer's DNS servers, in order of preference. */
   readonly servers: () => readonly Endpoint[];
   readonly onServer: (server: Endpoint) => void;
+  /** Whether to query a host's report along with its targets. */
+  readonly hasReport: (host: string) => boolean;
   /** Queued queries are dropped when this returns false. */
   readonly isNeeded: () => boolean;
   readonly nextOrder: () => number;
@@ -226,21 +231,35 @@ export class HostPoller {
     const sentAtMs = (this.#lastSentAtMs = clock.monotonicMs());
     // Retry once, so that a few lost packets do not make a responsive peer unreachable.
     const wasResponsive = this.#isResponsive;
+    const query = async (name: string, type: AddressFamily | "TXT"): Promise<Verdict> => {
+      const question = {
+        name,
+        type,
+        servers: endpoints,
+        deadlineMs,
+        recursionDesired: true,
+        signal: tasks.signal,
+        key,
+      };
+      const first = await dnsClient.query(question);
+      return first.state === "unreachable" && wasResponsive ? dnsClient.query(question) : first;
+    };
+    const { zone, hasReport } = this.#options;
+    const reportName = hasReport(host) ? liveName(hostReportLabel(host), zone) : undefined;
+    const report =
+      reportName === undefined || reportName.length > nameLengthMax
+        ? undefined
+        : query(reportName, "TXT").then(
+            (verdict) => reportIn(verdict, host),
+            () => null,
+          );
     const queryFamily = async (family: AddressFamily): Promise<boolean> => {
-      const query = (): Promise<Verdict> =>
-        dnsClient.query({
-          name: localTargetsName(host, this.#options.zone),
-          type: family,
-          servers: endpoints,
-          deadlineMs,
-          recursionDesired: true,
-          signal: tasks.signal,
-          key,
-        });
-      const first = await query();
-      const verdict = first.state === "unreachable" && wasResponsive ? await query() : first;
+      const verdict = await query(localTargetsName(host, zone), family);
       if (verdict.state === "answered") onServer(verdict.server);
-      const answer = peerAnswer(verdict, family);
+      let answer = peerAnswer(verdict, family);
+      // Targets are applied together with the report, or a peer that is waiting would get traffic for a moment.
+      if (report !== undefined && answer.kind === "answered")
+        answer = { ...answer, reportText: await report };
       onAnswer({ host, family, answer, order, key });
       return answer.kind === "answered" || (family === "AAAA" && verdict.state === "refused");
     };
@@ -267,6 +286,12 @@ export class HostPoller {
     for (const family of addressFamilies)
       this.#options.onAnswer({ host, family, answer: { kind: "failed", verdict }, order });
   }
+}
+
+/** See `PeerAnswer.reportText`. */
+function reportIn(verdict: Verdict, host: string): string | null | undefined {
+  if (verdict.state !== "answered") return null;
+  return verdict.records.find(({ type, data }) => type === "TXT" && reportedHost(data) === host)?.data;
 }
 
 function slotTimeMs(host: string, { startMs, windowMs }: Round): number {

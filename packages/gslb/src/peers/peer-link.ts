@@ -57,7 +57,6 @@ export class PeerLink {
         if (followsSerial && !isKnown) fetcher.checkSoon();
       },
       onUnsignedAnnouncement: () => checker.checkInBackground(),
-      onFlappingChange: () => options.onFlappingChange?.(),
     });
     this.#relayClient = new RelayClient({
       ...shared,

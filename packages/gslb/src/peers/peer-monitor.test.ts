@@ -127,29 +127,6 @@ test("a peer stays up while one of its addresses responds", async () => {
   assertWithin(await timeUntil("unreachable"), 1_500, 2_100);
 });
 
-test("a peer is flapping from its third outage in a minute, for longer after each further one", async () => {
-  const { peerNode, restart, timeUntil, advance, session } = await openHeartbeatHarness(keyed);
-  const flap = async (): Promise<boolean> => {
-    peerNode.crash("process");
-    await timeUntil("unreachable");
-    await restart();
-    await timeUntil("fresh");
-    return session.isFlapping;
-  };
-  const flappingSeconds = async (): Promise<number> => {
-    let seconds = 0;
-    for (; session.isFlapping; seconds++) await advance(1_000);
-    return seconds;
-  };
-  assert.deepEqual([await flap(), await flap(), await flap()], [false, false, true]);
-  assert.equal(await flappingSeconds(), 30);
-  await advance(60_000);
-  assert.deepEqual([await flap(), await flap(), await flap(), await flap()], [false, false, true, true]);
-  assert.equal(await flappingSeconds(), 60);
-  for (let outages = 0; outages < 12; outages++) await flap();
-  assert.equal(await flappingSeconds(), 300);
-});
-
 test("a peer that never answers heartbeats is left to polling", async () => {
   const { restart, intercept, timeUntil, session } = await openHeartbeatHarness("a k8gb peer", {
     isDown: true,

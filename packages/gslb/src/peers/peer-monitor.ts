@@ -1,7 +1,6 @@
 import { isNewerSerial, type DnsClient, type DnsQuestion, type Verdict } from "@meridian/dns";
 import type { Endpoint, Runtime } from "@meridian/runtime";
 import { localTargetsZone } from "../decide/zone-names.ts";
-import { FlapDamper } from "./flap-damper.ts";
 import { GracePeriod } from "./grace-period.ts";
 import { Heartbeat } from "./heartbeat.ts";
 import { maxSilenceMs, stallMs, type Liveness } from "./liveness.ts";
@@ -35,7 +34,6 @@ export interface PeerMonitorOptions {
   readonly onSerial: (serial: number) => void;
   /** A heartbeat announced a restart, which a signed serial check must confirm. */
   readonly onUnsignedAnnouncement: () => void;
-  readonly onFlappingChange: () => void;
 }
 
 /** What the heartbeat shows, for `explain` and metrics. */
@@ -70,7 +68,7 @@ interface LastResponse {
 }
 
 /**
- * Turns a peer's heartbeat into decisions for its session: when the peer is dead, restarting or flapping, and when to
+ * Turns a peer's heartbeat into decisions for its session: when the peer is dead or restarting, and when to
  * fetch its view again. Heartbeats are unsigned and never supply targets, so a forged response can only delay a verdict
  * until the next poll.
  */
@@ -78,7 +76,6 @@ export class PeerMonitor {
   readonly #runtime: Pick<Runtime, "clock" | "log">;
   readonly #options: PeerMonitorOptions;
   readonly #heartbeat: Heartbeat;
-  readonly #damper: FlapDamper;
   /** Limits `onRefresh` to one call per second. */
   readonly #refresh: NotifyThrottle;
   readonly #restartWindow: GracePeriod;
@@ -109,7 +106,6 @@ export class PeerMonitor {
       onResponse: (verdict) => this.#onHeartbeat(verdict),
       onStatusChange: (previous) => this.#onStatusChange(previous),
     });
-    this.#damper = new FlapDamper(clock, () => this.#onFlappingChange());
     this.#refresh = new NotifyThrottle(clock, () => this.#refreshNow());
     this.#restartWindow = new GracePeriod(clock, () => this.#onGraceExpired("its restart window has ended"));
     this.#reachedIndirectly = new GracePeriod(clock, () =>
@@ -119,14 +115,6 @@ export class PeerMonitor {
 
   get report(): HeartbeatReport {
     return { status: this.#status, roundTripMs: this.#heartbeat.state.roundTrip?.meanMs, ...this.#counts };
-  }
-
-  get isFlapping(): boolean {
-    return this.#damper.isFlapping;
-  }
-
-  get dampingRemainingMs(): number | undefined {
-    return this.#damper.remainingMs;
   }
 
   /** Whether the heartbeat has given up on the peer, even if a grace period still postpones the verdict. */
@@ -169,7 +157,7 @@ export class PeerMonitor {
   /** Reports that another cluster reaches the peer. For `ms` from now there is no verdict, and no query fails. */
   postponeVerdict(ms: number): void {
     this.#reachedIndirectly.renew(ms);
-    this.#endOutage();
+    this.#isDeclaredDead = false;
   }
 
   /** Reports that the view arrives through a relay. If the peer has not answered for two polls either, the link is cut. */
@@ -214,7 +202,6 @@ export class PeerMonitor {
 
   close(): void {
     this.#heartbeat.stop();
-    this.#damper.close();
     this.#refresh.close();
     this.#restartWindow.cancel();
     this.#reachedIndirectly.cancel();
@@ -305,7 +292,7 @@ export class PeerMonitor {
       if (!this.#isInGrace) this.#declareDead("no response to heartbeats");
     } else if (previous === "dead" || this.#isDeclaredDead) {
       // A dead peer's status is `unknown` if it had no address for a while.
-      this.#endOutage();
+      this.#isDeclaredDead = false;
       this.#refreshUntilReachable();
     } else if (previous === "unknown") {
       this.#retry ??= { atMs: clock.monotonicMs(), delayMs: this.#options.heartbeatMs };
@@ -323,13 +310,7 @@ export class PeerMonitor {
   #declareDead(reason: string): void {
     this.#isDeclaredDead = true;
     this.#counts.verdicts++;
-    this.#damper.handleOutage();
     this.#options.onDead(reason);
-  }
-
-  #endOutage(): void {
-    if (this.#isDeclaredDead) this.#damper.handleRecovery();
-    this.#isDeclaredDead = false;
   }
 
   #refreshUntilReachable(): void {
@@ -356,13 +337,6 @@ export class PeerMonitor {
       this.#retry = { atMs: nowMs + retry.delayMs, delayMs: 2 * retry.delayMs };
       this.#refresh.trigger();
     }
-  }
-
-  #onFlappingChange(): void {
-    const { log } = this.#runtime;
-    if (this.isFlapping) log.warn("peer is flapping; using it only as a last resort", this.#logFields);
-    else log.info("peer is no longer flapping", this.#logFields);
-    this.#options.onFlappingChange();
   }
 
   get #logFields(): { readonly zone: string; readonly peer: string } {

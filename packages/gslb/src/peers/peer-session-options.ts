@@ -36,7 +36,6 @@ export interface PeerSessionOptions extends SharedSessionOptions {
   readonly onTransferChange?: () => void;
   /** Called when `contact.isUp` changes. */
   readonly onReachabilityChange?: () => void;
-  readonly onFlappingChange?: () => void;
   /** The peers of the zone that can be consulted while this one does not answer. Without it, none is. */
   readonly relays?: () => readonly Relay[];
   /** Called when `contact.via` changes. */

@@ -171,16 +171,6 @@ export class PeerSession {
     return this.#link?.monitor.report;
   }
 
-  /** Whether the peer is reachable again, but has failed too often to be trusted yet. */
-  get isFlapping(): boolean {
-    return this.#link?.monitor.isFlapping ?? false;
-  }
-
-  /** How much longer the peer counts as flapping if it stays reachable; `undefined` if it is not flapping. */
-  get dampingRemainingMs(): number | undefined {
-    return this.#link?.monitor.dampingRemainingMs;
-  }
-
   /** Why zone transfers from the peer fail although it shares the key; `undefined` if they do not. */
   get transferFailure(): string | undefined {
     return this.#transfer.failure;

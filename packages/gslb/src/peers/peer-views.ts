@@ -15,6 +15,7 @@ import type { PeerViewStore, ViewKey } from "./peer-view-store.ts";
 interface HostViews {
   readonly zone: string;
   readonly thresholdSeconds: number;
+  readonly hasReport?: boolean;
   /** Keyed by geo tag and address family. */
   readonly views: Map<string, ViewEntry>;
 }
@@ -80,19 +81,24 @@ export class PeerViews extends EventEmitter<PeerViewsEvents> {
   /**
    * Starts to track a host. If it has a split-brain threshold, its views are persisted across restarts.
    *
-   * @returns whether the host is new, in which case the peers must be queried
+   * @returns whether the host is new or now has a report, in which case the peers must be queried
    */
-  add(host: string, of: { readonly zone: string; readonly thresholdSeconds: number }): boolean {
+  add(host: string, of: Omit<HostViews, "views">): boolean {
     const name = canonicalName(host);
     const present = this.#hosts.get(name);
-    if (present !== undefined && present.zone === of.zone && present.thresholdSeconds === of.thresholdSeconds)
+    const isSameReport = present?.hasReport === of.hasReport;
+    if (present?.zone === of.zone && present.thresholdSeconds === of.thresholdSeconds && isSameReport)
       return false;
     const views: HostViews["views"] = present?.zone === of.zone ? present.views : new Map();
     const entry = { views, ...of };
     this.#hosts.set(name, entry);
     this.#addMissingViews(name, entry);
     for (const { view } of views.values()) this.#persist(name, entry, view);
-    return present?.zone !== of.zone;
+    return present?.zone !== of.zone || (!isSameReport && of.hasReport === true);
+  }
+
+  hasReport(host: string): boolean {
+    return this.#hosts.get(host)?.hasReport === true;
   }
 
   remove(host: string): void {

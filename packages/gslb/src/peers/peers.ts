@@ -27,8 +27,6 @@ interface PeersEvents {
   reachabilityChange: [session: PeerSession];
   /** `session.contact.via` has changed. */
   relayChange: [session: PeerSession];
-  /** `isFlapping` has changed for a peer of this zone. */
-  flappingChange: [zone: string];
   /** A peer has started to authenticate with TSIG. It may not know yet that this cluster has the key too. */
   authenticated: [session: PeerSession];
   /** Zone transfers from a peer have started to fail, or work again. */
@@ -91,7 +89,6 @@ export class Peers extends EventEmitter<PeersEvents> {
       onReachabilityChange: () => this.emit("reachabilityChange", session),
       relays: () => this.sessions(zone).flatMap((other) => (other === session ? [] : (other.asRelay ?? []))),
       onRelayChange: () => this.emit("relayChange", session),
-      onFlappingChange: () => this.emit("flappingChange", zone),
     });
     session.setKey(this.#key);
     return session;
@@ -132,11 +129,15 @@ export class Peers extends EventEmitter<PeersEvents> {
     await Promise.all(sessions.map((session) => session.synced));
   }
 
-  /** Tracks a host, and fetches it from all peers at once if it is new. */
-  addHost(host: string, thresholdSeconds: number): void {
+  /**
+   * Tracks a host, and fetches it from all peers at once if it is new.
+   *
+   * @param hasReport whether peers publish a `HostReport` for it, which takes one more query per poll
+   */
+  addHost(host: string, thresholdSeconds: number, hasReport = false): void {
     const zone = zoneOf(host, this.#zones.keys());
     if (zone === undefined) return;
-    const isNew = this.#options.views.add(host, { zone, thresholdSeconds });
+    const isNew = this.#options.views.add(host, { zone, thresholdSeconds, hasReport });
     if (isNew) for (const session of this.sessions(zone)) session.fetchHost(canonicalName(host));
   }
 

@@ -24,7 +24,7 @@ for (const kind of [
       await advance(4_300);
       assert.equal(session.heartbeat?.status, "alive");
     }
-    assert.deepEqual([changed, declaredHostsChanges, session.isFlapping], [[], [], false]);
+    assert.deepEqual([changed, declaredHostsChanges, session.heartbeat?.verdicts], [[], [], 0]);
   });
 
   for (const [announced, keptMs] of [

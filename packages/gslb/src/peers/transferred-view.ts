@@ -9,6 +9,7 @@ import {
   publishedName,
   type PublishedPolicy,
 } from "../decide/published-host.ts";
+import { isHostReportLabel, reportedHost } from "../decide/traffic/host-report.ts";
 
 /** Immutable: a transfer that changes a host replaces its object. */
 export interface HostRecords {
@@ -38,6 +39,8 @@ export class TransferredView {
   /** Hosts that are too long to be owner names in the view, keyed by the shortened name that replaces them. */
   readonly #longHosts = new Map<string, string>();
   #metadata: ReadonlyMap<string, readonly string[]> = new Map();
+  /** The hosts' reports by host. They are kept apart from the other metadata, because there may be thousands. */
+  readonly #reports = new Map<string, string>();
   #serial: number | undefined;
 
   constructor(zone: string) {
@@ -57,6 +60,14 @@ export class TransferredView {
   /** The records of each declared host. */
   get records(): ReadonlyMap<string, HostRecords> {
     return this.#hosts;
+  }
+
+  get reports(): ReadonlyMap<string, string> {
+    return this.#reports;
+  }
+
+  reportText(host: string): string | undefined {
+    return this.#reports.get(host);
   }
 
   /** Whether the peer has a Gslb for the host. */
@@ -127,12 +138,29 @@ export class TransferredView {
         this.#longHosts.delete(publishedName(host, this.#zone));
       }
     }
+    for (const host of this.#applyReports(transfer)) hosts.add(host);
     this.#hosts = after;
     this.#serial = transfer.soa.serial;
     const metadata = this.#metadataAfter(transfer);
     const metadataChanged = !isDeepStrictEqual(metadata, this.#metadata);
     this.#metadata = metadata;
     return { hosts, declaredHostsChanged, metadataChanged };
+  }
+
+  /** @returns the hosts whose report may have changed */
+  #applyReports(transfer: ViewTransferContent): readonly string[] {
+    const reportsIn = (sets: readonly RecordSet[]): (readonly [host: string, text: string])[] =>
+      sets.flatMap(({ name, type, data: [text = ""] }) => {
+        const host = type === "TXT" ? reportedHost(text) : undefined;
+        return host !== undefined && isHostReportLabel(metadataLabel(name, this.#zone) ?? "")
+          ? [[host, text]]
+          : [];
+      });
+    const removed = transfer.kind === "whole" ? [...this.#reports] : reportsIn(transfer.removed);
+    const added = reportsIn(transfer.kind === "whole" ? transfer.sets : transfer.added);
+    for (const [host] of removed) this.#reports.delete(host);
+    for (const [host, text] of added) this.#reports.set(host, text);
+    return [...removed, ...added].map(([host]) => host);
   }
 
   #metadataAfter(transfer: ViewTransferContent): ReadonlyMap<string, readonly string[]> {
@@ -143,7 +171,7 @@ export class TransferredView {
     ): void => {
       for (const { name, type, data } of sets) {
         const label = type === "TXT" ? metadataLabel(name, this.#zone) : undefined;
-        if (label === undefined) continue;
+        if (label === undefined || isHostReportLabel(label)) continue;
         const merged = merge(metadata.get(label) ?? [], data).sort();
         if (merged.length === 0) metadata.delete(label);
         else metadata.set(label, merged);

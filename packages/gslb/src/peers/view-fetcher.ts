@@ -39,6 +39,7 @@ export class ViewFetcher {
       tasks,
       servers: () => orderedServers(state()),
       nextOrder: () => recorder.nextOrder(),
+      hasReport: (host) => options.views.hasReport(host),
       isNeeded: () => state().fetch.mode !== "transfer",
       onServer: (server) => dispatch({ seen: "server responded", server }),
       onAnswer: (result) => {

@@ -35,7 +35,11 @@ export class ViewRecorder {
       // A new sequence number is safe, because the transferred view never goes back to older data.
       const order = this.nextOrder();
       const carried = view.declares(host);
-      const policy = { policyText: view.policyText(host), policyTtl: view.policyTtl(host) };
+      const policy = {
+        policyText: view.policyText(host),
+        policyTtl: view.policyTtl(host),
+        reportText: view.reportText(host),
+      };
       for (const family of addressFamilies) {
         const targets = view.targets(host, family);
         const summary = carried ? recordCountText(targets.length, family) : "no Gslb for this host";

@@ -5,7 +5,7 @@ import type { Runtime } from "@meridian/runtime";
 import type { Challenges } from "../acme/challenges.ts";
 import type { ExplainedChallenge } from "../decide/acme-challenge.ts";
 import type { AnswerModes } from "../decide/answer-modes.ts";
-import { canonicalName, isInZone, zoneOf } from "../decide/dns-name.ts";
+import { canonicalName, isInZone, nameLengthMax, zoneOf } from "../decide/dns-name.ts";
 import { ttlSecondsMax } from "../decide/gslb-policy.ts";
 import {
   hostOfLocalTargetsName,
@@ -196,6 +196,7 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
     const view = this.#zones.get(canonicalName(zone))?.view;
     if (view === undefined) return false;
     const name = metadataName(label, zone);
+    if (name.length > nameLengthMax) return true;
     view.set(name, data.length === 0 ? [] : [{ name, type: "TXT", ttl: 0, data }]);
     if (this.#isOpen) view.touch();
     return true;

@@ -7,7 +7,9 @@ import { parseGslbPolicy } from "../decide/gslb-policy.ts";
 import type { GslbSnapshot } from "../decide/gslb-snapshot.ts";
 import { storedHosts } from "../decide/host-records.ts";
 import { balancedHostProblem } from "../decide/local-targets-name.ts";
-import { planGslb, replanRecords, type GslbPlan } from "../decide/plan-gslb.ts";
+import { planGslb, replanHosts, type GslbPlan } from "../decide/plan-gslb.ts";
+import type { HostPlan } from "../decide/host-plan.ts";
+import type { HostStates } from "../standing/host-states.ts";
 import type { LatestPlan } from "../decide/record-decisions.ts";
 import type { Peers } from "../peers/peers.ts";
 import type { ReferenceSource } from "../references/reference-source.ts";
@@ -36,6 +38,7 @@ export interface GslbControllerOptions {
   readonly events: GslbWriterOptions["events"];
   readonly snapshots: SnapshotBuilder;
   readonly peers: Pick<Peers, "addHost" | "removeHost">;
+  readonly hostStates?: Pick<HostStates, "set">;
   /** The load-balanced zones that are currently served. */
   readonly zones: () => readonly string[];
   /** Only the leader writes to the API server. Default: this replica is the leader. */
@@ -202,7 +205,12 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
       await this.#scheduler.run(key, () => {
         const latest = this.#plans.get(key);
         if (latest?.records === undefined) return;
-        const records = replanRecords(latest.plan, latest.records, this.#options.snapshots.ofFleet());
+        const hosts = replanHosts(latest.plan, latest.records, this.#options.snapshots.ofFleet());
+        this.#keepStandings(
+          hosts.map(({ plan }) => plan),
+          latest.plan,
+        );
+        const records = hosts.flatMap((host) => host.records);
         if (deepEqual(records, latest.records)) return;
         latest.records = records;
         this.#options.observer?.onAnswered?.(key);
@@ -256,6 +264,7 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
     if (snapshot === undefined) return;
     const plan = tracedNow(span.child("gslbDNSEndpoint"), () => planGslb(snapshot, this.#latest(gslb)?.plan));
 
+    this.#keepStandings(plan.hosts, plan);
     // The zone publisher reads the plan when the scheduler's batch ends.
     const before = this.#plans.get(key)?.plan;
     const latest = { gslb, plan, exposed: snapshot.exposed, at: snapshot.now };
@@ -263,6 +272,12 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
     this.#options.observer?.onReconciled(key, before, plan);
     this.#writer.write({ ...latest, span }, before);
     if (plan.afterMs !== undefined) this.controller.enqueueAfter(key, plan.afterMs);
+  }
+
+  /** Runs before the records are published, so that peers never see a host's new targets with its old standing. */
+  #keepStandings(hosts: readonly HostPlan[], { policy }: GslbPlan): void {
+    for (const { host, standing } of hosts)
+      if (standing !== undefined) this.#options.hostStates?.set(host, standing, policy.policy);
   }
 
   /** Returns `undefined` while the reference waits for an informer, which enqueues the Gslb once it has synced. */
@@ -336,7 +351,7 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
       const isBalanced = stored === undefined || stored(host).answers.length > 0;
       return isHeld && isBalanced && balancedHostProblem(host, zone) === undefined;
     });
-    this.#trackedHosts.set(key, new Set(held.map(canonicalName)), policy?.splitBrainThresholdSeconds ?? 0);
+    this.#trackedHosts.set(key, new Set(held.map(canonicalName)), policy);
   }
 
   /** @returns the other Gslbs that claim a host whose owner changed */

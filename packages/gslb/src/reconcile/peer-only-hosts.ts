@@ -23,6 +23,8 @@ import type { Peers } from "../peers/peers.ts";
 import type { DnsEndpoint, DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import { dnsEndpointType } from "../resources/resource-types.ts";
 import type { ZoneDelegation } from "../resources/zone-delegation.ts";
+import { hasHostReport } from "../decide/traffic/host-report.ts";
+import type { HostStates } from "../standing/host-states.ts";
 import { withDecisions } from "../status/decision-annotation.ts";
 import { EndpointClient } from "../status/endpoint-client.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
@@ -42,6 +44,7 @@ export interface PeerOnlyHostsOptions {
   readonly peers: Pick<Peers, "addHost" | "removeHost" | "sessions">;
   readonly views: Pick<PeerViews, "of">;
   readonly fleet?: (zone: string) => FleetState;
+  readonly hostStates?: Pick<HostStates, "get" | "set" | "release">;
   readonly endpoints: Pick<Lister<DnsEndpoint>, "get" | "list">;
   /** The load-balanced zones that are currently served. */
   readonly zones: () => readonly string[];
@@ -149,7 +152,7 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
   }
 
   /** Called when a local Gslb owns a host. Tracks it with the peers, and starts the handover if it was peer-only. */
-  addHost(host: string, thresholdSeconds: number): void {
+  addHost(host: string, thresholdSeconds: number, hasReport?: boolean): void {
     const name = canonicalName(host);
     const known = this.#localHosts.has(name) ? undefined : this.#hosts.get(name);
     this.#localHosts.add(name);
@@ -157,7 +160,7 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
       this.#handingOver.set(name, this.#runtime.clock.monotonicMs() + handOverMsMax);
       this.controller.enqueueAfter(this.#keyOf(known.zone, name), handOverMsMax);
     }
-    this.#options.peers.addHost(name, thresholdSeconds);
+    this.#options.peers.addHost(name, thresholdSeconds, hasReport);
   }
 
   /** Called when no local Gslb owns a host any more. It becomes peer-only if a peer declares it. */
@@ -165,6 +168,7 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
     const name = canonicalName(host);
     this.#localHosts.delete(name);
     this.#handingOver.delete(name);
+    this.#options.hostStates?.release(name);
     const zone = zoneOf(name, this.#options.zones());
     const declaring = this.#sessions(zone ?? "").filter(({ transferredView }) =>
       transferredView.declares(name),
@@ -249,6 +253,7 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
       // A peer that has not replied since startup may still declare it.
       if (isServed && !this.#isSettled(zone)) continue;
       this.#drop(host);
+      this.#options.hostStates?.release(host);
       this.#options.peers.removeHost(host);
     }
     for (const [host, policy] of declared) {
@@ -295,7 +300,7 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
     if (known === undefined) this.#revision += 1;
     const shard = this.#shards.get(key) ?? new Set<string>();
     this.#shards.set(key, shard.add(host));
-    this.#options.peers.addHost(host, policy?.splitBrainThresholdSeconds ?? 0);
+    this.#options.peers.addHost(host, policy?.splitBrainThresholdSeconds ?? 0, hasHostReport(policy));
     this.#planAndStore(host);
     if (isMoved) this.#changed(key);
   }
@@ -325,16 +330,20 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
     const {
       records: planned,
       decision,
+      standing,
       afterMs,
     } = planPeerOnlyHost({
       host,
       policy: known.policy,
       geoTag: this.#options.geoTag,
       fleet: this.#options.fleet?.(known.zone),
+      state: this.#options.hostStates?.get(host),
       stored: known.records,
       views: this.#options.views.of(host),
       now: this.#runtime.clock.now(),
     });
+    // During a handover, the standing is the Gslb's.
+    if (!this.#localHosts.has(host)) this.#options.hostStates?.set(host, standing, known.policy);
     known.decision = { ...decision, zone: known.zone };
     const records = withPolicy(planned, known.policy);
     const key = this.#keyOf(known.zone, host);

@@ -24,6 +24,7 @@ export interface SnapshotSources {
   readonly cache: Pick<EndpointCache, "endpoints"> & Pick<ClusterCache, "backend">;
   readonly views: Pick<PeerViews, "of">;
   readonly fleet?: GslbSnapshot["fleet"];
+  readonly hostState?: GslbSnapshot["hostState"];
   readonly checks?: Pick<HealthChecks, "verdictsOf">;
   readonly addresses: Pick<AddressCache, "reading" | "forget">;
   readonly geoTag: string;
@@ -81,6 +82,7 @@ export class SnapshotBuilder {
       backend: (service) => sources.cache.backend(service),
       views: (host) => sources.views.of(host),
       fleet: sources.fleet,
+      hostState: sources.hostState,
       checks: sources.checks?.verdictsOf(key),
       stored: state.stored,
       endpointProblem:
@@ -93,8 +95,8 @@ export class SnapshotBuilder {
   }
 
   ofFleet(): FleetSnapshot {
-    const { geoTag, views, fleet } = this.#sources;
-    return { geoTag, views: (host) => views.of(host), fleet, now: this.#clock.now() };
+    const { geoTag, views, fleet, hostState } = this.#sources;
+    return { geoTag, views: (host) => views.of(host), fleet, hostState, now: this.#clock.now() };
   }
 
   /** Reads the objects that `build` will need, so that their informers start. Sends no DNS queries. */

@@ -5,6 +5,14 @@ import { gslbType } from "../resources/resource-types.ts";
 import { createGslbFixture } from "../testdata/gslb-fixture.ts";
 import { TrackedHosts } from "./tracked-hosts.ts";
 
+const withThreshold = (splitBrainThresholdSeconds: number) =>
+  ({
+    strategy: { type: "geoip" },
+    strategyName: "geoip",
+    ttlSeconds: 5,
+    splitBrainThresholdSeconds,
+  }) as const;
+
 test("a host stays tracked when another Gslb takes it over, and is dropped when it has no owner", () => {
   const tracked = new Map<string, number>();
   const removed: string[] = [];
@@ -16,10 +24,10 @@ test("a host stays tracked when another Gslb takes it over, and is dropped when 
     },
     { holder: (host) => holders.get(host) },
   );
-  hosts.set("demo/old", new Set(["a", "b", "c"]), 10);
-  hosts.set("demo/new", new Set(["a"]), 20);
+  hosts.set("demo/old", new Set(["a", "b", "c"]), withThreshold(10));
+  hosts.set("demo/new", new Set(["a"]), withThreshold(20));
   holders.set("b", "demo/old").set("c", "demo/new");
-  hosts.set("demo/old", new Set(["b"]), 10);
+  hosts.set("demo/old", new Set(["b"]), withThreshold(10));
   assert.deepEqual(
     [...tracked],
     [
@@ -31,11 +39,11 @@ test("a host stays tracked when another Gslb takes it over, and is dropped when 
   );
   holders.set("b", "demo/new");
   hosts.remove("demo/old");
-  hosts.set("demo/new", new Set(["a", "b", "c"]), 20);
+  hosts.set("demo/new", new Set(["a", "b", "c"]), withThreshold(20));
   assert.deepEqual([...tracked.values()], [20, 20, 20]);
   assert.deepEqual(removed, []);
   holders.clear();
-  hosts.set("demo/new", new Set(["b", "c"]), 20);
+  hosts.set("demo/new", new Set(["b", "c"]), withThreshold(20));
   assert.deepEqual(removed, ["a"]);
   hosts.remove("demo/new");
   assert.equal(tracked.size, 0);
@@ -48,10 +56,10 @@ test("a host is dropped if its next owner does not track it", () => {
     { addHost: (host) => void tracked.add(host), removeHost: (host) => void tracked.delete(host) },
     { holder: (host) => holders.get(host) },
   );
-  hosts.set("demo/old", new Set(["a"]), 10);
+  hosts.set("demo/old", new Set(["a"]), withThreshold(10));
   hosts.remove("demo/old");
   assert.deepEqual([...tracked], ["a"]);
-  hosts.set("demo/new", new Set(), 0);
+  hosts.set("demo/new", new Set(), withThreshold(0));
   assert.deepEqual([...tracked], []);
 });
 

@@ -1,3 +1,5 @@
+import type { PublishedPolicy } from "../decide/published-host.ts";
+import { hasHostReport } from "../decide/traffic/host-report.ts";
 import type { Peers } from "../peers/peers.ts";
 import type { HostClaims } from "./host-claims.ts";
 
@@ -18,10 +20,10 @@ export class TrackedHosts {
   }
 
   /** Tracks these canonical hosts for a Gslb, and stops tracking its other hosts unless another Gslb now owns them. */
-  set(key: string, hosts: ReadonlySet<string>, splitBrainThresholdSeconds: number): void {
+  set(key: string, hosts: ReadonlySet<string>, policy: PublishedPolicy | undefined): void {
     for (const host of hosts) {
       this.#gslbOf.set(host, key);
-      this.#peers.addHost(host, splitBrainThresholdSeconds);
+      this.#peers.addHost(host, policy?.splitBrainThresholdSeconds ?? 0, hasHostReport(policy));
     }
     for (const host of this.#hostsOf.get(key) ?? []) {
       if (hosts.has(host) || this.#gslbOf.get(host) !== key) continue;
@@ -39,6 +41,6 @@ export class TrackedHosts {
   }
 
   remove(key: string): void {
-    this.set(key, new Set(), 0);
+    this.set(key, new Set(), undefined);
   }
 }

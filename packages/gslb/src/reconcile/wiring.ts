@@ -29,7 +29,7 @@ interface Inputs extends Omit<Sources, "keys" | "edgeServers" | "viewStore"> {
 /** Builds both controllers and subscribes them to the sources. triggers.ts subscribes them to the informers. */
 export function assembleReconcilers(runtime: Runtime, options: Options, inputs: Inputs): Reconcilers {
   const { client, config, meter, tracer } = options;
-  const { cache, peers, views, members, servedZones, geo, leadership, recordProblems } = inputs;
+  const { cache, peers, views, members, servedZones, geo, leadership, recordProblems, hostStates } = inputs;
   const zones = (): readonly string[] => servedZones.zones;
   const fleet = (zone: string): FleetState => inputs.fleet.of(zone);
   const isLeader = (): boolean => leadership.isLeading;
@@ -41,6 +41,7 @@ export function assembleReconcilers(runtime: Runtime, options: Options, inputs: 
     peers,
     views,
     fleet,
+    hostStates,
     endpoints: cache.endpoints.lister,
     zones,
     zoneObject: (zone) =>
@@ -54,6 +55,7 @@ export function assembleReconcilers(runtime: Runtime, options: Options, inputs: 
     cache,
     views,
     fleet,
+    hostState: (host) => hostStates.get(host),
     checks: inputs.checks,
     addresses: inputs.addresses,
     geoTag: config.geoTag,
@@ -71,6 +73,7 @@ export function assembleReconcilers(runtime: Runtime, options: Options, inputs: 
     events: inputs.gslbEvents,
     snapshots,
     peers: peerOnlyHosts,
+    hostStates,
     zones,
     isLeader,
     observer: inputs.instrumentation,
@@ -89,15 +92,18 @@ function subscribe({ gslbs, peerOnlyHosts }: Reconcilers, inputs: Inputs): void 
     peerOnlyHosts.touchHost(host);
   });
   inputs.peers.on("declaredHostsChange", (zone) => peerOnlyHosts.touchZone(zone));
+  const replan = (host: string): void => {
+    gslbs.enqueueHost(host);
+    peerOnlyHosts.touchHost(host);
+  };
+  inputs.fleet.on("failbackChange", () => inputs.hostStates.delayedHosts.forEach(replan));
+  inputs.standingStore.on("adopt", (kind, host) => kind === "host" && replan(host));
   inputs.fleet.on("change", (zone, hosts) => {
     if (hosts === "all") {
       gslbs.enqueueAll();
       return peerOnlyHosts.touchHostsOf(zone);
     }
-    for (const host of hosts) {
-      gslbs.enqueueHost(host);
-      peerOnlyHosts.touchHost(host);
-    }
+    hosts.forEach(replan);
   });
   inputs.members.on("change", () => gslbs.enqueueAll());
   inputs.servedZones.on("change", () => {

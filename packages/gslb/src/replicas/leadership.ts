@@ -46,6 +46,14 @@ export class Leadership extends EventEmitter<LeadershipEvents> {
     return this.#elector === undefined || this.#term?.leading === true;
   }
 
+  /** When this replica last saw another one renew the Lease, in monotonic milliseconds. `undefined` for the leader. */
+  get otherLeaderSeenAtMs(): number | undefined {
+    const { holder } = this.#elector?.status ?? {};
+    return holder === undefined || holder === this.#elector?.identity
+      ? undefined
+      : this.#elector?.leaseChangedAtMs;
+  }
+
   /** Takes part in the election until the signal aborts, then releases the Lease. */
   async run(signal: AbortSignal): Promise<void> {
     while (this.#elector !== undefined && !signal.aborted) {

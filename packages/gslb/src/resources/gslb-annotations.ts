@@ -14,11 +14,11 @@ export const ignoreDataPlaneAnnotation = "meridian/ignore-data-plane-status";
 const booleanAnnotations = [assumeHealthyAnnotation, ignoreDataPlaneAnnotation];
 /** Comma-separated geo tags, most preferred first. With `failover`, only the first healthy one is answered. */
 export const failoverOrderAnnotation = "meridian/failover-order";
-/** How long a recovered cluster must stay healthy before traffic fails back to it. */
+/** How long a recovered cluster must stay healthy before traffic fails back to it, or `manual`. */
 export const failbackDelayAnnotation = "meridian/failback-delay";
 /** `spec.strategy.weight` as `eu=5,us=3`, for an annotated Ingress. */
 export const weightsAnnotation = "meridian/weights";
-/** What to answer when no cluster is healthy: `empty`, `last-healthy` or `fallback`. */
+/** What to answer when no cluster is healthy: `empty`, `last-healthy`, `all` or `fallback`. */
 export const whenAllDownAnnotation = "meridian/when-all-down";
 /** Comma-separated addresses to answer when no cluster is healthy. */
 export const fallbackAddressesAnnotation = "meridian/fallback-addresses";

@@ -76,9 +76,9 @@ test("time, a restart, a short outage and a reworded error do not change the ann
   assert.ok(!isKept({ views: [failed(20_000)] }, { views: [us] }));
   assert.ok(!isKept({ views: [us] }, { views: [view("us", "empty")] }));
 
-  const fleet = { drains: [], flapping: [], ownOutageEnd: Infinity };
-  const delayed = { views: [us], fleet, annotations: { "meridian/failback-delay": "5m" }, madeAtMs: 0 };
-  const stored = plan({ ...delayed, now: now - 600_000 }).records!;
+  const state = { own: { phase: "waiting", since: now - 1000 }, event: 0 } as const;
+  const delayed = { views: [us], state, annotations: { "meridian/failback-delay": "5m" }, madeAtMs: 0 };
+  const stored = plan(delayed).records!;
   assert.equal(recordsIn(written({ ...delayed, stored }))[0]!.deferrals[0]?.rule, "FailbackDelay");
   assert.ok(isKept({ ...delayed, stored }, { ...delayed, now: now + 5_000 }));
 });

@@ -110,9 +110,10 @@ function storedPolicy(policy: PublishedPolicy): PublishedPolicy {
     ttlSeconds,
     splitBrainThresholdSeconds,
     failbackDelaySeconds,
+    isFailbackManual,
     whenAllDown,
   } = policy;
-  const optionals = omitUndefined({ failbackDelaySeconds, whenAllDown });
+  const optionals = omitUndefined({ failbackDelaySeconds, isFailbackManual, whenAllDown });
   return { strategy, strategyName, ttlSeconds, splitBrainThresholdSeconds, ...optionals };
 }
 
@@ -129,7 +130,7 @@ function storedLocal(local: LocalRecord): LocalRecord {
   };
 }
 
-const isTargets = objectOf<FamilyTargets>({ A: isStrings, AAAA: isStrings });
+export const isTargets: Shape<FamilyTargets> = objectOf<FamilyTargets>({ A: isStrings, AAAA: isStrings });
 
 const isStrategy = either(
   objectOf<Extract<Strategy, { type: "failover" }>>({
@@ -144,7 +145,7 @@ const isStrategy = either(
 );
 
 const isWhenAllDown = either(
-  objectOf<Extract<WhenAllDown, { mode: "last-healthy" }>>({ mode: oneOf("last-healthy") }),
+  objectOf<Exclude<WhenAllDown, { mode: "fallback" }>>({ mode: oneOf("last-healthy", "all") }),
   objectOf<Extract<WhenAllDown, { mode: "fallback" }>>({ mode: oneOf("fallback"), addresses: isTargets }),
 );
 
@@ -211,6 +212,7 @@ export const isStoredDecision: Shape<StoredDecision> = objectOf<StoredDecision>(
       ttlSeconds: isNumber,
       splitBrainThresholdSeconds: isNumber,
       failbackDelaySeconds: optional(isNumber),
+      isFailbackManual: optional(isBoolean),
       whenAllDown: optional(isWhenAllDown),
     }),
   ),
@@ -226,6 +228,12 @@ export const isStoredDecision: Shape<StoredDecision> = objectOf<StoredDecision>(
       until: optional(isTime),
     }),
   ),
-  fallback: optional(objectOf<Fallback>({ mode: oneOf("last-healthy", "fallback"), targets: isTargets })),
+  fallback: optional(
+    objectOf<Fallback>({
+      mode: oneOf("last-healthy", "all", "fallback"),
+      targets: isTargets,
+      clusters: optional(recordOf(isTargets)),
+    }),
+  ),
   held: isBoolean,
 });

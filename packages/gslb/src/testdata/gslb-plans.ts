@@ -1,5 +1,6 @@
 import { findCondition } from "@meridian/kube";
 import { steadyFleet, type FleetState } from "../decide/traffic/fleet-state.ts";
+import type { HostState } from "../decide/traffic/standing.ts";
 import type { GslbSnapshot, Server } from "../decide/gslb-snapshot.ts";
 import type { BackendHealth } from "../decide/health/health.ts";
 import type { PeerState, PeerView } from "../decide/peer-view.ts";
@@ -39,6 +40,7 @@ export interface Given {
   readonly annotations?: Readonly<Record<string, string>>;
   readonly now?: number;
   readonly fleet?: FleetState;
+  readonly state?: HostState;
   /** The previous plan. */
   readonly before?: GslbPlan;
 }
@@ -74,6 +76,7 @@ export function plan(given: Given = {}): GslbPlan {
       views: () => given.views ?? [view("us", "fresh", "198.51.100.1"), view("za", "empty")],
       stored: given.stored,
       fleet: () => given.fleet ?? steadyFleet,
+      hostState: () => given.state,
       recordRefusals: given.recordRefusals,
       ...(given.endpointProblem === undefined ? {} : { endpointProblem: given.endpointProblem }),
       ...(given.geo === undefined ? {} : { geo: given.geo }),

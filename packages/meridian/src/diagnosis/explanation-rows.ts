@@ -1,10 +1,9 @@
 import type { ExplainedPeer } from "@meridian/gslb";
+import { fallbackNames } from "@meridian/gslb/decide";
 import { durationText, type PublishedExplanation as Explanation } from "@meridian/gslb/diagnosis";
 
 /** A label and its text. */
 export type Row = readonly [string, string];
-
-const allDownNames = { fallback: "fallback addresses", "last-healthy": "last healthy targets" } as const;
 
 function isWeighted({ strategy }: Explanation): boolean {
   return Object.values(strategy?.weight ?? {}).some((weight) => weight > 0);
@@ -19,7 +18,7 @@ export function decisionRows(explanation: Explanation, now: number): readonly Ro
     const { picked, targets, fallback, held, at } = explanation.decision;
     const addresses = addressesText([...targets.A, ...targets.AAAA]);
     const allDown =
-      fallback === undefined ? "" : `, so the ${allDownNames[fallback]} are answered: ${addresses}`;
+      fallback === undefined ? "" : `, so the ${fallbackNames[fallback]} are answered: ${addresses}`;
     const result =
       picked.length === 0 ? `no healthy cluster${allDown}` : `${picked.join(", ")}: ${addresses}`;
     const notes = [
@@ -131,7 +130,7 @@ function strategyText(explanation: Explanation): string {
 
 function allDownText(policy: NonNullable<NonNullable<Explanation["strategy"]>["whenAllDown"]>): string {
   const addresses = policy.mode === "fallback" ? [...policy.addresses.A, ...policy.addresses.AAAA] : [];
-  return ["answer the", allDownNames[policy.mode], ...addresses].join(" ");
+  return ["answer the", fallbackNames[policy.mode], ...addresses].join(" ");
 }
 
 function serviceText(service: NonNullable<Explanation["health"]>["services"][number]): string {

@@ -47,23 +47,25 @@ test("a cluster that announces its shutdown stays the primary until its restart 
   );
 });
 
-test("a primary that flaps gets its traffic back only once it has been stable", async () => {
-  const { simulation, pass, metric, explain } = await open();
+test("a primary that keeps crashing gets its traffic back only once it has been stable", async () => {
+  const { simulation, clusters, restart, pass, metric, explain } = await open();
+  let eu = clusters.get("eu")!;
   const picked: unknown[] = [];
   for (let outages = 0; outages < 3; outages++) {
-    simulation.isolate("eu");
+    await simulation.complete(Promise.resolve(eu[Symbol.asyncDispose]()));
     await pass(3_000);
     assert.deepEqual(explain().decision?.picked, ["us"]);
-    simulation.heal();
+    eu = await restart("eu");
     await pass(3_000);
+    assert.deepEqual(eu.operator.explain(host).decision?.picked, explain().decision?.picked);
     picked.push(explain().decision?.picked);
   }
   assert.deepEqual(picked, [["eu"], ["eu"], ["us"]]);
   assert.deepEqual([await metric("flapping"), await metric("suspicions_total")], [1, 3]);
   const dampedUntil = (): string | undefined => explain().peers[0]?.heartbeat?.dampedUntil;
-  // The last decision followed the recovery, and its time is rounded down to a second.
+  // The last decision followed the recovery. Its time is rounded down to a second, and the published end up.
   const holdMs = Date.parse(dampedUntil() ?? "") - Date.parse(explain().decision!.at);
-  assert.equal(Math.floor(holdMs / 1000), 30);
+  assert.equal(Math.floor(holdMs / 1000), 31);
   await pass(30_000);
   assert.equal(dampedUntil(), undefined);
   assert.deepEqual([explain().decision?.picked, await metric("flapping")], [["eu"], 0]);

@@ -86,7 +86,7 @@ function peerPhrase(geoTag: string): string {
 
 /** Each published setting under the name that users write. */
 function settingsOf(policy: PublishedPolicy): ReadonlyMap<string, string | number | undefined> {
-  const { strategy, whenAllDown } = policy;
+  const { strategy, whenAllDown, failbackDelaySeconds: delay } = policy;
   const failover = strategy.type === "failover" ? strategy : undefined;
   const weights = strategy.type === "roundRobin" ? Object.entries(strategy.weight ?? {}) : [];
   const fallback = whenAllDown?.mode === "fallback" ? Object.values(whenAllDown.addresses).flat() : [];
@@ -103,7 +103,7 @@ function settingsOf(policy: PublishedPolicy): ReadonlyMap<string, string | numbe
     ["dnsTtlSeconds", policy.ttlSeconds],
     ["splitBrainThresholdSeconds", policy.splitBrainThresholdSeconds],
     [failoverOrderAnnotation, failover?.order?.join()],
-    [failbackDelayAnnotation, policy.failbackDelaySeconds && `${policy.failbackDelaySeconds}s`],
+    [failbackDelayAnnotation, policy.isFailbackManual === true ? "manual" : delay && `${delay}s`],
     [whenAllDownAnnotation, whenAllDown?.mode],
     [fallbackAddressesAnnotation, fallback.toSorted().join()],
   ]);

@@ -1,117 +1,172 @@
-import { formatTime } from "@meridian/kube";
-import type { DnsEndpointRecord } from "../../resources/dns-endpoint.ts";
-import type { PeerView } from "../peer-view.ts";
-import { rankOf, type Candidate, type Deferral, type Strategy } from "../strategy.ts";
+import { canonicalName } from "../dns-name.ts";
+import { isSameTag } from "../geo-tag.ts";
+import type { PublishedPolicy } from "../published-host.ts";
+import type { Deferral } from "../strategy.ts";
+import type { FleetState } from "./fleet-state.ts";
+import { mayServeUnseen, type Member } from "./members.ts";
+import { isWaiting, withPhase, type Standing } from "./standing.ts";
 
-/**
- * Each cluster's record for one host, by geo tag: `down`, or the wall-clock time at which it last recovered. The time is
- * 0 if the cluster has not been seen to fail. A cluster that has never been healthy has no entry, so that a new host or
- * cluster is used at once.
- */
-export type HealthHistory = ReadonlyMap<string, number | "down">;
-
-const labelPrefix = "recovered-";
-const delayLabel = "failback-delay";
-const settledLabel = "failback-settled";
-/** Clusters see a recovery at slightly different times. Recoveries this close count as simultaneous, so that all agree. */
-const simultaneousMs = 2_000;
-
-/** Reads the history from a host's stored records, where it survives restarts. */
-export function storedHistory(records: readonly DnsEndpointRecord[]): HealthHistory {
-  const history = new Map<string, number | "down">();
-  for (const [label, value] of records.flatMap(({ labels }) => Object.entries(labels ?? {}))) {
-    if (!label.startsWith(labelPrefix)) continue;
-    history.set(label.slice(labelPrefix.length), value === "down" ? value : Date.parse(value) || 0);
-  }
-  return history;
-}
-
-/** The inverse of `storedHistory`. */
-export function historyLabels(history: HealthHistory): Readonly<Record<string, string>> {
-  const text = (entry: number | "down"): string =>
-    entry === "down" ? entry : entry === 0 ? "never-failed" : formatTime(entry);
-  return Object.fromEntries([...history].map(([geoTag, entry]) => [`${labelPrefix}${geoTag}`, text(entry)]));
-}
-
-/** The delay in force for a host. */
-export interface FailbackWindow {
-  readonly delaySeconds: number;
-  /** Recoveries up to this wall-clock time have completed their delay, so that a new or longer one does not undo a failback. */
-  readonly settledAt: number;
-}
-
-/** Compares the delay with the one in the host's stored records. */
-export function failbackWindow(
-  delaySeconds: number,
-  stored: readonly DnsEndpointRecord[],
-  now: number,
-): FailbackWindow {
-  const labels = stored.at(-1)?.labels;
-  const storedSeconds = Number(labels?.[delayLabel]) || 0;
-  const storedAt = Date.parse(labels?.[settledLabel] ?? "");
-  // A time in the future means that the clock was set back.
-  const settledAt = storedAt <= now ? storedAt : 0;
-  if (storedSeconds === delaySeconds) return { delaySeconds, settledAt };
-  return { delaySeconds, settledAt: Math.max(settledAt, (Math.floor(now / 1000) - storedSeconds) * 1000) };
-}
-
-export function windowLabels({ delaySeconds, settledAt }: FailbackWindow): Readonly<Record<string, string>> {
-  return { [delayLabel]: String(delaySeconds), [settledLabel]: formatTime(settledAt) };
-}
-
-/** The history of a host that was served before it got a delay: each cluster that has the host has been healthy. */
-export function assumedHistory(self: string, views: readonly PeerView[]): HealthHistory {
-  const peers = views.flatMap(({ geoTag, carried }) => (carried === false ? [] : [geoTag]));
-  return new Map([self, ...peers].map((geoTag) => [geoTag, 0]));
-}
-
-/** Updates the history with the clusters' current health. */
-export function nextHistory(
-  before: HealthHistory,
-  candidates: readonly Candidate[],
-  now: number,
-): HealthHistory {
-  // Labels have a resolution of one second. Rounding up never shortens the delay.
-  const thisSecond = Math.ceil(now / 1000) * 1000;
-  const history = new Map<string, number | "down">();
-  for (const { geoTag, serves, rule } of candidates) {
-    const entry = before.get(geoTag);
-    // A time in the future means that the clock was set back.
-    if (serves) history.set(geoTag, entry === "down" ? thisSecond : Math.min(entry ?? 0, thisSecond));
-    else if (entry !== undefined) history.set(geoTag, rule === "PeerUnknown" ? entry : "down");
-  }
-  return history;
-}
-
-export interface FailbackFacts extends FailbackWindow {
-  readonly strategy: Strategy;
-  readonly history: HealthHistory;
-  readonly self: string;
-  /** See `FleetState.ownOutageEnd`. */
-  readonly ownOutageEnd: number | undefined;
+/** What the rules of the failback delay read. */
+export interface FailbackFacts {
+  readonly host: string;
+  readonly policy: PublishedPolicy;
+  readonly fleet: FleetState;
+  /** Wall-clock milliseconds. */
   readonly now: number;
 }
 
-/** Defers each cluster that recovered within the delay, if a less preferred one has been healthy for longer. */
-export function failbackDeferrals(
-  candidates: readonly Candidate[],
-  facts: FailbackFacts,
-): readonly Deferral[] {
-  const { strategy, delaySeconds, settledAt, history, self, ownOutageEnd = 0, now } = facts;
-  const healthy = candidates
-    .filter(({ serves }) => serves)
-    .map(({ geoTag }) => {
-      const seen = Number(history.get(geoTag));
-      const since = geoTag === self ? Math.max(seen, Math.min(ownOutageEnd, now)) : seen;
-      return { geoTag, since, rank: rankOf(strategy, geoTag) };
-    });
-  return healthy.flatMap(({ geoTag, since, rank }): Deferral[] => {
-    const until = since + delaySeconds * 1000;
-    const hasSteadierBackup = healthy.some(
-      (other) => other.rank > rank && other.since < since - simultaneousMs,
-    );
-    if (until <= now || since <= settledAt || !hasSteadierBackup) return [];
-    const text = `must stay healthy for the failback delay of ${delaySeconds} s`;
-    return [{ geoTag, rule: "FailbackDelay", text, until }];
+/** Clusters that recover within this time of each other are used in order, not in the order of their recoveries. */
+export const simultaneousMs = 2_000;
+
+/** `Infinity` if the failback is manual, and `undefined` if there is no delay. */
+export function delayMsOf({ failbackDelaySeconds, isFailbackManual }: PublishedPolicy): number | undefined {
+  if (failbackDelaySeconds === undefined) return undefined;
+  return isFailbackManual === true ? Infinity : failbackDelaySeconds * 1000;
+}
+
+/** Applies this cluster's recoveries and the failback requests that are newer than the event `seen`, in order. */
+export function afterEvents(
+  self: Member,
+  { members, seen }: { readonly members: readonly Member[]; readonly seen: number },
+  { host, policy, fleet, now }: FailbackFacts,
+): Standing {
+  let { standing } = self;
+  for (const event of fleet.events ?? []) {
+    if (event.number <= seen || standing.phase === undefined || standing.phase === "failed") continue;
+    if (event.kind === "failback") {
+      const isNamed = event.hosts?.includes(canonicalName(host)) ?? true;
+      const isKnown = (standing.since ?? 0) <= (event.knownUntil ?? Infinity);
+      if (isNamed && isKnown) standing = withPhase(standing, "steady", now);
+    } else if (event.outageSeconds >= policy.splitBrainThresholdSeconds) {
+      // A cluster that was cut off kept serving. If it waited although no standby replaced it, the cut could end the
+      // delay of a more preferred cluster.
+      if (!event.wasCutOff || members.some((other) => couldReplace(other, self)))
+        standing = withPhase(standing, "waiting", now);
+    }
+  }
+  return standing;
+}
+
+/** A Gslb that is applied again has failed if another cluster took its traffic meanwhile. */
+export function afterRecreation({ standing }: Member, members: readonly Member[], now: number): Standing {
+  const isReplaced = members.some(
+    (other) =>
+      other.contact !== "self" && (other.serves || mayServeUnseen(other)) && !isWaiting(other.standing),
+  );
+  return isReplaced && standing.phase !== undefined ? withPhase(standing, "failed", now) : standing;
+}
+
+/** Defers each healthy cluster that is held back, if a less preferred one is healthy and is not. */
+export function failbackDeferrals(members: readonly Member[], facts: FailbackFacts): readonly Deferral[] {
+  const { policy } = facts;
+  if (delayMsOf(policy) === undefined) return [];
+  const waits = (member: Member): boolean => isWaiting(member.standing) || waitsElsewhere(member, members);
+  const isHeldBack = (member: Member): boolean => waits(member) || isReturning(member, facts);
+  const healthy = members.filter(({ serves }) => serves);
+  return healthy.filter(isHeldBack).flatMap((member): Deferral[] => {
+    if (!healthy.some((other) => other.rank > member.rank && !isHeldBack(other))) return [];
+    const text = waits(member)
+      ? waitText(policy)
+      : "has not yet reported whether its outage starts the failback delay";
+    return [{ geoTag: member.geoTag, rule: "FailbackDelay", text, until: endOf(member.standing, policy) }];
   });
+}
+
+function waitText({ isFailbackManual, failbackDelaySeconds }: PublishedPolicy): string {
+  return isFailbackManual === true
+    ? "waits for a manual failback"
+    : `must stay healthy for the failback delay of ${failbackDelaySeconds} s`;
+}
+
+/** When a wait ends by itself. */
+function endOf({ since }: Standing, policy: PublishedPolicy): number | undefined {
+  const end = (since ?? Infinity) + (delayMsOf(policy) ?? Infinity);
+  return end === Infinity ? undefined : end;
+}
+
+/** The times at which the waits that this cluster times may end. A reachable peer publishes the end of its own. */
+export function waitDeadlines(members: readonly Member[], policy: PublishedPolicy): readonly number[] {
+  return members.flatMap(({ contact, standing }) => {
+    if (standing.since === undefined || (contact === "reachable" && standing.isObserved !== true)) return [];
+    return [standing.since + simultaneousMs, endOf(standing, policy) ?? 0];
+  });
+}
+
+/** What a decision shows about the waits. */
+export interface Outcome {
+  readonly members: readonly Member[];
+  /** The geo tags of the clusters that are answered. */
+  readonly picked: readonly string[];
+  /** The addresses that were answered before. */
+  readonly previous: readonly string[];
+}
+
+/** Whether a wait is pointless now, because traffic would only move a second time when it ends. */
+export function isWaitOver(member: Member, outcome: Outcome, facts: FailbackFacts): boolean {
+  const { members, picked } = outcome;
+  const { phase, since = 0 } = member.standing;
+  if (phase !== "waiting" || facts.now < since + simultaneousMs) return false;
+  if (picked.includes(member.geoTag))
+    return members.every(
+      (other) => other.rank <= member.rank || !mayServeElsewhere(other, { ...outcome, since }, facts),
+    );
+  // A manual wait would otherwise keep a standby out of its place in the order indefinitely.
+  return (
+    facts.policy.isFailbackManual === true &&
+    members.some(
+      ({ geoTag, rank, standing }) => picked.includes(geoTag) && rank < member.rank && !isWaiting(standing),
+    )
+  );
+}
+
+/**
+ * Whether a cluster may be serving on the other side of a cut, so that only this side has failed back. One that a
+ * majority has lost for long is written off, unless its loss is what moved the traffic.
+ */
+function mayServeElsewhere(
+  other: Member,
+  outcome: Outcome & { readonly since: number },
+  facts: FailbackFacts,
+): boolean {
+  if (isReturning(other, facts)) return other.serves;
+  if (!mayServeUnseen(other)) return false;
+  const lostAt = facts.fleet.isolatedSince?.[other.geoTag];
+  return lostAt === undefined || (lostAt > outcome.since && !cameFromReachable(outcome));
+}
+
+function cameFromReachable({ members, picked, previous }: Outcome): boolean {
+  const others = members.filter(({ geoTag, contact }) => contact === "lost" || picked.includes(geoTag));
+  return (
+    previous.length > 0 && !others.some(({ targets }) => targets.some((each) => previous.includes(each)))
+  );
+}
+
+function couldReplace(other: Member, { rank }: Member): boolean {
+  return other.rank > rank && (other.serves || mayServeUnseen(other)) && !isWaiting(other.standing);
+}
+
+function isReturning({ geoTag, contact }: Member, { policy, fleet }: FailbackFacts): boolean {
+  const outageSeconds = fleet.returning?.[geoTag];
+  return (
+    contact === "reachable" &&
+    outageSeconds !== undefined &&
+    outageSeconds >= policy.splitBrainThresholdSeconds
+  );
+}
+
+/** A lost cluster waits for as long as any reachable cluster remembers that it does. */
+function waitsElsewhere({ geoTag, contact }: Member, members: readonly Member[]): boolean {
+  return contact === "lost" && reportedWait(geoTag, members) !== undefined;
+}
+
+/** The first reachable peer that holds a cluster back, with the start of the wait on that peer's clock. */
+export function reportedWait(
+  geoTag: string,
+  members: readonly Member[],
+): { readonly by: string; readonly since: number } | undefined {
+  for (const { geoTag: by, contact, report } of members) {
+    const wait = Object.entries(report?.waits ?? {}).find(([tag]) => isSameTag(tag, geoTag));
+    if (contact === "reachable" && wait !== undefined) return { by, since: wait[1] };
+  }
+  return undefined;
 }

@@ -17,15 +17,38 @@ export interface Drain {
   readonly reason?: string | undefined;
 }
 
-/** What this cluster knows about the clusters of a zone, independent of any host's health. */
+/** Something that concerns all of this cluster's hosts with a failback delay. Each applies it once, by its number. */
+export type ClusterEvent = { readonly number: number } & (
+  | {
+      /** This cluster is back from an outage, because it was not running or was cut off for long. */
+      readonly kind: "recovery";
+      readonly wasCutOff: boolean;
+      readonly outageSeconds: number;
+    }
+  | {
+      /** A request to end the running delays. */
+      readonly kind: "failback";
+      /** In canonical form. Default: all hosts. */
+      readonly hosts?: readonly string[] | undefined;
+      /** Later waits began while the requesting cluster was out of reach, so the request was not meant for them. */
+      readonly knownUntil?: number | undefined;
+    }
+);
+
+/** What this cluster knows about the clusters of a zone, independent of any host's health. Times are on its wall clock. */
 export interface FleetState {
   readonly drains: readonly Drain[];
-  /** The geo tags of peers that are reachable again, but have failed too often to be trusted yet. */
+  /** The geo tags of the clusters, this one included, that have failed too often to be trusted yet. */
   readonly flapping: readonly string[];
-  /**
-   * When peers last saw this cluster recover from an outage, in wall-clock milliseconds, or `Infinity` while one still
-   * reports it as unreachable. A cluster that was down cannot know this by itself.
-   */
+  /** The latest events, oldest first. */
+  readonly events?: readonly ClusterEvent[] | undefined;
+  /** The peers whose outage lasts or is not yet acknowledged, with its length in seconds. */
+  readonly returning?: Readonly<Record<string, number>> | undefined;
+  /** The peers that a majority has been without for long, with the start of their outage. */
+  readonly isolatedSince?: Readonly<Record<string, number>> | undefined;
+  /** How many milliseconds each peer's clock is ahead. Default: 0. */
+  readonly clockOffsets?: Readonly<Record<string, number>> | undefined;
+  /** When a peer that runs 0.2.0 last saw this cluster recover from an outage. Only read right after an upgrade. */
   readonly ownOutageEnd?: number | undefined;
 }
 

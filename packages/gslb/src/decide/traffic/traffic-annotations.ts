@@ -15,11 +15,14 @@ import type { Strategy } from "../strategy.ts";
 
 /** What to answer when no cluster is healthy, instead of nothing. */
 export type WhenAllDown =
-  { readonly mode: "last-healthy" } | { readonly mode: "fallback"; readonly addresses: FamilyTargets };
+  | { readonly mode: "last-healthy" | "all" }
+  | { readonly mode: "fallback"; readonly addresses: FamilyTargets };
 
 /** The part of a Gslb's policy that annotations set. A field is absent if its feature is off. */
 export interface TrafficSettings {
+  /** For a manual failback it is the maximum, which is the closest that earlier versions can follow. */
   readonly failbackDelaySeconds?: number;
+  readonly isFailbackManual?: boolean;
   readonly whenAllDown?: WhenAllDown;
   readonly minReady?: MinReady;
 }
@@ -67,7 +70,7 @@ export function annotatedStrategy(
 }
 
 export function trafficSettings(reader: AnnotationReader, strategy: Strategy): TrafficSettings {
-  const failbackDelaySeconds = readFailbackDelay(reader, strategy);
+  const failback = readFailbackDelay(reader, strategy);
   const whenAllDown = readWhenAllDown(reader);
   const minReady = reader.read(
     minReadyAnnotation,
@@ -75,7 +78,7 @@ export function trafficSettings(reader: AnnotationReader, strategy: Strategy): T
     parseMinReady,
   );
   return {
-    ...(failbackDelaySeconds > 0 && { failbackDelaySeconds }),
+    ...failback,
     ...(whenAllDown && { whenAllDown }),
     ...(minReady && { minReady }),
   };
@@ -95,23 +98,28 @@ export function parseAddresses(text: string): FamilyTargets | undefined {
   return { A: A.toSorted(), AAAA: AAAA.toSorted() };
 }
 
-function readFailbackDelay(reader: AnnotationReader, strategy: Strategy): number {
+function readFailbackDelay(reader: AnnotationReader, strategy: Strategy): TrafficSettings | undefined {
   if (strategy.type !== "failover") {
     reader.forbid(failbackDelayAnnotation, needsType("failover", strategy));
-    return 0;
+    return undefined;
   }
-  const parse = (text: string): number | undefined =>
-    parseSeconds(text, { min: 0, max: failbackDelaySecondsMax });
-  return reader.read(failbackDelayAnnotation, "whole seconds up to 24h, for example 90s or 5m", parse) ?? 0;
+  const delay = reader.read(
+    failbackDelayAnnotation,
+    "whole seconds up to 24h, for example 90s or 5m, or manual",
+    (text) =>
+      parseChoice(text, ["manual"] as const) ?? parseSeconds(text, { min: 0, max: failbackDelaySecondsMax }),
+  );
+  if (delay === "manual") return { failbackDelaySeconds: failbackDelaySecondsMax, isFailbackManual: true };
+  return delay === undefined || delay === 0 ? undefined : { failbackDelaySeconds: delay };
 }
 
 /** Fallback addresses alone select the mode `fallback`. */
 function readWhenAllDown(reader: AnnotationReader): WhenAllDown | undefined {
-  const modes = ["empty", "last-healthy", "fallback"] as const;
+  const modes = ["empty", "last-healthy", "all", "fallback"] as const;
   const mode = reader.read(whenAllDownAnnotation, `one of ${modes.join(", ")}`, (text) =>
     parseChoice(text, modes),
   );
-  if (mode === "empty" || mode === "last-healthy") {
+  if (mode !== undefined && mode !== "fallback") {
     reader.forbid(fallbackAddressesAnnotation, `${whenAllDownAnnotation} is ${mode}; set that to fallback`);
     return mode === "empty" ? undefined : { mode };
   }

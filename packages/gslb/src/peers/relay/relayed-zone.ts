@@ -1,6 +1,7 @@
 import { isNewerSerial, Zone, type RecordSet } from "@meridian/dns";
 import { addressFamilies } from "../../decide/address-family.ts";
 import { metadataName, publishedName } from "../../decide/published-host.ts";
+import { hostReportLabel } from "../../decide/traffic/host-report.ts";
 import type { HostRecords, TransferredView } from "../transferred-view.ts";
 import { renamed } from "./relay-protocol.ts";
 
@@ -12,6 +13,7 @@ export class RelayedZone {
   /** The view's content when the zone was last updated. */
   #hosts: ReadonlyMap<string, HostRecords> = new Map();
   #metadata: TransferredView["metadata"] = new Map();
+  #reports: TransferredView["reports"] = new Map();
 
   constructor(origin: string, loadBalancedZone: string) {
     this.#origin = origin;
@@ -19,7 +21,7 @@ export class RelayedZone {
   }
 
   /** Returns the zone with the view's content and serial. Only changed names are rebuilt, which also yields the IXFR. */
-  update(view: Pick<TransferredView, "records" | "metadata">, serial: number): Zone {
+  update(view: Pick<TransferredView, "records" | "metadata" | "reports">, serial: number): Zone {
     if (this.#zone?.serial === serial) return this.#zone;
     // After the peer has reset its serial, the IXFR history is useless.
     if (this.#zone === undefined || !isNewerSerial(serial, this.#zone.serial)) this.#zone = this.#reset();
@@ -28,19 +30,24 @@ export class RelayedZone {
       const name = renamed(publishedName(host, this.#loadBalancedZone), this.#origin);
       changes.set(name, records === undefined ? [] : hostSets(name, records));
     }
-    for (const [label, data] of differences(this.#metadata, view.metadata)) {
+    const setMetadata = (label: string, data: readonly string[] | undefined): void => {
       const name = renamed(metadataName(label, this.#loadBalancedZone), this.#origin);
       changes.set(name, data === undefined ? [] : [{ name, type: "TXT", ttl: 0, data }]);
-    }
+    };
+    for (const [label, data] of differences(this.#metadata, view.metadata)) setMetadata(label, data);
+    for (const [host, text] of differences(this.#reports, view.reports))
+      setMetadata(hostReportLabel(host), text === undefined ? undefined : [text]);
     this.#zone.load(changes, serial);
     this.#hosts = new Map(view.records);
     this.#metadata = view.metadata;
+    this.#reports = new Map(view.reports);
     return this.#zone;
   }
 
   #reset(): Zone {
     this.#hosts = new Map();
     this.#metadata = new Map();
+    this.#reports = new Map();
     const soa = { mname: ".", rname: ".", serial: 0, refresh: 0, retry: 0, expire: 0, minimum: 0, ttl: 0 };
     return new Zone({ origin: this.#origin, soa, nameServers: [this.#loadBalancedZone], nameServerTtl: 0 });
   }

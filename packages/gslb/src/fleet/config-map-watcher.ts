@@ -2,17 +2,22 @@ import { EventEmitter } from "node:events";
 import { dropManagedFields, Informer, type CollectionClient } from "@meridian/controller";
 import { configMapType, isForbidden, type ConfigMap } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
-import { drainLabel } from "./drain-object.ts";
 
-/** Watches the drain ConfigMaps in the operator's namespace. */
-export class DrainWatcher extends EventEmitter<{ change: [] }> {
-  /** Resolves once the drains have been listed, or RBAC has forbidden it. */
+export interface ConfigMapWatcherOptions {
+  readonly client: CollectionClient;
+  readonly namespace: string;
+  readonly label: string;
+}
+
+/** Watches the ConfigMaps with a label in the operator's namespace. */
+export class ConfigMapWatcher extends EventEmitter<{ change: [] }> {
+  /** Resolves once they have been listed, or RBAC has forbidden it. */
   readonly loaded: Promise<void>;
   readonly #informer: Informer<ConfigMap>;
 
   constructor(
     runtime: Pick<Runtime, "clock" | "log" | "random">,
-    { client, namespace }: { readonly client: CollectionClient; readonly namespace: string },
+    { client, namespace, label }: ConfigMapWatcherOptions,
   ) {
     super();
     let onForbidden: () => void;
@@ -21,7 +26,7 @@ export class DrainWatcher extends EventEmitter<{ change: [] }> {
       client,
       type: configMapType,
       namespace,
-      labelSelector: drainLabel,
+      labelSelector: label,
       transform: dropManagedFields,
       onFailure: (error) => {
         if (isForbidden(error)) onForbidden();

@@ -1,0 +1,66 @@
+import type { PeerView } from "../peer-view.ts";
+import { rankOf, type Candidate, type DecideInput } from "../strategy.ts";
+import { parseHostReport } from "./host-report.ts";
+import type { HostReport, PeerStanding } from "./standing.ts";
+
+/** One cluster of the fleet, this one included, as a decision about a host sees it. */
+export interface Member {
+  readonly geoTag: string;
+  /** See `rankOf`. */
+  readonly rank: number;
+  /** Whether it has targets that may be answered. */
+  readonly serves: boolean;
+  /** Its targets, or the last ones if it is lost. */
+  readonly targets: readonly string[];
+  readonly contact: "self" | "reachable" | "lost" | "unknown";
+  /** This cluster's views of it, one per family. */
+  readonly views: readonly PeerView[];
+  /** What it last published. Absent if it publishes nothing, like k8gb and earlier versions. */
+  readonly report: HostReport | undefined;
+  readonly standing: PeerStanding;
+}
+
+/** All clusters, with empty standings. */
+export function membersOf(
+  candidates: readonly Candidate[],
+  { self, strategy, local, peers }: DecideInput,
+): readonly Member[] {
+  return candidates.map(({ geoTag, serves }) => {
+    const own = peers.filter((view) => view.geoTag === geoTag);
+    const text = reportTextIn(own);
+    return {
+      geoTag,
+      rank: rankOf(strategy, geoTag),
+      serves,
+      targets:
+        geoTag === self ? [...local.targets.A, ...local.targets.AAAA] : own.flatMap((view) => view.targets),
+      contact: geoTag === self ? "self" : contactIn(own),
+      views: own,
+      report: text === undefined ? undefined : parseHostReport(text),
+      standing: {},
+    };
+  });
+}
+
+/** Whether a cluster's health is in doubt, and it was not known to be unhealthy when it last answered. */
+export function mayServeUnseen({ contact, targets, views }: Member): boolean {
+  if (contact === "self" || contact === "reachable") return false;
+  return targets.length > 0 || views.every(({ asOf }) => asOf === undefined);
+}
+
+/** Some peers never answer AAAA, so the A view decides. */
+function decidingView(views: readonly PeerView[]): PeerView | undefined {
+  return views.find(({ family }) => family === "A") ?? views[0];
+}
+
+function contactIn(views: readonly PeerView[]): Member["contact"] {
+  const state = decidingView(views)?.state ?? "unknown";
+  if (state === "unknown") return state;
+  return state === "fresh" || state === "empty" ? "reachable" : "lost";
+}
+
+/** A polled peer's families arrive one by one, each with the report of its poll. */
+function reportTextIn(views: readonly PeerView[]): string | undefined {
+  const [first, second] = views;
+  return ((second?.asOf ?? 0) > (first?.asOf ?? 0) ? second : first)?.reportText;
+}

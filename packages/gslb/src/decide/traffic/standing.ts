@@ -1,0 +1,82 @@
+import type { FamilyTargets } from "../address-family.ts";
+
+/**
+ * What a cluster's past means for one host. The cluster decides this itself and publishes it, so that all read the same.
+ *
+ *     phase     becomes   when
+ *     (none)    steady    the cluster is healthy for the first time
+ *     any       failed    it stops being healthy
+ *     failed    waiting   it is healthy again
+ *     steady    waiting   it returns from an outage in which another cluster may have taken its traffic
+ *     waiting   steady    the delay has passed, a failback is requested, or the fleet uses it anyway
+ */
+export interface Standing {
+  /** Only for a host with a failback delay. */
+  readonly phase?: (typeof phases)[number] | undefined;
+  /** When the wait began, in wall-clock milliseconds. */
+  readonly since?: number | undefined;
+  /** Only for `last-healthy`. A logical clock: the cluster that served last has the highest value. See `nextServed`. */
+  readonly served?: number | undefined;
+  /** For `last-healthy` and `all`: the cluster's addresses, healthy or not. */
+  readonly addresses?: FamilyTargets | undefined;
+  /** The host's backends do not exist in the cluster, so it is the least likely to serve. */
+  readonly lacksBackend?: boolean | undefined;
+}
+
+export const phases = ["steady", "failed", "waiting"] as const;
+
+/** What a cluster publishes about a host, besides its targets and policy. */
+export interface HostReport extends Standing {
+  /** The peers that it has lost and retains no targets of, although the host has a split-brain threshold. */
+  readonly dropped?: readonly string[] | undefined;
+  /** The peers that it holds back because they cannot say so themselves, each with the start of its wait, or 0 if failed. */
+  readonly waits?: Readonly<Record<string, number>> | undefined;
+}
+
+/** What a cluster stores about a host. It outlives the Gslb. */
+export interface HostState {
+  readonly own: Standing;
+  /** The number of the last `ClusterEvent` that `own` reflects. */
+  readonly event: number;
+  /** When the Gslb was deleted, in wall-clock milliseconds. */
+  readonly deletedAt?: number | undefined;
+  /** By geo tag, with times on this cluster's clock. */
+  readonly peers?: Readonly<Record<string, PeerStanding>> | undefined;
+}
+
+export interface PeerStanding extends Standing {
+  /** True if the peer publishes none, and this comes from watching it. Otherwise it is the last one of a lost peer. */
+  readonly isObserved?: boolean | undefined;
+}
+
+/** A failed cluster that has targets has only just recovered, and its new standing is on its way. */
+export function isWaiting({ phase }: Standing): boolean {
+  return phase === "waiting" || phase === "failed";
+}
+
+/** A deleted Gslb is published as failed, but keeps its stored phase in case no other cluster takes its traffic. */
+export function whileDeleted({ deletedAt }: HostState, report: HostReport): HostReport {
+  return deletedAt === undefined ? report : { ...report, phase: "failed", since: undefined };
+}
+
+/** Times are published in whole seconds. Rounding up never shortens a delay. */
+function thisSecond(now: number): number {
+  return Math.ceil(now / 1000) * 1000;
+}
+
+export function withPhase<T extends Standing>(standing: T, phase: Standing["phase"], now: number): T {
+  return { ...standing, phase, since: phase === "waiting" ? thisSecond(now) : undefined };
+}
+
+/** @param delayMs `Infinity` if the failback is manual */
+export function afterHealth<T extends Standing>(
+  standing: T,
+  { serves, delayMs, now }: { readonly serves: boolean; readonly delayMs: number; readonly now: number },
+): T {
+  const { phase, since = now } = standing;
+  if (!serves) return phase === undefined ? standing : withPhase(standing, "failed", now);
+  if (phase === "failed") return withPhase(standing, "waiting", now);
+  if (phase !== "waiting" || since + delayMs <= now) return withPhase(standing, "steady", now);
+  // A start in the future means that the clock was set back.
+  return { ...standing, since: Math.min(since, thisSecond(now)) };
+}

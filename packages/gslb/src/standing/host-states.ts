@@ -1,0 +1,81 @@
+import { EventEmitter } from "node:events";
+import type { Clock } from "@meridian/runtime";
+import type { HostStanding } from "../decide/decide-host.ts";
+import { canonicalName } from "../decide/dns-name.ts";
+import type { PublishedPolicy } from "../decide/published-host.ts";
+import { hostReportText } from "../decide/traffic/host-report.ts";
+import { whileDeleted, type HostState } from "../decide/traffic/standing.ts";
+import type { StandingStore } from "./standing-store.ts";
+
+/** A Gslb that is applied again within this time continues its failback delay. */
+const deletedLifetimeMs = 7 * 86_400_000;
+
+interface HostStatesEvents {
+  /** A host's report has changed. The text is `undefined` if it no longer has one. */
+  report: [host: string, text: string | undefined];
+}
+
+/** Stores and publishes what each decision says about its host's standing. Hosts are given in any form, and returned canonical. */
+export class HostStates extends EventEmitter<HostStatesEvents> {
+  readonly #clock: Pick<Clock, "now">;
+  readonly #store: Pick<StandingStore, "get" | "set" | "names">;
+  readonly #reports = new Map<string, string>();
+  /** The failback delay in seconds of each served host that has one. */
+  readonly #delays = new Map<string, number>();
+  #longestDelaySeconds: number | undefined = 0;
+
+  constructor(clock: Pick<Clock, "now">, store: Pick<StandingStore, "get" | "set" | "names">) {
+    super();
+    this.#clock = clock;
+    this.#store = store;
+  }
+
+  /** The report of each host that has one. */
+  get reports(): ReadonlyMap<string, string> {
+    return this.#reports;
+  }
+
+  get delayedHosts(): readonly string[] {
+    return [...this.#delays.keys()];
+  }
+
+  /** 0 if no host has a failback delay. */
+  get longestDelaySeconds(): number {
+    return (this.#longestDelaySeconds ??= [...this.#delays.values()].reduce((a, b) => Math.max(a, b), 0));
+  }
+
+  get(host: string): HostState | undefined {
+    return this.#store.get("host", canonicalName(host));
+  }
+
+  set(host: string, { state, reportText }: HostStanding, policy: PublishedPolicy | undefined): void {
+    const name = canonicalName(host);
+    this.#store.set("host", name, state);
+    this.#setDelay(name, policy?.failbackDelaySeconds);
+    if (reportText === this.#reports.get(name)) return;
+    if (reportText === undefined) this.#reports.delete(name);
+    else this.#reports.set(name, reportText);
+    this.emit("report", name, reportText);
+  }
+
+  /** Called when a host has lost its Gslb. Only its phase is kept, for a limited time. */
+  release(host: string): void {
+    const now = this.#clock.now();
+    const { own, event = 0, deletedAt = now } = this.get(host) ?? {};
+    if (own?.phase === undefined || deletedAt < now - deletedLifetimeMs) return this.set(host, {}, undefined);
+    const state = { own, event, deletedAt };
+    this.set(host, { state, reportText: hostReportText(host, whileDeleted(state, {})) }, undefined);
+  }
+
+  /** Releases each stored host that is not in use, which also removes those that were deleted long ago. */
+  releaseUnused(isInUse: (host: string) => boolean): void {
+    for (const host of this.#store.names("host")) if (!isInUse(host)) this.release(host);
+  }
+
+  #setDelay(host: string, seconds: number | undefined): void {
+    if (seconds === this.#delays.get(host)) return;
+    if (seconds === undefined) this.#delays.delete(host);
+    else this.#delays.set(host, seconds);
+    this.#longestDelaySeconds = undefined;
+  }
+}

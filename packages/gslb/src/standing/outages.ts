@@ -1,0 +1,159 @@
+import { isSameTag } from "../decide/geo-tag.ts";
+import type { ClusterReport, ReportedLoss } from "../fleet/cluster-report.ts";
+import { afterOutage, afterRecovery, noFlaps, type FlapState } from "../peers/flap-damping.ts";
+
+/** This cluster's record of a peer's latest outage. It is evidence for that peer: see verdicts.ts. */
+export interface Outage {
+  /** The second in which it began. It increases even if the clock is set back. */
+  readonly id: number;
+  readonly since: number;
+  readonly end?: number | undefined;
+  /** False if it counts only once it is long. See `PeerObservation.isOutageNews`. */
+  readonly isNews: boolean;
+  readonly isLong: boolean;
+  /** Since when a majority has been without the peer. */
+  readonly isolatedSince?: number | undefined;
+  readonly isolation?: ReportedLoss["isolation"];
+  readonly parent?: ReportedLoss["parent"];
+  /** Until when this cluster does not fail back to the peer, which has returned. */
+  readonly heldUntil?: number | undefined;
+  /** The peer's outages as seen from here. They count only if it publishes no standing. */
+  readonly flaps: FlapState;
+}
+
+/** By the peer's geo tag. */
+export type Outages = Readonly<Record<string, Outage>>;
+
+/** What this cluster currently knows of a peer. */
+export interface PeerObservation {
+  readonly geoTag: string;
+  readonly reachability: "reachable" | "unreachable" | "unknown";
+  /**
+   * Whether a short outage that begins now is worth reporting. It is not before the first contact, since clusters may be
+   * starting together, nor while either cluster is damped as long as it can be, which limits the writes that it causes.
+   */
+  readonly isOutageNews: boolean;
+  /** Its last report. Absent if it has none, or that is not known yet. */
+  readonly report: ClusterReport | undefined;
+  /** False for k8gb and earlier versions. Absent until it has responded. */
+  readonly publishesStanding: boolean | undefined;
+}
+
+export interface FleetObservation {
+  readonly self: string;
+  readonly peers: readonly PeerObservation[];
+  /** Whether the parent zone's servers respond. Absent unless they have been queried during the current outages. */
+  readonly parent: ReportedLoss["parent"];
+  /** How long an outage must be seen to last for the cut behind it to be certain to have lasted 30 s. */
+  readonly longMs: number;
+  readonly now: number;
+}
+
+/** Replicas notice an outage at slightly different times, so IDs that are this close name the same one. */
+export const idTolerance = 2;
+/** How long a returning peer may take to acknowledge its outage. */
+const holdMs = 3_000;
+/** A polled peer's hosts are read separately from its acknowledgement, and may arrive a little later. */
+const afterAcknowledgementMs = 300;
+/** An outage is reported for this long after its end, so that each replica of the peer reads it. */
+const reportedMs = { acknowledged: 10_000, unacknowledged: 300_000 };
+
+export function nextOutages(before: Outages, seen: FleetObservation): Outages {
+  const outages: Record<string, Outage> = {};
+  for (const peer of seen.peers) {
+    const outage = nextOutage(before[peer.geoTag], peer, seen);
+    if (outage !== undefined) outages[peer.geoTag] = outage;
+  }
+  return outages;
+}
+
+/** Whether an outage is evidence of anything. */
+export function isSignificant({ isNews, isLong }: Outage): boolean {
+  return isNews || isLong;
+}
+
+/** An outage as it is published, or `undefined` if it is not. Its length is published only in steps until it has ended. */
+export function reportedLoss(
+  outage: Outage,
+  peer: PeerObservation,
+  seen: FleetObservation,
+): ReportedLoss | undefined {
+  const { id, since, end, isLong, isolation, parent } = outage;
+  const keptMs = isAcknowledged(outage, peer, seen) ? reportedMs.acknowledged : reportedMs.unacknowledged;
+  if (!isSignificant(outage) || seen.now > (end ?? Infinity) + keptMs) return undefined;
+  const seconds = Math.floor((end === undefined ? Number(isLong) * seen.longMs : end - since) / 1000);
+  return {
+    geoTag: peer.geoTag,
+    id,
+    isOngoing: end === undefined,
+    isLong,
+    seconds,
+    isolation,
+    parent: isLong ? parent : undefined,
+  };
+}
+
+/** Continues a stored outage after a restart. The time in which this cluster was not running does not count. */
+export function resumedOutage(outage: Outage, now: number): Outage {
+  if (outage.end !== undefined) return { ...outage, end: Math.min(outage.end, now), heldUntil: undefined };
+  return { ...outage, since: outage.isLong ? Math.min(outage.since, now) : now, isolatedSince: undefined };
+}
+
+function nextOutage(
+  before: Outage | undefined,
+  peer: PeerObservation,
+  seen: FleetObservation,
+): Outage | undefined {
+  const { now } = seen;
+  const isOngoing = before !== undefined && before.end === undefined;
+  if (peer.reachability === "unreachable")
+    return whileLost(isOngoing ? before : begun(before, peer, now), peer, seen);
+  if (before === undefined || peer.reachability === "unknown") return before;
+  if (isOngoing) {
+    if (!isSignificant(before)) return undefined;
+    const flaps = afterRecovery(before.flaps, now);
+    return { ...before, end: now, isolatedSince: undefined, heldUntil: now + holdMs, flaps };
+  }
+  const { heldUntil } = before;
+  if (heldUntil === undefined) return before;
+  if (heldUntil <= now) return { ...before, heldUntil: undefined };
+  if (!isAcknowledged(before, peer, seen)) return before;
+  return { ...before, heldUntil: Math.min(heldUntil, now + afterAcknowledgementMs) };
+}
+
+function begun(previous: Outage | undefined, { isOutageNews: isNews }: PeerObservation, now: number): Outage {
+  const id = Math.max(Math.floor(now / 1000), (previous?.id ?? 0) + idTolerance + 1);
+  const flaps = previous?.flaps ?? noFlaps;
+  return { id, since: now, isNews, isLong: false, flaps: isNews ? afterOutage(flaps, now) : flaps };
+}
+
+function whileLost(outage: Outage, { geoTag }: PeerObservation, seen: FleetObservation): Outage {
+  const { now, longMs } = seen;
+  const isolatedSince = isLostByMajority(geoTag, seen) ? (outage.isolatedSince ?? now) : undefined;
+  let { isolation } = outage;
+  if (isolatedSince !== undefined)
+    isolation = now - isolatedSince >= longMs ? "long" : (isolation ?? "short");
+  return {
+    ...outage,
+    isLong: outage.isLong || now - outage.since >= longMs,
+    isolatedSince,
+    isolation,
+    // The parent may respond again just before the peer does.
+    parent: outage.parent === "lost" ? "lost" : (seen.parent ?? outage.parent),
+  };
+}
+
+/** Whether this cluster, with the reachable peers that have also lost a cluster, is more than half of the fleet. */
+function isLostByMajority(geoTag: string, { peers }: FleetObservation): boolean {
+  const witnesses = peers.filter(
+    ({ reachability, report }) =>
+      reachability === "reachable" &&
+      report?.standing?.losses.some((loss) => loss.isOngoing && isSameTag(loss.geoTag, geoTag)) === true,
+  );
+  return 2 * (witnesses.length + 1) > peers.length + 1;
+}
+
+function isAcknowledged({ id }: Outage, { report }: PeerObservation, { self }: FleetObservation): boolean {
+  const acknowledgement = report?.standing?.acknowledgements.find(({ geoTag }) => isSameTag(geoTag, self));
+  return (acknowledgement?.id ?? -Infinity) >= id - idTolerance;
+}

@@ -1,0 +1,195 @@
+import { EventEmitter } from "node:events";
+import { Controller, createOrUpdate, type CollectionClient, type KubeClient } from "@meridian/controller";
+import { configMapType, type ConfigMap } from "@meridian/kube";
+import type { Runtime } from "@meridian/runtime";
+import { textHash } from "../decide/text-hash.ts";
+import { ConfigMapWatcher } from "../fleet/config-map-watcher.ts";
+import type { Leadership } from "../replicas/leadership.ts";
+import { objectOf, parseDocument, recordOf } from "../resources/json-shape.ts";
+import { storedShapes, type StoredKinds } from "./stored-standing.ts";
+
+export interface StandingStoreOptions {
+  readonly client: CollectionClient & Pick<KubeClient, "get" | "create" | "update">;
+  readonly namespace: string;
+  readonly leadership: Leadership;
+}
+
+type Kind = keyof StoredKinds;
+
+/** One ConfigMap. Entries are JSON text by key, which is compact and cheap to compare. */
+interface Shard {
+  readonly entries: Map<string, string>;
+  /** The entries as the API server last had them. */
+  stored: ReadonlyMap<string, string>;
+  resourceVersion?: string | undefined;
+  /** When each entry that may differ from the stored one first did, in monotonic milliseconds. */
+  readonly unsavedSinceMs: Map<string, number>;
+}
+
+const label = "meridian/standing";
+const contentKey = "standing.json";
+/** Enough for 10,000 hosts, and keeps each write small. */
+const shardCount = 16;
+/** A leader that is alive has stored the same change by then, unless it saw none. */
+const leaderLagMs = 2_000;
+
+const document = {
+  format: 1,
+  bytesMax: 2 ** 20,
+  shape: objectOf<{ readonly entries: Readonly<Record<string, unknown>> }>({
+    entries: recordOf((_value): _value is unknown => true),
+  }),
+};
+
+/**
+ * Keeps this cluster's standing in the ConfigMaps `meridian-standing-*`, and makes its replicas agree on it.
+ *
+ * Every replica changes entries in memory at once, so that no answer waits for the API server. Only the leader writes
+ * them. The other replicas adopt what it writes, and undo their own changes if a live leader does not make them too.
+ */
+export class StandingStore extends EventEmitter<{ adopt: [kind: Kind, name: string] }> {
+  readonly #runtime: Pick<Runtime, "clock" | "log" | "random">;
+  readonly #options: StandingStoreOptions;
+  readonly #watcher: ConfigMapWatcher;
+  readonly #writer: Controller;
+  readonly #shards = new Map<string, Shard>();
+  #isLoaded = false;
+
+  constructor(runtime: Pick<Runtime, "clock" | "log" | "random">, options: StandingStoreOptions) {
+    super();
+    this.#runtime = runtime;
+    this.#options = options;
+    this.#watcher = new ConfigMapWatcher(runtime, { ...options, label });
+    this.#writer = new Controller(runtime, {
+      name: "standing",
+      retryMsMax: 15_000,
+      reconcile: (name, signal) => this.#write(name, signal),
+    });
+    this.#watcher.on("change", () => this.#read());
+    options.leadership.on("elected", () => {
+      for (const [name, { unsavedSinceMs }] of this.#shards)
+        if (unsavedSinceMs.size > 0) this.#writer.enqueue(name);
+    });
+  }
+
+  /** Resolves once the stored entries have been read, or RBAC has forbidden it. */
+  get loaded(): Promise<void> {
+    return this.#watcher.loaded;
+  }
+
+  async run(signal: AbortSignal): Promise<void> {
+    await Promise.all([this.#watcher.run(signal), this.#writer.run(signal)]);
+  }
+
+  /** For shutdown: resolves when no write is pending. */
+  drain(): Promise<void> {
+    return this.#writer.idle();
+  }
+
+  get<K extends Kind>(kind: K, name: string): StoredKinds[K] | undefined {
+    const key = `${kind}/${name}`;
+    const text = this.#shards.get(shardName(key))?.entries.get(key);
+    const value: unknown = text && JSON.parse(text);
+    return storedShapes[kind](value) ? value : undefined;
+  }
+
+  names(kind: Kind): readonly string[] {
+    const keys = [...this.#shards.values()].flatMap(({ entries }) => [...entries.keys()]);
+    return keys.flatMap((key) => (key.startsWith(`${kind}/`) ? [key.slice(kind.length + 1)] : []));
+  }
+
+  /** Sets an entry, or deletes it if the value is `undefined`. */
+  set<K extends Kind>(kind: K, name: string, value: StoredKinds[K] | undefined): void {
+    const key = `${kind}/${name}`;
+    const text = value && JSON.stringify(value);
+    if (text === this.#shards.get(shardName(key))?.entries.get(key)) return;
+    const { entries, unsavedSinceMs } = this.#shard(shardName(key));
+    setOrDelete(entries, key, text);
+    if (!unsavedSinceMs.has(key)) unsavedSinceMs.set(key, this.#runtime.clock.monotonicMs());
+    this.#writer.enqueue(shardName(key));
+  }
+
+  /** Undoes the changes that the leader has had time to make too. Call it periodically. */
+  followLeader(): void {
+    const limitMs = (this.#options.leadership.otherLeaderSeenAtMs ?? -Infinity) - leaderLagMs;
+    if (limitMs === -Infinity) return;
+    for (const shard of this.#shards.values())
+      for (const [key, sinceMs] of [...shard.unsavedSinceMs]) if (sinceMs < limitMs) this.#adopt(shard, key);
+  }
+
+  #read(): void {
+    const objects = new Map(this.#watcher.objects.map((object) => [object.metadata.name ?? "", object]));
+    for (const [name, shard] of this.#shards) {
+      if (objects.has(name) || shard.resourceVersion === undefined) continue;
+      // The ConfigMap was deleted, so the leader restores it.
+      shard.resourceVersion = undefined;
+      this.#writer.enqueue(name);
+    }
+    for (const [name, object] of objects) this.#readShard(this.#shard(name), object);
+    this.#isLoaded = true;
+  }
+
+  #readShard(shard: Shard, { metadata, data }: ConfigMap): void {
+    if (shard.resourceVersion === metadata.resourceVersion) return;
+    shard.resourceVersion = metadata.resourceVersion;
+    // The leader's memory is newer than the events of its own writes.
+    if (this.#isLoaded && this.#options.leadership.isLeading) return;
+    const content = parseDocument(data?.[contentKey], document);
+    if (typeof content === "string")
+      return this.#runtime.log.warn("ignoring the stored standing", {
+        configMap: metadata.name,
+        problem: content,
+      });
+    const before = shard.stored;
+    shard.stored = new Map(
+      Object.entries(content.entries).map(([key, value]) => [key, JSON.stringify(value)]),
+    );
+    for (const key of new Set([...before.keys(), ...shard.stored.keys()]))
+      if (before.get(key) !== shard.stored.get(key)) this.#adopt(shard, key);
+  }
+
+  #adopt({ entries, stored, unsavedSinceMs }: Shard, key: string): void {
+    unsavedSinceMs.delete(key);
+    if (entries.get(key) === stored.get(key)) return;
+    setOrDelete(entries, key, stored.get(key));
+    const [kind, name = ""] = key.split("/");
+    this.emit("adopt", kind as Kind, name);
+  }
+
+  async #write(name: string, signal: AbortSignal): Promise<void> {
+    const { client, namespace, leadership } = this.#options;
+    if (!leadership.isLeading) return;
+    const shard = this.#shard(name);
+    const written = new Map(shard.entries);
+    const fields = [...written].map(([key, text]) => `${JSON.stringify(key)}:${text}`).sort();
+    const desired: ConfigMap = {
+      apiVersion: "v1",
+      kind: "ConfigMap",
+      metadata: { namespace, name, labels: { "app.kubernetes.io/managed-by": "meridian", [label]: "true" } },
+      data: { [contentKey]: `{"format":${document.format},"entries":{${fields.join()}}}` },
+    };
+    await createOrUpdate(client, configMapType, { desired, signal });
+    shard.stored = written;
+    for (const key of shard.unsavedSinceMs.keys())
+      if (shard.entries.get(key) === written.get(key)) shard.unsavedSinceMs.delete(key);
+  }
+
+  #shard(name: string): Shard {
+    const shard = this.#shards.get(name) ?? {
+      entries: new Map(),
+      stored: new Map(),
+      unsavedSinceMs: new Map(),
+    };
+    this.#shards.set(name, shard);
+    return shard;
+  }
+}
+
+function shardName(key: string): string {
+  return `meridian-standing-${textHash(key) % shardCount}`;
+}
+
+function setOrDelete(entries: Map<string, string>, key: string, text: string | undefined): void {
+  if (text === undefined) entries.delete(key);
+  else entries.set(key, text);
+}

@@ -1,0 +1,218 @@
+import { EventEmitter } from "node:events";
+import { deepEqual } from "@meridian/kube";
+import type { Runtime } from "@meridian/runtime";
+import { canonicalName } from "../decide/dns-name.ts";
+import type { ServedZones } from "../delegation/served-zones.ts";
+import type { ConfigMapWatcher } from "../fleet/config-map-watcher.ts";
+import { localFailbacks, type LocalFailback } from "../fleet/failback-object.ts";
+import type { PeerClocks } from "../fleet/peer-clocks.ts";
+import { maxHoldMs } from "../peers/flap-damping.ts";
+import type { PeerReports } from "../fleet/peer-reports.ts";
+import type { PeerSession } from "../peers/peer-session.ts";
+import type { Peers } from "../peers/peers.ts";
+import type { Leadership } from "../replicas/leadership.ts";
+import type { TaskScope } from "../tasks/task-scope.ts";
+import type { HostStates } from "./host-states.ts";
+import { idTolerance, nextOutages, resumedOutage, type Outages, type PeerObservation } from "./outages.ts";
+import { ParentProbe } from "./parent-probe.ts";
+import { ProcessClock, tickMs, type ProcessTime } from "./process-clock.ts";
+import type { StandingStore } from "./standing-store.ts";
+import { initialStanding, nextStanding, type Evidence } from "./verdicts.ts";
+import { zoneStanding, type ZoneStanding } from "./zone-standing.ts";
+
+export interface StandingTrackerOptions {
+  readonly geoTag: string;
+  readonly peers: Peers;
+  readonly reports: PeerReports;
+  readonly clocks: Pick<PeerClocks, "offsetOf">;
+  readonly servedZones: ServedZones;
+  readonly failbackWatcher: ConfigMapWatcher;
+  readonly store: StandingStore;
+  readonly hostStates: Pick<HostStates, "longestDelaySeconds">;
+  readonly leadership: Pick<Leadership, "isLeading">;
+  readonly tasks: TaskScope;
+  /** The polling interval if heartbeats are disabled, and otherwise 0. */
+  readonly pollingLagMs: number;
+  /** Whether the servers of a zone's parent respond. Absent if no edge DNS server is configured. */
+  readonly parentResponds: ((zone: string, signal: AbortSignal) => Promise<boolean>) | undefined;
+}
+
+interface TrackedZone {
+  outages: Outages;
+  readonly probe: ParentProbe;
+  result?: ZoneStanding;
+}
+
+/** 30 s, and a margin because the end of a cut can take longer to notice than its start. */
+const longOutageMs = 31_000;
+/** After a start or a pause, a peer's report on it has arrived once the peer has been reachable for this long. */
+const catchUpMs = 4_000;
+
+/** Feeds what this replica observes to the rules in outages.ts and verdicts.ts, and stores their results. */
+export class StandingTracker extends EventEmitter<{ change: [] }> {
+  readonly #runtime: Pick<Runtime, "clock">;
+  readonly #options: StandingTrackerOptions;
+  readonly #clock: ProcessClock;
+  readonly #zones = new Map<string, TrackedZone>();
+  /** For each peer that has been reachable: since when it is without a break, and when that last lasted for `catchUpMs`. */
+  readonly #contacts = new WeakMap<PeerSession, { since: number | undefined; caughtUpAt: number }>();
+  #failbacks: readonly LocalFailback[] = [];
+  #servingSince = Infinity;
+  #driftMs = 0;
+
+  constructor(runtime: Pick<Runtime, "clock">, options: StandingTrackerOptions) {
+    super();
+    this.#runtime = runtime;
+    this.#options = options;
+    this.#clock = new ProcessClock(runtime.clock);
+    const { peers, reports, servedZones, failbackWatcher, store } = options;
+    const update = (): void => this.#update();
+    peers.on("reachabilityChange", update);
+    reports.on("change", update);
+    servedZones.on("change", update);
+    failbackWatcher.on("change", () => this.#update({ isChanged: true }));
+    store.on("adopt", (kind) => kind === "cluster" && update());
+  }
+
+  /** `undefined` for a zone that is not served. */
+  of(zone: string): ZoneStanding | undefined {
+    return this.#zones.get(zone)?.result;
+  }
+
+  /** The failback ConfigMaps of this cluster. */
+  get failbacks(): readonly LocalFailback[] {
+    return this.#failbacks;
+  }
+
+  /** Called when this replica starts to answer. Peers may count it as down until then. */
+  startServing(): void {
+    this.#servingSince = this.#clock.read().now;
+  }
+
+  async run(signal: AbortSignal): Promise<void> {
+    for (;;) {
+      this.#options.store.followLeader();
+      this.#update();
+      await this.#runtime.clock.sleep(tickMs, signal);
+    }
+  }
+
+  #update({ isChanged = false } = {}): void {
+    const { servedZones, failbackWatcher } = this.#options;
+    const time = this.#clock.read();
+    // Drains expire by the wall clock, so a jump of it is a change.
+    isChanged ||= time.driftMs !== this.#driftMs;
+    this.#driftMs = time.driftMs;
+    if (isChanged || this.#failbacks.length > 0)
+      this.#failbacks = localFailbacks(failbackWatcher.objects, time.now + time.driftMs);
+    const zones = servedZones.zones.map(canonicalName);
+    for (const [zone, { probe }] of this.#zones) {
+      if (zones.includes(zone)) continue;
+      probe.setNeeded(false);
+      this.#zones.delete(zone);
+    }
+    for (const zone of zones) {
+      const tracked = this.#zones.get(zone) ?? this.#track(zone, time);
+      const before = tracked.result;
+      tracked.result = this.#step(zone, tracked, time);
+      isChanged ||= !deepEqual(tracked.result, before);
+    }
+    if (isChanged) this.emit("change");
+  }
+
+  #track(zone: string, { now }: ProcessTime): TrackedZone {
+    const { store, tasks, parentResponds } = this.#options;
+    const stored = Object.entries(store.get("outages", zone) ?? {});
+    const tracked = {
+      outages: Object.fromEntries(stored.map(([geoTag, outage]) => [geoTag, resumedOutage(outage, now)])),
+      probe: new ParentProbe(this.#runtime.clock, tasks, (signal) => parentResponds!(zone, signal)),
+    };
+    this.#zones.set(zone, tracked);
+    return tracked;
+  }
+
+  #step(zone: string, tracked: TrackedZone, time: ProcessTime): ZoneStanding {
+    const { geoTag: self, store, hostStates, pollingLagMs, parentResponds } = this.#options;
+    const sessions = this.#options.peers.sessions(zone);
+    const peers = sessions.map((session) => this.#observe(session, time));
+    const seen = { self, peers, parent: tracked.probe.result, longMs: longOutageMs + pollingLagMs, ...time };
+    tracked.outages = this.#shared(zone, nextOutages(tracked.outages, seen));
+    const isAnyLost = Object.values(tracked.outages).some(({ end }) => end === undefined);
+    tracked.probe.setNeeded(isAnyLost && hostStates.longestDelaySeconds > 0 && parentResponds !== undefined);
+
+    const evidence: Evidence = {
+      ...seen,
+      outages: tracked.outages,
+      requests: this.#failbacks.flatMap((each) => (each.state === "active" ? [each.request] : [])),
+      isCatchingUp: (geoTag) => {
+        const contact = this.#contacts.get(sessions.find((session) => session.geoTag === geoTag)!);
+        return (contact?.caughtUpAt ?? -Infinity) < time.runningSince;
+      },
+    };
+    const before = store.get("cluster", zone) ?? initialStanding;
+    const standing = nextStanding(before, evidence);
+    if (standing !== before) store.set("cluster", zone, standing);
+    return zoneStanding(standing, evidence, {
+      dampsPeers: pollingLagMs === 0,
+      longestDelayMs: hostStates.longestDelaySeconds * 1000,
+    });
+  }
+
+  #observe(session: PeerSession, { now, runningSince }: ProcessTime): PeerObservation {
+    const { reachability } = session.link;
+    let contact = this.#contacts.get(session);
+    if (reachability === "reachable") {
+      contact ??= { since: now, caughtUpAt: -Infinity };
+      contact.since ??= now;
+      if (now >= Math.max(contact.since, runningSince, this.#servingSince) + catchUpMs)
+        contact.caughtUpAt = now;
+      this.#contacts.set(session, contact);
+    } else if (contact !== undefined && reachability === "unreachable") contact.since = undefined;
+    const report = this.#options.reports.of(session);
+    return {
+      geoTag: session.geoTag,
+      reachability,
+      isOutageNews: contact !== undefined && !this.#isFullyDamped(session),
+      report: report === "none" ? undefined : report,
+      publishesStanding: this.#options.reports.publishesStanding(session),
+    };
+  }
+
+  /** Whether another outage would extend the damping of either end of a link by under a minute, and start no delay. */
+  #isFullyDamped(session: PeerSession): boolean {
+    const { geoTag, clocks, hostStates } = this.#options;
+    const { [geoTag]: own = 0, [session.geoTag]: peers = 0 } = this.of(session.zone)?.flappingUntil ?? {};
+    const remainingMs = Math.max(own, peers - clocks.offsetOf(session)) - this.#runtime.clock.now();
+    return hostStates.longestDelaySeconds === 0 && remainingMs > maxHoldMs - 59_000;
+  }
+
+  /**
+   * Each replica reports the outages that it sees. The leader stores its own for a restart, and the others take over its
+   * IDs, so that all publish the same view.
+   */
+  #shared(zone: string, outages: Outages): Outages {
+    const { store, leadership, hostStates } = this.#options;
+    const entries = Object.entries(outages);
+    if (leadership.isLeading) {
+      // Without a failback delay, a short outage is not worth a write.
+      const kept = entries.flatMap(([geoTag, outage]) =>
+        outage.isLong || (outage.isNews && hostStates.longestDelaySeconds > 0)
+          ? [[geoTag, { ...outage, isolatedSince: undefined, heldUntil: undefined }] as const]
+          : [],
+      );
+      store.set("outages", zone, kept.length === 0 ? undefined : Object.fromEntries(kept));
+      return outages;
+    }
+    const stored = store.get("outages", zone);
+    return Object.fromEntries(
+      entries.map(([geoTag, outage]) => {
+        const { id = NaN, end } = stored?.[geoTag] ?? {};
+        const areBothOngoing = !Number.isNaN(id) && end === undefined && outage.end === undefined;
+        return [
+          geoTag,
+          areBothOngoing || Math.abs(id - outage.id) <= idTolerance ? { ...outage, id } : outage,
+        ];
+      }),
+    );
+  }
+}

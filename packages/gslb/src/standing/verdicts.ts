@@ -1,0 +1,165 @@
+import { isSameTag } from "../decide/geo-tag.ts";
+import type { ClusterEvent } from "../decide/traffic/fleet-state.ts";
+import type { ClusterReport, ReportedLoss } from "../fleet/cluster-report.ts";
+import type { FailbackRequest } from "../fleet/failback-object.ts";
+import { afterOutage, afterRecovery, flappingUntil, noFlaps, type FlapState } from "../peers/flap-damping.ts";
+import { idTolerance, isSignificant, type FleetObservation, type Outage, type Outages } from "./outages.ts";
+
+/** What this cluster has concluded from its peers' reports. It applies to all hosts of a zone. */
+export interface ClusterStanding {
+  /** By the geo tag of the peer that reported the outage. */
+  readonly verdicts: Readonly<Record<string, Verdict>>;
+  /** Oldest first. */
+  readonly events: readonly (ClusterEvent & { readonly at: number })[];
+  /** When each failback request was applied, by its ID. */
+  readonly requests: Readonly<Record<string, number>>;
+}
+
+/** The verdict on the latest outage of this cluster that one peer has reported. */
+export interface Verdict {
+  readonly id: number;
+  /** `down`: this cluster was not running. `cut off`: it ran, on the wrong side of a cut. Absent if it was not at fault. */
+  readonly fault?: "down" | "cut off" | undefined;
+  readonly startsDelay: boolean;
+  /** The outage has ended, so the verdict is final. */
+  readonly isFinal: boolean;
+  readonly flaps: FlapState;
+}
+
+export interface Evidence extends FleetObservation {
+  /** This cluster's own records of its peers' outages. */
+  readonly outages: Outages;
+  /** When this process started, or resumed from its last pause. */
+  readonly runningSince: number;
+  /** Whether a peer has not been in steady contact since then, so that its report may be about the time before. */
+  readonly isCatchingUp: (geoTag: string) => boolean;
+  /** The failback requests that this cluster stores. */
+  readonly requests: readonly FailbackRequest[];
+  /** How far the wall clock is ahead of `now`. */
+  readonly driftMs: number;
+}
+
+export const initialStanding: ClusterStanding = { verdicts: {}, events: [], requests: {} };
+
+/** Every host has applied an event by then. */
+const eventLifetimeMs = 60_000;
+/** Longer than a request is published. */
+const requestLifetimeMs = 25 * 3_600_000;
+/** Two clusters notice the end of the same cut within this time. */
+const sameCutMs = 10_000;
+
+export function nextStanding(before: ClusterStanding, evidence: Evidence): ClusterStanding {
+  let standing = withRequests(before, { requests: evidence.requests, outage: undefined }, evidence);
+  // Requests come first, because one from before a recovery is not meant for it.
+  for (const { geoTag, report } of evidence.peers) {
+    const requests = report?.standing?.requests ?? [];
+    standing = withRequests(standing, { requests, outage: evidence.outages[geoTag] }, evidence);
+  }
+  for (const { geoTag, reachability, report } of evidence.peers) {
+    if (reachability !== "reachable" || report === undefined) continue;
+    const loss = lossIn(report, evidence.self, standing.verdicts[geoTag]);
+    if (loss !== undefined) standing = withVerdict(standing, { witness: geoTag, loss }, evidence);
+  }
+  return standing;
+}
+
+export function recentEvents({ events }: ClusterStanding, now: number): ClusterStanding["events"] {
+  return events.filter(({ at }) => Math.abs(now - at) < eventLifetimeMs);
+}
+
+/** When this cluster stops flapping, or `undefined` if it is not. */
+export function ownFlappingUntil({ verdicts }: ClusterStanding, now: number): number | undefined {
+  const ends = Object.values(verdicts).flatMap(({ flaps }) => flappingUntil(flaps, now) ?? []);
+  return ends.length === 0 ? undefined : Math.max(...ends);
+}
+
+function withVerdict(
+  standing: ClusterStanding,
+  { witness, loss }: { readonly witness: string; readonly loss: ReportedLoss },
+  evidence: Evidence,
+): ClusterStanding {
+  const { now } = evidence;
+  const last = standing.verdicts[witness];
+  const isNew = last === undefined || loss.id > last.id + idTolerance;
+  if (!isNew && (last.isFinal || loss.id < last.id - idTolerance)) return standing;
+  const before: Verdict = isNew
+    ? { id: loss.id, startsDelay: false, isFinal: false, flaps: last?.flaps ?? noFlaps }
+    : last;
+
+  const own = evidence.outages[witness];
+  const isDown = isNew && evidence.isCatchingUp(witness) && !wasCut(loss, own, evidence);
+  const cutOff = howLongCutOff(loss, (own?.end ?? now) >= now - sameCutMs ? own : undefined);
+  const fault = before.fault ?? (isDown ? "down" : cutOff && "cut off");
+  const startsDelay = before.startsDelay || fault === "down" || cutOff === "long";
+  const isFinal = !loss.isOngoing;
+  if (!isNew && !isFinal && fault === before.fault && startsDelay === before.startsDelay) return standing;
+
+  let { flaps } = before;
+  if (fault !== before.fault) flaps = afterOutage(flaps, now);
+  if (fault !== undefined) flaps = afterRecovery(flaps, now);
+  const verdicts = { ...standing.verdicts, [witness]: { id: before.id, fault, startsDelay, isFinal, flaps } };
+  if (!startsDelay) return { ...standing, verdicts };
+  // The delay starts as soon as the verdict is known, and starts again when the outage ends.
+  const recovery = { kind: "recovery", wasCutOff: fault !== "down", outageSeconds: loss.seconds } as const;
+  return withEvent({ ...standing, verdicts }, (number) => ({ ...recovery, number }), now);
+}
+
+/** A cluster that lost the peer too, and for about as long, was running: its restart only coincided with a cut. */
+function wasCut(loss: ReportedLoss, own: Outage | undefined, { runningSince }: Evidence): boolean {
+  if (own === undefined || !isSignificant(own) || (own.end ?? Infinity) < runningSince) return false;
+  return own.isLong || !loss.isLong;
+}
+
+/** Compares the two sides of a cut. A majority decides, or else which side reached the parent zone. */
+function howLongCutOff(loss: ReportedLoss, own: Outage | undefined): "short" | "long" | undefined {
+  if (own?.isolation === "long") return undefined;
+  const hasLostParent = loss.parent === "reached" && own?.parent === "lost";
+  return hasLostParent ? "long" : loss.isolation;
+}
+
+/** A peer's report on this cluster. Meridian 0.2.0 gives no IDs or evidence, so only an outage that is seen to last counts. */
+function lossIn(
+  { standing, outages }: ClusterReport,
+  self: string,
+  last: Verdict | undefined,
+): ReportedLoss | undefined {
+  if (standing !== undefined) return standing.losses.find(({ geoTag }) => isSameTag(geoTag, self));
+  const isOngoing = outages.some(({ geoTag, end }) => isSameTag(geoTag, self) && end === undefined);
+  const loss = { geoTag: self, isOngoing, isLong: false, seconds: 0 };
+  if (last?.isFinal === false) return { ...loss, id: last.id };
+  return isOngoing ? { ...loss, id: (last?.id ?? 0) + idTolerance + 1 } : undefined;
+}
+
+/** @param outage the latest outage of the cluster that stores the requests */
+function withRequests(
+  before: ClusterStanding,
+  {
+    requests,
+    outage,
+  }: { readonly requests: readonly FailbackRequest[]; readonly outage: Outage | undefined },
+  { now, driftMs }: Evidence,
+): ClusterStanding {
+  const hasJustReturned = outage?.isNews === true && (outage.end ?? now) > now - 1_000;
+  const knownUntil = hasJustReturned ? outage.since + driftMs : undefined;
+  let standing = before;
+  for (const { id, hosts } of requests) {
+    if (id in standing.requests) continue;
+    const applied = Object.entries(standing.requests).filter(([, at]) => at > now - requestLifetimeMs);
+    standing = withEvent(
+      { ...standing, requests: { ...Object.fromEntries(applied), [id]: now } },
+      (number) => ({ kind: "failback", number, hosts, knownUntil }),
+      now,
+    );
+  }
+  return standing;
+}
+
+function withEvent(
+  standing: ClusterStanding,
+  eventOf: (number: number) => ClusterEvent,
+  now: number,
+): ClusterStanding {
+  // Numbers start from the time, so that they keep increasing if this record is lost and the hosts' are not.
+  const number = Math.max((standing.events.at(-1)?.number ?? 0) + 1, Math.floor(now / 1000));
+  return { ...standing, events: [...recentEvents(standing, now), { ...eventOf(number), at: now }] };
+}

@@ -1,0 +1,81 @@
+import type { FleetState } from "../decide/traffic/fleet-state.ts";
+import type { ReportedOutage, ReportedStanding } from "../fleet/cluster-report.ts";
+import { flappingUntil } from "../peers/flap-damping.ts";
+import { reportedLoss, type Outage, type PeerObservation } from "./outages.ts";
+import { ownFlappingUntil, recentEvents, type ClusterStanding, type Evidence } from "./verdicts.ts";
+
+/** What a cluster publishes and decides from, for one zone. Times are on its wall clock. */
+export interface ZoneStanding {
+  readonly report: ReportedStanding;
+  /** For Meridian 0.2.0, which delays its own failback when it reads one. */
+  readonly outages: readonly ReportedOutage[];
+  /** The flapping clusters, each with when that ends: for a peer that publishes it, on that peer's clock. */
+  readonly flappingUntil: Readonly<Record<string, number>>;
+  readonly state: Pick<FleetState, "events" | "returning" | "isolatedSince">;
+}
+
+/** The settings for peers that publish no standing. */
+export interface LegacySettings {
+  /** False without heartbeats, because polls alone do not show how often a peer fails. */
+  readonly dampsPeers: boolean;
+  /** Their outages are published until the longest local failback delay has passed. */
+  readonly longestDelayMs: number;
+}
+
+export function zoneStanding(
+  standing: ClusterStanding,
+  evidence: Evidence,
+  { dampsPeers, longestDelayMs }: LegacySettings,
+): ZoneStanding {
+  const { self, peers, requests, driftMs, now } = evidence;
+  const lost = peers.flatMap((peer) => {
+    const outage = evidence.outages[peer.geoTag];
+    return outage === undefined ? [] : [{ peer, outage, loss: reportedLoss(outage, peer, evidence) }];
+  });
+  const judged = lost.flatMap(({ peer, outage, loss }) =>
+    loss && !isLegacy(peer) ? [{ outage, loss }] : [],
+  );
+  const onWallClock = (time: number | undefined): number | undefined => time && time + driftMs;
+
+  const ownEnd = onWallClock(ownFlappingUntil(standing, now));
+  const observedEnd = (outage: Outage | undefined): number | undefined =>
+    dampsPeers ? onWallClock(outage && flappingUntil(outage.flaps, now)) : undefined;
+  const ends = peers.map((peer): [string, number | undefined] => [
+    peer.geoTag,
+    isLegacy(peer) ? observedEnd(evidence.outages[peer.geoTag]) : peer.report?.standing?.flappingUntil,
+  ]);
+  const acknowledgements = Object.entries(standing.verdicts).flatMap(([geoTag, { id, isFinal }]) =>
+    isFinal ? [{ geoTag, id }] : [],
+  );
+  return {
+    report: { losses: judged.map(({ loss }) => loss), acknowledgements, requests, flappingUntil: ownEnd },
+    outages: lost.flatMap(({ peer, outage: { isNews, end } }) => {
+      const isRelevant = isNews && peer.publishesStanding !== true && (end ?? now) + longestDelayMs > now;
+      return isRelevant ? [{ geoTag: peer.geoTag, end: onWallClock(end) }] : [];
+    }),
+    flappingUntil: definedEntries([[self, ownEnd], ...ends]),
+    state: {
+      events: recentEvents(standing, now),
+      returning: definedEntries(
+        judged.map(({ outage, loss }) => [
+          loss.geoTag,
+          loss.isOngoing || outage.heldUntil !== undefined ? loss.seconds : undefined,
+        ]),
+      ),
+      isolatedSince: definedEntries(
+        lost.map(({ peer, outage: { since, end, isolation } }) => [
+          peer.geoTag,
+          isolation === "long" && end === undefined ? onWallClock(since) : undefined,
+        ]),
+      ),
+    },
+  };
+}
+
+function isLegacy({ publishesStanding }: PeerObservation): boolean {
+  return publishesStanding === false;
+}
+
+function definedEntries(entries: readonly (readonly [string, number | undefined])[]): Record<string, number> {
+  return Object.fromEntries(entries.flatMap(([key, value]) => (value === undefined ? [] : [[key, value]])));
+}
