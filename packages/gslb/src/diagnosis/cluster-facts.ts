@@ -17,6 +17,8 @@ export interface ClusterFacts extends Pick<
   readonly isComplete: boolean;
   /** The peers that run k8gb or a version without drains. */
   readonly peersWithoutDrains: readonly string[];
+  /** The clusters that it knows to run k8gb or a version without failback requests, which may include itself. */
+  readonly withoutFailbacks: readonly string[];
   readonly zoneDelegations: readonly ZoneDelegation[];
   readonly gslbFaults: readonly GslbFault[];
   /** The Gslbs whose hosts are unknown, as `namespace/name` with the reason. */
@@ -43,6 +45,7 @@ export function unreadCluster(name: string): ClusterFacts {
     isConnected: false,
     isComplete: false,
     peersWithoutDrains: [],
+    withoutFailbacks: [],
     zoneDelegations: [],
     gslbFaults: [],
     gslbsWithoutHosts: () => [],

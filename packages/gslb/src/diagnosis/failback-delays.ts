@@ -14,7 +14,7 @@ export function hostDelays(answers: readonly Answer[]): readonly HostDelay[] {
         isOwn: geoTag === cluster.name,
         delay: {
           cluster: geoTag,
-          isManual: until === undefined,
+          isManual: record?.policy?.isFailbackManual === true,
           ...(until !== undefined && { until: formatTime(until) }),
         },
       })),

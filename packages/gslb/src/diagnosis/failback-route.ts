@@ -9,9 +9,10 @@ export interface FailbackRoute {
 
 /** Whether a cluster is known to run k8gb, or a version without failback requests. */
 export function ignoresFailbacks(name: string, clusters: readonly ClusterFacts[]): boolean {
-  return clusters.some(
-    (each) => (each.name === name && each.detail === "basic") || each.peersWithoutDrains.includes(name),
-  );
+  const own = clusters.find((each) => each.name === name);
+  // A cluster that was read knows best, because its peers may not have seen its upgrade yet.
+  const witnesses = own?.state === "reachable" && own.published !== undefined ? [own] : clusters;
+  return own?.detail === "basic" || witnesses.some(({ withoutFailbacks }) => withoutFailbacks.includes(name));
 }
 
 /** The clusters that can store a request and would pass it on, those with a running operator first. */

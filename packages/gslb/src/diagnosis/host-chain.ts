@@ -1,5 +1,6 @@
 import { hasTargets, type FamilyTargets } from "../decide/address-family.ts";
 import type { ExplainedPeer } from "../decide/explanation.ts";
+import { fallbackNames } from "../decide/strategy.ts";
 import type { ChainStep, PublishedExplanation } from "./fleet-model.ts";
 import { counted, listed } from "./phrases.ts";
 
@@ -84,12 +85,13 @@ function whyNoTargets({ views }: ExplainedPeer): string {
 
 function decisionSteps({ decision, strategy }: PublishedExplanation): readonly ChainStep[] {
   if (decision === undefined) return [];
-  const { picked, reasons, held } = decision;
+  const { picked, reasons, held, fallback } = decision;
+  const allDown = fallback === undefined ? "" : `, so the ${fallbackNames[fallback]} are answered`;
   return [
     {
       stage: "decision",
       state: picked.length === 0 ? "error" : held ? "warning" : "ok",
-      text: `${strategy?.type} picks ${listed(picked) || "no cluster"}${held ? ", but the previous answer is kept" : ""}`,
+      text: `${strategy?.type} picks ${listed(picked) || "no cluster"}${held ? ", but the previous answer is kept" : allDown}`,
       details: reasons.map(({ text }) => text),
     },
   ];

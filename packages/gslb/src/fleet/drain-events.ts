@@ -3,11 +3,12 @@ import { formatTime, objectKey, type ConfigMap } from "@meridian/kube";
 import type { Logger } from "@meridian/runtime";
 import { zoneOf } from "../decide/dns-name.ts";
 import type { Drain } from "../decide/traffic/fleet-state.ts";
+import type { LocalFailback } from "./failback-object.ts";
 import type { FleetStatus } from "./fleet-status.ts";
 import type { LocalDrain } from "./local-drains.ts";
 
 export interface DrainEventsOptions {
-  readonly fleet: Pick<FleetStatus, "local" | "zones" | "peersWithoutDrains">;
+  readonly fleet: Pick<FleetStatus, "local" | "failbacks" | "zones" | "peersWithoutDrains">;
   readonly isKnownHost: (host: string) => boolean;
   readonly events: Pick<EventRecorder, "record">;
   readonly log: Logger;
@@ -24,7 +25,7 @@ const listedHostsMax = 3;
 /** An event's note can have 1,024 bytes. */
 const messageLengthMax = 900;
 
-/** Logs each drain that starts or ends, and records events on the drain ConfigMaps of this cluster. */
+/** Logs each drain that starts or ends, and records events on the drain and failback ConfigMaps of this cluster. */
 export class DrainEvents {
   readonly #options: DrainEventsOptions;
   #recorded: ReadonlyMap<string, DrainEvent> = new Map();
@@ -48,11 +49,10 @@ export class DrainEvents {
 
   /** Records events for the changes since the last call. */
   record(): void {
-    const { local } = this.#options.fleet;
+    const { local, failbacks } = this.#options.fleet;
     const idOf = ({ object, message }: DrainEvent): string => `${object.metadata.uid} ${message}`;
-    const current = new Map(
-      local.flatMap((each) => this.#eventsOf(each)).map((event) => [idOf(event), event]),
-    );
+    const all = [...local.flatMap((each) => this.#eventsOf(each)), ...failbacks.flatMap(failbackEvents)];
+    const current = new Map(all.map((event) => [idOf(event), event]));
     for (const { object, reason } of this.#recorded.values()) {
       const state = local.find((each) => each.object.metadata.uid === object.metadata.uid)?.state;
       if (reason !== "DrainStarted" || state === "active") continue;
@@ -120,7 +120,10 @@ export class DrainEvents {
   #emit({ object, type, reason, message }: DrainEvent): void {
     const { events, log } = this.#options;
     const configMap = objectKey(object.metadata);
-    if (type === "Warning") log.warn("a drain cannot be applied as written", { configMap, problem: message });
+    const subject = reason === "FailbackRefused" ? "a failback request" : "a drain";
+    if (type === "Warning")
+      log.warn(`${subject} cannot be applied as written`, { configMap, problem: message });
+    if (reason === "FailbackRequested") log.info("a failback was requested", { configMap, effect: message });
     events.record(object, { type, reason, message: message.slice(0, messageLengthMax) });
   }
 }
@@ -128,6 +131,23 @@ export class DrainEvents {
 /** Warns that some peers do not follow a drain of the cluster `geoTag`. */
 export function ignoredDrainText(geoTag: string, peersWithoutDrains: readonly string[]): string {
   return `the DNS servers of ${peersWithoutDrains.join(", ")} still answer with the addresses of ${geoTag}, because k8gb and older Meridian versions ignore drains; upgrade them, or scale the application in ${geoTag} to zero`;
+}
+
+function failbackEvents(local: LocalFailback): readonly DrainEvent[] {
+  const { object } = local;
+  if (local.state === "expired") return [];
+  if (local.state === "refused")
+    return [
+      {
+        object,
+        type: "Warning",
+        reason: "FailbackRefused",
+        message: `the request has no effect: ${local.problem}`,
+      },
+    ];
+  const { hosts } = local.request;
+  const message = `the request ends the running failback delays of ${hosts === undefined ? "all hosts" : listed(hosts)}, once`;
+  return [{ object, type: "Normal", reason: "FailbackRequested", message }];
 }
 
 function describe({ geoTag, hosts, until }: Drain): string {

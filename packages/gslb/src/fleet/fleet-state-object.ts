@@ -1,5 +1,6 @@
 import type { ConfigMap } from "@meridian/kube";
 import { splitList } from "@meridian/runtime";
+import { omitUndefined } from "../resources/omit-undefined.ts";
 import { parseReport, reportRecords, type ClusterReport } from "./cluster-report.ts";
 import { fleetStateName } from "./cluster-state.ts";
 import type { FleetReports } from "./peer-reports.ts";
@@ -12,6 +13,8 @@ export interface StoredFleetState {
   readonly hasPeerKey: boolean;
   /** The geo tags of the peers that run k8gb or a version without drains. */
   readonly peersWithoutDrains: readonly string[];
+  /** Those, and the peers that run a version without failback requests. Absent if this cluster runs one itself. */
+  readonly peersWithoutFailbacks?: readonly string[];
   /** The peers' last reports. Empty while nothing is drained. */
   readonly reports: FleetReports;
 }
@@ -35,6 +38,7 @@ export function fleetStateConfigMap(state: StoredFleetState, namespace: string):
       clusters: state.geoTags.join(","),
       peerKey: String(state.hasPeerKey),
       peersWithoutDrains: state.peersWithoutDrains.join(","),
+      ...omitUndefined({ peersWithoutFailbacks: state.peersWithoutFailbacks?.join(",") }),
       "reports.json": JSON.stringify(reports),
     },
   };
@@ -58,6 +62,9 @@ export function parseFleetState({ data = {} }: ConfigMap): StoredFleetState | un
     geoTags: splitList(clusters),
     hasPeerKey: peerKey === "true",
     peersWithoutDrains: splitList(peersWithoutDrains),
+    ...(data["peersWithoutFailbacks"] !== undefined && {
+      peersWithoutFailbacks: splitList(data["peersWithoutFailbacks"]),
+    }),
     reports,
   };
 }

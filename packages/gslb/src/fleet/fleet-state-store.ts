@@ -151,6 +151,7 @@ export class FleetStateStore {
       geoTags: members.geoTags,
       hasPeerKey: peers.key !== undefined,
       peersWithoutDrains: fleet.peersWithoutDrains,
+      peersWithoutFailbacks: fleet.peersWithoutFailbacks,
       reports,
     };
     const persisted = fleetStateConfigMap(state, namespace);

@@ -96,6 +96,14 @@ export class FleetStatus extends EventEmitter<FleetStatusEvents> {
     return [...new Set(peers.flatMap(({ geoTag, report }) => (report === "none" ? [geoTag] : [])))].sort();
   }
 
+  /** The geo tags of the peers that publish no standing, and so ignore failback requests. */
+  get peersWithoutFailbacks(): readonly string[] {
+    const { peers, reports } = this.#options;
+    const sessions = [...this.#zones.keys()].flatMap((zone) => peers.sessions(zone));
+    const older = sessions.filter((session) => reports.publishesStanding(session) === false);
+    return [...new Set(older.map(({ geoTag }) => geoTag))].sort();
+  }
+
   refresh(): void {
     const { geoTag, watcher, peers, members, servedZones } = this.#options;
     const now = this.#clock.now();

@@ -118,7 +118,8 @@ function strategyText(explanation: Explanation): string {
   const parts = [strategy.type];
   if (strategy.failoverOrder !== undefined) parts.push(`order ${strategy.failoverOrder.join(" ")}`);
   else if (strategy.primaryGeoTag !== undefined) parts.push(`primary ${strategy.primaryGeoTag}`);
-  if (strategy.failbackDelaySeconds !== undefined)
+  if (strategy.isFailbackManual === true) parts.push("manual failback");
+  else if (strategy.failbackDelaySeconds !== undefined)
     parts.push(`failback delay ${strategy.failbackDelaySeconds} s`);
   const weights = Object.entries(strategy.weight ?? {}).map(([tag, weight]) => `${tag}=${weight}`);
   if (weights.length > 0) parts.push(`weights ${weights.join(" ")}`);
@@ -129,6 +130,7 @@ function strategyText(explanation: Explanation): string {
 }
 
 function allDownText(policy: NonNullable<NonNullable<Explanation["strategy"]>["whenAllDown"]>): string {
+  if (policy.mode === "all") return "answer as if every reachable cluster with the host were healthy";
   const addresses = policy.mode === "fallback" ? [...policy.addresses.A, ...policy.addresses.AAAA] : [];
   return ["answer the", fallbackNames[policy.mode], ...addresses].join(" ");
 }

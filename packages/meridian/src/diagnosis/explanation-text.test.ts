@@ -284,12 +284,25 @@ test("traffic annotations are shown with their effect", () => {
   });
   assert.match(text, /failover, order eu us, failback delay 300 s, TTL/);
   assert.match(text, /eu waits \(42 s left\)/);
+  assert.match(text, /failback +to end the delay now, run "meridian failback \S+"/);
   assert.match(text, /all down +answer the fallback addresses 192.0.2.99/);
   assert.match(text, /unhealthy, 2 of 4 ready, 3 required/);
   assert.match(
     textWith({ picked: [], targets: addresses, fallback: "fallback" }),
     /no healthy cluster, so the fallback addresses are answered: 192.0.2.99/,
   );
+});
+
+test("a manual failback and the all-down mode all are shown without a duration or addresses", () => {
+  const settings = {
+    failbackDelaySeconds: 86_400,
+    isFailbackManual: true,
+    whenAllDown: { mode: "all" },
+  } as const;
+  const explanation = { ...us.explanation!, strategy: { ...us.explanation!.strategy!, ...settings } };
+  const text = verboseText("app", [{ ...us, explanation }]).join("\n");
+  assert.match(text, /, manual failback, TTL/);
+  assert.match(text, /all down +answer as if every reachable cluster with the host were healthy/);
 });
 
 test("an active check is shown with its effective settings and each address's state", () => {

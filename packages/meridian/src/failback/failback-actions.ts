@@ -29,7 +29,7 @@ export async function failback(spec: FailbackSpec, view: FleetView, session: Dra
   if (request === undefined) terminal.print(preview.summary);
   else {
     const chosen = fleet.stores.filter(({ geoTag = "" }) => request.storeIn.includes(geoTag));
-    // RBAC may hide the decisions, and with them the waiting cluster.
+    // RBAC may hide the clusters' geo tags.
     const stores = chosen.length > 0 ? chosen : fleet.stores;
     const isIndirect = delays.some(({ cluster }) => !stores.some(({ geoTag }) => geoTag === cluster));
     if (isIndirect && fleet.unreachable.length > 0)
@@ -61,7 +61,7 @@ export function printDryRun(
 /** @throws MeridianError if none of the hosts exists, or if the request would be refused or ignored */
 export function checkedFailback(view: FleetView, hosts: Hosts): FailbackPreview {
   const preview = view.previewFailback(hosts);
-  const { request, unknownHosts, delays, warnings } = preview;
+  const { request, unknownHosts, warnings } = preview;
   if (unknownHosts.length === hosts?.length)
     throw new MeridianError(
       "RequestFailed",
@@ -70,7 +70,8 @@ export function checkedFailback(view: FleetView, hosts: Hosts): FailbackPreview 
   if (request === undefined) return preview;
   const [local] = localFailbacks([failbackConfigMap(request, "")], 0);
   if (local?.state === "refused") throw withoutEffect(local.problem);
-  if (request.storeIn.length === 0 && delays.length > 0) throw withoutEffect(warnings.join("; "));
+  // If no cluster could be read, it is unknown whether one would accept the request.
+  if (request.storeIn.length === 0 && view.clusters().length > 0) throw withoutEffect(warnings.join("; "));
   return preview;
 }
 

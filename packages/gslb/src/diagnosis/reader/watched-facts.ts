@@ -61,6 +61,8 @@ export function watchedFacts(watch: ClusterWatch, isLive: boolean): WatchedFacts
     isConnected: objects !== undefined && watch.failure === undefined,
     isComplete: objects?.hasCrds === true && objects.legacyGslbs.failure === undefined && !areHostsHidden,
     peersWithoutDrains: stored?.peersWithoutDrains ?? [],
+    withoutFailbacks:
+      stored === undefined ? [] : (stored.peersWithoutFailbacks ?? [name, ...stored.peersWithoutDrains]),
     zoneDelegations: objects?.zoneDelegations.list() ?? [],
     gslbFaults: index.faults(),
     gslbsWithoutHosts: () => gslbsWithoutHosts(watch),
