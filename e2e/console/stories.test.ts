@@ -125,6 +125,37 @@ if (await enterNamespace()) {
       await reads(row, "Serving Drain");
     });
 
+    test("a failback delay shows its end, and a button ends it after a preview", async (context) => {
+      const { page } = visit;
+      const panel = visit.region("Failback delay");
+      const annotate = (change: string): Promise<unknown> =>
+        Promise.all(
+          ["eu", "us", "za"].map((name) =>
+            fleet.kubectl(name, ["-n", "demo", "annotate", "--overwrite", "gslb", "failover", change]),
+          ),
+        );
+      context.after(() => annotate("meridian/failback-delay-"));
+      await annotate("meridian/failback-delay=30m");
+      await page.goto(`${url}#/host?name=${host}`);
+      await visit.inject({ Fault: "Fail an application", Cluster: "eu" });
+      await fleet.answers(host, others);
+      assert.equal(await panel.count(), 0);
+      await visit.press(`Undo ${host} is failing in eu`);
+      await reads(panel, /eu has recovered, and is waiting for another (29|30) min\./);
+      await annotate("meridian/failback-delay=manual");
+      await reads(panel, 'eu has recovered, and is waiting until "meridian failback".');
+      await visit.assertAccessible();
+
+      await visit.press("Fail back now");
+      await reads(page.getByRole("dialog"), "1 host from us, za to eu");
+      await visit.assertAccessible();
+      await fleet.answers(host, others);
+      await visit.press("Confirm failback");
+      await reads(page.locator(".result"), /Stored as ConfigMap k8gb\/meridian-failback-\w+ in cluster eu/);
+      await fleet.answers(host, eu);
+      await panel.waitFor({ state: "detached" });
+    });
+
     test("search has a URL, and the query box sends the client subnet", async () => {
       const { page } = visit;
       await visit.follow("Hosts");

@@ -1,4 +1,4 @@
-# Lets the group on-call run "meridian drain" and "meridian undrain".
+# Lets the group on-call run "meridian drain", "meridian undrain" and "meridian failback".
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:

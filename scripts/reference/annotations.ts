@@ -126,6 +126,11 @@ const sections: Readonly<Record<string, readonly Row[]>> = {
       "Any value but `false` makes a ConfigMap in the operator's namespace a [drain](../drain.md).",
     ],
     [
+      "meridian/failback",
+      "ConfigMap",
+      "Any value but `false` makes a ConfigMap in the operator's namespace a [failback request](../failback.md#the-configmap).",
+    ],
+    [
       "k8gb.io/ip-source",
       "Ingress",
       "`true` makes this Ingress's addresses the DNS server's glue addresses, unless addresses are configured or the DNS Service is a LoadBalancer. See [Expose DNS](../expose-dns.md).",

@@ -86,6 +86,18 @@ export const events: readonly (readonly [reason: string, type: string, object: s
     "Some clusters do not follow the drain, or a listed host has no Gslb or is outside the served zones.",
   ],
   [
+    "FailbackRequested",
+    "Normal",
+    "ConfigMap",
+    "A [failback request](../failback.md) was accepted. Each new leader repeats the event, but not the failback.",
+  ],
+  [
+    "FailbackRefused",
+    "Warning",
+    "ConfigMap",
+    "The request has no effect: a field is invalid, or the size limit is reached.",
+  ],
+  [
     "LegacyDeprecated",
     "Warning",
     "Legacy Gslb",
