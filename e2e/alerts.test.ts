@@ -18,6 +18,7 @@ type Fault =
   | "a host without healthy targets"
   | "a host on its fallback addresses"
   | "a peer with another policy"
+  | "a peer that answers NXDOMAIN"
   | "a failover"
   | "a host outside the zones"
   | "a parent that rejects updates"
@@ -34,6 +35,7 @@ const cases: readonly (readonly [fault: Fault, alert: string, minutes: readonly 
   ["a failover", "MeridianFailover", [21, 28]],
   ["a host outside the zones", "MeridianGslbBroken", [26, 59]],
   ["a peer with another policy", "MeridianPoliciesDiffer", [36, 59]],
+  ["a peer that answers NXDOMAIN", "MeridianAnswersDiffer", [23, 59]],
   ["a check that is not enabled", "MeridianHealthCheckNotRun", [36, 59]],
   ["a parent that rejects updates", "MeridianDelegationFails", [41, 59]],
   ["a dead operator", "MeridianOperatorDead", [21, 59]],
@@ -97,6 +99,10 @@ async function scrapesOf(fault: Fault): Promise<readonly string[]> {
       return [
         { zone, geoTag: "us", isUp, mode: "copy", serial: 1, ageSeconds: 1, heartbeat, ...relay } as const,
       ];
+    },
+    get differences() {
+      const difference = { peer: "us", cause: "NXDomain", clusters: ["eu", "us"], hosts: [], hostCount: 1 };
+      return [[zone, present === "a peer that answers NXDOMAIN" ? [difference] : []] as const];
     },
     get isVouching() {
       return present !== "a dead operator";

@@ -355,6 +355,51 @@ const gslbConditions: readonly Condition[] = [
     ],
   },
   {
+    type: "AnswersAgree",
+    about:
+      "Whether the peers that publish digests answer the hosts from the same clusters. The condition is absent until answers have differed for more than 10 s.",
+    reasons: [
+      ["AnswersAgree", "True", "The answers are the same again, or the peer can no longer be compared."],
+      [
+        "NXDomain",
+        "False",
+        "A peer has no Gslb for a host, and answers NXDOMAIN.",
+        "Create the Gslb there, or give all clusters the same peer key.",
+      ],
+      [
+        "GslbMissing",
+        "False",
+        "A peer has no Gslb for a zone apex, or for a host that a wildcard covers.",
+        "As for `NXDomain`.",
+      ],
+      [
+        "PeersDiffer",
+        "False",
+        "One cluster cannot reach a cluster that the other answers with.",
+        "Restore the network path that the message names.",
+      ],
+      [
+        "DrainsDiffer",
+        "False",
+        "One cluster does not honour a drain.",
+        "Store the drain in the drained cluster, or give all clusters the same peer key.",
+      ],
+      [
+        "PoliciesDiffer",
+        "False",
+        "The clusters have different policies.",
+        "Apply the same spec and annotations in every cluster.",
+      ],
+      ["DuplicateGeoTag", "False", "Two clusters have one geo tag.", "Give each its own `CLUSTER_GEO_TAG`."],
+      [
+        "Unexplained",
+        "False",
+        "None of these causes applies.",
+        "Run `meridian explain` with each cluster's context.",
+      ],
+    ],
+  },
+  {
     type: "Diverted",
     about: "Present only while something other than the strategy and current health shapes an answer.",
     reasons: [

@@ -31,7 +31,10 @@ test("scripts/reference/conditions.ts and events.ts describe exactly the reasons
     ([, value]) => value!.match(/(?<=")[A-Z][A-Za-z]+(?=")/g) ?? [],
   );
   const deferrals = /const deferralRules = \[(.*?)\]/.exec(source)![1]!.match(/\w+/g)!;
-  assert.deepEqual(sorted(documentedReasons), sorted([...reasons, ...deferrals]));
+  // `AnswersAgree` uses the cause of a difference, of which one sets no condition.
+  const causes = /type DifferenceCause =([^;]*)/.exec(source)![1]!.match(/\w+/g)!;
+  const differences = causes.filter((cause) => cause !== "WrongGeoTag");
+  assert.deepEqual(sorted(documentedReasons), sorted([...reasons, ...deferrals, ...differences]));
 });
 
 test("scripts/reference/annotations.ts describes exactly the meridian and k8gb keys in the code and the chart", () => {

@@ -61,6 +61,13 @@ groups:
         annotations:
           summary: "Gslb {{ $labels.namespace }}/{{ $labels.name }} differs between clusters"
           description: Answers depend on which cluster is queried. Its PoliciesAgree condition names the settings that differ.
+      - alert: MeridianAnswersDiffer
+        expr: meridian_peer_differing_hosts
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "This cluster and {{ $labels.geotag }} answer differently in zone {{ $labels.zone }} ({{ $labels.cause }})"
+          description: Clients get another answer, or NXDOMAIN, depending on which cluster their resolver queries. Run meridian status for the hosts and the fix.
       - alert: MeridianHealthCheckNotRun
         expr: group without (host, state) (meridian_gslb_health_check_addresses{state=~"disabled|notAllowed"})
         for: 15m

@@ -1,3 +1,4 @@
+import type { Difference } from "../agreement/difference.ts";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import type { Gslb, GslbProxy } from "../resources/gslb.ts";
 import type { AddressFamily, FamilyTargets } from "./address-family.ts";
@@ -166,6 +167,8 @@ export interface GslbSnapshot {
   /** The API server's error if it rejected the DNSEndpoint. The records are still served. */
   readonly endpointRefusal?: string | undefined;
   readonly recordRefusals?: readonly RecordRefusal[] | undefined;
+  /** Returns the lasting differences from peers' answers for a host, or `undefined` if they have not been compared yet. */
+  readonly differences?: ((host: string, zone: string) => readonly Difference[] | undefined) | undefined;
   /** Absent if the state of the location data is unknown. */
   readonly geo?: GeoAvailability | undefined;
   /** Wall-clock milliseconds. */

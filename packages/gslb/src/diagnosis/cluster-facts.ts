@@ -6,7 +6,7 @@ import type { GslbFault, LocalHost } from "./local-hosts.ts";
 /** What is known about one cluster. Every part of the model is a pure function of these. */
 export interface ClusterFacts extends Pick<
   Cluster,
-  "name" | "contexts" | "presumedContext" | "state" | "stateReason" | "detail" | "namespace"
+  "name" | "contexts" | "presumedContext" | "duplicateOf" | "state" | "stateReason" | "detail" | "namespace"
 > {
   /** Set if the geo tag is unknown, so that `name` is the context's. */
   readonly isNamedByContext?: boolean;

@@ -1,3 +1,4 @@
+import type { Difference } from "../agreement/difference.ts";
 import type { FamilyTargets } from "../decide/address-family.ts";
 import type { ExplainedService, Explanation } from "../decide/explanation.ts";
 import type { Reason } from "../decide/strategy.ts";
@@ -44,6 +45,8 @@ export interface Cluster {
   /** A context whose geo tag is unknown, matched to this cluster by its name or by elimination. The state is that context's. */
   readonly presumedContext?: string;
   readonly state: ReadState;
+  /** Set if another cluster has the same geo tag. This one is then `failed`, so that their hosts do not mix. */
+  readonly duplicateOf?: string;
   /** Why the state is not `reachable`. */
   readonly stateReason?: string;
   /**
@@ -113,13 +116,15 @@ export interface Problem {
   /** Up to 5 of the affected hosts, and how many there are. */
   readonly hosts?: readonly string[];
   readonly hostCount?: number;
+  /** The cause of `AnswersDiffer`, `DuplicateGeoTag` or `WrongGeoTag`. */
+  readonly difference?: Difference;
 }
 
 /**
  * The worst that applies to a host, from worst to best.
  *
  * - `down`: no cluster is healthy.
- * - `split`: clusters give different answers.
+ * - `split`: clusters give different answers, or one lacks the host.
  * - `degraded`: a cluster that has the host is unhealthy or unreachable, or a Gslb has a problem.
  * - `diverted`: a drain, a failback delay or flap damping keeps a healthy cluster out.
  */
@@ -148,6 +153,10 @@ export interface HostRow {
   readonly belowMinReady?: true;
   /** The running failback delays. Absent if there are none. */
   readonly delays?: readonly HostDelay[];
+  /** How the answers of the clusters that were read differ. Absent if they agree. */
+  readonly differences?: readonly Difference[];
+  /** Set if those differences are too old to be a change that is still spreading. */
+  readonly lasting?: true;
   /** A few words on why the state is not `ok`. */
   readonly note?: string;
   /** Set if only stale clusters know the host. */

@@ -32,6 +32,7 @@ export function fleetSummary(
       detail,
       ...omitUndefined({
         presumedContext,
+        duplicateOf: cluster.duplicateOf,
         stateReason,
         namespace,
         version: published?.version,
@@ -149,7 +150,7 @@ function summaryText(fleet: Omit<Fleet, "summary">): string {
   const serving = clusters.filter((cluster) => cluster.hosts.answered > 0).length;
   const subject = `${serving === clusters.length ? "" : `${serving} of `}${counted(clusters.length, "cluster")}`;
   const failed = [
-    ...clusters,
+    ...clusters.filter(({ duplicateOf }) => duplicateOf === undefined),
     ...unmatchedContexts.map((each) => ({ ...each, name: `context ${each.name}` })),
   ]
     .filter(({ state }) => state === "failed")
@@ -162,6 +163,9 @@ function summaryText(fleet: Omit<Fleet, "summary">): string {
   const parts = [
     `${subject} ${serving === 1 ? "serves" : "serve"} ${counted(hosts.total - hosts.down, "host")}`,
     ...(isCurrent ? notCurrent : []),
+    ...problems.flatMap(({ difference }) =>
+      difference?.cause === "DuplicateGeoTag" ? [`two clusters have the geo tag ${difference.geoTag}`] : [],
+    ),
     ...(hosts.down > 0 ? [`${counted(hosts.down, "host")} ${hosts.down === 1 ? "is" : "are"} down`] : []),
     ...(partitioned.length === 0 ? [] : [`${listed(partitioned)} cannot reach each other`]),
     ...clustersThatAre("unreachable", (cluster) => isCutOff(cluster) && !partitioned.includes(cluster.name)),

@@ -1,13 +1,13 @@
 import { canonicalName, isInZone, zoneOf } from "../decide/dns-name.ts";
 import { omitUndefined } from "../resources/omit-undefined.ts";
 import type { ClusterFacts } from "./cluster-facts.ts";
-import type { HostDetail, HostInCluster } from "./fleet-model.ts";
+import { differenceProblems } from "./difference-problems.ts";
+import type { HostDetail, HostInCluster, HostRow } from "./fleet-model.ts";
 import { answersFor, staleAdvice, staleSources } from "./host-answers.ts";
 import { hostChain } from "./host-chain.ts";
 import { hostHeadline } from "./host-headline.ts";
-import { hostRow } from "./host-row.ts";
 import { knownServers } from "./known-servers.ts";
-import { listedAre } from "./phrases.ts";
+import { listed, listedAre } from "./phrases.ts";
 import { gslbProblems, hostProblems, worstFirst } from "./problems.ts";
 import { publishedExplanation, type EndpointCounts } from "./published-explanation.ts";
 
@@ -35,6 +35,7 @@ export function matchingHost(
 export interface HostRequest {
   /** The name that the user gave. It differs from the host if that is a wildcard. */
   readonly name: string;
+  readonly row: HostRow | undefined;
   /** By cluster. */
   readonly counts: ReadonlyMap<string, EndpointCounts>;
   /** All hosts of the fleet, to suggest if this one is unknown. */
@@ -42,7 +43,7 @@ export interface HostRequest {
 }
 
 export function hostDetail(host: string, facts: readonly ClusterFacts[], request: HostRequest): HostDetail {
-  const row = hostRow(host, facts);
+  const { row } = request;
   const clusters = facts.map((cluster): HostInCluster => {
     const { name, state, stateReason } = cluster;
     const local = cluster.host(host);
@@ -68,13 +69,24 @@ export function hostDetail(host: string, facts: readonly ClusterFacts[], request
     const knownHosts = [...request.hosts].sort().slice(0, knownHostsMax);
     return { ...common, reason: commonProblem(clusters) ?? common.reason, problems: [], knownHosts };
   }
+  const differences = differenceProblems([row]);
   const faults = answers.flatMap(({ cluster, local }) =>
     gslbProblems(
       cluster,
-      local.faults.filter(({ hosts }) => hosts.includes(host)),
+      local.faults.filter(
+        ({ type, hosts }) => hosts.includes(host) && (type !== "AnswersAgree" || differences.length === 0),
+      ),
     ),
   );
-  const detail = { ...common, row, problems: worstFirst([...hostProblems([row]), ...faults]) };
+  const lacking = (row.differences ?? []).flatMap(({ cause, geoTag }) =>
+    cause === "NXDomain" ? [geoTag!] : [],
+  );
+  const detail = {
+    ...common,
+    ...(lacking.length > 0 && { answer: `${common.answer}, but is NXDOMAIN in ${listed(lacking)}` }),
+    row,
+    problems: worstFirst([...hostProblems([row]), ...differences, ...faults]),
+  };
   const stale = staleSources(answers);
   if (stale.length === 0) return detail;
   return {

@@ -6,8 +6,9 @@ import type { ClusterFacts } from "./cluster-facts.ts";
 import { hostDelays } from "./failback-delays.ts";
 import type { HostRole, HostRow } from "./fleet-model.ts";
 import { answersFor, unknownCluster, type Answer } from "./host-answers.ts";
-import type { LocalHost } from "./local-hosts.ts";
-import { listedAre } from "./phrases.ts";
+import { hostDifferences } from "./host-differences.ts";
+import { reportedDifference, type LocalHost } from "./local-hosts.ts";
+import { listed, listedAre } from "./phrases.ts";
 import { sharesOf } from "./shares.ts";
 
 /** The role of a cluster that is not in the answer. */
@@ -23,14 +24,14 @@ const roleByRule: Partial<Record<ReasonRule, HostRole>> = {
 };
 
 /** Gslb conditions that a row's note omits, because its roles show the same per host. */
-const shownAsRoles = ["Healthy", "PeersReachable", "PeersCarry"];
+const shownAsRoles = ["Healthy", "PeersReachable", "PeersCarry", "AnswersAgree"];
 
 /** A host's row, or `undefined` if no cluster knows the host. */
 export function hostRow(host: string, clusters: readonly ClusterFacts[]): HostRow | undefined {
   const answers = answersFor(host, clusters);
   if (answers.length === 0) return undefined;
   const roles = clusters.map((cluster) => [cluster.name, roleOf(cluster, answers)] as const);
-  const { state, ...why } = stateOf(answers, roles);
+  const { state, ...why } = stateOf(answers, roles, clusters);
   const { [unknownCluster]: _unknown, ...shares } = sharesOf(answers);
   const delays = hostDelays(answers);
   return {
@@ -69,7 +70,8 @@ function roleOf({ name, state, detail, isComplete }: ClusterFacts, answers: read
 function stateOf(
   answers: readonly Answer[],
   roles: readonly (readonly [string, HostRole])[],
-): Pick<HostRow, "state" | "note" | "noRecords"> {
+  clusters: readonly ClusterFacts[],
+): Pick<HostRow, "state" | "note" | "noRecords" | "differences"> {
   const isServed = ({ local: { answer, isAllDown } }: Answer): boolean =>
     answer !== undefined && hasTargets(answer) && !isAllDown;
   const fault = answers.flatMap(({ cluster, local }) =>
@@ -83,7 +85,17 @@ function stateOf(
     return { state: "down", note: `no records${fault ? `: ${fault}` : ""}`, noRecords: true };
   }
   const distinct = new Set(answers.map(({ local }) => JSON.stringify(local.answer ?? noTargets))).size;
-  if (distinct > 1) return { state: "split", note: `${distinct} different answers` };
+  const differences = hostDifferences(answers[0]!.local.host, answers, clusters);
+  const lacking = differences.flatMap(({ cause, geoTag }) => (cause === "NXDomain" ? [geoTag!] : []));
+  if (lacking.length > 0) return { state: "split", note: `NXDOMAIN in ${listed(lacking)}`, differences };
+  if (differences.length > 0)
+    return { state: "split", note: `${Math.max(2, distinct)} different answers`, differences };
+  // The peer that differs may not have been read.
+  const reported = answers.find(
+    ({ cluster, local }) => cluster.state === "reachable" && reportedDifference(local),
+  );
+  if (reported !== undefined)
+    return { state: "split", note: `${reported.cluster.name} reports different answers` };
   const notes = (...shown: readonly HostRole[]): readonly string[] =>
     shown.flatMap((role) => {
       const names = roles.filter(([, each]) => each === role).map(([name]) => name);

@@ -7,6 +7,7 @@
 
 export type * from "./fleet-model.ts";
 export { printable } from "@meridian/runtime";
+export type { Difference, DifferenceCause, PeerDifference } from "../agreement/difference.ts";
 export { groupBy } from "./group-by.ts";
 export { hostHeadline } from "./host-headline.ts";
 export type { ClusterExplanation } from "./host-headline.ts";

@@ -37,6 +37,8 @@ export interface LocalHost {
   readonly isAllDown: boolean;
   /** Whether the operator could not write the DNSEndpoint. It is then ignored, and only the Gslb's status counts. */
   readonly isEndpointOutdated: boolean;
+  /** When the answer or its inputs last changed, in wall-clock milliseconds, if that is known. */
+  readonly changedAt: number | undefined;
   readonly faults: readonly GslbFault[];
 }
 
@@ -93,6 +95,7 @@ export function localHosts(
   const statusAnswers = byHost(endpoint === undefined ? Object.entries(status?.healthyRecords ?? {}) : []);
   const faults = gslb === undefined ? [] : faultsOf(gslb, healths);
   const { namespace = "", name = "" } = (gslb ?? endpoint)?.metadata ?? {};
+  const writtenAt = endpoint && lastWriteOf(endpoint);
   const hosts = [...records].map(([host, record]): LocalHost => {
     const local = record?.local;
     const { answers, published } = storedOf(host);
@@ -116,10 +119,29 @@ export function localHosts(
       answer: addresses ? splitFamilies(addresses.toSorted()).targets : undefined,
       isAllDown: answers.some((each) => allDownModeOf(each) !== undefined),
       isEndpointOutdated,
+      changedAt: record?.at ?? writtenAt,
       faults,
     };
   });
   return { hosts, faults };
+}
+
+/** The condition with which the cluster reports that a peer answers differently for this host. */
+export function reportedDifference({ host, faults }: LocalHost): GslbFault | undefined {
+  return faults.find(({ type, hosts }) => type === "AnswersAgree" && hosts.includes(host));
+}
+
+function lastWriteOf({ metadata }: DnsEndpoint): number | undefined {
+  const entries = (metadata.managedFields ?? []) as readonly { readonly time?: string }[];
+  const times = entries.map(({ time = "" }) => Date.parse(time)).filter(Number.isFinite);
+  return times.length === 0 ? undefined : Math.max(...times);
+}
+
+/** The hosts that a message names, or all if it names none or only some. */
+function namedHosts(hosts: readonly string[], message: string): readonly string[] {
+  const words = new Set(message.toLowerCase().split(/[\s,;:]+/));
+  const named = hosts.filter((host) => words.has(host));
+  return named.length === 0 || words.has("more") ? hosts : named;
 }
 
 function byHost<T>(entries: readonly (readonly [string, T])[]): ReadonlyMap<string, T> {
@@ -149,6 +171,11 @@ function faultsOf({ metadata, status }: Gslb, healths: ReadonlyMap<string, strin
     status: value,
     reason,
     message,
-    hosts: type === "Healthy" && unhealthy.length > 0 ? unhealthy : hosts,
+    hosts:
+      type === "AnswersAgree"
+        ? namedHosts(hosts, message)
+        : type === "Healthy" && unhealthy.length > 0
+          ? unhealthy
+          : hosts,
   }));
 }

@@ -1,5 +1,7 @@
 import { minReadyAnnotation } from "../resources/gslb-annotations.ts";
+import { isGeoTagConflict } from "../agreement/difference.ts";
 import type { ClusterFacts } from "./cluster-facts.ts";
+import { differenceProblems, geoTagProblems } from "./difference-problems.ts";
 import type { HostRow, Problem } from "./fleet-model.ts";
 import { groupBy } from "./group-by.ts";
 import { needsAttention, type GslbFault } from "./local-hosts.ts";
@@ -58,13 +60,6 @@ const hostChecks: readonly (Omit<Problem, "message"> & {
     reason: "NoHealthyCluster",
     remedy: `Lower the Gslb's annotation ${minReadyAnnotation}, or add ready endpoints in at least one cluster.`,
   },
-  {
-    affects: ({ state }) => state === "split",
-    text: "clusters give different answers",
-    severity: "warning",
-    reason: "AnswersDiffer",
-    remedy: "If it lasts, check that the clusters reach each other and have the same Gslb spec.",
-  },
 ];
 
 export function worstFirst(problems: readonly Problem[]): readonly Problem[] {
@@ -77,11 +72,22 @@ export function fleetProblems(
   rows: readonly HostRow[],
 ): readonly Problem[] {
   const current = clusters.filter(({ state }) => state === "reachable");
+  const own = clusters.flatMap(({ problems }) => problems);
+  const differences = differenceProblems(rows, current);
+  // The published state has the same differences as the conditions, and their causes as data.
+  const faultsOf = ({ gslbFaults, published }: ClusterFacts): readonly GslbFault[] =>
+    gslbFaults.filter(
+      ({ type }) => type !== "AnswersAgree" || (published === undefined && differences.length === 0),
+    );
   return worstFirst([
+    // A geo tag conflict causes most other problems.
+    ...own.filter(({ reason }) => reason === "DuplicateGeoTag"),
+    ...geoTagProblems(current, own),
     ...hostProblems(rows),
-    ...clusters.flatMap(({ problems }) => problems),
+    ...own.filter(({ reason }) => reason !== "DuplicateGeoTag"),
     ...peerProblems(current),
-    ...current.flatMap((cluster) => [...zoneProblems(cluster), ...gslbProblems(cluster, cluster.gslbFaults)]),
+    ...differences,
+    ...current.flatMap((cluster) => [...zoneProblems(cluster), ...gslbProblems(cluster, faultsOf(cluster))]),
   ]);
 }
 
@@ -102,12 +108,17 @@ export function gslbProblems(
   return groupBy(shown, ({ type, reason }) => `${type} ${reason}`).map((group) => {
     const { gslb, type, reason, message } = group.reduce((a, b) => (b.gslb < a.gslb ? b : a));
     const more = group.length > 1 ? ` (and ${counted(group.length - 1, "more Gslb")})` : "";
+    const isSplit = type === "AnswersAgree";
+    // That condition's message ends with the remedy for its cause.
+    const [text, advice] = isSplit ? message.split("; ") : [message];
     return {
-      severity: "warning",
-      reason,
+      severity: isSplit ? "error" : "warning",
+      reason: isSplit && !isGeoTagConflict({ cause: reason }) ? "AnswersDiffer" : reason,
       cluster: name,
-      message: `Gslb ${gslb} in ${name}: ${message}${more}`,
-      remedy: gslbRemedies.get(reason) ?? gslbRemedies.get(type) ?? otherRemedy,
+      message: `Gslb ${gslb} in ${name}: ${text}${more}`,
+      remedy: advice
+        ? `${advice[0]!.toUpperCase()}${advice.slice(1)}.`
+        : (gslbRemedies.get(reason) ?? gslbRemedies.get(type) ?? otherRemedy),
       ...sample(group.flatMap(({ hosts }) => hosts)),
     };
   });

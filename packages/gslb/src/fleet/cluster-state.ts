@@ -1,4 +1,5 @@
 import { type ConfigMap, utf8Length } from "@meridian/kube";
+import type { PeerDifference } from "../agreement/difference.ts";
 import type { Drain } from "../decide/traffic/fleet-state.ts";
 import {
   arrayOf,
@@ -47,6 +48,8 @@ export interface ZoneState {
   readonly peers: readonly PeerLinkState[];
   /** The drains in force, wherever they are stored. */
   readonly drains: readonly Drain[];
+  /** The lasting differences from the peers' answers. Absent for versions that do not compare them. */
+  readonly differences?: readonly PeerDifference[];
 }
 
 const authentications = ["authenticated", "BADKEY", "BADSIG", "BADTIME", "unsigned", "unknown"] as const;
@@ -109,6 +112,20 @@ const isClusterState = objectOf<ClusterState>({
           clockSkewSeconds: optional(isNumber),
           transferFailure: optional(isString),
         }),
+      ),
+      differences: optional(
+        arrayOf(
+          objectOf<PeerDifference>({
+            peer: isString,
+            cause: isString,
+            clusters: isStrings,
+            geoTag: optional(isString),
+            about: optional(isStrings),
+            server: optional(isString),
+            hosts: isStrings,
+            hostCount: isNumber,
+          }),
+        ),
       ),
       drains: arrayOf(
         objectOf<Drain>({

@@ -24,7 +24,13 @@ const modes = { copy: "transfer", questions: "polling", nothing: undefined } as 
  */
 export function describeCluster(
   { config, dnsClient, version, missingPermissions, renewsLease = false }: DescribedOptions,
-  { cache, servedZones, peers, fleet }: Pick<Sources, "cache" | "servedZones" | "peers" | "fleet">,
+  {
+    cache,
+    servedZones,
+    peers,
+    fleet,
+    differences,
+  }: Pick<Sources, "cache" | "servedZones" | "peers" | "fleet" | "differences">,
   before: ClusterState | undefined,
 ): ClusterState {
   const { geoTag, nameServerPrefix } = config;
@@ -33,9 +39,9 @@ export function describeCluster(
     const pair = servedZones.pair(zone)!;
     const nameServer = canonicalName(nameServerName(pair, geoTag, nameServerPrefix));
     const entries = cache.zones.lister.get(servedZones.holder(zone) ?? "")?.status?.dnsServers ?? [];
-    const known = before?.zones.find((each) => each.zone === zone)?.peers;
+    const known = before?.zones.find((each) => each.zone === zone);
     const links = peers.sessions(zone).map((session) => {
-      const link = known?.find((each) => each.geoTag === session.geoTag);
+      const link = known?.peers.find((each) => each.geoTag === session.geoTag);
       const flapping = fleet.of(zone).flapping.includes(session.geoTag);
       return describeLink(session, { dnsClient, hasPeerKey, flapping, before: link });
     });
@@ -46,6 +52,7 @@ export function describeCluster(
       addresses: addressesOf(nameServer, entries),
       peers: links.sort((a, b) => (a.geoTag < b.geoTag ? -1 : 1)),
       drains: fleet.of(zone).drains,
+      differences: differences.zones.get(zone)?.summary ?? known?.differences ?? [],
     };
   });
   return {

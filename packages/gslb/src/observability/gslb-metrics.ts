@@ -2,6 +2,7 @@ import { Counter, Gauge, Histogram, type Registry } from "prom-client";
 import { registerProbeMetrics } from "../checks/probe-metrics.ts";
 import { registerChallengeMetrics } from "../acme/challenge-metrics.ts";
 import type { BalancerReadings } from "./metric-sources.ts";
+import { registerDifferenceMetrics } from "../agreement/difference-metrics.ts";
 import { registerDrainMetrics } from "./drain-metrics.ts";
 import { registerFleetMetrics } from "./fleet-metrics.ts";
 import { registerPerGslbMetrics } from "./per-gslb-metrics.ts";
@@ -62,6 +63,7 @@ export function registerGslbMetrics(
   registerFleetMetrics(registry, readings);
   registerChallengeMetrics(registry, () => readings.challenges ?? []);
   registerDrainMetrics(registry, readings);
+  registerDifferenceMetrics(registry, readings);
   registerProbeMetrics(registry, () => readings.probes);
 }
 

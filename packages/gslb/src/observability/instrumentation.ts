@@ -1,5 +1,6 @@
 import type { Runtime } from "@meridian/runtime";
 import { deepEqual } from "@meridian/kube";
+import type { LastingDifferences } from "../agreement/lasting-differences.ts";
 import type { OperatorConfig } from "../config/operator-config.ts";
 import { serviceKeyOf, type ClusterCache } from "../cache/cluster-cache.ts";
 import type { HealthChecks } from "../checks/health-checks.ts";
@@ -24,6 +25,7 @@ export interface ObservedParts {
   readonly checks: Pick<HealthChecks, "counts">;
   readonly peers: Peers;
   readonly fleet: Pick<FleetStatus, "zones" | "of">;
+  readonly differences: Pick<LastingDifferences, "zones">;
   readonly publisher: Pick<ZonePublisher, "challenges">;
   readonly zones: () => readonly string[];
   readonly lease: Pick<OperatorLease, "isWithheld">;
@@ -84,6 +86,7 @@ export class Instrumentation implements GslbObserver {
     checks,
     peers,
     fleet,
+    differences,
     zones,
     lease,
     publisher,
@@ -107,12 +110,10 @@ export class Instrumentation implements GslbObserver {
       get peers() {
         const nowMs = clock.monotonicMs();
         return zones().flatMap((zone) =>
-          peers
-            .sessions(zone)
-            .map((session) => ({
-              ...readingOf(session, nowMs),
-              isFlapping: fleet.of(zone).flapping.includes(session.geoTag),
-            })),
+          peers.sessions(zone).map((session) => ({
+            ...readingOf(session, nowMs),
+            isFlapping: fleet.of(zone).flapping.includes(session.geoTag),
+          })),
         );
       },
       get probes() {
@@ -120,6 +121,9 @@ export class Instrumentation implements GslbObserver {
       },
       get drains() {
         return [...fleet.zones].map(([zone, { active }]) => [zone, active] as const);
+      },
+      get differences() {
+        return [...differences.zones].map(([zone, { summary }]) => [zone, summary] as const);
       },
       get challenges() {
         return publisher.challenges;

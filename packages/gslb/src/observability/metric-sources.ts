@@ -1,3 +1,4 @@
+import type { PeerDifference } from "../agreement/difference.ts";
 import type { ProbeCounts } from "../checks/prober.ts";
 import type { ExplainedChallenge } from "../decide/acme-challenge.ts";
 import type { GslbCounts } from "./gslb-observer.ts";
@@ -33,6 +34,8 @@ export interface BalancerReadings {
   readonly peers: readonly PeerReading[];
   /** The active drains of each zone, wherever they are stored. */
   readonly drains?: Iterable<readonly [zone: string, drains: readonly Drain[]]>;
+  /** The lasting differences between this cluster's answers and its peers', by zone. */
+  readonly differences?: Iterable<readonly [zone: string, differences: readonly PeerDifference[]]>;
   readonly challenges?: readonly ExplainedChallenge[];
   readonly delegations: Iterable<DelegationCounts>;
   readonly probes?: ProbeCounts;

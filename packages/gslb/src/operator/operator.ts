@@ -81,6 +81,7 @@ export function startOperator(runtime: Runtime, options: OperatorOptions): Opera
       checks: parts.checks,
       peers: parts.peers,
       fleet: parts.fleet,
+      differences: parts.differences,
       lease: parts.lease,
       leadership: parts.leadership,
       publisher: parts.publisher,

@@ -1,5 +1,6 @@
 import { EventRecorder } from "@meridian/controller";
 import type { Runtime } from "@meridian/runtime";
+import { LastingDifferences } from "../agreement/lasting-differences.ts";
 import { ClusterCache } from "../cache/cluster-cache.ts";
 import { HealthChecks } from "../checks/health-checks.ts";
 import { pollingIntervalMs } from "../config/operator-config.ts";
@@ -54,6 +55,7 @@ export interface Sources {
   readonly members: ZoneMembers;
   readonly servedZones: ServedZones;
   readonly recordProblems: RecordProblems;
+  readonly differences: LastingDifferences;
 }
 
 /** Creates the sources. None of them runs yet. */
@@ -176,5 +178,6 @@ export function createSources(runtime: Runtime, options: OperatorOptions, tasks:
     members,
     servedZones,
     recordProblems: new RecordProblems(),
+    differences: new LastingDifferences(),
   };
 }

@@ -48,6 +48,7 @@ export async function startUp(
   await waitForFirstPlans(runtime, parts, config);
   startServing(parts);
   parts.fleetReporting.start();
+  parts.tasks.start("publish and compare answers", (signal) => parts.answerMonitor.run(signal));
   runtime.log.info("the operator is ready", {
     geoTag: config.geoTag,
     gslbs: parts.cache.gslbs.lister.size,

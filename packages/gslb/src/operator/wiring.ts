@@ -1,4 +1,5 @@
 import type { Runtime } from "@meridian/runtime";
+import { AnswerMonitor } from "../agreement/answer-monitor.ts";
 import { assembleDelegation, type Delegation } from "../delegation/wiring.ts";
 import { assembleFleetReporting, type FleetReporting } from "../fleet/wiring.ts";
 import { AnnotatedIngressController } from "../ingresses/annotated-ingress-controller.ts";
@@ -27,6 +28,7 @@ export interface OperatorParts extends Sources, Reconcilers {
   readonly publisher: ZonePublisher;
   readonly fleetReporting: FleetReporting;
   readonly delegation: Delegation;
+  readonly answerMonitor: AnswerMonitor;
   readonly lease: OperatorLease;
   readonly notifyRelay: NotifyRelay;
 }
@@ -68,6 +70,7 @@ export function assembleOperator(
     publisher,
   });
   const delegation = assembleDelegation(runtime, options, { ...sources, tasks, instrumentation });
+  const answerMonitor = new AnswerMonitor(runtime, options, { ...sources, ...reconcilers, tasks, publisher });
 
   // This replica: withdraw its local targets if it hangs, and pass NOTIFYs to the other replicas.
   const lease = new OperatorLease(runtime, {
@@ -91,6 +94,7 @@ export function assembleOperator(
     publisher,
     fleetReporting,
     delegation,
+    answerMonitor,
     lease,
     notifyRelay,
   };

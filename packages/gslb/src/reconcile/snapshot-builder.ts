@@ -25,6 +25,7 @@ export interface SnapshotSources {
   readonly views: Pick<PeerViews, "of">;
   readonly fleet?: GslbSnapshot["fleet"];
   readonly hostState?: GslbSnapshot["hostState"];
+  readonly differences?: GslbSnapshot["differences"];
   readonly checks?: Pick<HealthChecks, "verdictsOf">;
   readonly addresses: Pick<AddressCache, "reading" | "forget">;
   readonly geoTag: string;
@@ -89,6 +90,7 @@ export class SnapshotBuilder {
         problem === undefined ? undefined : { reason: "DNSEndpointNotOwned", message: problem },
       endpointRefusal: state.endpointRefusal,
       recordRefusals: sources.recordRefusals?.(key),
+      differences: sources.differences,
       geo: sources.geo?.(),
       now: this.#clock.now(),
     };

@@ -66,6 +66,7 @@ export function assembleReconcilers(runtime: Runtime, options: Options, inputs: 
     zones,
     geo: () => geo.availability && { ...geo.availability, isLocated: (address) => geo.isLocated(address) },
     recordRefusals: (key) => recordProblems.of(key),
+    differences: (host, zone) => inputs.differences.ofHost(host, zone),
   });
   const gslbs = new GslbController(runtime, {
     client,

@@ -114,6 +114,19 @@ test("copes with k8gb, missing CRDs, partial RBAC, duplicate contexts and unreac
     assert.deepEqual(reasons(await read([k8gb, source("again", 7), twin])), ["DuplicateGeoTag za (bare-8)"]);
   });
 
+  await t.test("differences from k8gb become errors as they age", async () => {
+    const severities = async (): Promise<readonly string[]> =>
+      (await read([all[0]!, k8gb]))
+        .fleet()
+        .problems.map(({ severity, message }) => `${severity}: ${message}`);
+    const missing = `error: za answers NXDOMAIN for ${main}: it has no Gslb for the name`;
+    const differ = `eu and za give different answers for ${app}`;
+    await fleet.pass(20_000);
+    assert.deepEqual(await severities(), [missing, `warning: ${differ}`]);
+    await fleet.pass(21_000);
+    assert.deepEqual((await severities()).toSorted(), [`error: ${differ}`, missing]);
+  });
+
   await t.test("Meridian, k8gb and failed contexts in one fleet", async () => {
     const sources = [
       all[0]!,
@@ -135,7 +148,12 @@ test("copes with k8gb, missing CRDs, partial RBAC, duplicate contexts and unreac
     );
     assert.match(mixed.fleet().summary, /^3 clusters serve /);
     assert.deepEqual(mixed.fleet().clusters[0]?.contexts, ["prod-eu", "again"]);
-    assert.deepEqual(reasons(mixed), ["ClusterUnreadable gone", "ClusterUnreadable typo", "AnswersDiffer"]);
+    assert.deepEqual(reasons(mixed), [
+      "ClusterUnreadable gone",
+      "ClusterUnreadable typo",
+      "AnswersDiffer",
+      "AnswersDiffer",
+    ]);
     const { groups } = await fleet.complete(mixed.host(app));
     assert.deepEqual(
       groups.map(({ clusters, picked }) => [clusters, picked]),

@@ -7,7 +7,7 @@ import type { ClusterExplanation, HostReport } from "./host-report.ts";
 
 /** The answer and its reason, then one block per group of clusters that agree, or with `verbose` per cluster. */
 export function explanationText(
-  { answer, reason, groups, clusters }: HostReport,
+  { answer, reason, groups, clusters, problems = [] }: HostReport,
   { now, verbose }: { readonly now: number; readonly verbose: boolean },
 ): readonly string[] {
   const strategies = clusters.flatMap(({ explanation }) => explanation?.strategy ?? []);
@@ -16,7 +16,10 @@ export function explanationText(
   const blocks = verbose
     ? clusters.map((cluster) => block([cluster], clusterRows(cluster, now)))
     : collapsedBlocks(groups, clusters, now);
-  return [answer, ...(reason === "" ? [] : [reason]), ...warnings, ...blocks.flat()];
+  const errors = problems
+    .filter(({ severity }) => severity === "error")
+    .flatMap(({ message, remedy }) => [`error: ${message}`, `  fix: ${remedy}`]);
+  return [...errors, answer, ...(reason === "" ? [] : [reason]), ...warnings, ...blocks.flat()];
 }
 
 /** An error message that lists the known hosts, if at least one cluster is reachable and none of those knows the host. */

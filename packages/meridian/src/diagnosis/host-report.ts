@@ -49,6 +49,8 @@ export interface ClusterExplanation {
 
 /** What `explain` found, and its JSON output. */
 export interface HostReport extends Pick<HostDetail, "host" | "answer" | "reason" | "groups" | "knownHosts"> {
+  /** Why clusters answer differently. Absent if they agree. */
+  readonly problems?: readonly Problem[];
   readonly clusters: readonly ClusterExplanation[];
 }
 
@@ -72,14 +74,23 @@ export async function readHostReport(
   opened: OpenedClusters,
   request: HostRequest,
 ): Promise<HostReport> {
-  if (opened.playground !== undefined) return playgroundReport(runtime, opened.playground, request);
+  if (opened.playground !== undefined)
+    return playgroundReport(runtime, { ...opened, playground: opened.playground }, request);
   const { host } = request;
   const view = await readFleet(runtime, clusterSources(opened));
   const detail = await view.host(host);
   const { answer, reason, groups, knownHosts } = detail;
   const clusters = await publishedClusters(view.fleet(), detail, request);
   const isRead = clusters.some(({ unreachable }) => unreachable === undefined);
-  return { host, answer, reason, groups, ...(isRead && knownHosts && { knownHosts }), clusters };
+  return {
+    host,
+    answer,
+    reason,
+    groups,
+    ...(isRead && knownHosts && { knownHosts }),
+    clusters,
+    ...differencesOf(detail),
+  };
 }
 
 /** The hosts that the reachable operators list instead, if none of them knows the host. */
@@ -126,11 +137,11 @@ async function publishedClusters(
 
 async function playgroundReport(
   runtime: Runtime,
-  playground: FleetFile,
+  opened: OpenedClusters & { readonly playground: FleetFile },
   { host, query }: HostRequest,
 ): Promise<HostReport> {
   const clusters = await Promise.all(
-    playground.clusters.map(async (cluster): Promise<ClusterExplanation> => {
+    opened.playground.clusters.map(async (cluster): Promise<ClusterExplanation> => {
       const [fromOperator, answers] = await Promise.all([
         fetchExplanation(runtime, cluster, host),
         query(cluster.dns),
@@ -142,5 +153,17 @@ async function playgroundReport(
     explanation === undefined || explanation.knownHosts !== undefined ? [] : [{ cluster, explanation }],
   );
   const knownHosts = knownHostsOf(clusters);
-  return { host, ...hostHeadline(host, withHost), ...(knownHosts && { knownHosts }), clusters };
+  const report = { host, ...hostHeadline(host, withHost), ...(knownHosts && { knownHosts }), clusters };
+  const isLacking = clusters.some(({ explanation }) => explanation?.knownHosts !== undefined);
+  if (report.groups.length + Number(isLacking) < 2) return report;
+  // Only the published state shows whether a difference has lasted.
+  const view = await readFleet(runtime, clusterSources(opened));
+  return { ...report, ...differencesOf(await view.host(host)) };
+}
+
+function differencesOf(detail: HostDetail): Pick<HostReport, "problems"> {
+  const problems = detail.problems.filter(
+    ({ reason }) => reason === "AnswersDiffer" || reason === "DuplicateGeoTag",
+  );
+  return problems.length === 0 ? {} : { problems };
 }

@@ -36,7 +36,12 @@ export function stateWithRemedy(
   return `${stateReason ?? state}${remedy === undefined ? "" : `. ${remedy}`}`;
 }
 
-const stateReasons: ReadonlySet<string> = new Set(["ClusterUnreadable", "ClusterStale", "OperatorDown"]);
+const stateReasons: ReadonlySet<string> = new Set([
+  "DuplicateGeoTag",
+  "ClusterUnreadable",
+  "ClusterStale",
+  "OperatorDown",
+]);
 
 function serverLines(servers: readonly ServerStatus[]): readonly string[] {
   const rows = servers.map(({ name, pid, alive, dns, apiServer }) => [
@@ -56,8 +61,8 @@ function clusterLines(fleet: Fleet): readonly string[] {
     const isRead = state === "reachable" || state === "stale";
     return [
       `cluster/${name}`,
-      state,
-      percent(share),
+      cluster.duplicateOf === undefined ? state : "duplicate",
+      cluster.duplicateOf === undefined ? percent(share) : "-",
       isRead ? `${hosts.healthy}/${hosts.declared}` : "-",
       state === "reachable" && peers.length > 0 ? `${reached.length}/${peers.length}` : "-",
       version,

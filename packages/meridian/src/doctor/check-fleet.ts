@@ -4,6 +4,7 @@ import { clusterChecks, passed, skipped, type Check, type Result } from "./resul
 interface Rule {
   readonly check: Check;
   readonly causedBy?: readonly Check[];
+  readonly explains?: readonly Check[];
   /** Set for a warning of `meridian status` that makes this command fail. */
   readonly status?: "error";
 }
@@ -15,7 +16,9 @@ const notDelegated: Rule = { check: "resources", causedBy: ["delegation", "glue"
 const rules = new Map<string, Rule>([
   ["ClusterUnreadable", { check: "access" }],
   ["ClusterStale", { check: "access" }],
-  ["DuplicateGeoTag", { check: "access" }],
+  ["DuplicateGeoTag", { check: "access", explains: ["delegation", "glue", "answers", "peers", "resources"] }],
+  ["WrongGeoTag", { check: "peers", causedBy: ["glue"] }],
+  ["AnswersDiffer", { check: "answers" }],
   ["NotInstalled", { check: "access", status: "error" }],
   ["PartialAccess", { check: "access", status: "error" }],
   ["PartialRead", { check: "access" }],
@@ -36,7 +39,7 @@ const rules = new Map<string, Rule>([
   ["ProviderFailed", notDelegated],
 ]);
 /** Other checks decide these from more evidence, such as real answers and a second read of the Lease. */
-const checkedElsewhere = new Set(["AnswersDiffer", "OperatorDown", "PeerKeyMismatch", "PeerClockSkew"]);
+const checkedElsewhere = new Set(["OperatorDown", "PeerKeyMismatch", "PeerClockSkew"]);
 const hostDownReasons = new Set(["NoHealthyCluster", "NoRecords", "Unhealthy"]);
 
 /** Turns the problems that `meridian status` shows into findings, except for hosts that DNS has shown to be down. */
@@ -45,14 +48,34 @@ export function checkFleet(fleet: Fleet, dnsResults: readonly Result[]): readonl
   const down = new Set(
     dnsResults.flatMap((each) => (each.check === "hosts" && each.status === "error" ? each.object : [])),
   );
-  const isReported = ({ reason, hosts = [], hostCount }: Problem): boolean =>
+  const differing = dnsResults.flatMap((each) =>
+    each.check === "answers" && "remedy" in each ? [each.object] : [],
+  );
+  const isReported = ({ severity, reason, hosts = [], hostCount }: Problem): boolean =>
     checkedElsewhere.has(reason) ||
+    (reason === "AnswersDiffer" &&
+      (severity !== "error" || hosts.some((host) => differing.includes(host)))) ||
     (hostDownReasons.has(reason) && hostCount === hosts.length && hosts.every((host) => down.has(host)));
   const unmatched = unmatchedContexts.map(({ name }) => name);
   return [
     ...[...clusters, ...unmatchedContexts].flatMap((cluster) => checkReadable(cluster, unmatched)),
     ...problems.filter((problem) => !isReported(problem)).map(finding),
   ];
+}
+
+/** Replaces the general advice for different answers with that for their cause, where the clusters show it. */
+export function withKnownCauses(dnsResults: readonly Result[], { problems }: Fleet): readonly Result[] {
+  const known = problems.filter(
+    ({ severity, difference }) =>
+      severity === "error" && (difference?.cause ?? "Unexplained") !== "Unexplained",
+  );
+  return dnsResults.map((result) => {
+    if (result.check !== "answers" || result.status !== "error") return result;
+    const cause = known.find(({ hosts }) => hosts?.includes(result.object));
+    return cause === undefined
+      ? result
+      : { ...result, message: `${result.message}; ${cause.message}`, remedy: cause.remedy };
+  });
 }
 
 /** Skips the checks of a cluster whose data is missing or stale. */
@@ -82,8 +105,8 @@ function finding({ severity, reason, cluster, message, remedy, hosts = [], hostC
   const sample = `${hosts.join(", ")}${hostCount > hosts.length ? " and others" : ""}`;
   return {
     status: severity,
-    object: cluster === undefined ? sample : `cluster ${cluster}`,
-    message: cluster === undefined && hostCount > 1 ? `${message}: ${sample}` : message,
+    object: cluster === undefined ? sample || "hosts" : `cluster ${cluster}`,
+    message: cluster === undefined && hostCount > 1 && hosts.length > 0 ? `${message}: ${sample}` : message,
     remedy,
     ...(rules.get(reason) ?? { check: "resources" }),
   };

@@ -81,15 +81,20 @@ function checkAgreement({ host, responses, waitMs }: HostProbe): readonly Result
     return skipped(["answers"], "its answers changed while they were compared; run again, or raise --wait", {
       object: host,
     });
-  const answerText = ({ answer }: HostResponses): string => addressesOf(answer).join(" ") || "no addresses";
+  const isNxdomain = ({ answer: { A } }: HostResponses): boolean =>
+    A.state === "answered" && A.outcome === "nxdomain";
+  const answerText = (each: HostResponses): string =>
+    addressesOf(each.answer).join(" ") || (isNxdomain(each) ? "NXDOMAIN" : "no addresses");
   const answers = groupBy(responses, answerText)
     .map(
       (group) => `${answerText(group[0])} from ${group.map(({ server }) => serverLabel(server)).join(", ")}`,
     )
     .join("; ");
   const message = `answers still differ after ${waitMs / 1000} s: ${answers}`;
-  const remedy =
-    "Check that the clusters reach each other's DNS servers, and that each has the Gslb with the same strategy.";
+  // k8gb also returns NXDOMAIN for a host without healthy targets.
+  const remedy = responses.some((each) => isNxdomain(each) && !each.server.isK8gb)
+    ? "Create the Gslb in the cluster that answers NXDOMAIN, or give all clusters the same peer key."
+    : "Check that the clusters reach each other's DNS servers, and that each has the Gslb with the same strategy.";
   if (responses.some(({ server }) => server.isK8gb) && waitMs < k8gbPropagationMs) {
     const wait = `k8gb polls its peers every 30 s, so run again with --wait ${k8gbPropagationMs / 1000}.`;
     return [warning("answers", { object: host, message, remedy: `${wait} ${remedy}` })];

@@ -26,7 +26,9 @@ export function buildReport(results: readonly Result[], checked: Report["checked
   const worst = (check: Check): Result["status"] =>
     worstFirst.find((status) => ordered.some((each) => each.check === check && each.status === status))!;
   const found = ordered.filter((result) => "remedy" in result);
-  const errors = found.filter(({ status }) => status === "error");
+  const errors = found
+    .filter(({ status }) => status === "error")
+    .sort((a, b) => Number(b.explains !== undefined) - Number(a.explains !== undefined));
   const causes = new Map(found.map((each) => [each, rootCause(each, errors)]));
   const findings = [...errors, ...found.filter(({ status }) => status === "warning")]
     .filter((each) => causes.get(each) === undefined)
@@ -62,7 +64,9 @@ function rootCause(
   const others = errors.filter((each) => each !== result);
   const cause = others.find(
     (each) =>
-      causedBy.includes(each.check) && (each.scopes ?? [each.object]).some((scope) => scopes.includes(scope)),
+      ("remedy" in result && each.explains?.includes(result.check)) ||
+      (causedBy.includes(each.check) &&
+        (each.scopes ?? [each.object]).some((scope) => scopes.includes(scope))),
   );
   return cause && (rootCause(cause, others) ?? cause);
 }

@@ -40,6 +40,8 @@ export interface Causality {
   readonly scopes?: readonly string[];
   /** An error of one of these checks in one of those scopes explains this result. */
   readonly causedBy?: readonly Check[];
+  /** Set for an error that explains the findings of these checks in every scope. It is reported first. */
+  readonly explains?: readonly Check[];
 }
 
 /** Passes are explicit, so that a check that never ran cannot be reported as passed. */

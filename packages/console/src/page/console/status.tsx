@@ -55,7 +55,11 @@ export const linkLabels: Readonly<Record<Link["state"], Label>> = {
 };
 
 /** The most important fact about a cluster. */
-export function clusterLabel({ drained, hosts, name, share, state }: Cluster, links: readonly Link[]): Label {
+export function clusterLabel(
+  { drained, duplicateOf, hosts, name, share, state }: Cluster,
+  links: readonly Link[],
+): Label {
+  if (duplicateOf !== undefined) return ["error", "Duplicate geo tag"];
   const inbound = links.filter((link) => link.to === name && link.state !== "unknown");
   const unhealthy = hosts.declared - hosts.healthy;
   if (inbound.length > 0 && inbound.every((link) => link.state === "down")) return roleLabels.unreachable;

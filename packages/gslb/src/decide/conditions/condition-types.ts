@@ -13,6 +13,7 @@ import { setCondition, type Condition } from "@meridian/kube";
  * - `GeoReady` (`geoip` only): the DNS server has location data.
  * - `StrategyEffective` (added when it first becomes False): the strategy does not degrade to plain round robin.
  * - `PoliciesAgree` (added when it first becomes False): peers that publish a policy for the hosts have this one.
+ * - `AnswersAgree` (added when it first becomes False): peers that publish their answers give the same ones.
  * - `Diverted` (present only while True): a drain, a delay or the all-down policy shapes an answer.
  */
 export type GslbConditionType =
@@ -26,6 +27,7 @@ export type GslbConditionType =
   | "GeoReady"
   | "StrategyEffective"
   | "PoliciesAgree"
+  | "AnswersAgree"
   | "Diverted";
 
 /** A condition without its transition time and observed generation. */

@@ -8,6 +8,7 @@ import { hasTargets } from "../address-family.ts";
 import { outageReportAt } from "../peer-view.ts";
 import { outcome, satisfied, type ConditionOutcome } from "./condition-types.ts";
 import { failingText, healthChecksPassing } from "./health-check-conditions.ts";
+import { answersAgree } from "./answers-agree.ts";
 import { diverted } from "./diverted.ts";
 import { policiesAgree, type PolicyDifference } from "./policies-agree.ts";
 import {
@@ -49,6 +50,7 @@ export function gslbConditions(facts: ConditionFacts): readonly ConditionOutcome
     geoReady(facts),
     strategyEffective(facts),
     facts.policy.policy && policiesAgree(facts.policyDifference, facts.hosts, facts.snapshot),
+    answersAgree(facts.hosts, facts.snapshot),
     diverted(facts.hosts),
   ];
   return outcomes.filter((outcome) => outcome !== undefined);

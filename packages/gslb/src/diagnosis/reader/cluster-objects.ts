@@ -46,7 +46,14 @@ export class ClusterObjects {
     this.namespace = soleNamespace(search);
     this.gslbs = hostSource(gslbType, false);
     this.legacyGslbs = hostSource(legacyGslbType, true);
-    this.endpoints = hostSource(dnsEndpointType, false);
+    // Without a published decision, only the managed fields show when an answer last changed.
+    this.endpoints = new Collection(runtime, {
+      client,
+      type: dnsEndpointType,
+      isOptional: false,
+      keepsManagedFields: true,
+      onChange: onHostsChange,
+    });
     const optional = { client, isOptional: true, onChange };
     this.zoneDelegations = new Collection(runtime, { ...optional, type: zoneDelegationType });
     // Until an operator has started, all namespaces are watched for its state.

@@ -26,6 +26,7 @@ export interface CollectionOptions extends InformerSelection {
   readonly type: ResourceType;
   /** Whether the cluster can be shown without it, so that a server error only sets `failure`. */
   readonly isOptional: boolean;
+  readonly keepsManagedFields?: boolean;
   /** Called with the key of a changed object, or without one if the collection's state has changed. */
   readonly onChange: (key?: string) => void;
 }
@@ -95,7 +96,7 @@ export class Collection<T extends KubeObject> {
     const canNarrow = options.type.namespaced && options.namespace === undefined;
     const informer: Informer<T> = new Informer<T>(this.#runtime, {
       ...options,
-      transform: dropManagedFields,
+      ...(this.#options.keepsManagedFields !== true && { transform: dropManagedFields }),
       onFailure: (error, { kind }) => {
         const isListed = informer.hasSynced;
         const before = this.#failure;

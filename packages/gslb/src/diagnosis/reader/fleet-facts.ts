@@ -76,10 +76,18 @@ function asDuplicate({ name: geoTag, contexts }: WatchedFacts, first: WatchedFac
   const name = `${geoTag} (${contexts.join()})`;
   const message = `the contexts ${first.contexts.join()} and ${contexts.join()} are different clusters with the geo tag ${geoTag}`;
   const remedy = "Select the contexts of one fleet, or give each cluster its own CLUSTER_GEO_TAG.";
+  const difference = { cause: "DuplicateGeoTag", clusters: [geoTag, name], geoTag };
   const problems: Problem[] = [
-    { severity: "error", reason: "DuplicateGeoTag", cluster: name, message, remedy },
+    { severity: "error", reason: "DuplicateGeoTag", cluster: name, message, remedy, difference },
   ];
-  return { ...unreadCluster(name), contexts, state: "failed", stateReason: message, problems };
+  return {
+    ...unreadCluster(name),
+    contexts,
+    duplicateOf: geoTag,
+    state: "failed",
+    stateReason: message,
+    problems,
+  };
 }
 
 /** Renames a context to the cluster that it presumably leads to. Its messages still name the context. */

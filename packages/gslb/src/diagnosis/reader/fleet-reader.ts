@@ -26,6 +26,7 @@ import { hostRow } from "../host-row.ts";
 import { compareRows } from "../row-order.ts";
 import { ClusterWatch, type ClusterSource, type ReaderRuntime } from "./cluster-watch.ts";
 import type { Denial } from "./collection.ts";
+import { DifferenceAges } from "./difference-ages.ts";
 import { hostEvents } from "./events.ts";
 import { fleetFacts } from "./fleet-facts.ts";
 import { endpointCounts, type HostLookup } from "./host-lookups.ts";
@@ -79,6 +80,8 @@ export interface FleetReaderOptions {
 
 /** The minimum interval between updates. */
 const batchMs = 100;
+/** How often recent differences are checked for having become lasting. */
+const agingMs = 2_000;
 const timelineMax = 200;
 
 /** Reads a fleet once. The clients must stay open while `host` or `timeline` is used. */
@@ -109,6 +112,7 @@ export class FleetReader implements FleetView {
   readonly #wakeup = new Wakeup();
   readonly #listeners = new Set<(change: FleetChange) => void>();
   readonly #rows = new Map<string, HostRow>();
+  readonly #ages = new DifferenceAges();
   #facts: FleetFacts<WatchedFacts>;
   #fleet: Fleet;
   #setSettled = (): void => {};
@@ -138,7 +142,10 @@ export class FleetReader implements FleetView {
         if (isSettled || this.#options.live) this.#update();
         if (isSettled) this.#setSettled();
         if (this.#options.live) await this.#runtime.clock.sleep(batchMs, signal).catch(() => {});
+        const isAging = this.#ages.recent.length > 0;
+        const cancel = isAging ? this.#runtime.clock.after(agingMs, () => this.#wakeup.wake()) : undefined;
         await this.#wakeup.wait(signal);
+        cancel?.();
       }
     } finally {
       await tasks.close();
@@ -166,6 +173,7 @@ export class FleetReader implements FleetView {
     );
     return hostDetail(host, this.#facts.clusters, {
       name,
+      row: this.#rows.get(host),
       counts: new Map(await Promise.all(counts)),
       hosts: this.#rows.keys(),
     });
@@ -237,14 +245,16 @@ export class FleetReader implements FleetView {
   }
 
   #update(): void {
-    const hosts = new Set(this.#watches.flatMap((watch) => watch.refresh()));
+    const hosts = new Set([...this.#watches.flatMap((watch) => watch.refresh()), ...this.#ages.recent]);
+    const now = this.#runtime.clock.now();
     const before = this.#facts;
     this.#facts = fleetFacts(this.#watches, this.#options.live);
     if (rowInputs(before) !== rowInputs(this.#facts)) for (const host of this.#allHosts()) hosts.add(host);
     const rows: HostRow[] = [];
     const removed: string[] = [];
     for (const host of hosts) {
-      const row = hostRow(host, this.#facts.clusters);
+      const { clusters } = this.#facts;
+      const row = this.#ages.mark(host, hostRow(host, clusters), { clusters, now });
       if (row === undefined) {
         if (this.#rows.delete(host)) removed.push(host);
       } else if (!deepEqual(row, this.#rows.get(host))) {
@@ -252,7 +262,7 @@ export class FleetReader implements FleetView {
         rows.push(row);
       }
     }
-    const fleet = fleetSummary(this.#facts, [...this.#rows.values()], this.#runtime.clock.now());
+    const fleet = fleetSummary(this.#facts, [...this.#rows.values()], now);
     const isSame = deepEqual(fleet, this.#fleet);
     if (!isSame) this.#fleet = fleet;
     for (const listener of this.#listeners) listener({ ...(!isSame && { fleet }), rows, removed });
@@ -262,12 +272,13 @@ export class FleetReader implements FleetView {
 /** What every row depends on, besides its host's objects. */
 function rowInputs({ clusters }: FleetFacts<WatchedFacts>): string {
   return JSON.stringify(
-    clusters.map(({ name, state, detail, isComplete, watch }) => [
+    clusters.map(({ name, state, detail, isComplete, watch, published }) => [
       name,
       state,
       detail,
       isComplete,
       watch?.source.name,
+      published?.zones.map(({ zone, peers }) => [zone, peers.map(({ mode }) => mode === "transfer")]),
     ]),
   );
 }

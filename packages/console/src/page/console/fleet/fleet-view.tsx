@@ -88,12 +88,12 @@ function Clusters({ clusters, links, unmatchedContexts }: Fleet): ReactNode {
                   {name}
                   <p className="note">{contextsText(cluster)}</p>
                 </RowHeader>
-                <td>
-                  <ShareBar share={share} />
-                </td>
+                <td>{cluster.duplicateOf === undefined ? <ShareBar share={share} /> : "–"}</td>
                 <td className="statuses" title={stateReason}>
                   <Status of={label} />{" "}
-                  {state !== "reachable" && label !== dataLabels[state] && <Status of={dataLabels[state]} />}
+                  {state !== "reachable" &&
+                    cluster.duplicateOf === undefined &&
+                    label !== dataLabels[state] && <Status of={dataLabels[state]} />}
                 </td>
                 <td>{detail === "none" ? "–" : `${number(hosts.healthy)} of ${number(hosts.declared)}`}</td>
                 <td>{version ?? (detail === "basic" ? "k8gb or older" : "–")}</td>

@@ -1,0 +1,158 @@
+import { deepEqual, findCondition } from "@meridian/kube";
+import type { Runtime } from "@meridian/runtime";
+import { pollingIntervalMs } from "../config/operator-config.ts";
+import { canonicalName } from "../decide/dns-name.ts";
+import { counted } from "../diagnosis/phrases.ts";
+import type { OperatorOptions } from "../operator/options.ts";
+import type { Sources } from "../operator/sources.ts";
+import type { ZonePublisher } from "../publish/zone-publisher.ts";
+import type { Reconcilers } from "../reconcile/wiring.ts";
+import type { TaskScope } from "../tasks/task-scope.ts";
+import { childPaths, hostId } from "./answer-tree.ts";
+import { describeDifference } from "./describe-difference.ts";
+import type { Difference } from "./difference.ts";
+import { DigestClient } from "./digest-client.ts";
+import { digestLabel, digestRecords, type ClusterIdentity } from "./digest-records.ts";
+import { LocalAnswers } from "./local-answers.ts";
+import { ZoneAgreement } from "./zone-agreement.ts";
+
+type Options = Pick<OperatorOptions, "config" | "dnsClient">;
+
+interface Inputs extends Sources, Reconcilers {
+  readonly tasks: TaskScope;
+  readonly publisher: Pick<ZonePublisher, "setLive">;
+}
+
+interface MonitoredZone {
+  readonly agreement: ZoneAgreement;
+  /** In monotonic milliseconds. */
+  readonly startedAtMs: number;
+  /** As last published. */
+  identity?: ClusterIdentity;
+}
+
+const roundMs = 3_000;
+/** How long the differences from before a restart are kept while hosts that keep changing leave a zone unsettled. */
+const settleMsMax = 60_000;
+
+/** Publishes the digests of this cluster's answers, compares them with the peers', and reports the differences that last. */
+export class AnswerMonitor {
+  readonly #runtime: Pick<Runtime, "clock" | "log">;
+  readonly #options: Options;
+  readonly #inputs: Inputs;
+  readonly #answers: LocalAnswers;
+  readonly #client: DigestClient;
+  readonly #zones = new Map<string, MonitoredZone>();
+
+  constructor(runtime: Pick<Runtime, "clock" | "log">, options: Options, inputs: Inputs) {
+    const { gslbs, peerOnlyHosts, views, fleet, servedZones, differences, tasks } = inputs;
+    this.#runtime = runtime;
+    this.#options = options;
+    this.#inputs = inputs;
+    this.#answers = new LocalAnswers(runtime.clock, inputs);
+    this.#client = new DigestClient(options, inputs, tasks.signal);
+    views.on("change", (host) => {
+      if (peerOnlyHosts.has(host)) this.#answers.touchHost(host);
+    });
+    fleet.on("change", (_zone, hosts) => {
+      for (const host of hosts === "all" ? peerOnlyHosts.hosts : hosts) this.#answers.touchHost(host);
+    });
+    servedZones.on("remove", (zone) => {
+      this.#zones.delete(canonicalName(zone));
+      differences.delete(canonicalName(zone));
+    });
+    differences.on("change", (hosts) => {
+      if (hosts === "all") gslbs.enqueueAll();
+      else for (const host of hosts) gslbs.enqueueHost(host);
+    });
+    // These conditions may be left over from before a restart.
+    differences.on("known", () => {
+      for (const [key, { plan }] of gslbs.plans)
+        if (findCondition(plan.status.conditions, "AnswersAgree")?.status === "False")
+          gslbs.controller.enqueue(key);
+    });
+  }
+
+  /** Runs until the signal aborts. Call it once the zones are served. */
+  async run(signal: AbortSignal): Promise<void> {
+    const { clock } = this.#runtime;
+    const { cache, servedZones, peers, tasks } = this.#inputs;
+    // Peer-only hosts that were restored from their DNSEndpoints emit no event.
+    for (const key of cache.endpoints.lister.keys()) this.#answers.touch(key);
+    while (!signal.aborted) {
+      await this.#answers.update(signal);
+      for (const zone of new Set(servedZones.zones.map(canonicalName))) {
+        const monitored = this.#monitored(zone);
+        this.#publish(zone, monitored);
+        tasks.start("compare answers", async () => {
+          const geoTags = peers.sessions(zone).map(({ geoTag }) => geoTag);
+          await monitored.agreement.compare(geoTags, clock.monotonicMs());
+          if (this.#zones.get(zone) === monitored) this.#report(zone, monitored);
+        });
+      }
+      await clock.sleep(roundMs, signal);
+    }
+  }
+
+  #monitored(zone: string): MonitoredZone {
+    const known = this.#zones.get(zone);
+    if (known !== undefined) return known;
+    const agreement = new ZoneAgreement({
+      zone,
+      geoTag: this.#options.config.geoTag,
+      tree: this.#answers.tree(zone),
+      fetch: (geoTag, path) => this.#client.fetch(zone, geoTag, path),
+      lagMs: (peer, difference) => this.#lagMs(zone, peer, difference),
+    });
+    const monitored = { agreement, startedAtMs: this.#runtime.clock.monotonicMs() };
+    this.#zones.set(zone, monitored);
+    return monitored;
+  }
+
+  /** Without NOTIFY, any change can take a polling interval to arrive. A polled peer's health can also if one is lost. */
+  #lagMs(zone: string, peer: string, { cause }: Difference): number {
+    const { config } = this.#options;
+    const session = this.#inputs.peers.sessions(zone).find(({ geoTag }) => geoTag === peer);
+    const mayLag = !config.notify || (cause === "Unexplained" && session?.contact.mode !== "copy");
+    return mayLag ? pollingIntervalMs(config) : 0;
+  }
+
+  #publish(zone: string, monitored: MonitoredZone): void {
+    const { cache, servedZones, publisher } = this.#inputs;
+    // The UID of the ZoneDelegation is in every replica's cache, and differs between clusters.
+    const uid = cache.zones.lister.get(servedZones.holder(zone) ?? "")?.metadata.uid;
+    const before = monitored.identity;
+    const identity =
+      uid === undefined ? before : { geoTag: this.#options.config.geoTag.toLowerCase(), id: hostId(uid) };
+    if (identity === undefined) return;
+    monitored.identity = identity;
+    const tree = this.#answers.tree(zone);
+    const paths = new Set(tree.takeChanged());
+    if (!deepEqual(identity, before)) paths.add("");
+    // A zone that was removed and added again has lost its records.
+    if (before === undefined)
+      for (const path of childPaths("").flatMap((child) => [child, ...childPaths(child)]))
+        if (tree.digest(path) !== 0) paths.add(path);
+    for (const path of paths) {
+      const node = { ...tree.node(path), ...(path === "" && { identity }) };
+      publisher.setLive(zone, digestLabel(path), path === "" || node.digest !== 0 ? digestRecords(node) : []);
+    }
+  }
+
+  #report(zone: string, { agreement, identity, startedAtMs }: MonitoredZone): void {
+    const { clock, log } = this.#runtime;
+    const { differences } = this.#inputs;
+    const before = differences.zones.get(zone)?.summary;
+    if (identity === undefined) return;
+    const isStarting = before === undefined && clock.monotonicMs() - startedAtMs < settleMsMax;
+    if (isStarting && !agreement.isSettled(identity)) return;
+    const found = agreement.differences(identity);
+    differences.set(zone, found);
+    for (const difference of found.summary) {
+      const { peer, cause, hostCount } = difference;
+      if (before?.some((each) => each.peer === peer && each.cause === cause) === true) continue;
+      const { message } = describeDifference(difference, counted(hostCount, "host"));
+      log.warn("clusters give different answers", { zone, peer, cause, reason: message });
+    }
+  }
+}

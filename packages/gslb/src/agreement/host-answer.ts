@@ -1,0 +1,86 @@
+import type { DecisionRecord } from "../decide/decision-record.ts";
+import { publishedPolicyText, type PublishedPolicy } from "../decide/published-host.ts";
+import type { Decision } from "../decide/strategy.ts";
+import { textHash } from "../decide/text-hash.ts";
+import type { Difference } from "./difference.ts";
+
+/** What a cluster answers for a host, with the inputs that can explain a difference. Geo tags are lowercase and sorted. */
+export interface HostAnswer {
+  /** The clusters in the answer. */
+  readonly from: readonly string[];
+  /** The all-down mode that supplies the answer, or `held` while no decision is served. Empty otherwise. */
+  readonly mode: string;
+  /** A hash of the policy. Empty if it is unknown. */
+  readonly policy: string;
+  readonly unreachable: readonly string[];
+  readonly drained: readonly string[];
+}
+
+/** A cluster's geo tag and its answer. */
+export type ClusterAnswer = readonly [geoTag: string, answer: HostAnswer];
+
+/** An answer that is not compared. */
+export const heldAnswer: HostAnswer = { from: [], mode: "held", policy: "", unreachable: [], drained: [] };
+
+export function hostAnswer(
+  decision: Decision | undefined,
+  policy: PublishedPolicy | undefined,
+  { deferrals = [], held }: Partial<Pick<DecisionRecord, "deferrals" | "held">>,
+): HostAnswer {
+  const policyHash = policy === undefined ? "" : textHash(publishedPolicyText(policy)).toString(36);
+  if (decision === undefined || held === true) return { ...heldAnswer, policy: policyHash };
+  const tags = (items: readonly { readonly geoTag: string }[]): readonly string[] =>
+    [...new Set(items.map(({ geoTag }) => geoTag.toLowerCase()))].sort();
+  const picked = [...decision.targets.keys(), ...Object.keys(decision.fallback?.clusters ?? {})];
+  return {
+    from: tags(picked.map((geoTag) => ({ geoTag }))),
+    mode: decision.fallback?.mode ?? "",
+    policy: policyHash,
+    unreachable: tags(
+      decision.reasons.filter(({ rule }) => rule === "PeerUnreachable" || rule === "PeerHeld"),
+    ),
+    drained: tags(deferrals.filter(({ rule }) => rule === "Drained")),
+  };
+}
+
+/** The part of an answer on which clusters must agree. */
+export function outcomeOf({ from, mode }: HostAnswer): string {
+  return `${from.join()}/${mode}`;
+}
+
+/** Whether the answer has addresses. Otherwise clients fare no worse with NXDOMAIN. */
+export function isServed({ from, mode }: HostAnswer): boolean {
+  return mode !== heldAnswer.mode && (from.length > 0 || mode !== "");
+}
+
+export function answersDiffer(a: HostAnswer, b: HostAnswer): boolean {
+  return a.mode !== heldAnswer.mode && b.mode !== heldAnswer.mode && outcomeOf(a) !== outcomeOf(b);
+}
+
+/** Finds why two answers differ. The result does not depend on their order, so both clusters report the same. */
+export function explainDifference(...pair: [ClusterAnswer, ClusterAnswer]): Difference {
+  const [a, b] = pair.sort(([x], [y]) => (x < y ? -1 : 1));
+  const clusters = [a[0], b[0]];
+  for (const [[geoTag, own], [otherTag, other]] of [[a, b] as const, [b, a] as const]) {
+    // An input is the cause only if it keeps a cluster out of one answer, and the other answer has that cluster.
+    const keptOut = (tags: readonly string[], otherTags: readonly string[]): readonly string[] =>
+      tags.filter((tag) => !otherTags.includes(tag) && other.from.includes(tag) && !own.from.includes(tag));
+    const unreachable = keptOut(own.unreachable, other.unreachable);
+    if (unreachable.length > 0) return { cause: "PeersDiffer", clusters, geoTag, about: unreachable };
+    const drained = keptOut(own.drained, other.drained);
+    if (drained.length > 0) return { cause: "DrainsDiffer", clusters, geoTag: otherTag, about: drained };
+  }
+  const isKnown = a[1].policy !== "" && b[1].policy !== "";
+  return { cause: isKnown && a[1].policy !== b[1].policy ? "PoliciesDiffer" : "Unexplained", clusters };
+}
+
+/**
+ * Whether a cluster that lacks a host answers NXDOMAIN for it.
+ *
+ * @param has whether the cluster has another host, in this case a wildcard
+ */
+export function isNxdomain(host: string, zone: string, has: (host: string) => boolean): boolean {
+  const labels = host.split(".");
+  const wildcards = labels.slice(1).map((_, index) => ["*", ...labels.slice(index + 1)].join("."));
+  return host !== zone && !wildcards.some((wildcard) => wildcard !== host && has(wildcard));
+}

@@ -1,0 +1,102 @@
+import type { Clock } from "@meridian/runtime";
+import { decisionOf } from "../decide/decision-record.ts";
+import { canonicalName } from "../decide/dns-name.ts";
+import type { Reconcilers } from "../reconcile/wiring.ts";
+import { AnswerTree } from "./answer-tree.ts";
+import { heldAnswer, hostAnswer, type HostAnswer } from "./host-answer.ts";
+
+interface ZonedAnswer {
+  readonly host: string;
+  readonly zone: string;
+  readonly answer: HostAnswer;
+}
+
+/** How many hosts are read before yielding to the event loop. */
+const batchSize = 500;
+
+/**
+ * Keeps an `AnswerTree` per zone up to date with the plans. A change is only noted when it happens, so that hashing never
+ * delays a failover.
+ */
+export class LocalAnswers {
+  readonly #clock: Clock;
+  readonly #reconcilers: Reconcilers;
+  readonly #trees = new Map<string, AnswerTree>();
+  /** The keys of the Gslbs and peer-only DNSEndpoints that have changed. */
+  readonly #dirty = new Set<string>();
+  readonly #byKey = new Map<string, readonly ZonedAnswer[]>();
+  /** The keys that have each host. There are two while a host changes owner. */
+  readonly #byHost = new Map<string, readonly (ZonedAnswer & { readonly key: string })[]>();
+
+  constructor(clock: Clock, reconcilers: Reconcilers) {
+    this.#clock = clock;
+    this.#reconcilers = reconcilers;
+    reconcilers.gslbs.on("records", (key) => this.#dirty.add(key));
+    reconcilers.peerOnlyHosts.on("records", (key) => this.#dirty.add(key));
+  }
+
+  /** Marks a Gslb or a DNSEndpoint as changed. */
+  touch(key: string): void {
+    this.#dirty.add(key);
+  }
+
+  /** Marks a peer-only host as changed. Its decision can change without its records. */
+  touchHost(host: string): void {
+    for (const { key } of this.#byHost.get(host) ?? []) this.#dirty.add(key);
+  }
+
+  tree(zone: string): AnswerTree {
+    const tree = this.#trees.get(zone) ?? new AnswerTree();
+    this.#trees.set(zone, tree);
+    return tree;
+  }
+
+  async update(signal: AbortSignal): Promise<void> {
+    let read = 0;
+    for (const key of [...this.#dirty]) {
+      this.#dirty.delete(key);
+      const answers = this.#read(key);
+      this.#replace(key, answers);
+      read += answers.length;
+      if (read < batchSize) continue;
+      read = 0;
+      await this.#clock.sleep(0, signal);
+    }
+  }
+
+  #read(key: string): readonly ZonedAnswer[] {
+    const { gslbs, peerOnlyHosts } = this.#reconcilers;
+    const peerOnly = peerOnlyHosts.read(key);
+    if (typeof peerOnly === "object")
+      return [...new Set(peerOnly.source.records.map(({ dnsName = "" }) => dnsName))].flatMap((name) => {
+        const record = peerOnlyHosts.decision(name);
+        if (record === undefined) return [];
+        const answer = hostAnswer(decisionOf(record), record.policy, record);
+        return { host: record.host, zone: record.zone, answer };
+      });
+    const plan = gslbs.plans.get(key)?.plan;
+    return (plan?.hosts ?? []).map((planned) => {
+      const host = canonicalName(planned.host);
+      const isServed = plan!.records !== undefined && plan!.recordRefusals?.has(host) !== true;
+      const answer = isServed ? hostAnswer(planned.decision, plan!.policy.policy, planned) : heldAnswer;
+      return { host, zone: canonicalName(planned.zone), answer };
+    });
+  }
+
+  #replace(key: string, answers: readonly ZonedAnswer[]): void {
+    const before = this.#byKey.get(key) ?? [];
+    if (answers.length === 0) this.#byKey.delete(key);
+    else this.#byKey.set(key, answers);
+    const current = new Map(answers.map((each) => [each.host, each]));
+    for (const host of new Set([...before.map((each) => each.host), ...current.keys()])) {
+      const previous = this.#byHost.get(host) ?? [];
+      const own = current.get(host);
+      const all = [...previous.filter((each) => each.key !== key), ...(own ? [{ ...own, key }] : [])];
+      if (all.length === 0) this.#byHost.delete(host);
+      else this.#byHost.set(host, all);
+      const served = all.findLast(({ answer }) => answer.mode !== heldAnswer.mode) ?? all[0];
+      for (const { zone } of previous) if (zone !== served?.zone) this.tree(zone).set(host, undefined);
+      if (served !== undefined) this.tree(served.zone).set(host, served.answer);
+    }
+  }
+}

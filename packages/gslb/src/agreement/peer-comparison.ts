@@ -1,0 +1,143 @@
+import { childPaths, leafDepth, type AnswerTree } from "./answer-tree.ts";
+import type { Difference } from "./difference.ts";
+import type { DigestNode } from "./digest-records.ts";
+import { answersDiffer, explainDifference, isNxdomain, isServed, outcomeOf } from "./host-answer.ts";
+
+export interface PeerComparisonOptions {
+  readonly tree: AnswerTree;
+  readonly zone: string;
+  /** The geo tags of this cluster and of the peer. */
+  readonly self: string;
+  readonly peer: string;
+  /** Queries the peer for the node at a path. `undefined` if that fails. */
+  readonly fetch: (path: string) => Promise<DigestNode | undefined>;
+  /** How long a difference must last before it is reported. */
+  readonly graceMs: (difference: Difference) => number;
+}
+
+/** A host that two clusters answer differently. */
+export interface HostDifference {
+  /** Absent if only the peer has the host. */
+  readonly host: string | undefined;
+  readonly difference: Difference;
+}
+
+interface Tracked extends HostDifference {
+  readonly outcomes: string;
+  /** When these outcomes were first seen, in monotonic milliseconds. */
+  readonly sinceMs: number;
+  readonly isLasting: boolean;
+}
+
+/** Limit on the changed nodes that one round fetches at each level. The rest wait for the next round. */
+const fetchesMax = 64;
+/** Unchanged leaves that one round fetches again, because a cause can change without changing a digest. */
+const refreshesMax = 2;
+const emptyNode: DigestNode = { digest: 0, children: new Map(), answers: new Map() };
+
+/**
+ * Compares this cluster's tree with one peer's, by descending into the nodes whose digests differ. Those nodes are cached,
+ * so a difference that lasts costs few queries.
+ */
+export class PeerComparison {
+  readonly #options: PeerComparisonOptions;
+  /** The peer's nodes that differ, least recently fetched first. */
+  readonly #nodes = new Map<string, DigestNode>();
+  /** By leaf path, then by host ID. */
+  readonly #leaves = new Map<string, ReadonlyMap<string, Tracked>>();
+
+  constructor(options: PeerComparisonOptions) {
+    this.#options = options;
+  }
+
+  get lasting(): readonly HostDifference[] {
+    return this.#tracked().filter(({ isLasting }) => isLasting);
+  }
+
+  /** Whether a difference has been seen, but has not lasted long enough. */
+  get isPending(): boolean {
+    return this.#tracked().some(({ isLasting }) => !isLasting);
+  }
+
+  clear(): void {
+    this.#nodes.clear();
+    this.#leaves.clear();
+  }
+
+  /** Runs one round. Hosts below a node that could not be fetched keep their state. */
+  async compare(root: DigestNode, nowMs: number): Promise<void> {
+    const { tree } = this.#options;
+    if (root.digest === tree.digest("")) return this.clear();
+    const agreeing = new Set<string>();
+    let level: ReadonlyMap<string, DigestNode> = new Map([["", root]]);
+    for (let depth = 1; depth <= leafDepth; depth += 1) {
+      const differing = new Map<string, number>();
+      for (const [parent, { children }] of level)
+        for (const path of childPaths(parent)) {
+          const digest = children.get(path.slice(-1)) ?? 0;
+          if (digest === tree.digest(path)) agreeing.add(path);
+          else differing.set(path, digest);
+        }
+      level = await this.#read(differing, depth === leafDepth ? refreshesMax : 0);
+    }
+    for (const known of [this.#nodes, this.#leaves])
+      for (const path of known.keys()) if (agreeing.has(path) || agreeing.has(path[0]!)) known.delete(path);
+    for (const [path, leaf] of level) this.#leaves.set(path, this.#compareLeaf(path, leaf, nowMs));
+  }
+
+  #tracked(): readonly Tracked[] {
+    return [...this.#leaves.values()].flatMap((leaf) => [...leaf.values()]);
+  }
+
+  /** Returns the peer's nodes that have these digests, as far as they are cached or can be fetched. */
+  async #read(digests: ReadonlyMap<string, number>, refreshes: number): Promise<Map<string, DigestNode>> {
+    const nodes = new Map<string, DigestNode>();
+    for (const [path, digest] of digests) if (digest === 0) nodes.set(path, emptyNode);
+    const cached = [...this.#nodes.keys()].filter((path) => digests.has(path) && !nodes.has(path));
+    const isCurrent = (path: string): boolean => this.#nodes.get(path)!.digest === digests.get(path);
+    const unseen = [...digests.keys()].filter((path) => !nodes.has(path) && !this.#nodes.has(path));
+    const outdated = [...unseen, ...cached.filter((path) => !isCurrent(path))].slice(0, fetchesMax);
+    const current = cached.filter(isCurrent);
+    for (const path of current) nodes.set(path, this.#nodes.get(path)!);
+    const fetches = [...outdated, ...current.slice(0, refreshes)].map(async (path) => {
+      const node = await this.#options.fetch(path);
+      if (node === undefined) return;
+      // Another replica may have answered, with a digest that its parent does not list. The node is then fetched again.
+      this.#nodes.delete(path);
+      this.#nodes.set(path, node);
+      nodes.set(path, node);
+    });
+    await Promise.all(fetches);
+    return nodes;
+  }
+
+  #compareLeaf(path: string, leaf: DigestNode, nowMs: number): ReadonlyMap<string, Tracked> {
+    const { tree, zone, self, peer, graceMs } = this.#options;
+    const entries = tree.entries(path);
+    const missingIn = (geoTag: string, isNx: boolean): Difference => ({
+      cause: isNx ? "NXDomain" : "GslbMissing",
+      clusters: [self, peer].sort(),
+      geoTag,
+    });
+    const found = new Map<string, Tracked>();
+    for (const id of new Set([...entries.keys(), ...leaf.answers.keys()])) {
+      const [own, theirs] = [entries.get(id), leaf.answers.get(id)];
+      let difference: Difference | undefined;
+      if (own === undefined) {
+        if (isServed(theirs!)) difference = missingIn(self, !tree.hasWildcards);
+      } else if (theirs === undefined) {
+        const isNx = isNxdomain(own.host, zone, (host) => tree.hasWildcards && tree.has(host));
+        if (isServed(own.answer) && leaf.isPartial !== true) difference = missingIn(peer, isNx);
+      } else if (answersDiffer(own.answer, theirs))
+        difference = explainDifference([self, own.answer], [peer, theirs]);
+      if (difference === undefined) continue;
+      // A host whose answer keeps changing may be caught in transit each round, so a change restarts the grace period.
+      const outcomes = own && theirs ? `${outcomeOf(own.answer)} ${outcomeOf(theirs)}` : difference.geoTag!;
+      const before = this.#leaves.get(path)?.get(id);
+      const sinceMs = before?.outcomes === outcomes ? before.sinceMs : nowMs;
+      const isLasting = before?.isLasting === true || nowMs - sinceMs >= graceMs(difference);
+      found.set(id, { host: own?.host, difference, outcomes, sinceMs, isLasting });
+    }
+    return found;
+  }
+}
