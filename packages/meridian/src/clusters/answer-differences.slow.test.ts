@@ -4,7 +4,7 @@ import { gslbType, type FleetView, type Gslb } from "@meridian/gslb";
 import type { Problem } from "@meridian/gslb/diagnosis";
 import { findCondition, seriesEventType } from "@meridian/kube";
 import { statusText } from "../diagnosis/status-text.ts";
-import { checkFleet } from "../doctor/check-fleet.ts";
+import { checkFleet, withKnownCauses } from "../doctor/check-fleet.ts";
 import { buildReport } from "../doctor/report.ts";
 import { error } from "../doctor/results.ts";
 import { zone, type DrainTestFleet } from "../testdata/drain-fleet.ts";
@@ -69,6 +69,22 @@ test("without the peer key, a Gslb that is deleted in one cluster", async (t) =>
     assert.match(alone!.remedy, /add the --context of us/);
     const { answer } = await fleet.complete(live.host(app));
     assert.equal(answer, `${app} is answered from us: 192.0.2.2, but is NXDOMAIN in eu`);
+  });
+
+  await t.test("is one error in doctor, with the remedy for its cause", () => {
+    const symptom = error("answers", {
+      object: app,
+      message: "answers still differ",
+      remedy: "Check the network.",
+    });
+    const dns = withKnownCauses([symptom], live.fleet(), live.rows());
+    const findings = (results: typeof dns): unknown =>
+      [...results, ...checkFleet(live.fleet(), results)].flatMap((each) =>
+        "remedy" in each ? [[each.message, each.remedy]] : [],
+      );
+    const { remedy } = differences(live)[0]!;
+    assert.deepEqual(findings(dns), [[`${app}: answers still differ; ${message}`, remedy]]);
+    assert.deepEqual(findings([]), [[message, remedy]]);
   });
 
   await t.test("gives a condition and an Event, and a metric on both sides", async () => {

@@ -1,4 +1,4 @@
-import type { Cluster, Fleet, Problem } from "@meridian/gslb/diagnosis";
+import type { Cluster, Fleet, HostRow, Problem } from "@meridian/gslb/diagnosis";
 import { clusterChecks, passed, skipped, type Check, type Result } from "./results.ts";
 
 interface Rule {
@@ -64,17 +64,25 @@ export function checkFleet(fleet: Fleet, dnsResults: readonly Result[]): readonl
 }
 
 /** Replaces the general advice for different answers with that for their cause, where the clusters show it. */
-export function withKnownCauses(dnsResults: readonly Result[], { problems }: Fleet): readonly Result[] {
-  const known = problems.filter(
-    ({ severity, difference }) =>
-      severity === "error" && (difference?.cause ?? "Unexplained") !== "Unexplained",
-  );
+export function withKnownCauses(
+  dnsResults: readonly Result[],
+  { problems }: Pick<Fleet, "problems">,
+  rows: readonly Pick<HostRow, "host" | "differences">[],
+): readonly Result[] {
   return dnsResults.map((result) => {
     if (result.check !== "answers" || result.status !== "error") return result;
-    const cause = known.find(({ hosts }) => hosts?.includes(result.object));
-    return cause === undefined
-      ? result
-      : { ...result, message: `${result.message}; ${cause.message}`, remedy: cause.remedy };
+    // A problem names only some of its hosts.
+    const seen = rows.find(({ host }) => host === result.object)?.differences?.[0];
+    const known = problems.find(
+      ({ reason, hosts, difference }) =>
+        reason === "AnswersDiffer" &&
+        (seen
+          ? difference?.cause === seen.cause && difference.geoTag === seen.geoTag
+          : hosts?.includes(result.object)),
+    );
+    if (known === undefined) return result;
+    const cause = known.difference?.cause === "Unexplained" ? "" : `; ${known.message}`;
+    return { ...result, message: result.message + cause, remedy: known.remedy };
   });
 }
 

@@ -105,7 +105,7 @@ export async function runFleetChecks(
   }
   return buildReport(
     [
-      ...withKnownCauses(dns.results, fleet),
+      ...withKnownCauses(dns.results, fleet, view.rows()),
       ...gaps,
       ...probes.flatMap(checkCluster),
       ...checkPeers(probes),
