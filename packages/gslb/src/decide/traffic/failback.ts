@@ -128,7 +128,7 @@ function mayServeElsewhere(
   outcome: Outcome & { readonly since: number },
   facts: FailbackFacts,
 ): boolean {
-  if (isReturning(other, facts)) return other.serves;
+  if (other.serves && isReturning(other, facts)) return true;
   if (!mayServeUnseen(other)) return false;
   const lostAt = facts.fleet.isolatedSince?.[other.geoTag];
   return lostAt === undefined || (lostAt > outcome.since && !cameFromReachable(outcome));

@@ -42,10 +42,14 @@ export function membersOf(
   });
 }
 
-/** Whether a cluster's health is in doubt, and it was not known to be unhealthy when it last answered. */
-export function mayServeUnseen({ contact, targets, views }: Member): boolean {
-  if (contact === "self" || contact === "reachable") return false;
-  return targets.length > 0 || views.every(({ asOf }) => asOf === undefined);
+/**
+ * Whether a cluster's health is in doubt, and it was not known to be unhealthy when it last answered. A returning peer's
+ * families may arrive one by one, so an empty one says nothing about the other.
+ */
+export function mayServeUnseen({ contact, views }: Member): boolean {
+  if (contact === "self") return false;
+  if (contact !== "reachable" && decidingView(views)?.asOf === undefined) return true;
+  return views.some(({ state, targets }) => state !== "fresh" && targets.length > 0);
 }
 
 /** Some peers never answer AAAA, so the A view decides. */
