@@ -1,7 +1,7 @@
 import type { Application } from "../../test/simulation/fleet/application.ts";
 import { between, pick } from "../../test/simulation/fleet/draws.ts";
 import type { FleetCluster } from "../../test/simulation/fleet/fleet-cluster.ts";
-import { balancedZones, forTags, parentName, tags } from "../../test/simulation/fleet/fleet-map.ts";
+import { allTags, balancedZones, forTags, parentName } from "../../test/simulation/fleet/fleet-map.ts";
 import type { FleetSettings } from "../../test/simulation/fleet/fleet-settings.ts";
 import { Fleet } from "../../test/simulation/fleet/fleet.ts";
 import { applicationOf } from "../../test/simulation/matrix/matrix-cases.ts";
@@ -72,17 +72,16 @@ async function startFleet(
   plan: SimulatedPlan,
   applications: readonly Application[],
 ): Promise<{ readonly fleet: Fleet; readonly clusters: readonly FleetCluster[] }> {
-  const usedTags = tags.slice(0, plan.clusters);
   const fleet = new Fleet({
     seed: plan.seed,
     settings: defaultSettings(plan),
-    plant: { environment: { EXT_GSLB_CLUSTERS_GEO_TAGS: usedTags.join(",") } },
+    plant: {},
     onViolation: (invariant, message) => {
       throw new Error(`invariant ${invariant}: ${message}`);
     },
   });
-  await fleet.simulation.complete(fleet.start(usedTags));
-  const clusters = usedTags.map((tag) => fleet.cluster(tag));
+  await fleet.simulation.complete(fleet.start());
+  const clusters = [...fleet.clusters.values()];
   const strategy = { type: "roundRobin", dnsTtlSeconds: 5 } as const;
   for (const { tag, user } of clusters)
     for (const application of applications)
@@ -116,8 +115,9 @@ function advance({ simulation }: Fleet, ms: number): Promise<void> {
 }
 
 /** The operator's default intervals and timeouts, in place of the shorter ones that the simulator selects. */
-function defaultSettings({ hasKey, hasHeartbeats }: SimulatedPlan): Partial<FleetSettings> {
+function defaultSettings({ clusters, hasKey, hasHeartbeats }: SimulatedPlan): Partial<FleetSettings> {
   return {
+    tags: allTags.slice(0, clusters),
     kinds: forTags(() => "meridian"),
     keyed: forTags(() => hasKey),
     heartbeats: forTags(() => hasHeartbeats),

@@ -1,6 +1,7 @@
 import { parseMessage } from "@meridian/dns";
 import { silentLogger } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
+import { forTags } from "../../test/simulation/fleet/fleet-map.ts";
 import { K8gbObjects } from "../../test/simulation/k8gb/k8gb-objects.ts";
 import { K8gbOperator } from "../../test/simulation/k8gb/k8gb-operator.ts";
 import { answerAsPlugin } from "../../test/simulation/k8gb/plugin-answer.ts";
@@ -101,7 +102,7 @@ class PollingCluster implements Omit<ClusterCommands, "failovers"> {
     const { tag, tags } = this.#setting;
     const [name, host] = [appName(index), hostName(index)];
     return {
-      application: { name, host, queryName: host, zone: benchZone, targets: { eu: [], us: [], za: [] } },
+      application: { name, host, queryName: host, zone: benchZone, targets: forTags(() => []) },
       ready,
       targets: [targetOf(tag)],
       strategy: { type: "failover", primaryGeoTag: tags[0]!, dnsTtlSeconds: 5 },

@@ -1,3 +1,4 @@
+import { forTags } from "./fleet/fleet-map.ts";
 import type { FleetSettings } from "./fleet/fleet-settings.ts";
 import type { FaultHooks } from "./fleet/fault-hooks.ts";
 import { wrappedRuntime } from "./fleet/wrapped-runtime.ts";
@@ -42,12 +43,12 @@ export interface PlantedFault {
   readonly settings?: Partial<FleetSettings>;
 }
 
-const noneKeyed: Partial<FleetSettings> = { keyed: { eu: false, us: false, za: false } };
-const allKeyed: Partial<FleetSettings> = { keyed: { eu: true, us: true, za: true } };
-const allMeridian: Partial<FleetSettings> = { kinds: { eu: "meridian", us: "meridian", za: "meridian" } };
+const noneKeyed: Partial<FleetSettings> = { keyed: forTags(() => false) };
+const allKeyed: Partial<FleetSettings> = { keyed: forTags(() => true) };
+const allMeridian: Partial<FleetSettings> = { kinds: forTags(() => "meridian") };
 
-const polling: Partial<FleetSettings> = { heartbeats: { eu: false, us: false, za: false } };
-const heartbeats: Partial<FleetSettings> = { heartbeats: { eu: true, us: true, za: true } };
+const polling: Partial<FleetSettings> = { heartbeats: forTags(() => false) };
+const heartbeats: Partial<FleetSettings> = { heartbeats: forTags(() => true) };
 
 function replacing(pattern: string | RegExp, replacement: string): FaultHooks {
   return {
@@ -162,20 +163,20 @@ export const plantedFaults: readonly PlantedFault[] = [
   {
     name: "k8gb's answers are rejected as not authoritative",
     invariant: 4,
-    settings: { ...noneKeyed, kinds: { eu: "k8gb", us: "meridian", za: "meridian" } },
+    settings: { ...noneKeyed, kinds: forTags((tag) => (tag === "eu" ? "k8gb" : "meridian")) },
     plant: { dnsClient: (runtime, { dns }) => new StrictClient(runtime, { from: dns.address }) },
   },
   {
     name: "responses without EDNS are truncated, and k8gb does not retry over TCP",
     invariant: 3,
-    settings: { kinds: { eu: "k8gb", us: "meridian", za: "meridian" }, edgePort: 53 },
+    settings: { kinds: forTags((tag) => (tag === "eu" ? "k8gb" : "meridian")), edgePort: 53 },
     plant: { runtime: (runtime) => wrappedRuntime(runtime, { answer: answeringOnlyEdns }) },
   },
   {
     name: "only one of a peer's addresses is queried",
     invariant: 4,
     seed: 7,
-    settings: { ...noneKeyed, ...polling, secondAddress: { eu: true, us: true, za: true } },
+    settings: { ...noneKeyed, ...polling, secondAddress: forTags(() => true) },
     plant: { dnsClient: (runtime, { dns }) => new OneAddressClient(runtime, { from: dns.address }) },
   },
   {

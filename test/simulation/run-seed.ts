@@ -1,5 +1,4 @@
 import type { SimLogLine } from "@meridian/runtime/sim";
-import { peersOf, tags } from "./fleet/fleet-map.ts";
 import { Fleet } from "./fleet/fleet.ts";
 import type { FleetSettings } from "./fleet/fleet-settings.ts";
 import type { FaultHooks } from "./fleet/fault-hooks.ts";
@@ -159,14 +158,16 @@ class SeedRun {
 
   /** Checkers skip uncertain states, so without this check a fleet that never recovers would pass. */
   #checkRecovered(observer: FleetObserver): void {
-    for (const tag of tags) {
+    for (const tag of this.fleet.tags) {
       if (!this.fleet.member(tag).user.idle)
         this.#report(4, `${tag} still rejects writes after all faults were cleared`);
       for (const facts of observer.facts(tag).applications) {
         const isWanted = facts.strategy.value !== null;
         const isExempt =
           this.fleet.member(tag).kind === "k8gb" &&
-          peersOf(tag).some((peer) => mayBeTruncated(observer.sameIn(peer, facts).published.value));
+          this.fleet
+            .peersOf(tag)
+            .some((peer) => mayBeTruncated(observer.sameIn(peer, facts).published.value));
         if (isWanted && !isExempt && observer.expectation(tag, facts)?.isComplete !== true)
           this.#report(4, `${tag} has not recovered enough to check ${facts.application.host}`);
       }

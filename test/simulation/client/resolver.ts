@@ -2,7 +2,7 @@ import { DnsClient } from "@meridian/dns";
 import type { Runtime } from "@meridian/runtime";
 import type { Application } from "../fleet/application.ts";
 import { between, pick } from "../fleet/draws.ts";
-import { clientAddress, parentAddress, placeOf, tags, type Tag } from "../fleet/fleet-map.ts";
+import { clientAddress, parentAddress, placeOf, type Tag } from "../fleet/fleet-map.ts";
 
 /** The result of resolving one host. */
 export interface Resolution {
@@ -14,6 +14,7 @@ export interface Resolution {
 }
 
 export interface ResolvingOptions {
+  readonly tags: readonly Tag[];
   readonly applications: readonly Application[];
   /** Whether the faults have ended. The resolver then queries less often. */
   readonly isQuiet: () => boolean;
@@ -26,13 +27,16 @@ const deadlineMs = 600;
 /** Acts as an iterative resolver: queries the parent, then tries each delegated server. Never returns. */
 export async function runResolver(runtime: Runtime, options: ResolvingOptions): Promise<void> {
   const client = new DnsClient(runtime, { from: clientAddress });
+  const { tags } = options;
   for (;;) {
     await runtime.clock.sleep(between(runtime.random, 500, options.isQuiet() ? 20_000 : 4_000));
     const application = pick(runtime.random, options.applications);
     options.onStart();
     const referral = await queryParent(client, application);
     const answer =
-      referral === undefined ? undefined : await queryDelegated(runtime, client, { application, referral });
+      referral === undefined
+        ? undefined
+        : await queryDelegated(runtime, client, { application, referral, tags });
     options.onResolved({ application, referral, answer });
   }
 }
@@ -50,9 +54,13 @@ async function queryParent(
 async function queryDelegated(
   runtime: Runtime,
   client: DnsClient,
-  of: { readonly application: Application; readonly referral: readonly string[] },
+  of: {
+    readonly application: Application;
+    readonly referral: readonly string[];
+    readonly tags: readonly Tag[];
+  },
 ): Promise<Resolution["answer"]> {
-  const { application, referral } = of;
+  const { application, referral, tags } = of;
   const delegated = tags.filter((tag) => referral.includes(placeOf(tag).dns.address));
   const first = pick(runtime.random, tags);
   for (const tag of delegated.toSorted((a, b) => Number(b === first) - Number(a === first))) {

@@ -7,7 +7,7 @@ import { compareReopened, recordedStorage } from "../observation/recorded-storag
 import { WriteLog } from "../observation/write-log.ts";
 import type { DnsGuard } from "../observation/dns-guard.ts";
 import { ClusterUser } from "./cluster-user.ts";
-import { dnsAddressesOf, parentAddress, placeOf, tags, tokenOf, type Tag } from "./fleet-map.ts";
+import { dnsAddressesOf, parentAddress, placeOf, tokenOf, type Tag } from "./fleet-map.ts";
 import { checkedNetworks } from "./ingress-servers.ts";
 import type { DnsFault, Member, MemberOptions } from "./member.ts";
 import type { FaultHooks } from "./fault-hooks.ts";
@@ -220,7 +220,7 @@ export class FleetCluster implements Member {
       ...(dnsClient === undefined ? {} : { dnsClient }),
       operatorEnvironment: {
         CLUSTER_GEO_TAG: tag,
-        EXT_GSLB_CLUSTERS_GEO_TAGS: tags.join(","),
+        EXT_GSLB_CLUSTERS_GEO_TAGS: settings.tags.join(","),
         DNS_ZONES: settings.zones.map(({ name, parent }) => `${parent}:${name}:30`).join(";"),
         EDGE_DNS_SERVERS: `${parentAddress}:${settings.edgePort}`,
         MERIDIAN_DNS_ADDRESSES: addresses.join(","),

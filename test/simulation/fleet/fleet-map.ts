@@ -1,8 +1,10 @@
 import type { ClusterPlace } from "@meridian/meridian";
 
-/** The clusters of the simulated fleet; a cluster's name is its geo tag and its node's name. */
-export const tags = ["eu", "us", "za"] as const;
-export type Tag = (typeof tags)[number];
+/** The clusters that a fleet may have; a cluster's name is its geo tag and its node's name. */
+export const allTags = ["eu", "us", "za", "jp", "br"] as const;
+export type Tag = (typeof allTags)[number];
+/** The clusters of a fleet whose settings name no others. */
+export const defaultTags: readonly Tag[] = allTags.slice(0, 3);
 
 export type ClusterKind = "meridian" | "k8gb";
 
@@ -25,19 +27,16 @@ export const balancedZones: readonly BalancedZone[] = [
   { name: "apps.example.org", parent: "example.org" },
 ];
 
-const peers = forTags((tag) => tags.filter((other) => other !== tag));
-
-export function peersOf(tag: Tag): readonly Tag[] {
-  return peers[tag];
-}
-
 /** Builds a record with one value per cluster. */
-export function forTags<T>(of: (tag: Tag, index: number) => T): Readonly<Record<Tag, T>> {
+export function forTags<T>(
+  of: (tag: Tag, index: number) => T,
+  tags: readonly Tag[] = allTags,
+): Readonly<Record<Tag, T>> {
   return Object.fromEntries(tags.map((tag, index) => [tag, of(tag, index)])) as Record<Tag, T>;
 }
 
 export function placeOf(tag: Tag): ClusterPlace {
-  const address = `10.${tags.indexOf(tag) + 1}.0.1`;
+  const address = `10.${allTags.indexOf(tag) + 1}.0.1`;
   return {
     name: tag,
     geoTag: tag,
@@ -67,7 +66,7 @@ export function targetsOf(
   index: number,
   kinds: { readonly v4: number; readonly v6: number },
 ): string[] {
-  const cluster = tags.indexOf(tag) + 1;
+  const cluster = allTags.indexOf(tag) + 1;
   return [
     ...Array.from({ length: kinds.v4 }, (_, n) => `198.18.${16 * cluster + index}.${n + 1}`),
     ...Array.from({ length: kinds.v6 }, (_, n) => `2001:db8:${cluster}::${index * 8 + n + 1}`),
@@ -76,31 +75,31 @@ export function targetsOf(
 
 /** The cluster that `targetsOf` assigns an address to, or `undefined` if there is none. */
 export function ownerOf(target: string): Tag | undefined {
-  const match = /^(?:198\.18\.(\d+)\.|2001:db8:([1-3])::)/.exec(target);
+  const match = /^(?:198\.18\.(\d+)\.|2001:db8:([1-5])::)/.exec(target);
   if (match === null) return undefined;
-  return tags[(match[1] === undefined ? Number(match[2]) : Number(match[1]) >> 4) - 1];
+  return allTags[(match[1] === undefined ? Number(match[2]) : Number(match[1]) >> 4) - 1];
 }
 
 /** The client network of each site. A site is named after the cluster whose targets are located there. */
 export const clientNetworks: Readonly<Record<Tag, string>> = forTags(
-  (_tag, index) => `192.0.2.${64 * index}/26`,
+  (_tag, index) => `192.0.2.${32 * index}/27`,
 );
 
 /** One client address per site, for use as an EDNS client subnet. */
 export const siteClients: Readonly<Record<Tag, string>> = forTags(
-  (_tag, index) => `192.0.2.${64 * index + 1}`,
+  (_tag, index) => `192.0.2.${32 * index + 1}`,
 );
 
 /** The site of a client or target address, or `undefined` if it is unknown. */
 export function siteOf(address: string): string | undefined {
   const match = /^192\.0\.2\.(\d+)$/.exec(address);
-  return match === null ? ownerOf(address) : tags[Number(match[1]) >> 6];
+  return match === null ? ownerOf(address) : allTags[Number(match[1]) >> 5];
 }
 
 /** The mapping of `siteOf`, in the format of Meridian's geo map. */
 export const geoMapText: string = JSON.stringify({
   networks: Object.fromEntries(
-    tags.flatMap((tag, index) =>
+    allTags.flatMap((tag, index) =>
       [clientNetworks[tag], `198.18.${16 * (index + 1)}.0/20`, `2001:db8:${index + 1}::/48`].map(
         (network) => [network, { datacenter: tag }],
       ),

@@ -1,9 +1,10 @@
 import type { Random } from "@meridian/runtime";
-import { balancedZones, forTags, tags, type BalancedZone, type ClusterKind, type Tag } from "./fleet-map.ts";
+import { balancedZones, forTags, type BalancedZone, type ClusterKind, type Tag } from "./fleet-map.ts";
 import { chance, pick } from "./draws.ts";
 
 /** The configuration of the fleet for one run. */
 export interface FleetSettings {
+  readonly tags: readonly Tag[];
   readonly kinds: Readonly<Record<Tag, ClusterKind>>;
   readonly zones: readonly BalancedZone[];
   /** The peer polling interval. */
@@ -39,11 +40,12 @@ export interface FleetSettings {
   readonly healthChecks: Readonly<Record<Tag, boolean>>;
 }
 
-export function drawSettings(random: Random): FleetSettings {
+export function drawSettings(random: Random, tags: readonly Tag[]): FleetSettings {
   const skew = (): number => (chance(random, 0.5) ? 0 : Math.round((random.float() - 0.5) * 10_000));
-  const kinds = drawKinds(random);
+  const kinds = drawKinds(random, tags);
   const hasK8gb = tags.some((tag) => kinds[tag] === "k8gb");
   return {
+    tags,
     kinds,
     zones: balancedZones.filter((_zone, index) => index === 0 || chance(random, 0.3)),
     periodMs: pick(random, [5_000, 10_000, 15_000]),
@@ -53,31 +55,31 @@ export function drawSettings(random: Random): FleetSettings {
     edgePort: chance(random, hasK8gb ? 0.05 : 0.25) ? 1053 : 53,
     notify: chance(random, 0.8),
     dynamicParent: chance(random, 0.3),
-    keyed: drawRollout(random),
+    keyed: drawRollout(random, tags),
     leaseMs: 12_000,
     addressGraceMs: pick(random, [0, 0, 5_000]),
-    secondAddress: forTags(() => chance(random, 0.3)),
+    secondAddress: forTags(() => chance(random, 0.3), tags),
     geoMap: chance(random, 0.7),
-    skewMs: forTags(skew),
+    skewMs: forTags(skew, tags),
     historyRevisionsMin: pick(random, [5, 50, 1_000]),
     snapshotAfterBytes: pick(random, [16_384, 131_072]),
-    heartbeats: drawRollout(random),
+    heartbeats: drawRollout(random, tags),
     restartWindowMs: 12_000,
-    healthChecks: forTags(() => chance(random, 0.8)),
+    healthChecks: forTags(() => chance(random, 0.8), tags),
   };
 }
 
 /** In most fleets, all clusters have a feature or none does. The others model a rollout in progress. */
-function drawRollout(random: Random): Readonly<Record<Tag, boolean>> {
+function drawRollout(random: Random, tags: readonly Tag[]): Readonly<Record<Tag, boolean>> {
   const probability = pick(random, [0, 1, 1, 0.6]);
-  return forTags(() => chance(random, probability));
+  return forTags(() => chance(random, probability), tags);
 }
 
 /** Half of the fleets run only Meridian. In the others, some clusters (rarely all) run k8gb. */
-function drawKinds(random: Random): Readonly<Record<Tag, ClusterKind>> {
+function drawKinds(random: Random, tags: readonly Tag[]): Readonly<Record<Tag, ClusterKind>> {
   if (chance(random, 0.5)) return forTags(() => "meridian");
   if (chance(random, 0.05)) return forTags(() => "k8gb");
   const mixtures = [1, 2, 3, 4, 5, 6];
   const mixture = pick(random, mixtures);
-  return forTags((_tag, index) => ((mixture >> index) & 1 ? "k8gb" : "meridian"));
+  return forTags((_tag, index) => ((mixture >> index) & 1 ? "k8gb" : "meridian"), tags);
 }

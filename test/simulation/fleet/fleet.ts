@@ -6,10 +6,11 @@ import { FleetCluster } from "./fleet-cluster.ts";
 import {
   clientAddress,
   clientName,
+  defaultTags,
   dnsAddressesOf,
+  forTags,
   parentAddress,
   parentName,
-  tags,
   type Tag,
 } from "./fleet-map.ts";
 import { drawSettings, type FleetSettings } from "./fleet-settings.ts";
@@ -32,10 +33,11 @@ export interface FleetOptions {
 const quietAfterMs = 5_000;
 const healthyLink = { delayMs: { min: 1, max: 12 }, loss: 0, duplication: 0 };
 
-/** A simulation of three Meridian or k8gb clusters, the parent DNS server and a client. */
+/** A simulation of two to five Meridian or k8gb clusters, the parent DNS server and a client. */
 export class Fleet {
   readonly simulation: Simulation;
   readonly settings: FleetSettings;
+  readonly tags: readonly Tag[];
   /** All clusters. */
   readonly members: ReadonlyMap<Tag, Member>;
   /** The clusters that run Meridian. */
@@ -49,6 +51,7 @@ export class Fleet {
   /** Every drain and challenge that the scenario has issued, including the deleted ones. */
   readonly drains: IssuedDrain[] = [];
   readonly challenges: IssuedChallenge[] = [];
+  readonly #peers: Readonly<Record<Tag, readonly Tag[]>>;
   #parentAuthority: Authority | undefined;
   #repairedAtMs = Infinity;
 
@@ -56,7 +59,10 @@ export class Fleet {
     const { seed, plant, onViolation, onLog } = options;
     const simulation = new Simulation({ seed, link: healthyLink, ...(onLog === undefined ? {} : { onLog }) });
     this.simulation = simulation;
-    const settings = { ...drawSettings(simulation.random("settings")), ...options.settings };
+    const tags = options.settings?.tags ?? defaultTags;
+    this.tags = tags;
+    this.#peers = forTags((tag) => tags.filter((other) => other !== tag));
+    const settings = { ...drawSettings(simulation.random("settings"), tags), ...options.settings };
     this.settings = settings;
     const guard = new DnsGuard((violation) => onViolation(8, violation));
     const members = new Map<Tag, Member>();
@@ -89,10 +95,14 @@ export class Fleet {
     return [...this.clusters.keys()];
   }
 
-  /** Starts the parent and the given clusters; resolves when all are ready. */
-  async start(of: readonly Tag[] = tags): Promise<void> {
+  /** Starts the parent and the clusters; resolves when all are ready. */
+  async start(): Promise<void> {
     this.#parentAuthority = await startParentServer(this.parent.runtime, this.settings);
-    await Promise.all(of.map((tag) => this.member(tag).start()));
+    await Promise.all(this.tags.map((tag) => this.member(tag).start()));
+  }
+
+  peersOf(tag: Tag): readonly Tag[] {
+    return this.#peers[tag];
   }
 
   member(tag: Tag): Member {
@@ -126,7 +136,7 @@ export class Fleet {
   /** Clears all faults. */
   repair(): void {
     this.#repairedAtMs = this.simulation.nowMs;
-    const names = [...tags, parentName, clientName];
+    const names = [...this.tags, parentName, clientName];
     for (const a of names)
       for (const b of names) {
         if (a >= b) continue;

@@ -1,7 +1,7 @@
 import type { TcpConnection } from "@meridian/runtime";
 import type { Simulation } from "@meridian/runtime/sim";
 import type { Application } from "./application.ts";
-import { ownerOf, tags, type Tag } from "./fleet-map.ts";
+import { ownerOf, type Tag } from "./fleet-map.ts";
 
 /** How the server at a load balancer address fails. */
 export type IngressFault = "reset" | "hang" | "error";
@@ -27,7 +27,7 @@ export class IngressServers {
   }
 
   start(applications: readonly Application[]): void {
-    const addresses = applications.flatMap(({ targets }) => tags.flatMap((tag) => targets[tag]));
+    const addresses = applications.flatMap(({ targets }) => Object.values(targets).flat());
     const { network } = this.#simulation.node({ name: "ingress", addresses }).runtime;
     for (const address of addresses)
       void network.listenTcp({

@@ -11,7 +11,7 @@ import {
 import type { Runtime } from "@meridian/runtime";
 import { k8gbNameServer } from "../k8gb/k8gb-names.ts";
 import { parentKeyName, parentKeyText } from "./fleet-keys.ts";
-import { dnsAddressesOf, parentAddress, tags, type BalancedZone, type Tag } from "./fleet-map.ts";
+import { dnsAddressesOf, parentAddress, type BalancedZone, type Tag } from "./fleet-map.ts";
 import type { FleetSettings } from "./fleet-settings.ts";
 
 /**
@@ -34,7 +34,7 @@ export async function startParentServer(runtime: Runtime, settings: FleetSetting
     })),
   });
   const keyring = new TsigKeyring();
-  keyring.replace(tags.flatMap((tag) => parseTsigKeyFile(parentKeyText(tag))));
+  keyring.replace(settings.tags.flatMap((tag) => parseTsigKeyFile(parentKeyText(tag))));
   authority.requests = createRequestPipeline({ clock, log, keyring, authority, update: updates.handle });
   const listen = [...new Set([53, settings.edgePort])].map((port) => ({ address: parentAddress, port }));
   await serveDns(runtime, { authority, listen });
@@ -50,7 +50,7 @@ function parentZone(parent: string, settings: FleetSettings): Zone {
   const zones = settings.zones.filter((zone) => zone.parent === parent);
   const isInside = ({ name }: BalancedZone): boolean =>
     zones.some((other) => name !== other.name && name.endsWith(`.${other.name}`));
-  const preconfigured = tags.filter((tag) => isPreconfigured(tag, settings));
+  const preconfigured = settings.tags.filter((tag) => isPreconfigured(tag, settings));
   const lines = [
     `$ORIGIN ${parent}.`,
     `$TTL 30`,
@@ -75,7 +75,7 @@ function parentZone(parent: string, settings: FleetSettings): Zone {
 /** A cluster's key may change the NS set of the balanced zones, and the addresses of its own server. */
 function rulesOf(parent: Zone, settings: FleetSettings): Parameters<UpdateServer["add"]>[0]["rules"] {
   const zones = settings.zones.filter((zone) => zone.parent === parent.origin);
-  return tags.flatMap((tag) =>
+  return settings.tags.flatMap((tag) =>
     zones.flatMap((zone) => [
       { key: parentKeyName(tag), match: "exact" as const, name: zone.name, types: ["NS"] },
       {

@@ -1,13 +1,5 @@
 import { runResolver, type Resolution } from "../client/resolver.ts";
-import {
-  clientName,
-  dnsAddressesOf,
-  parentName,
-  peersOf,
-  tags,
-  zoneName,
-  type Tag,
-} from "../fleet/fleet-map.ts";
+import { clientName, dnsAddressesOf, parentName, zoneName, type Tag } from "../fleet/fleet-map.ts";
 import { servedZone, targetsIn } from "../observation/direct-query.ts";
 import type { ApplicationFacts } from "../observation/cluster-facts.ts";
 import type { FleetObserver } from "../observation/fleet-observer.ts";
@@ -32,6 +24,7 @@ export class AnsweredHosts implements Invariant {
     this.#observer = observer;
     this.#report = report;
     void runResolver(observer.fleet.client.runtime, {
+      tags: observer.fleet.tags,
       applications: observer.applications,
       isQuiet: () => observer.fleet.isQuiet,
       onStart: () => (this.#resolvingSinceMs = observer.nowMs),
@@ -46,7 +39,7 @@ export class AnsweredHosts implements Invariant {
   check(): void {
     const { fleet } = this.#observer;
     this.#checkDelegation();
-    for (const tag of tags)
+    for (const tag of this.#observer.fleet.tags)
       for (const facts of this.#observer.facts(tag).applications) {
         this.#checkExists(tag, facts);
         this.#checkPeerOnlyHost(tag, facts);
@@ -117,19 +110,22 @@ export class AnsweredHosts implements Invariant {
   }
 
   #isDelegationComplete(): boolean {
-    return this.#delegated.get(zoneName)?.length === tags.length;
+    return this.#delegated.get(zoneName)?.length === this.#observer.fleet.tags.length;
   }
 
   finish(): void {
     for (const { name } of this.#observer.fleet.settings.zones.slice(0, 1))
-      if (this.#delegated.get(name)?.length !== tags.length)
+      if (this.#delegated.get(name)?.length !== this.#observer.fleet.tags.length)
         this.#report(
           `the parent of ${name} delegates to ${this.#delegated.get(name)?.join(" ") ?? "no server"} at the end of the run`,
         );
   }
 
   #serverCount(): number {
-    return tags.reduce((sum, tag) => sum + dnsAddressesOf(tag, this.#observer.fleet.settings).length, 0);
+    return this.#observer.fleet.tags.reduce(
+      (sum, tag) => sum + dnsAddressesOf(tag, this.#observer.fleet.settings).length,
+      0,
+    );
   }
 
   /** A host with a Gslb must get NOERROR even if it has no healthy targets. k8gb is exempt: it answers NXDOMAIN. */
@@ -163,7 +159,7 @@ export class AnsweredHosts implements Invariant {
       return;
     const { seenMs } = observer.timeLimits(tag);
     if (nowMs < Math.max(sinceMs, facts.strategy.sinceMs, facts.tamperedMs) + 2 * seenMs) return;
-    const serving = peersOf(tag).find((peer) => {
+    const serving = this.#observer.fleet.peersOf(tag).find((peer) => {
       const { published, strategy } = observer.sameIn(peer, facts);
       const reach = observer.reach(tag, peer);
       const isOld = nowMs >= Math.max(reach.sinceMs, published.sinceMs, strategy.sinceMs) + 2 * seenMs;

@@ -1,4 +1,4 @@
-import { ownerOf, siteClients, tags, type Tag } from "../fleet/fleet-map.ts";
+import { ownerOf, siteClients, type Tag } from "../fleet/fleet-map.ts";
 import { mayDiffer, mixedPairs } from "../k8gb/k8gb-exceptions.ts";
 import {
   packQueries,
@@ -36,7 +36,7 @@ export class ConsistentSelection implements Invariant {
     this.#siteQueries = new Map(
       observer.applications.map(({ name, queryName }) => [
         name,
-        tags.map((site) => [site, packQueries(queryName, siteClients[site])] as const),
+        this.#observer.fleet.tags.map((site) => [site, packQueries(queryName, siteClients[site])] as const),
       ]),
     );
   }
@@ -46,7 +46,7 @@ export class ConsistentSelection implements Invariant {
   }
 
   check(): void {
-    for (const tag of tags)
+    for (const tag of this.#observer.fleet.tags)
       for (const facts of this.#observer.facts(tag).applications) this.#checkSelection(tag, facts);
     const { clusters, k8gbClusters } = this.#observer.fleet;
     for (const pair of mixedPairs(clusters.keys(), k8gbClusters.keys()))

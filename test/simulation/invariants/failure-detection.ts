@@ -1,4 +1,4 @@
-import { peersOf, type Tag } from "../fleet/fleet-map.ts";
+import type { Tag } from "../fleet/fleet-map.ts";
 import type { ApplicationFacts } from "../observation/cluster-facts.ts";
 import type { Feature } from "../observation/feature-counts.ts";
 import type { FleetObserver } from "../observation/fleet-observer.ts";
@@ -41,7 +41,7 @@ export class FailureDetection implements Invariant {
     if (nowMs < this.#readAtMs + readEveryMs) return;
     this.#readAtMs = nowMs;
     for (const tag of fleet.meridianTags)
-      for (const peer of peersOf(tag)) {
+      for (const peer of this.#observer.fleet.peersOf(tag)) {
         const demand = this.#demand(tag, peer);
         if (demand === undefined) continue;
         for (const facts of this.#observer.facts(tag).applications)

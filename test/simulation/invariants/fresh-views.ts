@@ -1,4 +1,4 @@
-import { peersOf, tags, type Tag } from "../fleet/fleet-map.ts";
+import type { Tag } from "../fleet/fleet-map.ts";
 import type { ApplicationFacts } from "../observation/cluster-facts.ts";
 import { isDrained } from "../observation/drains.ts";
 import type { FleetObserver } from "../observation/fleet-observer.ts";
@@ -30,7 +30,7 @@ export class FreshViews implements Invariant {
 
   check(): void {
     const { nowMs } = this.#observer;
-    for (const tag of tags)
+    for (const tag of this.#observer.fleet.tags)
       for (const facts of this.#observer.facts(tag).applications) this.#checkOwn(tag, facts);
     if (nowMs < this.#readAtMs + (this.#observer.fleet.isQuiet ? readQuietEveryMs : readEveryMs)) return;
     this.#readAtMs = nowMs;
@@ -80,7 +80,7 @@ export class FreshViews implements Invariant {
     if (nowMs < sinceMs + timeLimits.seenMs) return;
     const { host } = facts.application;
     const peers = operator.explain(host).peers;
-    for (const peer of peersOf(tag)) {
+    for (const peer of this.#observer.fleet.peersOf(tag)) {
       const reach = this.#observer.reach(tag, peer);
       if (reach.value !== "surely" || nowMs < reach.sinceMs + timeLimits.seenMs) continue;
       this.#checkCount++;

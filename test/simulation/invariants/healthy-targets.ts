@@ -1,4 +1,4 @@
-import { forTags, peersOf, ownerOf, tags, type Tag } from "../fleet/fleet-map.ts";
+import { forTags, ownerOf, type Tag } from "../fleet/fleet-map.ts";
 import type { HostPolicy } from "../fleet/host-policy.ts";
 import { targetsIn } from "../observation/direct-query.ts";
 import type { ApplicationFacts } from "../observation/cluster-facts.ts";
@@ -48,7 +48,7 @@ export class HealthyTargets implements Invariant {
   }
 
   check(): void {
-    for (const tag of tags) {
+    for (const tag of this.#observer.fleet.tags) {
       this.#trackRestarts(tag);
       this.#checkLease(tag);
       for (const facts of this.#observer.facts(tag).applications) this.#checkAnswer(tag, facts);
@@ -58,7 +58,7 @@ export class HealthyTargets implements Invariant {
   #checkAnswer(tag: Tag, facts: ApplicationFacts): void {
     const { nowMs } = this.#observer;
     const { localMs } = this.#observer.timeLimits(tag);
-    for (const peer of peersOf(tag)) this.#followPeer(tag, peer, facts);
+    for (const peer of this.#observer.fleet.peersOf(tag)) this.#followPeer(tag, peer, facts);
     // An operator that is not running cannot withdraw targets from its DNS server.
     const member = this.#observer.fleet.member(tag);
     const isOperatorDown =
@@ -231,7 +231,7 @@ export class HealthyTargets implements Invariant {
             );
     // A cluster without the Gslb uses the policies that its peers reported when they were last reachable.
     const usesPeerPolicies = nowMs < facts.strategy.sinceMs + seenMs || facts.strategy.value === null;
-    const reported = (usesPeerPolicies ? peersOf(tag) : []).flatMap((peer) => {
+    const reported = (usesPeerPolicies ? this.#observer.fleet.peersOf(tag) : []).flatMap((peer) => {
       const reach = this.#observer.reach(tag, peer);
       return recent(peer, reach.value === "not" ? reach.sinceMs : nowMs);
     });

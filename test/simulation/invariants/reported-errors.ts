@@ -1,6 +1,6 @@
 import { storeKey, types, type GslbCondition, type GslbObject } from "../fleet/application.ts";
 import type { BadObject } from "../fleet/cluster-user.ts";
-import { peersOf, type Tag } from "../fleet/fleet-map.ts";
+import type { Tag } from "../fleet/fleet-map.ts";
 import type { HostPolicy } from "../fleet/host-policy.ts";
 import type { ApplicationFacts } from "../observation/cluster-facts.ts";
 import type { FleetObserver } from "../observation/fleet-observer.ts";
@@ -72,7 +72,7 @@ export class ReportedErrors implements Invariant {
     const observer = this.#observer;
     const limitMs = 2 * observer.timeLimits(tag).seenMs + reportedMs;
     if (!this.#isSteadyFor(tag, facts, limitMs)) return;
-    const differing = peersOf(tag).find((peer) => {
+    const differing = this.#observer.fleet.peersOf(tag).find((peer) => {
       const theirs = observer.sameIn(peer, facts);
       const reach = observer.reach(tag, peer);
       const isSeen = reach.value === "surely" && observer.nowMs >= reach.sinceMs + limitMs;

@@ -1,7 +1,7 @@
 import { parseMessage, type Message } from "@meridian/dns";
 import type { Runtime } from "@meridian/runtime";
 import type { CrashKind, SimNode } from "@meridian/runtime/sim";
-import { dnsAddressesOf, parentAddress, peersOf, siteOf, type Tag } from "../fleet/fleet-map.ts";
+import { dnsAddressesOf, parentAddress, siteOf, type Tag } from "../fleet/fleet-map.ts";
 import type { DnsFault, Member, MemberOptions } from "../fleet/member.ts";
 import { answerAsPlugin } from "./plugin-answer.ts";
 import { K8gbObjects } from "./k8gb-objects.ts";
@@ -63,7 +63,7 @@ export class K8gbCluster implements Member {
     const runtime = this.node.running ? this.node.runtime : this.node.restart();
     const operator = new K8gbOperator(runtime, {
       tag,
-      peers: peersOf(tag),
+      peers: settings.tags.filter((other) => other !== tag),
       objects: this.user,
       addresses: dnsAddressesOf(tag, settings),
       edge: { address: parentAddress, port: settings.edgePort },

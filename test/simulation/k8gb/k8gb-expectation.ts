@@ -1,4 +1,4 @@
-import { peersOf, type Tag } from "../fleet/fleet-map.ts";
+import type { Tag } from "../fleet/fleet-map.ts";
 import type { ApplicationFacts } from "../observation/cluster-facts.ts";
 import type { Expectation, ObservedFleet } from "../observation/observed-fleet.ts";
 import { k8gbTargets } from "./k8gb-endpoint.ts";
@@ -23,7 +23,7 @@ export class K8gbExpectations {
 
     let isComplete = nowMs >= Math.max(own.sinceMs, facts.healthy.sinceMs) + localMs;
     const peers = new Map<Tag, readonly string[]>();
-    for (const peer of peersOf(tag)) {
+    for (const peer of observer.fleet.peersOf(tag)) {
       const reach = observer.reach(tag, peer);
       const { published } = observer.sameIn(peer, facts);
       const targets = published.value.filter(isIpv4);

@@ -1,4 +1,3 @@
-import { tags } from "../fleet/fleet-map.ts";
 import type { FleetSettings } from "../fleet/fleet-settings.ts";
 import type { TimeLimits } from "../observation/observed-fleet.ts";
 import { k8gbServers } from "./k8gb-query.ts";
@@ -12,7 +11,7 @@ const secondsPerServer = 2;
  */
 export function k8gbTimeLimits(settings: FleetSettings, hosts: number): TimeLimits {
   const ports = k8gbServers("", [settings.edgePort]).length;
-  const passMs = 1000 * secondsPerServer * ports * hosts * (tags.length - 1);
+  const passMs = 1000 * secondsPerServer * ports * hosts * (settings.tags.length - 1);
   const localMs = settings.periodMs + 2 * passMs + 1_000;
   return { localMs, seenMs: localMs };
 }

@@ -1,4 +1,4 @@
-import { parentName, tags, type Tag } from "../fleet/fleet-map.ts";
+import { defaultTags, parentName, type Tag } from "../fleet/fleet-map.ts";
 import { isTogether, type Partition } from "./partitions.ts";
 import { primary, type MatrixCase } from "./matrix-cases.ts";
 
@@ -13,7 +13,7 @@ export function documentedByK8gb(partition: Partition, of: MatrixCase, tag: Tag)
   const reachesEdge = (each: Tag): boolean => isTogether(partition, each, parentName);
   // A cluster that cannot reach the edge returns only its own targets, under every strategy.
   if (!reachesEdge(tag)) return own;
-  const healthy = tags.filter(isHealthy);
+  const healthy = defaultTags.filter(isHealthy);
   if (partition.length === 1)
     return of.strategy.type === "failover" && isHealthy(primary) ? [primary] : healthy;
   if (of.strategy.type !== "failover" || tag === primary) {

@@ -1,5 +1,5 @@
 import { format, resolveConfig } from "prettier";
-import { forTags, parentName, tags, type Tag } from "../fleet/fleet-map.ts";
+import { defaultTags, forTags, parentName, type Tag } from "../fleet/fleet-map.ts";
 import { allPartitions, cutLink, isTogether, textOf, type Partition } from "./partitions.ts";
 import { documentedByK8gb } from "./k8gb-documents.ts";
 import { matrixCases, primary, type MatrixCase } from "./matrix-cases.ts";
@@ -63,7 +63,7 @@ function summary(matrices: Matrices): string {
     ...header("Partition"),
     ...exampleRows,
     "",
-    `Of all ${allPartitions().length * matrixCases.length * tags.length} answers, this many are:`,
+    `Of all ${allPartitions().length * matrixCases.length * defaultTags.length} answers, this many are:`,
     "",
     ...header("Answer"),
     countRow("A secondary, although the primary is healthy", "premature"),
@@ -100,7 +100,7 @@ function countsOf(matrix: Matrix): { premature: number; empty: number; apart: nu
   for (const row of matrix)
     for (const [index, answers] of row.entries()) {
       const { strategy, isPrimaryHealthy } = matrixCases[index]!;
-      const texts = tags.map((tag) => answers[tag].join(" "));
+      const texts = defaultTags.map((tag) => answers[tag].join(" "));
       counts.empty += texts.filter((text) => text === "").length;
       counts.apart += texts.filter((text) => texts.some((other) => other !== text)).length;
       if (strategy.type === "failover" && isPrimaryHealthy)
@@ -135,9 +135,11 @@ function cell(partition: Partition, answers: Answers): string {
     const answered = answers[tag];
     return answered === undefined ? "?" : answered.length === 0 ? "-" : answered.join(" ");
   };
-  const isAlike = tags.every((tag) => text(tag) === text(tags[0]) && isTogether(partition, tag, parentName));
-  if (isAlike) return text(tags[0]);
-  const parts = tags.map((tag) => {
+  const isAlike = defaultTags.every(
+    (tag) => text(tag) === text(defaultTags[0]!) && isTogether(partition, tag, parentName),
+  );
+  if (isAlike) return text(defaultTags[0]!);
+  const parts = defaultTags.map((tag) => {
     const part = `${tag}: ${text(tag)}`;
     return isTogether(partition, tag, parentName) ? part : `(${part})`;
   });

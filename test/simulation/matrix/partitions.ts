@@ -1,10 +1,10 @@
-import { parentName, tags } from "../fleet/fleet-map.ts";
+import { defaultTags, parentName } from "../fleet/fleet-map.ts";
 import type { Paths } from "../fleet/paths.ts";
 
 /** A network partition: the groups of nodes that can still reach each other. In a partial one, they overlap. */
 export type Partition = readonly (readonly string[])[];
 
-const nodes: readonly string[] = [...tags, parentName];
+const nodes: readonly string[] = [...defaultTags, parentName];
 
 /** Only the link between `eu` and `us` is cut. */
 export const cutLink: Partition = [

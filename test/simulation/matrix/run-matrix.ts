@@ -1,5 +1,12 @@
 import { Fleet } from "../fleet/fleet.ts";
-import { balancedZones, forTags, ownerOf, tags, type ClusterKind, type Tag } from "../fleet/fleet-map.ts";
+import {
+  balancedZones,
+  defaultTags,
+  forTags,
+  ownerOf,
+  type ClusterKind,
+  type Tag,
+} from "../fleet/fleet-map.ts";
 import type { FleetSettings } from "../fleet/fleet-settings.ts";
 import { K8gbObserver } from "../k8gb/k8gb-observer.ts";
 import { packQueries, targetsIn } from "../observation/direct-query.ts";
@@ -24,7 +31,7 @@ export async function runMatrix(run: MatrixRun): Promise<Matrix> {
   const fleet = new Fleet({ seed: 1, plant: {}, settings: settingsOf(run.kind), onViolation: fail });
   const { simulation } = fleet;
   await simulation.complete(fleet.start());
-  for (const tag of tags)
+  for (const tag of defaultTags)
     for (const [index, { strategy, isPrimaryHealthy }] of matrixCases.entries()) {
       const application = applicationOf(index);
       const threshold = run.splitBrainThresholdSeconds;
@@ -57,9 +64,9 @@ function answersOf(fleet: Fleet): Readonly<Record<Tag, readonly Tag[]>>[] {
     const answered = (tag: Tag): readonly Tag[] => {
       const answer = observerOf(fleet, tag).answer(application, packQueries(application.queryName));
       const owners = new Set(targetsIn(answer).map(ownerOf));
-      return tags.filter((each) => owners.has(each));
+      return defaultTags.filter((each) => owners.has(each));
     };
-    return forTags(answered);
+    return forTags(answered, defaultTags);
   });
 }
 

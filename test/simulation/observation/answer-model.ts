@@ -1,4 +1,4 @@
-import { peersOf, tags, type Tag } from "../fleet/fleet-map.ts";
+import type { Tag } from "../fleet/fleet-map.ts";
 import type { HostPolicy } from "../fleet/host-policy.ts";
 import type { ApplicationFacts } from "./cluster-facts.ts";
 import { targetsIn } from "./direct-query.ts";
@@ -34,7 +34,7 @@ export class AnswerModel {
 
   expect(known: KnownTargets): Expectation {
     const usable = new Map([...known].filter(([, targets]) => targets.length > 0));
-    const isComplete = known.size === tags.length;
+    const isComplete = known.size === this.#observer.fleet.tags.length;
     const isAllDown = isComplete && usable.size === 0;
     this.#remember(known);
     if (isAllDown) return { isComplete, usable, ...this.#whenAllDown() };
@@ -60,7 +60,7 @@ export class AnswerModel {
 
   #remember(known: KnownTargets): void {
     if (this.#policy.traffic?.failbackDelaySeconds === undefined) return;
-    for (const tag of tags) {
+    for (const tag of this.#observer.fleet.tags) {
       const targets = known.get(tag);
       const healthy = targets === undefined ? "maybe" : targets.length > 0 ? "surely" : "not";
       const isSuspected = tag === this.#tag && this.#mayBeReportedDown();
@@ -73,7 +73,7 @@ export class AnswerModel {
   #mayBeReportedDown(): boolean {
     const observer = this.#observer;
     const { fleet, nowMs } = observer;
-    return peersOf(this.#tag).some((peer) => {
+    return this.#observer.fleet.peersOf(this.#tag).some((peer) => {
       if (!fleet.clusters.has(peer)) return false;
       const { value, sinceMs } = observer.reach(peer, this.#tag);
       const aheadMs = Math.max(0, fleet.wallClock(peer) - fleet.wallClock(this.#tag));

@@ -1,5 +1,5 @@
 import type { Application } from "../fleet/application.ts";
-import { tags, type Tag } from "../fleet/fleet-map.ts";
+import type { Tag } from "../fleet/fleet-map.ts";
 import type { IssuedDrain } from "../fleet/operator-objects.ts";
 import type { ObservedFleet } from "./observed-fleet.ts";
 import type { Certainty } from "./selection.ts";
@@ -85,5 +85,5 @@ function isExpired({ fleet, nowMs }: ObservedFleet, tag: Tag, { until }: IssuedD
   if (isSteady(tag) && fleet.wallClock(tag) >= until + 2 * roundingMs) return "surely";
   const isAhead = (of: Tag): boolean =>
     fleet.member(of).clockMovedAtMs === -Infinity && fleet.wallClock(of) < until - roundingMs;
-  return tags.every(isAhead) ? "not" : "maybe";
+  return fleet.tags.every(isAhead) ? "not" : "maybe";
 }

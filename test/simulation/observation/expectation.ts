@@ -1,4 +1,4 @@
-import { peersOf, type Tag } from "../fleet/fleet-map.ts";
+import type { Tag } from "../fleet/fleet-map.ts";
 import { AnswerModel, type KnownTargets } from "./answer-model.ts";
 import type { ApplicationFacts } from "./cluster-facts.ts";
 import type { Expectation, ObservedFleet } from "./observed-fleet.ts";
@@ -72,7 +72,7 @@ export class Expectations {
     const known = new Map<Tag, readonly string[]>();
     if (nowMs >= own.sinceMs + timeLimits.localMs && !this.#observer.isOwnUncertain(tag, facts))
       known.set(tag, own.value);
-    for (const peer of peersOf(tag)) {
+    for (const peer of this.#observer.fleet.peersOf(tag)) {
       const targets = this.#peerTargets(facts, { tag, peer, readySinceMs });
       if (targets !== undefined) known.set(peer, targets);
     }
@@ -124,7 +124,7 @@ export class Expectations {
     if (this.#observer.isOwnUncertain(tag, facts) || isOwnChanged || isDiskBroken || isClockLost)
       return undefined;
     const thresholdMs = thresholdOf(facts);
-    const isPeerChanged = peersOf(tag).some((peer) => {
+    const isPeerChanged = this.#observer.fleet.peersOf(tag).some((peer) => {
       const reach = this.#observer.reach(tag, peer);
       const { published } = this.#observer.sameIn(peer, facts);
       const isExpiring =

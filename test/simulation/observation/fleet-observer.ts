@@ -1,7 +1,7 @@
 import type { KubeObject } from "@meridian/kube";
 import { collectionKey, types, type Application } from "../fleet/application.ts";
 import type { Fleet } from "../fleet/fleet.ts";
-import { dnsAddressesOf, forTags, parentName, peersOf, tags, type Tag } from "../fleet/fleet-map.ts";
+import { dnsAddressesOf, forTags, parentName, type Tag } from "../fleet/fleet-map.ts";
 import { healthCheckMs } from "../fleet/host-policy.ts";
 import { k8gbTimeLimits } from "../k8gb/k8gb-time-limits.ts";
 import { K8gbExpectations } from "../k8gb/k8gb-expectation.ts";
@@ -34,12 +34,13 @@ export class FleetObserver implements ObservedFleet {
   readonly #keyedTimeLimits: TimeLimits;
   readonly #k8gbTimeLimits: TimeLimits;
   readonly #found = forTags(() => new Set<Tag>());
-  readonly #links = forTags((tag) => forTags((peer) => new PeerLink(this, tag, peer)));
+  readonly #links: Readonly<Record<Tag, Readonly<Record<Tag, PeerLink>>>>;
   #linksUpdatedAtMs = 0;
 
   constructor(fleet: Fleet, applications: readonly Application[]) {
     this.fleet = fleet;
     this.applications = applications;
+    this.#links = forTags((tag) => forTags((peer) => new PeerLink(this, tag, peer), fleet.tags), fleet.tags);
     this.#expectations = new Expectations(this);
     this.#k8gbExpectations = new K8gbExpectations(this);
     const { settings } = fleet;
@@ -48,7 +49,7 @@ export class FleetObserver implements ObservedFleet {
     this.#timeLimits = { localMs, seenMs: settings.periodMs + 2 * settings.deadlineMs + localMs };
     this.#keyedTimeLimits = { localMs, seenMs: this.#timeLimits.seenMs + settings.deadlineMs };
     this.#k8gbTimeLimits = k8gbTimeLimits(settings, applications.length);
-    this.clusters = new Map(tags.map((tag) => [tag, this.#observed(tag)]));
+    this.clusters = new Map(this.fleet.tags.map((tag) => [tag, this.#observed(tag)]));
   }
 
   get nowMs(): number {
@@ -62,7 +63,7 @@ export class FleetObserver implements ObservedFleet {
   timeLimits(tag: Tag): TimeLimits {
     if (this.fleet.member(tag).kind === "k8gb") return this.#k8gbTimeLimits;
     const { keyed, kinds } = this.fleet.settings;
-    const isAlone = keyed[tag] && tags.some((peer) => !keyed[peer] && kinds[peer] === "meridian");
+    const isAlone = keyed[tag] && this.fleet.tags.some((peer) => !keyed[peer] && kinds[peer] === "meridian");
     return isAlone ? this.#keyedTimeLimits : this.#timeLimits;
   }
 
@@ -79,7 +80,7 @@ export class FleetObserver implements ObservedFleet {
 
   /** The largest `seenMs` of any cluster. */
   get seenMsMax(): number {
-    return Math.max(...tags.map((tag) => this.timeLimits(tag).seenMs));
+    return Math.max(...this.fleet.tags.map((tag) => this.timeLimits(tag).seenMs));
   }
 
   facts(tag: Tag): ClusterFacts {
@@ -144,7 +145,7 @@ export class FleetObserver implements ObservedFleet {
 
   /** Whether a store acknowledged something in the last step. */
   get isWritten(): boolean {
-    return tags.some((tag) => this.facts(tag).changedKeys.length > 0);
+    return this.fleet.tags.some((tag) => this.facts(tag).changedKeys.length > 0);
   }
 
   /** Updates all observations, and returns whether anything changed. */
@@ -152,15 +153,15 @@ export class FleetObserver implements ObservedFleet {
     const { nowMs } = this;
     let isChanged = false;
     for (const facts of this.clusters.values()) isChanged = facts.update(nowMs) || isChanged;
-    for (const tag of tags)
-      for (const peer of peersOf(tag))
+    for (const tag of this.fleet.tags)
+      for (const peer of this.fleet.peersOf(tag))
         isChanged =
           this.link(tag, peer).observe(this.#reachNow(tag, peer), this.#isUnresponsive(tag, peer)) ||
           isChanged;
     if (!isChanged && nowMs < this.#linksUpdatedAtMs + linkUpdateMs) return false;
     this.#linksUpdatedAtMs = nowMs;
-    for (const tag of tags)
-      for (const peer of peersOf(tag)) isChanged = this.link(tag, peer).update() || isChanged;
+    for (const tag of this.fleet.tags)
+      for (const peer of this.fleet.peersOf(tag)) isChanged = this.link(tag, peer).update() || isChanged;
     return isChanged;
   }
 

@@ -1,5 +1,5 @@
 import type { Fleet } from "../fleet/fleet.ts";
-import { peersOf, type Tag } from "../fleet/fleet-map.ts";
+import type { Tag } from "../fleet/fleet-map.ts";
 import { Damping } from "./damping.ts";
 import { Intervals } from "./intervals.ts";
 import type { Certainty } from "./selection.ts";
@@ -38,7 +38,8 @@ export class PeerLink {
   readonly #observer: LinkedFleet;
   readonly #tag: Tag;
   readonly #peer: Tag;
-  readonly #third: Tag;
+  /** The clusters that can pass the peer's view on. They must share the key with both. */
+  readonly #relays: readonly Tag[];
   /** Whether nothing comes back, not even an error. */
   readonly #unresponsive = new Tracked<boolean>(false, 0);
   /** While the peer's changes get through. */
@@ -51,7 +52,10 @@ export class PeerLink {
     this.#observer = observer;
     this.#tag = tag;
     this.#peer = peer;
-    this.#third = peersOf(tag).find((other) => other !== peer)!;
+    const { fleet } = observer;
+    this.#relays = fleet
+      .peersOf(tag)
+      .filter((third) => third !== peer && fleet.sharesKey(tag, peer, third) && fleet.hasHeartbeat(third));
   }
 
   /** Records the state of the direct path, and returns whether it changed. */
@@ -119,8 +123,9 @@ export class PeerLink {
 
   #wasRelayDegraded(): boolean {
     const { paths } = this.#observer.fleet;
-    const third = this.#third;
-    return this.#canRelay && (paths.wasDegraded(this.#tag, third) || paths.wasDegraded(third, this.#peer));
+    return this.#relays.some(
+      (third) => paths.wasDegraded(this.#tag, third) || paths.wasDegraded(third, this.#peer),
+    );
   }
 
   #followOutages(isReachChanged: boolean, lostSinceMs: number): void {
@@ -133,7 +138,7 @@ export class PeerLink {
       this.damping.addReturn({ nowMs, noticedMs: nowMs + limitMs }, isNoticed ? lostSinceMs : undefined);
       return;
     }
-    const legs = this.#canRelay ? this.#legs() : [];
+    const legs = this.#relays.flatMap((third) => this.#legs(third));
     const isChanged =
       isReachChanged || [this.#unresponsive, ...legs].some(({ sinceMs }) => sinceMs === nowMs);
     if (isChanged && this.#unresponsive.value) this.damping.addPossibleOutage(nowMs);
@@ -143,10 +148,11 @@ export class PeerLink {
     this.bridge = undefined;
     const direct = this.direct.value;
     if (direct === "surely" || !this.#observer.fleet.hasHeartbeat(this.#tag)) return direct;
-    const [restart, relay] = [this.#restartWindow(), this.#relay()];
+    const restart = this.#restartWindow();
+    const relays = this.#relays.map((third) => this.#relay(third));
     if (restart === "surely") this.bridge = "planned restart";
-    else if (relay === "surely") this.bridge = "relayed view";
-    else return [direct, restart, relay].includes("maybe") ? "maybe" : "not";
+    else if (relays.includes("surely")) this.bridge = "relayed view";
+    else return [direct, restart, ...relays].includes("maybe") ? "maybe" : "not";
     return "surely";
   }
 
@@ -182,22 +188,15 @@ export class PeerLink {
       : "maybe";
   }
 
-  /** The third cluster can pass the peer's view on only if all three share the key. */
-  get #canRelay(): boolean {
-    const { fleet } = this.#observer;
-    return fleet.sharesKey(this.#tag, this.#peer, this.#third) && fleet.hasHeartbeat(this.#third);
+  #legs(third: Tag): readonly [toThird: Tracked<Reach>, fromThird: Tracked<Reach>] {
+    const observer = this.#observer;
+    return [observer.link(this.#tag, third).direct, observer.link(third, this.#peer).direct];
   }
 
-  #legs(): readonly [toThird: Tracked<Reach>, fromThird: Tracked<Reach>] {
+  /** Whether a third cluster supplies the peer's view. */
+  #relay(third: Tag): Reach {
     const observer = this.#observer;
-    return [observer.link(this.#tag, this.#third).direct, observer.link(this.#third, this.#peer).direct];
-  }
-
-  /** Whether the third cluster supplies the peer's view. */
-  #relay(): Reach {
-    if (!this.#canRelay) return "not";
-    const observer = this.#observer;
-    const legs = this.#legs();
+    const legs = this.#legs(third);
     const [toThird, fromThird] = legs;
     if (toThird.value === "not") return "not";
     if (fromThird.value === "not") {
@@ -205,10 +204,10 @@ export class PeerLink {
       const isUnaware = observer.nowMs < fromThird.sinceMs + heartbeatLimitMs;
       return isUnaware && toThird.sinceMs > fromThird.sinceMs ? "maybe" : "not";
     }
-    const sinceMs = Math.max(observer.readySince(this.#third) ?? Infinity, ...legs.map((leg) => leg.sinceMs));
+    const sinceMs = Math.max(observer.readySince(third) ?? Infinity, ...legs.map((leg) => leg.sinceMs));
     const isSteady =
       legs.every(({ value }) => value === "surely") &&
-      observer.nowMs >= sinceMs + observer.timeLimits(this.#third).seenMs;
+      observer.nowMs >= sinceMs + observer.timeLimits(third).seenMs;
     const isCut = observer.fleet.paths.between(this.#tag, this.#peer) === "cut";
     return isSteady && isCut && observer.hasDiscovered(this.#tag, this.#peer) ? "surely" : "maybe";
   }

@@ -2,7 +2,7 @@ import type { Random } from "@meridian/runtime";
 import type { Application } from "../fleet/application.ts";
 import { chance, integer, pick } from "../fleet/draws.ts";
 import type { FleetSettings } from "../fleet/fleet-settings.ts";
-import { forTags, tags, targetsOf, zoneName, type Tag } from "../fleet/fleet-map.ts";
+import { forTags, targetsOf, zoneName, type Tag } from "../fleet/fleet-map.ts";
 import type { GslbStrategySpec } from "../fleet/host-policy.ts";
 
 /** The longest threshold that a scenario sets. */
@@ -20,7 +20,7 @@ export function drawApplications(random: Random, settings: FleetSettings): reado
       zone,
       host: isWildcard ? `*.${base}` : base,
       queryName: isWildcard ? `shop.${base}` : base,
-      targets: forTags((tag) => drawTargets(random, tag, index)),
+      targets: forTags((tag) => drawTargets(random, tag, index), settings.tags),
     };
   });
 }
@@ -37,7 +37,7 @@ function drawTargets(random: Random, tag: Tag, index: number): readonly string[]
   return targetsOf(tag, index, families);
 }
 
-export function drawStrategy(random: Random): GslbStrategySpec {
+export function drawStrategy(random: Random, tags: readonly Tag[]): GslbStrategySpec {
   const threshold = pick(random, [undefined, 0, 5, 15, thresholdSecondsMax]);
   const common = {
     dnsTtlSeconds: integer(random, 1, 30),
@@ -47,7 +47,7 @@ export function drawStrategy(random: Random): GslbStrategySpec {
     case 0:
       return { type: "roundRobin", ...common };
     case 1:
-      return { type: "roundRobin", weight: drawWeights(random), ...common };
+      return { type: "roundRobin", weight: drawWeights(random, tags), ...common };
     case 2:
       return { type: "geoip", ...common };
     default: {
@@ -59,7 +59,7 @@ export function drawStrategy(random: Random): GslbStrategySpec {
 }
 
 /** Generates weights for some or all clusters. A weight is occasionally 0. */
-function drawWeights(random: Random): Readonly<Record<string, number>> {
+function drawWeights(random: Random, tags: readonly Tag[]): Readonly<Record<string, number>> {
   const weighted = tags.filter(() => chance(random, 0.8));
   return Object.fromEntries(
     (weighted.length > 0 ? weighted : tags).map((tag) => [

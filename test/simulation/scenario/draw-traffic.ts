@@ -1,7 +1,7 @@
 import type { Random } from "@meridian/runtime";
 import { endpointCount } from "../fleet/application.ts";
 import { chance, integer, pick, shuffled } from "../fleet/draws.ts";
-import { tags } from "../fleet/fleet-map.ts";
+import type { Tag } from "../fleet/fleet-map.ts";
 import {
   annotationsOf,
   type GslbStrategySpec,
@@ -21,7 +21,11 @@ const invalidAnnotations: readonly NonNullable<TrafficPolicy["invalid"]>[] = [
 ];
 
 /** Adds traffic annotations to a strategy. */
-export function drawPolicy(random: Random, spec: GslbStrategySpec, mayBeChecked: boolean): HostPolicy {
+export function drawPolicy(
+  random: Random,
+  spec: GslbStrategySpec,
+  { tags, mayBeChecked }: { readonly tags: readonly Tag[]; readonly mayBeChecked: boolean },
+): HostPolicy {
   const isFailover = spec.type === "failover";
   const traffic: TrafficPolicy = {
     ...(isFailover && chance(random, 0.6) && { order: shuffled(random, tags).slice(integer(random, 0, 1)) }),

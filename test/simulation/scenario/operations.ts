@@ -2,13 +2,14 @@ import type { Random } from "@meridian/runtime";
 import { namespaceName, type Application } from "../fleet/application.ts";
 import { between, chance, pick, shuffled } from "../fleet/draws.ts";
 import type { Fleet } from "../fleet/fleet.ts";
-import { tags, type Tag } from "../fleet/fleet-map.ts";
+import type { Tag } from "../fleet/fleet-map.ts";
 import { issuedChallenge, issuedDrain, type TransientObject } from "../fleet/operator-objects.ts";
 import type { Step } from "./step.ts";
 
 interface Setting {
   readonly random: Random;
   readonly applications: readonly Application[];
+  readonly tags: readonly Tag[];
   readonly meridianTags: readonly Tag[];
   readonly hasHealthChecks: boolean;
 }
@@ -33,7 +34,7 @@ export function drawOperations(
   return steps;
 }
 
-const drain: Operation = ({ random, applications, meridianTags }, { atMs, id }) => {
+const drain: Operation = ({ random, applications, tags, meridianTags }, { atMs, id }) => {
   const issuer = pick(random, meridianTags);
   const cluster = chance(random, 0.5) ? issuer : pick(random, tags);
   const host = chance(random, 0.3) ? pick(random, applications).host : undefined;
@@ -94,7 +95,7 @@ const plannedRestart: Operation = ({ random, meridianTags }, { atMs }) => {
 };
 
 /** Several outages, each just long enough to be noticed. */
-const flap: Operation = ({ random }, { atMs }) => {
+const flap: Operation = ({ random, tags }, { atMs }) => {
   const tag = pick(random, tags);
   const set = (fault: "drop" | undefined) => (fleet: Fleet) => {
     fleet.member(tag).dnsFault = fault;
@@ -107,7 +108,7 @@ const flap: Operation = ({ random }, { atMs }) => {
   );
 };
 
-const cutLink: Operation = ({ random }, { atMs }) => {
+const cutLink: Operation = ({ random, tags }, { atMs }) => {
   const [a, b] = shuffled(random, tags) as [Tag, Tag];
   return [
     { atMs, text: `block traffic between ${a} and ${b}`, act: ({ paths }) => paths.cut(a, b, true) },

@@ -3,7 +3,7 @@ import { endpointCount, type Application } from "../fleet/application.ts";
 import { between, chance, integer, pick, shuffled } from "../fleet/draws.ts";
 import type { Fleet } from "../fleet/fleet.ts";
 import type { FleetSettings } from "../fleet/fleet-settings.ts";
-import { clientName, dnsAddressesOf, forTags, parentName, tags, type Tag } from "../fleet/fleet-map.ts";
+import { clientName, dnsAddressesOf, forTags, parentName, type Tag } from "../fleet/fleet-map.ts";
 import { specOf, type HostPolicy } from "../fleet/host-policy.ts";
 import { drawBadObject } from "./bad-objects.ts";
 import { drawApplications, drawStrategy } from "./draw-applications.ts";
@@ -101,8 +101,8 @@ class ScenarioGenerator {
     const hasFailback = this.#hasAnnotations && of.applications.length > 2 && chance(of.policyRandom, 0.5);
     this.#applications = hasFailback ? of.applications.slice(0, -1) : of.applications;
     this.#failingBack = hasFailback ? of.applications.at(-1) : undefined;
-    this.#meridianTags = tags.filter((tag) => of.settings.kinds[tag] === "meridian");
-    this.#k8gbTags = tags.filter((tag) => of.settings.kinds[tag] === "k8gb");
+    this.#meridianTags = of.settings.tags.filter((tag) => of.settings.kinds[tag] === "meridian");
+    this.#k8gbTags = of.settings.tags.filter((tag) => of.settings.kinds[tag] === "k8gb");
     // Overlapping faults make most expectations about a delay, damping or a restart uncertain, so some scenarios have few.
     this.#isCalm = chance(of.policyRandom, 0.2);
     const enabled = kinds.filter((kind) => chance(random, 0.6) && this.#isPossible(kind) && !this.#isCalm);
@@ -115,13 +115,13 @@ class ScenarioGenerator {
     const needsMeridian = ["bad", "watches", "compact", "clock", "disk", "operator"].includes(kind);
     if (needsMeridian) return this.#meridianTags.length > 0;
     if (kind === "hang") return this.#k8gbTags.length > 0;
-    return kind !== "address" || tags.some((tag) => this.#settings.secondAddress[tag]);
+    return kind !== "address" || this.#settings.tags.some((tag) => this.#settings.secondAddress[tag]);
   }
 
   draw(length: ScenarioLength): Scenario {
     const initial = this.#applications.flatMap((application) => {
       const policies = this.#drawPolicies(application);
-      return tags.map((tag) => {
+      return this.#settings.tags.map((tag) => {
         const targets = this.#drawTargets(tag, application);
         this.#wanted.set(`${tag} ${application.name}`, {
           ready: chance(this.#random, 0.8),
@@ -146,6 +146,7 @@ class ScenarioGenerator {
       {
         random: this.#policyRandom,
         applications,
+        tags: this.#settings.tags,
         meridianTags: this.#meridianTags,
         hasHealthChecks: this.#hasHealthChecks,
       },
@@ -199,7 +200,7 @@ class ScenarioGenerator {
   }
 
   #flip(atMs: number): void {
-    const tag = pick(this.#random, tags);
+    const tag = pick(this.#random, this.#settings.tags);
     const application = pick(this.#random, this.#applications);
     const wanted = this.#wanted.get(`${tag} ${application.name}`)!;
     wanted.ready = !wanted.ready;
@@ -210,10 +211,10 @@ class ScenarioGenerator {
   /** Makes the primary fail once and recover. Returns the steps that create the application. */
   #failBack(application: Application): readonly Step[] {
     const random = this.#policyRandom;
-    const order = shuffled(random, tags);
+    const order = shuffled(random, this.#settings.tags);
     const primary = order[0]!;
     const spec = { type: "failover", primaryGeoTag: primary };
-    const initial = tags.map((tag) => {
+    const initial = this.#settings.tags.map((tag) => {
       const strategy = this.#k8gbTags.includes(tag)
         ? spec
         : { ...spec, traffic: { order, failbackDelaySeconds: 30 } };
@@ -235,21 +236,23 @@ class ScenarioGenerator {
 
   /** One strategy for all clusters. Its annotations occasionally differ, and k8gb ignores them. */
   #drawPolicies({ targets }: Application): Readonly<Record<Tag, HostPolicy>> {
-    const spec = drawStrategy(this.#random);
+    const { tags } = this.#settings;
+    const spec = drawStrategy(this.#random, tags);
     if (!this.#hasAnnotations) return forTags(() => spec);
     const random = this.#policyRandom;
     // Probing dozens of addresses would only cost time.
-    const mayBeChecked = this.#hasHealthChecks && tags.every((tag) => targets[tag].length <= 4);
-    const common = drawPolicy(random, spec, mayBeChecked);
+    const mayBeChecked =
+      this.#hasHealthChecks && this.#settings.tags.every((tag) => targets[tag].length <= 4);
+    const common = drawPolicy(random, spec, { tags, mayBeChecked });
     return forTags((tag) => {
       if (this.#k8gbTags.includes(tag)) return specOf(common);
-      return chance(random, 0.1) ? drawPolicy(random, spec, mayBeChecked) : common;
-    });
+      return chance(random, 0.1) ? drawPolicy(random, spec, { tags, mayBeChecked }) : common;
+    }, tags);
   }
 
   /** Changes a load balancer's addresses, possibly to none. */
   #readdress(atMs: number): void {
-    const tag = pick(this.#random, tags);
+    const tag = pick(this.#random, this.#settings.tags);
     const application = pick(this.#random, this.#applications);
     this.#wanted.get(`${tag} ${application.name}`)!.targets = this.#drawTargets(tag, application);
     this.#steps.push(this.#apply(atMs, tag, application));
@@ -264,7 +267,7 @@ class ScenarioGenerator {
   #edit(atMs: number): void {
     const application = pick(this.#random, this.#applications);
     const policies = this.#drawPolicies(application);
-    for (const tag of tags) {
+    for (const tag of this.#settings.tags) {
       const wanted = this.#wanted.get(`${tag} ${application.name}`)!;
       if (wanted.strategy === undefined) continue;
       wanted.strategy = policies[tag];
@@ -278,7 +281,7 @@ class ScenarioGenerator {
    */
   #recreate(atMs: number): void {
     const application = pick(this.#random, this.#applications.slice(1));
-    const tag = pick(this.#random, tags);
+    const tag = pick(this.#random, this.#settings.tags);
     const wanted = this.#wanted.get(`${tag} ${application.name}`)!;
     const { strategy } = wanted;
     if (strategy === undefined) return;
@@ -350,7 +353,7 @@ class ScenarioGenerator {
   }
 
   #dnsFault(atMs: number): void {
-    const tag = pick(this.#random, tags);
+    const tag = pick(this.#random, this.#settings.tags);
     const fault = pick(this.#random, ["drop", "servfail"] as const);
     const setFault = (value: typeof fault | undefined) => (fleet: Fleet) => {
       fleet.member(tag).dnsFault = value;
@@ -366,7 +369,7 @@ class ScenarioGenerator {
   }
 
   #crash(atMs: number): void {
-    const tag = pick(this.#random, tags);
+    const tag = pick(this.#random, this.#settings.tags);
     const kind = pick(this.#random, ["power", "process"] as const);
     const downMs = pick(this.#random, [between(this.#random, 1, 300), between(this.#random, 300, 25_000)]);
     this.#steps.push(
@@ -412,7 +415,7 @@ class ScenarioGenerator {
   }
 
   #tamper(atMs: number): void {
-    const tag = pick(this.#random, tags);
+    const tag = pick(this.#random, this.#settings.tags);
     const application = pick(this.#random, this.#applications);
     const how = pick(this.#random, ["delete", "edit"] as const);
     this.#steps.push({
@@ -426,7 +429,7 @@ class ScenarioGenerator {
   #address(atMs: number): void {
     const tag = pick(
       this.#random,
-      tags.filter((each) => this.#settings.secondAddress[each]),
+      this.#settings.tags.filter((each) => this.#settings.secondAddress[each]),
     );
     const address = pick(this.#random, dnsAddressesOf(tag, this.#settings));
     const set = (value: string | undefined) => (fleet: Fleet) => {
@@ -473,10 +476,10 @@ class ScenarioGenerator {
 
   /** Picks a cluster and another node, which is usually also a cluster. */
   #pair(): readonly [string, string] {
-    const a = pick(this.#random, tags);
+    const a = pick(this.#random, this.#settings.tags);
     const others = [
-      ...tags.filter((tag) => tag !== a),
-      ...tags.filter((tag) => tag !== a),
+      ...this.#settings.tags.filter((tag) => tag !== a),
+      ...this.#settings.tags.filter((tag) => tag !== a),
       clientName,
       parentName,
     ];
