@@ -308,6 +308,18 @@ test("a flapping peer is avoided, unless the host has a split-brain threshold", 
   assert.deepEqual(answersOf([step, tolerant]).get("us"), ["za", "eu"]);
 });
 
+test("waiting clusters keep their order while the only steady standby is avoided", () => {
+  const policy = { ...plain, ...delayed };
+  const recovered = { second: 20, healthy: ["eu", "za", "us"], policy };
+  const answers = answersOf([
+    { ...recovered, second: 0 },
+    { second: 10, healthy: ["za"], policy },
+    recovered,
+    { ...recovered, second: 21, fleet: { drains: [], flapping: ["za"] } },
+  ]);
+  for (const [self, each] of answers) assert.deepEqual(each, ["eu", "za", "za", "eu"], self);
+});
+
 test("under any policy and history, clusters agree and answer from healthy clusters while there is one", () => {
   const { random } = new Simulation({ seed: 17 }).node({ name: "test", addresses: [] }).runtime;
   const pick = <T>(items: readonly T[]): T => items[random.uint32() % items.length]!;

@@ -56,19 +56,24 @@ export function afterRecreation({ standing }: Member, members: readonly Member[]
   return isReplaced && standing.phase !== undefined ? withPhase(standing, "failed", now) : standing;
 }
 
-/** Defers each healthy cluster that is held back, if a less preferred one is healthy and is not. */
+/**
+ * Defers the healthy clusters that are held back, if one of them is preferred to a healthy one that is not. It defers all
+ * of them, or the last would overtake the first whenever that standby is avoided for another reason.
+ */
 export function failbackDeferrals(members: readonly Member[], facts: FailbackFacts): readonly Deferral[] {
   const { policy } = facts;
   if (delayMsOf(policy) === undefined) return [];
   const waits = (member: Member): boolean => isWaiting(member.standing) || waitsElsewhere(member, members);
   const isHeldBack = (member: Member): boolean => waits(member) || isReturning(member, facts);
   const healthy = members.filter(({ serves }) => serves);
-  return healthy.filter(isHeldBack).flatMap((member): Deferral[] => {
-    if (!healthy.some((other) => other.rank > member.rank && !isHeldBack(other))) return [];
+  const heldBack = healthy.filter(isHeldBack);
+  const firstRank = Math.min(...heldBack.map(({ rank }) => rank));
+  if (!healthy.some((other) => other.rank > firstRank && !isHeldBack(other))) return [];
+  return heldBack.map((member): Deferral => {
     const text = waits(member)
       ? waitText(policy)
       : "has not yet reported whether its outage starts the failback delay";
-    return [{ geoTag: member.geoTag, rule: "FailbackDelay", text, until: endOf(member.standing, policy) }];
+    return { geoTag: member.geoTag, rule: "FailbackDelay", text, until: endOf(member.standing, policy) };
   });
 }
 
