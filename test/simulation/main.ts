@@ -5,14 +5,18 @@ import type { SimLogLine } from "@meridian/runtime/sim";
 import { matrixPages } from "./matrix/matrix-text.ts";
 import { addCounts, countsText, type Feature } from "./observation/feature-counts.ts";
 import { runSeed } from "./run-seed.ts";
+import { examples } from "./scenario/examples.ts";
+import { agreementFamily, generalFamily, type Family } from "./scenario/families.ts";
 import { violationText } from "./violation-text.ts";
 
 /**
  * `npm run sim -- --seed N [--verbose]` runs one seed; `npm run sim -- --seeds 100 [--from N] [--record]` runs a range, and
- * adds a line about it to `.cache/simulation.jsonl`; `npm run sim -- --matrix` writes the partition matrix.
+ * adds a line about it to `.cache/simulation.jsonl`; `npm run sim -- --matrix` writes the partition matrix. `--family NAME` selects
+ * the agreement scenarios or one of the examples.
  */
 const { values } = parseArgs({
   options: {
+    family: { type: "string" },
     seed: { type: "string" },
     seeds: { type: "string" },
     from: { type: "string", default: "1" },
@@ -30,6 +34,14 @@ if (values.matrix) {
   process.exit();
 }
 
+const families: Readonly<Record<string, Family>> = {
+  general: generalFamily,
+  agreement: agreementFamily,
+  ...examples,
+};
+const family = families[values.family ?? "general"];
+if (family === undefined) throw new Error(`--family must be one of ${Object.keys(families).join(", ")}`);
+
 const first = Number(values.seed ?? values.from);
 const count = values.seed === undefined ? Number(values.seeds ?? 100) : 1;
 const commit = values.record ? commitOfSources() : undefined;
@@ -39,13 +51,16 @@ const checkCounts = new Map<number, number>();
 const featureCounts = new Map<Feature, number>();
 const startedMs = performance.now();
 for (let seed = first; seed < first + count; seed++) {
-  const result = await runSeed(seed, values.verbose ? { onLog: printLog, onStep: printStep } : {});
+  const result = await runSeed(seed, {
+    family,
+    ...(values.verbose && { onLog: printLog, onStep: printStep }),
+  });
   addCounts(checkCounts, result.checkCounts);
   addCounts(featureCounts, result.featureCounts);
   virtualMs += result.virtualMs;
   if (result.violation !== undefined) {
     failed.push(seed);
-    console.log(violationText(result));
+    console.log(violationText(result, values.family));
   } else if (count === 1) {
     console.log(
       `seed ${seed} passed: ${(result.virtualMs / 1000).toFixed(0)} virtual seconds, trace ${result.traceHash}`,
@@ -61,6 +76,7 @@ console.log(`checks per invariant: ${countsText(checkCounts)}`);
 console.log(`checks per feature: ${countsText(featureCounts)}`);
 if (values.record) {
   const line = {
+    family: values.family,
     from: first,
     seeds: count,
     failed,

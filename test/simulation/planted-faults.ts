@@ -2,6 +2,7 @@ import { forTags } from "./fleet/fleet-map.ts";
 import type { FleetSettings } from "./fleet/fleet-settings.ts";
 import type { FaultHooks } from "./fleet/fault-hooks.ts";
 import { wrappedRuntime } from "./fleet/wrapped-runtime.ts";
+import { forgettingWaits, PrivateDampingClient, PrivateDelayClient } from "./faults/private-histories.ts";
 import { replyingToResponses, answeringOnlyEdns } from "./faults/wrong-answers.ts";
 import {
   BackingOffClient,
@@ -31,12 +32,16 @@ import {
   withoutGeoPolicy,
   withoutZeroWeights,
 } from "./faults/wrong-zones.ts";
+import { examples } from "./scenario/examples.ts";
+import type { Family } from "./scenario/families.ts";
 
 /** A plausible bug, and the invariant whose checker must detect it. */
 export interface PlantedFault {
   readonly name: string;
   readonly invariant: number;
   readonly plant: FaultHooks;
+  /** Default: `generalFamily`. */
+  readonly family?: Family;
   /** A seed that is known to trigger the bug. It is tried first. */
   readonly seed?: number;
   /** The fleet settings that the bug needs in order to have an effect. */
@@ -212,6 +217,33 @@ export const plantedFaults: readonly PlantedFault[] = [
   },
   { name: "the failover order is ignored", invariant: 3, seed: 6, plant: ignoring("failover-order") },
   { name: "the failback delay is ignored", invariant: 3, seed: 3, plant: ignoring("failback-delay") },
+  {
+    name: "an isolation of the primary for 3 s makes its peers delay it",
+    invariant: 3,
+    family: examples["isolated-primary"],
+    plant: { dnsClient: (runtime, { dns }) => new PrivateDelayClient(runtime, { from: dns.address }) },
+    settings: noneKeyed,
+  },
+  {
+    name: "an isolated standby delays the primary",
+    invariant: 3,
+    family: examples["isolated-standby"],
+    plant: { dnsClient: (runtime, { dns }) => new PrivateDelayClient(runtime, { from: dns.address }) },
+    settings: noneKeyed,
+  },
+  {
+    name: "two clusters with a flapping link damp each other",
+    invariant: 3,
+    family: examples["flapping-link"],
+    plant: { dnsClient: (runtime, { dns }) => new PrivateDampingClient(runtime, { from: dns.address }) },
+    settings: noneKeyed,
+  },
+  {
+    name: "a delay is lost with a recreated Gslb",
+    invariant: 3,
+    family: examples["recreated-gslb"],
+    plant: { authority: forgettingWaits },
+  },
   { name: "the weights annotation is ignored", invariant: 3, seed: 43, plant: ignoring("weights") },
   { name: "the last healthy targets are not kept", invariant: 3, seed: 14, plant: ignoring("when-all-down") },
   {

@@ -16,11 +16,12 @@ import { InformerConsistency } from "./invariants/informer-consistency.ts";
 import { mayBeTruncated } from "./k8gb/k8gb-exceptions.ts";
 import type { Feature } from "./observation/feature-counts.ts";
 import { FleetObserver } from "./observation/fleet-observer.ts";
-import { thresholdSecondsMax } from "./scenario/draw-applications.ts";
-import { drawScenario } from "./scenario/scenario.ts";
+import { generalFamily, type Family } from "./scenario/families.ts";
 import type { Step } from "./scenario/step.ts";
 
 export interface RunSeedOptions {
+  /** Default: `generalFamily`. */
+  readonly family?: Family | undefined;
   readonly plant?: FaultHooks;
   /** Overrides the fleet settings that the seed selects. */
   readonly settings?: Partial<FleetSettings> | undefined;
@@ -49,8 +50,20 @@ export interface RunResult {
   readonly featureCounts: ReadonlyMap<Feature, number>;
 }
 
-/** Seeds up to this one, which include those that CI runs, generate long scenarios. */
-const longSeeds = 1_000;
+/** In the order of the invariants' numbers. */
+const checkers = [
+  HealthyTargets,
+  AnsweredHosts,
+  ConsistentSelection,
+  FreshViews,
+  InformerConsistency,
+  DurableWrites,
+  ReportedErrors,
+  AccessControl,
+  FailureDetection,
+  ServedChallenges,
+];
+
 /** The check interval while nothing changes. A time limit can expire without any change. */
 const checkEveryMs = 200;
 
@@ -75,15 +88,17 @@ class SeedRun {
   invariants: readonly Invariant[] = [];
   observer: FleetObserver | undefined;
   readonly #options: RunSeedOptions;
+  readonly #family: Family;
   #violation: Violation | undefined;
   #checkedAtMs = 0;
 
   constructor(seed: number, options: RunSeedOptions) {
     this.#options = options;
+    this.#family = options.family ?? generalFamily;
     this.fleet = new Fleet({
       seed,
       plant: options.plant ?? {},
-      settings: options.settings,
+      settings: { ...this.#family.settings(seed), ...options.settings },
       onViolation: (invariant, message) => this.#report(invariant, message),
       onLog: options.onLog,
     });
@@ -102,7 +117,7 @@ class SeedRun {
     const { simulation } = this.fleet;
     await simulation.complete(this.fleet.start());
 
-    const scenario = drawScenario(this.fleet, simulation.seed <= longSeeds ? "long" : "short");
+    const scenario = this.#family.scenario(this.fleet);
     this.fleet.ingress.start(scenario.applications);
     const observer = new FleetObserver(this.fleet, scenario.applications);
     this.observer = observer;
@@ -116,7 +131,9 @@ class SeedRun {
     await simulation.run({ untilMs: repairMs });
     this.#options.onStep?.(simulation.nowMs, "clear all faults");
     this.fleet.repair();
-    await simulation.run({ untilMs: repairMs + quietMs(observer) });
+    await simulation.run({
+      untilMs: repairMs + this.#family.quietMs(this.fleet.settings, observer.seenMsMax),
+    });
 
     this.#checkRecovered(observer);
     for (const invariant of this.invariants) invariant.finish?.();
@@ -129,19 +146,9 @@ class SeedRun {
   }
 
   #checkersOf(observer: FleetObserver): readonly Invariant[] {
-    const report = (invariant: number) => (message: string) => this.#report(invariant, message);
-    return [
-      new HealthyTargets(observer, report(1)),
-      new AnsweredHosts(observer, report(2)),
-      new ConsistentSelection(observer, report(3)),
-      new FreshViews(observer, report(4)),
-      new InformerConsistency(observer, report(5)),
-      new DurableWrites(observer, report(6)),
-      new ReportedErrors(observer, report(7)),
-      new AccessControl(observer, report(8)),
-      new FailureDetection(observer, report(9)),
-      new ServedChallenges(observer, report(10)),
-    ];
+    return this.#family.invariants.map(
+      (number) => new checkers[number - 1]!(observer, (message) => this.#report(number, message)),
+    );
   }
 
   #observe(observer: FleetObserver): void {
@@ -183,10 +190,4 @@ class SeedRun {
   #stopAtViolation(): void {
     if (this.#violation !== undefined) throw new Error(this.#violation.message);
   }
-}
-
-/** The recovery time after faults are cleared. It exceeds every threshold, backoff and keepalive timeout. */
-function quietMs({ fleet: { settings }, seenMsMax }: FleetObserver): number {
-  const forMeridian = 1000 * thresholdSecondsMax + 3 * settings.periodMs + 75_000;
-  return Math.max(forMeridian, settings.zonePeriodMs + 2 * seenMsMax + 10_000);
 }

@@ -1,6 +1,6 @@
 import type { Authority, RecordSet } from "@meridian/dns";
 
-type SetsChange = (sets: readonly RecordSet[]) => readonly RecordSet[];
+type SetsChange = (sets: readonly RecordSet[], name: string) => readonly RecordSet[];
 
 /** Applies `change` to every write to the zones that are added to the authority from now on. */
 export function changingZones(change: SetsChange): (authority: Authority) => void {
@@ -9,7 +9,7 @@ export function changingZones(change: SetsChange): (authority: Authority) => voi
     authority.setZone = (zone) => {
       const replace = zone.replace.bind(zone);
       zone.replace = (changes, step) =>
-        replace(new Map([...changes].map(([name, sets]) => [name, change(sets)])), step);
+        replace(new Map([...changes].map(([name, sets]) => [name, change(sets, name)])), step);
       setZone(zone);
     };
   };

@@ -18,7 +18,7 @@ interface ProcessState {
   readonly runtime: Runtime;
   storage?: Storage;
   cluster?: StartedCluster;
-  readySinceMs?: number;
+  readySinceMs?: number | undefined;
   /** When the operator was killed. The DNS server keeps running. */
   operatorDiedAtMs?: number;
 }
@@ -68,7 +68,7 @@ export class FleetCluster implements Member {
   }
 
   get up(): boolean {
-    return this.#current !== undefined;
+    return this.#current !== undefined && !this.node.paused;
   }
 
   /** The running components, or `undefined` until the process has started them. */
@@ -126,6 +126,20 @@ export class FleetCluster implements Member {
     if (!this.#isDiskBroken) this.failedAtMs = current.operatorDiedAtMs;
     void current.cluster.operator.stop();
     this.#options.plant.operatorDeath?.(current.cluster);
+  }
+
+  /** Suspends the process, like SIGSTOP. To the checkers, this is an outage that loses no state. */
+  pause(): void {
+    if (this.worksSinceMs === undefined || this.isShuttingDown) return;
+    this.#current!.readySinceMs = undefined;
+    this.failedAtMs = this.#options.simulation.nowMs;
+    this.node.pause();
+  }
+
+  resume(): void {
+    if (!this.node.paused) return;
+    this.#current!.readySinceMs = this.#options.simulation.nowMs;
+    this.node.resume();
   }
 
   /** Makes all disk operations fail until the process crashes. */

@@ -15,7 +15,7 @@ import {
 } from "./fleet-map.ts";
 import { drawSettings, type FleetSettings } from "./fleet-settings.ts";
 import { IngressServers } from "./ingress-servers.ts";
-import type { IssuedChallenge, IssuedDrain } from "./operator-objects.ts";
+import type { IssuedChallenge, IssuedDrain, IssuedFailback } from "./operator-objects.ts";
 import type { Member } from "./member.ts";
 import { startParentServer } from "./parent-server.ts";
 import { Paths } from "./paths.ts";
@@ -48,8 +48,9 @@ export class Fleet {
   readonly client: SimNode;
   readonly paths: Paths;
   readonly ingress: IngressServers;
-  /** Every drain and challenge that the scenario has issued, including the deleted ones. */
+  /** Every drain, failback request and challenge that the scenario has issued, including the deleted ones. */
   readonly drains: IssuedDrain[] = [];
+  readonly failbacks: IssuedFailback[] = [];
   readonly challenges: IssuedChallenge[] = [];
   readonly #peers: Readonly<Record<Tag, readonly Tag[]>>;
   #parentAuthority: Authority | undefined;
@@ -144,6 +145,7 @@ export class Fleet {
         this.paths.restore(a, b);
       }
     this.ingress.repair();
+    for (const cluster of this.clusters.values()) cluster.resume();
     for (const member of this.members.values()) {
       member.dnsFault = undefined;
       member.deadAddress = undefined;

@@ -12,11 +12,11 @@ export interface GslbStrategySpec {
 /** What a Gslb's annotations are meant to say. */
 export interface TrafficPolicy {
   readonly order?: readonly Tag[];
-  readonly failbackDelaySeconds?: number;
+  readonly failbackDelaySeconds?: number | "manual";
   /** Whether the weights are in an annotation instead of the spec. */
   readonly isWeightAnnotated?: boolean;
-  /** `last-healthy`, or the fallback addresses in sorted order. */
-  readonly whenAllDown?: "last-healthy" | readonly string[];
+  /** A mode, or the fallback addresses in sorted order. */
+  readonly whenAllDown?: "all" | "last-healthy" | readonly string[];
   readonly minReady?: { readonly value: number; readonly isPercent: boolean };
   /** Whether the cluster probes its own addresses over HTTP. */
   readonly isChecked?: boolean;
@@ -42,6 +42,16 @@ const healthCheck = {
 /** The time limit for a verdict of that check: two intervals and a timeout. */
 export const healthCheckMs = 4_500;
 
+/** The failback delay: 0 without one, and `Infinity` under `manual`. */
+export function delayMsOf(policy: HostPolicy | null): number {
+  const seconds = policy?.traffic?.failbackDelaySeconds ?? 0;
+  return seconds === "manual" ? Infinity : 1000 * seconds;
+}
+
+export function thresholdMsOf(policy: HostPolicy | null): number {
+  return 1000 * (policy?.splitBrainThresholdSeconds ?? 0);
+}
+
 /** The spec's strategy. This is all that k8gb reads. */
 export function specOf({ traffic, ...spec }: HostPolicy): GslbStrategySpec {
   if (traffic?.isWeightAnnotated !== true) return spec;
@@ -56,9 +66,11 @@ export function annotationsOf(policy: HostPolicy): Readonly<Record<string, strin
   return {
     [policyAnnotation]: JSON.stringify(policy),
     ...(order && { "meridian/failover-order": order.join(",") }),
-    ...(failbackDelaySeconds && { "meridian/failback-delay": `${failbackDelaySeconds}s` }),
+    ...(failbackDelaySeconds && {
+      "meridian/failback-delay": failbackDelaySeconds === "manual" ? "manual" : `${failbackDelaySeconds}s`,
+    }),
     ...(isWeightAnnotated && { "meridian/weights": weights.join(",") }),
-    ...(whenAllDown === "last-healthy" && { "meridian/when-all-down": whenAllDown }),
+    ...(typeof whenAllDown === "string" && { "meridian/when-all-down": whenAllDown }),
     ...(Array.isArray(whenAllDown) && { "meridian/fallback-addresses": whenAllDown.join(",") }),
     ...(minReady && { "meridian/min-ready": `${minReady.value}${minReady.isPercent ? "%" : ""}` }),
     ...(isChecked && healthCheck),

@@ -21,12 +21,13 @@ export interface Member {
   dnsFault: DnsFault | undefined;
   /** A DNS server address on which all traffic is dropped. */
   deadAddress: string | undefined;
+  /** Whether the process is running and not paused. */
   readonly up: boolean;
   /** Since when the DNS server has been ready, or `undefined` if it is not. */
   readonly answersSinceMs: number | undefined;
   /** Since when the operator has been reconciling as well, or `undefined` if it is not. */
   readonly worksSinceMs: number | undefined;
-  /** When the cluster last crashed or became unable to write. */
+  /** When the cluster last crashed, was paused or became unable to write. */
   readonly failedAtMs: number;
   /** When the wall clock last jumped. */
   readonly clockMovedAtMs: number;

@@ -2,7 +2,7 @@ import type { KubeObject, ResourceType } from "@meridian/kube";
 import { collectionKey, types, type Application } from "./application.ts";
 import type { Tag } from "./fleet-map.ts";
 
-/** The namespace in which the operator reads its keys, its geo map and drains. */
+/** The namespace in which the operator reads its keys, its geo map, drains and failback requests. */
 export const operatorNamespace = "k8gb";
 
 /** An object that the scenario creates once and may delete later. */
@@ -25,6 +25,15 @@ export interface DrainRequest {
 
 export interface IssuedDrain extends DrainRequest, TransientObject {}
 
+export interface FailbackRequest {
+  /** The cluster that stores the request. */
+  readonly issuer: Tag;
+  /** Default: all hosts. */
+  readonly host: string | undefined;
+}
+
+export interface IssuedFailback extends FailbackRequest, TransientObject {}
+
 export interface ChallengeRequest {
   readonly issuer: Tag;
   readonly application: Application;
@@ -42,6 +51,16 @@ export function issuedDrain(name: string, request: DrainRequest): IssuedDrain {
     kind: "ConfigMap",
     metadata: { namespace: operatorNamespace, name, labels: { "meridian/drain": "true" } },
     data: { cluster, ...(host && { hosts: host }), ...(until && { until: new Date(until).toISOString() }) },
+  };
+  return { ...request, ...transient(types.configMap, object) };
+}
+
+export function issuedFailback(name: string, request: FailbackRequest): IssuedFailback {
+  const object = {
+    apiVersion: "v1",
+    kind: "ConfigMap",
+    metadata: { namespace: operatorNamespace, name, labels: { "meridian/failback": "true" } },
+    data: { ...(request.host && { hosts: request.host }) },
   };
   return { ...request, ...transient(types.configMap, object) };
 }

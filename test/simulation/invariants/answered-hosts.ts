@@ -3,11 +3,13 @@ import { clientName, dnsAddressesOf, parentName, zoneName, type Tag } from "../f
 import { servedZone, targetsIn } from "../observation/direct-query.ts";
 import type { ApplicationFacts } from "../observation/cluster-facts.ts";
 import type { FleetObserver } from "../observation/fleet-observer.ts";
+import type { Expectation } from "../observation/observed-fleet.ts";
 import type { Invariant, Report } from "./invariant.ts";
 
 /**
- * Invariant 2: the answer is not empty while one cluster is healthy and reachable, and it includes every address family
- * that the selected clusters have. A host that exists never gets NXDOMAIN.
+ * Invariant 2: the answer is not empty while one cluster is healthy and reachable, or while the all-down policy names
+ * addresses. It includes every address family that the selected clusters have.
+ * A host that exists never gets NXDOMAIN.
  */
 export class AnsweredHosts implements Invariant {
   readonly number = 2;
@@ -44,17 +46,19 @@ export class AnsweredHosts implements Invariant {
         this.#checkExists(tag, facts);
         this.#checkPeerOnlyHost(tag, facts);
         const expectation = this.#observer.expectation(tag, facts);
-        if (expectation === undefined || expectation.usable.size === 0) continue;
+        if (expectation === undefined || !mustBeAnswered(expectation)) continue;
         this.#checkCount++;
         const { host } = facts.application;
         const answer = facts.answer.value;
         const healthy = [...expectation.usable.keys()].join(", ");
+        const reason =
+          healthy === "" ? "its all-down policy names addresses" : `it sees ${healthy} as healthy`;
         if (answer === null || targetsIn(answer).length === 0) {
-          this.#report(`${tag} returns an empty answer for ${host}, although it sees ${healthy} as healthy`);
+          this.#report(`${tag} returns an empty answer for ${host}, although ${reason}`);
           continue;
         }
         // An address family may be missing while a peer's state is still unknown.
-        if (!expectation.isComplete) continue;
+        if (!expectation.isComplete || (expectation.remembered?.length ?? 0) > 0) continue;
         // k8gb supports only IPv4.
         const families = fleet.member(tag).kind === "k8gb" ? (["A"] as const) : (["A", "AAAA"] as const);
         const missing = families.filter(
@@ -85,7 +89,7 @@ export class AnsweredHosts implements Invariant {
       .applications.find((each) => each.application === application);
     const expectation = facts && this.#observer.expectation(answer.tag, facts);
     const isSteady = facts !== undefined && facts.answer.sinceMs < this.#resolvingSinceMs;
-    if (expectation === undefined || expectation.usable.size === 0 || !isSteady) return;
+    if (expectation === undefined || !mustBeAnswered(expectation) || !isSteady) return;
     this.#checkCount++;
     if (answer.targets.length === 0)
       this.#report(`a resolver got an empty answer for ${host} from ${answer.tag} at ${nowMs.toFixed(0)} ms`);
@@ -185,6 +189,10 @@ export class AnsweredHosts implements Invariant {
   #isClear(name: string): boolean {
     return this.#observer.fleet.paths.between(clientName, name) === "clear";
   }
+}
+
+function mustBeAnswered({ usable, isComplete, answers }: Expectation): boolean {
+  return usable.size > 0 || (isComplete && answers.every((targets) => targets.length > 0));
 }
 
 function familyOf(target: string): "A" | "AAAA" {

@@ -8,22 +8,27 @@ import {
 } from "../observation/direct-query.ts";
 import type { ApplicationFacts } from "../observation/cluster-facts.ts";
 import type { FleetObserver } from "../observation/fleet-observer.ts";
+import { isHealed } from "../observation/healing.ts";
+import type { Expectation } from "../observation/observed-fleet.ts";
 import type { Invariant, Report } from "./invariant.ts";
+import { OneAnswer } from "./one-answer.ts";
+import { RightStandings } from "./right-standings.ts";
 
 /** How many times a weighted answer is sampled after each change. */
 const draws = 6;
 
 /**
- * Invariant 3: with equal specs and fresh views, all clusters select the same clusters. Under failover, that is
- * the first healthy cluster in the order that is not avoided.
+ * Invariant 3: clusters with equal policies that reach the same peers give one answer (`OneAnswer`), from standings that
+ * match what has happened (`RightStandings`).
  *
- * Each cluster is compared with a model of its specification, and a Meridian cluster is compared with a k8gb cluster
- * that has the same peer data. The answers that clients receive must also respect weights and client location.
+ * Each cluster is also compared with a model of its specification, and a Meridian cluster is compared with a k8gb cluster
+ * that has the same peer data. The answers that clients receive must respect weights and client location.
  */
 export class ConsistentSelection implements Invariant {
   readonly number = 3;
   readonly #observer: FleetObserver;
   readonly #report: Report;
+  readonly #parts: readonly { check(): void }[];
   #checkCount = 0;
   /** The queries that a client at each site sends, by application name. */
   readonly #siteQueries: ReadonlyMap<string, readonly (readonly [Tag, PackedQueries])[]>;
@@ -33,6 +38,7 @@ export class ConsistentSelection implements Invariant {
   constructor(observer: FleetObserver, report: Report) {
     this.#observer = observer;
     this.#report = report;
+    this.#parts = [new OneAnswer(observer, report), new RightStandings(observer, report)];
     this.#siteQueries = new Map(
       observer.applications.map(({ name, queryName }) => [
         name,
@@ -46,6 +52,7 @@ export class ConsistentSelection implements Invariant {
   }
 
   check(): void {
+    for (const part of this.#parts) part.check();
     for (const tag of this.#observer.fleet.tags)
       for (const facts of this.#observer.facts(tag).applications) this.#checkSelection(tag, facts);
     const { clusters, k8gbClusters } = this.#observer.fleet;
@@ -56,16 +63,35 @@ export class ConsistentSelection implements Invariant {
   #checkSelection(tag: Tag, facts: ApplicationFacts): void {
     const expectation = this.#observer.expectation(tag, facts);
     const answer = facts.answer.value;
+    this.#checkModel(tag, facts, expectation);
     if (expectation?.isComplete !== true || answer === null) return;
     this.#checkCount++;
     const found = targetsIn(answer);
     for (const feature of expectation.features) this.#observer.features.add(feature);
+    if (found.some((target) => expectation.remembered?.includes(ownerOf(target)!))) return;
     if (!expectation.answers.some((expected) => expected.join() === found.join()))
       this.#report(
         `${tag} answers ${facts.application.host} with ${listed(found)}; given ` +
           `${JSON.stringify(facts.strategy.value)} and its peer data, expected ${expectation.answers.map(listed).join(", or ")}`,
       );
     else if (expectation.usable.size > 0) this.#checkClients(tag, facts);
+  }
+
+  /** Once the fleet has healed, the model itself may not leave a choice. */
+  #checkModel(tag: Tag, facts: ApplicationFacts, expectation: Expectation | undefined): void {
+    const observer = this.#observer;
+    if (
+      facts.strategy.value === null ||
+      !observer.fleet.clusters.has(tag) ||
+      expectation?.isObserved === true
+    )
+      return;
+    if (!isHealed(observer, facts)) return;
+    observer.features.add("one answer");
+    if (expectation?.isComplete !== true || expectation.answers.length !== 1)
+      this.#report(
+        `the model has no single answer of ${tag} for ${facts.application.host}, although the fleet has healed`,
+      );
   }
 
   /** Compares a Meridian cluster with a k8gb cluster that has the same spec and peer data. */

@@ -34,8 +34,6 @@ export class HealthyTargets implements Invariant {
   #checkCount = 0;
   /** Keyed by target address, which is unique across clusters and applications. */
   readonly #peerTargets = forTags(() => new Map<string, PeerTarget>());
-  /** The targets that each cluster has answered with while they were healthy. */
-  readonly #answeredHealthy = forTags(() => new Set<string>());
   readonly #processes = new Map<Tag, ProcessState>();
 
   constructor(observer: FleetObserver, report: Report) {
@@ -69,8 +67,7 @@ export class HealthyTargets implements Invariant {
     for (const target of targetsIn(facts.answer.value)) {
       this.#checkCount++;
       const problem = this.#problemWith(tag, facts, target);
-      if (problem === undefined) this.#answeredHealthy[tag].add(target);
-      else if (!this.#isAllDownTarget(tag, facts, target))
+      if (problem !== undefined && !this.#isAllDownTarget(tag, facts, target))
         this.#report(`${tag} answers ${facts.application.host} with ${problem}`);
     }
   }
@@ -86,10 +83,56 @@ export class HealthyTargets implements Invariant {
   /** Whether the host's all-down policy names the target, and no cluster is certain to be healthy. */
   #isAllDownTarget(tag: Tag, facts: ApplicationFacts, target: string): boolean {
     if ((this.#observer.expectation(tag, facts)?.usable.size ?? 0) > 0) return false;
-    return this.#policiesInEffect(tag, facts).some(({ traffic }) =>
-      traffic?.whenAllDown === "last-healthy"
-        ? this.#answeredHealthy[tag].has(target)
-        : traffic?.whenAllDown?.includes(target),
+    return this.#policiesInEffect(tag, facts).some(({ traffic }) => {
+      const mode = traffic?.whenAllDown;
+      return typeof mode === "string"
+        ? this.#isAddressUsable(facts, { tag, target, mode })
+        : mode?.includes(target);
+    });
+  }
+
+  /**
+   * `all` and `last-healthy` name the current addresses of reachable clusters. `last-healthy` needs a host that has been
+   * healthy, and names a lost cluster's addresses only if no reachable cluster has any.
+   */
+  #isAddressUsable(
+    facts: ApplicationFacts,
+    of: { readonly tag: Tag; readonly target: string; readonly mode: "all" | "last-healthy" },
+  ): boolean {
+    const observer = this.#observer;
+    const { fleet, nowMs } = observer;
+    const { tag, target, mode } = of;
+    const owner = ownerOf(target);
+    if (owner === undefined) return false;
+    const there = observer.sameIn(owner, facts);
+    const lastMs = there.addressHistory.last(target);
+    const wasHealthy = fleet.tags.some((each) => observer.sameIn(each, facts).own.sinceMs > 0);
+    if (lastMs === undefined || (mode === "last-healthy" && !wasHealthy)) return false;
+    if (nowMs <= (observer.readySince(tag) ?? nowMs) + this.#firstPollMs(tag)) return true;
+    if (owner !== tag && observer.isLost(tag, owner))
+      return mode === "last-healthy" && !this.#hasAddresses(tag, facts);
+    // A peer that publishes no addresses while it is unhealthy is remembered with its last ones.
+    if (
+      owner !== tag &&
+      typeof there.strategy.value?.traffic?.whenAllDown !== "string" &&
+      there.strategy.value !== null
+    )
+      return true;
+    if (!fleet.clusters.has(owner) || observer.mayKeepAddresses(owner, there)) return true;
+    const goneMs = Math.min(lastMs, there.strategy.value === null ? there.strategy.sinceMs : Infinity);
+    const graceMs = there.addresses.value.length === 0 ? fleet.settings.addressGraceMs : 0;
+    const sinceMs =
+      Math.max(goneMs, there.strategy.sinceMs, graceMs > 0 ? there.addresses.sinceMs : 0) + graceMs;
+    const withdrawnMs = observer.facts(owner).working.heldAt(sinceMs, observer.timeLimits(owner).localMs);
+    return nowMs <= (owner === tag ? withdrawnMs : observer.link(tag, owner).seenAt(withdrawnMs));
+  }
+
+  /** Whether the cluster is certain to know addresses of its own or of a reachable peer. */
+  #hasAddresses(tag: Tag, facts: ApplicationFacts): boolean {
+    return (
+      this.#observer
+        .expectation(tag, facts)
+        ?.remembered?.every((peer) => this.#observer.isCurrent(tag, peer)) ?? false
     );
   }
 

@@ -1,3 +1,4 @@
+import type { Authority } from "@meridian/dns";
 import type { Application } from "../fleet/application.ts";
 import type { HostPolicy } from "../fleet/host-policy.ts";
 import { mayBeChecked, type IngressServers } from "../fleet/ingress-servers.ts";
@@ -5,6 +6,7 @@ import type { Member } from "../fleet/member.ts";
 import { packQueries, targetsIn, type DirectAnswer, type PackedQueries } from "./direct-query.ts";
 import type { ClusterObserver } from "./cluster-observer.ts";
 import { Intervals } from "./intervals.ts";
+import { readIsFlapping, readStanding, type Standing } from "./standing.ts";
 import { TargetHistory } from "./target-history.ts";
 import { Tracked } from "./tracked.ts";
 
@@ -30,6 +32,8 @@ export interface ApplicationFacts {
   lastAnswer: DirectAnswer | null;
   /** The DNS server's answer for `localtargets-<host>`. Keeps its last value while the server does not answer. */
   readonly published: Tracked<readonly string[]>;
+  /** Keeps its last value while the cluster is down. Always empty for k8gb. */
+  readonly standing: Tracked<Standing>;
   readonly publishedHistory: TargetHistory;
   /** The earliest time at which the operator could start to repair the last tampering with the DNSEndpoint. */
   tamperedMs: number;
@@ -56,6 +60,8 @@ export class ClusterFacts {
   readonly applications: readonly ApplicationFacts[];
   /** While the operator is running and can write. */
   readonly working: Intervals = new Intervals();
+  /** What the cluster publishes about itself. Keeps its last value while the cluster is down. */
+  readonly isFlapping: Tracked<boolean> = new Tracked(false, 0);
   /** `undefined` unless the cluster runs health checks. */
   readonly #ingress: IngressServers | undefined;
   #ingressVersion: number | undefined;
@@ -92,6 +98,7 @@ export class ClusterFacts {
       answer: new Tracked<DirectAnswer | null>(null, 0),
       lastAnswer: null,
       published: new Tracked<readonly string[]>([], 0),
+      standing: new Tracked<Standing>({}, 0),
       publishedHistory: new TargetHistory(),
       tamperedMs: Number.NEGATIVE_INFINITY,
       isTamperingPending: false,
@@ -138,6 +145,14 @@ export class ClusterFacts {
       mustReread ||= facts.strategy.sinceMs === nowMs;
     }
     return this.#readAnswers(nowMs, mustReread) || isChanged;
+  }
+
+  /** Reads the standings that a running Meridian cluster publishes, and returns whether one changed. */
+  readStandings(authority: Authority, nowMs: number): boolean {
+    let isChanged = this.isFlapping.set(readIsFlapping(authority), nowMs);
+    for (const { standing, application } of this.applications)
+      isChanged = standing.set(readStanding(authority, application), nowMs) || isChanged;
+    return isChanged;
   }
 
   #settleTampering(): void {

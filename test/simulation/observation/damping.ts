@@ -7,7 +7,7 @@ const windowMs = 60_000;
 const holdMs = 30_000;
 const holdMsMax = 300_000;
 
-/** Whether one process of a cluster considers a peer to be flapping. */
+/** Whether a cluster is flapping: for the whole fleet if it runs Meridian, and otherwise for one process that watches it. */
 export class Damping {
   /** The earliest times of the verdicts that are certain. */
   readonly #certainMs: number[] = [];
@@ -24,19 +24,20 @@ export class Damping {
       this.#maybe = { holdMs: Math.min(holdMsMax, Math.max(holdMs, 2 * before)), untilMs: Infinity };
   }
 
-  /**
-   * The peer is reachable again, which is noticed by `noticedMs`.
-   *
-   * @param certainSinceMs when the outage began, if it is certain to have ended in a verdict
-   */
-  addReturn(times: { readonly nowMs: number; readonly noticedMs: number }, certainSinceMs?: number): void {
-    const { nowMs, noticedMs } = times;
+  /** The peer is reachable again, which is noticed by `noticedMs`. */
+  addReturn(noticedMs: number): void {
     this.#possibleMs = this.#possibleMs.map((atMs) => Math.min(atMs, noticedMs));
     if (this.#maybe.untilMs === Infinity) this.#maybe.untilMs = noticedMs + this.#maybe.holdMs;
-    if (certainSinceMs === undefined) return;
-    this.#certainMs.push(certainSinceMs);
+  }
+
+  /** An outage has ended that is certain to have led to a verdict. */
+  addCertainOutage(
+    { fromMs, untilMs }: { readonly fromMs: number; readonly untilMs: number },
+    noticedMs: number,
+  ): void {
+    this.#certainMs.push(fromMs);
     if (this.#certainMs.filter((atMs) => atMs >= noticedMs - windowMs).length >= outagesMin)
-      this.#surely = { fromMs: noticedMs, untilMs: nowMs + holdMs };
+      this.#surely = { fromMs: noticedMs, untilMs: untilMs + holdMs };
   }
 
   isDamped(nowMs: number): Certainty {

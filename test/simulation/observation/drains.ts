@@ -1,4 +1,5 @@
 import type { Application } from "../fleet/application.ts";
+import type { Fleet } from "../fleet/fleet.ts";
 import type { Tag } from "../fleet/fleet-map.ts";
 import type { IssuedDrain } from "../fleet/operator-objects.ts";
 import type { ObservedFleet } from "./observed-fleet.ts";
@@ -26,15 +27,18 @@ export function isDrained(
   return result;
 }
 
-function isInForce(observer: ObservedFleet, tag: Tag, drain: IssuedDrain): Certainty {
+/** Only a cluster with the key can drain another, and the drained cluster passes that on to peers without the key. */
+export function isHonoured(fleet: Fleet, tag: Tag, { issuer, cluster }: IssuedDrain): boolean {
+  return issuer === cluster || fleet.sharesKey(issuer, tag) || fleet.sharesKey(issuer, cluster);
+}
+
+export function isInForce(observer: ObservedFleet, tag: Tag, drain: IssuedDrain): Certainty {
   const { fleet, nowMs } = observer;
-  const { issuer, cluster, key } = drain;
-  // Only a cluster with the key can drain another, and the drained cluster passes that on to peers without the key.
-  const isHonoured = issuer === cluster || fleet.sharesKey(issuer, tag) || fleet.sharesKey(issuer, cluster);
+  const { issuer, key } = drain;
   const writes = fleet.cluster(issuer).writeLog.history(key);
   const [created] = writes;
   const expired = isExpired(observer, tag, drain);
-  if (!isHonoured || created === undefined || expired === "surely") return "not";
+  if (!isHonoured(fleet, tag, drain) || created === undefined || expired === "surely") return "not";
   const last = writes.at(-1)!;
   if (last.value === undefined) {
     const forgottenMs = Math.max(
@@ -61,7 +65,7 @@ function routes(
 }
 
 /** When a write in the first cluster of a route is certain to have reached the last one. */
-function arrival(observer: ObservedFleet, route: readonly Tag[], writtenAtMs: number): number {
+export function arrival(observer: ObservedFleet, route: readonly Tag[], writtenAtMs: number): number {
   let atMs = writtenAtMs;
   let publishedMs = writtenAtMs;
   for (const [index, tag] of route.entries()) {
@@ -78,12 +82,16 @@ function arrival(observer: ObservedFleet, route: readonly Tag[], writtenAtMs: nu
   return atMs;
 }
 
-/** Each cluster compares the expiry time with its own wall clock, and stops reporting a drain that has expired. */
-function isExpired({ fleet, nowMs }: ObservedFleet, tag: Tag, { until }: IssuedDrain): Certainty {
+/** The expiry follows the clock of the cluster that stores the drain, whatever the other clocks show. */
+function isExpired(observer: ObservedFleet, tag: Tag, drain: IssuedDrain): Certainty {
+  const { fleet, nowMs } = observer;
+  const { until, issuer } = drain;
   if (until === undefined) return "not";
-  const isSteady = (of: Tag): boolean => nowMs > fleet.member(of).clockMovedAtMs + clockCheckMs + roundingMs;
-  if (isSteady(tag) && fleet.wallClock(tag) >= until + 2 * roundingMs) return "surely";
-  const isAhead = (of: Tag): boolean =>
-    fleet.member(of).clockMovedAtMs === -Infinity && fleet.wallClock(of) < until - roundingMs;
-  return fleet.tags.every(isAhead) ? "not" : "maybe";
+  const isSteady = routes(observer, tag, drain).every((route) => {
+    const movedAtMs = Math.max(...route.map((each) => fleet.member(each).clockMovedAtMs));
+    return movedAtMs === -Infinity || nowMs > arrival(observer, route, movedAtMs + clockCheckMs);
+  });
+  if (!isSteady) return "maybe";
+  if (fleet.wallClock(issuer) < until - roundingMs) return "not";
+  return fleet.wallClock(issuer) < until + 2 * roundingMs ? "maybe" : "surely";
 }

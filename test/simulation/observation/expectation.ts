@@ -1,7 +1,9 @@
 import type { Tag } from "../fleet/fleet-map.ts";
+import { thresholdMsOf } from "../fleet/host-policy.ts";
 import { AnswerModel, type KnownTargets } from "./answer-model.ts";
 import type { ApplicationFacts } from "./cluster-facts.ts";
 import type { Expectation, ObservedFleet } from "./observed-fleet.ts";
+import { agreementLimitMs } from "./peer-link.ts";
 
 interface Remembered {
   readonly atMs: number;
@@ -67,7 +69,8 @@ export class Expectations {
     if (strategy.value === null || readySinceMs === undefined) return undefined;
     if (nowMs < facts.tamperedMs + timeLimits.localMs) return undefined;
     // After a start or a change to the Gslb, allow time for the peers to be queried.
-    if (nowMs < Math.max(readySinceMs, strategy.sinceMs) + timeLimits.seenMs) return undefined;
+    const queriedMs = this.#observer.isPrompt ? agreementLimitMs : timeLimits.seenMs;
+    if (nowMs < Math.max(readySinceMs, strategy.sinceMs) + queriedMs) return undefined;
 
     const known = new Map<Tag, readonly string[]>();
     if (nowMs >= own.sinceMs + timeLimits.localMs && !this.#observer.isOwnUncertain(tag, facts))
@@ -90,7 +93,7 @@ export class Expectations {
     const { published } = this.#observer.sameIn(peer, facts);
     const link = this.#observer.link(tag, peer);
     const { reach } = link;
-    const thresholdMs = thresholdOf(facts);
+    const thresholdMs = thresholdMsOf(facts.strategy.value);
     switch (reach.value) {
       case "surely": {
         const isTakenBack = link.isTakenBack() && published.sinceMs <= reach.sinceMs;
@@ -106,11 +109,33 @@ export class Expectations {
           Math.max(published.sinceMs, reach.beforeSinceMs, facts.strategy.sinceMs, readySinceMs) +
             timeLimits.seenMs <=
             reach.sinceMs;
-        return wasSeen && nowMs < reach.sinceMs + thresholdMs ? published.value : undefined;
+        const isRetained = wasSeen && this.#isRetainedByAll(facts, { tag, peer });
+        return isRetained && nowMs < reach.sinceMs + thresholdMs ? published.value : undefined;
       }
       case "maybe":
         return undefined;
     }
+  }
+
+  /** A lost peer's targets are dropped as soon as one reachable cluster that has also lost it has dropped them. */
+  #isRetainedByAll(
+    facts: ApplicationFacts,
+    { tag, peer }: { readonly tag: Tag; readonly peer: Tag },
+  ): boolean {
+    const observer = this.#observer;
+    const { published } = observer.sameIn(peer, facts);
+    const lostAtMs = observer.reach(tag, peer).sinceMs;
+    const others = observer.fleet.meridianTags.filter((other) => other !== tag && other !== peer);
+    return others.every((other) => {
+      const { value, sinceMs, before, beforeSinceMs } = observer.reach(other, peer);
+      const { strategy } = observer.sameIn(other, facts);
+      const { seenMs } = observer.timeLimits(other);
+      const steadyMs = Math.max(published.sinceMs, strategy.sinceMs, observer.readySince(other) ?? Infinity);
+      if (value === "surely") return Math.max(sinceMs, steadyMs) + 2 * seenMs <= lostAtMs;
+      const wasSeen =
+        before === "surely" && Math.max(beforeSinceMs, steadyMs) + seenMs <= Math.min(sinceMs, lostAtMs);
+      return wasSeen && observer.nowMs < sinceMs + thresholdMsOf(strategy.value);
+    });
   }
 
   /** The last complete expectation, if none of its inputs has changed since. */
@@ -123,7 +148,7 @@ export class Expectations {
     const isClockLost = clockMovedAtMs >= known.atMs - this.#observer.timeLimits(tag).seenMs;
     if (this.#observer.isOwnUncertain(tag, facts) || isOwnChanged || isDiskBroken || isClockLost)
       return undefined;
-    const thresholdMs = thresholdOf(facts);
+    const thresholdMs = thresholdMsOf(facts.strategy.value);
     const isPeerChanged = this.#observer.fleet.peersOf(tag).some((peer) => {
       const reach = this.#observer.reach(tag, peer);
       const { published } = this.#observer.sameIn(peer, facts);
@@ -140,8 +165,4 @@ function withAnswersOf(expectation: Expectation, { answers }: Expectation): Expe
   return distinct.size === 1
     ? expectation
     : { ...expectation, answers: [...distinct.values()], features: [] };
-}
-
-function thresholdOf(facts: ApplicationFacts): number {
-  return 1000 * (facts.strategy.value?.splitBrainThresholdSeconds ?? 0);
 }

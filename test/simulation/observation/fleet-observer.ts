@@ -12,8 +12,10 @@ import { Expectations } from "./expectation.ts";
 import { FeatureCounts } from "./feature-counts.ts";
 import { MeridianObserver } from "./meridian-observer.ts";
 import type { TimeLimits, Expectation, ObservedFleet } from "./observed-fleet.ts";
-import { PeerLink, type Reach } from "./peer-link.ts";
+import { Outages } from "./outages.ts";
+import { agreementLimitMs, PeerLink, type Reach } from "./peer-link.ts";
 import type { Tracked } from "./tracked.ts";
+import { WaitRules } from "./wait-rules.ts";
 
 interface ZoneObject extends KubeObject {
   readonly status?: { readonly dnsServers?: readonly { readonly name: string }[] };
@@ -28,6 +30,10 @@ export class FleetObserver implements ObservedFleet {
   readonly applications: readonly Application[];
   readonly clusters: ReadonlyMap<Tag, ClusterFacts>;
   readonly features: FeatureCounts = new FeatureCounts();
+  /** Whether all clusters run Meridian with the peer key, NOTIFY and heartbeats, so that no change waits for a poll. */
+  readonly isPrompt: boolean;
+  readonly #outages = new Map<Tag, Outages>();
+  readonly #waitRules = new Map<ApplicationFacts, WaitRules>();
   readonly #expectations: Expectations;
   readonly #k8gbExpectations: K8gbExpectations;
   readonly #timeLimits: TimeLimits;
@@ -41,6 +47,8 @@ export class FleetObserver implements ObservedFleet {
     this.fleet = fleet;
     this.applications = applications;
     this.#links = forTags((tag) => forTags((peer) => new PeerLink(this, tag, peer), fleet.tags), fleet.tags);
+    this.isPrompt =
+      fleet.settings.notify && fleet.tags.every((tag) => fleet.sharesKey(tag) && fleet.hasHeartbeat(tag));
     this.#expectations = new Expectations(this);
     this.#k8gbExpectations = new K8gbExpectations(this);
     const { settings } = fleet;
@@ -50,6 +58,12 @@ export class FleetObserver implements ObservedFleet {
     this.#keyedTimeLimits = { localMs, seenMs: this.#timeLimits.seenMs + settings.deadlineMs };
     this.#k8gbTimeLimits = k8gbTimeLimits(settings, applications.length);
     this.clusters = new Map(this.fleet.tags.map((tag) => [tag, this.#observed(tag)]));
+    for (const tag of fleet.meridianTags) {
+      const outages = new Outages(this, tag);
+      this.#outages.set(tag, outages);
+      for (const facts of this.facts(tag).applications)
+        this.#waitRules.set(facts, new WaitRules(this, { tag, facts, outages }));
+    }
   }
 
   get nowMs(): number {
@@ -81,6 +95,35 @@ export class FleetObserver implements ObservedFleet {
   /** The largest `seenMs` of any cluster. */
   get seenMsMax(): number {
     return Math.max(...this.fleet.tags.map((tag) => this.timeLimits(tag).seenMs));
+  }
+
+  /** The time limit for Meridian clusters to agree: 5 s, and one complete poll unless the fleet `isPrompt`. */
+  get agreementMs(): number {
+    const pollMs = Math.max(...this.fleet.meridianTags.map((tag) => this.timeLimits(tag).seenMs));
+    return agreementLimitMs + (this.isPrompt ? 0 : pollMs);
+  }
+
+  outages(tag: Tag): Outages {
+    return this.#outages.get(tag)!;
+  }
+
+  waitRules(facts: ApplicationFacts): WaitRules {
+    return this.#waitRules.get(facts)!;
+  }
+
+  /** Whether a cluster gets the changes of another one, or of itself. */
+  isCurrent(tag: Tag, peer: Tag): boolean {
+    const { reach, bridge } = this.link(tag, peer);
+    return tag === peer || (reach.value === "surely" && bridge !== "planned restart");
+  }
+
+  /** Whether a cluster must have noticed that a peer is unreachable. */
+  isLost(tag: Tag, peer: Tag): boolean {
+    const link = this.link(tag, peer);
+    const sinceMs = Math.max(link.reach.sinceMs, this.readySince(tag) ?? Infinity);
+    return (
+      link.isDeclaredDead() || (link.reach.value === "not" && this.nowMs >= sinceMs + this.lostMs(tag, peer))
+    );
   }
 
   facts(tag: Tag): ClusterFacts {
@@ -162,6 +205,10 @@ export class FleetObserver implements ObservedFleet {
     this.#linksUpdatedAtMs = nowMs;
     for (const tag of this.fleet.tags)
       for (const peer of this.fleet.peersOf(tag)) isChanged = this.link(tag, peer).update() || isChanged;
+    for (const [tag, { cluster, worksSinceMs }] of this.fleet.clusters)
+      if (worksSinceMs !== undefined)
+        isChanged = this.facts(tag).readStandings(cluster!.authority, nowMs) || isChanged;
+    for (const model of [...this.#outages.values(), ...this.#waitRules.values()]) model.update();
     return isChanged;
   }
 

@@ -69,6 +69,7 @@ export class MeridianObserver implements ClusterObserver {
   }
 
   version(): string | undefined {
+    if (!this.#cluster.up) return undefined;
     const authority = this.#cluster.cluster?.authority;
     let isSame = authority?.lease?.isOver === this.#isOver;
     for (const [index, name] of this.#zones.entries()) {

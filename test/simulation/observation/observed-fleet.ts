@@ -19,10 +19,16 @@ export interface Expectation {
   /** The targets of the clusters that are certain to be candidates, by geo tag. */
   readonly usable: ReadonlyMap<Tag, readonly string[]>;
   /**
-   * The acceptable answers, each sorted. There are several while a delay, damping or a drain may or may not apply.
+   * The acceptable answers, each sorted. There are several only while a change is on its way, or if `isObserved`.
    * Meaningful only if `isComplete` is true.
    */
   readonly answers: readonly (readonly string[])[];
+  /** The healthy clusters that the strategy picks, if that is certain. */
+  readonly picked?: readonly Tag[];
+  /** Whether the answer rests on the cluster's own observations of a peer that publishes no standing. */
+  readonly isObserved?: boolean;
+  /** While all clusters are down, the peers whose remembered addresses may be answered instead. */
+  readonly remembered?: readonly Tag[];
   /** Whether a healthy cluster may be avoided because of a delay, damping or a drain. */
   readonly isDiverted?: boolean;
   /** The features without which another answer would be expected. */
@@ -32,6 +38,9 @@ export interface Expectation {
 /** The observations from which expected answers are computed. `FleetObserver` implements and documents them. */
 export interface ObservedFleet extends LinkedFleet {
   timeLimits(tag: Tag): TimeLimits;
+  isCurrent(tag: Tag, peer: Tag): boolean;
+  isLost(tag: Tag, peer: Tag): boolean;
+  mayKeepAddresses(tag: Tag, facts: ApplicationFacts): boolean;
   lostMs(tag: Tag, peer: Tag): number;
   sameIn(tag: Tag, facts: ApplicationFacts): ApplicationFacts;
   facts(tag: Tag): ClusterFacts;

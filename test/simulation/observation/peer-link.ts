@@ -12,6 +12,7 @@ export type Reach = Certainty;
 export interface LinkedFleet {
   readonly fleet: Fleet;
   readonly nowMs: number;
+  readonly isPrompt: boolean;
   timeLimits(tag: Tag): { readonly seenMs: number };
   readySince(tag: Tag): number | undefined;
   hasDiscovered(tag: Tag, peer: Tag): boolean;
@@ -20,6 +21,8 @@ export interface LinkedFleet {
 
 /** With heartbeats on a clean link, the time limit for dropping a dead peer, and for taking it back. */
 export const heartbeatLimitMs = 3_000;
+/** With the peer key, NOTIFY and heartbeats, the time limit for clusters to agree. */
+export const agreementLimitMs = 5_000;
 /** The time limit for a NOTIFY, the serial check and the queries that follow. NOTIFYs are throttled to one per second. */
 const notifyMs = 2_500;
 
@@ -31,6 +34,7 @@ export class PeerLink {
   readonly reach: Tracked<Reach> = new Tracked<Reach>("not", 0);
   /** Why `reach` is better than `direct`. */
   bridge: "relayed view" | "planned restart" | undefined;
+  /** Applies only to a k8gb peer. */
   damping: Damping = new Damping();
   /** The last outage that the heartbeat is certain to have noticed. */
   noticedOutage: { readonly fromMs: number; readonly untilMs: number } | undefined;
@@ -84,7 +88,7 @@ export class PeerLink {
   /** When the cluster is certain to have seen a change that the peer published, which may lie in the future. */
   seenAt(changedAtMs: number, notifyLimitMs: number = notifyMs): number {
     const { seenMs } = this.#observer.timeLimits(this.#tag);
-    const polledMs = this.#current.heldAt(changedAtMs, seenMs);
+    const polledMs = this.#current.heldAt(changedAtMs, this.#observer.isPrompt ? agreementLimitMs : seenMs);
     // NOTIFY is certain to work only once both clusters have polled each other.
     const notifiedMs = this.#notified.heldAt(changedAtMs - seenMs, seenMs + notifyLimitMs);
     return Math.min(polledMs, notifiedMs);
@@ -135,7 +139,8 @@ export class PeerLink {
       const isNoticed = lostSinceMs !== Infinity;
       if (isNoticed) this.noticedOutage = { fromMs: lostSinceMs, untilMs: nowMs };
       const limitMs = isNoticed ? heartbeatLimitMs : this.#observer.timeLimits(this.#tag).seenMs;
-      this.damping.addReturn({ nowMs, noticedMs: nowMs + limitMs }, isNoticed ? lostSinceMs : undefined);
+      this.damping.addReturn(nowMs + limitMs);
+      if (isNoticed) this.damping.addCertainOutage(this.noticedOutage!, nowMs + limitMs);
       return;
     }
     const legs = this.#relays.flatMap((third) => this.#legs(third));

@@ -13,6 +13,8 @@ export interface Contender {
   readonly tag: Tag;
   readonly targets: readonly string[];
   readonly standings: readonly Standing[];
+  /** Only for the answer of `last-healthy`: the clusters that served last have the highest value. */
+  readonly served?: number | undefined;
 }
 
 /** The standings that a cluster may have. The strongest rule that applies counts. */
@@ -44,14 +46,31 @@ export function possibleAnswers(
   contenders: readonly Contender[],
 ): readonly (readonly string[])[] {
   let combinations: (readonly Placed[])[] = [[]];
-  for (const { tag, targets, standings: possible } of contenders)
+  for (const { standings: possible, ...contender } of contenders)
     combinations = combinations.flatMap((rest) =>
-      possible.map((standing) => [...rest, { tag, targets, standing }]),
+      possible.map((standing) => [...rest, { ...contender, standing }]),
     );
-  const answers = combinations.map((clusters) =>
-    [...familyAnswer(policy, clusters, isIpv4), ...familyAnswer(policy, clusters, isIpv6)].sort(),
-  );
+  const answers = combinations
+    .map(servedLast)
+    .map((clusters) =>
+      [...familyAnswer(policy, clusters, isIpv4), ...familyAnswer(policy, clusters, isIpv6)].sort(),
+    );
   return [...new Map(answers.map((each) => [each.join(), each])).values()];
+}
+
+/** The clusters that the strategy picks, or none while a standing is uncertain. */
+export function pickedAmong(policy: HostPolicy, contenders: readonly Contender[]): readonly Tag[] {
+  if (contenders.some((each) => each.standings.length > 1)) return [];
+  const placed = contenders.map((each) => ({ ...each, standing: each.standings[0]! }));
+  return select(policy, placed).map(({ tag }) => tag);
+}
+
+/** For `last-healthy`, keeps the clusters that served last, avoiding drained ones. */
+function servedLast(clusters: readonly Placed[]): readonly Placed[] {
+  if (clusters.every(({ served }) => served === undefined)) return clusters;
+  const undrained = clusters.filter(({ standing }) => standing !== "drain");
+  const eligible = undrained.length > 0 ? undrained : clusters;
+  return eligible.filter((each) => eligible.every((other) => each.served! >= other.served!));
 }
 
 const isIpv6 = (target: string): boolean => target.includes(":");

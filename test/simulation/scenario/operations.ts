@@ -4,6 +4,7 @@ import { between, chance, pick, shuffled } from "../fleet/draws.ts";
 import type { Fleet } from "../fleet/fleet.ts";
 import type { Tag } from "../fleet/fleet-map.ts";
 import { issuedChallenge, issuedDrain, type TransientObject } from "../fleet/operator-objects.ts";
+import { cut } from "./events.ts";
 import type { Step } from "./step.ts";
 
 interface Setting {
@@ -34,7 +35,7 @@ export function drawOperations(
   return steps;
 }
 
-const drain: Operation = ({ random, applications, tags, meridianTags }, { atMs, id }) => {
+export const drain: Operation = ({ random, applications, tags, meridianTags }, { atMs, id }) => {
   const issuer = pick(random, meridianTags);
   const cluster = chance(random, 0.5) ? issuer : pick(random, tags);
   const host = chance(random, 0.3) ? pick(random, applications).host : undefined;
@@ -85,7 +86,7 @@ const challenge: Operation = ({ random, applications, meridianTags }, { atMs, id
 };
 
 /** The cluster usually returns within the restart window. */
-const plannedRestart: Operation = ({ random, meridianTags }, { atMs }) => {
+export const plannedRestart: Operation = ({ random, meridianTags }, { atMs }) => {
   const tag = pick(random, meridianTags);
   const downMs = chance(random, 0.7) ? between(random, 3_000, 9_000) : between(random, 9_000, 45_000);
   return [
@@ -110,14 +111,7 @@ const flap: Operation = ({ random, tags }, { atMs }) => {
 
 const cutLink: Operation = ({ random, tags }, { atMs }) => {
   const [a, b] = shuffled(random, tags) as [Tag, Tag];
-  return [
-    { atMs, text: `block traffic between ${a} and ${b}`, act: ({ paths }) => paths.cut(a, b, true) },
-    {
-      atMs: atMs + between(random, 5_000, 40_000),
-      text: `unblock traffic between ${a} and ${b}`,
-      act: ({ paths }) => paths.heal(a, b),
-    },
-  ];
+  return cut({ atMs, forMs: between(random, 5_000, 40_000) }, { from: [a], to: [b] });
 };
 
 /** Fails the servers at some or all addresses of one cluster. */

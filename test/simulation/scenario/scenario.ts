@@ -8,6 +8,7 @@ import { specOf, type HostPolicy } from "../fleet/host-policy.ts";
 import { drawBadObject } from "./bad-objects.ts";
 import { drawApplications, drawStrategy } from "./draw-applications.ts";
 import { drawPolicy } from "./draw-traffic.ts";
+import { crash, cut } from "./events.ts";
 import { drawOperations } from "./operations.ts";
 import type { Step } from "./step.ts";
 
@@ -23,7 +24,7 @@ export interface Scenario {
 }
 
 /** The time that the fleet gets to settle before the first step. */
-const settlingMs = 12_000;
+export const settlingMs = 12_000;
 
 /** The length of the period in which faults start. Short scenarios cover more configurations per hour. */
 const faultPeriodMs = { long: { min: 60_000, max: 120_000 }, short: { min: 10_000, max: 40_000 } };
@@ -319,15 +320,7 @@ class ScenarioGenerator {
   #cut(atMs: number): void {
     const [a, b] = this.#pair();
     const both = chance(this.#random, 0.6);
-    const untilMs = atMs + this.#durationMs();
-    this.#steps.push(
-      {
-        atMs,
-        text: `block traffic ${both ? `between ${a} and` : `from ${a} to`} ${b}`,
-        act: ({ paths }) => paths.cut(a, b, both),
-      },
-      { atMs: untilMs, text: `unblock traffic between ${a} and ${b}`, act: ({ paths }) => paths.heal(a, b) },
-    );
+    this.#steps.push(...cut({ atMs, forMs: this.#durationMs() }, { from: [a], to: [b], isOneWay: !both }));
   }
 
   #degrade(atMs: number): void {
@@ -372,14 +365,7 @@ class ScenarioGenerator {
     const tag = pick(this.#random, this.#settings.tags);
     const kind = pick(this.#random, ["power", "process"] as const);
     const downMs = pick(this.#random, [between(this.#random, 1, 300), between(this.#random, 300, 25_000)]);
-    this.#steps.push(
-      { atMs, text: `${tag} crashes (${kind})`, act: (fleet) => fleet.member(tag).crash(kind) },
-      {
-        atMs: atMs + downMs,
-        text: `${tag} restarts`,
-        act: (fleet) => void fleet.member(tag).start(),
-      },
-    );
+    this.#steps.push(...crash({ atMs, forMs: downMs }, tag, kind));
   }
 
   #clock(atMs: number): void {

@@ -1,0 +1,45 @@
+import { forTags, type Tag } from "../fleet/fleet-map.ts";
+import type { HostPolicy } from "../fleet/host-policy.ts";
+import { applicationOf } from "../matrix/matrix-cases.ts";
+import { meridianFleet } from "./agreement-scenario.ts";
+import { cut, deploy, outage, recreation, repeated } from "./events.ts";
+import { agreementFamily, type Family } from "./families.ts";
+import type { Step } from "./step.ts";
+
+const application = applicationOf(0);
+const failover: HostPolicy = { type: "failover", primaryGeoTag: "eu", dnsTtlSeconds: 5 };
+const delayed = (...order: readonly Tag[]): HostPolicy => ({
+  ...failover,
+  traffic: { order, failbackDelaySeconds: 300 },
+});
+const blip = { atMs: 20_000, forMs: 3_000 };
+
+function example(size: number, policy: HostPolicy, steps: readonly Step[]): Family {
+  return {
+    ...agreementFamily,
+    settings: () => ({ ...meridianFleet(size), periodMs: 5_000, skewMs: forTags(() => 0) }),
+    scenario: ({ tags }) => ({
+      applications: [application],
+      initial: tags.map((tag) => deploy({ tag, application }, policy)),
+      steps,
+      repairMs: Math.max(...steps.map(({ atMs }) => atMs)) + 1_000,
+    }),
+  };
+}
+
+/** Faults after which clusters that decide from their own observations give different answers. */
+export const examples: Readonly<
+  Record<"isolated-primary" | "isolated-standby" | "flapping-link" | "recreated-gslb", Family>
+> = {
+  "isolated-primary": example(3, delayed("eu", "za", "us"), cut(blip, { from: ["eu"], to: ["us", "za"] })),
+  "isolated-standby": example(3, delayed("eu", "za", "us"), cut(blip, { from: ["za"], to: ["eu", "us"] })),
+  "flapping-link": example(
+    2,
+    failover,
+    repeated(blip, { times: 4, gapMs: 3_000 }, (period) => cut(period, { from: ["eu"], to: ["us"] })),
+  ),
+  "recreated-gslb": example(2, delayed("eu", "us"), [
+    ...outage(blip, { tag: "eu", application }),
+    ...recreation({ atMs: 35_000, forMs: 5_000 }, { tag: "eu", application }, delayed("eu", "us")),
+  ]),
+};
