@@ -224,7 +224,9 @@ export class PeerMonitor {
   /** Whether the heartbeat responses are those of a replica that has not published its view yet. */
   get #mayBeStarting(): boolean {
     const last = this.#last;
-    if (last?.lacksView === true) return this.#runtime.clock.monotonicMs() - last.sinceMs < viewStartMs;
+    // A running peer answers SERVFAIL while it cannot store its serial, and can then be polled.
+    if (last?.lacksView === true || last?.kind === "SERVFAIL")
+      return this.#runtime.clock.monotonicMs() - last.sinceMs < viewStartMs;
     return last?.serial === undefined;
   }
 

@@ -147,7 +147,13 @@ export class ViewFetcher {
     const isSigned = transfer.isAuthenticated || hasSignedNotify || checker.isAwaitingAuthentication;
     // A peer without the key gives no valid response to a signed query, so the change would wait for the timeout.
     const check = await (fetch.mode === "polling" && !isSigned ? checker.checkUnsigned() : checker.check());
-    if (check.kind !== "not transferable" || check.serial === undefined) return;
+    if (check.kind !== "not transferable") return;
+    if (check.serial === undefined) {
+      // A peer that cannot store a serial still reports its changes. Only a signed NOTIFY may cost a query per host.
+      if (!hasSignedNotify || !check.isAuthenticated || fetch.mode !== "polling") return;
+      options.onHostPoll?.();
+      return void (await this.#queryAllHosts());
+    }
     // The peer was still starting when the key was last tried. Try again, without delaying the host queries.
     if (checker.canTransfer && !state().servesView) checker.checkInBackground();
     if (check.serial === state().polledSerial && isReachable(reachability)) return;

@@ -1,6 +1,7 @@
 import { Zone, type Authority, type DnsClient, type RecordSet, type TsigKey } from "@meridian/dns";
 import { Wakeup, type Endpoint, type Runtime } from "@meridian/runtime";
 import { localTargetsZone } from "../decide/zone-names.ts";
+import { NotifyThrottle } from "../peers/notify-throttle.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 import { ContentDigest } from "./content-digest.ts";
 import type { SerialStore, StoredSerial } from "./serial-store.ts";
@@ -49,6 +50,8 @@ export class LocalView {
   #zone: Zone | undefined;
   #isWithheld = false;
   #notifying: TaskScope | undefined;
+  /** Set while the serial cannot be stored. Peers then poll each host, and are notified of changes at most once a second. */
+  #staleNotify: NotifyThrottle | undefined;
 
   constructor(runtime: Pick<Runtime, "clock" | "log">, options: LocalViewOptions) {
     this.#runtime = runtime;
@@ -70,6 +73,7 @@ export class LocalView {
   }
 
   touch(): void {
+    this.#staleNotify?.trigger();
     this.#changed.wake();
   }
 
@@ -89,6 +93,7 @@ export class LocalView {
   }
 
   close(): void {
+    this.#endStaleNotify();
     this.#tasks.abort(new Error("the zone was removed"));
     this.#options.authority.removeZone(this.#origin);
   }
@@ -102,6 +107,7 @@ export class LocalView {
       try {
         await this.#publish(signal);
         failures = 0;
+        this.#endStaleNotify();
       } catch (error) {
         if (signal.aborted) return;
         failures += 1;
@@ -111,10 +117,16 @@ export class LocalView {
         });
         // The served view is now stale. Peers fall back to per-host queries, which return current data.
         this.#zone?.setReady(false);
+        this.#staleNotify ??= new NotifyThrottle(clock, () => this.#notifyPeers());
         await clock.sleep(Math.min(retryMsMax, 100 * 2 ** failures), signal).catch(() => {});
         this.#changed.wake();
       }
     }
+  }
+
+  #endStaleNotify(): void {
+    this.#staleNotify?.close();
+    this.#staleNotify = undefined;
   }
 
   async #publish(signal: AbortSignal): Promise<void> {
