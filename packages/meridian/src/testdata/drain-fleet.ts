@@ -1,7 +1,7 @@
 import { openMemoryStorage } from "@meridian/apiserver";
 import { KubeClient } from "@meridian/controller";
 import { Authority, parseZoneFile, serveDns } from "@meridian/dns";
-import { parseOperatorConfig } from "@meridian/gslb";
+import { gslbType, parseOperatorConfig } from "@meridian/gslb";
 import { seriesEventType } from "@meridian/kube";
 import { ClosingStack, type AnswerDatagram } from "@meridian/runtime";
 import { Simulation, type SimNode } from "@meridian/runtime/sim";
@@ -154,6 +154,21 @@ export class DrainTestFleet {
     await this.complete(createBackend(client, name));
     await this.complete(createIngress(client, name));
     await this.complete(createGslb(client, name, { strategy, annotations: { ...exposed, ...annotations } }));
+  }
+
+  async annotate(
+    tag: string,
+    name: string,
+    annotations: Readonly<Record<string, string | null>>,
+  ): Promise<void> {
+    const { client } = this.clusters.get(tag)!;
+    await this.complete(
+      client.patch(
+        gslbType,
+        { namespace: "demo", name },
+        { type: "merge", body: { metadata: { annotations } } },
+      ),
+    );
   }
 
   async setReady(tag: string, name: string, ready: boolean): Promise<void> {

@@ -1,0 +1,170 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { failbackConfigMap, gslbType } from "@meridian/gslb";
+import { configMapType, ingressType } from "@meridian/kube";
+import { createGslb } from "../testdata/demo-objects.ts";
+import { DrainTestFleet } from "../testdata/drain-fleet.ts";
+
+// What the simulator's fleets lack: replicas, API server outages, and clusters that lose a third at different times.
+
+const delay = { "meridian/failback-delay": "5m" };
+const main = { namespace: "demo", name: "main" };
+const exposed = "k8gb.io/exposed-ip-addresses";
+
+async function startDelay(fleet: DrainTestFleet): Promise<void> {
+  for (const ready of [false, true]) {
+    await fleet.setReady("eu", "main", ready);
+    await fleet.pass(4000);
+  }
+}
+
+/** Every cluster must give this answer within 5 s, and keep it. */
+async function expect(fleet: DrainTestFleet, answer: string, name = "main"): Promise<void> {
+  await fleet.pass(5000);
+  assert.deepEqual(await fleet.answersDuring(name, () => fleet.pass(10_000)), [answer]);
+}
+
+async function isolate(fleet: DrainTestFleet, names: readonly string[], ms: number): Promise<void> {
+  for (const name of names)
+    for (const other of fleet.clusters.keys())
+      if (!names.includes(other)) fleet.simulation.partition(name, other);
+  await fleet.pass(ms);
+  fleet.simulation.heal();
+}
+
+for (const kind of ["keyed", "keyless"] as const) {
+  test(`${kind}: replicas share a delay through cuts, restarts and a recreated Gslb, and end it on request`, async () => {
+    const fleet = await DrainTestFleet.open({ eu: kind, eu2: "replica", us: kind, us2: "replica" }, delay);
+    await isolate(fleet, ["eu", "eu2"], 4000);
+    await expect(fleet, "eu");
+    await startDelay(fleet);
+    await isolate(fleet, ["eu", "eu2"], 40_000);
+    await expect(fleet, "us");
+    fleet.kill("eu2");
+    await fleet.start("eu2");
+    await expect(fleet, "us");
+
+    const { client } = fleet.clusters.get("eu")!;
+    await fleet.complete(client.delete(gslbType, main));
+    await fleet.pass(3000);
+    const strategy = { type: "failover", primaryGeoTag: "eu" };
+    await fleet.complete(
+      createGslb(client, "main", { strategy, annotations: { ...delay, [exposed]: "192.0.2.1" } }),
+    );
+    await expect(fleet, "us");
+
+    await fleet.complete(
+      fleet.clusters.get("us")!.client.create(configMapType, failbackConfigMap({}, "k8gb")),
+    );
+    await expect(fleet, "eu");
+    await startDelay(fleet);
+    fleet.kill("eu2");
+    await fleet.start("eu2");
+    await expect(fleet, "us");
+  });
+
+  test(`${kind}: a drain expires at the same moment everywhere whatever the clocks, even if its cluster is lost`, async () => {
+    const fleet = await DrainTestFleet.open({ eu: kind, us: kind, za: kind });
+    fleet.skewClock("us", 120_000);
+    fleet.skewClock("za", -120_000);
+    await fleet.drain("eu", { cluster: "eu", forMs: 20_000 });
+    await expect(fleet, "us+za");
+    await fleet.pass(3000);
+    await expect(fleet, "eu");
+    if (kind === "keyless") return;
+    await fleet.drain("eu", { cluster: "us", forMs: 25_000 });
+    await fleet.pass(5000);
+    fleet.kill("eu");
+    await expect(fleet, "za");
+    await fleet.pass(3000);
+    await expect(fleet, "us+za");
+  });
+
+  test(`${kind}: clusters that lost a third at different times stop retaining its targets together`, async () => {
+    const fleet = await DrainTestFleet.open({ eu: kind, us: kind, za: kind });
+    const strategy = { type: "failover", primaryGeoTag: "eu", splitBrainThresholdSeconds: 30 };
+    for (const tag of ["eu", "us", "za"]) await fleet.addHost(tag, "held", { strategy });
+    await fleet.pass(5000);
+    fleet.simulation.isolate("za");
+    await fleet.pass(35_000);
+    fleet.kill("eu");
+    await fleet.pass(3000);
+    assert.equal(fleet.answer("us", "held"), "eu");
+    fleet.simulation.heal();
+    await expect(fleet, "us+za", "held");
+  });
+
+  test(`${kind}: last-healthy follows the last cluster's current addresses, until it can no longer serve`, async () => {
+    const fleet = await DrainTestFleet.open(
+      { eu: kind, us: kind, za: kind },
+      { "meridian/when-all-down": "last-healthy" },
+    );
+    for (const tag of ["eu", "za", "us"]) {
+      await fleet.setReady(tag, "main", false);
+      await fleet.pass(3000);
+    }
+    await expect(fleet, "us");
+    // The third address reads as za.
+    await fleet.annotate("us", "main", { [exposed]: "192.0.2.2,192.0.2.3" });
+    await expect(fleet, "us+za");
+    await fleet.complete(fleet.clusters.get("us")!.client.delete(ingressType, main));
+    await expect(fleet, "za");
+    fleet.kill("za");
+    await expect(fleet, "eu");
+  });
+}
+
+test("a drain that one cluster missed, or missed the removal of, is merged once its cluster is lost", async () => {
+  const fleet = await DrainTestFleet.open({ eu: "keyed", us: "keyed", za: "keyed" });
+  const unseenByZa = async (change: () => Promise<unknown>): Promise<void> => {
+    fleet.simulation.isolate("za");
+    await fleet.pass(4000);
+    await change();
+    await fleet.pass(1000);
+    fleet.kill("us");
+    await fleet.pass(4000);
+    fleet.simulation.heal();
+  };
+  await unseenByZa(() => fleet.drain("us", { cluster: "eu" }));
+  await expect(fleet, "za");
+  await fleet.start("us");
+  await fleet.pass(70_000);
+  await unseenByZa(() => fleet.undrain("us", { cluster: "eu" }));
+  await expect(fleet, "eu");
+});
+
+test("a cluster whose API server is down still publishes its standing", async () => {
+  const fleet = await DrainTestFleet.open({ eu: "keyed", eu2: "replica", us: "keyed" }, delay);
+  await startDelay(fleet);
+  fleet.kill("eu");
+  await fleet.pass(10_000);
+  await isolate(fleet, ["us"], 4000);
+  await expect(fleet, "us");
+  await fleet.drain("us", { cluster: "us" });
+  await fleet.pass(3000);
+  await fleet.undrain("us", { cluster: "us" });
+  await expect(fleet, "eu");
+});
+
+test("a stored standing that is deleted is restored, and one that is damaged does not end a delay", async () => {
+  const fleet = await DrainTestFleet.open({ eu: "keyed", us: "keyed" }, delay);
+  await startDelay(fleet);
+  const { client } = fleet.clusters.get("eu")!;
+  const selected = { namespace: "k8gb", labelSelector: "meridian/standing" };
+  const stored = async () => (await fleet.complete(client.list(configMapType, selected))).items;
+  const before = await stored();
+  assert.match(JSON.stringify(before), /waiting/);
+  for (const { metadata } of before)
+    await fleet.complete(client.delete(configMapType, { ...selected, name: metadata.name! }));
+  await fleet.pass(2000);
+  assert.deepEqual(
+    (await stored()).map(({ data }) => data),
+    before.map(({ data }) => data),
+  );
+
+  for (const object of await stored())
+    await fleet.complete(client.update(configMapType, { ...object, data: { "standing.json": "{" } }));
+  fleet.kill("eu");
+  await fleet.start("eu");
+  await expect(fleet, "us");
+});
