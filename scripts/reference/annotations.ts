@@ -39,7 +39,7 @@ const sections: Readonly<Record<string, readonly Row[]>> = {
     [
       "meridian/failback-delay",
       "Gslb, annotated Ingress",
-      "How long a recovered cluster must stay healthy before traffic fails back to it, such as `5m`.",
+      "How long a recovered cluster must stay healthy before traffic fails back to it, such as `5m`, or `manual`.",
     ],
     [
       "meridian/weights",
@@ -49,7 +49,7 @@ const sections: Readonly<Record<string, readonly Row[]>> = {
     [
       "meridian/when-all-down",
       "Gslb, annotated Ingress",
-      "The answer when no cluster is healthy: `empty` (the default), `last-healthy` or `fallback`.",
+      "The answer when no cluster is healthy: `empty` (the default), `all`, `last-healthy` or `fallback`.",
     ],
     [
       "meridian/fallback-addresses",
@@ -206,6 +206,11 @@ const sections: Readonly<Record<string, readonly Row[]>> = {
       "meridian/fleet-hosts",
       "DNSEndpoint",
       "`true` on the stored records of hosts that have a Gslb only in other clusters. The `providerSpecific` entry `meridian/policy` holds each host's strategy.",
+    ],
+    [
+      "meridian/standing",
+      "ConfigMap",
+      "`true` on the ConfigMaps that store the cluster's [standing](../agreement.md#where-the-standing-is-stored).",
     ],
     [
       "app.kubernetes.io/managed-by",

@@ -409,11 +409,16 @@ const gslbConditions: readonly Condition[] = [
         "A cluster is drained. It is answered only if no other cluster is healthy.",
         "Run `meridian undrain`, or wait until the drain expires.",
       ],
-      ["FailbackDelay", "True", "A cluster has recovered, but `meridian/failback-delay` has not passed."],
+      [
+        "FailbackDelay",
+        "True",
+        "A cluster has recovered, but `meridian/failback-delay` has not passed, or is `manual`.",
+        "To end the delay now, run `meridian failback`.",
+      ],
       [
         "Flapping",
         "True",
-        "A peer has been unreachable repeatedly, and is avoided until it has been stable for a while.",
+        "A cluster has crashed or been cut off repeatedly, and is avoided until it has been stable for a while.",
         "Check that cluster's operator and the network path to it.",
       ],
       ["AllClustersDown", "True", "No cluster is healthy, and `meridian/when-all-down` supplies the answer."],
