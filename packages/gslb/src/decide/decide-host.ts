@@ -15,9 +15,10 @@ import { failbackLabels } from "./traffic/failback-labels.ts";
 import { failbackDeferrals, waitDeadlines } from "./traffic/failback.ts";
 import { activeDrains, drainDeferral, type FleetState } from "./traffic/fleet-state.ts";
 import { hasHostReport, hostReportText } from "./traffic/host-report.ts";
-import { afterDecision, previousAnswer, reportOf, stateOf, withStandings } from "./traffic/host-standings.ts";
+import { afterDecision, reportOf, stateOf, withStandings } from "./traffic/host-standings.ts";
 import { membersOf, type Member } from "./traffic/members.ts";
 import { droppedPeers, withoutDropped } from "./traffic/retained-targets.ts";
+import { previousAnswer } from "./traffic/standing-facts.ts";
 import { whileDeleted, type HostState } from "./traffic/standing.ts";
 
 /** Everything that one host's answer depends on. */

@@ -1,0 +1,110 @@
+import {
+  addressFamilies,
+  hasTargets,
+  noTargets,
+  splitFamilies,
+  type FamilyTargets,
+} from "../address-family.ts";
+import { allDownModeOf } from "../host-records.ts";
+import { standbyServed } from "./all-down.ts";
+import { afterEvents, delayMsOf } from "./failback.ts";
+import { needsAddresses } from "./host-report.ts";
+import type { Member } from "./members.ts";
+import { afterHealth, withPhase, type HostReport, type PeerStanding, type Standing } from "./standing.ts";
+import {
+  type StandingFacts,
+  type StandingContext,
+  previousAnswer,
+  earlierPhase,
+  onOwnClock,
+  limited,
+} from "./standing-facts.ts";
+
+/** A peer's standing: the one that it publishes, its last one if it is lost, or else one from watching it. */
+export function peerStanding(peer: Member, context: StandingContext, facts: StandingFacts): PeerStanding {
+  const { policy, state, now } = facts;
+  const { geoTag, contact, report } = peer;
+  const kept = state?.peers?.[geoTag];
+  const delayMs = delayMsOf(policy);
+  if (contact === "unknown") return kept ?? {};
+  const published = report && publishedStanding(peer, report, facts);
+  if (contact === "reachable" && published !== undefined) return published;
+  const last = contact === "lost" && kept?.isObserved !== true ? (kept ?? published) : undefined;
+  if (last === undefined) return observedStanding(peer, context, facts);
+  // The peer cannot publish the end of its wait, so count down the remainder.
+  const isOver = last.phase === "waiting" && (last.since ?? now) + (delayMs ?? 0) <= now;
+  return isOver ? withPhase(last, "steady", now) : last;
+}
+
+function publishedStanding({ geoTag }: Member, report: HostReport, facts: StandingFacts): Standing {
+  const { phase, since, served, addresses = noTargets, lacksBackend } = report;
+  return {
+    phase,
+    since: since && onOwnClock(since, geoTag, facts),
+    served,
+    addresses: hasTargets(addresses) ? limited(addresses) : undefined,
+    lacksBackend,
+  };
+}
+
+/** Runs a cluster's own rules on what can be seen of a peer that publishes no standing. */
+function observedStanding(peer: Member, context: StandingContext, facts: StandingFacts): PeerStanding {
+  const { policy, state, now } = facts;
+  const kept = state?.peers?.[peer.geoTag];
+  const delayMs = delayMsOf(policy);
+  let standing: Standing = {};
+  if (delayMs !== undefined) {
+    const isStored = kept?.phase !== undefined && context.labels?.isLegacy !== true;
+    const before = isStored ? { phase: kept.phase, since: kept.since } : earlierPhase(peer, context, facts);
+    const seen = state?.event ?? Infinity;
+    const requests = {
+      ...facts.fleet,
+      events: facts.fleet.events?.filter(({ kind }) => kind === "failback"),
+    };
+    standing = afterEvents(
+      { ...peer, standing: before },
+      { ...context, seen },
+      { ...facts, fleet: requests },
+    );
+    standing = afterHealth(standing, { serves: peer.serves, delayMs, now });
+  }
+  if (!needsAddresses(policy)) return { ...standing, isObserved: true };
+  const before = state === undefined ? inheritedAnswer(peer, context, facts) : kept;
+  return {
+    ...standing,
+    served: before?.served,
+    addresses: observedAddresses(peer, before?.addresses),
+    isObserved: true,
+  };
+}
+
+/** Meridian 0.2.0 stores the last healthy addresses without their cluster. They are kept under the first observed peer. */
+function inheritedAnswer(
+  { geoTag }: Member,
+  { members }: StandingContext,
+  { stored, local }: StandingFacts,
+): Standing {
+  const first = members.find(({ contact, report }) => contact !== "self" && report === undefined);
+  if (first?.geoTag !== geoTag || !stored.some((record) => allDownModeOf(record) === "last-healthy"))
+    return {};
+  const own = local.addresses ?? local.targets;
+  const others = previousAnswer(stored).filter((address) => ![...own.A, ...own.AAAA].includes(address));
+  return others.length === 0 ? {} : { served: standbyServed + 1, addresses: splitFamilies(others).targets };
+}
+
+/** A peer's last healthy targets. It has none once it reports that it has no Gslb. */
+function observedAddresses(
+  { serves, views }: Member,
+  before: FamilyTargets | undefined,
+): FamilyTargets | undefined {
+  if (!serves) return views.some(({ carried }) => carried === false) ? undefined : before;
+  const servedAt = Math.max(...views.map(({ targets, asOf = 0 }) => (targets.length > 0 ? asOf : 0)));
+  const [A = [], AAAA = []] = addressFamilies.map((family) => {
+    const view = views.find((each) => each.family === family);
+    // A polled peer's families arrive one by one, so the other one may be about to go too.
+    const mayBeFailing =
+      view?.carried === undefined && view?.targets.length === 0 && (view.asOf ?? 0) >= servedAt;
+    return mayBeFailing ? before?.[family] : view?.targets;
+  });
+  return limited({ A, AAAA });
+}
