@@ -22,6 +22,8 @@ interface Shard {
   /** The entries as the API server last had them. */
   stored: ReadonlyMap<string, string>;
   resourceVersion?: string | undefined;
+  /** Set by `saveWithoutLeader` until the next write. */
+  isForced?: boolean;
   /** When each entry that may differ from the stored one first did, in monotonic milliseconds. */
   readonly unsavedSinceMs: Map<string, number>;
 }
@@ -109,6 +111,14 @@ export class StandingStore extends EventEmitter<{ adopt: [kind: Kind, name: stri
     this.#writer.enqueue(shardName(key));
   }
 
+  /**
+   * Writes an entry even if this replica is not the leader. It is only for when the whole cluster has just been down: the
+   * dead leader's Lease then has to expire first, and a cluster that keeps crashing would never store anything.
+   */
+  saveWithoutLeader(kind: Kind, name: string): void {
+    this.#shard(shardName(`${kind}/${name}`)).isForced = true;
+  }
+
   /** Undoes the changes that the leader has had time to make too. Call it periodically. */
   followLeader(): void {
     const limitMs = (this.#options.leadership.otherLeaderSeenAtMs ?? -Infinity) - leaderLagMs;
@@ -158,8 +168,9 @@ export class StandingStore extends EventEmitter<{ adopt: [kind: Kind, name: stri
 
   async #write(name: string, signal: AbortSignal): Promise<void> {
     const { client, namespace, leadership } = this.#options;
-    if (!leadership.isLeading) return;
     const shard = this.#shard(name);
+    if (!leadership.isLeading && shard.isForced !== true) return;
+    shard.isForced = false;
     const written = new Map(shard.entries);
     const fields = [...written].map(([key, text]) => `${JSON.stringify(key)}:${text}`).sort();
     const desired: ConfigMap = {

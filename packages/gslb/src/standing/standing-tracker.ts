@@ -151,6 +151,10 @@ export class StandingTracker extends EventEmitter<{ change: [] }> {
     };
     const before = store.get("cluster", zone) ?? initialStanding;
     const standing = nextStanding(before, evidence);
+    const wasDown = Object.entries(standing.verdicts).some(
+      ([geoTag, verdict]) => verdict.fault === "down" && verdict !== before.verdicts[geoTag],
+    );
+    if (wasDown) store.saveWithoutLeader("cluster", zone);
     if (standing !== before) store.set("cluster", zone, standing);
     return zoneStanding(standing, evidence, {
       dampsPeers: pollingLagMs === 0,

@@ -168,3 +168,16 @@ test("a stored standing that is deleted is restored, and one that is damaged doe
   await fleet.start("eu");
   await expect(fleet, "us");
 });
+
+test("a cluster that keeps crashing is damped even if it never lives to win the leader election", async () => {
+  const fleet = await DrainTestFleet.open({ eu: "keyed", us: "keyed", us2: "replica" });
+  for (let crashes = 0; crashes < 3; crashes += 1) {
+    fleet.kill("eu");
+    await fleet.pass(4000);
+    await fleet.start("eu");
+    await fleet.pass(3000);
+    assert.deepEqual(fleet.answers("main"), [crashes < 2 ? "eu" : "us"]);
+  }
+  await fleet.pass(25_000);
+  await expect(fleet, "eu");
+});
