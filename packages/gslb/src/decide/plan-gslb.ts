@@ -59,6 +59,7 @@ export function planGslb(snapshot: GslbSnapshot, before?: GslbPlan): GslbPlan {
   // The check does not depend on the spec, so an invalid spec does not bring a failing address back.
   const healthCheck =
     policy.policy?.healthCheck ?? readHealthCheck(new AnnotationReader(gslb.metadata.annotations));
+  const previous = new Map(before?.hosts.map((host) => [host.host, host]));
   const planned = accepted.map(({ server, zone }) =>
     planHost(server, {
       snapshot,
@@ -69,6 +70,7 @@ export function planGslb(snapshot: GslbSnapshot, before?: GslbPlan): GslbPlan {
       stored,
       backend,
       isGone,
+      before: previous.get(server.host),
     }),
   );
   const hosts = planned.map(({ plan }) => plan);
@@ -140,7 +142,7 @@ export function replanHosts(
   snapshot: FleetSnapshot,
 ): readonly PlannedHost[] {
   const stored = storedHosts(current);
-  return hosts.map((host) => answerHost(host, { snapshot, policy, stored: stored(host.host) }));
+  return hosts.map((host) => answerHost(host, { snapshot, policy, stored: stored(host.host), before: host }));
 }
 
 /**

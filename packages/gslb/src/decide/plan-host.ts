@@ -35,6 +35,8 @@ export interface HostContext {
   readonly stored: (host: string) => StoredHost;
   readonly backend: GslbSnapshot["backend"];
   readonly isGone: boolean;
+  /** The host's previous plan. */
+  readonly before: HostPlan | undefined;
 }
 
 /** The part of a host's plan that does not depend on other clusters. */
@@ -47,6 +49,7 @@ interface AnswerContext {
   readonly snapshot: FleetSnapshot;
   readonly policy: GslbPolicy | undefined;
   readonly stored: StoredHost;
+  readonly before: HostPlan | undefined;
 }
 
 export interface PlannedHost {
@@ -92,12 +95,17 @@ export function planHost(server: Server, context: HostContext): PlannedHost {
     ...(context.isGone && { isGone: true }),
   };
   const cause = unhealthyCause(local, context);
-  return answerHost(cause === undefined ? local : { ...local, cause }, { snapshot, policy, stored });
+  return answerHost(cause === undefined ? local : { ...local, cause }, {
+    snapshot,
+    policy,
+    stored,
+    before: context.before,
+  });
 }
 
 /** Plans a host's records from its local state, which is known, and the state of the fleet. */
 export function answerHost(local: LocalHost, context: AnswerContext): PlannedHost {
-  const { snapshot, policy, stored } = context;
+  const { snapshot, policy, stored, before } = context;
   const { host, zone, health, cause } = local;
   const usable = withoutFailing(local.exposed, local.check);
   const published = health === "Healthy" ? usable : noTargets;
@@ -136,7 +144,9 @@ export function answerHost(local: LocalHost, context: AnswerContext): PlannedHos
   const { decision } = decided;
   const expiries = [...views.flatMap((view) => expiresAt(view, threshold) ?? []), ...deadlines];
   // Serve a non-empty stored answer until every peer has been queried, so that a restart does not cause a failover.
-  const isHeld = views.some((view) => view.state === "unknown") && haveTargets(held);
+  // A new host's first answers are not worth keeping, because they were planned without some peers too.
+  const wasProvisional = before !== undefined && !before.held && hasUnknown(before.views);
+  const isHeld = hasUnknown(views) && haveTargets(held) && !wasProvisional;
   const records = isHeld
     ? inWrittenOrder([...localTargetsRecords({ host, zone }, policy.ttlSeconds, published), ...held])
     : decidedRecords(host, policy, { published, decision, zone, labels });
@@ -145,6 +155,10 @@ export function answerHost(local: LocalHost, context: AnswerContext): PlannedHos
     records: withFailureLabels(records, local),
     expiries,
   };
+}
+
+function hasUnknown(views: HostPlan["views"]): boolean {
+  return views.some(({ state }) => state === "unknown");
 }
 
 /** Why a host is unhealthy, unless the cause is simply that it has no healthy backend. */

@@ -34,6 +34,14 @@ test("after any change in the fleet, replanned records are those of a full plan,
           now,
         }).flatMap((host) => host.records);
         for (const stored of [before.records, records])
-          assert.deepEqual(plan({ ...local, ...to, stored }).records, records);
+          assert.deepEqual(plan({ ...local, ...to, stored, before }).records, records);
       }
+});
+
+test("a new host follows the peers that have answered, without waiting for one that is restarting", () => {
+  const standby = { strategy: { type: "failover", primaryGeoTag: "us" } };
+  const before = plan({ ...standby, views: [view("us", "unknown"), view("za", "unknown")] });
+  const views = [view("us", "fresh", "198.51.100.1"), view("za", "unknown")];
+  const { records } = plan({ ...standby, views, stored: before.records!, before });
+  assert.deepEqual(records?.at(-1)?.targets, ["198.51.100.1"]);
 });
