@@ -73,11 +73,10 @@ export function decideHost(facts: HostFacts): HostDecision {
 }
 
 function decideWithStandings(
-  hostFacts: HostFacts,
+  facts: HostFacts,
   input: DecideInput & { readonly deferrals: readonly Deferral[] },
 ): HostDecision {
-  const { host, policy, now } = hostFacts;
-  const facts = { ...hostFacts, state: hostFacts.state };
+  const { host, policy, now } = facts;
   const seen = membersOf(candidatesOf(input), input);
   const views = withoutDropped(input.peers, seen);
   const agreed = { ...input, peers: views };

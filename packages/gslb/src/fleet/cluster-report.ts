@@ -100,8 +100,8 @@ function standingRecords({
     record([standingVersion, ...timePart("flapping", flappingUntil)]),
     ...losses.map(lossRecord),
     ...acknowledgements.map(({ geoTag, id }) => record([`ack=${geoTag}`, `id=${id}`])),
-    ...requests.map(({ id, hosts = [] }) =>
-      record([`failback=${id}`, ...hosts.map((host) => `host=${host}`)]),
+    ...requests.map(({ id, hosts = [], isOld }) =>
+      record([`failback=${id}`, ...(isOld === true ? ["old"] : []), ...hosts.map((host) => `host=${host}`)]),
     ),
   ];
 }
@@ -117,7 +117,9 @@ function parseStanding(all: readonly (readonly string[])[]): ReportedStanding | 
   const requests = all.flatMap((parts) => {
     const [id = ""] = valuesOf(parts, "failback");
     const hosts = valuesOf(parts, "host").map(canonicalName);
-    return /^[0-9a-f]{16}$/.test(id) ? [{ id, ...(hosts.length > 0 && { hosts }) }] : [];
+    return /^[0-9a-f]{16}$/.test(id)
+      ? [{ id, ...(hosts.length > 0 && { hosts }), ...(parts.includes("old") && { isOld: true }) }]
+      : [];
   });
   const flapping = omitUndefined({ flappingUntil: timeOf(head, "flapping") || undefined });
   return { losses: all.flatMap(parseLossRecord), acknowledgements, requests, ...flapping };

@@ -20,6 +20,8 @@ export interface FailbackRequest {
   readonly id: string;
   /** Default: all hosts. */
   readonly hosts?: readonly string[] | undefined;
+  /** Set after 10 minutes. Only a cluster that has been cut off since may still apply it. */
+  readonly isOld?: boolean | undefined;
 }
 
 /** What one failback ConfigMap of this cluster currently does. */
@@ -30,6 +32,7 @@ export type LocalFailback = { readonly object: ConfigMap } & (
 );
 
 const lifetimeMs = 24 * 3_600_000;
+const recentMs = 600_000;
 /** The requests' share of the cluster report, which must fit one DNS message. */
 const bytesMax = 8000;
 
@@ -78,5 +81,6 @@ function evaluate(object: ConfigMap, now: number): LocalFailback {
     .update(JSON.stringify([object.metadata.uid, hosts]))
     .digest("hex")
     .slice(0, 16);
-  return { object, state: "active", request: { id, ...omitUndefined({ hosts }) } };
+  const isOld = failbackExpiry(object) - lifetimeMs + recentMs <= now || undefined;
+  return { object, state: "active", request: { id, ...omitUndefined({ hosts, isOld }) } };
 }

@@ -149,6 +149,9 @@ export class FleetStatus extends EventEmitter<FleetStatusEvents> {
       ...standing?.state,
       drains: active,
       flapping: ends.map(([geoTag]) => geoTag),
+      standingPeers: sessions.flatMap((session) =>
+        reports.publishesStanding(session) === true ? [session.geoTag] : [],
+      ),
       clockOffsets,
       ownOutageEnd: legacyOutageEnd(self, peers, now),
     };

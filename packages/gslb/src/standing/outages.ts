@@ -8,8 +8,8 @@ export interface Outage {
   readonly id: number;
   readonly since: number;
   readonly end?: number | undefined;
-  /** False if it counts only once it is long. See `PeerObservation.isOutageNews`. */
-  readonly isNews: boolean;
+  /** False if it counts only once it is long. See `PeerObservation.isOutageReportable`. */
+  readonly isReportable: boolean;
   readonly isLong: boolean;
   /** Since when a majority has been without the peer. */
   readonly isolatedSince?: number | undefined;
@@ -32,7 +32,7 @@ export interface PeerObservation {
    * Whether a short outage that begins now is worth reporting. It is not before the first contact, since clusters may be
    * starting together, nor while either cluster is damped as long as it can be, which limits the writes that it causes.
    */
-  readonly isOutageNews: boolean;
+  readonly isOutageReportable: boolean;
   /** Its last report. Absent if it has none, or that is not known yet. */
   readonly report: ClusterReport | undefined;
   /** False for k8gb and earlier versions. Absent until it has responded. */
@@ -68,8 +68,8 @@ export function nextOutages(before: Outages, seen: FleetObservation): Outages {
 }
 
 /** Whether an outage is evidence of anything. */
-export function isSignificant({ isNews, isLong }: Outage): boolean {
-  return isNews || isLong;
+export function isSignificant({ isReportable, isLong }: Outage): boolean {
+  return isReportable || isLong;
 }
 
 /** An outage as it is published, or `undefined` if it is not. Its length is published only in steps until it has ended. */
@@ -107,7 +107,7 @@ function nextOutage(
   const { now } = seen;
   const isOngoing = before !== undefined && before.end === undefined;
   if (peer.reachability === "unreachable")
-    return whileLost(isOngoing ? before : begun(before, peer, now), peer, seen);
+    return whileLost(isOngoing ? before : begun(before, peer, seen), peer, seen);
   if (before === undefined || peer.reachability === "unknown") return before;
   if (isOngoing) {
     if (!isSignificant(before)) return undefined;
@@ -121,10 +121,19 @@ function nextOutage(
   return { ...before, heldUntil: Math.min(heldUntil, now + afterAcknowledgementMs) };
 }
 
-function begun(previous: Outage | undefined, { isOutageNews: isNews }: PeerObservation, now: number): Outage {
-  const id = Math.max(Math.floor(now / 1000), (previous?.id ?? 0) + idTolerance + 1);
+function begun(previous: Outage | undefined, peer: PeerObservation, seen: FleetObservation): Outage {
+  const { now } = seen;
+  const { isOutageReportable: isReportable } = peer;
+  const lastId = Math.max(previous?.id ?? 0, acknowledgedId(peer, seen));
+  const id = Math.max(Math.floor(now / 1000), lastId + idTolerance + 1);
   const flaps = previous?.flaps ?? noFlaps;
-  return { id, since: now, isNews, isLong: false, flaps: isNews ? afterOutage(flaps, now) : flaps };
+  return {
+    id,
+    since: now,
+    isReportable,
+    isLong: false,
+    flaps: isReportable ? afterOutage(flaps, now) : flaps,
+  };
 }
 
 function whileLost(outage: Outage, { geoTag }: PeerObservation, seen: FleetObservation): Outage {
@@ -153,7 +162,10 @@ function isLostByMajority(geoTag: string, { peers }: FleetObservation): boolean 
   return 2 * (witnesses.length + 1) > peers.length + 1;
 }
 
-function isAcknowledged({ id }: Outage, { report }: PeerObservation, { self }: FleetObservation): boolean {
-  const acknowledgement = report?.standing?.acknowledgements.find(({ geoTag }) => isSameTag(geoTag, self));
-  return (acknowledgement?.id ?? -Infinity) >= id - idTolerance;
+function isAcknowledged({ id }: Outage, peer: PeerObservation, seen: FleetObservation): boolean {
+  return acknowledgedId(peer, seen) >= id - idTolerance;
+}
+
+function acknowledgedId({ report }: PeerObservation, { self }: FleetObservation): number {
+  return report?.standing?.acknowledgements.find(({ geoTag }) => isSameTag(geoTag, self))?.id ?? 0;
 }

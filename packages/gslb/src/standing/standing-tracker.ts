@@ -176,7 +176,7 @@ export class StandingTracker extends EventEmitter<{ change: [] }> {
     return {
       geoTag: session.geoTag,
       reachability,
-      isOutageNews: contact !== undefined && !this.#isFullyDamped(session),
+      isOutageReportable: contact !== undefined && !this.#isFullyDamped(session),
       report: report === "none" ? undefined : report,
       publishesStanding: this.#options.reports.publishesStanding(session),
     };
@@ -200,7 +200,7 @@ export class StandingTracker extends EventEmitter<{ change: [] }> {
     if (leadership.isLeading) {
       // Without a failback delay, a short outage is not worth a write.
       const kept = entries.flatMap(([geoTag, outage]) =>
-        outage.isLong || (outage.isNews && hostStates.longestDelaySeconds > 0)
+        outage.isLong || (outage.isReportable && hostStates.longestDelaySeconds > 0)
           ? [[geoTag, { ...outage, isolatedSince: undefined, heldUntil: undefined }] as const]
           : [],
       );

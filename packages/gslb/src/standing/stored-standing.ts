@@ -83,7 +83,7 @@ export const storedShapes: { readonly [Kind in keyof StoredKinds]: Shape<StoredK
       id: isNumber,
       since: isTime,
       end: optional(isTime),
-      isNews: isBoolean,
+      isReportable: isBoolean,
       isLong: isBoolean,
       isolatedSince: optional(isTime),
       isolation: optional(oneOf("short", "long")),

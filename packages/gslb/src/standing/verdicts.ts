@@ -139,17 +139,16 @@ function withRequests(
   }: { readonly requests: readonly FailbackRequest[]; readonly outage: Outage | undefined },
   { now, driftMs }: Evidence,
 ): ClusterStanding {
-  const hasJustReturned = outage?.isNews === true && (outage.end ?? now) > now - 1_000;
+  const hasJustReturned = outage?.isReportable === true && (outage.end ?? now) > now - 1_000;
   const knownUntil = hasJustReturned ? outage.since + driftMs : undefined;
   let standing = before;
-  for (const { id, hosts } of requests) {
+  for (const { id, hosts, isOld = false } of requests) {
     if (id in standing.requests) continue;
     const applied = Object.entries(standing.requests).filter(([, at]) => at > now - requestLifetimeMs);
-    standing = withEvent(
-      { ...standing, requests: { ...Object.fromEntries(applied), [id]: now } },
-      (number) => ({ kind: "failback", number, hosts, knownUntil }),
-      now,
-    );
+    standing = { ...standing, requests: { ...Object.fromEntries(applied), [id]: now } };
+    // An old request may be unknown because this cluster was upgraded or lost its state. It was meant for earlier delays.
+    if (isOld && !hasJustReturned) continue;
+    standing = withEvent(standing, (number) => ({ kind: "failback", number, hosts, knownUntil }), now);
   }
   return standing;
 }

@@ -49,8 +49,9 @@ export function zoneStanding(
   );
   return {
     report: { losses: judged.map(({ loss }) => loss), acknowledgements, requests, flappingUntil: ownEnd },
-    outages: lost.flatMap(({ peer, outage: { isNews, end } }) => {
-      const isRelevant = isNews && peer.publishesStanding !== true && (end ?? now) + longestDelayMs > now;
+    outages: lost.flatMap(({ peer, outage: { isReportable, end } }) => {
+      const isRelevant =
+        isReportable && peer.publishesStanding !== true && (end ?? now) + longestDelayMs > now;
       return isRelevant ? [{ geoTag: peer.geoTag, end: onWallClock(end) }] : [];
     }),
     flappingUntil: definedEntries([[self, ownEnd], ...ends]),

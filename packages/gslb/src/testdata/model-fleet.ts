@@ -202,7 +202,7 @@ function nextLink(
 
 function observation(geoTag: string, { view: { state }, report, wasReached }: Link): PeerObservation {
   const reachability = state === "unknown" || state === "unreachable" ? state : "reachable";
-  return { geoTag, reachability, report, isOutageNews: wasReached, publishesStanding: report && true };
+  return { geoTag, reachability, report, isOutageReportable: wasReached, publishesStanding: report && true };
 }
 
 function addressOf({ clusters }: ModelFleet, geoTag: string): string {

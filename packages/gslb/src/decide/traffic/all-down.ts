@@ -22,8 +22,9 @@ export function nextServed(
     return served ?? (wasEverHealthy ? standbyServed : undefined);
   }
   if (!picked.includes(member.geoTag)) return standbyServed;
-  const floors = members.map(({ geoTag, serves, standing: { served: value = 0 } }) => {
-    if (!serves) return value + 1;
+  const floors = members.map(({ geoTag, serves, contact, report, standing: { served: value = 0 } }) => {
+    // A peer whose records are refused has no targets here, but counts itself as healthy.
+    if (!serves) return contact === "reachable" && report?.isHealthy === true ? 0 : value + 1;
     return picked.includes(geoTag) ? value : 0;
   });
   return Math.max(standbyServed + 1, ...floors);

@@ -40,6 +40,8 @@ export interface FleetState {
   readonly drains: readonly Drain[];
   /** The geo tags of the clusters, this one included, that have failed too often to be trusted yet. */
   readonly flapping: readonly string[];
+  /** The peers that publish their standing, unlike k8gb and earlier versions. */
+  readonly standingPeers?: readonly string[] | undefined;
   /** The latest events, oldest first. */
   readonly events?: readonly ClusterEvent[] | undefined;
   /** The peers whose outage lasts or is not yet acknowledged, with its length in seconds. */

@@ -8,6 +8,7 @@ test("a host's report survives its wire format", () => {
     phase: "waiting",
     since: 1_767_225_600_000,
     served: 3,
+    isHealthy: true,
     addresses: { A: ["192.0.2.1"], AAAA: ["2001:db8::1"] },
     lacksBackend: true,
     dropped: ["za"],

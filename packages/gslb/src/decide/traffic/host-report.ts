@@ -30,12 +30,13 @@ export function isHostReportLabel(label: string): boolean {
 
 /** Encodes a report as TXT data: `"host=app.example.com" "phase=waiting" "since=1767225600"`. */
 export function hostReportText(host: string, report: HostReport): string {
-  const { phase, since, served, addresses, lacksBackend, dropped = [], waits = {} } = report;
+  const { phase, since, served, isHealthy, addresses, lacksBackend, dropped = [], waits = {} } = report;
   const parts = [
     `host=${canonicalName(host)}`,
     phase && `phase=${phase}`,
     since !== undefined && `since=${seconds(since)}`,
     served !== undefined && `served=${served}`,
+    isHealthy === true && "healthy",
     lacksBackend === true && "backend=missing",
     ...[...(addresses?.A ?? []), ...(addresses?.AAAA ?? [])].map((address) => `address=${address}`),
     ...dropped.map((geoTag) => `dropped=${geoTag}`),
@@ -64,6 +65,7 @@ export function parseHostReport(text: string): HostReport {
     phase: phases.find((phase) => phase === values("phase")[0]),
     since: since === undefined ? undefined : since * 1000,
     served: wholeNumber(values("served")[0]),
+    isHealthy: parts.includes("healthy") || undefined,
     addresses: splitFamilies(values("address").filter((address) => !isUnconnectable(address))).targets,
     lacksBackend: values("backend").includes("missing") || undefined,
     dropped: values("dropped"),

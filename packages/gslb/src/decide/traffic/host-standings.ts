@@ -66,7 +66,12 @@ export function reportOf(members: readonly Member[]): HostReport {
     const isKeptHere = standing.isObserved === true || (contact === "lost" && serves);
     return isKeptHere && isWaiting(standing) ? [[geoTag, standing.since ?? 0] as const] : [];
   });
-  return { ...selfIn(members).standing, waits: Object.fromEntries(waits) };
+  const { standing, serves } = selfIn(members);
+  return {
+    ...standing,
+    isHealthy: serves && standing.served !== undefined,
+    waits: Object.fromEntries(waits),
+  };
 }
 
 function selfIn(members: readonly Member[]): Member {

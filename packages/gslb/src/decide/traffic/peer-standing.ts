@@ -69,6 +69,10 @@ function observedStanding(peer: Member, context: StandingContext, facts: Standin
     standing = afterHealth(standing, { serves: peer.serves, delayMs, now });
   }
   if (!needsAddresses(policy)) return { ...standing, isObserved: true };
+  // A peer that could publish its addresses, and does not, has no Gslb for the host.
+  const isPolled = peer.contact === "reachable" && peer.views.every(({ carried }) => carried === undefined);
+  if (isPolled && facts.fleet.standingPeers?.includes(peer.geoTag) === true)
+    return { ...standing, isObserved: true };
   const before = state === undefined ? inheritedAnswer(peer, context, facts) : kept;
   return {
     ...standing,

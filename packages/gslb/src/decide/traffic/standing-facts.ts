@@ -11,7 +11,7 @@ import type { HostState, Standing } from "./standing.ts";
 export interface StandingFacts extends FailbackFacts {
   readonly local: LocalTargets;
   /** `undefined` if this cluster has stored nothing about the host. */
-  readonly state: HostState | undefined;
+  readonly state?: HostState | undefined;
   /** The host's previous address records. */
   readonly stored: readonly DnsEndpointRecord[];
 }

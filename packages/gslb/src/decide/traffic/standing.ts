@@ -27,6 +27,8 @@ export const phases = ["steady", "failed", "waiting"] as const;
 
 /** What a cluster publishes about a host, besides its targets and policy. */
 export interface HostReport extends Standing {
+  /** Only for `last-healthy`: it counts itself as healthy, so its `served` may still rise. */
+  readonly isHealthy?: boolean | undefined;
   /** The peers that it has lost and retains no targets of, although the host has a split-brain threshold. */
   readonly dropped?: readonly string[] | undefined;
   /** The peers that it holds back because they cannot say so themselves, each with the start of its wait, or 0 if failed. */
