@@ -244,6 +244,12 @@ export const plantedFaults: readonly PlantedFault[] = [
     family: examples["recreated-gslb"],
     plant: { authority: forgettingWaits },
   },
+  {
+    name: "a failback request is ignored",
+    invariant: 3,
+    family: examples["recreated-gslb"],
+    plant: ignoring('failback"'),
+  },
   { name: "the weights annotation is ignored", invariant: 3, seed: 43, plant: ignoring("weights") },
   { name: "the last healthy targets are not kept", invariant: 3, seed: 14, plant: ignoring("when-all-down") },
   {

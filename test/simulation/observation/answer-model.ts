@@ -29,6 +29,7 @@ export class AnswerModel {
   readonly #facts: ApplicationFacts;
   readonly #policy: HostPolicy;
   readonly #observedWaits: ReadonlyMap<Tag, ObservedWait>;
+  #hasSeenHealthy = false;
 
   constructor(observer: ObservedFleet, of: { readonly tag: Tag; readonly facts: ApplicationFacts }) {
     this.#observer = observer;
@@ -45,6 +46,7 @@ export class AnswerModel {
     this.#observeWaits(known);
     if (known.size < this.#observer.fleet.tags.length)
       return { isComplete: false, usable, answers: [], features: [] };
+    this.#hasSeenHealthy ||= usable.size > 0;
     if (usable.size === 0) return { isComplete: true, usable, ...this.#whenAllDown() };
 
     const contenders = [...usable].map(([tag, targets]) =>
@@ -186,7 +188,9 @@ export class AnswerModel {
         ...this.#contender(tag, factsOf(tag).addresses.value, "not"),
         served: mode === "all" ? undefined : (factsOf(tag).standing.value.served ?? 0),
       }));
-    const wasHealthy = mode === "all" || contenders.some(({ served }) => served !== 0);
+    const wasHealthy =
+      mode === "all" ||
+      contenders.some(({ tag, served }) => served !== 0 || (tag === this.#tag && this.#hasSeenHealthy));
     const answers = wasHealthy ? possibleAnswers(this.#policy, contenders) : [[]];
     // What is remembered of the others cannot be seen from outside. Invariant 1 limits it.
     const remembered = tags.filter((tag) => {

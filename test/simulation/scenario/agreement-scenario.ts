@@ -13,8 +13,18 @@ import {
 } from "../fleet/fleet-map.ts";
 import type { FleetSettings } from "../fleet/fleet-settings.ts";
 import type { HostPolicy } from "../fleet/host-policy.ts";
-import { issuedFailback } from "../fleet/operator-objects.ts";
-import { crash, cut, deploy, outage, pause, readdress, recreation, repeated, type Period } from "./events.ts";
+import {
+  crash,
+  cut,
+  deploy,
+  failback,
+  outage,
+  pause,
+  readdress,
+  recreation,
+  repeated,
+  type Period,
+} from "./events.ts";
 import { drain, plannedRestart } from "./operations.ts";
 import { settlingMs, type Scenario } from "./scenario.ts";
 import type { Step } from "./step.ts";
@@ -171,16 +181,12 @@ const totalOutage: Episode = ({ random, tag, others, host: { application }, atMs
   ];
 };
 
-const failback: Episode = ({ random, tags, host, atMs, id }) => {
-  const issuer = pick(random, tags);
-  const only = chance(random, 0.5) ? host.application.host : undefined;
-  const issued = issuedFailback(`failback-${id}`, { issuer, host: only });
-  const act = (fleet: Fleet): void => {
-    fleet.failbacks.push(issued);
-    fleet.cluster(issuer).user.create(issued);
-  };
-  return [{ atMs, text: `failback-${id} in ${issuer} ends the delays of ${only ?? "all hosts"}`, act }];
-};
+const failbackRequest: Episode = ({ random, tags, host, atMs, id }) => [
+  failback(atMs, `failback-${id}`, {
+    issuer: pick(random, tags),
+    host: chance(random, 0.5) ? host.application.host : undefined,
+  }),
+];
 
 function operation(draw: typeof drain): Episode {
   return ({ random, tags, hosts, atMs, id }) => {
@@ -202,7 +208,7 @@ const episodes: readonly Episode[] = [
   (stage) =>
     recreation(short(stage), { tag: stage.tag, application: stage.host.application }, stage.host.policy),
   totalOutage,
-  failback,
+  failbackRequest,
   operation(drain),
   operation(plannedRestart),
 ];

@@ -3,6 +3,7 @@ import type { WantedApplication } from "../fleet/cluster-user.ts";
 import type { Fleet } from "../fleet/fleet.ts";
 import type { Tag } from "../fleet/fleet-map.ts";
 import type { HostPolicy } from "../fleet/host-policy.ts";
+import { issuedFailback, type FailbackRequest } from "../fleet/operator-objects.ts";
 import type { Step } from "./step.ts";
 
 /** When a fault starts, and how long it lasts. */
@@ -101,6 +102,19 @@ function changing(
   return (fleet) => {
     const { user } = fleet.member(tag);
     user.want({ ...user.applications.get(application.name)!, ...change });
+  };
+}
+
+export function failback(atMs: number, name: string, request: FailbackRequest): Step {
+  const issued = issuedFailback(name, request);
+  const act = (fleet: Fleet): void => {
+    fleet.failbacks.push(issued);
+    fleet.cluster(request.issuer).user.create(issued);
+  };
+  return {
+    atMs,
+    text: `${name} in ${request.issuer} ends the delays of ${request.host ?? "all hosts"}`,
+    act,
   };
 }
 

@@ -2,7 +2,7 @@ import { forTags, type Tag } from "../fleet/fleet-map.ts";
 import type { HostPolicy } from "../fleet/host-policy.ts";
 import { applicationOf } from "../matrix/matrix-cases.ts";
 import { meridianFleet } from "./agreement-scenario.ts";
-import { cut, deploy, outage, recreation, repeated } from "./events.ts";
+import { cut, deploy, failback, outage, recreation, repeated } from "./events.ts";
 import { agreementFamily, type Family } from "./families.ts";
 import type { Step } from "./step.ts";
 
@@ -41,5 +41,6 @@ export const examples: Readonly<
   "recreated-gslb": example(2, delayed("eu", "us"), [
     ...outage(blip, { tag: "eu", application }),
     ...recreation({ atMs: 35_000, forMs: 5_000 }, { tag: "eu", application }, delayed("eu", "us")),
+    failback(55_000, "failback", { issuer: "us", host: undefined }),
   ]),
 };
