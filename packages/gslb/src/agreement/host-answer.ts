@@ -1,3 +1,4 @@
+import type { FamilyTargets } from "../decide/address-family.ts";
 import type { DecisionRecord } from "../decide/decision-record.ts";
 import { publishedPolicyText, type PublishedPolicy } from "../decide/published-host.ts";
 import type { Decision } from "../decide/strategy.ts";
@@ -22,6 +23,11 @@ export type ClusterAnswer = readonly [geoTag: string, answer: HostAnswer];
 /** An answer that is not compared. */
 export const heldAnswer: HostAnswer = { from: [], mode: "held", policy: "", unreachable: [], drained: [] };
 
+/** The answered addresses by cluster, whether the strategy or the all-down policy chose them. */
+export function answeredClusters({ targets, fallback }: Decision): ReadonlyMap<string, FamilyTargets> {
+  return fallback?.clusters === undefined ? targets : new Map(Object.entries(fallback.clusters));
+}
+
 export function hostAnswer(
   decision: Decision | undefined,
   policy: PublishedPolicy | undefined,
@@ -31,9 +37,8 @@ export function hostAnswer(
   if (decision === undefined || held === true) return { ...heldAnswer, policy: policyHash };
   const tags = (items: readonly { readonly geoTag: string }[]): readonly string[] =>
     [...new Set(items.map(({ geoTag }) => geoTag.toLowerCase()))].sort();
-  const picked = [...decision.targets.keys(), ...Object.keys(decision.fallback?.clusters ?? {})];
   return {
-    from: tags(picked.map((geoTag) => ({ geoTag }))),
+    from: tags([...answeredClusters(decision).keys()].map((geoTag) => ({ geoTag }))),
     mode: decision.fallback?.mode ?? "",
     policy: policyHash,
     unreachable: tags(

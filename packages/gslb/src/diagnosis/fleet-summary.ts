@@ -20,7 +20,9 @@ export function fleetSummary(
   now: number,
 ): Fleet {
   const drains = fleetDrains(facts, now);
-  const shares = fleetShares(rows.filter(({ state }) => state !== "down").map((row) => row.shares));
+  const shares = fleetShares(
+    rows.filter((row) => row.state !== "down" || Object.keys(row.shares).length > 0).map((row) => row.shares),
+  );
   const servers = facts.flatMap(knownServers);
   const clusters = facts.map((cluster): Cluster => {
     const { name, contexts, presumedContext, state, stateReason, detail, namespace, published } = cluster;

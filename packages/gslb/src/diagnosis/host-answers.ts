@@ -1,3 +1,4 @@
+import { answeredClusters } from "../agreement/host-answer.ts";
 import { hasTargets, type FamilyTargets } from "../decide/address-family.ts";
 import { freshest, type ClusterFacts } from "./cluster-facts.ts";
 import { groupBy } from "./group-by.ts";
@@ -25,7 +26,7 @@ export function answersFor(host: string, clusters: readonly ClusterFacts[]): rea
   return freshest(known, ({ cluster }) => cluster).map(({ cluster, local }) => ({
     cluster,
     local,
-    picks: isDecided(local) ? local.decision!.targets : picksByAddress(local, known, clusters),
+    picks: isDecided(local) ? answeredClusters(local.decision!) : picksByAddress(local, known, clusters),
   }));
 }
 

@@ -68,7 +68,7 @@ function targetsOf({ dns }: PublishedExplanation): FamilyTargets {
   return { A: recordsOf("A"), AAAA: recordsOf("AAAA") };
 }
 
-/** Without a decision in effect, the addresses show which clusters are picked. */
+/** Without a decision in effect, or while all clusters are down, the addresses show which clusters are picked. */
 function picksOf({ explanation, picks }: ClusterExplanation, all: readonly ClusterExplanation[]): Picks {
   if (picks !== undefined) return picks;
   const { decision } = explanation;
@@ -82,11 +82,16 @@ function picksOf({ explanation, picks }: ClusterExplanation, all: readonly Clust
       owned.some(({ geoTag, targets }) => geoTag === name && targets.includes(address));
     return { A: A.filter(isOwn), AAAA: AAAA.filter(isOwn) };
   };
+  const isAllDown = decision?.fallback === "all" || decision?.fallback === "last-healthy";
   const picked =
-    decision?.held === false
+    decision?.held === false && !isAllDown
       ? decision.picked
       : owned.map(({ geoTag }) => geoTag).filter((name) => hasTargets(ownedBy(name)));
-  return new Map(picked.map((name) => [name, ownedBy(name)]));
+  const known = picked.map((name) => [name, ownedBy(name)] as const);
+  // An unhealthy cluster's addresses are only in its own explanation.
+  const isUnowned = (address: string): boolean => !owned.some(({ targets }) => targets.includes(address));
+  const rest = { A: A.filter(isUnowned), AAAA: AAAA.filter(isUnowned) };
+  return new Map(isAllDown ? [...known, [unknownCluster, rest]] : known);
 }
 
 function namedClusters(picks: readonly Picks[]): readonly string[] {
@@ -116,8 +121,8 @@ function answerText(
 ): string {
   if (!hasTargets(targets)) return "is answered with no addresses";
   const candidates = members.map((member) => picksOf(member, all));
-  const answered = members.map(({ explanation }, at) =>
-    answeredPicks(candidates[at]!, explanation.strategy?.weight),
+  const answered = members.map(({ explanation: { decision, strategy } }, at) =>
+    answeredPicks(candidates[at]!, decision?.fallback === "last-healthy" ? undefined : strategy?.weight),
   );
   const owners = (picks: readonly Picks[], address: string): readonly string[] =>
     picks.flatMap((each) =>

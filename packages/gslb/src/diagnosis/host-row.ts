@@ -48,7 +48,8 @@ export function hostRow(host: string, clusters: readonly ClusterFacts[]): HostRo
 }
 
 function roleOf({ name, state, detail, isComplete }: ClusterFacts, answers: readonly Answer[]): HostRole {
-  if (answers.some(({ picks }) => picks.has(name))) return "serving";
+  // A cluster that only the all-down policy answers with is still unhealthy.
+  if (answers.some(({ picks, local }) => picks.has(name) && !local.isAllDown)) return "serving";
   const own = answers.find(({ cluster }) => cluster.name === name)?.local;
   // Without an operator, a Gslb has no status that lists its hosts.
   const knowsAllHosts = isComplete && state === "reachable" && detail !== "none";

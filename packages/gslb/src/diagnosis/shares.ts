@@ -12,7 +12,7 @@ type Share = readonly [cluster: string, fraction: number];
  * follows the number of addresses, which for `geoip` is only an estimate.
  */
 export function sharesOf(
-  answers: readonly { readonly picks: Picks; readonly local: Pick<LocalHost, "policy"> }[],
+  answers: readonly { readonly picks: Picks; readonly local: WeightFacts }[],
 ): Readonly<Record<string, number>> {
   const byServer = answers
     .filter(({ picks }) => picks.size > 0)
@@ -22,7 +22,11 @@ export function sharesOf(
 
 type Weights = Readonly<Record<string, number>>;
 
-export function weightsOf({ policy }: Pick<LocalHost, "policy">): Weights | undefined {
+type WeightFacts = Pick<LocalHost, "policy"> & Partial<Pick<LocalHost, "decision">>;
+
+/** The weights that the DNS server applies. It applies none to the last healthy targets. */
+export function weightsOf({ policy, decision }: WeightFacts): Weights | undefined {
+  if (decision?.fallback?.mode === "last-healthy") return undefined;
   return policy?.strategy.type === "roundRobin" ? policy.strategy.weight : undefined;
 }
 

@@ -117,6 +117,12 @@ function previewHost(host: string, change: TrafficChange, clusters: readonly Clu
       ...unchanged,
       outcome: { reason: "Unknown", text: `${listedAre(stale)} stale${staleAdvice(clusters)}` },
     };
+  // The published record has the all-down policy's result, but not the standings that it chose from.
+  if (answers.some(({ local }) => local.decision?.fallback?.clusters !== undefined))
+    return {
+      ...unchanged,
+      outcome: { reason: "Unknown", text: "no cluster is healthy, so the all-down policy decides" },
+    };
   const forecasts = answers.flatMap((answer) => forecast(answer, change));
   const answersAfter = answers.map((answer) => {
     const picks = forecasts.find((each) => each.answer === answer)?.after.targets ?? answer.picks;
