@@ -20,7 +20,7 @@ type Options = Pick<OperatorOptions, "config" | "dnsClient">;
 
 interface Inputs extends Sources, Reconcilers {
   readonly tasks: TaskScope;
-  readonly publisher: Pick<ZonePublisher, "setLive">;
+  readonly publisher: Pick<ZonePublisher, "setLive" | "on">;
 }
 
 interface MonitoredZone {
@@ -45,12 +45,14 @@ export class AnswerMonitor {
   readonly #zones = new Map<string, MonitoredZone>();
 
   constructor(runtime: Pick<Runtime, "clock" | "log">, options: Options, inputs: Inputs) {
-    const { gslbs, peerOnlyHosts, views, fleet, servedZones, differences, tasks } = inputs;
+    const { gslbs, peerOnlyHosts, views, fleet, servedZones, differences, publisher, tasks } = inputs;
     this.#runtime = runtime;
     this.#options = options;
     this.#inputs = inputs;
     this.#answers = new LocalAnswers(runtime.clock, inputs);
     this.#client = new DigestClient(options, inputs, tasks.signal);
+    publisher.on("served", (key) => this.#answers.touch(key));
+    servedZones.on("change", () => this.#touchEndpoints());
     views.on("change", (host) => {
       if (peerOnlyHosts.has(host)) this.#answers.touchHost(host);
     });
@@ -76,9 +78,8 @@ export class AnswerMonitor {
   /** Runs until the signal aborts. Call it once the zones are served. */
   async run(signal: AbortSignal): Promise<void> {
     const { clock } = this.#runtime;
-    const { cache, servedZones, peers, tasks } = this.#inputs;
-    // Peer-only hosts that were restored from their DNSEndpoints emit no event.
-    for (const key of cache.endpoints.lister.keys()) this.#answers.touch(key);
+    const { servedZones, peers, tasks } = this.#inputs;
+    this.#touchEndpoints();
     while (!signal.aborted) {
       await this.#answers.update(signal);
       for (const zone of new Set(servedZones.zones.map(canonicalName))) {
@@ -92,6 +93,11 @@ export class AnswerMonitor {
       }
       await clock.sleep(roundMs, signal);
     }
+  }
+
+  /** No event names the peer-only hosts that were restored at startup, or the plain DNSEndpoints of a new zone. */
+  #touchEndpoints(): void {
+    for (const key of this.#inputs.cache.endpoints.lister.keys()) this.#answers.touch(key);
   }
 
   #monitored(zone: string): MonitoredZone {

@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto";
 import { deepEqual } from "@meridian/kube";
 import type { DigestNode } from "./digest-records.ts";
-import { outcomeOf, type HostAnswer } from "./host-answer.ts";
+import { outcomeOf, staticAnswer, type HostAnswer } from "./host-answer.ts";
 
 /** Two levels of 32 children give 1,024 leaves: about 10 hosts each at 10,000 hosts. */
 export const leafDepth = 2;
@@ -25,6 +25,7 @@ export class AnswerTree {
   #size = 0;
   #wildcards = 0;
 
+  /** How many hosts it has, without the names of plain DNSEndpoints. */
   get size(): number {
     return this.#size;
   }
@@ -49,7 +50,7 @@ export class AnswerTree {
     else leaf.set(id, { host, answer });
     this.#leaves.set(path, leaf);
     const added = Number(answer !== undefined) - Number(before !== undefined);
-    this.#size += added;
+    this.#size += Number(isBalanced(answer)) - Number(isBalanced(before));
     if (host.startsWith("*.")) this.#wildcards += added;
     const change = entryDigest(id, before) ^ entryDigest(id, answer);
     for (let depth = 0; depth <= leafDepth; depth += 1) {
@@ -93,6 +94,10 @@ export function childPaths(path: string): readonly string[] {
 /** 60 bits of SHA-256 in base 32. Anyone can query the tree, so it must not list host names. */
 export function hostId(name: string): string {
   return (sha256(name).readBigUInt64BE() >> 4n).toString(32).padStart(12, "0");
+}
+
+function isBalanced(answer: HostAnswer | undefined): boolean {
+  return answer !== undefined && answer.mode !== staticAnswer.mode;
 }
 
 function entryDigest(id: string, answer: HostAnswer | undefined): number {

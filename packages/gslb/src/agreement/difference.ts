@@ -2,7 +2,7 @@
  * Why clusters answer differently.
  *
  * - `NXDomain`: `geoTag` has no Gslb for the host, and has not learned of it from a peer.
- * - `GslbMissing`: the same, but the name exists there, as a zone apex or through a wildcard.
+ * - `GslbMissing`: the same, but the name exists there, as a zone apex, through a wildcard or in a plain DNSEndpoint.
  * - `PeersDiffer`: `geoTag` cannot reach `about`, and the other cluster can.
  * - `DrainsDiffer`: `geoTag` does not honour the drain of `about`.
  * - `PoliciesDiffer`: the strategy or its annotations differ.

@@ -9,7 +9,7 @@ import type { Difference } from "./difference.ts";
 export interface HostAnswer {
   /** The clusters in the answer. */
   readonly from: readonly string[];
-  /** The all-down mode that supplies the answer, or `held` while no decision is served. Empty otherwise. */
+  /** The all-down mode that supplies the answer, or the mode of `heldAnswer` or `staticAnswer`. Empty otherwise. */
   readonly mode: string;
   /** A hash of the policy. Empty if it is unknown. */
   readonly policy: string;
@@ -22,6 +22,14 @@ export type ClusterAnswer = readonly [geoTag: string, answer: HostAnswer];
 
 /** An answer that is not compared. */
 export const heldAnswer: HostAnswer = { from: [], mode: "held", policy: "", unreachable: [], drained: [] };
+
+/** A name that only a plain DNSEndpoint has. It exists, but follows no decision. */
+export const staticAnswer: HostAnswer = { ...heldAnswer, mode: "static" };
+
+/** Whether the answer comes from a decision, and so can be compared. */
+export function isComparable({ mode }: HostAnswer): boolean {
+  return mode !== heldAnswer.mode && mode !== staticAnswer.mode;
+}
 
 /** The answered addresses by cluster, whether the strategy or the all-down policy chose them. */
 export function answeredClusters({ targets, fallback }: Decision): ReadonlyMap<string, FamilyTargets> {
@@ -53,13 +61,13 @@ export function outcomeOf({ from, mode }: HostAnswer): string {
   return `${from.join()}/${mode}`;
 }
 
-/** Whether the answer has addresses. Otherwise clients fare no worse with NXDOMAIN. */
-export function isServed({ from, mode }: HostAnswer): boolean {
-  return mode !== heldAnswer.mode && (from.length > 0 || mode !== "");
+/** Whether a decision gives the answer addresses. Otherwise clients fare no worse with NXDOMAIN. */
+export function isServed(answer: HostAnswer): boolean {
+  return isComparable(answer) && (answer.from.length > 0 || answer.mode !== "");
 }
 
 export function answersDiffer(a: HostAnswer, b: HostAnswer): boolean {
-  return a.mode !== heldAnswer.mode && b.mode !== heldAnswer.mode && outcomeOf(a) !== outcomeOf(b);
+  return isComparable(a) && isComparable(b) && outcomeOf(a) !== outcomeOf(b);
 }
 
 /** Finds why two answers differ. The result does not depend on their order, so both clusters report the same. */

@@ -1,9 +1,13 @@
 import type { Clock } from "@meridian/runtime";
 import { decisionOf } from "../decide/decision-record.ts";
-import { canonicalName } from "../decide/dns-name.ts";
+import { canonicalName, zoneOf } from "../decide/dns-name.ts";
+import type { Sources } from "../operator/sources.ts";
+import { readIndexedEndpoint } from "../publish/indexed-endpoint.ts";
 import type { Reconcilers } from "../reconcile/wiring.ts";
 import { AnswerTree } from "./answer-tree.ts";
-import { heldAnswer, hostAnswer, type HostAnswer } from "./host-answer.ts";
+import { heldAnswer, hostAnswer, isComparable, staticAnswer, type HostAnswer } from "./host-answer.ts";
+
+type Inputs = Reconcilers & Pick<Sources, "cache" | "servedZones">;
 
 interface ZonedAnswer {
   readonly host: string;
@@ -15,24 +19,24 @@ interface ZonedAnswer {
 const batchSize = 500;
 
 /**
- * Keeps an `AnswerTree` per zone up to date with the plans. A change is only noted when it happens, so that hashing never
- * delays a failover.
+ * Keeps an `AnswerTree` per zone up to date with the plans and the plain DNSEndpoints. A change is only noted when it
+ * happens, so that hashing never delays a failover.
  */
 export class LocalAnswers {
   readonly #clock: Clock;
-  readonly #reconcilers: Reconcilers;
+  readonly #inputs: Inputs;
   readonly #trees = new Map<string, AnswerTree>();
-  /** The keys of the Gslbs and peer-only DNSEndpoints that have changed. */
+  /** The keys of the Gslbs and DNSEndpoints that have changed. */
   readonly #dirty = new Set<string>();
   readonly #byKey = new Map<string, readonly ZonedAnswer[]>();
   /** The keys that have each host. There are two while a host changes owner. */
   readonly #byHost = new Map<string, readonly (ZonedAnswer & { readonly key: string })[]>();
 
-  constructor(clock: Clock, reconcilers: Reconcilers) {
+  constructor(clock: Clock, inputs: Inputs) {
     this.#clock = clock;
-    this.#reconcilers = reconcilers;
-    reconcilers.gslbs.on("records", (key) => this.#dirty.add(key));
-    reconcilers.peerOnlyHosts.on("records", (key) => this.#dirty.add(key));
+    this.#inputs = inputs;
+    inputs.gslbs.on("records", (key) => this.#dirty.add(key));
+    inputs.peerOnlyHosts.on("records", (key) => this.#dirty.add(key));
   }
 
   /** Marks a Gslb or a DNSEndpoint as changed. */
@@ -65,7 +69,7 @@ export class LocalAnswers {
   }
 
   #read(key: string): readonly ZonedAnswer[] {
-    const { gslbs, peerOnlyHosts } = this.#reconcilers;
+    const { gslbs, peerOnlyHosts } = this.#inputs;
     const peerOnly = peerOnlyHosts.read(key);
     if (typeof peerOnly === "object")
       return [...new Set(peerOnly.source.records.map(({ dnsName = "" }) => dnsName))].flatMap((name) => {
@@ -75,11 +79,22 @@ export class LocalAnswers {
         return { host: record.host, zone: record.zone, answer };
       });
     const plan = gslbs.plans.get(key)?.plan;
-    return (plan?.hosts ?? []).map((planned) => {
+    if (plan === undefined) return peerOnly === undefined ? this.#readPlain(key) : [];
+    return plan.hosts.map((planned) => {
       const host = canonicalName(planned.host);
-      const isServed = plan!.records !== undefined && plan!.recordRefusals?.has(host) !== true;
-      const answer = isServed ? hostAnswer(planned.decision, plan!.policy.policy, planned) : heldAnswer;
+      const isServed = plan.records !== undefined && plan.recordRefusals?.has(host) !== true;
+      const answer = isServed ? hostAnswer(planned.decision, plan.policy.policy, planned) : heldAnswer;
       return { host, zone: canonicalName(planned.zone), answer };
+    });
+  }
+
+  #readPlain(key: string): readonly ZonedAnswer[] {
+    const { cache, servedZones } = this.#inputs;
+    const source = readIndexedEndpoint(key, cache)?.source;
+    if (source === undefined || source.isOwn) return [];
+    return [...new Set(source.records.map(({ dnsName = "" }) => canonicalName(dnsName)))].flatMap((host) => {
+      const zone = zoneOf(host, servedZones.zones);
+      return zone === undefined ? [] : { host, zone: canonicalName(zone), answer: staticAnswer };
     });
   }
 
@@ -94,7 +109,10 @@ export class LocalAnswers {
       const all = [...previous.filter((each) => each.key !== key), ...(own ? [{ ...own, key }] : [])];
       if (all.length === 0) this.#byHost.delete(host);
       else this.#byHost.set(host, all);
-      const served = all.findLast(({ answer }) => answer.mode !== heldAnswer.mode) ?? all[0];
+      const served =
+        all.findLast(({ answer }) => isComparable(answer)) ??
+        all.find(({ answer }) => answer !== staticAnswer) ??
+        all[0];
       for (const { zone } of previous) if (zone !== served?.zone) this.tree(zone).set(host, undefined);
       if (served !== undefined) this.tree(served.zone).set(host, served.answer);
     }

@@ -1,7 +1,14 @@
 import { childPaths, leafDepth, type AnswerTree } from "./answer-tree.ts";
 import type { Difference } from "./difference.ts";
 import type { DigestNode } from "./digest-records.ts";
-import { answersDiffer, explainDifference, isNxdomain, isServed, outcomeOf } from "./host-answer.ts";
+import {
+  answersDiffer,
+  explainDifference,
+  isNxdomain,
+  isServed,
+  outcomeOf,
+  staticAnswer,
+} from "./host-answer.ts";
 
 export interface PeerComparisonOptions {
   readonly tree: AnswerTree;
@@ -128,6 +135,10 @@ export class PeerComparison {
       } else if (theirs === undefined) {
         const isNx = isNxdomain(own.host, zone, (host) => tree.hasWildcards && tree.has(host));
         if (isServed(own.answer) && leaf.isPartial !== true) difference = missingIn(peer, isNx);
+      } else if (own.answer.mode === staticAnswer.mode) {
+        if (isServed(theirs)) difference = missingIn(self, false);
+      } else if (theirs.mode === staticAnswer.mode) {
+        if (isServed(own.answer)) difference = missingIn(peer, false);
       } else if (answersDiffer(own.answer, theirs))
         difference = explainDifference([self, own.answer], [peer, theirs]);
       if (difference === undefined) continue;

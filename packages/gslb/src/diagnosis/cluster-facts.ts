@@ -26,6 +26,8 @@ export interface ClusterFacts extends Pick<
   /** Problems with reading the cluster, and with its operator's process. */
   readonly problems: readonly Problem[];
   host(name: string): LocalHost | undefined;
+  /** Whether a plain DNSEndpoint has records at the name. */
+  hasStaticRecords(name: string): boolean;
 }
 
 /** The clusters of a fleet, and the contexts that could not be matched to one. */
@@ -51,6 +53,7 @@ export function unreadCluster(name: string): ClusterFacts {
     gslbsWithoutHosts: () => [],
     problems: [],
     host: () => undefined,
+    hasStaticRecords: () => false,
   };
 }
 

@@ -48,8 +48,10 @@ function missingHost(
       mode === "transfer" && answers.some((each) => each.cluster.name === geoTag && each.local.gslb),
   );
   if (zone === undefined || serving.length === 0 || isLearned) return undefined;
+  const has = (other: string): boolean =>
+    cluster.host(other) !== undefined || cluster.hasStaticRecords(other);
   return {
-    cause: isNxdomain(host, zone, (other) => cluster.host(other) !== undefined) ? "NXDomain" : "GslbMissing",
+    cause: !has(host) && isNxdomain(host, zone, has) ? "NXDomain" : "GslbMissing",
     clusters: [name, ...serving.map((each) => each.name)].sort(),
     geoTag: name,
   };

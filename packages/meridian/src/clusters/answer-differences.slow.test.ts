@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { gslbType, type FleetView, type Gslb } from "@meridian/gslb";
+import { dnsEndpointType, gslbType, type FleetView, type Gslb } from "@meridian/gslb";
 import type { Problem } from "@meridian/gslb/diagnosis";
 import { findCondition, seriesEventType } from "@meridian/kube";
 import { statusText } from "../diagnosis/status-text.ts";
@@ -115,6 +115,37 @@ test("without the peer key, a Gslb that is deleted in one cluster", async (t) =>
     await fleet.pass(10_000);
     assert.deepEqual([brief(live), await series(fleet, "eu"), await series(fleet, "us")], [[], [], []]);
   });
+});
+
+test("a host that one cluster serves from a plain DNSEndpoint is not NXDOMAIN there", async () => {
+  const { fleet, all, read, watch } = await openReaderFleet({ eu: "keyless", us: "keyless" });
+  const [eu, us] = [all[0]!, all[1]!];
+  const live = await watch();
+  await fleet.complete(eu.client.delete(gslbType, ref("app")));
+  const endpoints = [app, `other.${zone}`].map((dnsName) => ({
+    dnsName,
+    recordType: "A",
+    targets: ["192.0.2.1"],
+  }));
+  const plain = {
+    apiVersion: "externaldns.k8s.io/v1alpha1",
+    kind: "DNSEndpoint",
+    metadata: { ...ref("plain"), labels: { "k8gb.io/dnstype": "local" } },
+    spec: { endpoints },
+  };
+  await fleet.pass(5000);
+  await fleet.complete(eu.client.create(dnsEndpointType, plain));
+  await fleet.pass(25_000);
+  assert.equal(fleet.answer("eu", "app"), "eu");
+  assert.equal(await condition(fleet, "us", "app"), "False GslbMissing");
+  for (const view of [live, await read(), await read([eu]), await read([us])])
+    assert.deepEqual(brief(view), [
+      `error: eu and us give different answers for ${app}: eu has no Gslb for the name`,
+    ]);
+
+  await fleet.complete(eu.client.delete(dnsEndpointType, ref("plain")));
+  await fleet.pass(25_000);
+  assert.deepEqual(brief(live), [`error: eu answers NXDOMAIN for ${app}: it has no Gslb for the name`]);
 });
 
 test("a keyed fleet with two replicas, and a cluster without the key", async (t) => {

@@ -1,5 +1,8 @@
+import { controllerOf } from "@meridian/kube";
 import type { Logger } from "@meridian/runtime";
-import { isLocalDnsEndpoint } from "../../resources/dns-endpoint.ts";
+import { canonicalName } from "../../decide/dns-name.ts";
+import { isLocalDnsEndpoint, type DnsEndpoint } from "../../resources/dns-endpoint.ts";
+import { isGslbReference } from "../../resources/owner.ts";
 import { parseDecisions } from "../../status/decision-annotation.ts";
 import { localHosts, type GslbFault, type LocalHost, type LocalHosts } from "../local-hosts.ts";
 import type { ClusterObjects } from "./cluster-objects.ts";
@@ -11,6 +14,9 @@ export class HostIndex {
   /** Several Gslbs can name a host. The entry whose records are served comes first. */
   readonly #byHost = new Map<string, readonly LocalHost[]>();
   readonly #faults = new Map<string, readonly GslbFault[]>();
+  /** The names in each plain DNSEndpoint, and how many of those DNSEndpoints have each name. */
+  readonly #staticByKey = new Map<string, readonly string[]>();
+  readonly #staticCounts = new Map<string, number>();
   /** The keys of the DNSEndpoints whose decisions are ignored. */
   readonly #ignored = new Set<string>();
   /** The arguments of the last `update`. */
@@ -44,6 +50,10 @@ export class HostIndex {
     return this.#byKey.has(key);
   }
 
+  hasStaticRecords(name: string): boolean {
+    return this.#staticCounts.has(name);
+  }
+
   faults(): readonly GslbFault[] {
     return [...this.#faults.values()].flat();
   }
@@ -68,6 +78,7 @@ export class HostIndex {
       : new Set([
           ...this.#byKey.keys(),
           ...this.#faults.keys(),
+          ...this.#staticByKey.keys(),
           ...objects.gslbKeys(),
           ...objects.endpoints.keys(),
         ]);
@@ -79,13 +90,30 @@ export class HostIndex {
       this.#ignored.delete(key);
       try {
         if (!hasDecisions && served && parseDecisions(served) !== "missing") this.#ignored.add(key);
-        return this.#set(key, localHosts(objects.gslb(key), served, hasDecisions));
+        const found = localHosts(objects.gslb(key), served, hasDecisions);
+        const names = staticNames(served);
+        return [...this.#set(key, found), ...this.#setStatic(key, names)];
       } catch (error) {
         // A CRD without a schema admits anything, and one such object must not hide the others.
         this.#log.warn("skipping a malformed Gslb or DNSEndpoint", { key, error });
-        return this.#set(key, { hosts: [], faults: [] });
+        return [...this.#set(key, { hosts: [], faults: [] }), ...this.#setStatic(key, [])];
       }
     });
+  }
+
+  /** Replaces a key's static names, and returns the old and new ones. */
+  #setStatic(key: string, names: readonly string[]): readonly string[] {
+    const before = this.#staticByKey.get(key) ?? [];
+    const count = (name: string, change: number): void => {
+      const total = (this.#staticCounts.get(name) ?? 0) + change;
+      if (total > 0) this.#staticCounts.set(name, total);
+      else this.#staticCounts.delete(name);
+    };
+    for (const name of names) count(name, 1);
+    for (const name of before) count(name, -1);
+    if (names.length > 0) this.#staticByKey.set(key, names);
+    else this.#staticByKey.delete(key);
+    return [...before, ...names];
   }
 
   /** Replaces what a key contributes, and returns its old and new hosts. */
@@ -106,6 +134,14 @@ export class HostIndex {
     else this.#faults.delete(key);
     return [...before, ...hosts].map(({ host }) => host);
   }
+}
+
+/** The names of the records that no operator planned. */
+function staticNames(endpoint: DnsEndpoint | undefined): readonly string[] {
+  if (endpoint === undefined || isGslbReference(controllerOf(endpoint))) return [];
+  return (endpoint.spec?.endpoints ?? []).flatMap(({ dnsName = "", labels }) =>
+    labels?.["strategy"] === undefined ? canonicalName(dnsName) : [],
+  );
 }
 
 /** Ties are broken by name, so that the order of updates does not matter. */

@@ -68,6 +68,7 @@ export function watchedFacts(watch: ClusterWatch, isLive: boolean): WatchedFacts
     gslbsWithoutHosts: () => gslbsWithoutHosts(watch),
     problems: [],
     host: (host) => index.get(host),
+    hasStaticRecords: (host) => index.hasStaticRecords(host),
   };
   const missing = facts.isConnected ? missingPermissions(facts) : [];
   const problems = problem === undefined ? [] : [problem];
