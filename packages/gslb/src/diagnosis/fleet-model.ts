@@ -66,6 +66,8 @@ export interface Cluster {
   readonly hosts: { readonly declared: number; readonly healthy: number; readonly answered: number };
   /** Whether a drain is in force for all hosts, or only for some. */
   readonly drained?: "all" | "some";
+  /** Set if it has had repeated outages, and so gets traffic only if no other cluster is healthy. */
+  readonly flapping?: true;
 }
 
 /** Whether one cluster's operator reaches another's DNS server. */

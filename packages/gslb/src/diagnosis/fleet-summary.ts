@@ -4,6 +4,7 @@ import { omitUndefined } from "../resources/omit-undefined.ts";
 import { freshest, type ClusterFacts, type FleetFacts } from "./cluster-facts.ts";
 import { fleetDelays } from "./failback-delays.ts";
 import type { Cluster, Fleet, FleetDrain, HostRow, Link } from "./fleet-model.ts";
+import { flappingClusters } from "./flapping.ts";
 import { groupBy } from "./group-by.ts";
 import { knownServers, serversByZone } from "./known-servers.ts";
 import { counted, listed, listedAre } from "./phrases.ts";
@@ -23,6 +24,7 @@ export function fleetSummary(
   const shares = fleetShares(
     rows.filter((row) => row.state !== "down" || Object.keys(row.shares).length > 0).map((row) => row.shares),
   );
+  const flapping = flappingClusters(facts, rows);
   const servers = facts.flatMap(knownServers);
   const clusters = facts.map((cluster): Cluster => {
     const { name, contexts, presumedContext, state, stateReason, detail, namespace, published } = cluster;
@@ -39,6 +41,7 @@ export function fleetSummary(
         namespace,
         version: published?.version,
         drained,
+        flapping: flapping.includes(name) || undefined,
       } as const),
       zones: serversByZone(servers.filter(({ geoTag }) => geoTag === name)),
       share: shares.get(name) ?? 0,
@@ -60,7 +63,7 @@ export function fleetSummary(
     links: facts.flatMap(linksOf),
     drains,
     ...(delays.length > 0 && { delays }),
-    problems: fleetProblems([...facts, ...unmatched], rows),
+    problems: fleetProblems([...facts, ...unmatched], rows, flapping),
     hosts,
   };
   return { summary: summaryText(fleet), ...fleet };
@@ -100,7 +103,7 @@ function linkState(from: string, peer: PeerLinkState, isCurrent: boolean): Pick<
   if (reachability === "unreachable")
     return { state: "down", text: `${from} cannot reach ${to}${reason ? `: ${reason}` : ""}` };
   if (via !== undefined) return { state: "relayed", text: `${from} reaches ${to} only through ${via}` };
-  if (flapping) return { state: "flapping", text: `${from} has lost ${to} repeatedly` };
+  if (flapping) return { state: "flapping", text: `${from} reaches ${to}, which is flapping` };
   return { state: "up", text: `${from} reaches ${to}` };
 }
 
@@ -173,6 +176,7 @@ function summaryText(fleet: Omit<Fleet, "summary">): string {
     ...clustersThatAre("unreachable", (cluster) => isCutOff(cluster) && !partitioned.includes(cluster.name)),
     ...clustersThatAre("drained", ({ drained }) => drained === "all"),
     ...clustersThatAre("partly drained", ({ drained }) => drained === "some"),
+    ...clustersThatAre("flapping", ({ flapping }) => flapping === true),
     problems.length === 0 ? "no problems" : counted(problems.length, "problem"),
   ];
   const lead = isCurrent ? "" : `No cluster has current data: ${notCurrent.join("; ")}. Last known: `;

@@ -35,7 +35,7 @@ export function peerProblems(clusters: readonly ClusterFacts[]): readonly Proble
 }
 
 function linkFault(peer: PeerLinkState): PeerFault | undefined {
-  const { geoTag, servers, reachability, reason: cause, via, flapping, transferFailure } = peer;
+  const { geoTag, servers, reachability, reason: cause, via, transferFailure } = peer;
   if (reachability === "unreachable") {
     const remedy =
       servers.length === 0 ? `Check the glue record of ${geoTag} in the parent zone.` : networkRemedy;
@@ -43,8 +43,6 @@ function linkFault(peer: PeerLinkState): PeerFault | undefined {
   }
   if (via !== undefined)
     return warning("PeerRelayed", `can reach ${geoTag} only through ${via}`, networkRemedy);
-  if (flapping)
-    return warning("PeerFlapping", `lost ${geoTag} repeatedly, so it is avoided for now`, networkRemedy);
   if (transferFailure === undefined) return undefined;
   const text = `cannot transfer zones from ${geoTag}: ${transferFailure}`;
   return warning("TransferFailed", text, "Expose its DNS port over TCP.");

@@ -3,6 +3,7 @@ import { isGeoTagConflict } from "../agreement/difference.ts";
 import type { ClusterFacts } from "./cluster-facts.ts";
 import { differenceProblems, geoTagProblems } from "./difference-problems.ts";
 import type { HostRow, Problem } from "./fleet-model.ts";
+import { flappingProblem } from "./flapping.ts";
 import { groupBy } from "./group-by.ts";
 import { needsAttention, type GslbFault } from "./local-hosts.ts";
 import { networkRemedy, peerProblems } from "./peer-problems.ts";
@@ -70,6 +71,7 @@ export function worstFirst(problems: readonly Problem[]): readonly Problem[] {
 export function fleetProblems(
   clusters: readonly ClusterFacts[],
   rows: readonly HostRow[],
+  flapping: readonly string[],
 ): readonly Problem[] {
   const current = clusters.filter(({ state }) => state === "reachable");
   const own = clusters.flatMap(({ problems }) => problems);
@@ -86,6 +88,7 @@ export function fleetProblems(
     ...hostProblems(rows),
     ...own.filter(({ reason }) => reason !== "DuplicateGeoTag"),
     ...peerProblems(current),
+    ...flapping.map(flappingProblem),
     ...differences,
     ...current.flatMap((cluster) => [...zoneProblems(cluster), ...gslbProblems(cluster, faultsOf(cluster))]),
   ]);

@@ -82,9 +82,10 @@ function clusterLines(fleet: Fleet): readonly string[] {
 }
 
 function notesOf(cluster: Cluster, fleet: Fleet): readonly string[] {
-  const { state, stateReason, drained, detail, presumedContext } = cluster;
+  const { state, stateReason, drained, flapping, detail, presumedContext } = cluster;
   const notes: string[] = [];
   if (drained !== undefined) notes.push(drained === "all" ? "drained" : "drained for some hosts");
+  if (flapping) notes.push("flapping");
   if (detail === "basic") notes.push("publishes no decisions: k8gb or an older version");
   if (state === "unread")
     notes.push(

@@ -56,7 +56,7 @@ export const linkLabels: Readonly<Record<Link["state"], Label>> = {
 
 /** The most important fact about a cluster. */
 export function clusterLabel(
-  { drained, duplicateOf, hosts, name, share, state }: Cluster,
+  { drained, duplicateOf, flapping, hosts, name, share, state }: Cluster,
   links: readonly Link[],
 ): Label {
   if (duplicateOf !== undefined) return ["error", "Duplicate geo tag"];
@@ -64,6 +64,7 @@ export function clusterLabel(
   const unhealthy = hosts.declared - hosts.healthy;
   if (inbound.length > 0 && inbound.every((link) => link.state === "down")) return roleLabels.unreachable;
   if (drained === "all") return share > 0 ? ["paused", "Drained, still serving"] : roleLabels.drained;
+  if (flapping) return linkLabels.flapping;
   if (state !== "reachable") return dataLabels[state];
   if (unhealthy > 0) return [hosts.healthy === 0 ? "error" : "warning", `${number(unhealthy)} unhealthy`];
   if (drained === "some") return ["paused", "Partly drained"];
