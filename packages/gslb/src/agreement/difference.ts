@@ -41,10 +41,15 @@ export interface PeerDifference extends Difference {
   readonly hostCount: number;
 }
 
-/** How many hosts of a difference are named. */
+/** How many hosts a difference, problem or delay names. */
 export const namedHostsMax = 5;
 
 /** Whether the cause lies in a cluster's identity, and not in particular hosts. */
 export function isGeoTagConflict({ cause }: Pick<Difference, "cause">): boolean {
   return cause === "DuplicateGeoTag" || cause === "WrongGeoTag";
+}
+
+/** The clusters that answer NXDOMAIN, according to these differences. */
+export function nxdomainClusters(differences: readonly Difference[]): readonly string[] {
+  return differences.flatMap(({ cause, geoTag }) => (cause === "NXDomain" ? [geoTag!] : []));
 }

@@ -1,9 +1,8 @@
 import { formatTime } from "@meridian/kube";
+import { namedHostsMax } from "../agreement/difference.ts";
 import type { FleetDelay, HostDelay } from "./fleet-model.ts";
 import { groupBy } from "./group-by.ts";
 import type { Answer } from "./host-answers.ts";
-
-const sampleMax = 5;
 
 /** A host's running failback delays. The waiting cluster's own decision is preferred, because its clock ends the delay. */
 export function hostDelays(answers: readonly Answer[]): readonly HostDelay[] {
@@ -35,7 +34,7 @@ export function fleetDelays(
       hosts: group
         .map(({ host }) => host)
         .sort()
-        .slice(0, sampleMax),
+        .slice(0, namedHostsMax),
       hostCount: group.length,
     }))
     .sort(byCluster);

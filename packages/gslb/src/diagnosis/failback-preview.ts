@@ -101,7 +101,7 @@ function stayOf(forecasts: readonly Forecast[]): Omit<HostStay, "hosts"> {
   const [delayed, drained, flapping] = ["FailbackDelay", "Drained", "Flapping"].map(find);
   if (delayed !== undefined) return { reason: "NotPreferred", text: `the delay of ${delayed} does not end` };
   if (drained !== undefined) return { reason: "StillDrained", text: `${drained} is drained` };
-  if (flapping !== undefined) return { reason: "NotPreferred", text: `${flapping} is damped for flapping` };
+  if (flapping !== undefined) return { reason: "NotPreferred", text: `${flapping} is flapping` };
   const picked = reasons.find((each) => each.picked)?.geoTag;
   return picked === undefined
     ? { reason: "NotPreferred", text: `${listedAre(waiting)} not the preferred cluster` }

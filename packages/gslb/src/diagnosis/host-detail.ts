@@ -1,3 +1,4 @@
+import { nxdomainClusters } from "../agreement/difference.ts";
 import { canonicalName, isInZone, zoneOf } from "../decide/dns-name.ts";
 import { omitUndefined } from "../resources/omit-undefined.ts";
 import type { ClusterFacts } from "./cluster-facts.ts";
@@ -78,9 +79,7 @@ export function hostDetail(host: string, facts: readonly ClusterFacts[], request
       ),
     ),
   );
-  const lacking = (row.differences ?? []).flatMap(({ cause, geoTag }) =>
-    cause === "NXDomain" ? [geoTag!] : [],
-  );
+  const lacking = nxdomainClusters(row.differences ?? []);
   const detail = {
     ...common,
     ...(lacking.length > 0 && { answer: `${common.answer}, but is NXDOMAIN in ${listed(lacking)}` }),

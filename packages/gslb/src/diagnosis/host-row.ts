@@ -1,3 +1,4 @@
+import { nxdomainClusters } from "../agreement/difference.ts";
 import { hasTargets, noTargets } from "../decide/address-family.ts";
 import type { PublishedPolicy } from "../decide/published-host.ts";
 import type { Reason, ReasonRule } from "../decide/strategy.ts";
@@ -87,7 +88,7 @@ function stateOf(
   }
   const distinct = new Set(answers.map(({ local }) => JSON.stringify(local.answer ?? noTargets))).size;
   const differences = hostDifferences(answers[0]!.local.host, answers, clusters);
-  const lacking = differences.flatMap(({ cause, geoTag }) => (cause === "NXDomain" ? [geoTag!] : []));
+  const lacking = nxdomainClusters(differences);
   if (lacking.length > 0) return { state: "split", note: `NXDOMAIN in ${listed(lacking)}`, differences };
   if (differences.length > 0)
     return { state: "split", note: `${Math.max(2, distinct)} different answers`, differences };

@@ -1,5 +1,5 @@
 import { minReadyAnnotation } from "../resources/gslb-annotations.ts";
-import { isGeoTagConflict } from "../agreement/difference.ts";
+import { isGeoTagConflict, namedHostsMax } from "../agreement/difference.ts";
 import type { ClusterFacts } from "./cluster-facts.ts";
 import { differenceProblems, geoTagProblems } from "./difference-problems.ts";
 import type { HostRow, Problem } from "./fleet-model.ts";
@@ -8,8 +8,6 @@ import { groupBy } from "./group-by.ts";
 import { needsAttention, type GslbFault } from "./local-hosts.ts";
 import { networkRemedy, peerProblems } from "./peer-problems.ts";
 import { counted } from "./phrases.ts";
-
-const sampleMax = 5;
 
 /** By reason, or else by condition type. docs/reference/conditions.md has one for each reason. */
 const gslbRemedies = new Map([
@@ -142,5 +140,7 @@ function zoneProblems({ name, published, zoneDelegations }: ClusterFacts): reado
 }
 
 function sample(hosts: readonly string[]): Pick<Problem, "hosts" | "hostCount"> {
-  return hosts.length === 0 ? {} : { hosts: hosts.toSorted().slice(0, sampleMax), hostCount: hosts.length };
+  return hosts.length === 0
+    ? {}
+    : { hosts: hosts.toSorted().slice(0, namedHostsMax), hostCount: hosts.length };
 }
