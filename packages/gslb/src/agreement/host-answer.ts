@@ -1,7 +1,6 @@
-import type { FamilyTargets } from "../decide/address-family.ts";
 import type { DecisionRecord } from "../decide/decision-record.ts";
 import { publishedPolicyText, type PublishedPolicy } from "../decide/published-host.ts";
-import type { Decision } from "../decide/strategy.ts";
+import { answeredClusters, type Decision } from "../decide/strategy.ts";
 import { textHash } from "../decide/text-hash.ts";
 import type { Difference } from "./difference.ts";
 
@@ -29,11 +28,6 @@ export const staticAnswer: HostAnswer = { ...heldAnswer, mode: "static" };
 /** Whether the answer comes from a decision, and so can be compared. */
 export function isComparable({ mode }: HostAnswer): boolean {
   return mode !== heldAnswer.mode && mode !== staticAnswer.mode;
-}
-
-/** The answered addresses by cluster, whether the strategy or the all-down policy chose them. */
-export function answeredClusters({ targets, fallback }: Decision): ReadonlyMap<string, FamilyTargets> {
-  return fallback?.clusters === undefined ? targets : new Map(Object.entries(fallback.clusters));
 }
 
 export function hostAnswer(

@@ -4,7 +4,7 @@ import { canonicalName } from "./dns-name.ts";
 import type { GslbPolicy } from "./gslb-policy.ts";
 import { localTargetsName } from "./local-targets-name.ts";
 import type { PeerView } from "./peer-view.ts";
-import { answeredTargets, type Decision } from "./strategy.ts";
+import { answeredClusters, answeredTargets, type Decision } from "./strategy.ts";
 import { weightLabels } from "./weight-labels.ts";
 
 /** A records come last: k8gb's CoreDNS plugin ignores the type and answers A queries from a name's last entry. */
@@ -38,8 +38,7 @@ export function decidedRecords(
   const answered = answeredTargets(decision);
   const weights = policy.strategy.type === "roundRobin" ? (policy.strategy.weight ?? {}) : {};
   const { fallback } = decision;
-  const weighted =
-    fallback?.mode === "all" ? new Map(Object.entries(fallback.clusters ?? {})) : decision.targets;
+  const weighted = fallback?.mode === "last-healthy" ? decision.targets : answeredClusters(decision);
   const records = [...localTargetsRecords({ host, zone }, policy.ttlSeconds, published)];
   for (const family of familiesToWrite(answered)) {
     records.push({

@@ -172,6 +172,11 @@ export function fallbackText({ mode }: Fallback): string {
   return `no cluster is healthy, so the ${fallbackNames[mode]} are answered`;
 }
 
+/** The answered addresses by cluster, whether the strategy or the all-down policy chose them. */
+export function answeredClusters({ targets, fallback }: Decision): ReadonlyMap<string, FamilyTargets> {
+  return fallback?.clusters === undefined ? targets : new Map(Object.entries(fallback.clusters));
+}
+
 /** The distinct targets of all picked clusters by family, in geo tag order, or else the fallback targets. */
 export function answeredTargets(decision: Decision): FamilyTargets {
   if (decision.fallback !== undefined) return decision.fallback.targets;

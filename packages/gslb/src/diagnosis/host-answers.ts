@@ -1,4 +1,4 @@
-import { answeredClusters } from "../agreement/host-answer.ts";
+import { answeredClusters } from "../decide/strategy.ts";
 import { hasTargets, type FamilyTargets } from "../decide/address-family.ts";
 import { freshest, type ClusterFacts } from "./cluster-facts.ts";
 import { groupBy } from "./group-by.ts";
