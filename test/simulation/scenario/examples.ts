@@ -2,7 +2,7 @@ import { forTags, type Tag } from "../fleet/fleet-map.ts";
 import type { HostPolicy } from "../fleet/host-policy.ts";
 import { applicationOf } from "../matrix/matrix-cases.ts";
 import { meridianFleet } from "./agreement-scenario.ts";
-import { cut, deploy, failback, outage, recreation, repeated } from "./events.ts";
+import { cut, deploy, failback, outage, pause, recreation, repeated } from "./events.ts";
 import { agreementFamily, type Family } from "./families.ts";
 import type { Step } from "./step.ts";
 
@@ -29,7 +29,10 @@ function example(size: number, policy: HostPolicy, steps: readonly Step[]): Fami
 
 /** Faults after which clusters that decide from their own observations give different answers. */
 export const examples: Readonly<
-  Record<"isolated-primary" | "isolated-standby" | "flapping-link" | "recreated-gslb", Family>
+  Record<
+    "isolated-primary" | "isolated-standby" | "flapping-link" | "flapping-primary" | "recreated-gslb",
+    Family
+  >
 > = {
   "isolated-primary": example(3, delayed("eu", "za", "us"), cut(blip, { from: ["eu"], to: ["us", "za"] })),
   "isolated-standby": example(3, delayed("eu", "za", "us"), cut(blip, { from: ["za"], to: ["eu", "us"] })),
@@ -37,6 +40,11 @@ export const examples: Readonly<
     2,
     failover,
     repeated(blip, { times: 4, gapMs: 3_000 }, (period) => cut(period, { from: ["eu"], to: ["us"] })),
+  ),
+  "flapping-primary": example(
+    2,
+    failover,
+    repeated({ ...blip, forMs: 4_000 }, { times: 3, gapMs: 6_000 }, (period) => pause(period, "eu")),
   ),
   "recreated-gslb": example(2, delayed("eu", "us"), [
     ...outage(blip, { tag: "eu", application }),
