@@ -196,7 +196,7 @@ if (await enterNamespace()) {
   });
 
   test("an unreachable peer does not delay a failover among the others", async () => {
-    // us and za have each failed twice by now, and a third outage would make them flapping.
+    // us and za have each crashed and been isolated by now. After a third outage, every cluster would damp them.
     const { dns } = await fleet.cluster("eu");
     await silence(dns.address, dns.port);
     await setReady(fleet, "za", { ...withThreshold, ready: false });

@@ -66,6 +66,21 @@ export async function cut(pairs: readonly (readonly [string, string])[]): Promis
   );
 }
 
+/**
+ * Drops the packets from the first to the second address of each pair, in place of the earlier rules of `table`. They are
+ * dropped on arrival, so the sender gets no error.
+ */
+export async function dropPackets(
+  table: string,
+  pairs: readonly (readonly [string, string])[],
+): Promise<void> {
+  const rules = pairs.map(([from, to]) => `ip saddr ${from} ip daddr ${to} drop\n`).join("");
+  const name = `table inet ${table}`;
+  await nft(
+    `${name}\ndelete ${name}\n${name} { chain in { type filter hook input priority 0;\n${rules}}\n}\n`,
+  );
+}
+
 /** Drops all UDP and TCP packets to an address and port, so that the server appears unreachable. */
 export async function silence(address: string, port: number): Promise<void> {
   await nft(
