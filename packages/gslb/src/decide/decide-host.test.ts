@@ -204,6 +204,18 @@ const timelines: readonly (readonly [title: string, settings: Partial<GslbPolicy
       ],
     ],
     [
+      "a delay that is added while every cluster is down applies",
+      delayed,
+      [
+        [0, "eu za", "eu", {}],
+        [10, "", "", {}],
+        [20, "", ""],
+        [30, "za", "za"],
+        [40, "eu za", "za"],
+        [100, "eu za", "eu"],
+      ],
+    ],
+    [
       "removing the delay fails back at once",
       delayed,
       [

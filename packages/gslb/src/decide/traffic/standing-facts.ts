@@ -41,7 +41,8 @@ export function earlierPhase(
   if (labels !== undefined) return labelledStanding(member, members, labels);
   // The delay is often added during an outage, to keep traffic from returning at once.
   const hasGslb = member.views.every(({ carried }) => carried !== false);
-  return hasGslb && previousAnswer(stored).length > 0 ? { phase: "steady" } : {};
+  const wasPlanned = stored.some(({ labels: written }) => written?.["strategy"] !== undefined);
+  return hasGslb && wasPlanned ? { phase: "steady" } : {};
 }
 
 export function onOwnClock(time: number, geoTag: string, { fleet }: StandingFacts): number {
