@@ -92,9 +92,11 @@ export class PeerViews extends EventEmitter<PeerViewsEvents> {
     const views: HostViews["views"] = present?.zone === of.zone ? present.views : new Map();
     const entry = { views, ...of };
     this.#hosts.set(name, entry);
+    const hasNewReport = !isSameReport && of.hasReport === true;
+    if (hasNewReport) awaitReports(views);
     this.#addMissingViews(name, entry);
     for (const { view } of views.values()) this.#persist(name, entry, view);
-    return present?.zone !== of.zone || (!isSameReport && of.hasReport === true);
+    return present?.zone !== of.zone || hasNewReport;
   }
 
   hasReport(host: string): boolean {
@@ -210,6 +212,16 @@ export class PeerViews extends EventEmitter<PeerViewsEvents> {
 
   #deletePersisted(host: string, { zone }: HostViews, { geoTag, family }: PeerView): void {
     this.#store.set({ zone, geoTag, host, family }, undefined);
+  }
+}
+
+/** A polled view lacks the report that nobody asked for. It is unknown again, or a delay that the peer keeps would be missed. */
+function awaitReports(views: HostViews["views"]): void {
+  for (const [id, entry] of views) {
+    const { state, carried, reportText } = entry.view;
+    const isPolled = (state === "fresh" || state === "empty") && carried === undefined;
+    if (isPolled && reportText === undefined)
+      views.set(id, { ...entry, view: { ...entry.view, state: "unknown" } });
   }
 }
 

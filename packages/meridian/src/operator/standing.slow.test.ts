@@ -63,6 +63,15 @@ for (const kind of ["keyed", "keyless"] as const) {
     await expect(fleet, "us");
   });
 
+  test(`${kind}: a delay continues once a mistake in the waiting cluster's annotation is corrected`, async () => {
+    const fleet = await DrainTestFleet.open({ eu: kind, us: kind }, delay);
+    await startDelay(fleet);
+    await fleet.annotate("eu", "main", { "meridian/failback-delay": "5 minuets" });
+    await fleet.pass(20_000);
+    await fleet.annotate("eu", "main", delay);
+    await expect(fleet, "us");
+  });
+
   test(`${kind}: a drain expires at the same moment everywhere whatever the clocks, even if its cluster is lost`, async () => {
     const fleet = await DrainTestFleet.open({ eu: kind, us: kind, za: kind });
     fleet.skewClock("us", 120_000);
