@@ -82,12 +82,22 @@ export function failbackPreview(
   };
 }
 
-/** Whether a delay may be running although no current decision shows it. */
+/** Whether a delay may be running although no current decision shows it, as on both sides of a cut. */
 function mayHideDelay(answers: readonly Answer[]): boolean {
   const isCurrent = staleSources(answers).length === 0;
-  if (isCurrent && answers.some(({ local }) => isDecided(local))) return false;
+  const isShown = answers.some(({ local }) => isDecided(local));
+  if (isCurrent && isShown && (hostDelays(answers).length > 0 || !answers.some(lacksPeer))) return false;
   return answers.some(
     ({ local: { policy } }) => policy === undefined || policy.failbackDelaySeconds !== undefined,
+  );
+}
+
+/** A decision record omits the first seconds of an outage, which the cluster's state may already show. */
+function lacksPeer({ cluster, local }: Answer): boolean {
+  const links = cluster.published?.zones.flatMap(({ peers }) => peers) ?? [];
+  return (
+    links.some(({ reachability }) => reachability === "unreachable") ||
+    (local.record?.views ?? []).some(({ state }) => state === "unreachable" || state === "expired")
   );
 }
 

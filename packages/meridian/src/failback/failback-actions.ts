@@ -18,8 +18,8 @@ import { MeridianError } from "../meridian-error.ts";
 type Hosts = FailbackSpec["hosts"];
 
 /**
- * Stores a request that ends the running delays. It stores none without a delay, because a cluster that is down would
- * apply it when it returns.
+ * Stores a request that ends the running delays. It stores none if no delay can be running, because a request may reach a
+ * cluster late and end a newer delay.
  */
 export async function failback(spec: FailbackSpec, view: FleetView, session: DrainSession): Promise<void> {
   const { fleet, terminal, now } = session;

@@ -124,6 +124,18 @@ test("the request goes through another cluster while the waiting cluster's API s
   assert.deepEqual(opened.fleet.answers("main"), ["eu"]);
 });
 
+for (const cutMs of [4000, 20_000])
+  test(`a request that is made ${cutMs} ms into a cut ends the delay that the cut hides`, async () => {
+    const opened = await waitingFleet({ eu: "keyed", us: "keyed" }, "manual");
+    const { fleet, all } = opened;
+    fleet.simulation.partition("eu", "us");
+    await fleet.pass(cutMs);
+    assert.match(await run(opened, all, { hosts: [main] }), /^Requested a failback of main/);
+    fleet.simulation.heal();
+    await fleet.pass(5000);
+    assert.deepEqual(fleet.answers("main"), ["eu"]);
+  });
+
 test("the Role for drains is enough, although it hides the delays", async () => {
   const opened = await waitingFleet(keyed);
   const { fleet, source } = opened;
