@@ -332,6 +332,13 @@ test("the reason distinguishes an unavailable primary from one that is not in th
 });
 
 const drained = (geoTag: string): Deferral => ({ geoTag, rule: "Drained", text: "is drained" });
+
+test("the reason does not call a healthy primary unavailable", () => {
+  const peers = [view("us", "fresh", ["192.0.2.2"])];
+  const { reasons } = decide(input(failover("us"), { peers, deferrals: [drained("us")] }));
+  assert.match(reasons[0]?.text ?? "", /because the primary us is held back$/);
+});
+
 const usSix = six(view("us", "fresh", ["2001:db8::2"]));
 
 test("a drained cluster is answered only for the family that the others lack", () => {

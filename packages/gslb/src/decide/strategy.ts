@@ -350,15 +350,16 @@ function failoverReason(
       first === primary ? `the primary ${primary}` : `${first}, earlier in the failover order,`;
     return { rule: "NotPrimary", text: `${text} and is on standby while ${preferred} is available` };
   }
-  const isPrimaryKnown = candidates.some((each) => each.geoTag === primary);
   const place = order?.includes(geoTag) === true ? ", as the next in the failover order," : "";
   return {
     rule: "PrimaryUnavailable",
-    text: `${text} and is used${place} because ${whyNoPrimary(primary, isPrimaryKnown)}`,
+    text: `${text} and is used${place} because ${whyNoPrimary(primary, candidates)}`,
   };
 }
 
-function whyNoPrimary(primary: string, isKnown: boolean): string {
+function whyNoPrimary(primary: string, candidates: readonly Candidate[]): string {
   if (primary === "") return "no primary is set";
-  return isKnown ? `the primary ${primary} is unavailable` : `the primary ${primary} is not a known cluster`;
+  const known = candidates.find(({ geoTag }) => geoTag === primary);
+  if (known === undefined) return `the primary ${primary} is not a known cluster`;
+  return `the primary ${primary} is ${known.serves ? "held back" : "unavailable"}`;
 }
