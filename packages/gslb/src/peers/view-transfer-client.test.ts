@@ -13,6 +13,19 @@ import {
 } from "../testdata/peer-harness.ts";
 import { ViewTransfer, type ViewTransferOptions } from "./view-transfer-client.ts";
 
+const answersSerial: ViewTransferOptions["dnsClient"] = {
+  query: ({ name, type }) =>
+    Promise.resolve({
+      state: "answered",
+      outcome: "data",
+      server: peerServer,
+      authoritative: true,
+      authority: [],
+      additional: [],
+      records: [{ name, type, class: 1, ttl: 30, data: "ns.example.com. h.example.com. 7 1 1 1 1" }],
+    }),
+};
+
 test("a slow transfer times out after one polling interval, and the peer is polled per host", async () => {
   const simulation = new Simulation({ seed: 1 });
   const { clock, log } = simulation.node({ name: "eu", addresses: ["10.0.0.1"] }).runtime;
@@ -24,18 +37,7 @@ test("a slow transfer times out after one polling interval, and the peer is poll
     clock,
     deadlineMs: 2_000,
     periodMs,
-    dnsClient: {
-      query: ({ name, type }) =>
-        Promise.resolve({
-          state: "answered",
-          outcome: "data",
-          server: peerServer,
-          authoritative: true,
-          authority: [],
-          additional: [],
-          records: [{ name, type, class: 1, ttl: 30, data: "ns.example.com. h.example.com. 7 1 1 1 1" }],
-        }),
-    },
+    dnsClient: answersSerial,
     transfers: {
       fetchZone: ({ signal }) =>
         new Promise((_, reject) => {
@@ -95,4 +97,24 @@ test("while TCP is blocked, changes do not wait for the transfer, and transfers 
   await advance(periodMs);
   assert.deepEqual([session.transferFailure, session.contact.mode], [undefined, "copy"]);
   assert.equal(seen(host), "fresh 192.0.2.3");
+});
+
+test("a signed response that arrives after the key was removed does not authenticate the peer", async () => {
+  const simulation = new Simulation({ seed: 1 });
+  const { clock, log } = simulation.node({ name: "eu", addresses: ["10.0.0.1"] }).runtime;
+  const transfer = new ViewTransfer({
+    tasks: new TaskScope(log),
+    onFailureChange() {},
+    zone: zoneName,
+    clock,
+    deadlineMs: 2_000,
+    periodMs,
+    dnsClient: answersSerial,
+    transfers: { fetchZone: () => assert.fail("nothing may be transferred without the key") },
+  });
+  transfer.setKey(fleetKey());
+  const checked = transfer.check({ servers: [peerServer], signal: new AbortController().signal });
+  transfer.setKey(undefined);
+  assert.equal((await simulation.complete(checked)).kind, "not transferable");
+  assert.equal(transfer.isAuthenticated, false);
 });

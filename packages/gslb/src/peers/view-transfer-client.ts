@@ -122,10 +122,13 @@ export class ViewTransfer {
 
   /** Queries the serial and transfers the view if it is newer. Rejects only with the signal's reason. */
   async check(query: SerialQuery): Promise<ViewCheck> {
-    if (this.#key === undefined || this.#options.transfers === undefined) return this.checkUnsigned(query);
+    const key = this.#key;
+    if (key === undefined || this.#options.transfers === undefined) return this.checkUnsigned(query);
     const verdict = this.#isAuthenticated
-      ? await this.#querySerial(query, this.#key)
-      : await this.#queryBothWays(query, this.#key);
+      ? await this.#querySerial(query, key)
+      : await this.#queryBothWays(query, key);
+    // A response to a key that was removed or replaced meanwhile authenticates nothing.
+    if (this.#key === undefined || !isSameKey(key, this.#key)) return this.check(query);
     this.#authentication = authenticationIn(verdict) ?? this.#authentication;
     const serial = serialIn(verdict.signed);
     if (serial !== undefined && verdict.signed?.state === "answered") {
