@@ -41,6 +41,17 @@ async function startDelay(fleet: GameFleet, host: string, standby: string): Prom
 
 if (await enterNamespace()) {
   describe("the answer after a fault", { concurrency: 2 }, () => {
+    test("without the key: a Gslb that is applied again keeps the targets of a restarting peer", async () => {
+      await using fleet = await GameFleet.start({ clusters: 3, hasKey: false, hosts: [everywhere] });
+      await fleet.stop("za", "SIGTERM");
+      await fleet.at("us").deleteGslb(everywhere.name);
+      await eventually("us has dropped the host", async () =>
+        assert.doesNotMatch(await fleet.answerAt("us", everywhere.name), /eu/),
+      );
+      await fleet.at("us").createGslb(everywhere);
+      await fleet.answers({ everywhere: "eu us za" }, ["eu", "us"]);
+    });
+
     test("of three clusters: a crash starts a delay and a failback ends it, but a short isolation does neither", async () => {
       const hosts = [everywhere, ordered("steady", 3, "30m"), ordered("waiting", 3, "manual")];
       await using fleet = await GameFleet.start({ clusters: 3, hasKey: true, hosts });

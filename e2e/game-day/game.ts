@@ -77,9 +77,7 @@ export class Game {
       case "SIGSTOP":
       case "SIGTERM": {
         await fleet.stop(cluster, fault);
-        // Without the key, a new Gslb cannot learn the targets that others keep for a restarting peer.
-        const keepsGslbs = fault === "SIGTERM" && !this.#options.hasKey;
-        await Promise.all([sleep(forMs), this.#change(others, { keepsGslbs })]);
+        await Promise.all([sleep(forMs), this.#change(others)]);
         await this.#assertAgree(others);
         return fleet.resume(cluster);
       }
@@ -87,11 +85,11 @@ export class Game {
   }
 
   /** Changes objects in the clusters that are running. */
-  async #change(running: readonly string[], { keepsGslbs = false } = {}): Promise<void> {
+  async #change(running: readonly string[]): Promise<void> {
     const random = this.#random;
     for (const host of this.#options.hosts) {
       if (chance(random, 0.6)) await this.#flipHealth(pick(random, running), host);
-      if (chance(random, 0.1) && !keepsGslbs) await this.#recreate(pick(random, running), host);
+      if (chance(random, 0.1)) await this.#recreate(pick(random, running), host);
     }
     if (chance(random, 0.4)) await this.#toggleDrain(pick(random, this.#fleet.names), running);
   }

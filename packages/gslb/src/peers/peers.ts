@@ -40,6 +40,8 @@ export class Peers extends EventEmitter<PeersEvents> {
     string,
     { readonly pair: ZonePair; readonly sessions: Map<string, PeerSession> }
   >();
+  /** Removed hosts that are still tracked, each with a token for its latest removal. */
+  readonly #lingering = new Map<string, symbol>();
 
   #key: TsigKey | undefined;
 
@@ -137,12 +139,30 @@ export class Peers extends EventEmitter<PeersEvents> {
   addHost(host: string, thresholdSeconds: number, hasReport = false): void {
     const zone = zoneOf(host, this.#zones.keys());
     if (zone === undefined) return;
+    this.#lingering.delete(canonicalName(host));
     const isNew = this.#options.views.add(host, { zone, thresholdSeconds, hasReport });
     if (isNew) for (const session of this.sessions(zone)) session.fetchHost(canonicalName(host));
   }
 
+  /**
+   * Stops tracking a host. While a polled peer restarts, that waits for one restart window, because a Gslb that is applied
+   * again could not ask the peer for the targets that the other clusters keep.
+   */
   removeHost(host: string): void {
-    this.#options.views.remove(host);
+    const { views, tasks, restartWindowSeconds = 0 } = this.#options;
+    const name = canonicalName(host);
+    const isAnyRestarting = this.sessions(zoneOf(name, this.#zones.keys()) ?? "").some(
+      ({ heartbeat, contact }) => heartbeat?.status === "restarting" && contact.mode === "questions",
+    );
+    if (!isAnyRestarting) return views.remove(name);
+    const removal = Symbol(name);
+    this.#lingering.set(name, removal);
+    tasks.start("remove host", async (signal) => {
+      await this.#runtime.clock.sleep(restartWindowSeconds * 1000, signal);
+      if (this.#lingering.get(name) !== removal) return;
+      this.#lingering.delete(name);
+      views.remove(name);
+    });
   }
 
   /**
