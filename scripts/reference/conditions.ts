@@ -369,7 +369,7 @@ const gslbConditions: readonly Condition[] = [
       [
         "GslbMissing",
         "False",
-        "A peer has no Gslb for a zone apex, or for a host that a wildcard covers.",
+        "A peer has no Gslb for a name that exists there: a zone apex, or one with a wildcard or a plain DNSEndpoint.",
         "As for `NXDomain`.",
       ],
       [

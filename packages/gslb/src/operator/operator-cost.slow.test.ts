@@ -13,6 +13,7 @@ import { operatorTypes } from "../testdata/operator-types.ts";
 const gslbCount = 10_000;
 const zoneName = "cloud.example.com";
 const viewName = `_localtargets.${zoneName}`;
+const liveName = `--cluster.${viewName}`;
 const named = (index: number): { readonly namespace: string; readonly name: string } => ({
   namespace: `team-${index % 10}`,
   name: `app-${index}`,
@@ -130,7 +131,7 @@ test("an idle hour with 10,000 Gslbs causes no reconcile, write or zone update",
   assert.deepEqual([await costs.takeReconciles(), costs.takeWrites(), costs.takeDeltas()], [0, [], []]);
 });
 
-test("one of 10,000 Gslbs failing causes one reconcile, one DNSEndpoint and status write, and one update per zone", async () => {
+test("one of 10,000 Gslbs failing causes one reconcile, one DNSEndpoint and status write, and one update per zone and digest level", async () => {
   for (const ready of [false, true]) {
     api.truth.put(slice(4711, [ready, ready]));
     await api.clock.advance(20_000);
@@ -139,7 +140,8 @@ test("one of 10,000 Gslbs failing causes one reconcile, one DNSEndpoint and stat
     const writes = costs.takeWrites().filter((kind) => kind !== "Event");
     assert.deepEqual(writes, ["ConfigMap", "DNSEndpoint", "Gslb"]);
     const zones = costs.takeDeltas().map((delta) => delta.split(" ")[0]);
-    assert.deepEqual(zones, [viewName, zoneName]);
+    // The live zone holds the tree of answer digests, in which a root, a branch and a leaf change.
+    assert.deepEqual(zones, [liveName, liveName, liveName, viewName, zoneName]);
   }
 });
 
