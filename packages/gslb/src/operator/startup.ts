@@ -259,13 +259,23 @@ async function waitForPeers(
   { tasks: { signal }, signing: { keyExchanges }, peers, gslbs, fleetReporting }: OperatorParts,
   { peerDeadlineMs }: OperatorConfig,
 ): Promise<void> {
-  const outageKnown = gslbs.controller.idle().then(() => fleetReporting.ownOutageKnown(signal));
+  const timeoutMs = 2 * peerDeadlineMs;
+  // The answer from before a crash may name this cluster, which must now wait for its failback delay.
+  const holdsDelayedHost = (): boolean =>
+    [...gslbs.plans.values()].some(
+      ({ plan: { policy, hosts } }) =>
+        policy.policy?.failbackDelaySeconds !== undefined && hosts.some(({ held }) => held),
+    );
+  const outageKnown = gslbs.controller
+    .idle()
+    .then(() => fleetReporting.ownOutageKnown(signal))
+    .then(() => pollUntil({ clock }, { signal, timeoutMs }, () => !holdsDelayedHost()));
   await Promise.all([
     keyExchanges?.round(signal),
     // A host that only peers declare must not get NXDOMAIN before they have had time to report it.
     Promise.race([
       Promise.all([peers.synced(), outageKnown]),
-      clock.sleep(2 * peerDeadlineMs, signal).catch(() => {}),
+      clock.sleep(timeoutMs, signal).catch(() => {}),
     ]),
   ]);
 }
