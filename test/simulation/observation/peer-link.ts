@@ -90,7 +90,7 @@ export class PeerLink {
     const { seenMs } = this.#observer.timeLimits(this.#tag);
     const polledMs = this.#current.heldAt(changedAtMs, this.#observer.isPrompt ? agreementLimitMs : seenMs);
     // NOTIFY is certain to work only once both clusters have polled each other.
-    const notifiedMs = this.#notified.heldAt(changedAtMs - seenMs, seenMs + notifyLimitMs + this.#retryMs);
+    const notifiedMs = this.#notified.heldAt(changedAtMs - seenMs, seenMs + notifyLimitMs);
     return Math.min(polledMs, notifiedMs);
   }
 
@@ -105,12 +105,6 @@ export class PeerLink {
     const { untilMs } = this.noticedOutage ?? {};
     if (this.direct.value !== "surely" || untilMs !== this.reach.sinceMs) return false;
     return nowMs >= untilMs + heartbeatLimitMs && this.#worksSinceMs <= untilMs;
-  }
-
-  /** A transfer that the load balancer sends to a frozen or lost replica has to time out before the hosts are queried. */
-  get #retryMs(): number {
-    const { clusters, settings } = this.#observer.fleet;
-    return clusters.get(this.#peer)?.replicaSet === undefined ? 0 : settings.deadlineMs;
   }
 
   get #worksSinceMs(): number {

@@ -42,6 +42,7 @@ export interface TransferOptions {
    * absent, the records are returned in the outcome.
    */
   readonly startWhole?: (() => TakeRecord) | undefined;
+  readonly onStart?: (() => void) | undefined;
 }
 
 /** The result of a transfer from one primary. */
@@ -137,6 +138,7 @@ async function receive(
     limits: transfer.limits,
     startWhole: transfer.startWhole,
   });
+  let { onStart } = transfer;
   try {
     for await (const chunk of connection.received) {
       watchdog.recordActivity();
@@ -153,6 +155,8 @@ async function receive(
         const { rcode, truncated, records } = readTransferMessage(verdict.message, pool);
         if (rcode !== 0) return { kind: "refused", rcode: rcodeToText(rcode) };
         if (truncated) return broken("a message is truncated");
+        onStart?.();
+        onStart = undefined;
         const content = reader.read(records, frame.length);
         const pause = slices.pause();
         if (pause !== undefined) await pause;

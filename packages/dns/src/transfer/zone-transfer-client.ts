@@ -35,6 +35,8 @@ export interface ZoneTransferQuestion {
   /** The local serial. If set, the client requests an IXFR. */
   readonly haveSerial?: number | undefined;
   readonly signal?: AbortSignal | undefined;
+  /** Called when the first valid message of a transfer has arrived. */
+  readonly onStart?: (() => void) | undefined;
 }
 
 /** The result of a zone transfer, as record sets without the SOA. */
@@ -99,11 +101,11 @@ export class ZoneTransferClient {
    * @throws DnsError `BadName` if the zone name is invalid
    */
   async fetchZone(question: ZoneTransferQuestion): Promise<ZoneTransfer> {
-    const { zone, primaries, haveSerial, signal } = question;
+    const { zone, primaries, haveSerial, signal, onStart } = question;
     let failure: ZoneTransfer = { kind: "unreachable", reason: "no primaries configured" };
     for (const primary of primaries) {
       const server = { address: primary.address, port: primary.port };
-      const outcome = await this.fetchRecords({ zone, primary, haveSerial, signal });
+      const outcome = await this.fetchRecords({ zone, primary, haveSerial, signal, onStart });
       try {
         switch (outcome.kind) {
           case "current":
@@ -152,6 +154,7 @@ export class ZoneTransferClient {
     readonly haveSerial: number | undefined;
     readonly signal: AbortSignal | undefined;
     readonly startWhole?: (() => TakeRecord) | undefined;
+    readonly onStart?: (() => void) | undefined;
   }): Promise<TransferOutcome> {
     const transfer = { ...options, from: this.#from, limits: this.#limits };
     const outcome = await this.#exchange(transfer);

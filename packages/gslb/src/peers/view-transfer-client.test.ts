@@ -39,9 +39,10 @@ test("a slow transfer times out after one polling interval, and the peer is poll
     periodMs,
     dnsClient: answersSerial,
     transfers: {
-      fetchZone: ({ signal }) =>
+      fetchZone: ({ signal, onStart }) =>
         new Promise((_, reject) => {
           transfers += 1;
+          onStart?.();
           signal!.addEventListener("abort", () => reject(signal!.reason as Error));
         }),
     },

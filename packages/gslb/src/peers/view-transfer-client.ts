@@ -12,6 +12,7 @@ import { localTargetsZone } from "../decide/zone-names.ts";
 import type { PeerAuthentication } from "../fleet/cluster-state.ts";
 import { ChildAbort } from "../tasks/child-abort.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
+import { hedgedTransfer, type TransferAttempt } from "./hedged-transfer.ts";
 import { withOrigin } from "./relay/relay-protocol.ts";
 import { serialIn } from "./soa-response.ts";
 import type { PeerTimeouts } from "./timeouts.ts";
@@ -61,6 +62,8 @@ export interface SerialQuery {
  * reset its serial. Before that, the older serial is attributed to a lagging replica.
  */
 const maxOlderSerialChecks = 3;
+/** The time that a server gets to start a transfer, besides the round trips. */
+const transferStartMs = 100;
 
 /**
  * Keeps a peer's view of a zone up to date with a signed SOA query, followed by a zone transfer if the serial is newer.
@@ -124,6 +127,7 @@ export class ViewTransfer {
   async check(query: SerialQuery): Promise<ViewCheck> {
     const key = this.#key;
     if (key === undefined || this.#options.transfers === undefined) return this.checkUnsigned(query);
+    const sentAtMs = this.#options.clock.monotonicMs();
     const verdict = this.#isAuthenticated
       ? await this.#querySerial(query, key)
       : await this.#queryBothWays(query, key);
@@ -133,7 +137,9 @@ export class ViewTransfer {
     const serial = serialIn(verdict.signed);
     if (serial !== undefined && verdict.signed?.state === "answered") {
       this.#isAuthenticated = true;
-      return this.#syncTo(serial, verdict.signed.server, query);
+      // A transfer needs two round trips. The signed query is answered by the same thread, so a busy peer gets more time.
+      const hedgeMs = transferStartMs + 2 * (this.#options.clock.monotonicMs() - sentAtMs);
+      return this.#syncTo(serial, { server: verdict.signed.server, hedgeMs }, query);
     }
     // Any signed response authenticates the peer, whatever its rcode. After a timeout it must authenticate again.
     this.#isAuthenticated = isSigned(verdict);
@@ -191,7 +197,11 @@ export class ViewTransfer {
     return this.#transferFrom({ ...source, ...request }, signal);
   }
 
-  async #syncTo(serial: number, server: Endpoint, { signal }: SerialQuery): Promise<ViewCheck> {
+  async #syncTo(
+    serial: number,
+    { server, hedgeMs }: Pick<TransferSource, "server" | "hedgeMs">,
+    { signal }: SerialQuery,
+  ): Promise<ViewCheck> {
     if (this.#failure !== undefined) this.#retryInBackground(server);
     const transferred = {
       kind: "transferred",
@@ -201,7 +211,7 @@ export class ViewTransfer {
     const request = this.#requestFor(serial);
     if (request === undefined) return { ...transferred, change: undefined, isBehind: false };
     if (this.#failure === undefined) {
-      const result = await this.#transferFrom({ origin: this.#name, server, ...request }, signal);
+      const result = await this.#transferFrom({ origin: this.#name, server, hedgeMs, ...request }, signal);
       if (!("failure" in result)) return { ...transferred, ...result };
       if (result.failure !== undefined) this.#setFailure(result.failure);
     }
@@ -229,14 +239,14 @@ export class ViewTransfer {
   }
 
   async #transferFrom(
-    { origin, server, fromSerial }: TransferSource,
+    { origin, server, fromSerial, hedgeMs }: TransferSource,
     signal: AbortSignal,
   ): Promise<TransferResult> {
     const primaries = [{ ...server, key: this.#key }];
     for (const haveSerial of fromSerial === undefined ? [undefined] : [fromSerial, undefined]) {
       const { view } = this;
       const { serial } = view;
-      const transfer = await this.#fetchWithTimeout({ zone: origin, primaries, signal, haveSerial });
+      const transfer = await this.#fetchWithTimeout({ zone: origin, primaries, signal, haveSerial }, hedgeMs);
       if (transfer.kind === "refused" || transfer.kind === "unreachable") {
         const reason = transfer.kind === "refused" ? transfer.rcode : transfer.reason;
         return { failure: `TCP ${formatEndpoint(server)}: ${reason}` };
@@ -280,12 +290,15 @@ export class ViewTransfer {
   /** Limits a transfer to one polling interval. Otherwise a slow one would keep the old view in use indefinitely. */
   async #fetchWithTimeout(
     request: ZoneTransferQuestion & { readonly signal: AbortSignal },
+    hedgeMs?: number,
   ): Promise<ZoneTransfer> {
     const { clock, periodMs, transfers } = this.#options;
     using abort = new ChildAbort(request.signal);
     const cancel = clock.after(periodMs, () => abort.end());
+    const attempt: TransferAttempt = (hooks) => transfers!.fetchZone({ ...request, ...hooks });
     try {
-      return await transfers!.fetchZone({ ...request, signal: abort.signal });
+      if (hedgeMs === undefined) return await attempt({ signal: abort.signal });
+      return await hedgedTransfer(attempt, { clock, delayMs: hedgeMs, signal: abort.signal });
     } catch (error) {
       request.signal.throwIfAborted();
       if (!abort.signal.aborted) throw error;
@@ -302,6 +315,8 @@ interface TransferSource {
   readonly server: Endpoint;
   /** The serial to request an IXFR from, or `undefined` for an AXFR. */
   readonly fromSerial: number | undefined;
+  /** The delay for `hedgedTransfer`. Without it, one connection is used. */
+  readonly hedgeMs?: number | undefined;
 }
 
 /** Where a relay serves its copy of the view, and the serial that it reported. */
