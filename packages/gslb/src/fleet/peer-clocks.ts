@@ -24,8 +24,8 @@ interface Reading {
 export const clockLabel = "clock";
 /** How often a cluster renews its clock record, and how often it reads its peers'. */
 export const clockIntervalsMs = { publish: 500, read: 2_000 } as const;
-/** A reading can be this far off, so a smaller change is ignored. */
-const toleranceMs = 1_500;
+/** Rounding and the age of a record explain this much, so a smaller change is ignored. */
+const toleranceMs = 1_000;
 
 /** Estimates how far each peer's clock is ahead, so that the timers of a peer end at the same moment everywhere. */
 export class PeerClocks extends EventEmitter<{ change: [] }> {
@@ -69,8 +69,8 @@ export class PeerClocks extends EventEmitter<{ change: [] }> {
       if (other === undefined) continue;
       const isDirect = other === session;
       if (!isDirect && (!isAuthenticated || isReachedDirectly(other))) continue;
-      // On average, the record is half an interval old.
-      const aheadMs = Number(time) + clockIntervalsMs.publish / 2 - this.#clock.monotonicMs();
+      // The record's age is not added, so a peer's timer never ends more than the tolerance too early.
+      const aheadMs = Number(time) - this.#clock.monotonicMs();
       this.#readings.set(other, { aheadMs, isDirect, offsetMs: this.offsetOf(other) });
     }
     this.update(session.zone);
