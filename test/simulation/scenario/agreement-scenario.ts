@@ -108,7 +108,16 @@ export function drawAgreementScenario({ simulation, tags }: Fleet): Scenario {
       ? between(random, atMs, endMs + 2_000)
       : endMs + between(random, 6_000, 16_000);
   }
-  steps.sort((a, b) => a.atMs - b.atMs);
+  return scenarioOf(hosts, tags, steps);
+}
+
+/** Deploys every host in every cluster, and then runs the steps in order of time. */
+export function scenarioOf(
+  hosts: readonly Host[],
+  tags: readonly Tag[],
+  unsorted: readonly Step[],
+): Scenario {
+  const steps = unsorted.toSorted((a, b) => a.atMs - b.atMs);
   return {
     applications: hosts.map(({ application }) => application),
     initial: hosts.flatMap(({ application, policy }) =>

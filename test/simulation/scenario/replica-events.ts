@@ -10,9 +10,6 @@ export interface ReplicaId {
   readonly index: number;
 }
 
-/** The time limit for a replica to notice that it alone has lost the API server. */
-export const noticeLossMs = 8_000;
-
 const nameOf = ({ tag, index }: ReplicaId): string => `${tag}-${index}`;
 
 /** Returns the replica, and marks it as the one that is being broken. */

@@ -3,13 +3,12 @@ import { between, chance, integer, pick, shuffled } from "../fleet/draws.ts";
 import type { Fleet } from "../fleet/fleet.ts";
 import { forTags, type Tag } from "../fleet/fleet-map.ts";
 import type { FleetSettings } from "../fleet/fleet-settings.ts";
-import { drawHost, drawSkews, meridianFleet, type Host } from "./agreement-scenario.ts";
-import { cut, deploy, failback, outage, readdress, recreation, type Period } from "./events.ts";
+import { drawHost, drawSkews, meridianFleet, scenarioOf, type Host } from "./agreement-scenario.ts";
+import { cut, failback, outage, readdress, recreation, type Period } from "./events.ts";
 import { drain } from "./operations.ts";
 import {
   apiOutage,
   lostApiServer,
-  noticeLossMs,
   replicaCrash,
   replicaPause,
   rollout,
@@ -27,7 +26,8 @@ export function drawReplicaSettings(seed: number, random: Random): Partial<Fleet
     ...meridianFleet(2 + (seed % 2)),
     replicas: forTags(() => pick(random, [2, 2, 3])),
     secondAddress: forTags(() => false),
-    skewMs: drawSkews(random),
+    // The default skews are a few seconds at most, which is hard to tell from network delay.
+    ...(chance(random, 0.5) && { skewMs: drawSkews(random) }),
     keyed: forTags(() => isKeyed),
     ...(!isKeyed && { periodMs: 5_000 }),
   };
@@ -58,24 +58,16 @@ export function drawReplicaScenario({ simulation, tags, settings }: Fleet): Scen
     steps.push(...episode);
     atMs = Math.max(...episode.map((step) => step.atMs)) + between(random, 20_000, 30_000);
   }
-  steps.sort((a, b) => a.atMs - b.atMs);
-  return {
-    applications: hosts.map(({ application }) => application),
-    initial: hosts.flatMap(({ application, policy }) =>
-      tags.map((tag) => deploy({ tag, application }, policy)),
-    ),
-    steps,
-    repairMs: steps.at(-1)!.atMs + 1_000,
-  };
+  return scenarioOf(hosts, tags, steps);
 }
 
-/** A change in one of `tags`, which starts at least `afterMs` into the stage's period. */
-function change(stage: Stage, tags: readonly Tag[], afterMs: number = 0): readonly Step[] {
+/** A change in one of `tags`, which starts in the first 8 s of the stage's period. */
+function change(stage: Stage, tags: readonly Tag[]): readonly Step[] {
   const { random, hosts, id } = stage;
   const tag =
     tags.includes(stage.replica.tag) && chance(random, 0.6) ? stage.replica.tag : pick(random, tags);
   const { application, policy } = pick(random, hosts);
-  const atMs = stage.period.atMs + afterMs + between(random, 0, 8_000);
+  const atMs = stage.period.atMs + between(random, 0, 8_000);
   const period = { atMs, forMs: between(random, 3_000, 20_000) };
   const applications = hosts.map((host) => host.application);
   const others = stage.tags.filter((other) => other !== tag);
@@ -102,7 +94,15 @@ const episodes: readonly ((stage: Stage) => readonly Step[])[] = [
   ],
   (stage) => [...replicaPause(stage.period, stage.replica), ...change(stage, stage.tags)],
   (stage) => [...rollout(stage.period, stage.replica), ...change(stage, stage.tags)],
-  (stage) => [...lostApiServer(stage.period, stage.replica), ...change(stage, stage.tags, noticeLossMs)],
+  (stage) => [...lostApiServer(stage.period, stage.replica), ...change(stage, stage.tags)],
+  // The change comes before the replica can notice the loss, which may also end before then.
+  ({ random, hosts, replica, period }) => [
+    ...lostApiServer({ ...period, forMs: between(random, 1_000, 10_000) }, replica),
+    ...outage(
+      { ...period, atMs: period.atMs + between(random, 0, 1_000) },
+      { tag: replica.tag, application: pick(random, hosts).application },
+    ),
+  ],
   // Nothing can be written to an API server that is down, so the change is in another cluster.
   (stage) => [
     ...apiOutage(stage.period, stage.replica.tag),

@@ -36,6 +36,7 @@ export class SerialStore extends EventEmitter<{ change: [] }> {
   /** The last version seen, which saves a read before each write. */
   #known: ConfigMap | undefined;
   #watched: ConfigMap["data"];
+  readonly #newest = new Map<string, number>();
   #queue: Promise<unknown> = Promise.resolve();
 
   constructor(client: Pick<KubeClient, "get" | "create" | "update">, namespace: string) {
@@ -49,7 +50,13 @@ export class SerialStore extends EventEmitter<{ change: [] }> {
   /** Takes the watched ConfigMap, which has the other replicas' claims. After a restart, it may come from the snapshot. */
   observe([object]: readonly ConfigMap[]): void {
     this.#watched = object?.data;
+    this.#recordSerials(object);
     this.emit("change");
+  }
+
+  /** The zone's newest serial that a watch or a write has returned. */
+  newest(zone: string): number | undefined {
+    return this.#newest.get(canonicalName(zone));
   }
 
   /** The zone's watched entry, if it has this digest and is newer than `last`. */
@@ -94,7 +101,16 @@ export class SerialStore extends EventEmitter<{ change: [] }> {
       signal: claim.signal,
     });
     this.#known = object;
+    this.#recordSerials(object);
     return claimed;
+  }
+
+  #recordSerials(object: ConfigMap | undefined): void {
+    for (const [zone, text] of Object.entries(object?.data ?? {})) {
+      const [serial, newest] = [decode(text)?.serial, this.#newest.get(zone)];
+      if (serial !== undefined && (newest === undefined || isNewerSerial(serial, newest)))
+        this.#newest.set(zone, serial);
+    }
   }
 }
 

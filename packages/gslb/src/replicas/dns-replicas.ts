@@ -52,6 +52,15 @@ export function dnsReplicasIn(
   return dnsReplicas(services.flatMap(({ metadata }) => cache.slicesOf(objectKey(metadata))));
 }
 
+/** The replicas that may run in other Pods, ready or not. A single endpoint without a Pod name is taken for this replica. */
+export function otherReplicas(
+  replicas: readonly DnsReplica[],
+  ownPod: string | undefined,
+): readonly Endpoint[] {
+  const others = replicas.filter(({ pod }) => (pod === undefined ? replicas.length > 1 : pod !== ownPod));
+  return others.map(({ server }) => server);
+}
+
 /** The ready replicas in other Pods. Empty unless an endpoint names this Pod, because any of them could then be this one. */
 export function readySiblings(
   replicas: readonly DnsReplica[],

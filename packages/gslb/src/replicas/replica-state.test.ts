@@ -57,7 +57,7 @@ for (const [name, own, sibling, expected] of [
 test("a replica's record is read back, and other text is not", () => {
   for (const state of [
     current,
-    { ...current, ...catchingUp, contacts: ["eu", "za"] },
+    { ...current, ...catchingUp, serial: 1_800_000_000, contacts: ["eu", "za"] },
     { ...current, ...restored(90) },
   ])
     assert.deepEqual(parseReplicaState(replicaText(state)), state);

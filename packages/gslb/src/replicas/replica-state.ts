@@ -1,3 +1,4 @@
+import { isNewerSerial } from "@meridian/dns";
 import { stringsOf } from "../decide/published-host.ts";
 
 /** What a replica reports to its siblings about one zone. */
@@ -8,6 +9,8 @@ export interface ReplicaState {
   readonly isCatchingUp: boolean;
   /** Whether it has started from its snapshot, and not reached the API server since. */
   readonly isRestored: boolean;
+  /** The newest serial of the `_localtargets` zone that it has seen in the API server. */
+  readonly serial?: number | undefined;
   /** A digest of its `_localtargets` zone, and of the names of the zones that it serves. */
   readonly view: string;
   /** A digest of the targets and policies in that zone. */
@@ -32,11 +35,17 @@ export function outdatedPart(own: ReplicaState, sibling: ReplicaState): "view" |
   // The other replica has kept running, and may have seen changes in the time that is too short to measure.
   const hasMissedTime = own.isRestored && !sibling.isRestored && !hasLostEarlier(sibling, own);
   const isBehind = hasLostEarlier(own, sibling) || hasMissedTime || (own.isCatchingUp && isSiblingCurrent);
-  if (!isBehind) return undefined;
+  if (!isBehind || hasNewerSerial(own, sibling)) return undefined;
   // A replica that started during a total outage has seen other outages of its peers, which its view reports.
   const comparesViews = sibling.lostSeconds === 0 || !(own.isRestored || sibling.isRestored);
   if (own.hosts !== sibling.hosts || (comparesViews && own.view !== sibling.view)) return "view";
   return own.answers === sibling.answers ? undefined : "answers";
+}
+
+/** A replica that lost the API server first can have the higher serial only because a backup was restored. */
+export function hasNewerSerial(one: ReplicaState, other: ReplicaState): boolean {
+  if (one.serial === undefined || other.serial === undefined) return false;
+  return isNewerSerial(one.serial, other.serial) && !hasLostEarlier(one, other);
 }
 
 function hasLostEarlier(one: ReplicaState, other: ReplicaState): boolean {
@@ -47,6 +56,7 @@ export function replicaText({
   lostSeconds,
   isCatchingUp,
   isRestored,
+  serial,
   view,
   hosts,
   answers,
@@ -57,6 +67,7 @@ export function replicaText({
     `view=${view}`,
     `hosts=${hosts}`,
     `answers=${answers}`,
+    ...(serial === undefined ? [] : [`serial=${serial}`]),
     ...(isCatchingUp ? ["catching-up"] : []),
     ...(isRestored ? ["restored"] : []),
     ...contacts.map((geoTag) => `${contactPrefix}${geoTag}`),
@@ -71,6 +82,7 @@ export function parseReplicaState(text: string): ReplicaState | undefined {
     strings.find((each) => each.startsWith(`${key}=`))?.slice(key.length + 1);
   const [lost = "", view, answers, hosts = ""] = ["lost", "view", "answers", "hosts"].map(valueOf);
   if (!/^\d{1,9}$/.test(lost) || view === undefined || answers === undefined) return undefined;
+  const serial = valueOf("serial") ?? "";
   const contacts = strings.flatMap((each) =>
     each.startsWith(contactPrefix) ? each.slice(contactPrefix.length) : [],
   );
@@ -78,6 +90,7 @@ export function parseReplicaState(text: string): ReplicaState | undefined {
     lostSeconds: Number(lost),
     isCatchingUp: strings.includes("catching-up"),
     isRestored: strings.includes("restored"),
+    ...(/^\d{1,10}$/.test(serial) && { serial: Number(serial) }),
     view,
     hosts,
     answers,

@@ -1,49 +1,51 @@
 import type { Authority } from "@meridian/dns";
 import { formatEndpoint, type Endpoint, type Runtime } from "@meridian/runtime";
+import { localTargetsZone } from "../decide/zone-names.ts";
+import type { SerialStore } from "../publish/serial-store.ts";
 import type { ZonePublisher } from "../publish/zone-publisher.ts";
+import type { TaskScope } from "../tasks/task-scope.ts";
 import type { ApiContact } from "./api-contact.ts";
 import type { QueryReplica } from "./query-replica.ts";
-import { outdatedPart, replicaLabel, replicaText, type ReplicaState } from "./replica-state.ts";
+import { replicaLabel, replicaText, type ReplicaState } from "./replica-state.ts";
+import { comparisonStep, isOutdated, type SiblingComparison } from "./sibling-comparison.ts";
 
 export interface SiblingMonitorOptions {
   readonly contact: Pick<ApiContact, "state">;
-  readonly authority: Pick<Authority, "isMuted">;
+  readonly authority: Pick<Authority, "isMuted" | "zone">;
+  readonly serials: Pick<SerialStore, "newest" | "on" | "off">;
+  readonly tasks: Pick<TaskScope, "start">;
   readonly queryReplica: QueryReplica;
   readonly publisher: Pick<ZonePublisher, "setLive">;
   /** The served zones, in canonical form. */
   readonly zones: () => readonly string[];
   readonly contentOf: (zone: string) => Pick<ReplicaState, "view" | "hosts" | "answers" | "contacts">;
-  /** The DNS endpoints of all replicas in this cluster, possibly including this one. */
-  readonly replicas: () => readonly Endpoint[];
+  /** The DNS endpoints of the other replicas, and of this one if no endpoint names its Pod. */
+  readonly siblings: () => readonly Endpoint[];
 }
 
-interface Difference {
+/** One sibling and zone. */
+interface Subject {
+  readonly zone: string;
   readonly server: Endpoint;
-  readonly part: "view" | "answers";
-  /** In monotonic milliseconds. */
-  readonly sinceMs: number;
-  /** Whether it counts without having lasted. */
-  readonly isUrgent: boolean;
+  comparison: SiblingComparison;
 }
 
-const tickMs = 500;
-/** Each replica updates the digest of its answers every 3 s, so a shorter difference means nothing. */
-const answersLagMs = 4_000;
+/** Three responses confirm a missed change, which must take less than a second. */
+const intervalMs = 250;
+/** A replica that starts from its snapshot answers only after its first queries have had this long. */
+const firstComparisonMs = 500;
 
 /**
- * Mutes a replica that has lost the API server while a sibling has newer data. A node that is cut off keeps passing the
+ * Mutes a replica while a sibling has newer data from the API server. A node that is cut off keeps passing the
  * load balancer's check, so only the replica itself can stop its outdated answers. It drops queries instead of returning an
  * error, because peers retry a timeout from another source port and so reach the sibling.
  */
 export class SiblingMonitor {
   readonly #runtime: Pick<Runtime, "clock" | "log">;
   readonly #options: SiblingMonitorOptions;
-  /** The siblings whose last response showed newer data, by zone and endpoint. */
-  readonly #newer = new Map<string, Difference>();
+  readonly #subjects = new Map<string, Subject>();
   #isLost = false;
-  #isOutdated = false;
-  /** A replica that starts from its snapshot answers only after a first comparison. */
-  #isStarting = false;
+  #status: "starting" | "answering" | "outdated" = "starting";
 
   constructor(runtime: Pick<Runtime, "clock" | "log">, options: SiblingMonitorOptions) {
     this.#runtime = runtime;
@@ -53,69 +55,80 @@ export class SiblingMonitor {
   /** Runs until the signal aborts. Call it once the zones are served. */
   async run(signal: AbortSignal): Promise<void> {
     const { clock } = this.#runtime;
-    const { zones, publisher, replicas } = this.#options;
-    // After a reload, the record would claim contact for as long as the next operator waits for the API server.
-    signal.addEventListener("abort", () =>
-      zones().forEach((zone) => publisher.setLive(zone, replicaLabel, [])),
-    );
-    this.#isStarting = this.#options.contact.state.isRestored && replicas().length > 1;
-    this.#options.authority.isMuted = this.#isStarting;
+    const { zones, publisher, serials, siblings, contact, authority } = this.#options;
+    serials.on("change", this.#publish);
+    signal.addEventListener("abort", () => {
+      serials.off("change", this.#publish);
+      // After a reload, the record would claim contact for as long as the next operator waits for the API server.
+      for (const zone of zones()) publisher.setLive(zone, replicaLabel, []);
+    });
+    authority.isMuted = contact.state.isRestored && siblings().length > 0;
+    const answersFromMs = clock.monotonicMs() + (authority.isMuted ? firstComparisonMs : 0);
     for (;;) {
-      for (const zone of zones()) publisher.setLive(zone, replicaLabel, [replicaText(this.stateOf(zone))]);
-      const { lostSeconds, isCatchingUp } = this.#options.contact.state;
-      this.#logContact(lostSeconds > 0);
-      const servers = lostSeconds > 0 || isCatchingUp ? replicas() : [];
-      const pairs = zones().flatMap((zone) => servers.map((server) => [zone, server] as const));
-      for (const id of this.#newer.keys())
-        if (!pairs.some((pair) => idOf(...pair) === id)) this.#newer.delete(id);
-      if (!this.#isStarting) this.#apply();
-      await Promise.all([
-        ...pairs.map(([zone, server]) => this.#compare(zone, server, signal)),
-        clock.sleep(tickMs, signal),
-      ]);
-      this.#isStarting = false;
+      this.#publish();
+      this.#logContact(contact.state.lostSeconds > 0);
+      this.#updateSubjects();
+      if (clock.monotonicMs() >= answersFromMs) this.#apply();
+      await clock.sleep(intervalMs, signal);
     }
   }
 
   stateOf(zone: string): ReplicaState {
-    return { ...this.#options.contact.state, ...this.#options.contentOf(zone) };
+    const { contact, serials, contentOf } = this.#options;
+    return { ...contact.state, serial: serials.newest(zone), ...contentOf(zone) };
   }
 
-  async #compare(zone: string, server: Endpoint, signal: AbortSignal): Promise<void> {
-    const sibling = await this.#options.queryReplica(zone, server, signal);
-    const own = this.stateOf(zone);
-    const id = idOf(zone, server);
-    const before = this.#newer.get(id);
-    const nowMs = this.#runtime.clock.monotonicMs();
-    // Outdated data stays outdated if the sibling stops, until this replica has regained contact.
-    const isCertain =
-      before?.part === "view" || (own.isRestored && before !== undefined && hasLasted(before, nowMs));
-    if (typeof sibling === "string" && own.lostSeconds > 0 && isCertain) return;
-    const part = typeof sibling === "string" ? undefined : outdatedPart(own, sibling);
-    if (part === undefined) this.#newer.delete(id);
-    else
-      this.#newer.set(id, {
-        server,
-        part,
-        sinceMs: before?.sinceMs ?? nowMs,
-        isUrgent: part === "view" || own.isRestored,
-      });
-    if (!this.#isStarting) this.#apply();
+  readonly #publish = (): void => {
+    const { zones, publisher } = this.#options;
+    for (const zone of zones()) publisher.setLive(zone, replicaLabel, [replicaText(this.stateOf(zone))]);
+  };
+
+  /** Each subject has its own loop, so that an unresponsive sibling delays no other. */
+  #updateSubjects(): void {
+    const { zones, siblings, tasks } = this.#options;
+    const removed = new Set(this.#subjects.keys());
+    for (const server of siblings())
+      for (const zone of zones()) {
+        const id = `${zone} ${formatEndpoint(server)}`;
+        if (removed.delete(id)) continue;
+        const subject = { zone, server, comparison: {} };
+        this.#subjects.set(id, subject);
+        tasks.start("query another replica", async (signal) => {
+          while (this.#subjects.get(id) === subject)
+            await Promise.all([
+              this.#compare(subject, signal),
+              this.#runtime.clock.sleep(intervalMs, signal),
+            ]);
+        });
+      }
+    for (const id of removed) this.#subjects.delete(id);
+  }
+
+  async #compare(subject: Subject, signal: AbortSignal): Promise<void> {
+    const { queryReplica, authority } = this.#options;
+    const { zone, server } = subject;
+    const response = await queryReplica(zone, server, signal);
+    subject.comparison = comparisonStep(subject.comparison, {
+      own: this.stateOf(zone),
+      sibling: typeof response === "string" ? undefined : response,
+      servedSerial: authority.zone(localTargetsZone(zone))?.serial,
+      atMs: this.#runtime.clock.monotonicMs(),
+    });
+    if (this.#status !== "starting") this.#apply();
   }
 
   #apply(): void {
-    const { authority } = this.#options;
-    const nowMs = this.#runtime.clock.monotonicMs();
-    const sibling = [...this.#newer.values()].find(
-      (difference) => difference.isUrgent || hasLasted(difference, nowMs),
-    )?.server;
-    if (sibling !== undefined && !this.#isOutdated)
-      this.#runtime.log.error(
-        "another replica has newer data; dropping all DNS queries until this one has caught up",
-        { replica: formatEndpoint(sibling) },
-      );
-    else if (sibling === undefined && this.#isOutdated) this.#runtime.log.info("answering DNS queries again");
-    authority.isMuted = this.#isOutdated = sibling !== undefined;
+    const { log } = this.#runtime;
+    const { authority, contact } = this.#options;
+    const { state } = contact;
+    const newer = [...this.#subjects.values()].find(({ comparison }) => isOutdated(comparison, state));
+    if (newer !== undefined && this.#status !== "outdated")
+      log.error("another replica has newer data; dropping all DNS queries until this one has caught up", {
+        replica: formatEndpoint(newer.server),
+      });
+    else if (newer === undefined && this.#status === "outdated") log.info("answering DNS queries again");
+    this.#status = newer === undefined ? "answering" : "outdated";
+    authority.isMuted = newer !== undefined;
   }
 
   #logContact(isLost: boolean): void {
@@ -124,12 +137,4 @@ export class SiblingMonitor {
     if (isLost) this.#runtime.log.warn("the API server is unreachable; using the last known state");
     else this.#runtime.log.info("the API server is reachable again");
   }
-}
-
-function hasLasted({ sinceMs }: Difference, nowMs: number): boolean {
-  return nowMs >= sinceMs + answersLagMs;
-}
-
-function idOf(zone: string, server: Endpoint): string {
-  return `${zone} ${formatEndpoint(server)}`;
 }

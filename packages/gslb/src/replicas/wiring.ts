@@ -8,7 +8,7 @@ import type { ZonePublisher } from "../publish/zone-publisher.ts";
 import type { LocalSnapshot } from "../snapshot/local-snapshot.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 import { ApiContact } from "./api-contact.ts";
-import { dnsReplicasIn, expectedReplicasIn } from "./dns-replicas.ts";
+import { dnsReplicasIn, expectedReplicasIn, otherReplicas } from "./dns-replicas.ts";
 import { NotifyRelay } from "./notify-relay.ts";
 import { ReplicaSurvey } from "./replica-survey.ts";
 import { SiblingMonitor } from "./sibling-monitor.ts";
@@ -24,7 +24,7 @@ export interface Replicas {
 
 interface Inputs extends Pick<
   Sources,
-  "cache" | "peers" | "servedZones" | "leadership" | "standings" | "queryReplica"
+  "cache" | "peers" | "servedZones" | "leadership" | "standings" | "queryReplica" | "serials"
 > {
   readonly snapshot: Pick<LocalSnapshot, "ageSeconds">;
   readonly tasks: TaskScope;
@@ -34,7 +34,7 @@ interface Inputs extends Pick<
 
 export function assembleReplicas(
   runtime: Runtime,
-  { client, config, authority, dnsClient }: OperatorOptions,
+  { client, config, authority, dnsClient, hostname }: OperatorOptions,
   {
     cache,
     peers,
@@ -42,6 +42,7 @@ export function assembleReplicas(
     leadership,
     standings,
     queryReplica,
+    serials,
     snapshot,
     tasks,
     publisher,
@@ -63,7 +64,9 @@ export function assembleReplicas(
     queryReplica,
     publisher,
     zones,
-    replicas: servers,
+    serials,
+    tasks,
+    siblings: () => otherReplicas(replicas(), hostname),
     contentOf(zone) {
       const { view, hosts } = publisher.viewDigests(zone);
       return {

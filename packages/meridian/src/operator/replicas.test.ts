@@ -335,3 +335,19 @@ test("a replica that alone loses the API server stops answering once its sibling
   assert.deepEqual([second.operator.readings.hasLostApiServer, second.authority.isMuted], [false, false]);
   assert.equal(await publishedFaults(fleet), undefined);
 });
+
+test("a replica stops answering within a second of a change, before it notices the loss of the API server", async () => {
+  const fleet = await open();
+  const { simulation, eu, second, complete, pass } = fleet;
+  await complete(prepareDnsService(eu));
+  await pass(30_000);
+  simulation.partition("uplink", "eu");
+  await complete(setReady(eu, false));
+  await pass(1_000);
+  assert.equal(second.operator.readings.hasLostApiServer, false);
+  assert.equal(await responseAt(fleet, addresses.second), "no response");
+  assert.equal(await responseAt(fleet, addresses.eu), "198.51.100.1");
+  simulation.heal();
+  await pass(10_000);
+  assert.equal(await responseAt(fleet, addresses.second), "198.51.100.1");
+});
