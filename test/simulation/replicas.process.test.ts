@@ -4,8 +4,8 @@ import { runThenReport } from "./run-then-report.ts";
 import { replicaFamily } from "./scenario/families.ts";
 import { violationText } from "./violation-text.ts";
 
-/** Each has found a fault, except 3, which adds a fleet without the peer key. */
-const seeds = [3, 5, 7, 8, 17, 23, 44, 46];
+/** Seed 3 has no peer key. In seeds 25 and 38, a peer queries the replica that has just lost the API server. */
+const seeds = [3, 5, 7, 8, 17, 23, 25, 38, 44, 46];
 
 await runThenReport(
   seeds.map((seed) => ({

@@ -22,6 +22,8 @@ export interface NotifyHint {
   /** The serial of the SOA in the answer section, if there is one. `mname` is its MNAME, normalized like `zone`. */
   readonly serial?: number;
   readonly mname?: string;
+  /** That SOA's REFRESH field. */
+  readonly refresh?: number;
   readonly from: Endpoint;
   /** The name of the TSIG key that signed the message. Absent if it is unsigned. */
   readonly key?: string;

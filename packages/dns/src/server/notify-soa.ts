@@ -11,7 +11,10 @@ import { foldName, nameToText } from "../name/name.ts";
 export function readNotifySoa(
   message: Uint8Array,
   answersAt: number,
-): { readonly zone: string; readonly soa?: { readonly serial: number; readonly mname: string } } {
+): {
+  readonly zone: string;
+  readonly soa?: { readonly serial: number; readonly mname: string; readonly refresh: number };
+} {
   const zone = nameToText(foldName(readName(new OctetReader(message, headerOctets))));
   if (answersAt < 0) return { zone };
   try {
@@ -23,7 +26,7 @@ export function readNotifySoa(
     if (type !== typeSoa || owner !== zone) return { zone };
     const mname = nameToText(foldName(readName(reader)));
     readName(reader);
-    return { zone, soa: { serial: reader.uint32(), mname } };
+    return { zone, soa: { serial: reader.uint32(), mname, refresh: reader.uint32() } };
   } catch {
     return { zone };
   }

@@ -14,8 +14,8 @@ export interface HedgeOptions {
   readonly signal: AbortSignal;
 }
 
-/** With one of two replicas frozen, all these connections go to that one in 0.4% of the transfers. */
-const maxAttempts = 8;
+/** This many connections all reach the faulty one of two replicas with a probability of 0.4%. */
+export const maxAttempts = 8;
 
 /**
  * Opens another connection after each `delayMs` without a response, because a load balancer may have sent the earlier ones

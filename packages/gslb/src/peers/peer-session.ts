@@ -226,8 +226,12 @@ export class PeerSession {
   }
 
   /** Schedules a serial check. NOTIFYs cause at most one check per second, or ten if they are authenticated. */
-  handleNotify({ isAuthenticated = false }: { readonly isAuthenticated?: boolean } = {}): void {
+  handleNotify({
+    isAuthenticated = false,
+    serial,
+  }: { readonly isAuthenticated?: boolean; readonly serial?: number | undefined } = {}): void {
     if (isAuthenticated) this.#dispatch({ seen: "signed notify" });
+    if (isAuthenticated && serial !== undefined) this.#transfer.expectSerial(serial);
     this.#fetcher.checkSoon({ isAuthenticated });
   }
 

@@ -175,6 +175,7 @@ export class Peers extends EventEmitter<PeersEvents> {
     readonly zone: string;
     readonly mname?: string | undefined;
     readonly key?: string | undefined;
+    readonly serial?: number | undefined;
   }): string | undefined {
     const zone = zoneOfLocalTargetsZone(notify.zone);
     const known = zone === undefined ? undefined : this.#zones.get(zone);
@@ -187,6 +188,7 @@ export class Peers extends EventEmitter<PeersEvents> {
     const sender = [...known.sessions.values()].find((session) => canonicalName(session.geoTag) === tag);
     if (sender !== undefined) {
       sender.handleNotify({
+        serial: notify.serial,
         isAuthenticated: notify.key !== undefined && notify.key === foldNameText(peerKeyName),
       });
       return sender.geoTag;

@@ -26,6 +26,43 @@ const answersSerial: ViewTransferOptions["dnsClient"] = {
     }),
 };
 
+test("a notified serial is fetched although the SOA query and some transfers reach an outdated replica", async () => {
+  const simulation = new Simulation({ seed: 1 });
+  const { clock, log } = simulation.node({ name: "eu", addresses: ["10.0.0.1"] }).runtime;
+  const serials = [7, 7, 7, 8];
+  let transfers = 0;
+  const transfer = new ViewTransfer({
+    tasks: new TaskScope(log),
+    onFailureChange() {},
+    zone: zoneName,
+    clock,
+    deadlineMs: 2_000,
+    periodMs,
+    dnsClient: answersSerial,
+    transfers: {
+      async fetchZone({ haveSerial }) {
+        const serial = serials[transfers++] ?? 8;
+        const soa = { mname: "ns", rname: "h", serial, refresh: 1, retry: 1, expire: 1, minimum: 1, ttl: 1 };
+        return { kind: serial === haveSerial ? "current" : "whole", soa, sets: [], server: peerServer };
+      },
+    },
+  });
+  transfer.setKey(fleetKey());
+  const check = async (notified?: number) => {
+    if (notified !== undefined) transfer.expectSerial(notified);
+    await simulation.complete(
+      transfer.check({ servers: [peerServer], signal: new AbortController().signal }),
+    );
+    return { serial: transfer.view.serial, transfers };
+  };
+  assert.deepEqual(await check(), { serial: 7, transfers: 1 });
+  assert.deepEqual(await check(8), { serial: 8, transfers: 4 });
+  assert.deepEqual(await check(8), { serial: 8, transfers: 4 });
+  // A serial that no replica serves is tried in one check only.
+  assert.deepEqual(await check(9), { serial: 8, transfers: 12 });
+  assert.deepEqual(await check(), { serial: 8, transfers: 12 });
+});
+
 test("a slow transfer times out after one polling interval, and the peer is polled per host", async () => {
   const simulation = new Simulation({ seed: 1 });
   const { clock, log } = simulation.node({ name: "eu", addresses: ["10.0.0.1"] }).runtime;

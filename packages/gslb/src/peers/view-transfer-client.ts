@@ -12,7 +12,7 @@ import { localTargetsZone } from "../decide/zone-names.ts";
 import type { PeerAuthentication } from "../fleet/cluster-state.ts";
 import { ChildAbort } from "../tasks/child-abort.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
-import { hedgedTransfer, type TransferAttempt } from "./hedged-transfer.ts";
+import { hedgedTransfer, maxAttempts, type TransferAttempt } from "./hedged-transfer.ts";
 import { withOrigin } from "./relay/relay-protocol.ts";
 import { serialIn } from "./soa-response.ts";
 import type { PeerTimeouts } from "./timeouts.ts";
@@ -83,6 +83,8 @@ export class ViewTransfer {
   #olderSerial: { readonly sinceMs: number; checks: number } | undefined;
   #failure: string | undefined;
   #isRetrying = false;
+  #notifiedSerial: number | undefined;
+  #lastQueryMs = Infinity;
 
   constructor(options: ViewTransferOptions) {
     this.#options = options;
@@ -123,6 +125,11 @@ export class ViewTransfer {
     return this.#isAuthenticated ? this.#failure : undefined;
   }
 
+  /** Takes the serial of a signed NOTIFY. The next check fetches it, even if its SOA query reaches an outdated replica. */
+  expectSerial(serial: number): void {
+    this.#notifiedSerial = serial;
+  }
+
   /** Queries the serial and transfers the view if it is newer. Rejects only with the signal's reason. */
   async check(query: SerialQuery): Promise<ViewCheck> {
     const key = this.#key;
@@ -137,8 +144,7 @@ export class ViewTransfer {
     const serial = serialIn(verdict.signed);
     if (serial !== undefined && verdict.signed?.state === "answered") {
       this.#isAuthenticated = true;
-      // A transfer needs two round trips. The signed query is answered by the same thread, so a busy peer gets more time.
-      const hedgeMs = transferStartMs + 2 * (this.#options.clock.monotonicMs() - sentAtMs);
+      const hedgeMs = this.#hedgeDelayMs(this.#options.clock.monotonicMs() - sentAtMs);
       return this.#syncTo(serial, { server: verdict.signed.server, hedgeMs }, query);
     }
     // Any signed response authenticates the peer, whatever its rcode. After a timeout it must authenticate again.
@@ -197,12 +203,25 @@ export class ViewTransfer {
     return this.#transferFrom({ ...source, ...request }, signal);
   }
 
+  /**
+   * A transfer needs two round trips. The thread that serves it also answers the signed query, so a busy peer gets more time.
+   * The faster of two queries counts, because one may have been retransmitted.
+   */
+  #hedgeDelayMs(queryMs: number): number {
+    const roundTripMs = Math.min(queryMs, this.#lastQueryMs);
+    this.#lastQueryMs = queryMs;
+    return transferStartMs + 2 * roundTripMs;
+  }
+
   async #syncTo(
-    serial: number,
+    reported: number,
     { server, hedgeMs }: Pick<TransferSource, "server" | "hedgeMs">,
     { signal }: SerialQuery,
   ): Promise<ViewCheck> {
     if (this.#failure !== undefined) this.#retryInBackground(server);
+    const notified = this.#notifiedSerial ?? reported;
+    this.#notifiedSerial = undefined;
+    const serial = isNewerSerial(notified, reported) ? notified : reported;
     const transferred = {
       kind: "transferred",
       verdict: `serial ${serial} from ${formatEndpoint(server)}`,
@@ -211,11 +230,20 @@ export class ViewTransfer {
     const request = this.#requestFor(serial);
     if (request === undefined) return { ...transferred, change: undefined, isBehind: false };
     if (this.#failure === undefined) {
-      const result = await this.#transferFrom({ origin: this.#name, server, hedgeMs, ...request }, signal);
+      const result = await this.#transferNewer({ origin: this.#name, server, hedgeMs, ...request }, signal);
       if (!("failure" in result)) return { ...transferred, ...result };
       if (result.failure !== undefined) this.#setFailure(result.failure);
     }
     return { kind: "not transferable", serial, isAuthenticated: true, server };
+  }
+
+  /** Repeats a transfer that finds no change, because the load balancer may send the next one to a current replica. */
+  async #transferNewer(source: TransferSource, signal: AbortSignal): Promise<TransferResult> {
+    const { serial } = this.view;
+    for (let attempts = 1; ; attempts++) {
+      const result = await this.#transferFrom(source, signal);
+      if ("failure" in result || this.view.serial !== serial || attempts === maxAttempts) return result;
+    }
   }
 
   /** The transfer that a reported serial calls for, or `undefined` if the view stays as it is. */

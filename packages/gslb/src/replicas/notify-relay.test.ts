@@ -54,6 +54,7 @@ test("a NOTIFY is relayed with the replica ID in place of the serial", async () 
   assert.equal(relayed.length, 1);
   assert.deepEqual([relayed[0]!.zone, relayed[0]!.servers, relayed[0]!.soa?.mname], [zone, both, usName]);
   assert.ok(relayed[0]!.soa!.serial < 2 ** 20);
+  assert.equal(relayed[0]!.soa!.refresh, serial);
 });
 
 test("a relayed NOTIFY is handled but not relayed again, and a replica ignores its own", async () => {

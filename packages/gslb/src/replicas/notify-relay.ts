@@ -19,8 +19,8 @@ export interface NotifyRelayOptions {
 const maxReplicaId = 0xf_ffff;
 /**
  * Handles NOTIFYs from peers. The DNS replicas share one address, so a NOTIFY reaches only one of them, which relays it
- * to the others with its random replica ID in place of the serial. A relayed NOTIFY is not relayed again, and a replica
- * ignores its own.
+ * to the others with its random replica ID in place of the serial, which moves to the SOA's REFRESH field. A relayed
+ * NOTIFY is not relayed again, and a replica ignores its own.
  *
  * At most one NOTIFY per second and peer is relayed, or ten if they are authenticated.
  */
@@ -39,23 +39,32 @@ export class NotifyRelay {
     this.#replicaId = Math.floor(random.float() * (maxReplicaId + 1));
   }
 
-  handle({ zone, serial, mname, key }: Pick<NotifyHint, "zone" | "mname" | "serial" | "key">): void {
+  handle({ zone, serial, refresh, mname, key }: Omit<NotifyHint, "from">): void {
     if (serial === this.#replicaId) return;
     const { peers } = this.#options;
-    const sender = peers.handleNotify({ zone, mname: isName(mname) ? mname : undefined, key });
     const isRelayed = serial !== undefined && serial <= maxReplicaId;
+    // Earlier versions relay no serial, and set REFRESH to 0.
+    const peerSerial = isRelayed ? refresh || undefined : serial;
+    const sender = peers.handleNotify({
+      zone,
+      mname: isName(mname) ? mname : undefined,
+      key,
+      serial: peerSerial,
+    });
     if (sender === undefined || isRelayed) return;
     const relayKey = `${zone} ${sender}`;
     const relay: Relay = this.#relays.get(relayKey) ?? {
       throttle: new NotifyThrottle(this.#clock, () => this.#send(relay)),
       zone,
       mname: rootName,
+      serial: 0,
       signedBy: undefined,
       sending: undefined,
     };
     // Sign the relayed NOTIFY only if the original was authenticated.
     const isAuthenticated = key !== undefined && key === peers.key?.name;
     relay.mname = isName(mname) ? mname : rootName;
+    relay.serial = serial ?? 0;
     relay.signedBy = isAuthenticated ? peers.key : undefined;
     this.#relays.set(relayKey, relay);
     relay.throttle.trigger({ isAuthenticated });
@@ -66,7 +75,7 @@ export class NotifyRelay {
     const servers = replicas();
     if (servers.length < 2) return;
     const { zone, mname, signedBy } = relay;
-    const times = { refresh: 0, retry: 0, expire: 0, minimum: 0, ttl: 0 };
+    const times = { refresh: relay.serial, retry: 0, expire: 0, minimum: 0, ttl: 0 };
     const soa = { mname, rname: rootName, serial: this.#replicaId, ...times };
     relay.sending?.abort(new Error("superseded by a newer NOTIFY"));
     relay.sending = tasks.child();
@@ -81,6 +90,7 @@ interface Relay {
   readonly throttle: NotifyThrottle;
   readonly zone: string;
   mname: string;
+  serial: number;
   signedBy: TsigKey | undefined;
   sending: TaskScope | undefined;
 }
