@@ -1,6 +1,6 @@
 import { absentIfNotFound, type KubeClient } from "@meridian/controller";
 import { leaseType } from "@meridian/kube";
-import type { Clock } from "@meridian/runtime";
+import { Wakeup, type Clock } from "@meridian/runtime";
 import { operatorLeaseName } from "../fleet/operator-lease.ts";
 import type { ReplicaState } from "./replica-state.ts";
 
@@ -19,14 +19,16 @@ const catchUpMs = 45_000;
 
 /** Tracks whether this replica reaches the API server. An idle watch cannot show that, so it reads the Lease. */
 export class ApiContact {
-  readonly #clock: Pick<Clock, "monotonicMs" | "sleep">;
+  readonly #clock: Pick<Clock, "monotonicMs" | "after">;
   readonly #options: ApiContactOptions;
+  readonly #due = new Wakeup();
+  #answeredProbeSentAtMs = -Infinity;
   #startedAtMs = 0;
   #reachedAtMs: number | undefined;
   #regainedAtMs = -Infinity;
   #hasFailed = false;
 
-  constructor(clock: Pick<Clock, "monotonicMs" | "sleep">, options: ApiContactOptions) {
+  constructor(clock: Pick<Clock, "monotonicMs" | "after">, options: ApiContactOptions) {
     this.#clock = clock;
     this.#options = options;
   }
@@ -43,6 +45,16 @@ export class ApiContact {
     return { lostSeconds: 0, isCatchingUp: nowMs < this.#regainedAtMs + catchUpMs, isRestored: false };
   }
 
+  /** When the last successful request was sent, in monotonic milliseconds. */
+  get answeredProbeSentAtMs(): number {
+    return this.#answeredProbeSentAtMs;
+  }
+
+  /** Sends the next request without waiting for the interval. */
+  probeNow(): void {
+    this.#due.wake();
+  }
+
   async run(signal: AbortSignal): Promise<void> {
     const { client, namespace } = this.#options;
     this.#startedAtMs = this.#clock.monotonicMs();
@@ -53,11 +65,15 @@ export class ApiContact {
         await absentIfNotFound(client.get(leaseType, { namespace, name }, { signal, deadlineMs: probeMs }));
         if (this.state.lostSeconds > 0) this.#regainedAtMs = this.#clock.monotonicMs();
         this.#reachedAtMs = this.#clock.monotonicMs();
+        this.#answeredProbeSentAtMs = sentAtMs;
         this.#hasFailed = false;
       } catch {
         this.#hasFailed = true;
       }
-      await this.#clock.sleep(Math.max(0, sentAtMs + probeMs - this.#clock.monotonicMs()), signal);
+      const waitMs = Math.max(0, sentAtMs + probeMs - this.#clock.monotonicMs());
+      const cancel = this.#clock.after(waitMs, () => this.#due.wake());
+      await this.#due.wait(signal);
+      cancel();
     }
   }
 }

@@ -42,7 +42,10 @@ export function outdatedPart(own: ReplicaState, sibling: ReplicaState): "view" |
   return own.answers === sibling.answers ? undefined : "answers";
 }
 
-/** A replica that lost the API server first can have the higher serial only because a backup was restored. */
+/**
+ * Whether `one` has seen a later change than `other`. Never if it lost the API server first: its serial can then be higher
+ * only because a backup was restored.
+ */
 export function hasNewerSerial(one: ReplicaState, other: ReplicaState): boolean {
   if (one.serial === undefined || other.serial === undefined) return false;
   return isNewerSerial(one.serial, other.serial) && !hasLostEarlier(one, other);

@@ -15,7 +15,7 @@ const at = (serial: number, rest: Partial<ReplicaState> = {}): ReplicaState => (
   ...rest,
 });
 
-type Round = readonly [own: ReplicaState, sibling: ReplicaState | undefined];
+type Round = readonly [own: ReplicaState, sibling: ReplicaState | undefined, reachesApiServer?: true];
 
 const times = (count: number, round: Round): Round[] => Array.from({ length: count }, () => round);
 const missed = times(3, [at(1), at(2)]);
@@ -24,8 +24,10 @@ const missed = times(3, [at(1), at(2)]);
 function timeline(rounds: readonly Round[]): string {
   let state: SiblingComparison = {};
   return rounds
-    .map(([own, sibling], index) => {
-      state = comparisonStep(state, { own, sibling, servedSerial: Number(own.view), atMs: 1_000 * index });
+    .map(([own, sibling, reachesApiServer], index) => {
+      const atMs = 1_000 * index;
+      const contactAtMs = reachesApiServer ? atMs : -Infinity;
+      state = comparisonStep(state, { own, sibling, servedSerial: Number(own.view), contactAtMs, atMs });
       return isOutdated(state, own) ? "x" : ".";
     })
     .join("");
@@ -35,6 +37,12 @@ const cases: readonly (readonly [string, readonly Round[], string])[] = [
   ["misses a change, and catches up", [...missed, [at(2), at(2)]], "..x."],
   ["is always one change behind a busy sibling", [1, 2, 3, 4].map((n) => [at(n), at(n + 1)]), "...."],
   ["catches up while the changes continue", [...missed, [at(5), at(6)]], "..x."],
+  ["has a late watch, but reaches the API server", times(4, [at(1), at(2), true]), "...."],
+  [
+    "regains the API server and loses the sibling",
+    [...missed, [at(1), at(2), true], [at(1), undefined, true]],
+    "..xx.",
+  ],
   ["misses only the serial", times(3, [at(1, { view: "2" }), at(2)]), "..."],
   ["has other settings during a rollout", times(3, [at(2, { view: "1" }), at(2)]), "..."],
   ["has a sibling that reports no serial", times(3, [at(1), at(2, { serial: undefined })]), "..."],

@@ -4,8 +4,8 @@ import { hasNewerSerial, outdatedPart, type ReplicaState } from "./replica-state
 /**
  * The evidence that one sibling has newer data for one zone. Times are monotonic milliseconds.
  *
- * A missed serial shows that within a second, but only for a change of the `_localtargets` zone. A difference covers any
- * change, but only once this replica has noticed that it lost the API server.
+ * A missed serial is found within a second, and covers changes of the `_localtargets` zone. A difference covers any change,
+ * and is found once this replica has noticed that it lost the API server.
  */
 export interface SiblingComparison {
   readonly missed?: MissedSerial | undefined;
@@ -15,6 +15,7 @@ export interface SiblingComparison {
 /** A serial that the API server has sent to the sibling, and not to this replica. */
 interface MissedSerial {
   readonly serial: number;
+  readonly sinceMs: number;
   /** How many responses have shown that. Counted, so that a stall of this process is not taken for a lost watch. */
   readonly responses: number;
   readonly lastResponseAtMs: number;
@@ -24,7 +25,7 @@ interface MissedSerial {
 interface Difference {
   readonly part: "view" | "answers";
   readonly sinceMs: number;
-  readonly isConfirmed: boolean;
+  readonly hasLasted: boolean;
 }
 
 /** The result of one query to the sibling. */
@@ -34,10 +35,12 @@ export interface ComparisonInput {
   readonly sibling: ReplicaState | undefined;
   /** The serial of the `_localtargets` zone that this replica serves. */
   readonly servedSerial: number | undefined;
+  /** When the last request that the API server answered was sent. */
+  readonly contactAtMs: number;
   readonly atMs: number;
 }
 
-/** Working watches deliver a change to all replicas before this many responses have shown it missing. */
+/** A reachable API server answers a request before the sibling has sent this many responses. */
 const confirmingResponses = 3;
 /** How long the other watches get to deliver a missed change, once its serial has arrived. */
 const deliveryMs = 10_000;
@@ -57,7 +60,7 @@ export function isOutdated(
   { isRestored }: Pick<ReplicaState, "isRestored">,
 ): boolean {
   if (missed !== undefined && isConfirmed(missed)) return true;
-  return difference !== undefined && (difference.isConfirmed || isRestored);
+  return difference !== undefined && (difference.part === "view" || difference.hasLasted || isRestored);
 }
 
 function nextMissedSerial(
@@ -70,6 +73,7 @@ function nextMissedSerial(
   if (sibling?.serial !== undefined && hasNewerSerial(sibling, own))
     return {
       serial: pending?.serial ?? sibling.serial,
+      sinceMs: pending?.sinceMs ?? atMs,
       responses: (pending?.responses ?? 0) + 1,
       lastResponseAtMs: atMs,
     };
@@ -77,10 +81,17 @@ function nextMissedSerial(
   return atMs < pending.lastResponseAtMs + deliveryMs ? pending : undefined;
 }
 
-/** Watches reconnect one by one, so an outdated replica needs the content as well as the serial. */
-function isStillMissed(missed: MissedSerial, { own, servedSerial }: ComparisonInput): boolean {
-  const reached = isConfirmed(missed) ? servedSerial : own.serial;
-  return reached === undefined || isNewerSerial(missed.serial, reached);
+function isStillMissed(missed: MissedSerial, input: ComparisonInput): boolean {
+  const { own, sibling, servedSerial, contactAtMs } = input;
+  const lacks = (serial: number | undefined): boolean =>
+    serial === undefined || isNewerSerial(missed.serial, serial);
+  const hasContact = contactAtMs >= missed.sinceMs;
+  // If the API server responds, only the watch is late.
+  if (!isConfirmed(missed)) return lacks(own.serial) && !hasContact;
+  // Without the sibling, no replica would answer.
+  if (sibling === undefined && hasContact) return false;
+  // Watches reconnect one by one, so an outdated replica needs the content as well as the serial.
+  return lacks(servedSerial);
 }
 
 function isConfirmed({ responses }: MissedSerial): boolean {
@@ -90,13 +101,13 @@ function isConfirmed({ responses }: MissedSerial): boolean {
 function nextDifference(before: Difference | undefined, input: ComparisonInput): Difference | undefined {
   const { own, sibling, atMs } = input;
   if (sibling === undefined) {
-    const isCertain = before?.part === "view" || (own.isRestored && before?.isConfirmed === true);
+    const isCertain = before?.part === "view" || (own.isRestored && before?.hasLasted === true);
     return isCertain && cannotCatchUp(input) ? before : undefined;
   }
   const part = outdatedPart(own, sibling);
   if (part === undefined) return undefined;
   const sinceMs = before?.sinceMs ?? atMs;
-  return { part, sinceMs, isConfirmed: part === "view" || atMs >= sinceMs + answersLagMs };
+  return { part, sinceMs, hasLasted: atMs >= sinceMs + answersLagMs };
 }
 
 /** Outdated data stays outdated if the sibling stops, until this replica reaches the API server again. */

@@ -10,7 +10,7 @@ import { replicaLabel, replicaText, type ReplicaState } from "./replica-state.ts
 import { comparisonStep, isOutdated, type SiblingComparison } from "./sibling-comparison.ts";
 
 export interface SiblingMonitorOptions {
-  readonly contact: Pick<ApiContact, "state">;
+  readonly contact: Pick<ApiContact, "state" | "answeredProbeSentAtMs" | "probeNow">;
   readonly authority: Pick<Authority, "isMuted" | "zone">;
   readonly serials: Pick<SerialStore, "newest" | "on" | "off">;
   readonly tasks: Pick<TaskScope, "start">;
@@ -23,8 +23,7 @@ export interface SiblingMonitorOptions {
   readonly siblings: () => readonly Endpoint[];
 }
 
-/** One sibling and zone. */
-interface Subject {
+interface SiblingZone {
   readonly zone: string;
   readonly server: Endpoint;
   comparison: SiblingComparison;
@@ -43,7 +42,7 @@ const firstComparisonMs = 500;
 export class SiblingMonitor {
   readonly #runtime: Pick<Runtime, "clock" | "log">;
   readonly #options: SiblingMonitorOptions;
-  readonly #subjects = new Map<string, Subject>();
+  readonly #siblingZones = new Map<string, SiblingZone>();
   #isLost = false;
   #status: "starting" | "answering" | "outdated" = "starting";
 
@@ -67,7 +66,7 @@ export class SiblingMonitor {
     for (;;) {
       this.#publish();
       this.#logContact(contact.state.lostSeconds > 0);
-      this.#updateSubjects();
+      this.#updateSiblingZones();
       if (clock.monotonicMs() >= answersFromMs) this.#apply();
       await clock.sleep(intervalMs, signal);
     }
@@ -83,37 +82,39 @@ export class SiblingMonitor {
     for (const zone of zones()) publisher.setLive(zone, replicaLabel, [replicaText(this.stateOf(zone))]);
   };
 
-  /** Each subject has its own loop, so that an unresponsive sibling delays no other. */
-  #updateSubjects(): void {
+  /** Each sibling and zone has its own loop, so that an unresponsive sibling delays no other. */
+  #updateSiblingZones(): void {
     const { zones, siblings, tasks } = this.#options;
-    const removed = new Set(this.#subjects.keys());
+    const removed = new Set(this.#siblingZones.keys());
     for (const server of siblings())
       for (const zone of zones()) {
         const id = `${zone} ${formatEndpoint(server)}`;
         if (removed.delete(id)) continue;
-        const subject = { zone, server, comparison: {} };
-        this.#subjects.set(id, subject);
+        const siblingZone = { zone, server, comparison: {} };
+        this.#siblingZones.set(id, siblingZone);
         tasks.start("query another replica", async (signal) => {
-          while (this.#subjects.get(id) === subject)
+          while (this.#siblingZones.get(id) === siblingZone)
             await Promise.all([
-              this.#compare(subject, signal),
+              this.#compare(siblingZone, signal),
               this.#runtime.clock.sleep(intervalMs, signal),
             ]);
         });
       }
-    for (const id of removed) this.#subjects.delete(id);
+    for (const id of removed) this.#siblingZones.delete(id);
   }
 
-  async #compare(subject: Subject, signal: AbortSignal): Promise<void> {
-    const { queryReplica, authority } = this.#options;
-    const { zone, server } = subject;
+  async #compare(siblingZone: SiblingZone, signal: AbortSignal): Promise<void> {
+    const { queryReplica, authority, contact } = this.#options;
+    const { zone, server } = siblingZone;
     const response = await queryReplica(zone, server, signal);
-    subject.comparison = comparisonStep(subject.comparison, {
+    siblingZone.comparison = comparisonStep(siblingZone.comparison, {
       own: this.stateOf(zone),
       sibling: typeof response === "string" ? undefined : response,
       servedSerial: authority.zone(localTargetsZone(zone))?.serial,
+      contactAtMs: contact.answeredProbeSentAtMs,
       atMs: this.#runtime.clock.monotonicMs(),
     });
+    if (siblingZone.comparison.missed?.responses === 1) contact.probeNow();
     if (this.#status !== "starting") this.#apply();
   }
 
@@ -121,7 +122,7 @@ export class SiblingMonitor {
     const { log } = this.#runtime;
     const { authority, contact } = this.#options;
     const { state } = contact;
-    const newer = [...this.#subjects.values()].find(({ comparison }) => isOutdated(comparison, state));
+    const newer = [...this.#siblingZones.values()].find(({ comparison }) => isOutdated(comparison, state));
     if (newer !== undefined && this.#status !== "outdated")
       log.error("another replica has newer data; dropping all DNS queries until this one has caught up", {
         replica: formatEndpoint(newer.server),
