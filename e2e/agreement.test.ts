@@ -9,7 +9,7 @@ import { answerOf, settles } from "./game-day/answers.ts";
 import { Applications } from "./game-day/applications.ts";
 import { GameFleet, linksOf } from "./game-day/game-fleet.ts";
 import { failover, ordered, roundRobin } from "./game-day/hosts.ts";
-import { eventually } from "./harness/eventually.ts";
+import { eventually, throughout } from "./harness/eventually.ts";
 import { enterNamespace } from "./harness/namespace.ts";
 import { OperatorProcess } from "./harness/operator-process.ts";
 
@@ -97,6 +97,32 @@ if (await enterNamespace()) {
       await fleet.answers({ steady: "eu", waiting: "za" });
       await fleet.failBackAll();
       await fleet.answers({ steady: "eu", waiting: "eu" });
+    });
+
+    for (const [name, clusters, alsoCut, expected] of [
+      ["a majority lost the primary", 3, [], "za"],
+      ["only the standby reached the parent zone", 2, ["parent"], "us"],
+      ["both reached the parent zone", 2, [], "eu"],
+    ] as const)
+      test(`of a long cut in which ${name}: ${expected} serves`, async () => {
+        const hosts = [everywhere, ordered("steady", clusters, "30m")];
+        await using fleet = await GameFleet.start({ clusters, hasKey: true, hosts });
+        await fleet.cut(linksOf("eu", [...fleet.names, ...alsoCut]));
+        const isAlone = async () => assert.equal(await fleet.answerAt("eu", everywhere.name), "eu");
+        await settles("eu has dropped its peers", isAlone);
+        await throughout("the cut lasts", isAlone, { forMs: 35_000, everyMs: 5_000 });
+        await fleet.heal();
+        await fleet.answers({ everywhere: fleet.names.toSorted().join(" "), steady: expected });
+      });
+
+    test("of three freezes in a minute: every cluster damps that cluster, including itself", async () => {
+      await using fleet = await GameFleet.start({ clusters: 2, hasKey: true, hosts: [everywhere] });
+      for (const afterwards of ["eu us", "eu us", "us"]) {
+        await fleet.stop("eu", "SIGSTOP");
+        await fleet.answers({ everywhere: "us" }, ["us"]);
+        await fleet.resume("eu");
+        await fleet.answers({ everywhere: afterwards });
+      }
     });
 
     for (const hasKey of [true, false]) {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
-import { mkdtemp, readFile, rm } from "node:fs/promises";
+import { mkdtemp, readFile, rm, stat } from "node:fs/promises";
 import { connect, createServer, type AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import path from "node:path";
@@ -64,7 +64,7 @@ if (await enterNamespace())
       name: "eu",
       address: addresses.first,
       folder,
-      args: args(`us=${addresses.us}:53`),
+      args: [...args(`us=${addresses.us}:53`), "--dns-addresses", addresses.balancer],
     });
     await using us = await OperatorProcess.create({
       name: "us",
@@ -128,4 +128,54 @@ if (await enterNamespace())
     await throughout("a replica without state drops queries too", isMuted, { forMs: 10_000, everyMs: 100 });
     await heal();
     await eventually("it has caught up", answers({ first: "eu", second: "eu", us: "eu" }), slow);
+
+    await t.test("a snapshot that lacks a change is not served during an API server outage", async () => {
+      const file = path.join(folder, "snapshot");
+      const moreArgs = ["--snapshot-file", file];
+      await second.start({ moreArgs });
+      await eventually("it has saved a snapshot", () => stat(file), slow);
+      await second.kill();
+      await application.setReady("app", false);
+      await eventually("us fails over", async () => assert.equal(await answerAt(addresses.us), "us"), slow);
+      await silence("127.0.0.1", apiPort);
+      await second.start({ moreArgs });
+      const isSilent = answers({ first: "us", second: noResponse, us: "us" });
+      await throughout("the second replica drops queries", isSilent, { forMs: 10_000, everyMs: 100 });
+      await eventually("it has loaded the snapshot", async () => {
+        const metrics = await fetch(`http://${addresses.second}:8080/metrics`);
+        assert.match(await metrics.text(), /^meridian_snapshot_in_use\S* 1$/m);
+      });
+      await isSilent();
+      await heal();
+      await eventually("it has caught up", answers({ first: "us", second: "us", us: "us" }), slow);
+    });
+
+    await t.test("doctor finds replicas that disagree because they cannot find each other", async () => {
+      await first.kubectl(["-n", "k8gb", "delete", "endpointslice", "dns"]);
+      await second.start();
+      await eventually("it answers", answers({ first: "us", second: "us", us: "us" }), slow);
+      await silence("127.0.0.1", port);
+      await application.setReady("app", true);
+      const flags = [
+        "--zone",
+        "cloud.example.com",
+        "--server",
+        addresses.balancer,
+        "--host",
+        "app.cloud.example.com",
+      ];
+      const isFound = async (): Promise<void> => {
+        const { code, stdout } = await run(process.execPath, [
+          meridianMain,
+          "doctor",
+          "--wait",
+          "1",
+          ...flags,
+        ]);
+        assert.match(stdout, /^ERROR .*the replicas behind 10\.77\.0\.100:53 answer differently/m);
+        assert.equal(code, 1);
+      };
+      await eventually("doctor reports it", isFound, slow);
+      await heal();
+    });
   });

@@ -57,7 +57,10 @@ export class OperatorProcess implements AsyncDisposable {
   }
 
   /** Starts the operator, or restarts it. */
-  async start({ clockAheadMs = 0 }: { readonly clockAheadMs?: number } = {}): Promise<void> {
+  async start({
+    clockAheadMs = 0,
+    moreArgs = [],
+  }: { readonly clockAheadMs?: number; readonly moreArgs?: readonly string[] } = {}): Promise<void> {
     await this.kill();
     const { name, address, args } = this.options;
     const shiftClock = `const { now } = Date; Date.now = () => now() + ${clockAheadMs};`;
@@ -66,7 +69,7 @@ export class OperatorProcess implements AsyncDisposable {
         ...[process.execPath, "--import", `data:text/javascript,${encodeURIComponent(shiftClock)}`],
         ...[meridianMain, "operator", "--kubeconfig", this.#kubeconfigFile, "--datapath", "dgram"],
         ...["--cluster-geo-tag", name, "--listen", `${address}:53`, "--dns-addresses", address],
-        ...["--metrics-address", `${address}:8080`, ...args],
+        ...["--metrics-address", `${address}:8080`, ...args, ...moreArgs],
       ]),
       /DNS server listening/,
     );

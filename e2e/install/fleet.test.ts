@@ -4,7 +4,7 @@ import { after, before, describe, test } from "node:test";
 import type { Fleet } from "@meridian/gslb/diagnosis";
 import { output } from "../harness/command.ts";
 import { dig } from "../harness/dig.ts";
-import { eventually } from "../harness/eventually.ts";
+import { eventually, throughout } from "../harness/eventually.ts";
 import { reads } from "../harness/visit.ts";
 import { deployApplication, setHealthy } from "./harness/application.ts";
 import type { Cluster } from "./harness/cluster.ts";
@@ -176,9 +176,11 @@ if (await enterSandbox())
       using _ = eu.loadBalancer.configure(slowChecks);
       const evicted = eu.pods[0]!;
       await using _cordoned = await eu.cordon(evicted.node);
-      await fleet.replacePods([evicted], () =>
-        eu.sh(
-          `kubectl drain ${evicted.node} --delete-emptydir-data --pod-selector=app.kubernetes.io/instance`,
+      await withFixedFlows(eu.address, () =>
+        fleet.replacePods([evicted], () =>
+          eu.sh(
+            `kubectl drain ${evicted.node} --delete-emptydir-data --pod-selector=app.kubernetes.io/instance`,
+          ),
         ),
       );
     });
@@ -228,6 +230,37 @@ if (await enterSandbox())
         // Fails if the kubelet has replaced the container meanwhile.
         await signalContainer(frozen, "SIGCONT");
       }
+      await eu.settle(2);
+      await fleet.untilResolved(euApp);
+    });
+
+    test("with one node in use, externalTrafficPolicy: Cluster hides its frozen replica from the peer", async () => {
+      const setPolicy = (policy: string) =>
+        eu.sh(`kubectl -n k8gb get service -l app.kubernetes.io/name=coredns -o name |
+          xargs kubectl -n k8gb patch -p '{"spec": {"externalTrafficPolicy": "${policy}"}}'`);
+      {
+        using _ = eu.loadBalancer.configure({ oneNode: true });
+        await fleet.until("one node is in use", async () =>
+          assert.equal(eu.loadBalancer.targets(eu.address).length, 1),
+        );
+        await setPolicy("Cluster");
+        const frozen = eu.pods.find(({ node }) => eu.loadBalancer.targets(eu.address).includes(node))!;
+        await throughout("kube-proxy applies the policy", () => assertAnswers(answersAt(eu, euApp)), {
+          forMs: 2_000,
+          everyMs: 500,
+        });
+        await fleet.withoutFailoverAtPeer(async () => {
+          await signalContainer(frozen, "SIGSTOP");
+          const isKept = () => assertAnswers(answersAt(us, euApp));
+          await throughout("us keeps the primary", isKept, { forMs: 5_000, everyMs: 500 }).finally(() =>
+            signalContainer(frozen, "SIGCONT"),
+          );
+        });
+        await setPolicy("Local");
+      }
+      await fleet.until("both nodes are in use", async () =>
+        assert.equal(eu.loadBalancer.targets(eu.address).length, 2),
+      );
       await eu.settle(2);
       await fleet.untilResolved(euApp);
     });
@@ -395,10 +428,47 @@ if (await enterSandbox())
       await untilDoctorPrints(1, new RegExp(findings.map(({ source }) => source).join("[^]*"), "m"));
     });
 
-    test("helm uninstall keeps the CRDs and the Gslbs, and a new installation adopts them", async () => {
-      await eu.sh("helm uninstall meridian -n k8gb");
+    test("the disruption budget refuses to evict replicas whose probes all time out", async () => {
+      await eu.settle(2);
+      const { pods } = eu;
+      const eviction = { apiVersion: "policy/v1", kind: "Eviction", metadata: { name: pods[0]!.name } };
+      const url = `/api/v1/namespaces/k8gb/pods/${pods[0]!.name}/eviction?dryRun=All`;
+      const evict = () => eu.sh(`kubectl create --raw '${url}' -f -`, JSON.stringify(eviction));
+      await fleet.until("one healthy replica may be evicted", evict);
+      for (const pod of pods) await signalContainer(pod, "SIGSTOP");
+      try {
+        await eu.sh(
+          "kubectl -n k8gb wait pdb/meridian --for=jsonpath={.status.currentHealthy}=0 --timeout=45s",
+        );
+        await assert.rejects(evict(), /would violate the pod's disruption budget/);
+      } finally {
+        for (const pod of pods) await signalContainer(pod, "SIGCONT");
+      }
+      await eu.settle(2);
+    });
+
+    test("status shows an uninstalled cluster as stale", async () => {
+      await eu.sh(`kubectl get clusterrole meridian-viewer -o yaml | sed 's/- revoked$/- zonedelegations/' >role.yaml
+        helm uninstall meridian -n k8gb
+        kubectl delete namespace k8gb
+        kubectl create -f role.yaml`);
+      await fleet.until(
+        "eu is stale",
+        async () => {
+          const { stdout } = await viewer.meridian("status", "-o", "json");
+          const cluster = (JSON.parse(stdout) as Fleet).clusters.find(({ name }) => name === "eu");
+          assert.deepEqual([cluster?.state, cluster?.share], ["stale", 0], stdout);
+          assert.match(stdout, /its operator's state is gone/);
+          assert.doesNotMatch(stdout, /PeerKeyMismatch/);
+        },
+        2_000,
+      );
+      await eu.sh("kubectl delete -f role.yaml");
+    });
+
+    test("the CRDs and the Gslbs outlast an uninstall, and a new installation adopts them", async () => {
       const notes = await eu.sh(
-        "helm install meridian deploy/chart -n k8gb -f - --set meridian.replicas=0",
+        "helm install meridian deploy/chart -n k8gb --create-namespace -f - --set meridian.replicas=0",
         values("eu"),
       );
       assert.doesNotMatch(notes, /does not belong/);

@@ -4,16 +4,28 @@ import { after, before, describe, test } from "node:test";
 import { output } from "../harness/command.ts";
 import { exportCommit, previousRelease } from "../harness/image.ts";
 import { deployApplication, setHealthy } from "./harness/application.ts";
-import { euApp, hosts, InstalledFleet, metric, usApp } from "./harness/installed-fleet.ts";
+import { euApp, hosts, InstalledFleet, metric, usApp, zone } from "./harness/installed-fleet.ts";
+import { underLoad } from "./harness/queries.ts";
 import { enterSandbox } from "./harness/sandbox.ts";
 
 // Installs the previous release's chart and image in two clusters, upgrades one, and rolls it back. The tests build on each other.
 
 const previousImage = `localhost/meridian:${previousRelease}`;
+const delayedHost = `delayed.${zone}`;
 let fleet: InstalledFleet;
 let flags: string;
 
 const runsPrevious = () => fleet.eu.pods.map(({ image }) => image === previousImage);
+
+/** Replaces the Pods of eu while it waits for a failback of `delayedHost`, which must therefore stay on us. */
+async function replaceDuringDelay(action: () => Promise<unknown>): Promise<void> {
+  const delayed = [fleet.eu, fleet.us].map(({ address }) => ({
+    server: address,
+    name: delayedHost,
+    answer: usApp,
+  }));
+  await underLoad(delayed, () => fleet.replacePods(fleet.eu.pods, action));
+}
 
 async function failOverAndBack(): Promise<void> {
   await setHealthy(fleet.eu, false);
@@ -39,9 +51,11 @@ if (await enterSandbox([previousRelease]))
       await Promise.all([
         eu.settle(2),
         us.settle(2),
-        deployApplication(eu, hosts, euApp),
-        deployApplication(us, hosts, usApp),
+        deployApplication(eu, [...hosts, delayedHost], euApp),
+        deployApplication(us, [...hosts, delayedHost], usApp),
       ]);
+      for (const cluster of [eu, us])
+        await cluster.sh("kubectl -n demo annotate gslb delayed meridian/failback-delay=30m");
       await fleet.untilResolved(euApp);
       await failOverAndBack();
       assert.deepEqual(runsPrevious(), [true, true]);
@@ -49,13 +63,13 @@ if (await enterSandbox([previousRelease]))
     after(() => fleet?.[Symbol.asyncDispose]());
 
     test("helm upgrade loses and changes no answer, and the mixed fleet fails over", async () => {
-      await fleet.replacePods(fleet.eu.pods, () => fleet.install("eu", `deploy/chart ${flags}`));
+      await replaceDuringDelay(() => fleet.install("eu", `deploy/chart ${flags}`));
       assert.deepEqual(runsPrevious(), [false, false]);
       await failOverAndBack();
     });
 
     test("helm rollback loses and changes no answer, and the fleet fails over", async () => {
-      await fleet.replacePods(fleet.eu.pods, () => fleet.eu.sh("helm rollback meridian -n k8gb --wait"));
+      await replaceDuringDelay(() => fleet.eu.sh("helm rollback meridian -n k8gb --wait"));
       assert.deepEqual(runsPrevious(), [true, true]);
       await failOverAndBack();
     });
