@@ -28,6 +28,7 @@ export interface StoredKinds {
 const isStanding = objectOf<PeerStanding>({
   phase: optional(oneOf(...phases)),
   since: optional(isTime),
+  reapplyBy: optional(isTime),
   served: optional(isNumber),
   addresses: optional(isTargets),
   lacksBackend: optional(isBoolean),

@@ -3,7 +3,7 @@ import { isSameTag } from "../geo-tag.ts";
 import type { PublishedPolicy } from "../published-host.ts";
 import type { Deferral } from "../strategy.ts";
 import type { FleetState } from "./fleet-state.ts";
-import { mayServeUnseen, type Member } from "./members.ts";
+import { mayServeUnseen, selfIn, type Member } from "./members.ts";
 import { isWaiting, withPhase, type Standing } from "./standing.ts";
 
 /** What the rules of the failback delay read. */
@@ -17,6 +17,8 @@ export interface FailbackFacts {
 
 /** Clusters that recover within this time of each other are used in order, not in the order of their recoveries. */
 export const simultaneousMs = 2_000;
+/** How long a waiting cluster can serve in place of a standby whose Gslb was deleted, before that counts as a failback. */
+export const reapplyMs = 30_000;
 
 /** `Infinity` if the failback is manual, and `undefined` if there is no delay. */
 export function delayMsOf({ failbackDelaySeconds, isFailbackManual }: PublishedPolicy): number | undefined {
@@ -93,7 +95,7 @@ function endOf({ since }: Standing, policy: PublishedPolicy): number | undefined
 export function waitDeadlines(members: readonly Member[], policy: PublishedPolicy): readonly number[] {
   return members.flatMap(({ contact, standing }) => {
     if (standing.since === undefined || (contact === "reachable" && standing.isObserved !== true)) return [];
-    return [standing.since + simultaneousMs, endOf(standing, policy) ?? 0];
+    return [standing.since + simultaneousMs, standing.reapplyBy ?? 0, endOf(standing, policy) ?? 0];
   });
 }
 
@@ -110,18 +112,41 @@ export interface Outcome {
 export function isWaitOver(member: Member, outcome: Outcome, facts: FailbackFacts): boolean {
   const { members, picked } = outcome;
   const { phase, since = 0 } = member.standing;
-  if (phase !== "waiting" || facts.now < since + simultaneousMs) return false;
+  if (phase !== "waiting") return false;
+  if (facts.now < since + simultaneousMs && !isFirstToRecover(member, members, facts.policy)) return false;
   if (picked.includes(member.geoTag))
     return members.every(
       (other) => other.rank <= member.rank || !mayServeElsewhere(other, { ...outcome, since }, facts),
     );
+  const serving = members.filter(({ geoTag, standing }) => picked.includes(geoTag) && !isWaiting(standing));
+  // Standbys of equal rank share the traffic.
+  if (serving.some(({ rank }) => rank === member.rank)) return true;
   // A manual wait would otherwise keep a standby out of its place in the order indefinitely.
+  return facts.policy.isFailbackManual === true && serving.some(({ rank }) => rank < member.rank);
+}
+
+/** After a total outage, a manual failback leaves the traffic on a standby, however shortly before the primary it recovered. */
+function isFirstToRecover(member: Member, members: readonly Member[], policy: PublishedPolicy): boolean {
+  const preferred = members.filter(({ rank, contact }) => rank < member.rank && contact !== "lost");
+  return policy.isFailbackManual === true && preferred.length > 0 && !preferred.some(({ serves }) => serves);
+}
+
+/** Whether this cluster is waiting, but is answered while the Gslb of a standby is deleted. */
+export function replacesDeletedStandby({ members, picked }: Outcome): boolean {
+  const { geoTag, rank, standing } = selfIn(members);
+  const standbys = members.filter((other) => other.rank > rank);
   return (
-    facts.policy.isFailbackManual === true &&
-    members.some(
-      ({ geoTag, rank, standing }) => picked.includes(geoTag) && rank < member.rank && !isWaiting(standing),
-    )
+    standing.phase === "waiting" &&
+    picked.includes(geoTag) &&
+    standbys.some(mayBeDeleted) &&
+    // A standby that is healthy and steady is passed over for another reason, such as a drain.
+    !standbys.some((other) => other.serves && !isWaiting(other.standing))
   );
+}
+
+/** A polled peer's report and targets come in separate responses, so it can look steady without targets for a moment. */
+function mayBeDeleted({ contact, serves, report }: Member): boolean {
+  return contact === "reachable" && (report?.isDeleted === true || (report?.phase === "steady" && !serves));
 }
 
 /**

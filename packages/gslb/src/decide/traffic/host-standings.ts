@@ -1,9 +1,9 @@
 import { omitUndefined } from "../../resources/omit-undefined.ts";
 import { nextServed } from "./all-down.ts";
 import { readFailbackLabels } from "./failback-labels.ts";
-import { delayMsOf, isWaitOver, type Outcome } from "./failback.ts";
+import { delayMsOf, isWaitOver, reapplyMs, replacesDeletedStandby, type Outcome } from "./failback.ts";
 import { needsAddresses } from "./host-report.ts";
-import type { Member } from "./members.ts";
+import { selfIn, type Member } from "./members.ts";
 import { isWaiting, withPhase, type HostReport, type HostState } from "./standing.ts";
 import { ownStanding } from "./own-standing.ts";
 import { peerStanding } from "./peer-standing.ts";
@@ -31,11 +31,21 @@ export function afterDecision(outcome: Outcome, facts: StandingFacts): readonly 
   return members.map((member) => {
     if (member.contact !== "self" && member.standing.isObserved !== true) return member;
     let { standing } = member;
-    if (isWaitOver(member, outcome, facts)) standing = withPhase(standing, "steady", facts.now);
+    const reapplyBy =
+      member.contact === "self" && replacesDeletedStandby(outcome) ? reapplyDeadline(facts) : 0;
+    if (facts.now >= reapplyBy && isWaitOver(member, outcome, facts))
+      standing = withPhase(standing, "steady", facts.now);
+    else if (reapplyBy > 0) standing = { ...standing, reapplyBy };
     if (facts.policy.whenAllDown?.mode === "last-healthy")
       standing = { ...standing, served: nextServed(member, members, picked) };
     return { ...member, standing };
   });
+}
+
+/** The time starts again if this cluster's own Gslb was deleted too. */
+function reapplyDeadline({ state, now }: StandingFacts): number {
+  const running = state?.deletedAt === undefined ? state?.own.reapplyBy : undefined;
+  return Math.min(running ?? Infinity, now + reapplyMs);
 }
 
 /** What to store. Until every peer has been queried, a host without stored state gets none, so that it can still inherit some. */
@@ -44,8 +54,8 @@ export function stateOf(members: readonly Member[], facts: StandingFacts): HostS
   if (delayMsOf(policy) === undefined && !needsAddresses(policy)) return undefined;
   if (!areAllKnown(members) && (state === undefined || readFailbackLabels(facts.stored)?.isLegacy === true))
     return state;
-  const { phase, since, served } = selfIn(members).standing;
-  const own = omitUndefined({ phase, since, served });
+  const { phase, since, served, reapplyBy } = selfIn(members).standing;
+  const own = omitUndefined({ phase, since, served, reapplyBy });
   const peers = members.flatMap(({ geoTag, contact, standing }) => {
     const isKept = standing.isObserved === true || contact === "lost" || contact === "unknown";
     const { isObserved: _, ...known } = omitUndefined(standing);
@@ -72,8 +82,4 @@ export function reportOf(members: readonly Member[]): HostReport {
     isHealthy: serves && standing.served !== undefined,
     waits: Object.fromEntries(waits),
   };
-}
-
-function selfIn(members: readonly Member[]): Member {
-  return members.find(({ contact }) => contact === "self")!;
 }

@@ -42,6 +42,10 @@ export function membersOf(
   });
 }
 
+export function selfIn(members: readonly Member[]): Member {
+  return members.find(({ contact }) => contact === "self")!;
+}
+
 /**
  * Whether a cluster's health is in doubt, and it was not known to be unhealthy when it last answered. A returning peer's
  * families may arrive one by one, so an empty one says nothing about the other.

@@ -15,6 +15,8 @@ export interface Standing {
   readonly phase?: (typeof phases)[number] | undefined;
   /** When the wait began, in wall-clock milliseconds. */
   readonly since?: number | undefined;
+  /** Not published. The wait goes on if a standby's deleted Gslb is applied again by this time, in wall-clock milliseconds. */
+  readonly reapplyBy?: number | undefined;
   /** Only for `last-healthy`. A logical clock: the cluster that served last has the highest value. See `nextServed`. */
   readonly served?: number | undefined;
   /** For `last-healthy` and `all`: the cluster's addresses, healthy or not. */
@@ -29,6 +31,8 @@ export const phases = ["steady", "failed", "waiting"] as const;
 export interface HostReport extends Standing {
   /** Only for `last-healthy`: it counts itself as healthy, so its `served` may still rise. */
   readonly isHealthy?: boolean | undefined;
+  /** Its Gslb was deleted while it was steady. */
+  readonly isDeleted?: boolean | undefined;
   /** The peers that it has lost and retains no targets of, although the host has a split-brain threshold. */
   readonly dropped?: readonly string[] | undefined;
   /** The peers that it holds back because they cannot say so themselves, each with the start of its wait, or 0 if failed. */
@@ -59,8 +63,9 @@ export function isWaiting({ phase }: Standing): boolean {
 }
 
 /** A deleted Gslb is published as failed, but keeps its stored phase in case no other cluster takes its traffic. */
-export function whileDeleted({ deletedAt }: HostState, report: HostReport): HostReport {
-  return deletedAt === undefined ? report : { ...report, phase: "failed", since: undefined };
+export function whileDeleted({ deletedAt, own }: HostState, report: HostReport): HostReport {
+  if (deletedAt === undefined) return report;
+  return { ...report, phase: "failed", since: undefined, isDeleted: own.phase === "steady" };
 }
 
 /** Times are published in whole seconds. Rounding up never shortens a delay. */
