@@ -344,6 +344,13 @@ describe("the rendered chart", { skip }, () => {
     );
   });
 
+  test("alerts link to the configured runbook", async () => {
+    const prometheusRule = { enabled: true, runbookUrl: "https://wiki.example.com/runbook" };
+    const manifests = await renderChart({ meridian: { prometheusRule } });
+    assert.match(manifests, /runbook_url: "https:\/\/wiki\.example\.com\/runbook#meridianpeerdown"/);
+    assert.doesNotMatch(manifests, /docs\/runbook/);
+  });
+
   for (const [values, message] of [
     ["k8gb: { clusterGeotag: us }", /k8gb.clusterGeotag is misspelled; write k8gb.clusterGeoTag/],
     ["k8gb: { clusterGeoTag: no }", /clusterGeoTag.*string/],

@@ -64,7 +64,7 @@ const entryPoints: string[] = [];
 for (const name of await readdir(path.join(root, "packages"))) {
   const manifest = await readFile(path.join(root, "packages", name, "package.json"), "utf8");
   for (const key of Object.keys((JSON.parse(manifest) as { exports: object }).exports))
-    entryPoints.push(name + key.slice(1));
+    if (key !== "./internal") entryPoints.push(name + key.slice(1));
 }
 
 const routes = [

@@ -44,6 +44,13 @@ test("every documentation link points to an existing file and heading", () => {
   assert.deepEqual(wrong, []);
 });
 
+test("every alert links to its own section of the runbook", () => {
+  const rules = read("deploy/chart/files/alerts.yaml");
+  const alerts = rules.match(/(?<=- alert: )\w+/g)!.map((name) => name.toLowerCase());
+  assert.deepEqual(rules.match(/(?<=runbook_url: "docs\/runbook\.md#)\w+/g), alerts);
+  assert.deepEqual(anchorsOf(read("docs/runbook.md")), new Set(["runbook", ...alerts]));
+});
+
 test("every API that docs/from-client-go.md names exists", () => {
   const sources = tracked(
     "packages/meridian/src/testing/*.ts",

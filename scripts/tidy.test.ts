@@ -112,6 +112,7 @@ test("the console's page imports no server code: only its own files, its librari
   const agreed = [
     ...["lab-state", "lab-commands", "console-protocol"].map((name) => `packages/console/src/${name}.ts`),
     "@meridian/gslb/diagnosis",
+    "@meridian/gslb/internal",
   ];
   const libraries = /^(?:react|react-dom\/client|d3-shape|@tanstack\/react-(?:table|virtual))$/;
   const page = "packages/console/src/page/";

@@ -13,6 +13,8 @@ jobs:
     permissions:
       contents: write
       packages: write
+      # Keyless signing uses the workflow's OIDC identity.
+      id-token: write
     steps:
       - uses: actions/checkout@v5
         with:
@@ -21,6 +23,7 @@ jobs:
         with:
           node-version: 26
       - uses: azure/setup-helm@v4
+      - uses: sigstore/cosign-installer@v3
       - uses: docker/setup-qemu-action@v3
       - uses: docker/setup-buildx-action@v3
 
@@ -43,11 +46,14 @@ jobs:
           npm test
           mkdir release
           npm pack --pack-destination release
+          npm sbom --sbom-format spdx --package-lock-only >"release/meridian-$VERSION.spdx.json"
 
-      - name: Package the chart, with this release's image as its default
+      - name: Package the chart, with this release's image and runbook as its defaults
         run: |
           yq -i '.meridian.image.repository = strenv(IMAGE)' deploy/chart/values.yaml
-          helm package deploy/chart --version "$VERSION" --app-version "$VERSION" --destination chart
+          RUNBOOK="$GITHUB_SERVER_URL/$GITHUB_REPOSITORY/blob/$GITHUB_REF_NAME/docs/runbook.md" \
+            yq -i '.meridian.prometheusRule.runbookUrl = strenv(RUNBOOK)' deploy/chart/values.yaml
+          helm package deploy/chart --destination chart
           mv chart/*.tgz "release/meridian-chart-$VERSION.tgz"
 
       - uses: docker/login-action@v3
@@ -56,10 +62,12 @@ jobs:
           username: ${{ github.actor }}
           password: ${{ github.token }}
       - uses: docker/build-push-action@v6
+        id: image
         with:
           context: .
           platforms: linux/amd64,linux/arm64
           push: true
+          sbom: true
           tags: ${{ env.IMAGE }}:${{ github.sha }}
           build-args: MERIDIAN_COMMIT=${{ github.sha }}
           labels: |
@@ -73,10 +81,29 @@ jobs:
             docker run --rm --read-only --pull always --platform "$platform" "$IMAGE:$GITHUB_SHA" operator --help
           done
 
-      - name: Tag the image with its version
-        run: docker buildx imagetools create --tag "$IMAGE:$VERSION" "$IMAGE:$GITHUB_SHA"
+      - name: Sign the image, and tag it with its version
+        env:
+          DIGEST: ${{ steps.image.outputs.digest }}
+        run: |
+          cosign sign --yes "$IMAGE@$DIGEST"
+          docker buildx imagetools create --tag "$IMAGE:$VERSION" "$IMAGE@$DIGEST"
 
-      - name: Publish the package and the chart
+      - name: Push and sign the chart
+        shell: bash
+        run: |
+          helm push "release/meridian-chart-$VERSION.tgz" "oci://$IMAGE/charts" 2>&1 | tee push.log
+          cosign sign --yes "$IMAGE/charts/meridian@$(sed -n 's/^Digest: //p' push.log)"
+
+      - name: Sign the release files
+        run: |
+          for file in release/*; do
+            cosign sign-blob --yes --bundle "$file.bundle" "$file"
+          done
+
+      - name: Publish the release
         env:
           GH_TOKEN: ${{ github.token }}
-        run: gh release create "$GITHUB_REF_NAME" --verify-tag --generate-notes release/*
+        run: |
+          awk '/^## / { section++; next } section == 1' CHANGELOG.md |
+            sed "s|](docs/|]($GITHUB_SERVER_URL/$GITHUB_REPOSITORY/blob/$GITHUB_REF_NAME/docs/|g" >notes.md
+          gh release create "$GITHUB_REF_NAME" --verify-tag --notes-file notes.md release/*

@@ -164,6 +164,8 @@ meridian:
   prometheusRule:
     # Create a PrometheusRule with Meridian's alerts; see docs/monitoring.md.
     enabled: false
+    # The URL of docs/runbook.md, without a fragment, for the alerts' runbook_url annotations.
+    runbookUrl: ""
     # Extra labels for the PrometheusRule.
     labels: {}
   grafanaDashboard:

@@ -9,6 +9,7 @@ groups:
         annotations:
           summary: "Peer {{ $labels.geotag }} is unreachable for zone {{ $labels.zone }}"
           description: The peer's DNS server is down, the network path to it is blocked, or its address is unknown. Find the address in the ZoneDelegation's status.dnsServers and run dig @ADDRESS SOA {{ $labels.zone }}.
+          runbook_url: "docs/runbook.md#meridianpeerdown"
       - alert: MeridianPeerRelayed
         expr: meridian_peer_relayed == 1
         for: 5m
@@ -16,6 +17,7 @@ groups:
         annotations:
           summary: "Peer {{ $labels.geotag }} is reachable only through another cluster for zone {{ $labels.zone }}"
           description: Answers are not affected, but losing the relaying cluster can now cause a failover. Check the network path from this cluster to the peer's DNS port.
+          runbook_url: "docs/runbook.md#meridianpeerrelayed"
       - alert: MeridianPeerFlapping
         # Each outage may be too short for MeridianPeerDown.
         expr: increase(meridian_peer_verdicts_total[15m]) >= 3
@@ -23,6 +25,7 @@ groups:
         annotations:
           summary: "Peer {{ $labels.geotag }} keeps failing for zone {{ $labels.zone }}"
           description: It was declared dead at least three times in 15 minutes, and each time can cause a failover. Check its Pods for restarts and CPU throttling, and the network path for packet loss.
+          runbook_url: "docs/runbook.md#meridianpeerflapping"
       - alert: MeridianHostUnanswered
         # If no cluster serves the host, these states have no series, so comparing their sum with 0 would never match.
         expr: >-
@@ -34,6 +37,7 @@ groups:
         annotations:
           summary: "Host {{ $labels.host }} has no addresses"
           description: No reachable cluster is healthy for this host. Run kubectl describe gslb -n {{ $labels.namespace }} {{ $labels.name }} in each cluster.
+          runbook_url: "docs/runbook.md#meridianhostunanswered"
       - alert: MeridianAllClustersDown
         expr: meridian_gslb_fallback_addresses
         for: 1m
@@ -41,12 +45,14 @@ groups:
         annotations:
           summary: "Host {{ $labels.host }} has no healthy cluster"
           description: It is answered by its all-down policy, {{ $labels.policy }}. Run kubectl describe gslb -n {{ $labels.namespace }} {{ $labels.name }} in each cluster.
+          runbook_url: "docs/runbook.md#meridianallclustersdown"
       - alert: MeridianFailover
         expr: increase(meridian_gslb_cluster_changes_total{cause="failover"}[10m]) > 0
         labels: { severity: warning }
         annotations:
           summary: "Gslb {{ $labels.namespace }}/{{ $labels.name }} failed over"
           description: Traffic moved to a less preferred cluster, and not because of a drain. The Gslb's ClustersChanged event gives the cause.
+          runbook_url: "docs/runbook.md#meridianfailover"
       - alert: MeridianGslbBroken
         expr: group without (condition, reason) (meridian_gslb_false_conditions{condition=~"Accepted|ResolvedRefs|Programmed"})
         for: 5m
@@ -54,6 +60,7 @@ groups:
         annotations:
           summary: "Gslb {{ $labels.namespace }}/{{ $labels.name }} has a configuration error"
           description: Its Accepted, ResolvedRefs or Programmed condition is False. Run kubectl describe gslb -n {{ $labels.namespace }} {{ $labels.name }}.
+          runbook_url: "docs/runbook.md#meridiangslbbroken"
       - alert: MeridianPoliciesDiffer
         expr: meridian_gslb_false_conditions{condition="PoliciesAgree"}
         for: 15m
@@ -61,6 +68,7 @@ groups:
         annotations:
           summary: "Gslb {{ $labels.namespace }}/{{ $labels.name }} differs between clusters"
           description: Answers depend on which cluster is queried. Its PoliciesAgree condition names the settings that differ.
+          runbook_url: "docs/runbook.md#meridianpoliciesdiffer"
       - alert: MeridianAnswersDiffer
         expr: meridian_peer_differing_hosts
         for: 2m
@@ -68,6 +76,7 @@ groups:
         annotations:
           summary: "This cluster and {{ $labels.geotag }} answer differently in zone {{ $labels.zone }} ({{ $labels.cause }})"
           description: Clients get another answer, or NXDOMAIN, depending on which cluster their resolver queries. Run meridian status for the hosts and the fix.
+          runbook_url: "docs/runbook.md#meridiananswersdiffer"
       - alert: MeridianHealthCheckNotRun
         expr: group without (host, state) (meridian_gslb_health_check_addresses{state=~"disabled|notAllowed"})
         for: 15m
@@ -75,6 +84,7 @@ groups:
         annotations:
           summary: "The health check of Gslb {{ $labels.namespace }}/{{ $labels.name }} is not run"
           description: Some of its addresses are not probed, so their failure causes no failover. Add their network to MERIDIAN_HEALTH_CHECK_NETWORKS, or remove the check.
+          runbook_url: "docs/runbook.md#meridianhealthchecknotrun"
       - alert: MeridianDelegationFails
         expr: increase(meridian_delegation_passes_total{outcome="failed"}[15m]) > 0 and ignoring (outcome) increase(meridian_delegation_passes_total{outcome="ensured"}[15m]) == 0
         for: 5m
@@ -82,12 +92,14 @@ groups:
         annotations:
           summary: "Updates to the delegation of {{ $labels.zone }} are failing"
           description: The existing records in the parent zone are unchanged. The ZoneDelegation's Programmed condition has the error.
+          runbook_url: "docs/runbook.md#meridiandelegationfails"
       - alert: MeridianOperatorDead
         expr: meridian_operator_vouching == 0
         labels: { severity: critical }
         annotations:
           summary: The Meridian operator has stalled
           description: Its lease has expired, so this replica answers peers with SERVFAIL. Check its log and /healthz, and restart the Pod.
+          runbook_url: "docs/runbook.md#meridianoperatordead"
       - alert: MeridianApiServerLost
         expr: meridian_operator_api_server_lost == 1
         for: 1m
@@ -95,6 +107,7 @@ groups:
         annotations:
           summary: A Meridian replica cannot reach the API server
           description: It uses the last known health of this cluster's applications. If only some replicas fire, check their nodes.
+          runbook_url: "docs/runbook.md#meridianapiserverlost"
       - alert: MeridianReplicaMuted
         expr: meridian_operator_muted == 1
         for: 1m
@@ -102,6 +115,7 @@ groups:
         annotations:
           summary: A Meridian replica drops all DNS queries
           description: It has no data, or older data than another replica. /readyz says which. Restore its access to the API server, or take its node out of the load balancer.
+          runbook_url: "docs/runbook.md#meridianreplicamuted"
       - alert: MeridianReplicaFault
         expr: meridian_operator_replica_faults > 0
         for: 5m
@@ -109,6 +123,7 @@ groups:
         annotations:
           summary: "Meridian's replicas have the fault {{ $labels.reason }}"
           description: Replicas are missing, not ready, all on one node or in disagreement. meridian status names the replica and the remedy.
+          runbook_url: "docs/runbook.md#meridianreplicafault"
       - alert: MeridianSlowConvergence
         expr: histogram_quantile(0.9, sum by (le) (rate(meridian_gslb_convergence_seconds_bucket[15m]))) > 1
         for: 15m
@@ -116,3 +131,4 @@ groups:
         annotations:
           summary: Changes take more than 1 second to reach DNS answers
           description: The 90th percentile has been above 1 second for 15 minutes. Check the operator's CPU usage and throttling, and the API server's latency.
+          runbook_url: "docs/runbook.md#meridianslowconvergence"

@@ -38,7 +38,8 @@ metadata:
   name: {{ include "meridian.fullname" . }}
   namespace: {{ quote .Release.Namespace }}
   labels: {{- include "meridian.labels" (list . .Values.meridian.prometheusRule.labels) | nindent 4 }}
-spec: {{- .Files.Get "files/alerts.yaml" | nindent 2 }}
+{{- $runbook := .Values.meridian.prometheusRule.runbookUrl | default "docs/runbook.md" }}
+spec: {{- .Files.Get "files/alerts.yaml" | replace "docs/runbook.md" $runbook | nindent 2 }}
 {{- end }}
 {{- if .Values.meridian.grafanaDashboard.enabled }}
 ---

@@ -1,4 +1,5 @@
-import { printable, type LogFields, type Logger } from "@meridian/runtime";
+import { type LogFields, type Logger } from "@meridian/runtime";
+import { printable } from "@meridian/runtime/internal";
 import { destination, pino, type DestinationStream, type Logger as Pino } from "pino";
 
 /** `json` for log collectors, `pretty` for a terminal. */

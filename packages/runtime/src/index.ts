@@ -22,7 +22,6 @@ export {
 } from "./setting-value.ts";
 export type { NumberRange } from "./setting-value.ts";
 export { ipv4FromText, ipv4ToText, ipv6FromText, ipv6ToText } from "./ip-address.ts";
-export { printable } from "./printable.ts";
 export { ReusedClient } from "./reused-client.ts";
 export { metricsHandler, serveMetrics } from "./metrics-listener.ts";
 export type { MetricsHandlerOptions, MetricsListenerOptions, MetricsText } from "./metrics-listener.ts";

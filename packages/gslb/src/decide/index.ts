@@ -1,4 +1,4 @@
-export { answeredTargets, decide, fallbackNames } from "./strategy.ts";
+export { answeredTargets, decide } from "./strategy.ts";
 export { decisionOf } from "./decision-record.ts";
 export type { DecisionRecord, LocalRecord } from "./decision-record.ts";
 export type { Drain, FleetState } from "./traffic/fleet-state.ts";

@@ -6,11 +6,10 @@
  */
 
 export type * from "./fleet-model.ts";
-export { printable } from "@meridian/runtime";
 export type { Difference, DifferenceCause, PeerDifference } from "../agreement/difference.ts";
 export { groupBy } from "./group-by.ts";
 export { hostHeadline } from "./host-headline.ts";
 export type { ClusterExplanation } from "./host-headline.ts";
-export { counted, delayEnd, durationText, listed, percent } from "./phrases.ts";
+export { counted, listed, percent } from "./phrases.ts";
 export { compareRows, hostStates } from "./row-order.ts";
 export type { ClusterState, PeerAuthentication, PeerLinkState, ZoneState } from "../fleet/cluster-state.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { printable } from "@meridian/runtime";
+import { printable } from "@meridian/runtime/internal";
 import { prettyLine } from "../pino-logger.ts";
 import { jsonLines } from "./json-lines.ts";
 import { textTable } from "./text-table.ts";

@@ -1,4 +1,4 @@
-import { printable } from "@meridian/runtime";
+import { printable } from "@meridian/runtime/internal";
 import { exitCodeOf, MeridianError } from "../meridian-error.ts";
 import { asMeridianError } from "./as-meridian-error.ts";
 import { loadCommands } from "./load-commands.ts";

@@ -1,4 +1,4 @@
-import { printable } from "@meridian/runtime";
+import { printable } from "@meridian/runtime/internal";
 
 /** A command's output streams, environment and signals. Output is escaped by `printable`, so print one line per call. */
 export interface Terminal {

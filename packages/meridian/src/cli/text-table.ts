@@ -1,4 +1,4 @@
-import { printable } from "@meridian/runtime";
+import { printable } from "@meridian/runtime/internal";
 
 /** Formats rows as aligned columns, without trailing spaces. */
 export function textTable(cells: readonly (readonly string[])[], indent: string): readonly string[] {

@@ -49,7 +49,7 @@ export const explainCommand: Command = {
     1: "The host is unknown, no cluster could be read, or a playground cluster is unreachable",
     [problemExitCode]: "The host was explained, but a real cluster is unreachable or stale",
   },
-  docs: ["docs/troubleshooting.md"],
+  docs: ["docs/status.md"],
   options: [
     { name: "query", help: "Also query each cluster's DNS server" },
     {

@@ -1,6 +1,7 @@
 import type { ExplainedPeer } from "@meridian/gslb";
-import { fallbackNames } from "@meridian/gslb/decide";
-import { durationText, type PublishedExplanation as Explanation } from "@meridian/gslb/diagnosis";
+import { fallbackNames } from "@meridian/gslb/internal";
+import { type PublishedExplanation as Explanation } from "@meridian/gslb/diagnosis";
+import { durationText } from "@meridian/gslb/internal";
 
 /** A label and its text. */
 export type Row = readonly [string, string];

@@ -37,7 +37,7 @@ export const statusCommand: Command = {
     1: "No real cluster could be read, a playground server is not ready, or no playground is running",
     [problemExitCode]: "A real cluster is unreachable or stale, or a problem is an error",
   },
-  docs: ["docs/troubleshooting.md", "docs/playground.md"],
+  docs: ["docs/status.md", "docs/playground.md"],
   options: [outputOption, ...destinationOptions],
   async run(invocation, terminal) {
     const reader = new OptionReader();

@@ -1,4 +1,4 @@
-import { printable } from "@meridian/gslb/diagnosis";
+import { printable } from "@meridian/gslb/internal";
 import { useEffect, useLayoutEffect, useRef, type ReactNode } from "react";
 import { keepFocus } from "../browser/keep-focus.ts";
 import { applyTheme, themes, type Theme } from "../browser/theme.ts";

@@ -1,0 +1,5 @@
+// For Meridian's other packages, including the console's page. These exports can change in any release.
+
+export { printable } from "@meridian/runtime/internal";
+export { fallbackNames } from "./decide/strategy.ts";
+export { delayEnd, durationText } from "./diagnosis/phrases.ts";
