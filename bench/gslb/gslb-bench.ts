@@ -103,7 +103,7 @@ const frame = (machine: string): ReportFrame => ({
     `Machine: ${machine}. For a summary, see [Performance](../../docs/performance.md#balancer).`,
     "",
     "- Each cluster is one process with an in-memory API server, the operator and the DNS server. CPU and RSS cover all three.",
-    "- Clusters share the peer key and use the default settings. Each figure is from one run.",
+    "- Clusters share the peer key and use the default settings of the named commit. Each figure is from one run.",
     "- `polling as k8gb` is not k8gb. It is the simulator's model of k8gb on real sockets: it queries each host once per",
     "  period and has no API server. `/k` is the ratio to it.",
     "- With more than 10,000 Gslbs in total, only two clusters are complete. The others are stubs: DNS servers that serve a",

@@ -27,7 +27,7 @@ function sectionText({ title, subject, figures, references, report }: ReportedSe
     "",
     `## ${title}`,
     "",
-    `\`${report.command}\`, ${report.measured.slice(0, 10)}; ${report.conditions}.${report.complete ? "" : " **Aborted.**"}`,
+    `\`${report.command}\`, ${report.measured.slice(0, 10)}${report.commit === undefined ? "" : `, commit ${report.commit}`}; ${report.conditions}.${report.complete ? "" : " **Aborted.**"}`,
     ...report.cases.flatMap((one) => {
       const shown = figures.filter(({ key }) => Object.values(one.servers).some((row) => key in row));
       const header = [subject, ...shown.flatMap((figure) => columnTitles(figure, references))];

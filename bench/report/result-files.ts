@@ -1,3 +1,4 @@
+import { spawnSync } from "node:child_process";
 import { mkdir, readFile, writeFile } from "node:fs/promises";
 import path from "node:path";
 import { reportText } from "./report-text.ts";
@@ -21,6 +22,17 @@ interface ResultFile<Section extends string> {
   readonly sections: Partial<Record<Section, SectionReport>>;
 }
 
+/** Read at startup, because the checkout may change during a run. */
+const commit = checkedOutCommit();
+
+function checkedOutCommit(): string {
+  const git = (...args: string[]) => spawnSync("git", args, { cwd: import.meta.dirname, encoding: "utf8" });
+  const head = git("rev-parse", "--short=8", "HEAD");
+  if (head.status !== 0) return "unknown";
+  const isModified = git("diff", "--quiet", "HEAD", "--", ":/", ":/!bench/results").status !== 0;
+  return head.stdout.trim() + (isModified ? " with local changes" : "");
+}
+
 /** Writes one section's report to the result files, and keeps the other sections. */
 export async function writeSection<Section extends string>(
   { resultFolder, name, machine, frame, order, sectionOf }: ResultFiles<Section>,
@@ -31,7 +43,7 @@ export async function writeSection<Section extends string>(
   const file = path.join(resultFolder, `${name}.json`);
   const text = await readFile(file, "utf8").catch(() => undefined);
   const before = text === undefined ? {} : (JSON.parse(text) as ResultFile<Section>).sections;
-  const result: ResultFile<Section> = { machine, sections: { ...before, [section]: report } };
+  const result: ResultFile<Section> = { machine, sections: { ...before, [section]: { ...report, commit } } };
   await writeFile(file, `${JSON.stringify(result, null, 2)}\n`);
   const reported = order.flatMap((each) => {
     const found = result.sections[each];

@@ -20,6 +20,8 @@ export interface ReportedCase {
 export interface SectionReport {
   readonly command: string;
   readonly measured: string;
+  /** Set when the report is written. */
+  readonly commit?: string;
   /** False while the section is running, and if it was interrupted. */
   readonly complete: boolean;
   readonly conditions: string;
