@@ -1,3 +1,4 @@
+import { policyAnnotations } from "@meridian/gslb/internal";
 import { blocks, code, table } from "./markdown.ts";
 
 // pages.test.ts fails if these keys differ from the meridian and k8gb keys in the code.
@@ -31,31 +32,7 @@ const sections: Readonly<Record<string, readonly Row[]>> = {
       "Gslb, annotated Ingress",
       '`"true"` turns off the health checks of the Gateway or ingress controller.',
     ],
-    [
-      "meridian/failover-order",
-      "Gslb, annotated Ingress",
-      "Comma-separated geo tags, most preferred first. With `failover`, only the first healthy one is answered.",
-    ],
-    [
-      "meridian/failback-delay",
-      "Gslb, annotated Ingress",
-      "How long a recovered cluster must stay healthy before traffic fails back to it, such as `5m`, or `manual`.",
-    ],
-    [
-      "meridian/weights",
-      "Gslb, annotated Ingress",
-      "Weights for `roundRobin`, such as `eu=5,us=3`, unless `spec.strategy.weight` is set.",
-    ],
-    [
-      "meridian/when-all-down",
-      "Gslb, annotated Ingress",
-      "The answer when no cluster is healthy: `empty` (the default), `all`, `last-healthy` or `fallback`.",
-    ],
-    [
-      "meridian/fallback-addresses",
-      "Gslb, annotated Ingress",
-      "Comma-separated IP addresses to answer when no cluster is healthy.",
-    ],
+    ...Object.entries(policyAnnotations()).map(([key, text]): Row => [key, "Gslb, annotated Ingress", text]),
     [
       "meridian/min-ready",
       "Gslb, annotated Ingress",

@@ -1,5 +1,6 @@
 import type { DecisionRecord } from "../decide/decision-record.ts";
-import { publishedPolicyText, type PublishedPolicy } from "../decide/published-host.ts";
+import { publishedPolicyText } from "../decide/policy/policy-text.ts";
+import type { PublishedPolicy } from "../decide/policy/published-policy.ts";
 import { answeredClusters, type Decision } from "../decide/strategy.ts";
 import { textHash } from "../decide/text-hash.ts";
 import type { Difference } from "./difference.ts";

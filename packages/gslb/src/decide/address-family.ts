@@ -1,4 +1,5 @@
 import { isIpv4, isIpv6 } from "@meridian/kube";
+import { isStrings, objectOf, type Shape } from "../resources/json-shape.ts";
 
 /** An address record type. Each family is queried, published and answered separately. */
 export type AddressFamily = "A" | "AAAA";
@@ -65,3 +66,5 @@ export function splitFamilies(addresses: readonly string[]): {
 function canonicalIpv6(address: string): string {
   return new URL(`http://[${address}]`).hostname.slice(1, -1);
 }
+
+export const isTargets: Shape<FamilyTargets> = objectOf<FamilyTargets>({ A: isStrings, AAAA: isStrings });

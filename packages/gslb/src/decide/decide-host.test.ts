@@ -8,7 +8,8 @@ import { decideHost, type HostStanding } from "./decide-host.ts";
 import { steadyFleet, type FleetState } from "./traffic/fleet-state.ts";
 import type { GslbPolicy } from "./gslb-policy.ts";
 import { decidedRecords } from "./host-records.ts";
-import { parsePublishedPolicy, publishedPolicyText, type PublishedPolicy } from "./published-host.ts";
+import { parsePublishedPolicy, publishedPolicyText } from "./policy/policy-text.ts";
+import type { PublishedPolicy } from "./policy/published-policy.ts";
 import { answeredTargets, type Strategy } from "./strategy.ts";
 
 const tags = ["eu", "us", "za", "ap"];

@@ -1,6 +1,6 @@
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import type { PeerView } from "./peer-view.ts";
-import type { PublishedPolicy } from "./published-host.ts";
+import type { PublishedPolicy } from "./policy/published-policy.ts";
 import {
   candidatesOf,
   decide,

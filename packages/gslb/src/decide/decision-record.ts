@@ -5,7 +5,7 @@ import type { Explanation } from "./explanation.ts";
 import { withoutFailing, type HostCheck } from "./health/health-check-plan.ts";
 import type { BackendHealth, HostHealth, ServiceHealthPolicy } from "./health/health.ts";
 import type { PeerView } from "./peer-view.ts";
-import type { PublishedPolicy } from "./published-host.ts";
+import type { PublishedPolicy } from "./policy/published-policy.ts";
 import {
   answeredTargets,
   decide,
@@ -97,24 +97,6 @@ export function decisionOf(record: DecisionRecord, drains?: readonly Drain[]): D
 
 /** This cluster's input to the decision about a peer-only host. */
 export const withoutGslb: LocalTargets = { healthy: false, targets: noTargets, isPeerOnly: true };
-
-/** The `strategy` of an `Explanation`. */
-export function explainedStrategy(policy: PublishedPolicy): NonNullable<Explanation["strategy"]> {
-  const given = policy.strategy;
-  return {
-    type: policy.strategyName,
-    ...omitUndefined({
-      primaryGeoTag: given.type === "failover" ? given.primaryGeoTag : undefined,
-      weight: given.type === "roundRobin" ? given.weight : undefined,
-      failoverOrder: given.type === "failover" ? given.order : undefined,
-      failbackDelaySeconds: policy.failbackDelaySeconds,
-      isFailbackManual: policy.isFailbackManual,
-      whenAllDown: policy.whenAllDown,
-    }),
-    dnsTtlSeconds: policy.ttlSeconds,
-    splitBrainThresholdSeconds: policy.splitBrainThresholdSeconds,
-  };
-}
 
 /** The `decision` of an `Explanation`. `undefined` if the spec is invalid. */
 export function explainedDecision(record: DecisionRecord): Explanation["decision"] {

@@ -4,7 +4,8 @@ import type { HostCheck } from "./health/health-check-plan.ts";
 import type { HostHealth, ServiceHealthPolicy, BackendHealth } from "./health/health.ts";
 import type { PeerState } from "./peer-view.ts";
 import type { Reason } from "./strategy.ts";
-import type { WhenAllDown } from "./traffic/traffic-annotations.ts";
+import type { WhenAllDown } from "./policy/when-all-down.ts";
+import type { PolicySettings } from "./policy/policy-table.ts";
 
 /** How one cluster answers for a host, and why. Plain JSON; times are ISO 8601. */
 export interface Explanation {
@@ -21,19 +22,7 @@ export interface Explanation {
   /** Set if no Gslb or record matches the host: up to 50 hosts of existing Gslbs, sorted. */
   readonly knownHosts?: readonly string[];
   readonly gslb?: { readonly namespace: string; readonly name: string };
-  readonly strategy?: {
-    readonly type: string;
-    readonly primaryGeoTag?: string;
-    readonly weight?: Readonly<Record<string, number>>;
-    readonly failoverOrder?: readonly string[];
-    readonly failbackDelaySeconds?: number;
-    /** If true, the delay ends only on request, and `failbackDelaySeconds` has no meaning. */
-    readonly isFailbackManual?: boolean;
-    /** Absent if the answer is empty when no cluster is healthy. */
-    readonly whenAllDown?: WhenAllDown;
-    readonly dnsTtlSeconds: number;
-    readonly splitBrainThresholdSeconds: number;
-  };
+  readonly strategy?: PolicySettings;
   readonly health?: {
     readonly policy: ServiceHealthPolicy;
     readonly verdict: HostHealth;

@@ -1,29 +1,28 @@
 import type { Gslb } from "../resources/gslb.ts";
-import { failoverOrderAnnotation, weightsAnnotation } from "../resources/gslb-annotations.ts";
+import { weightMax, weightsAnnotation, weightsFrom } from "./policy/weights.ts";
+import { failoverOrderAnnotation } from "./policy/failover-order.ts";
 import { AnnotationReader } from "./annotation-reader.ts";
 import { isSameTag } from "./geo-tag.ts";
-import {
-  annotatedStrategy,
-  trafficSettings,
-  weightMax,
-  type TrafficSettings,
-} from "./traffic/traffic-annotations.ts";
 import { readHealthCheck, type HealthCheck } from "./health/health-check-settings.ts";
-import type { ServiceHealthPolicy } from "./health/health.ts";
-import type { Strategy } from "./strategy.ts";
+import type { MinReady, ServiceHealthPolicy } from "./health/health.ts";
+import { readMinReady } from "./health/min-ready.ts";
+import type { SpecSettings } from "./policy/policy-setting.ts";
+import { readSettings } from "./policy/policy-table.ts";
+import { policyFrom, type PublishedPolicy, type SharedFields } from "./policy/published-policy.ts";
+import { strategyTable } from "./policy/strategy-table.ts";
 
 /** The TTL of a Gslb that sets none, as in k8gb. */
 export const defaultTtlSeconds = 30;
 /** The maximum TTL (RFC 2181 §8). */
 export const ttlSecondsMax = 2_147_483_647;
 
+/** The part of a Gslb's policy that annotations set. A field is absent if its feature is off. */
+export interface TrafficSettings extends SharedFields {
+  readonly minReady?: MinReady;
+}
+
 /** A Gslb's validated settings, with defaults applied. Never written back to the object. */
-export interface GslbPolicy extends TrafficSettings {
-  readonly strategy: Strategy;
-  /** `spec.strategy.type` verbatim, for labels and metrics. */
-  readonly strategyName: string;
-  readonly ttlSeconds: number;
-  readonly splitBrainThresholdSeconds: number;
+export interface GslbPolicy extends PublishedPolicy, TrafficSettings {
   readonly healthPolicy: ServiceHealthPolicy;
   readonly healthCheck?: HealthCheck;
 }
@@ -79,19 +78,29 @@ export function parseGslbPolicy(gslb: Gslb, geoTags: readonly string[] = []): Pa
       problem(`weight.${tag}`, `is ${weight}; a weight must be from 0 to ${weightMax}`);
   }
 
-  const strategy = strategyOf(name, given.primaryGeoTag ?? "", weights);
-  if (strategy === undefined)
-    problem("type", `is ${JSON.stringify(name)}; it must be roundRobin, failover or geoip (case-sensitive)`);
-  if (strategy === undefined || problems.length > 0) return { problems };
   const reader = new AnnotationReader(gslb.metadata.annotations);
   const healthCheck = readHealthCheck(reader);
-  const policy: GslbPolicy = {
-    strategy: annotatedStrategy(reader, strategy, geoTags),
-    strategyName: name,
-    ttlSeconds: ttl === 0 ? defaultTtlSeconds : ttl,
+  const inSpec: SpecSettings = {
+    type: name,
+    primaryGeoTag: given.primaryGeoTag ?? "",
+    dnsTtlSeconds: ttl === 0 ? defaultTtlSeconds : ttl,
     splitBrainThresholdSeconds: threshold,
+    ...weightsFrom(weights),
+  };
+  const published = policyFrom(readSettings(reader, inSpec, geoTags));
+  if (published === undefined) {
+    const types = Object.keys(strategyTable);
+    problem(
+      "type",
+      `is ${JSON.stringify(name)}; it must be ${types.slice(0, -1).join(", ")} or ${types.at(-1)} (case-sensitive)`,
+    );
+  }
+  if (published === undefined || problems.length > 0) return { problems };
+  const minReady = readMinReady(reader);
+  const policy: GslbPolicy = {
+    ...published,
     healthPolicy: spec.serviceHealthPolicy === "All" ? "All" : "Any",
-    ...trafficSettings(reader, strategy),
+    ...(minReady && { minReady }),
     ...(healthCheck && { healthCheck }),
   };
   return reader.problems.length === 0 ? { policy } : { policy, ignored: reader.problems };
@@ -182,22 +191,4 @@ export function ineffectiveStrategy(
 
 function areWeightsInSpec(gslb: Gslb | undefined): boolean {
   return gslb === undefined || Object.keys(gslb.spec?.strategy?.weight ?? {}).length > 0;
-}
-
-/** The strategy of this type, or `undefined` if the type is unknown. */
-export function strategyOf(
-  type: string,
-  primaryGeoTag: string,
-  weights: readonly (readonly [string, number])[],
-): Strategy | undefined {
-  switch (type) {
-    case "roundRobin":
-      return weights.length === 0 ? { type } : { type, weight: Object.fromEntries(weights) };
-    case "geoip":
-      return { type };
-    case "failover":
-      return { type, primaryGeoTag };
-    default:
-      return undefined;
-  }
 }

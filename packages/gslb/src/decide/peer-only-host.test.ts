@@ -3,7 +3,7 @@ import { test } from "node:test";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import { planPeerOnlyHost, type PeerOnlyHostSnapshot } from "./peer-only-host.ts";
 import type { PeerView } from "./peer-view.ts";
-import { parsePublishedPolicy } from "./published-host.ts";
+import { parsePublishedPolicy } from "./policy/policy-text.ts";
 
 const host = "app.x";
 const now = 100_000;

@@ -6,7 +6,7 @@ import { steadyFleet, type FleetState } from "./traffic/fleet-state.ts";
 import type { HostState } from "./traffic/standing.ts";
 import { decidedRecords, haveTargets, heldRecords, storedHosts } from "./host-records.ts";
 import { expiresAt, nextOutageReportAt, viewAt, type PeerView } from "./peer-view.ts";
-import type { PublishedPolicy } from "./published-host.ts";
+import type { PublishedPolicy } from "./policy/published-policy.ts";
 
 /** The current state of a host that has a Gslb in peer clusters but not in this one. */
 export interface PeerOnlyHostSnapshot {

@@ -2,14 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseGslbPolicy } from "./gslb-policy.ts";
 import { balancedHostProblem } from "./local-targets-name.ts";
-import {
-  isPublishable,
-  parsePublishedPolicy,
-  publishedHost,
-  publishedName,
-  publishedPolicyText,
-  publishedText,
-} from "./published-host.ts";
+import { isPublishable, publishedHost, publishedName, publishedText } from "./published-host.ts";
+import { parsePublishedPolicy, publishedPolicyText } from "./policy/policy-text.ts";
 
 const zone = "cloud.example.com";
 

@@ -1,26 +1,6 @@
 import { createHash } from "node:crypto";
-import { parseNumber } from "@meridian/runtime";
 import { canonicalName, isInZone, nameLengthMax } from "./dns-name.ts";
-import { strategyOf, type GslbPolicy } from "./gslb-policy.ts";
-import {
-  failbackDelaySecondsMax,
-  parseAddresses,
-  parseFailoverOrder,
-  type WhenAllDown,
-} from "./traffic/traffic-annotations.ts";
 import { localTargetsZone } from "./zone-names.ts";
-
-/** The part of a Gslb's policy that a cluster publishes, so that peers without the Gslb can answer the same way. */
-export type PublishedPolicy = Pick<
-  GslbPolicy,
-  | "strategy"
-  | "strategyName"
-  | "ttlSeconds"
-  | "splitBrainThresholdSeconds"
-  | "failbackDelaySeconds"
-  | "isFailbackManual"
-  | "whenAllDown"
->;
 
 /**
  * The name of a host in the view of a zone that a cluster publishes: `app._localtargets.x` for `app.x`. A TXT record at
@@ -99,30 +79,6 @@ export function stringsOf(data: string): readonly string[] {
   return [...data.matchAll(/"([^"\\]*)"/g)].map(([, text = ""]) => text);
 }
 
-const version = "v=1";
-/** A TXT string holds at most 255 octets. A longer value than this cannot be a real geo tag. */
-const valueLengthMax = 200;
-
-/**
- * Encodes a policy as TXT data in presentation form: `"v=1" "strategy=failover" "primary=eu" "threshold=60"`, with one
- * `"weight=eu:35"` per weight. A Gslb with an invalid spec has no policy and publishes only the version. The policy's
- * TTL is sent as the TTL of the record.
- */
-export function publishedPolicyText(policy: PublishedPolicy | undefined): string {
-  const parts = [version];
-  if (policy !== undefined) {
-    const { strategy, strategyName, splitBrainThresholdSeconds: threshold } = policy;
-    parts.push(`strategy=${strategyName}`);
-    if (strategy.type === "failover") parts.push(`primary=${encoded(strategy.primaryGeoTag)}`);
-    if (threshold > 0) parts.push(`threshold=${threshold}`);
-    if (strategy.type === "roundRobin")
-      for (const [tag, weight] of Object.entries(strategy.weight ?? {}).sort(byTag))
-        parts.push(`weight=${encoded(tag)}:${weight}`);
-    parts.push(...annotatedParts(policy));
-  }
-  return parts.map((part) => `"${part}"`).join(" ");
-}
-
 const namespacePattern = / "namespace=([a-z0-9-]+)"/;
 
 /** Adds the Gslb's namespace to its policy text, so that peers without the Gslb know who owns the host. */
@@ -137,72 +93,4 @@ export function publishedNamespace(policyText: string): string | undefined {
 
 export function withoutNamespace(policyText: string): string {
   return policyText.replace(namespacePattern, "");
-}
-
-/** The settings that come from annotations. Older versions ignore these keys. */
-function annotatedParts(policy: PublishedPolicy): readonly string[] {
-  const { strategy, failbackDelaySeconds, isFailbackManual, whenAllDown } = policy;
-  const order = strategy.type === "failover" ? (strategy.order ?? []) : [];
-  const addresses =
-    whenAllDown?.mode === "fallback" ? [...whenAllDown.addresses.A, ...whenAllDown.addresses.AAAA] : [];
-  return [
-    ...order.map((tag) => `order=${tag}`),
-    ...(failbackDelaySeconds === undefined ? [] : [`failback=${failbackDelaySeconds}`]),
-    ...(isFailbackManual === true ? ["failback-mode=manual"] : []),
-    ...(whenAllDown === undefined ? [] : [`all-down=${whenAllDown.mode}`]),
-    ...addresses.toSorted().map((address) => `fallback=${address}`),
-  ];
-}
-
-/** The inverse of `publishedPolicyText`. `undefined` if the version or strategy is missing or unknown. */
-export function parsePublishedPolicy(data: string, ttlSeconds: number): PublishedPolicy | undefined {
-  const parts = stringsOf(data);
-  const values = (key: string): readonly string[] =>
-    parts.flatMap((part) => (part.startsWith(`${key}=`) ? part.slice(key.length + 1) : []));
-  const [strategyName = ""] = values("strategy");
-  const weights = values("weight").flatMap((text): [string, number][] => {
-    const [tag = "", weight = ""] = text.split(":");
-    return /^\d{1,4}$/.test(weight) ? [[decoded(tag), Number(weight)]] : [];
-  });
-  const strategy = strategyOf(strategyName, decoded(values("primary")[0] ?? ""), weights);
-  if (!parts.includes(version) || strategy === undefined) return undefined;
-  const threshold = Number(values("threshold")[0] ?? 0);
-  const order = parseFailoverOrder(values("order").join());
-  const failbackDelaySeconds = parseNumber(values("failback")[0] ?? "", {
-    min: 1,
-    max: failbackDelaySecondsMax,
-  });
-  const whenAllDown = publishedAllDown(values("all-down")[0], values("fallback"));
-  return {
-    strategy: strategy.type === "failover" && order !== undefined ? { ...strategy, order } : strategy,
-    ...(failbackDelaySeconds !== undefined && { failbackDelaySeconds }),
-    ...(values("failback-mode").includes("manual") && { isFailbackManual: true }),
-    ...(whenAllDown && { whenAllDown }),
-    strategyName,
-    ttlSeconds,
-    splitBrainThresholdSeconds: Number.isSafeInteger(threshold) && threshold > 0 ? threshold : 0,
-  };
-}
-
-function publishedAllDown(mode: string | undefined, fallback: readonly string[]): WhenAllDown | undefined {
-  if (mode === "last-healthy" || mode === "all") return { mode };
-  const addresses = parseAddresses(fallback.join());
-  return mode === "fallback" && addresses !== undefined ? { mode, addresses } : undefined;
-}
-
-function byTag([a]: readonly [string, number], [b]: readonly [string, number]): number {
-  return a < b ? -1 : 1;
-}
-
-function encoded(text: string): string {
-  const value = encodeURIComponent(text);
-  return value.length > valueLengthMax ? "" : value;
-}
-
-function decoded(text: string): string {
-  try {
-    return decodeURIComponent(text);
-  } catch {
-    return "";
-  }
 }

@@ -5,6 +5,7 @@ import { groupBy } from "./group-by.ts";
 import { pickedClusters, unknownCluster, type Picks } from "./host-answers.ts";
 import { listed, listedAre } from "./phrases.ts";
 import { answeredPicks } from "./shares.ts";
+import { strategyKind } from "../decide/policy/strategy-table.ts";
 
 /** One cluster's explanation of a host. */
 export interface ClusterExplanation {
@@ -180,6 +181,6 @@ function reasonText(
 }
 
 function selectionText(strategy: PublishedExplanation["strategy"]): string {
-  if (strategy?.type === "geoip") return "chosen by the client's location";
+  if (strategyKind(strategy?.type)?.usesLocation) return "chosen by the client's location";
   return strategy?.weight ? "chosen by weight" : "rotated";
 }

@@ -1,6 +1,6 @@
 import { nxdomainClusters } from "../agreement/difference.ts";
 import { hasTargets, noTargets } from "../decide/address-family.ts";
-import type { PublishedPolicy } from "../decide/published-host.ts";
+import type { PublishedPolicy } from "../decide/policy/published-policy.ts";
 import type { Reason, ReasonRule } from "../decide/strategy.ts";
 import { minReadyAnnotation } from "../resources/gslb-annotations.ts";
 import type { ClusterFacts } from "./cluster-facts.ts";
@@ -11,6 +11,7 @@ import { hostDifferences } from "./host-differences.ts";
 import { reportedDifference, type LocalHost } from "./local-hosts.ts";
 import { listed, listedAre } from "./phrases.ts";
 import { sharesOf } from "./shares.ts";
+import { parametersOf } from "../decide/policy/strategy-table.ts";
 
 /** The role of a cluster that is not in the answer. */
 const roleByRule: Partial<Record<ReasonRule, HostRole>> = {
@@ -116,7 +117,5 @@ function isBelowMinReady({ local: { record } }: Answer): boolean {
 function strategyText(policy: PublishedPolicy | undefined): string {
   if (policy === undefined) return "";
   const { strategy } = policy;
-  return strategy.type === "roundRobin" && Object.keys(strategy.weight ?? {}).length > 0
-    ? "weighted"
-    : strategy.type;
+  return Object.keys(parametersOf(strategy).weight ?? {}).length > 0 ? "weighted" : strategy.type;
 }

@@ -5,7 +5,7 @@ import { canonicalName } from "../decide/dns-name.ts";
 import { parseGslbPolicy } from "../decide/gslb-policy.ts";
 import type { HostHealth, ServiceHealthPolicy } from "../decide/health/health.ts";
 import { allDownModeOf, storedHosts } from "../decide/host-records.ts";
-import type { PublishedPolicy } from "../decide/published-host.ts";
+import type { PublishedPolicy } from "../decide/policy/published-policy.ts";
 import type { Decision } from "../decide/strategy.ts";
 import { addressObject } from "../references/reference-target.ts";
 import type { DnsEndpoint } from "../resources/dns-endpoint.ts";

@@ -1,5 +1,5 @@
 import { addressFamilies } from "../decide/address-family.ts";
-import { explainedDecision, explainedStrategy } from "../decide/decision-record.ts";
+import { explainedDecision } from "../decide/decision-record.ts";
 import { zoneOf } from "../decide/dns-name.ts";
 import { peerOnlyText, type ExplainedPeer } from "../decide/explanation.ts";
 import { omitUndefined } from "../resources/omit-undefined.ts";
@@ -7,6 +7,7 @@ import type { ClusterFacts } from "./cluster-facts.ts";
 import type { PublishedExplanation } from "./fleet-model.ts";
 import { groupBy } from "./group-by.ts";
 import type { LocalHost } from "./local-hosts.ts";
+import { settingsOf } from "../decide/policy/published-policy.ts";
 
 /** The ready and total endpoints of Services, by `namespace/name`. */
 export type EndpointCounts = ReadonlyMap<string, { readonly ready: number; readonly all: number }>;
@@ -38,7 +39,7 @@ export function publishedExplanation(
       zone,
       problem: problemOf(local),
       gslb,
-      strategy: policy && explainedStrategy(policy),
+      strategy: policy && settingsOf(policy),
       decision: record && explainedDecision(record),
     }),
     ...(health !== undefined && {

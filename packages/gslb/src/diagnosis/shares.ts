@@ -3,6 +3,7 @@ import { weightGroups, weightLabels, type WeightGroup } from "../decide/weight-l
 import type { HostRow } from "./fleet-model.ts";
 import type { Picks } from "./host-answers.ts";
 import type { LocalHost } from "./local-hosts.ts";
+import { parametersOf } from "../decide/policy/strategy-table.ts";
 
 /** A cluster's name, and its fraction of some answers. */
 type Share = readonly [cluster: string, fraction: number];
@@ -27,7 +28,7 @@ type WeightFacts = Pick<LocalHost, "policy"> & Partial<Pick<LocalHost, "decision
 /** The weights that the DNS server applies. It applies none to the last healthy targets. */
 export function weightsOf({ policy, decision }: WeightFacts): Weights | undefined {
   if (decision?.fallback?.mode === "last-healthy") return undefined;
-  return policy?.strategy.type === "roundRobin" ? policy.strategy.weight : undefined;
+  return parametersOf(policy?.strategy).weight;
 }
 
 /** Leaves out the addresses that the DNS server never returns: those with weight 0, unless their whole family has it. */

@@ -7,18 +7,18 @@ import {
   type Ingress,
 } from "@meridian/kube";
 import { defaultTtlSeconds } from "../decide/gslb-policy.ts";
-import { parseFailoverOrder } from "../decide/traffic/traffic-annotations.ts";
 import {
-  failoverOrderAnnotation,
   isCopiedAnnotation,
   primaryAnnotation,
   strategyAnnotation,
   ttlAnnotation,
 } from "../resources/gslb-annotations.ts";
+import { failoverOrderAnnotation, parseFailoverOrder } from "../decide/policy/failover-order.ts";
 import type { Gslb } from "../resources/gslb.ts";
 import { referenceTarget } from "../references/reference-target.ts";
 import { isGslbReference } from "../resources/owner.ts";
 import { gslbType } from "../resources/resource-types.ts";
+import { strategyKind } from "../decide/policy/strategy-table.ts";
 
 export type AnnotatedIngress =
   | { readonly result: "nothing" }
@@ -35,15 +35,16 @@ export function annotatedIngress(ingress: Ingress, current?: Gslb): AnnotatedIng
   const { name = "", namespace = "", annotations = {}, ownerReferences = [] } = ingress.metadata;
   const type = annotations[strategyAnnotation]?.trim();
   if (type === undefined || ownerReferences.some(isGslbReference)) return { result: "nothing" };
-  const order = type === "failover" ? (annotations[failoverOrderAnnotation]?.trim() ?? "") : "";
+  const needsPrimary = strategyKind(type)?.needsPrimary === true;
+  const order = needsPrimary ? (annotations[failoverOrderAnnotation]?.trim() ?? "") : "";
   const first =
     order === "" ? "" : (parseFailoverOrder(order)?.[0] ?? current?.spec?.strategy?.primaryGeoTag ?? "");
   const primaryGeoTag = annotations[primaryAnnotation]?.trim() || first;
   const problems: string[] = [];
   // An invalid order is reported on the Gslb, whose hosts keep answering.
-  if (type === "failover" && primaryGeoTag === "" && order === "")
+  if (needsPrimary && primaryGeoTag === "" && order === "")
     problems.push(
-      `annotation ${strategyAnnotation} is failover, which requires ${primaryAnnotation}; set it to the primary cluster's geo tag, for example eu`,
+      `annotation ${strategyAnnotation} is ${type}, which requires ${primaryAnnotation}; set it to the primary cluster's geo tag, for example eu`,
     );
   const ttl = annotations[ttlAnnotation] ?? String(defaultTtlSeconds);
   if (!/^\d{1,10}$/.test(ttl.trim()))

@@ -2,7 +2,7 @@ import type { Zone } from "@meridian/dns";
 import { findCondition, parseObjectKey, type Condition } from "@meridian/kube";
 import { formatEndpoint } from "@meridian/runtime";
 import { addressFamilies } from "../decide/address-family.ts";
-import { explainedDecision, explainedStrategy, type DecisionRecord } from "../decide/decision-record.ts";
+import { explainedDecision, type DecisionRecord } from "../decide/decision-record.ts";
 import { canonicalName } from "../decide/dns-name.ts";
 import { peerOnlyText, type Explanation, type ExplainedPeer } from "../decide/explanation.ts";
 import type { HostPlan } from "../decide/host-plan.ts";
@@ -12,6 +12,7 @@ import type { PeerSession } from "../peers/peer-session.ts";
 import { addressObject } from "../references/reference-target.ts";
 import type { Gslb } from "../resources/gslb.ts";
 import { omitUndefined } from "../resources/omit-undefined.ts";
+import { settingsOf } from "../decide/policy/published-policy.ts";
 
 export interface ExplainFacts {
   readonly host: string;
@@ -62,7 +63,7 @@ export function explain(facts: ExplainFacts): Explanation {
     ...(holder === undefined
       ? {}
       : { gslb: { namespace: parseObjectKey(holder).namespace ?? "", name: parseObjectKey(holder).name } }),
-    ...(policy && { strategy: explainedStrategy(policy) }),
+    ...(policy && { strategy: settingsOf(policy) }),
     ...(record && decisionPart(record, plan, facts.gslb)),
     peers: facts.sessions.map((session) =>
       explainedPeer(session, views, facts.dampedUntil?.get(session.geoTag)),

@@ -5,6 +5,7 @@ import type { HostPlan } from "../decide/host-plan.ts";
 import { targetStatesOf } from "../decide/target-states.ts";
 import type { LatestPlan } from "../decide/record-decisions.ts";
 import type { BalancerReadings } from "./metric-sources.ts";
+import { parametersOf, strategyTable } from "../decide/policy/strategy-table.ts";
 
 type Labels = readonly (readonly [name: string, value: string])[];
 
@@ -15,7 +16,6 @@ interface Line {
   readonly value: number;
 }
 
-const strategies = { roundRobin: "roundrobin", geoip: "geoip", failover: "failover" } as const;
 /** Causes that alerts use have a series from the start, so that the first occurrence shows as an increase. */
 const zeroCauses: readonly ChangeCause[] = ["failover", "emptied"];
 
@@ -173,7 +173,7 @@ function addZeros(lines: Lines, { namespace, geoTag }: BalancerReadings): void {
     lines.add(`k8gb_gslb_${family}`, init, 0);
   const byStatus = [
     "service_status_num",
-    ...Object.values(strategies).map((name) => `status_count_for_${name}`),
+    ...Object.values(strategyTable).map(({ metricName }) => `status_count_for_${metricName}`),
   ];
   for (const family of byStatus)
     for (const status of hostHealths) lines.add(`k8gb_gslb_${family}`, [...init, ["status", status]], 0);
@@ -198,7 +198,7 @@ function addGslb(
     values.healthyLocalRecords,
   );
   for (const [status, count] of values.answered?.byStatus ?? []) {
-    const family = `k8gb_gslb_status_count_for_${strategies[values.answered!.strategy]}`;
+    const family = `k8gb_gslb_status_count_for_${strategyTable[values.answered!.strategy].metricName}`;
     lines.add(family, [...gslbLabels, ["status", status]], count);
   }
   for (const [name, count] of values.endpoints)
@@ -208,7 +208,7 @@ function addGslb(
     lines.add("meridian_gslb_false_conditions", [...gslbLabels, ["condition", type], ["reason", reason]], 1);
   }
   const strategy = plan.policy.policy?.strategy;
-  const weights = strategy?.type === "roundRobin" ? strategy.weight : undefined;
+  const weights = parametersOf(strategy).weight;
   for (const host of plan.hosts) {
     const hostLabels: Labels = [...gslbLabels, ["host", host.host]];
     addHostHealth(lines, host, hostLabels);

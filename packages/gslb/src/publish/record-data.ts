@@ -2,6 +2,7 @@ import { textToTxtData, type AnswerPolicy, type RecordSet } from "@meridian/dns"
 import { isIpv4, isIpv6 } from "@meridian/kube";
 import type { AnswerModes } from "../decide/answer-modes.ts";
 import { weightGroups } from "../decide/weight-labels.ts";
+import { strategyKind } from "../decide/policy/strategy-table.ts";
 
 /** One object's records for a name and type, merged across its entries. */
 export interface MergedRecords {
@@ -40,7 +41,7 @@ function answerPolicy(
 ): AnswerPolicy {
   if (input.type !== "A" && input.type !== "AAAA") return { kind: "fixed" };
   const strategy = input.labels["strategy"]?.toLowerCase();
-  if (strategy === "geoip") return { kind: "geo" };
+  if (strategyKind(strategy)?.usesLocation) return { kind: "geo" };
   const groups = weightGroups(input.labels, targets);
   if (groups !== undefined)
     return {

@@ -12,13 +12,8 @@ import {
   isLocalTargetsName,
   localTargetsName,
 } from "../decide/local-targets-name.ts";
-import {
-  isPublishable,
-  metadataName,
-  publishedName,
-  publishedPolicyText,
-  publishedText,
-} from "../decide/published-host.ts";
+import { isPublishable, metadataName, publishedName, publishedText } from "../decide/published-host.ts";
+import { publishedPolicyText } from "../decide/policy/policy-text.ts";
 import { nameServerName, type ZonePair } from "../decide/zone-names.ts";
 import type { PeerSession } from "../peers/peer-session.ts";
 import type { Peers } from "../peers/peers.ts";

@@ -16,7 +16,7 @@ import { peerOnlyText } from "../decide/explanation.ts";
 import type { FleetState } from "../decide/traffic/fleet-state.ts";
 import { planPeerOnlyHost } from "../decide/peer-only-host.ts";
 import { balancedHostProblem } from "../decide/local-targets-name.ts";
-import type { PublishedPolicy } from "../decide/published-host.ts";
+import type { PublishedPolicy } from "../decide/policy/published-policy.ts";
 import { textHash } from "../decide/text-hash.ts";
 import type { PeerViews } from "../peers/peer-views.ts";
 import type { Peers } from "../peers/peers.ts";

@@ -1,4 +1,4 @@
-import type { PublishedPolicy } from "../decide/published-host.ts";
+import type { PublishedPolicy } from "../decide/policy/published-policy.ts";
 import { hasHostReport } from "../decide/traffic/host-report.ts";
 import type { Peers } from "../peers/peers.ts";
 import type { HostClaims } from "./host-claims.ts";

@@ -4,7 +4,7 @@ import { countEndpoints, readyEndpoints, readyNodes } from "../decide/health/hea
 import type { SlicePart } from "../references/reference-source.ts";
 import type { DnsEndpoint } from "../resources/dns-endpoint.ts";
 import type { GslbStatus } from "../resources/gslb.ts";
-import { reconciledAnnotations, unknownAnnotations } from "../resources/gslb-annotations.ts";
+import { reconciledAnnotations, unknownAnnotations } from "../decide/policy/known-annotations.ts";
 import { ingressObjects, serviceObjects, type ObjectKind } from "../resources/object-kind.ts";
 import { isGslbReference } from "../resources/owner.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";

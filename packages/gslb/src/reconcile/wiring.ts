@@ -10,6 +10,7 @@ import type { TaskScope } from "../tasks/task-scope.ts";
 import { GslbController } from "./gslb-controller.ts";
 import { PeerOnlyHosts } from "./peer-only-hosts.ts";
 import { SnapshotBuilder } from "./snapshot-builder.ts";
+import { strategyKind } from "../decide/policy/strategy-table.ts";
 
 /** The controllers that plan records: one for this cluster's Gslbs, and one for hosts that only peers declare. */
 export interface Reconcilers {
@@ -116,7 +117,9 @@ function subscribe({ gslbs, peerOnlyHosts }: Reconcilers, inputs: Inputs): void 
   });
   inputs.checks.on("change", (key) => gslbs.controller.enqueue(key));
   gslbs.on("records", (key) => inputs.checks.set(key, gslbs.plans.get(key)?.plan.hosts ?? []));
-  inputs.geo.on("change", () => gslbs.enqueueWhere((gslb) => gslb.spec?.strategy?.type === "geoip"));
+  inputs.geo.on("change", () =>
+    gslbs.enqueueWhere((gslb) => strategyKind(gslb.spec?.strategy?.type)?.usesLocation === true),
+  );
   inputs.recordProblems.on("change", (key) => {
     if (gslbs.plans.get(key) !== undefined) gslbs.controller.enqueue(key);
   });

@@ -12,16 +12,6 @@ export const assumeHealthyAnnotation = "meridian/assume-healthy";
 /** Turns off the checks of the Gateway or ingress controller in front of the backends. */
 export const ignoreDataPlaneAnnotation = "meridian/ignore-data-plane-status";
 const booleanAnnotations = [assumeHealthyAnnotation, ignoreDataPlaneAnnotation];
-/** Comma-separated geo tags, most preferred first. With `failover`, only the first healthy one is answered. */
-export const failoverOrderAnnotation = "meridian/failover-order";
-/** How long a recovered cluster must stay healthy before traffic fails back to it, or `manual`. */
-export const failbackDelayAnnotation = "meridian/failback-delay";
-/** `spec.strategy.weight` as `eu=5,us=3`, for an annotated Ingress. */
-export const weightsAnnotation = "meridian/weights";
-/** What to answer when no cluster is healthy: `empty`, `last-healthy`, `all` or `fallback`. */
-export const whenAllDownAnnotation = "meridian/when-all-down";
-/** Comma-separated addresses to answer when no cluster is healthy. */
-export const fallbackAddressesAnnotation = "meridian/fallback-addresses";
 /** The number or percentage of a Service's endpoints that must be ready. */
 export const minReadyAnnotation = "meridian/min-ready";
 /** An active check of this cluster's own addresses. `protocol` turns it on. */
@@ -37,24 +27,6 @@ export const healthCheckAnnotations = {
   rise: "meridian/health-check-rise",
   fall: "meridian/health-check-fall",
 } as const;
-/** The annotations that work the same on a Gslb and on an annotated Ingress. */
-const policyAnnotations = [
-  ...booleanAnnotations,
-  failoverOrderAnnotation,
-  failbackDelayAnnotation,
-  weightsAnnotation,
-  whenAllDownAnnotation,
-  fallbackAddressesAnnotation,
-  minReadyAnnotation,
-  ...Object.values(healthCheckAnnotations),
-];
-/** The Gslb annotations that affect a reconcile. */
-export const reconciledAnnotations: readonly string[] = [
-  exposedHostnamesAnnotation,
-  exposedAddressesAnnotation,
-  hostnameAnnotation,
-  ...policyAnnotations,
-];
 /** Set on an Ingress that is created from `spec.ingress`. */
 export const managedByLabel = "app.k8gb.io/managed-by";
 
@@ -77,13 +49,6 @@ export function isIngressAnnotation(name: string): boolean {
   return [strategyAnnotation, primaryAnnotation, ttlAnnotation].includes(name) || isCopiedAnnotation(name);
 }
 
-/** The `meridian/` annotations that mean nothing on a Gslb, and are probably misspelled. */
-export function unknownAnnotations({ metadata }: KubeObject): readonly string[] {
-  return Object.keys(metadata.annotations ?? {})
-    .filter((name) => isCopiedAnnotation(name) && !reconciledAnnotations.includes(name))
-    .sort();
-}
-
 export function isAnnotationTrue(object: KubeObject, annotation: string): boolean {
   return booleanValue(object, annotation) === true;
 }
@@ -97,3 +62,13 @@ export function booleanAnnotationProblems(object: KubeObject): readonly string[]
 function booleanValue({ metadata }: KubeObject, annotation: string): boolean | undefined {
   return parseBoolean(metadata.annotations?.[annotation] ?? "false");
 }
+
+/** The Gslb annotations that concern only this cluster. Those that all clusters must share are in `policyTable`. */
+export const localAnnotations: readonly string[] = [
+  exposedHostnamesAnnotation,
+  exposedAddressesAnnotation,
+  hostnameAnnotation,
+  ...booleanAnnotations,
+  minReadyAnnotation,
+  ...Object.values(healthCheckAnnotations),
+];

@@ -32,7 +32,9 @@ export function recordOf<T>(shape: Shape<T>): Shape<Readonly<Record<string, T>>>
 }
 
 /** Requires a shape for every field of `T`, so that a new field cannot go unchecked. */
-export function objectOf<T>(fields: { readonly [K in keyof T]-?: Shape<T[K] | undefined> }): Shape<T> {
+export type FieldShapes<T> = { readonly [K in keyof T]-?: Shape<T[K] | undefined> };
+
+export function objectOf<T>(fields: FieldShapes<T>): Shape<T> {
   const shapes = Object.entries<Shape<unknown>>(fields);
   return (value): value is T => isObject(value) && shapes.every(([name, shape]) => shape(value[name]));
 }

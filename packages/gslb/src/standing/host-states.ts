@@ -2,7 +2,7 @@ import { EventEmitter } from "node:events";
 import type { Clock } from "@meridian/runtime";
 import type { HostStanding } from "../decide/decide-host.ts";
 import { canonicalName } from "../decide/dns-name.ts";
-import type { PublishedPolicy } from "../decide/published-host.ts";
+import type { PublishedPolicy } from "../decide/policy/published-policy.ts";
 import { hostReportText } from "../decide/traffic/host-report.ts";
 import { whileDeleted, type HostState } from "../decide/traffic/standing.ts";
 import type { StandingStore } from "./standing-store.ts";

@@ -14,7 +14,7 @@ import {
   recordOf,
   type Shape,
 } from "../resources/json-shape.ts";
-import { isTargets } from "../status/stored-decision.ts";
+import { isTargets } from "../decide/address-family.ts";
 import type { Outage, Outages } from "./outages.ts";
 import type { ClusterStanding, Verdict } from "./verdicts.ts";
 

@@ -1,4 +1,4 @@
-import { addressFamilies, type FamilyTargets } from "../decide/address-family.ts";
+import { addressFamilies, isTargets } from "../decide/address-family.ts";
 import type { DecisionRecord, LocalRecord } from "../decide/decision-record.ts";
 import type { CheckedAddress, HostCheck } from "../decide/health/health-check-plan.ts";
 import type { HealthCheck } from "../decide/health/health-check-settings.ts";
@@ -10,12 +10,9 @@ import {
   type PeerState,
   type PeerView,
 } from "../decide/peer-view.ts";
-import type { PublishedPolicy } from "../decide/published-host.ts";
-import { deferralRules, type Deferral, type Fallback, type Strategy } from "../decide/strategy.ts";
-import type { WhenAllDown } from "../decide/traffic/traffic-annotations.ts";
+import { deferralRules, type Deferral, type Fallback } from "../decide/strategy.ts";
 import {
   arrayOf,
-  either,
   isBoolean,
   isNumber,
   isString,
@@ -28,6 +25,7 @@ import {
   type Shape,
 } from "../resources/json-shape.ts";
 import { omitUndefined } from "../resources/omit-undefined.ts";
+import { isPublishedPolicy, publishedPart } from "../decide/policy/published-policy.ts";
 
 /** A `DecisionRecord` as it is stored: without what the whole annotation shares, and without anything volatile. */
 export interface StoredDecision extends Omit<DecisionRecord, "host" | "geoTag" | "at" | "views"> {
@@ -57,7 +55,7 @@ export function storedDecision(record: DecisionRecord): StoredDecision {
   return {
     zone,
     ...omitUndefined({
-      policy: policy && storedPolicy(policy),
+      policy: policy && publishedPart(policy),
       local: local && storedLocal(local),
       fallback,
     }),
@@ -102,21 +100,6 @@ function restoredViews({ geoTag, hasGslb, ...families }: StoredPeer): readonly P
   });
 }
 
-/** Copies the fields one by one, because the caller may pass a `GslbPolicy`, which has more. */
-function storedPolicy(policy: PublishedPolicy): PublishedPolicy {
-  const {
-    strategy,
-    strategyName,
-    ttlSeconds,
-    splitBrainThresholdSeconds,
-    failbackDelaySeconds,
-    isFailbackManual,
-    whenAllDown,
-  } = policy;
-  const optionals = omitUndefined({ failbackDelaySeconds, isFailbackManual, whenAllDown });
-  return { strategy, strategyName, ttlSeconds, splitBrainThresholdSeconds, ...optionals };
-}
-
 /** Drops the query string of a health check, which may hold a token. */
 function storedLocal(local: LocalRecord): LocalRecord {
   const { check, cause } = local;
@@ -129,25 +112,6 @@ function storedLocal(local: LocalRecord): LocalRecord {
     check: { ...check, settings: { ...check.settings, http: { ...http, path } } },
   };
 }
-
-export const isTargets: Shape<FamilyTargets> = objectOf<FamilyTargets>({ A: isStrings, AAAA: isStrings });
-
-const isStrategy = either(
-  objectOf<Extract<Strategy, { type: "failover" }>>({
-    type: oneOf("failover"),
-    primaryGeoTag: isString,
-    order: optional(isStrings),
-  }),
-  objectOf<{ type: "roundRobin" | "geoip"; weight?: Readonly<Record<string, number>> }>({
-    type: oneOf("roundRobin", "geoip"),
-    weight: optional(recordOf(isNumber)),
-  }),
-);
-
-const isWhenAllDown = either(
-  objectOf<Exclude<WhenAllDown, { mode: "fallback" }>>({ mode: oneOf("last-healthy", "all") }),
-  objectOf<Extract<WhenAllDown, { mode: "fallback" }>>({ mode: oneOf("fallback"), addresses: isTargets }),
-);
 
 const isCheck = objectOf<HostCheck>({
   settings: objectOf<HealthCheck>({
@@ -205,17 +169,7 @@ const isView = optional(
 
 export const isStoredDecision: Shape<StoredDecision> = objectOf<StoredDecision>({
   zone: isString,
-  policy: optional(
-    objectOf<PublishedPolicy>({
-      strategy: isStrategy,
-      strategyName: isString,
-      ttlSeconds: isNumber,
-      splitBrainThresholdSeconds: isNumber,
-      failbackDelaySeconds: optional(isNumber),
-      isFailbackManual: optional(isBoolean),
-      whenAllDown: optional(isWhenAllDown),
-    }),
-  ),
+  policy: optional(isPublishedPolicy),
   local: optional(isLocal),
   peers: arrayOf(
     objectOf<StoredPeer>({ geoTag: isString, hasGslb: optional(isBoolean), A: isView, AAAA: isView }),

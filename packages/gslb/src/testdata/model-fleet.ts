@@ -3,7 +3,7 @@ import { decideHost, type HostStanding } from "../decide/decide-host.ts";
 import { withoutGslb } from "../decide/decision-record.ts";
 import { decidedRecords } from "../decide/host-records.ts";
 import { afterAnswer, unknownView, viewAt, type PeerView } from "../decide/peer-view.ts";
-import type { PublishedPolicy } from "../decide/published-host.ts";
+import type { PublishedPolicy } from "../decide/policy/published-policy.ts";
 import { answeredTargets } from "../decide/strategy.ts";
 import { parseReport, reportRecords, type ClusterReport } from "../fleet/cluster-report.ts";
 import type { FailbackRequest } from "../fleet/failback-object.ts";

@@ -1,7 +1,6 @@
 import type { ExplainedPeer } from "@meridian/gslb";
-import { fallbackNames } from "@meridian/gslb/internal";
-import { type PublishedExplanation as Explanation } from "@meridian/gslb/diagnosis";
-import { durationText } from "@meridian/gslb/internal";
+import type { PublishedExplanation as Explanation } from "@meridian/gslb/diagnosis";
+import { describeSettings, durationText, fallbackNames, strategyKind } from "@meridian/gslb/internal";
 
 /** A label and its text. */
 export type Row = readonly [string, string];
@@ -27,7 +26,8 @@ export function decisionRows(explanation: Explanation, now: number): readonly Ro
       ...(held ? ["held until every peer has been queried"] : []),
     ];
     // With weights or geoip, the DNS server selects among the picked clusters for each query.
-    const label = isWeighted(explanation) || strategy?.type === "geoip" ? "candidates" : "decision";
+    const label =
+      isWeighted(explanation) || strategyKind(strategy?.type)?.usesLocation ? "candidates" : "decision";
     rows.push([label, notes.length === 0 ? result : `${result} (${notes.join(", ")})`]);
     for (const reason of explanation.decision.reasons) {
       const left =
@@ -47,20 +47,19 @@ export function decisionRows(explanation: Explanation, now: number): readonly Ro
 
 /** The decision's inputs in this cluster: the Gslb, its backends and its addresses. */
 export function inputRows(explanation: Explanation): readonly Row[] {
-  const { strategy } = explanation;
+  const { strategy, gslb } = explanation;
   const rows: Row[] = [];
   for (const { type, data, geoTag, namespace, refusal } of explanation.challenges ?? []) {
     const state = refusal === undefined ? "served" : `not served: ${refusal}`;
     rows.push(["challenge", `${data ?? type} from namespace ${namespace} in ${geoTag}, ${state}`]);
   }
   for (const warning of explanation.warnings) rows.push(["warning", warning]);
-  if (explanation.gslb !== undefined) {
-    rows.push([
-      "Gslb",
-      `${explanation.gslb.namespace}/${explanation.gslb.name}, ${strategyText(explanation)}`,
-    ]);
+  const settings = strategy === undefined ? [{ text: "invalid strategy" }] : describeSettings(strategy);
+  if (gslb !== undefined) {
+    const texts = settings.flatMap(({ label, text }) => (label === undefined ? text : []));
+    rows.push(["Gslb", [`${gslb.namespace}/${gslb.name}`, ...texts].join(", ")]);
   }
-  if (strategy?.whenAllDown !== undefined) rows.push(["all down", allDownText(strategy.whenAllDown)]);
+  for (const { label, text } of settings) if (label !== undefined) rows.push([label, text]);
   if (strategy !== undefined && isWeighted(explanation))
     rows.push(["weights", weightsText(strategy.dnsTtlSeconds)]);
   if (explanation.health !== undefined) {
@@ -111,29 +110,6 @@ function checkRows({ health }: Explanation): readonly Row[] {
     `${address} ${checkStates[state]}${cause === undefined ? "" : `: ${cause}`}`,
   ]);
   return [["check", parts.join(", ")], ...addresses];
-}
-
-function strategyText(explanation: Explanation): string {
-  const { strategy } = explanation;
-  if (strategy === undefined) return "invalid strategy";
-  const parts = [strategy.type];
-  if (strategy.failoverOrder !== undefined) parts.push(`order ${strategy.failoverOrder.join(" ")}`);
-  else if (strategy.primaryGeoTag !== undefined) parts.push(`primary ${strategy.primaryGeoTag}`);
-  if (strategy.isFailbackManual === true) parts.push("manual failback");
-  else if (strategy.failbackDelaySeconds !== undefined)
-    parts.push(`failback delay ${strategy.failbackDelaySeconds} s`);
-  const weights = Object.entries(strategy.weight ?? {}).map(([tag, weight]) => `${tag}=${weight}`);
-  if (weights.length > 0) parts.push(`weights ${weights.join(" ")}`);
-  parts.push(`TTL ${strategy.dnsTtlSeconds} s`);
-  if (strategy.splitBrainThresholdSeconds > 0)
-    parts.push(`split-brain threshold ${strategy.splitBrainThresholdSeconds} s`);
-  return parts.join(", ");
-}
-
-function allDownText(policy: NonNullable<NonNullable<Explanation["strategy"]>["whenAllDown"]>): string {
-  if (policy.mode === "all") return "answer as if every reachable cluster with the host were healthy";
-  const addresses = policy.mode === "fallback" ? [...policy.addresses.A, ...policy.addresses.AAAA] : [];
-  return ["answer the", fallbackNames[policy.mode], ...addresses].join(" ");
 }
 
 function serviceText(service: NonNullable<Explanation["health"]>["services"][number]): string {

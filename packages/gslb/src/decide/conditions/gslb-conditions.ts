@@ -1,9 +1,6 @@
 import { findCondition, objectKey } from "@meridian/kube";
-import {
-  assumeHealthyAnnotation,
-  minReadyAnnotation,
-  unknownAnnotations,
-} from "../../resources/gslb-annotations.ts";
+import { assumeHealthyAnnotation, minReadyAnnotation } from "../../resources/gslb-annotations.ts";
+import { unknownAnnotations } from "../policy/known-annotations.ts";
 import { hasTargets } from "../address-family.ts";
 import { outageReportAt } from "../peer-view.ts";
 import { outcome, satisfied, type ConditionOutcome } from "./condition-types.ts";

@@ -1,20 +1,12 @@
 import { findCondition } from "@meridian/kube";
-import {
-  failbackDelayAnnotation,
-  failoverOrderAnnotation,
-  fallbackAddressesAnnotation,
-  whenAllDownAnnotation,
-} from "../../resources/gslb-annotations.ts";
 import type { GslbPolicy } from "../gslb-policy.ts";
 import type { GslbSnapshot } from "../gslb-snapshot.ts";
 import type { HostPlan } from "../host-plan.ts";
-import {
-  parsePublishedPolicy,
-  publishedPolicyText,
-  withoutNamespace,
-  type PublishedPolicy,
-} from "../published-host.ts";
+import { withoutNamespace } from "../published-host.ts";
+import { parsePublishedPolicy, publishedPolicyText, unsupportedSetting } from "../policy/policy-text.ts";
+import { settingsOf, type PublishedPolicy } from "../policy/published-policy.ts";
 import { outcome, satisfied, type ConditionOutcome } from "./condition-types.ts";
+import { comparedSettings } from "../policy/policy-table.ts";
 
 /** A Gslb is usually edited in one cluster after another, so a difference is reported only once it is this old. */
 const graceMs = 5_000;
@@ -40,8 +32,7 @@ export function policyDifference(
     for (const { family, geoTag, policyText, policyTtl = policy.ttlSeconds } of views) {
       if (family !== "A" || policyText === undefined) continue;
       if (withoutNamespace(policyText) === ownText && policyTtl === policy.ttlSeconds) continue;
-      // Parsing drops the keys that only a newer version knows.
-      const settings = differingSettings(policy, parsePublishedPolicy(policyText, policyTtl));
+      const settings = differingSettings(policy, policyText, policyTtl);
       if (settings === "") continue;
       const text = `${peerPhrase(geoTag)} ${settings}`;
       hostsByDifference.set(text, [...(hostsByDifference.get(text) ?? []), host]);
@@ -84,44 +75,24 @@ function peerPhrase(geoTag: string): string {
   return `peer ${geoTag} has`;
 }
 
-/** Each published setting under the name that users write. */
-function settingsOf(policy: PublishedPolicy): ReadonlyMap<string, string | number | undefined> {
-  const { strategy, whenAllDown, failbackDelaySeconds: delay } = policy;
-  const failover = strategy.type === "failover" ? strategy : undefined;
-  const weights = strategy.type === "roundRobin" ? Object.entries(strategy.weight ?? {}) : [];
-  const fallback = whenAllDown?.mode === "fallback" ? Object.values(whenAllDown.addresses).flat() : [];
-  return new Map<string, string | number | undefined>([
-    ["strategy", policy.strategyName],
-    ["primaryGeoTag", failover?.primaryGeoTag],
-    [
-      "weights",
-      weights
-        .map((entry) => entry.join("="))
-        .toSorted()
-        .join(),
-    ],
-    ["dnsTtlSeconds", policy.ttlSeconds],
-    ["splitBrainThresholdSeconds", policy.splitBrainThresholdSeconds],
-    [failoverOrderAnnotation, failover?.order?.join()],
-    [failbackDelayAnnotation, policy.isFailbackManual === true ? "manual" : delay && `${delay}s`],
-    [whenAllDownAnnotation, whenAllDown?.mode],
-    [fallbackAddressesAnnotation, fallback.toSorted().join()],
-  ]);
-}
-
 /** Empty if the policies are the same. */
-function differingSettings(own: PublishedPolicy, theirs: PublishedPolicy | undefined): string {
-  if (theirs === undefined) return "an invalid spec";
-  const ownSettings = settingsOf(own);
-  const shown = (value: string | number | undefined): string => String(value ?? "") || "unset";
-  const theirSettings = settingsOf(theirs);
+function differingSettings(ownPolicy: PublishedPolicy, policyText: string, ttlSeconds: number): string {
+  // Parsing drops the keys that only a newer version knows.
+  const theirPolicy = parsePublishedPolicy(policyText, ttlSeconds);
+  if (theirPolicy === undefined) {
+    const setting = unsupportedSetting(policyText);
+    return setting === undefined
+      ? "an invalid spec"
+      : `a policy that this version does not support (${setting})`;
+  }
+  const [own, theirs] = [settingsOf(ownPolicy), settingsOf(theirPolicy)];
+  const here = comparedSettings(own);
+  const shown = (value: string = ""): string => value || "unset";
   // An order replaces the primary, which then need not be the one in the spec.
-  const hasOrder = [ownSettings, theirSettings].some(
-    (each) => each.get(failoverOrderAnnotation) !== undefined,
-  );
-  return [...theirSettings]
+  const hasOrder = (own.failoverOrder ?? theirs.failoverOrder) !== undefined;
+  return Object.entries(comparedSettings(theirs))
     .filter(([name]) => !hasOrder || name !== "primaryGeoTag")
-    .filter(([name, value]) => shown(value) !== shown(ownSettings.get(name)))
-    .map(([name, value]) => `${name} ${shown(value)} (here ${shown(ownSettings.get(name))})`)
+    .filter(([name, value]) => shown(value) !== shown(here[name]))
+    .map(([name, value]) => `${name} ${shown(value)} (here ${shown(here[name])})`)
     .join(" and ");
 }

@@ -1,6 +1,6 @@
 import { canonicalName } from "../dns-name.ts";
 import { isSameTag } from "../geo-tag.ts";
-import type { PublishedPolicy } from "../published-host.ts";
+import type { PublishedPolicy } from "../policy/published-policy.ts";
 import type { Deferral } from "../strategy.ts";
 import type { FleetState } from "./fleet-state.ts";
 import { mayServeUnseen, selfIn, type Member } from "./members.ts";

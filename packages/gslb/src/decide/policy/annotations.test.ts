@@ -3,7 +3,7 @@ import { test } from "node:test";
 import type { GslbStrategy } from "../../resources/gslb.ts";
 import { conditionSummary, plan } from "../../testdata/gslb-plans.ts";
 import type { GslbPolicy } from "../gslb-policy.ts";
-import { parsePublishedPolicy, publishedPolicyText } from "../published-host.ts";
+import { parsePublishedPolicy, publishedPolicyText } from "./policy-text.ts";
 
 const failover = { type: "failover", primaryGeoTag: "eu" };
 const roundRobin = { type: "roundRobin" };

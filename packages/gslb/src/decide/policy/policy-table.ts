@@ -1,0 +1,80 @@
+import type { AnnotationReader } from "../annotation-reader.ts";
+import { isSameTag } from "../geo-tag.ts";
+import { failbackDelay } from "./failback-delay.ts";
+import { failoverOrder } from "./failover-order.ts";
+import type { PolicySetting, SettingText, SpecSettings } from "./policy-setting.ts";
+import { weights } from "./weights.ts";
+import { whenAllDown } from "./when-all-down.ts";
+
+/** The order is that of the strings in a host's TXT record, so add new rows at the end. */
+const rows: readonly [typeof weights, typeof failoverOrder, typeof failbackDelay, typeof whenAllDown] = [
+  weights,
+  failoverOrder,
+  failbackDelay,
+  whenAllDown,
+];
+
+type FieldsOf<Rows> = Rows extends readonly [PolicySetting<infer Fields>, ...infer Rest]
+  ? Fields & FieldsOf<Rest>
+  : unknown;
+
+export type TableFields = FieldsOf<typeof rows>;
+
+/** All that clusters must share about a host, as one flat object. */
+export type PolicySettings = SpecSettings & TableFields;
+
+/** Annotation parsing, the peer encoding, the stored form, comparison, display and the reference page are derived from this. */
+export const policyTable: readonly (typeof rows)[number][] = rows;
+
+/** Merges one object from each row. */
+export function fromRows<T extends object>(partOf: (row: (typeof rows)[number]) => Partial<T>): T {
+  return Object.assign({}, ...rows.map(partOf)) as T;
+}
+
+/** Each row's annotations, with their descriptions. */
+export function policyAnnotations(): Readonly<Record<string, string>> {
+  return fromRows<Record<string, string>>((row) => row.annotations);
+}
+
+/** @param geoTags the known clusters, which an annotation may name in any case */
+export function readSettings(
+  reader: AnnotationReader,
+  spec: SpecSettings,
+  geoTags: readonly string[],
+): PolicySettings {
+  const spelled = (tag: string): string => geoTags.find((known) => isSameTag(known, tag)) ?? tag;
+  const annotated = fromRows<TableFields>((row) => {
+    const { requires = spec.type } = row;
+    if (requires === spec.type) return row.read(reader, { spec, spelled });
+    for (const name of Object.keys(row.annotations))
+      reader.forbid(
+        name,
+        `it requires the strategy ${requires}, not ${spec.type}; remove it or change the strategy`,
+      );
+    return {};
+  });
+  return { ...spec, ...annotated };
+}
+
+/** Every value under the name that users write. */
+export function comparedSettings(settings: PolicySettings): Readonly<Record<string, string | undefined>> {
+  return {
+    strategy: settings.type,
+    primaryGeoTag: settings.primaryGeoTag,
+    dnsTtlSeconds: String(settings.dnsTtlSeconds),
+    splitBrainThresholdSeconds: String(settings.splitBrainThresholdSeconds),
+    ...fromRows((row) => row.compared(settings)),
+  };
+}
+
+export function describeSettings(settings: PolicySettings): readonly SettingText[] {
+  const { type, primaryGeoTag, dnsTtlSeconds, splitBrainThresholdSeconds: threshold } = settings;
+  const hasPrimary = primaryGeoTag !== undefined && settings.failoverOrder === undefined;
+  return [
+    { text: type },
+    ...(hasPrimary ? [{ text: `primary ${primaryGeoTag}` }] : []),
+    ...rows.flatMap((row) => row.describe(settings) ?? []),
+    { text: `TTL ${dnsTtlSeconds} s` },
+    ...(threshold > 0 ? [{ text: `split-brain threshold ${threshold} s` }] : []),
+  ];
+}

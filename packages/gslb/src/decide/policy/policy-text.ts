@@ -1,0 +1,45 @@
+import { stringsOf } from "../published-host.ts";
+import { fromRows, policyTable, type TableFields } from "./policy-table.ts";
+import { policyFrom, settingsOf, type PublishedPolicy } from "./published-policy.ts";
+import { decodeTag, encodeTag } from "./setting-values.ts";
+
+const version = "v=1";
+
+/**
+ * Encodes a policy as TXT data in presentation form: `"v=1" "strategy=failover" "primary=eu" "threshold=60"`. A Gslb with
+ * an invalid spec has no policy and publishes only the version. The policy's TTL is sent as the TTL of the record.
+ */
+export function publishedPolicyText(policy: PublishedPolicy | undefined): string {
+  const parts = [version];
+  if (policy !== undefined) {
+    const settings = settingsOf(policy);
+    const { type, primaryGeoTag, splitBrainThresholdSeconds: threshold } = settings;
+    parts.push(`strategy=${type}`);
+    if (primaryGeoTag !== undefined) parts.push(`primary=${encodeTag(primaryGeoTag)}`);
+    if (threshold > 0) parts.push(`threshold=${threshold}`);
+    for (const row of policyTable) parts.push(...row.encode(settings));
+  }
+  return parts.map((part) => `"${part}"`).join(" ");
+}
+
+/** The inverse of `publishedPolicyText`. `undefined` if the version or strategy is missing or unknown. */
+export function parsePublishedPolicy(data: string, ttlSeconds: number): PublishedPolicy | undefined {
+  const parts = stringsOf(data);
+  if (!parts.includes(version)) return undefined;
+  const valuesOf = (key: string): readonly string[] =>
+    parts.flatMap((part) => (part.startsWith(`${key}=`) ? part.slice(key.length + 1) : []));
+  const threshold = Number(valuesOf("threshold")[0] ?? 0);
+  return policyFrom({
+    type: valuesOf("strategy")[0] ?? "",
+    primaryGeoTag: decodeTag(valuesOf("primary")[0] ?? ""),
+    dnsTtlSeconds: ttlSeconds,
+    splitBrainThresholdSeconds: Number.isSafeInteger(threshold) && threshold > 0 ? threshold : 0,
+    ...fromRows<TableFields>((row) => row.decode(valuesOf)),
+  });
+}
+
+/** The first string of a peer's policy that this version cannot apply, such as `strategy=latency`. */
+export function unsupportedSetting(data: string): string | undefined {
+  const applied = stringsOf(publishedPolicyText(parsePublishedPolicy(data, 0)));
+  return stringsOf(data).find((part) => !applied.includes(part) && !/^(?:namespace|host)=/.test(part));
+}

@@ -1,0 +1,57 @@
+import { isNumber, isString, objectOf, type FieldShapes, type Shape } from "../../resources/json-shape.ts";
+import type { Strategy } from "../strategy.ts";
+import { fromRows, type PolicySettings, type TableFields } from "./policy-table.ts";
+import { parametersOf, strategyKind, strategyTable, type StrategyParameters } from "./strategy-table.ts";
+
+/** The table's fields that are not part of the strategy. */
+export type SharedFields = Omit<TableFields, keyof StrategyParameters>;
+
+/** The part of a Gslb's policy that a cluster publishes, so that peers without the Gslb can answer the same way. */
+export interface PublishedPolicy extends SharedFields {
+  readonly strategy: Strategy;
+  /** `spec.strategy.type` verbatim, for labels and metrics. */
+  readonly strategyName: string;
+  readonly ttlSeconds: number;
+  readonly splitBrainThresholdSeconds: number;
+}
+
+const tableShapes = fromRows<FieldShapes<TableFields>>((row) => row.shapes);
+const fieldNames = Object.keys(tableShapes) as readonly (keyof TableFields)[];
+
+export const isPublishedPolicy: Shape<PublishedPolicy> = objectOf<PublishedPolicy>({
+  strategy: (value): value is Strategy => Object.values(strategyTable).some(({ shape }) => shape(value)),
+  strategyName: isString,
+  ttlSeconds: isNumber,
+  splitBrainThresholdSeconds: isNumber,
+  ...tableShapes,
+});
+
+/** `undefined` if the strategy is unknown. */
+export function policyFrom(settings: PolicySettings): PublishedPolicy | undefined {
+  const { type: strategyName, dnsTtlSeconds: ttlSeconds, splitBrainThresholdSeconds } = settings;
+  const { weight: _weight, failoverOrder: _order, ...shared } = tableFieldsOf(settings);
+  const strategy = strategyKind(strategyName)?.create(settings);
+  return strategy && { strategy, strategyName, ttlSeconds, splitBrainThresholdSeconds, ...shared };
+}
+
+/** The inverse of `policyFrom`. */
+export function settingsOf(policy: PublishedPolicy): PolicySettings {
+  return {
+    type: policy.strategyName,
+    ...parametersOf(policy.strategy),
+    ...tableFieldsOf(policy),
+    dnsTtlSeconds: policy.ttlSeconds,
+    splitBrainThresholdSeconds: policy.splitBrainThresholdSeconds,
+  };
+}
+
+/** Drops the further fields of a `GslbPolicy`. */
+export function publishedPart(policy: PublishedPolicy): PublishedPolicy {
+  const { strategy, strategyName, ttlSeconds, splitBrainThresholdSeconds } = policy;
+  return { strategy, strategyName, ttlSeconds, splitBrainThresholdSeconds, ...tableFieldsOf(policy) };
+}
+
+function tableFieldsOf(source: TableFields): TableFields {
+  const present = fieldNames.filter((name) => source[name] !== undefined);
+  return Object.fromEntries(present.map((name) => [name, source[name]]));
+}

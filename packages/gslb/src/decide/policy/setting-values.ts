@@ -1,0 +1,34 @@
+import { isGeoTag } from "../geo-tag.ts";
+
+/** Keeps the policy that is published for each host small. */
+export const listItemsMax = 64;
+
+/** A TXT string holds at most 255 octets. A longer value than this cannot be a real geo tag. */
+const valueLengthMax = 200;
+
+/** Splits at commas and whitespace. Brackets, quotes and dashes are dropped, so a YAML or JSON list in a string works. */
+export function listOf(text: string): readonly string[] | undefined {
+  const items = text
+    .replaceAll(/["']/g, "")
+    .split(/[\s,[\]{}]+/)
+    .filter((item) => item !== "" && item !== "-");
+  return items.length === 0 || items.length > listItemsMax ? undefined : items;
+}
+
+export function areDistinctTags(tags: readonly string[]): boolean {
+  return tags.every(isGeoTag) && new Set(tags.map((tag) => tag.toLowerCase())).size === tags.length;
+}
+
+/** Escapes a geo tag for a TXT string. The spec may hold any text. */
+export function encodeTag(text: string): string {
+  const value = encodeURIComponent(text);
+  return value.length > valueLengthMax ? "" : value;
+}
+
+export function decodeTag(text: string): string {
+  try {
+    return decodeURIComponent(text);
+  } catch {
+    return "";
+  }
+}

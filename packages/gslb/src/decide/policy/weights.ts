@@ -1,0 +1,65 @@
+import { parseNumber } from "@meridian/runtime";
+import { isNumber, optional, recordOf } from "../../resources/json-shape.ts";
+import type { PolicySetting, SpecSettings } from "./policy-setting.ts";
+import { areDistinctTags, decodeTag, encodeTag, listOf } from "./setting-values.ts";
+
+type Fields = Pick<SpecSettings, "weight">;
+
+export const weightsAnnotation = "meridian/weights";
+export const weightMax = 1000;
+
+export const weights: PolicySetting<Fields> = {
+  annotations: {
+    [weightsAnnotation]:
+      "Weights for `roundRobin`, such as `eu=5,us=3`, unless `spec.strategy.weight` is set.",
+  },
+  requires: "roundRobin",
+  shapes: { weight: optional(recordOf(isNumber)) },
+  read(reader, { spec, spelled }) {
+    if (spec.weight !== undefined) {
+      reader.forbid(weightsAnnotation, "spec.strategy.weight is set; remove one of the two");
+      return {};
+    }
+    const rule = `a comma-separated list of geotag=weight with weights from 0 to ${weightMax}, for example eu=5,us=3`;
+    const entries = reader.read(weightsAnnotation, rule, parseWeights) ?? [];
+    return weightsFrom(entries.map(([tag, weight]) => [spelled(tag), weight]));
+  },
+  encode: ({ weight = {} }) =>
+    Object.keys(weight)
+      .sort()
+      .map((tag) => `weight=${encodeTag(tag)}:${weight[tag]}`),
+  decode: (valuesOf) =>
+    weightsFrom(
+      valuesOf("weight").flatMap((text) => {
+        const [tag = "", weight = ""] = text.split(":");
+        return /^\d{1,4}$/.test(weight) ? [[decodeTag(tag), Number(weight)] as const] : [];
+      }),
+    ),
+  compared: (fields) => ({ weights: itemsOf(fields).toSorted().join() }),
+  describe: (fields) => fields.weight && { text: `weights ${itemsOf(fields).join(" ")}` },
+};
+
+export function weightsFrom(entries: readonly (readonly [geoTag: string, weight: number])[]): Fields {
+  return entries.length === 0 ? {} : { weight: Object.fromEntries(entries) };
+}
+
+function itemsOf({ weight = {} }: Fields): readonly string[] {
+  return Object.entries(weight).map((entry) => entry.join("="));
+}
+
+function parseWeights(text: string): readonly (readonly [geoTag: string, weight: number])[] | undefined {
+  const items = listOf(
+    text
+      .split(/[=:]/)
+      .map((part) => part.trim())
+      .join("="),
+  );
+  const entries = (items ?? []).flatMap((item) => {
+    const [tag = "", value = "", ...rest] = item.split("=");
+    const weight = parseNumber(value, { min: 0, max: weightMax });
+    return weight === undefined || rest.length > 0 ? [] : [[tag, weight] as const];
+  });
+  return entries.length === items?.length && areDistinctTags(entries.map(([tag]) => tag))
+    ? entries
+    : undefined;
+}
