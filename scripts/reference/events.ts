@@ -25,6 +25,12 @@ export const events: readonly (readonly [reason: string, type: string, object: s
     "Some hosts have a Gslb only in other clusters, and are answered from what those clusters report.",
   ],
   [
+    "UnsupportedPolicy",
+    "Warning",
+    "ZoneDelegation",
+    "A peer declares a host that has no Gslb here, with a policy from a newer version. An unknown setting is ignored. With an unknown strategy, the host keeps its last known policy, or else uses round robin.",
+  ],
+  [
     "RecordRefused",
     "Warning",
     "DNSEndpoint",

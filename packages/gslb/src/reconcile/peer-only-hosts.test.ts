@@ -365,3 +365,22 @@ test("invalid and reserved names from a peer are ignored", async () => {
   await fixture.advance();
   assert.deepEqual([...fixture.tracked], []);
 });
+
+for (const [text, setting] of [
+  ['"v=1" "strategy=latency"', "strategy=latency"],
+  ['"v=2" "strategy=failover"', "v=2"],
+  [`${failover} "all-down=later"`, "all-down=later"],
+  [`${failover} "later=1"`, "later=1"],
+  [`${failover} "namespace=demo"`, undefined],
+  ['"v=1" "namespace=demo"', undefined],
+] as const)
+  test(`the policy ${text} is ${setting ? "reported once as unsupported" : "supported"}`, async () => {
+    const { hosts, sessions, notes, advance } = open();
+    for (let transfers = 0; transfers < 2; transfers++) {
+      sessions[0].declare({ app: text });
+      hosts.touchZone(zone);
+      await advance();
+    }
+    const warning = `peer us has a policy that this version does not support (${setting}) for ${app}, so answers may differ; upgrade this cluster`;
+    assert.deepEqual(notes.slice(1), setting ? [warning] : []);
+  });

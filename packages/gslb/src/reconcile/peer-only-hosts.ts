@@ -1,78 +1,39 @@
 import { EventEmitter } from "node:events";
-import {
-  absentIfNotFound,
-  Controller,
-  withDesired,
-  type ControllerMeter,
-  type EventRecorder,
-  type KubeClient,
-  type Lister,
-} from "@meridian/controller";
-import { deepEqual, objectKey, parseObjectKey } from "@meridian/kube";
+import { Controller, type ControllerMeter } from "@meridian/controller";
+import { deepEqual, objectKey } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
 import type { DecisionRecord } from "../decide/decision-record.ts";
 import { canonicalName, zoneOf } from "../decide/dns-name.ts";
-import { peerOnlyText } from "../decide/explanation.ts";
 import type { FleetState } from "../decide/traffic/fleet-state.ts";
 import { planPeerOnlyHost } from "../decide/peer-only-host.ts";
-import { balancedHostProblem } from "../decide/local-targets-name.ts";
-import type { PublishedPolicy } from "../decide/policy/published-policy.ts";
-import { textHash } from "../decide/text-hash.ts";
 import type { PeerViews } from "../peers/peer-views.ts";
 import type { Peers } from "../peers/peers.ts";
 import type { DnsEndpoint, DnsEndpointRecord } from "../resources/dns-endpoint.ts";
-import { dnsEndpointType } from "../resources/resource-types.ts";
-import type { ZoneDelegation } from "../resources/zone-delegation.ts";
 import { hasHostReport } from "../decide/traffic/host-report.ts";
 import type { HostStates } from "../standing/host-states.ts";
-import { withDecisions } from "../status/decision-annotation.ts";
-import { EndpointClient } from "../status/endpoint-client.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 import type { IndexedEndpoint } from "../publish/indexed-endpoint.ts";
 import {
-  peerOnlyEndpoint,
   isPeerOnlyEndpoint,
   storedPeerOnlyHosts,
   withPolicy,
   type StoredPeerOnlyHost,
 } from "./peer-only-endpoint.ts";
+import { PeerDeclarations, type PeerDeclarationsOptions } from "./peer-declarations.ts";
+import { PeerOnlyShards, type PeerOnlyHost, type PeerOnlyShardsOptions } from "./peer-only-shards.ts";
 
-export interface PeerOnlyHostsOptions {
-  readonly client: Pick<KubeClient, "get" | "create" | "update" | "delete">;
-  readonly namespace: string;
+export interface PeerOnlyHostsOptions extends PeerDeclarationsOptions, PeerOnlyShardsOptions {
   readonly geoTag: string;
   readonly peers: Pick<Peers, "addHost" | "removeHost" | "sessions">;
   readonly views: Pick<PeerViews, "of">;
   readonly fleet?: (zone: string) => FleetState;
   readonly hostStates?: Pick<HostStates, "get" | "set" | "release">;
-  readonly endpoints: Pick<Lister<DnsEndpoint>, "get" | "list">;
-  /** The load-balanced zones that are currently served. */
-  readonly zones: () => readonly string[];
-  /** Finds a zone's ZoneDelegation, on which events are recorded. */
-  readonly zoneObject: (zone: string) => ZoneDelegation | undefined;
-  readonly events: Pick<EventRecorder, "record">;
   readonly tasks: TaskScope;
   /** Only the leader writes DNSEndpoints. */
   readonly isLeader: () => boolean;
   readonly meter?: ControllerMeter | undefined;
 }
 
-interface PeerOnlyHost {
-  readonly zone: string;
-  /** The DNSEndpoint that stores it. */
-  readonly key: string;
-  readonly policy: PublishedPolicy | undefined;
-  records: readonly DnsEndpointRecord[];
-  decision?: DecisionRecord;
-}
-
-/** Later than any real creation time, so that every other object wins a conflict over a name. */
-const youngest = "9999-12-31T23:59:59Z";
-const listedHostsMax = 5;
-/** DNSEndpoints per zone, until one is full. Sharding keeps each write small. */
-const shards = 16;
-/** A DNSEndpoint must fit in etcd's 1.5 MiB, and a weighted host with 57 addresses takes 4 KiB. */
-const hostsPerShardMax = 200;
 const storeAfterMs = 2_000;
 /** How long a host is still served from here after a local Gslb has claimed it but has produced no records. */
 const handOverMsMax = 30_000;
@@ -93,23 +54,23 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
   readonly controller: Controller;
   readonly #runtime: Pick<Runtime, "clock" | "log">;
   readonly #options: PeerOnlyHostsOptions;
-  readonly #client: EndpointClient;
+  readonly #declarations: PeerDeclarations;
+  readonly #shards: PeerOnlyShards;
   /** Hosts that local Gslbs own. */
   readonly #localHosts = new Set<string>();
   /** Local hosts that are still served from here, with the deadline in monotonic milliseconds. */
   readonly #handingOver = new Map<string, number>();
   readonly #hosts = new Map<string, PeerOnlyHost>();
-  readonly #shards = new Map<string, Set<string>>();
   readonly #dirtyZones = new Set<string>();
   readonly #dirtyHosts = new Set<string>();
-  readonly #reportedHosts = new Map<string, string>();
   #revision = 0;
 
   constructor(runtime: Pick<Runtime, "clock" | "log">, options: PeerOnlyHostsOptions) {
     super();
     this.#runtime = runtime;
     this.#options = options;
-    this.#client = new EndpointClient(options.client, runtime.log);
+    this.#declarations = new PeerDeclarations(runtime.log, options);
+    this.#shards = new PeerOnlyShards(runtime, options, this.#hosts);
     this.controller = new Controller(runtime, {
       name: "fleet-hosts",
       retryMsMax: 30_000,
@@ -175,16 +136,11 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
     this.#handingOver.delete(name);
     this.#options.hostStates?.release(name);
     const zone = zoneOf(name, this.#options.zones());
-    const declaring = this.#sessions(zone ?? "").filter(({ transferredView }) =>
-      transferredView.declares(name),
-    );
-    if (zone === undefined || declaring.length === 0) {
+    if (zone === undefined || !this.#declarations.declares(zone, name)) {
       this.#drop(name);
       return this.#options.peers.removeHost(name);
     }
-    const policy = declaring
-      .map(({ transferredView }) => transferredView.policy(name))
-      .find((each) => each !== undefined);
+    const policy = this.#declarations.policies(zone)(name);
     this.#adopt(name, { zone: canonicalName(zone), policy });
     this.touchZone(zone);
   }
@@ -229,7 +185,7 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
   touchEndpoint(object: DnsEndpoint): void {
     const key = objectKey(object.metadata);
     const isOurs = isPeerOnlyEndpoint(object) || this.#shards.has(key);
-    if (isOurs && !this.#isUpToDate(key)) this.controller.enqueue(key);
+    if (isOurs && !this.#shards.isUpToDate(key)) this.controller.enqueue(key);
   }
 
   /** Called with a local Gslb's planned records. Completes the handover of their hosts. */
@@ -238,61 +194,34 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
       for (const { dnsName = "" } of records) this.#handOver(canonicalName(dnsName));
   }
 
-  /** The planned records of a peer-only DNSEndpoint, stored or not: `none` if empty, `undefined` for other objects. */
+  /** See `PeerOnlyShards.read`. */
   read(key: string): IndexedEndpoint | "none" | undefined {
-    const stored = this.#options.endpoints.get(key);
-    if (!isPeerOnlyEndpoint(stored) && !this.#shards.has(key)) return undefined;
-    const records = this.#recordsOf(key);
-    if (records.length === 0) return "none";
-    return {
-      source: { key, since: youngest, isOwn: false, records },
-      object: stored ?? this.#desired(key, records),
-    };
+    return this.#shards.read(key);
   }
 
   #syncZone(zone: string): void {
     const isServed = this.#options.zones().some((each) => canonicalName(each) === zone);
-    const declared = isServed ? this.#declaredHosts(zone) : new Map<string, PublishedPolicy | undefined>();
+    const declared = isServed ? this.#declarations.hosts(zone, this.#localHosts) : new Set<string>();
     for (const [host, known] of [...this.#hosts]) {
       if (known.zone !== zone || declared.has(host) || this.#localHosts.has(host)) continue;
       // A peer that has not replied since startup may still declare it.
-      if (isServed && !this.#isSettled(zone)) continue;
+      if (isServed && !this.#declarations.areKnown(zone)) continue;
       this.#drop(host);
       this.#options.hostStates?.release(host);
       this.#options.peers.removeHost(host);
     }
-    for (const [host, policy] of declared) {
+    const policyOf = this.#declarations.policies(zone);
+    for (const host of declared) {
+      const policy = policyOf(host);
       const known = this.#hosts.get(host);
       // Skip unchanged hosts: there may be thousands.
       const isSame = known?.zone === zone && deepEqual(policy ?? known.policy, known.policy);
       if (!isSame && !this.#localHosts.has(host)) this.#adopt(host, { zone, policy });
     }
-    this.#reportHosts(zone);
-  }
-
-  /** The hosts of a zone that peers declare, each with the policy of the first peer, by geo tag, that publishes one. */
-  #declaredHosts(zone: string): ReadonlyMap<string, PublishedPolicy | undefined> {
-    const declared = new Map<string, PublishedPolicy | undefined>();
-    const zones = this.#options.zones();
-    for (const { transferredView } of this.#sessions(zone)) {
-      for (const host of transferredView.hosts()) {
-        if (declared.get(host) !== undefined || this.#localHosts.has(host)) continue;
-        const isOfZone = canonicalName(zoneOf(host, zones) ?? "") === canonicalName(zone);
-        if (!isOfZone || balancedHostProblem(host, zone) !== undefined) continue;
-        declared.set(host, transferredView.policy(host));
-      }
-    }
-    return declared;
-  }
-
-  /** Sorted by geo tag, so that every cluster picks the same policy. */
-  #sessions(zone: string): ReturnType<Peers["sessions"]> {
-    return [...this.#options.peers.sessions(zone)].sort((a, b) => (a.geoTag < b.geoTag ? -1 : 1));
-  }
-
-  /** Whether every peer has reported its declared hosts, or is unable to. */
-  #isSettled(zone: string): boolean {
-    return this.#options.peers.sessions(zone).every((session) => session.areDeclaredHostsKnown);
+    const hosts = [...this.#hosts].flatMap(([host, known]) =>
+      known.zone === zone && !this.#localHosts.has(host) ? host : [],
+    );
+    this.#declarations.report(zone, hosts.sort());
   }
 
   #adopt(
@@ -306,12 +235,11 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
     const known = this.#hosts.get(host);
     const isMoved = known !== undefined && known.zone !== zone;
     if (isMoved) this.#drop(host);
-    const key = known?.zone === zone ? known.key : this.#chooseShard(zone, host, storedKey);
+    const key = known?.zone === zone ? known.key : this.#shards.choose(zone, host, storedKey);
     const policy = declared.policy ?? known?.policy;
     this.#hosts.set(host, { zone, key, policy, records: known?.records ?? declared.records ?? [] });
     if (known === undefined) this.#revision += 1;
-    const shard = this.#shards.get(key) ?? new Set<string>();
-    this.#shards.set(key, shard.add(host));
+    this.#shards.add(key, host);
     this.#options.peers.addHost(host, policy?.splitBrainThresholdSeconds ?? 0, hasHostReport(policy));
     this.#planAndStore(host);
     if (isMoved || (storedKey !== undefined && storedKey !== key)) this.#changed(key);
@@ -326,7 +254,7 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
     if (known === undefined) return;
     this.#hosts.delete(host);
     this.#revision += 1;
-    this.#shards.get(known.key)?.delete(host);
+    this.#shards.remove(known.key, host);
     this.#changed(known.key);
   }
 
@@ -373,76 +301,13 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
 
   async #reconcile(key: string, signal: AbortSignal): Promise<void> {
     const nowMs = this.#runtime.clock.monotonicMs();
-    for (const host of this.#shards.get(key) ?? []) {
+    for (const host of this.#shards.hostsOf(key)) {
       const remainingMs = (this.#handingOver.get(host) ?? Infinity) - nowMs;
       if (remainingMs <= 0) this.#handOver(host);
       else this.#plan(host);
       if (remainingMs > 0 && remainingMs < Infinity) this.controller.enqueueAfter(key, remainingMs);
     }
-    if (this.#isUpToDate(key) || !this.#options.isLeader()) return;
-    const records = this.#recordsOf(key);
-    if (records.length === 0) {
-      this.#shards.delete(key);
-      this.#client.forget(key);
-      await absentIfNotFound(this.#options.client.delete(dnsEndpointType, parseObjectKey(key), { signal }));
-      return;
-    }
-    const desired = this.#desired(key, records);
-    await this.#client.write({
-      desired,
-      mutate: (current) => withDesired(current, desired),
-      current: this.#options.endpoints.get(key),
-      decisions: this.#decisionsOf(key),
-      signal,
-    });
-  }
-
-  #isUpToDate(key: string): boolean {
-    const stored = this.#options.endpoints.get(key);
-    const records = this.#recordsOf(key);
-    if (stored === undefined) return records.length === 0;
-    return (
-      deepEqual(stored.spec?.endpoints ?? [], records) &&
-      withDecisions(stored, this.#decisionsOf(key)) === stored
-    );
-  }
-
-  #decisionsOf(key: string): readonly DecisionRecord[] {
-    return [...(this.#shards.get(key) ?? [])].sort().flatMap((host) => this.decision(host) ?? []);
-  }
-
-  #recordsOf(key: string): readonly DnsEndpointRecord[] {
-    return [...(this.#shards.get(key) ?? [])].sort().flatMap((host) => this.#hosts.get(host)?.records ?? []);
-  }
-
-  #desired(key: string, records: readonly DnsEndpointRecord[]): DnsEndpoint {
-    const [host = ""] = this.#shards.get(key) ?? [];
-    return peerOnlyEndpoint(parseObjectKey(key), this.#hosts.get(host)?.zone ?? "", records);
-  }
-
-  /** A host stays where it is stored, so that a restart rewrites nothing. A full shard overflows into further ones. */
-  #chooseShard(zone: string, host: string, storedKey: string | undefined): string {
-    const prefix = `${this.#options.namespace}/meridian-fleet-${textHash(zone).toString(16)}-`;
-    const hasRoom = (key: string): boolean => (this.#shards.get(key)?.size ?? 0) < hostsPerShardMax;
-    if (storedKey?.startsWith(prefix) === true && hasRoom(storedKey)) return storedKey;
-    let index = textHash(host) % shards;
-    while (!hasRoom(`${prefix}${index}`)) index += shards;
-    return `${prefix}${index}`;
-  }
-
-  /** Records an event on the ZoneDelegation whenever the set of hosts without a local Gslb changes. */
-  #reportHosts(zone: string): void {
-    const hosts = [...this.#hosts]
-      .flatMap(([host, known]) => (known.zone === zone && !this.#localHosts.has(host) ? [host] : []))
-      .sort();
-    const text = hosts.join();
-    if (text === (this.#reportedHosts.get(zone) ?? "")) return;
-    this.#reportedHosts.set(zone, text);
-    const object = this.#options.zoneObject(zone);
-    if (hosts.length === 0 || object === undefined) return;
-    const shown = hosts.slice(0, listedHostsMax).join(", ");
-    const more = hosts.length > listedHostsMax ? ` and ${hosts.length - listedHostsMax} more` : "";
-    const message = peerOnlyText(shown + more);
-    this.#options.events.record(object, { type: "Normal", reason: "HostsWithoutGslb", message });
+    if (this.#shards.isUpToDate(key) || !this.#options.isLeader()) return;
+    await this.#shards.write(key, signal);
   }
 }

@@ -1,0 +1,113 @@
+import type { EventRecorder } from "@meridian/controller";
+import type { Logger } from "@meridian/runtime";
+import { canonicalName, zoneOf } from "../decide/dns-name.ts";
+import { peerOnlyText } from "../decide/explanation.ts";
+import { balancedHostProblem } from "../decide/local-targets-name.ts";
+import { unsupportedSetting } from "../decide/policy/policy-text.ts";
+import type { PublishedPolicy } from "../decide/policy/published-policy.ts";
+import type { Peers } from "../peers/peers.ts";
+import type { ZoneDelegation } from "../resources/zone-delegation.ts";
+
+export interface PeerDeclarationsOptions {
+  readonly peers: Pick<Peers, "sessions">;
+  /** The load-balanced zones that are currently served. */
+  readonly zones: () => readonly string[];
+  /** Finds a zone's ZoneDelegation, on which events are recorded. */
+  readonly zoneObject: (zone: string) => ZoneDelegation | undefined;
+  readonly events: Pick<EventRecorder, "record">;
+}
+
+const listedHostsMax = 5;
+
+/** Reads the hosts that peers declare, and reports those that have no local Gslb. */
+export class PeerDeclarations {
+  readonly #log: Logger;
+  readonly #options: PeerDeclarationsOptions;
+  /** By zone. */
+  readonly #reported = new Map<
+    string,
+    { readonly hosts: string; readonly unsupported: string | undefined }
+  >();
+
+  constructor(log: Logger, options: PeerDeclarationsOptions) {
+    this.#log = log;
+    this.#options = options;
+  }
+
+  /** The valid hosts of a zone that peers declare, apart from those in `skipped`. */
+  hosts(zone: string, skipped: ReadonlySet<string>): ReadonlySet<string> {
+    const { peers, zones } = this.#options;
+    const served = zones();
+    const declared = new Set<string>();
+    for (const { transferredView } of peers.sessions(zone))
+      for (const host of transferredView.hosts()) {
+        if (declared.has(host) || skipped.has(host)) continue;
+        const isOfZone = canonicalName(zoneOf(host, served) ?? "") === zone;
+        if (isOfZone && balancedHostProblem(host, zone) === undefined) declared.add(host);
+      }
+    return declared;
+  }
+
+  declares(zone: string, host: string): boolean {
+    return this.#options.peers.sessions(zone).some(({ transferredView }) => transferredView.declares(host));
+  }
+
+  /** Looks up a host's policy at the first peer, by geo tag, that publishes one. Every cluster then picks the same. */
+  policies(zone: string): (host: string) => PublishedPolicy | undefined {
+    const sessions = this.#options.peers.sessions(zone).toSorted((a, b) => (a.geoTag < b.geoTag ? -1 : 1));
+    return (host) => {
+      for (const { transferredView } of sessions) {
+        const policy = transferredView.policy(host);
+        if (policy !== undefined) return policy;
+      }
+      return undefined;
+    };
+  }
+
+  /** Whether every peer has reported its declared hosts, or is unable to. */
+  areKnown(zone: string): boolean {
+    return this.#options.peers.sessions(zone).every((session) => session.areDeclaredHostsKnown);
+  }
+
+  /** Records events on the ZoneDelegation when its peer-only hosts, or their unsupported policies, change. */
+  report(zone: string, hosts: readonly string[]): void {
+    const { zoneObject, events } = this.#options;
+    const before = this.#reported.get(zone);
+    const now = { hosts: hosts.join(), unsupported: this.#unsupportedText(zone, hosts) };
+    this.#reported.set(zone, now);
+    const object = zoneObject(zone);
+    if (object !== undefined && hosts.length > 0 && now.hosts !== before?.hosts)
+      events.record(object, {
+        type: "Normal",
+        reason: "HostsWithoutGslb",
+        message: peerOnlyText(listed(hosts)),
+      });
+    const message = now.unsupported;
+    if (message === undefined || message === before?.unsupported) return;
+    this.#log.warn("a peer's policy is not supported", { zone, problem: message });
+    if (object !== undefined)
+      events.record(object, { type: "Warning", reason: "UnsupportedPolicy", message });
+  }
+
+  /** Describes the first peer with such a policy. */
+  #unsupportedText(zone: string, hosts: readonly string[]): string | undefined {
+    // Thousands of hosts share a few policies.
+    const settings = new Map<string, string | undefined>();
+    for (const { geoTag, transferredView } of this.#options.peers.sessions(zone)) {
+      const settingOf = (host: string): string | undefined => {
+        const text = transferredView.policyText(host) ?? "";
+        if (!settings.has(text)) settings.set(text, unsupportedSetting(text));
+        return settings.get(text);
+      };
+      const affected = hosts.filter((host) => settingOf(host) !== undefined);
+      if (affected.length > 0)
+        return `peer ${geoTag} has a policy that this version does not support (${settingOf(affected[0]!)}) for ${listed(affected)}, so answers may differ; upgrade this cluster`;
+    }
+    return undefined;
+  }
+}
+
+function listed(hosts: readonly string[]): string {
+  const more = hosts.length > listedHostsMax ? ` and ${hosts.length - listedHostsMax} more` : "";
+  return hosts.slice(0, listedHostsMax).join(", ") + more;
+}

@@ -1,0 +1,135 @@
+import { absentIfNotFound, withDesired, type KubeClient, type Lister } from "@meridian/controller";
+import { deepEqual, parseObjectKey } from "@meridian/kube";
+import type { Runtime } from "@meridian/runtime";
+import type { DecisionRecord } from "../decide/decision-record.ts";
+import type { PublishedPolicy } from "../decide/policy/published-policy.ts";
+import { textHash } from "../decide/text-hash.ts";
+import type { DnsEndpoint, DnsEndpointRecord } from "../resources/dns-endpoint.ts";
+import { dnsEndpointType } from "../resources/resource-types.ts";
+import { withDecisions } from "../status/decision-annotation.ts";
+import { EndpointClient } from "../status/endpoint-client.ts";
+import type { IndexedEndpoint } from "../publish/indexed-endpoint.ts";
+import { peerOnlyEndpoint, isPeerOnlyEndpoint } from "./peer-only-endpoint.ts";
+
+export interface PeerOnlyShardsOptions {
+  readonly client: Pick<KubeClient, "get" | "create" | "update" | "delete">;
+  readonly namespace: string;
+  readonly endpoints: Pick<Lister<DnsEndpoint>, "get" | "list">;
+}
+
+export interface PeerOnlyHost {
+  readonly zone: string;
+  /** The DNSEndpoint that stores it. */
+  readonly key: string;
+  readonly policy: PublishedPolicy | undefined;
+  records: readonly DnsEndpointRecord[];
+  decision?: DecisionRecord;
+}
+
+/** Later than any real creation time, so that every other object wins a conflict over a name. */
+const youngest = "9999-12-31T23:59:59Z";
+/** DNSEndpoints per zone, until one is full. Sharding keeps each write small. */
+const shards = 16;
+/** A DNSEndpoint must fit in etcd's 1.5 MiB, and a weighted host with 57 addresses takes 4 KiB. */
+const hostsPerShardMax = 200;
+
+/** Assigns peer-only hosts to DNSEndpoints, and writes those. A key is a DNSEndpoint's `namespace/name`. */
+export class PeerOnlyShards {
+  readonly #options: PeerOnlyShardsOptions;
+  readonly #client: EndpointClient;
+  readonly #hosts: ReadonlyMap<string, PeerOnlyHost>;
+  readonly #shards = new Map<string, Set<string>>();
+
+  constructor(
+    { log }: Pick<Runtime, "log">,
+    options: PeerOnlyShardsOptions,
+    hosts: ReadonlyMap<string, PeerOnlyHost>,
+  ) {
+    this.#options = options;
+    this.#client = new EndpointClient(options.client, log);
+    this.#hosts = hosts;
+  }
+
+  keys(): Iterable<string> {
+    return this.#shards.keys();
+  }
+
+  has(key: string): boolean {
+    return this.#shards.has(key);
+  }
+
+  hostsOf(key: string): Iterable<string> {
+    return this.#shards.get(key) ?? [];
+  }
+
+  add(key: string, host: string): void {
+    this.#shards.set(key, (this.#shards.get(key) ?? new Set<string>()).add(host));
+  }
+
+  remove(key: string, host: string): void {
+    this.#shards.get(key)?.delete(host);
+  }
+
+  /** A host stays where it is stored, so that a restart rewrites nothing. A full shard overflows into further ones. */
+  choose(zone: string, host: string, storedKey: string | undefined): string {
+    const prefix = `${this.#options.namespace}/meridian-fleet-${textHash(zone).toString(16)}-`;
+    const hasRoom = (key: string): boolean => (this.#shards.get(key)?.size ?? 0) < hostsPerShardMax;
+    if (storedKey?.startsWith(prefix) === true && hasRoom(storedKey)) return storedKey;
+    let index = textHash(host) % shards;
+    while (!hasRoom(`${prefix}${index}`)) index += shards;
+    return `${prefix}${index}`;
+  }
+
+  /** The planned records of a peer-only DNSEndpoint, stored or not: `none` if empty, `undefined` for other objects. */
+  read(key: string): IndexedEndpoint | "none" | undefined {
+    const stored = this.#options.endpoints.get(key);
+    if (!isPeerOnlyEndpoint(stored) && !this.#shards.has(key)) return undefined;
+    const records = this.#recordsOf(key);
+    if (records.length === 0) return "none";
+    return {
+      source: { key, since: youngest, isOwn: false, records },
+      object: stored ?? this.#desired(key, records),
+    };
+  }
+
+  isUpToDate(key: string): boolean {
+    const stored = this.#options.endpoints.get(key);
+    const records = this.#recordsOf(key);
+    if (stored === undefined) return records.length === 0;
+    return (
+      deepEqual(stored.spec?.endpoints ?? [], records) &&
+      withDecisions(stored, this.#decisionsOf(key)) === stored
+    );
+  }
+
+  async write(key: string, signal: AbortSignal): Promise<void> {
+    const records = this.#recordsOf(key);
+    if (records.length === 0) {
+      this.#shards.delete(key);
+      this.#client.forget(key);
+      await absentIfNotFound(this.#options.client.delete(dnsEndpointType, parseObjectKey(key), { signal }));
+      return;
+    }
+    const desired = this.#desired(key, records);
+    await this.#client.write({
+      desired,
+      mutate: (current) => withDesired(current, desired),
+      current: this.#options.endpoints.get(key),
+      decisions: this.#decisionsOf(key),
+      signal,
+    });
+  }
+
+  #decisionsOf(key: string): readonly DecisionRecord[] {
+    return [...this.hostsOf(key)].sort().flatMap((host) => this.#hosts.get(host)?.decision ?? []);
+  }
+
+  #recordsOf(key: string): readonly DnsEndpointRecord[] {
+    return [...this.hostsOf(key)].sort().flatMap((host) => this.#hosts.get(host)?.records ?? []);
+  }
+
+  #desired(key: string, records: readonly DnsEndpointRecord[]): DnsEndpoint {
+    const [host = ""] = this.hostsOf(key);
+    return peerOnlyEndpoint(parseObjectKey(key), this.#hosts.get(host)?.zone ?? "", records);
+  }
+}
