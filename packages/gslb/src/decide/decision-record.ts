@@ -1,19 +1,9 @@
-import { formatTime } from "@meridian/kube";
-import { omitUndefined } from "../resources/omit-undefined.ts";
 import { noTargets, type FamilyTargets } from "./address-family.ts";
-import type { Explanation } from "./explanation.ts";
 import { withoutFailing, type HostCheck } from "./health/health-check-plan.ts";
 import type { BackendHealth, HostHealth, ServiceHealthPolicy } from "./health/health.ts";
 import type { PeerView } from "./peer-view.ts";
 import type { PublishedPolicy } from "./policy/published-policy.ts";
-import {
-  answeredTargets,
-  decide,
-  type Decision,
-  type Deferral,
-  type Fallback,
-  type LocalTargets,
-} from "./strategy.ts";
+import { decide, type Decision, type Deferral, type Fallback, type LocalTargets } from "./strategy.ts";
 import { activeDrains, drainDeferral, type Drain } from "./traffic/fleet-state.ts";
 
 /** The inputs of one cluster's decision about one host, from which `decisionOf` computes it. Plain JSON. */
@@ -97,18 +87,3 @@ export function decisionOf(record: DecisionRecord, drains?: readonly Drain[]): D
 
 /** This cluster's input to the decision about a peer-only host. */
 export const withoutGslb: LocalTargets = { healthy: false, targets: noTargets, isPeerOnly: true };
-
-/** The `decision` of an `Explanation`. `undefined` if the spec is invalid. */
-export function explainedDecision(record: DecisionRecord): Explanation["decision"] {
-  const decision = decisionOf(record);
-  return (
-    decision && {
-      picked: [...decision.targets.keys()],
-      targets: answeredTargets(decision),
-      reasons: decision.reasons,
-      ...omitUndefined({ fallback: decision.fallback?.mode }),
-      held: record.held,
-      at: formatTime(record.at),
-    }
-  );
-}

@@ -51,3 +51,16 @@ export function hostNameProblem(host: string): string | undefined {
 function hint(label: string): string {
   return /[^\0-~]/.test(label) ? "; write internationalized names in Punycode (xn--...)" : "";
 }
+
+/**
+ * The host that answers for a name: the name itself, or the wildcard that covers it. As in RFC 4592, that wildcard is
+ * directly below the closest name that exists, and a name exists if it is a zone or has a host at or below it.
+ */
+export function matchingHost(given: string, zones: readonly string[], hosts: readonly string[]): string {
+  const name = canonicalName(given);
+  const labels = name.split(".");
+  const closest = labels
+    .map((_, index) => labels.slice(index).join("."))
+    .find((each) => zones.includes(each) || hosts.some((host) => isInZone(host, each)));
+  return closest !== name && hosts.includes(`*.${closest}`) ? `*.${closest}` : name;
+}

@@ -8,8 +8,10 @@ import type { WhenAllDown } from "./policy/when-all-down.ts";
 import type { PolicySettings } from "./policy/policy-table.ts";
 
 /** How one cluster answers for a host, and why. Plain JSON; times are ISO 8601. */
-export interface Explanation {
+export interface Explanation<Service = ExplainedService> {
   readonly host: string;
+  /** Set if `host` is answered by this wildcard host, which the other fields then describe. */
+  readonly wildcard?: string;
   /** The geo tag of the explaining cluster. */
   readonly geoTag: string;
   /** The load-balanced zone that contains the host, if any. */
@@ -26,7 +28,7 @@ export interface Explanation {
   readonly health?: {
     readonly policy: ServiceHealthPolicy;
     readonly verdict: HostHealth;
-    readonly services: readonly ExplainedService[];
+    readonly services: readonly Service[];
     /** The effective settings of the active check, and each address's state. */
     readonly check?: HostCheck;
   };

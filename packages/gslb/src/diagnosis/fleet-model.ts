@@ -227,11 +227,9 @@ export interface ChainStep {
 }
 
 /** The part of an `Explanation` that API objects hold. Endpoint counts need permission to list EndpointSlices. */
-export interface PublishedExplanation extends Omit<Explanation, "health"> {
-  readonly health?: Omit<NonNullable<Explanation["health"]>, "services"> & {
-    readonly services: readonly (Pick<ExplainedService, "namespace" | "name"> & Partial<ExplainedService>)[];
-  };
-}
+export type PublishedExplanation = Explanation<
+  Pick<ExplainedService, "namespace" | "name"> & Partial<ExplainedService>
+>;
 
 /** A host's recent Events. */
 export interface Timeline {

@@ -1,5 +1,5 @@
 import { nxdomainClusters } from "../agreement/difference.ts";
-import { canonicalName, isInZone, zoneOf } from "../decide/dns-name.ts";
+import { canonicalName, zoneOf } from "../decide/dns-name.ts";
 import { omitUndefined } from "../resources/omit-undefined.ts";
 import type { ClusterFacts } from "./cluster-facts.ts";
 import { differenceProblems } from "./difference-problems.ts";
@@ -7,31 +7,12 @@ import type { HostDetail, HostInCluster, HostRow } from "./fleet-model.ts";
 import { answersFor, staleAdvice, staleSources } from "./host-answers.ts";
 import { hostChain } from "./host-chain.ts";
 import { hostHeadline } from "./host-headline.ts";
-import { knownServers } from "./known-servers.ts";
 import { listed, listedAre } from "./phrases.ts";
 import { gslbProblems, hostProblems, worstFirst } from "./problems.ts";
 import { publishedExplanation, type EndpointCounts } from "./published-explanation.ts";
 
 const knownHostsMax = 50;
 const gslbsMax = 5;
-
-/**
- * The host that answers for a name: the name itself, or the wildcard that covers it. As in RFC 4592, that wildcard is
- * directly below the closest name that exists, and a name exists if it is a zone or has a host at or below it.
- */
-export function matchingHost(
-  given: string,
-  facts: readonly ClusterFacts[],
-  hosts: readonly string[],
-): string {
-  const name = canonicalName(given);
-  const zones = facts.flatMap(knownServers).map(({ zone }) => zone);
-  const labels = name.split(".");
-  const closest = labels
-    .map((_, index) => labels.slice(index).join("."))
-    .find((each) => zones.includes(each) || hosts.some((host) => isInZone(host, each)));
-  return closest !== name && hosts.includes(`*.${closest}`) ? `*.${closest}` : name;
-}
 
 export interface HostRequest {
   /** The name that the user gave. It differs from the host if that is a wildcard. */

@@ -12,6 +12,7 @@ import type { DnsEndpoint } from "../resources/dns-endpoint.ts";
 import type { Gslb } from "../resources/gslb.ts";
 import { parseDecisions } from "../status/decision-annotation.ts";
 import type { PublishedExplanation } from "./fleet-model.ts";
+import { needsAttention } from "../decide/conditions/condition-types.ts";
 
 /** What one cluster's Gslb and DNSEndpoint say about a host. */
 export interface LocalHost {
@@ -33,6 +34,8 @@ export interface LocalHost {
   readonly isPublished: boolean;
   /** What its DNS server answers. Absent if the host has no records. */
   readonly answer: FamilyTargets | undefined;
+  /** The TTL of those records. They outlast a policy that has become invalid. */
+  readonly ttlSeconds?: number | undefined;
   /** Whether the answer comes from the all-down policy. */
   readonly isAllDown: boolean;
   /** Whether the operator could not write the DNSEndpoint. It is then ignored, and only the Gslb's status counts. */
@@ -53,13 +56,6 @@ export interface GslbFault extends Pick<Condition, "type" | "status" | "reason" 
 export interface LocalHosts {
   readonly hosts: readonly LocalHost[];
   readonly faults: readonly GslbFault[];
-}
-
-/** Reasons that only follow from another condition. */
-const secondaryReasons = ["NothingToPublish", "NotAccepted"];
-
-export function needsAttention({ status, reason }: Condition): boolean {
-  return (status === "False" && !secondaryReasons.includes(reason)) || reason === "AcceptedWithWarnings";
 }
 
 /**
@@ -117,6 +113,7 @@ export function localHosts(
         local?.targets ?? splitFamilies([...published, ...(status?.loadBalancer?.exposedIps ?? [])]).targets,
       isPublished: local?.published ?? (endpoint === undefined ? health === "Healthy" : published.length > 0),
       answer: addresses ? splitFamilies(addresses.toSorted()).targets : undefined,
+      ttlSeconds: answers[0]?.recordTTL,
       isAllDown: answers.some((each) => allDownModeOf(each) !== undefined),
       isEndpointOutdated,
       changedAt: record?.at ?? writtenAt,

@@ -1,13 +1,11 @@
 import { addressFamilies } from "../decide/address-family.ts";
-import { explainedDecision } from "../decide/decision-record.ts";
 import { zoneOf } from "../decide/dns-name.ts";
-import { peerOnlyText, type ExplainedPeer } from "../decide/explanation.ts";
+import { peerOnlyText } from "../decide/explanation.ts";
 import { omitUndefined } from "../resources/omit-undefined.ts";
 import type { ClusterFacts } from "./cluster-facts.ts";
 import type { PublishedExplanation } from "./fleet-model.ts";
-import { groupBy } from "./group-by.ts";
 import type { LocalHost } from "./local-hosts.ts";
-import { settingsOf } from "../decide/policy/published-policy.ts";
+import { explainHost } from "../decide/explain-host.ts";
 
 /** The ready and total endpoints of Services, by `namespace/name`. */
 export type EndpointCounts = ReadonlyMap<string, { readonly ready: number; readonly all: number }>;
@@ -27,52 +25,43 @@ export function publishedExplanation(
     const unreadyEndpoints = count.ready > 0 && count.all > count.ready ? count.all - count.ready : undefined;
     return { ...service, readyEndpoints: count.ready, ...omitUndefined({ unreadyEndpoints }) };
   });
-  const peers = groupBy(record?.views ?? [], (view) => view.geoTag).map((views): ExplainedPeer => ({
-    geoTag: views[0].geoTag,
-    servers: links?.find((link) => link.geoTag === views[0].geoTag)?.servers ?? [],
-    views: views.map(({ family, state, targets, verdict }) => ({ family, state, targets, verdict })),
-  }));
-  return {
+  const views = record?.views ?? [];
+  const { healthPolicy, exposed: targets, isPublished } = local;
+  return explainHost({
     host,
     geoTag,
-    ...omitUndefined({
-      zone,
-      problem: problemOf(local),
-      gslb,
-      strategy: policy && settingsOf(policy),
-      decision: record && explainedDecision(record),
-    }),
-    ...(health !== undefined && {
-      health: {
-        policy: local.healthPolicy,
-        verdict: health,
-        services,
-        ...omitUndefined({ check: record?.local?.check }),
-      },
-      local: {
-        targets: local.exposed,
-        published: local.isPublished,
-        source: record?.local?.source ?? "the Gslb's status",
-        ...omitUndefined({ object: local.addressObject }),
-      },
-    }),
-    peers,
+    zone,
+    gslb,
+    record,
+    withoutRecord: {
+      policy,
+      local: health && { health, healthPolicy, targets, published: isPublished, source: "the Gslb's status" },
+    },
+    problem: problemOf(local),
+    services,
+    addressObject: local.addressObject,
+    peers: [...new Set(views.map((view) => view.geoTag))].map((peer) => ({
+      geoTag: peer,
+      servers: links?.find((link) => link.geoTag === peer)?.servers ?? [],
+    })),
+    views,
     dns: addressFamilies.map((type) => {
       const records = answer?.[type] ?? [];
       if (records.length === 0) return { type, state: answer === undefined ? "nxdomain" : "nodata", records };
-      return { type, state: "data", records, ...omitUndefined({ ttl: policy?.ttlSeconds }) };
+      return {
+        type,
+        state: "data",
+        records,
+        ...omitUndefined({ ttl: policy?.ttlSeconds ?? local.ttlSeconds }),
+      };
     }),
-    warnings: local.faults.map(
-      ({ type, status, reason, message }) => `${type}=${status} ${reason}: ${message}`,
-    ),
-  };
+    conditions: local.faults,
+  });
 }
 
-function problemOf({ host, health, record, answer, isEndpointOutdated }: LocalHost): string | undefined {
+function problemOf({ host, health, answer, isEndpointOutdated }: LocalHost): string | undefined {
   if (health === undefined) return peerOnlyText(host);
   if (isEndpointOutdated)
     return "the DNSEndpoint's records and decision are outdated, so only the Gslb's status is shown";
-  if (record?.local?.refusal !== undefined)
-    return `the Gslb's records are not served: ${record.local.refusal}`;
   return answer === undefined ? "the host has no records; see the Gslb's conditions" : undefined;
 }

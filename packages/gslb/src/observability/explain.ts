@@ -1,8 +1,8 @@
 import type { Zone } from "@meridian/dns";
-import { findCondition, parseObjectKey, type Condition } from "@meridian/kube";
+import { findCondition, parseObjectKey } from "@meridian/kube";
 import { formatEndpoint } from "@meridian/runtime";
 import { addressFamilies } from "../decide/address-family.ts";
-import { explainedDecision, type DecisionRecord } from "../decide/decision-record.ts";
+import type { DecisionRecord } from "../decide/decision-record.ts";
 import { canonicalName } from "../decide/dns-name.ts";
 import { peerOnlyText, type Explanation, type ExplainedPeer } from "../decide/explanation.ts";
 import type { HostPlan } from "../decide/host-plan.ts";
@@ -11,8 +11,7 @@ import { recordDecisions, type LatestPlan } from "../decide/record-decisions.ts"
 import type { PeerSession } from "../peers/peer-session.ts";
 import { addressObject } from "../references/reference-target.ts";
 import type { Gslb } from "../resources/gslb.ts";
-import { omitUndefined } from "../resources/omit-undefined.ts";
-import { settingsOf } from "../decide/policy/published-policy.ts";
+import { explainHost } from "../decide/explain-host.ts";
 
 export interface ExplainFacts {
   readonly host: string;
@@ -25,8 +24,6 @@ export interface ExplainFacts {
   readonly isPeerOnly: boolean;
   /** The decision about such a host. */
   readonly peerOnlyDecision?: DecisionRecord | undefined;
-  /** The closest wildcard host that covers the host, and the Gslb that owns it. */
-  readonly wildcard: { readonly host: string; readonly holder: string } | undefined;
   /** All hosts that local Gslbs claim. */
   readonly hosts: readonly string[];
   readonly latest: LatestPlan | undefined;
@@ -54,48 +51,44 @@ export function explain(facts: ExplainFacts): Explanation {
   const record = plan === undefined ? peerOnly : recordDecisions(latest!, [plan])[0];
   const policy = latest?.plan.policy.policy ?? peerOnly?.policy;
   const threshold = policy?.splitBrainThresholdSeconds ?? 0;
-  const views = facts.views.map((view) => viewAt(view, threshold, facts.now));
-  return {
+  const key = holder === undefined ? undefined : parseObjectKey(holder);
+  const explanation = explainHost({
     host,
     geoTag,
-    ...omitUndefined({ zone: zone?.origin, problem: problem(facts, plan) }),
-    ...(isKnown(facts) ? {} : { knownHosts: facts.hosts.slice(0, knownHostsMax) }),
-    ...(holder === undefined
-      ? {}
-      : { gslb: { namespace: parseObjectKey(holder).namespace ?? "", name: parseObjectKey(holder).name } }),
-    ...(policy && { strategy: settingsOf(policy) }),
-    ...(record && decisionPart(record, plan, facts.gslb)),
-    peers: facts.sessions.map((session) =>
-      explainedPeer(session, views, facts.dampedUntil?.get(session.geoTag)),
-    ),
+    zone: zone?.origin,
+    gslb: key && { namespace: key.namespace ?? "", name: key.name },
+    record,
+    withoutRecord: { policy },
+    problem: problem(facts, plan),
+    services: plan?.services ?? [],
+    addressObject: record?.local && addressObject(facts.gslb, record.local.source),
+    peers: facts.sessions.map((session) => ({
+      geoTag: session.geoTag,
+      servers: session.servers.map(formatEndpoint),
+      ...explainedHeartbeat(session, facts.dampedUntil?.get(session.geoTag)),
+    })),
+    views: facts.views.map((view) => viewAt(view, threshold, facts.now)),
     dns: zone === undefined ? [] : addressFamilies.map((type) => answer(zone, host, type)),
-    warnings: (latest?.plan.status.conditions ?? [])
-      .filter((condition) => condition.status !== "True" || condition.reason === "AcceptedWithWarnings")
-      .map(warning),
-  };
+    conditions: latest?.plan.status.conditions ?? [],
+  });
+  return isKnown(facts) ? explanation : { ...explanation, knownHosts: facts.hosts.slice(0, knownHostsMax) };
 }
 
-function isKnown({ host, holder, wildcard, zone }: ExplainFacts): boolean {
-  return holder !== undefined || wildcard !== undefined || (zone?.recordSetsOf(host).length ?? 0) > 0;
+function isKnown({ host, holder, zone }: ExplainFacts): boolean {
+  return holder !== undefined || (zone?.recordSetsOf(host).length ?? 0) > 0;
 }
 
 function problem(facts: ExplainFacts, plan: HostPlan | undefined): string | undefined {
   if (facts.zone === undefined)
     return `${facts.host} is not in a zone that this cluster serves; check the name, or create a ZoneDelegation`;
   if (facts.holder === undefined) {
-    const { wildcard } = facts;
-    const isCovered = wildcard !== undefined && facts.zone.recordSetsOf(facts.host).length === 0;
-    const cover = isCovered ? `; it matches the wildcard ${wildcard.host} of Gslb ${wildcard.holder}` : "";
     const text = facts.isPeerOnly ? peerOnlyText(facts.host) : `this cluster has no Gslb for ${facts.host}`;
-    return `${text}${isCovered ? cover : unresolvedText(facts)}`;
+    return `${text}${unresolvedText(facts)}`;
   }
   if (facts.latest === undefined) return `Gslb ${facts.holder} has not been reconciled yet`;
   if (plan === undefined)
     return `host ${facts.host} of Gslb ${facts.holder} was not accepted; see the Gslb's conditions`;
-  const refusal = facts.latest.plan.recordRefusals?.get(canonicalName(facts.host));
-  return refusal === undefined
-    ? undefined
-    : `the records of Gslb ${facts.holder} are not served for this host: ${refusal}`;
+  return undefined;
 }
 
 /** A Gslb with a wrong reference has no hosts, so it may be the one that was meant for this host. */
@@ -106,45 +99,6 @@ function unresolvedText({ plans = new Map() }: ExplainFacts): string {
   });
   if (unresolved.length === 0) return "";
   return `; Gslbs with unresolved references: ${unresolved.slice(0, unresolvedMax).join(", ")}`;
-}
-
-function decisionPart(
-  record: DecisionRecord,
-  plan: HostPlan | undefined,
-  gslb: Gslb | undefined,
-): Partial<Explanation> {
-  const decision = omitUndefined({ decision: explainedDecision(record) });
-  if (record.local === undefined || plan === undefined) return decision;
-  const { healthPolicy: policy, health: verdict, check, targets, published, source } = record.local;
-  return {
-    health: { policy, verdict, services: plan.services, ...omitUndefined({ check }) },
-    local: { targets, published, source, ...omitUndefined({ object: addressObject(gslb, source) }) },
-    ...decision,
-  };
-}
-
-function explainedPeer(
-  session: ExplainFacts["sessions"][number],
-  views: readonly PeerView[],
-  dampedUntil: number | undefined,
-): ExplainedPeer {
-  return {
-    geoTag: session.geoTag,
-    servers: session.servers.map(formatEndpoint),
-    ...explainedHeartbeat(session, dampedUntil),
-    views: views
-      .filter((view) => view.geoTag === session.geoTag)
-      .map(({ family, state, targets, asOf, unreachableSince, verdict }) => ({
-        family,
-        state,
-        targets,
-        ...(asOf === undefined ? {} : { asOf: new Date(asOf).toISOString() }),
-        ...(unreachableSince === undefined
-          ? {}
-          : { unreachableSince: new Date(unreachableSince).toISOString() }),
-        verdict,
-      })),
-  };
 }
 
 function explainedHeartbeat(
@@ -168,8 +122,4 @@ function answer(zone: Zone, host: string, type: "A" | "AAAA"): Explanation["dns"
   if (set !== undefined && set.data.length > 0)
     return { type, state: "data", ttl: set.ttl, records: set.data };
   return { type, state: sets.length > 0 ? "nodata" : "nxdomain", records: [] };
-}
-
-function warning(condition: Condition): string {
-  return `${condition.type}=${condition.status} ${condition.reason}: ${condition.message}`;
 }

@@ -4,7 +4,6 @@ import type { Runtime } from "@meridian/runtime";
 import { withChallenges } from "../acme/explain-challenges.ts";
 import type { Explanation } from "../decide/explanation.ts";
 import { explain, type ExplainFacts } from "../observability/explain.ts";
-import { coveringWildcard } from "../observability/covering-wildcard.ts";
 import type { BalancerReadings } from "../observability/metric-sources.ts";
 import { announceRestart, announceWhenLast } from "../replicas/announce-restart.ts";
 import { waitAtMost } from "../tasks/wait-at-most.ts";
@@ -12,6 +11,7 @@ import { TaskScope } from "../tasks/task-scope.ts";
 import type { OperatorOptions } from "./options.ts";
 import { assembleOperator, type OperatorParts } from "./wiring.ts";
 import { startUp } from "./startup.ts";
+import { canonicalName, matchingHost } from "../decide/dns-name.ts";
 
 /** How long shutdown waits for pending writes. */
 const drainMs = 2_000;
@@ -135,16 +135,20 @@ function explainHost(
   { cache, gslbs, views, peers, publisher, peerOnlyHosts, fleet }: OperatorParts,
   query: Pick<ExplainFacts, "host" | "geoTag" | "now">,
 ): Explanation {
-  const { host } = query;
+  const zone = publisher.zoneOf(query.host);
+  const mayBeCovered = zone !== undefined && zone.recordSetsOf(query.host).length === 0;
+  const name = canonicalName(query.host);
+  const host = mayBeCovered
+    ? matchingHost(name, [zone.origin], [...gslbs.claims.hosts, ...peerOnlyHosts.hosts])
+    : name;
   const holder = gslbs.claims.holder(host);
-  const zone = publisher.zoneOf(host);
   const explanation = explain({
     ...query,
+    host,
     holder,
     gslb: holder === undefined ? undefined : cache.gslbs.lister.get(holder),
     isPeerOnly: peerOnlyHosts.has(host),
     peerOnlyDecision: peerOnlyHosts.decision(host),
-    wildcard: zone === undefined ? undefined : coveringWildcard(host, zone.origin, gslbs.claims),
     hosts: gslbs.claims.hosts,
     latest: holder === undefined ? undefined : gslbs.plans.get(holder),
     plans: gslbs.plans,
@@ -153,5 +157,8 @@ function explainHost(
     dampedUntil: zone && fleet.zones.get(zone.origin)?.dampedUntil,
     zone,
   });
-  return withChallenges(explanation, publisher.challenges);
+  return withChallenges(
+    { ...explanation, host: query.host, ...(host !== name && { wildcard: host }) },
+    publisher.challenges,
+  );
 }

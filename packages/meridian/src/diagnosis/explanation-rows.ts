@@ -40,7 +40,10 @@ export function decisionRows(explanation: Explanation, now: number): readonly Ro
         ]);
     }
     if (explanation.decision.reasons.some(({ rule }) => rule === "FailbackDelay"))
-      rows.push(["failback", `to end the delay now, run "meridian failback ${explanation.host}"`]);
+      rows.push([
+        "failback",
+        `to end the delay now, run "meridian failback ${explanation.wildcard ?? explanation.host}"`,
+      ]);
   }
   return rows;
 }

@@ -153,7 +153,9 @@ async function playgroundReport(
     explanation === undefined || explanation.knownHosts !== undefined ? [] : [{ cluster, explanation }],
   );
   const knownHosts = knownHostsOf(clusters);
-  const report = { host, ...hostHeadline(host, withHost), ...(knownHosts && { knownHosts }), clusters };
+  const wildcard = withHost[0]?.explanation.wildcard;
+  const subject = wildcard === undefined ? host : `${host} (wildcard ${wildcard})`;
+  const report = { host, ...hostHeadline(subject, withHost), ...(knownHosts && { knownHosts }), clusters };
   const isLacking = clusters.some(({ explanation }) => explanation?.knownHosts !== undefined);
   if (report.groups.length + Number(isLacking) < 2) return report;
   // Only the published state shows whether a difference has lasted.

@@ -24,7 +24,7 @@ const peerKeys: Partial<Record<ClusterKind, string>> = { keyed: keyFile("A"), mi
  */
 export type ClusterKind = "keyed" | "miskeyed" | "keyless" | "static" | "replica";
 
-type Replica = Pick<Cluster, "client" | "authority" | "ready">;
+type Replica = Pick<Cluster, "client" | "authority" | "operator" | "ready">;
 
 const geoTagOf = (name: string): string => name.replace(/\d$/, "");
 
@@ -102,7 +102,7 @@ export class DrainTestFleet {
       const config = parseOperatorConfig(operatorEnvironment).config!;
       const options = { client, config, registry, dns: [dns], from: address };
       const { authority, operator } = await startBalancer(runtime, options, new ClosingStack());
-      return { client, authority, ready: operator.ready };
+      return { client, authority, operator, ready: operator.ready };
     };
     const startFirst = async (): Promise<Replica> => {
       const first = await startCluster(runtime, {

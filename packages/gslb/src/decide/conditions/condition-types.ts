@@ -69,3 +69,10 @@ export function outcome(
   const isLong = message.length > messageLengthMax;
   return { type, status, reason, message: isLong ? `${message.slice(0, messageLengthMax)}...` : message };
 }
+
+/** Reasons that only follow from another condition. */
+const secondaryReasons = ["NothingToPublish", "NotAccepted"];
+
+export function needsAttention({ status, reason }: Pick<Condition, "status" | "reason">): boolean {
+  return (status === "False" && !secondaryReasons.includes(reason)) || reason === "AcceptedWithWarnings";
+}

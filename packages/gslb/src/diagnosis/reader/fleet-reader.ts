@@ -21,7 +21,8 @@ import type {
   Timeline,
 } from "../fleet-model.ts";
 import { fleetSummary } from "../fleet-summary.ts";
-import { hostDetail, matchingHost } from "../host-detail.ts";
+import { hostDetail } from "../host-detail.ts";
+import { matchingHost } from "../../decide/dns-name.ts";
 import { hostRow } from "../host-row.ts";
 import { compareRows } from "../row-order.ts";
 import { ClusterWatch, type ClusterSource, type ReaderRuntime } from "./cluster-watch.ts";
@@ -33,6 +34,7 @@ import { endpointCounts, type HostLookup } from "./host-lookups.ts";
 import type { OperatorLiveness } from "./lease-monitor.ts";
 import { suspectOperators } from "./suspect-operators.ts";
 import { denials, missingPermissions, type WatchedFacts } from "./watched-facts.ts";
+import { knownServers } from "../known-servers.ts";
 
 /** A fleet that has been read. No method fails because a cluster does. */
 export interface FleetView {
@@ -225,7 +227,8 @@ export class FleetReader implements FleetView {
   }
 
   #matchingHost(name: string): string {
-    return matchingHost(name, this.#facts.clusters, [...this.#rows.keys()]);
+    const zones = this.#facts.clusters.flatMap(knownServers).map(({ zone }) => zone);
+    return matchingHost(name, zones, [...this.#rows.keys()]);
   }
 
   #lookups(host: string): readonly HostLookup[] {
