@@ -1,5 +1,4 @@
 import { setMaxListeners } from "node:events";
-import { mayBeStored, StorageError, type Storage } from "./storage/storage.ts";
 import {
   badRequest,
   internalError,
@@ -10,25 +9,26 @@ import {
   unauthorized,
 } from "@meridian/kube";
 import type { Endpoint, HttpHandler, HttpRequest, HttpResponse, Runtime } from "@meridian/runtime";
-import { RequestCounts } from "./admin/request-counts.ts";
-import { WriteLedger } from "./admin/write-ledger.ts";
-import type { AdmissionPlugin } from "./admission/plugin.ts";
-import { admissionPlugins } from "./admission/plugins.ts";
-import { createAccessControl } from "./auth/create-access-control.ts";
+import type { Authorizer, TokenIdentity } from "./access/identity.ts";
+import { type TokenAlgorithm, TokenSigner } from "./access/token-signer.ts";
 import { authenticate, staticTokens } from "./auth/authenticate.ts";
-import type { Authorizer, TokenIdentity } from "./auth/identity.ts";
-import { type TokenAlgorithm, TokenSigner } from "./auth/service-accounts/token-signer.ts";
-import { startBackground, type BackgroundController } from "./background/start-background.ts";
-import { dispatch } from "./http/dispatch.ts";
-import { servePublicPath } from "./http/health.ts";
+import { createAccessControl } from "./auth/create-access-control.ts";
+import type { AdmissionPlugin } from "./context/admission-plugin.ts";
+import type { ApiContext } from "./context/api-context.ts";
+import { OpenStreams } from "./context/open-streams.ts";
+import { RequestCounts } from "./context/request-counts.ts";
+import { type ServiceRangeOptions, serviceRangesOf } from "./context/service-ranges.ts";
+import { WriteLedger } from "./context/write-ledger.ts";
+import { servePublicPath } from "./discovery/health.ts";
 import { respondStatus, respondText } from "./http/respond.ts";
 import { Warnings } from "./http/warnings.ts";
 import { ObjectStore } from "./objects/object-store.ts";
 import { builtInResources } from "./resource/builtin/built-in-resources.ts";
 import { ResourceRegistry } from "./resource/registry.ts";
-import { type ServiceRangeOptions, serviceRangesOf } from "./service-allocation/ranges.ts";
-import type { ApiContext } from "./verbs/api-context.ts";
-import { OpenStreams } from "./verbs/open-streams.ts";
+import { admissionPlugins } from "./server/admission-plugins.ts";
+import { dispatch } from "./server/dispatch.ts";
+import { startBackground, type BackgroundController } from "./server/start-background.ts";
+import { mayBeStored, StorageError, type Storage } from "./storage/storage.ts";
 
 /** Options for `createApiServer`. */
 export interface ApiServerOptions extends ServiceRangeOptions {

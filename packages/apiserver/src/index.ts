@@ -10,18 +10,18 @@
 export { createApiServer } from "./api-server.ts";
 export type { ApiServer, ApiServerOptions } from "./api-server.ts";
 export { requestBodyBytesMax } from "./http/body.ts";
-export { serviceRangeProblems } from "./service-allocation/ranges.ts";
-export type { ServiceRangeOptions } from "./service-allocation/ranges.ts";
-export type { BackgroundController } from "./background/start-background.ts";
+export { serviceRangeProblems } from "./context/service-ranges.ts";
+export type { ServiceRangeOptions } from "./context/service-ranges.ts";
+export type { BackgroundController } from "./server/start-background.ts";
 export type {
   AuthorizationDecision,
   Authorizer,
   RequestAttributes,
   TokenIdentity,
   UserInfo,
-} from "./auth/identity.ts";
+} from "./access/identity.ts";
 
-export type { TokenAlgorithm } from "./auth/service-accounts/token-signer.ts";
+export type { TokenAlgorithm } from "./access/token-signer.ts";
 
 export {
   StorageError,

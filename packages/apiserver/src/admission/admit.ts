@@ -1,8 +1,8 @@
-import type { UserInfo } from "../auth/identity.ts";
+import type { UserInfo } from "../access/identity.ts";
+import type { AdmissionAttributes, AdmissionHooks, AdmissionRequest } from "../context/admission-plugin.ts";
+import type { ApiContext } from "../context/api-context.ts";
 import type { ApiObject } from "../resource/definition.ts";
 import { mayBeStored } from "../storage/storage.ts";
-import type { ApiContext } from "../verbs/api-context.ts";
-import type { AdmissionAttributes, AdmissionHooks, AdmissionRequest } from "./plugin.ts";
 
 const apiServerUser: UserInfo = { username: "system:apiserver", groups: ["system:masters"] };
 

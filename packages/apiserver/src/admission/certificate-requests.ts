@@ -1,7 +1,7 @@
 import { deepEqual, forbidden, formatTime, type JsonObject } from "@meridian/kube";
+import type { AdmissionPlugin, AdmissionRequest } from "../context/admission-plugin.ts";
+import type { ApiContext } from "../context/api-context.ts";
 import type { ApiObject } from "../resource/definition.ts";
-import type { ApiContext } from "../verbs/api-context.ts";
-import type { AdmissionPlugin, AdmissionRequest } from "./plugin.ts";
 
 const group = "certificates.k8s.io";
 const plural = "certificatesigningrequests";

@@ -1,9 +1,9 @@
 /** The DefaultStorageClass and DefaultIngressClass plugins. */
+import { type AdmissionPlugin, isFor } from "../context/admission-plugin.ts";
+import type { ApiContext } from "../context/api-context.ts";
 import { collectionPrefix } from "../objects/object-store.ts";
 import type { ApiObject } from "../resource/definition.ts";
 import { ingressClassAnnotation } from "../resource/rules/ingress.ts";
-import type { ApiContext } from "../verbs/api-context.ts";
-import { type AdmissionPlugin, isFor } from "./plugin.ts";
 
 const classedResources = [
   {

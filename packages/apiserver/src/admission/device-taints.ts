@@ -1,7 +1,7 @@
 import { formatTime } from "@meridian/kube";
+import { type AdmissionPlugin, isFor } from "../context/admission-plugin.ts";
+import type { ApiContext } from "../context/api-context.ts";
 import { defaulter, each } from "../resource/rules/defaults.ts";
-import type { ApiContext } from "../verbs/api-context.ts";
-import { type AdmissionPlugin, isFor } from "./plugin.ts";
 
 /**
  * Defaults `timeAdded` in the device taints of a ResourceSlice. kube-controller-manager dereferences it to schedule

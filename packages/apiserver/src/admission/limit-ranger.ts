@@ -1,7 +1,7 @@
 import { forbidden, type KubeObject } from "@meridian/kube";
+import { type AdmissionPlugin, isFor } from "../context/admission-plugin.ts";
+import type { ApiContext } from "../context/api-context.ts";
 import { type ApiObject, groupResourceOf } from "../resource/definition.ts";
-import type { ApiContext } from "../verbs/api-context.ts";
-import { type AdmissionPlugin, isFor } from "./plugin.ts";
 import {
   type Amount,
   type Amounts,
@@ -12,7 +12,7 @@ import {
   podTotal,
   type Requirements,
   type ResourceList,
-} from "./resource-amounts.ts";
+} from "../resource/resource-amounts.ts";
 import { listInNamespace } from "./stored-objects.ts";
 
 interface LimitRange extends KubeObject {

@@ -1,5 +1,5 @@
 import type { JsonObject } from "@meridian/kube";
-import { type AdmissionPlugin, isFor } from "./plugin.ts";
+import { type AdmissionPlugin, isFor } from "../context/admission-plugin.ts";
 
 const notReady = { key: "node.kubernetes.io/not-ready", effect: "NoSchedule" };
 

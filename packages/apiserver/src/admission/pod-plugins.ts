@@ -1,12 +1,12 @@
 /** The default admission plugins that set a Pod's priority, tolerations and overhead. */
 import { deepEqual, forbidden, isJsonArray, type Json, type JsonObject } from "@meridian/kube";
+import { type AdmissionPlugin, isFor } from "../context/admission-plugin.ts";
+import type { ApiContext } from "../context/api-context.ts";
 import { collectionPrefix } from "../objects/object-store.ts";
 import { type ApiObject, asJson } from "../resource/definition.ts";
 import { textsOf } from "../resource/rules/checks.ts";
 import { type Field, fieldOf } from "../resource/rules/field.ts";
 import { specOf, withSpec } from "../resource/rules/workloads/object-spec.ts";
-import type { ApiContext } from "../verbs/api-context.ts";
-import { type AdmissionPlugin, isFor } from "./plugin.ts";
 
 /** Resolves a Pod's PriorityClass, and allows only one class to be the default. */
 export function priority(context: ApiContext): AdmissionPlugin {

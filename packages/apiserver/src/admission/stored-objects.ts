@@ -1,7 +1,7 @@
 import type { KubeObject } from "@meridian/kube";
+import type { ApiContext } from "../context/api-context.ts";
 import { collectionPrefix } from "../objects/object-store.ts";
 import type { ApiObject } from "../resource/definition.ts";
-import type { ApiContext } from "../verbs/api-context.ts";
 
 /** Reads a built-in object of the core group. The cast to `T` is unchecked. */
 export async function readCore<T extends KubeObject = ApiObject>(

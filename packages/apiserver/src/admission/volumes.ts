@@ -1,8 +1,8 @@
 import { formatTime, type JsonObject } from "@meridian/kube";
+import { type AdmissionPlugin, isFor } from "../context/admission-plugin.ts";
+import type { ApiContext } from "../context/api-context.ts";
 import type { ApiObject } from "../resource/definition.ts";
 import { protectionFinalizers } from "../resource/rules/volumes.ts";
-import type { ApiContext } from "../verbs/api-context.ts";
-import { type AdmissionPlugin, isFor } from "./plugin.ts";
 
 /** The StorageObjectInUseProtection plugin. The `storage-protection` controller removes its finalizers. */
 export const storageFinalizers: AdmissionPlugin = ({ operation, resource: { definition } }) => {

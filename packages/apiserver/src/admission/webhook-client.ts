@@ -1,8 +1,8 @@
 import { type EndpointSlice, isJsonObject, type JsonObject, type KubeObject } from "@meridian/kube";
 import { formatEndpoint, type HttpClient, messageOf, readBody } from "@meridian/runtime";
+import type { ApiContext } from "../context/api-context.ts";
 import { decodeJson, encodeJson } from "../json/json-text.ts";
 import { reviewVersions } from "../resource/rules/webhook-client-config.ts";
-import type { ApiContext } from "../verbs/api-context.ts";
 import { listInNamespace, readCore } from "./stored-objects.ts";
 
 /** The `clientConfig` of an admission or conversion webhook. */

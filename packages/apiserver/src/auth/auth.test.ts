@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import type { Authorizer } from "../access/identity.ts";
 import { configMap, configMapsPath, TestApi, type TestRequest } from "../testdata/test-api.ts";
-import type { Authorizer } from "./identity.ts";
 
 const as = (token: string): TestRequest => ({ headers: { authorization: `Bearer ${token}` } });
 

@@ -1,7 +1,7 @@
 import { hash, timingSafeEqual } from "node:crypto";
 import type { HttpRequest } from "@meridian/runtime";
-import type { ApiContext } from "../verbs/api-context.ts";
-import { authenticatedGroup, type TokenIdentity, type UserInfo } from "./identity.ts";
+import { authenticatedGroup, type TokenIdentity, type UserInfo } from "../access/identity.ts";
+import type { ApiContext } from "../context/api-context.ts";
 import { issuer, type TokenVerdict, verifyToken } from "./service-accounts/tokens.ts";
 
 /** Returns a function that finds the user of one of `tokens`. */

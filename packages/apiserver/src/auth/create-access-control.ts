@@ -1,6 +1,6 @@
-import type { AccessControl } from "./access-control.ts";
-import { type Authorizer, isMaster } from "./identity.ts";
-import { Policy } from "./rbac/policy.ts";
+import type { AccessControl } from "../access/access-control.ts";
+import { type Authorizer, isMaster } from "../access/identity.ts";
+import { Policy } from "../access/policy.ts";
 import { PolicyCache, type StoreContext } from "./rbac/policy-cache.ts";
 
 export function createAccessControl(context: StoreContext, custom: Authorizer | undefined): AccessControl {

@@ -1,7 +1,7 @@
 import { badRequest, validateDns1123Label, validateDns1123Subdomain } from "@meridian/kube";
 import type { HttpHeaders } from "@meridian/runtime";
-import { type AccessControl, requireAccess } from "./access-control.ts";
-import { authenticatedGroup, serviceAccountGroups, type UserInfo } from "./identity.ts";
+import { type AccessControl, requireAccess } from "../access/access-control.ts";
+import { authenticatedGroup, serviceAccountGroups, type UserInfo } from "../access/identity.ts";
 
 const extraPrefix = "impersonate-extra-";
 const unauthenticatedGroup = "system:unauthenticated";

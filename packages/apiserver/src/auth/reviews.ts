@@ -1,15 +1,15 @@
 import { badRequest, invalid, type Json, type StatusCause } from "@meridian/kube";
 import type { HttpResponse } from "@meridian/runtime";
+import type { AccessControl } from "../access/access-control.ts";
+import type { Authorizer, RequestAttributes, UserInfo } from "../access/identity.ts";
+import type { ApiContext } from "../context/api-context.ts";
 import type { ApiRequest } from "../http/api-request.ts";
 import { decodeBody } from "../http/body.ts";
 import { respond } from "../http/respond.ts";
 import { decodeKind } from "../resource/builtin/message-schema.ts";
 import { asJson, servedApiVersion } from "../resource/definition.ts";
 import { Field } from "../resource/rules/field.ts";
-import type { ApiContext } from "../verbs/api-context.ts";
-import type { AccessControl } from "./access-control.ts";
 import { identifyToken } from "./authenticate.ts";
-import type { Authorizer, RequestAttributes, UserInfo } from "./identity.ts";
 
 /** Creates a review of any kind. It is not stored, but returned with a `status`. @throws StatusError 400, 422. */
 export async function serveReview(context: ApiContext, request: ApiRequest): Promise<HttpResponse> {

@@ -1,5 +1,5 @@
+import type { ApiContext } from "../context/api-context.ts";
 import { Claims } from "../service-allocation/claims.ts";
-import type { ApiContext } from "../verbs/api-context.ts";
 import { retrying } from "./retrying.ts";
 
 const repairEveryMs = 10 * 60_000;

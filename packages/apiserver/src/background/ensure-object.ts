@@ -1,8 +1,8 @@
 import { deepEqual, isAlreadyExists, parseApiVersion } from "@meridian/kube";
+import type { ApiContext } from "../context/api-context.ts";
 import { objectKeyOf, refOf } from "../objects/object-store.ts";
 import type { ApiObject, ServedResource } from "../resource/definition.ts";
 import { serviceAllocation } from "../service-allocation/service-allocation.ts";
-import type { ApiContext } from "../verbs/api-context.ts";
 import { createObject } from "../verbs/create.ts";
 import { updateObject } from "../verbs/update-object.ts";
 import { ignoreNotFound } from "./ignore-not-found.ts";

@@ -1,7 +1,7 @@
 import { isConflict, isNotFound, parseTime } from "@meridian/kube";
+import type { ApiContext } from "../context/api-context.ts";
 import { collectionPrefix, refOf } from "../objects/object-store.ts";
 import { lastSeenOf } from "../resource/builtin/events.ts";
-import type { ApiContext } from "../verbs/api-context.ts";
 import { defaultDeleteOptions } from "../verbs/delete-options.ts";
 import { deleteObject } from "../verbs/delete.ts";
 

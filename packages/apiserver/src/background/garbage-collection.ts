@@ -1,13 +1,13 @@
 import { isConflict, parseApiVersion, type OwnerReference } from "@meridian/kube";
 import { Wakeup } from "@meridian/runtime";
+import type { ApiContext } from "../context/api-context.ts";
+import { listAndWatch, type StoreStep } from "../context/list-and-watch.ts";
 import { storedMetadata } from "../objects/object-codec.ts";
 import { type ObjectRef, rootKey } from "../objects/object-store.ts";
 import type { ApiObject, ServedResource } from "../resource/definition.ts";
-import type { ApiContext } from "../verbs/api-context.ts";
-import { updateObject } from "../verbs/update-object.ts";
-import { deleteObject, foregroundFinalizer, orphanFinalizer } from "../verbs/delete.ts";
 import type { PropagationPolicy } from "../verbs/delete-options.ts";
-import { listAndWatch, type StoreStep } from "./list-and-watch.ts";
+import { deleteObject, foregroundFinalizer, orphanFinalizer } from "../verbs/delete.ts";
+import { updateObject } from "../verbs/update-object.ts";
 import { ignoreNotFound } from "./ignore-not-found.ts";
 import { type GraphNode, nodeOf, ObjectGraph } from "./object-graph.ts";
 

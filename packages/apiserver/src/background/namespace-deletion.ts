@@ -1,11 +1,11 @@
 import { deepEqual, setCondition, type Condition } from "@meridian/kube";
+import type { ApiContext } from "../context/api-context.ts";
+import { listAndWatch } from "../context/list-and-watch.ts";
 import { collectionPrefix, refOf } from "../objects/object-store.ts";
 import { type ApiObject, asObject, type ServedResource, storedResource } from "../resource/definition.ts";
 import { finalizersOf, namespaceFinalizer, withFinalizers } from "../resource/rules/namespace.ts";
-import type { ApiContext } from "../verbs/api-context.ts";
-import { updateObject } from "../verbs/update-object.ts";
 import { deleteObject } from "../verbs/delete.ts";
-import { listAndWatch } from "./list-and-watch.ts";
+import { updateObject } from "../verbs/update-object.ts";
 import { ignoreNotFound } from "./ignore-not-found.ts";
 
 /** The polling interval while a namespace's contents are waiting for their finalizers. */

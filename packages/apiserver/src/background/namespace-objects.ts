@@ -1,8 +1,8 @@
 /** The objects that every namespace has. kube-controller-manager may provide them too; the first to create one wins. */
+import type { ApiContext } from "../context/api-context.ts";
+import type { Reconciler } from "../context/reconciler.ts";
 import { collectionPrefix } from "../objects/object-store.ts";
-import type { ApiContext } from "../verbs/api-context.ts";
 import { ensureObject, type ProvidedObject, resourceOf } from "./ensure-object.ts";
-import type { Reconciler } from "./reconciler.ts";
 
 export function defaultServiceAccounts(context: ApiContext): Reconciler {
   return inEveryNamespace(context, {

@@ -1,5 +1,5 @@
+import type { ApiContext } from "../context/api-context.ts";
 import { permanentNamespaces } from "../resource/rules/namespace.ts";
-import type { ApiContext } from "../verbs/api-context.ts";
 import { ensureObject } from "./ensure-object.ts";
 
 /** Creates the default namespaces if they do not exist. */

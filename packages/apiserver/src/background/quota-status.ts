@@ -2,13 +2,13 @@ import { deepEqual, isConflict, isNotFound } from "@meridian/kube";
 import { Wakeup } from "@meridian/runtime";
 import { storedUsage } from "../admission/quota/stored-usage.ts";
 import { limitedNames, type ResourceQuota } from "../admission/quota/usage.ts";
-import { formatAmount, sum, zero } from "../admission/resource-amounts.ts";
 import { listInNamespace } from "../admission/stored-objects.ts";
+import type { ApiContext } from "../context/api-context.ts";
+import { listAndWatch } from "../context/list-and-watch.ts";
 import { collectionPrefix, refOf, rootKey } from "../objects/object-store.ts";
 import { asObject, type ServedResource } from "../resource/definition.ts";
-import type { ApiContext } from "../verbs/api-context.ts";
+import { formatAmount, sum, zero } from "../resource/resource-amounts.ts";
 import { updateObject } from "../verbs/update-object.ts";
-import { listAndWatch } from "./list-and-watch.ts";
 
 /** The pause after each round, so that a burst of writes causes one recount. */
 const throttleMs = 100;

@@ -1,5 +1,5 @@
 import { isConflict, isNotFound, StatusError } from "@meridian/kube";
-import type { ApiContext } from "../verbs/api-context.ts";
+import type { ApiContext } from "../context/api-context.ts";
 
 const retryMs = 1_000;
 

@@ -1,12 +1,12 @@
 import type { JsonObject } from "@meridian/kube";
+import type { ApiContext } from "../context/api-context.ts";
+import type { Reconciler } from "../context/reconciler.ts";
 import { collectionPrefix } from "../objects/object-store.ts";
 import type { ApiObject } from "../resource/definition.ts";
 import { protectionFinalizers } from "../resource/rules/volumes.ts";
-import type { ApiContext } from "../verbs/api-context.ts";
 import { updateObject } from "../verbs/update-object.ts";
 import { resourceOf } from "./ensure-object.ts";
 import { ignoreNotFound } from "./ignore-not-found.ts";
-import type { Reconciler } from "./reconciler.ts";
 
 /**
  * Removes the protection finalizers of deleted volumes, claims and VolumeAttributesClasses that are no longer in use, so that they can be deleted

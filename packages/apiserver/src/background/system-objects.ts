@@ -1,14 +1,14 @@
 /** The objects that kube-apiserver creates for itself. */
 import { formatTime, type JsonObject } from "@meridian/kube";
 import type { Endpoint } from "@meridian/runtime";
+import type { ApiContext } from "../context/api-context.ts";
+import type { Reconciler } from "../context/reconciler.ts";
+import { ipRange } from "../context/service-ranges.ts";
 import type { ApiObject } from "../resource/definition.ts";
 import { familyOf } from "../resource/rules/addresses.ts";
 import { systemPriorities } from "../resource/rules/nodes.ts";
-import { ipRange } from "../service-allocation/ranges.ts";
-import type { ApiContext } from "../verbs/api-context.ts";
 import { updateObject } from "../verbs/update-object.ts";
 import { ensureObject, type ProvidedObject, resourceOf, storageKeyOf } from "./ensure-object.ts";
-import type { Reconciler } from "./reconciler.ts";
 
 const name = "kubernetes";
 const namespace = "default";

@@ -14,8 +14,8 @@ import {
   type WebhookClient,
   type WebhookClientConfig,
 } from "../admission/webhook-client.ts";
+import { parseMetadata } from "../decoding/decode-object.ts";
 import { type ApiObject, asObject, type ConvertObjects } from "../resource/definition.ts";
-import { parseMetadata } from "../verbs/decode-object.ts";
 
 interface ConversionWebhook {
   readonly clientConfig: WebhookClientConfig;

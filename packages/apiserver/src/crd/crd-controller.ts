@@ -8,15 +8,15 @@ import {
   type CustomResourceDefinition,
 } from "@meridian/kube";
 import { WebhookClient } from "../admission/webhook-client.ts";
-import { listAndWatch, type StoreStep } from "../background/list-and-watch.ts";
 import { ignoreNotFound } from "../background/ignore-not-found.ts";
+import type { ApiContext } from "../context/api-context.ts";
+import { listAndWatch, type StoreStep } from "../context/list-and-watch.ts";
 import { collectionPrefix, refOf } from "../objects/object-store.ts";
 import { asDefinition, cleanupFinalizer } from "../resource/builtin/custom-resource-definitions.ts";
 import { type ApiObject, asObject, type ServedResource, storedResource } from "../resource/definition.ts";
-import type { ApiContext } from "../verbs/api-context.ts";
-import { updateObject } from "../verbs/update-object.ts";
-import { deleteObject } from "../verbs/delete.ts";
 import { defaultDeleteOptions } from "../verbs/delete-options.ts";
+import { deleteObject } from "../verbs/delete.ts";
+import { updateObject } from "../verbs/update-object.ts";
 import { decideNames, heldNames, type TakenNames } from "./accepted-names.ts";
 import { webhookConversion } from "./conversion-webhook.ts";
 import { definitionOfCrd } from "./definition-of-crd.ts";

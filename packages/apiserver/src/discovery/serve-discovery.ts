@@ -1,11 +1,11 @@
 import { apiVersionOf, notAcceptable } from "@meridian/kube";
 import type { HttpRequest, HttpResponse } from "@meridian/runtime";
+import type { ApiContext } from "../context/api-context.ts";
 import { hashed, respondWithEtag } from "../http/etag.ts";
 import { parseAccept } from "../http/media-type.ts";
 import { negotiate } from "../http/negotiation.ts";
 import { respond } from "../http/respond.ts";
 import type { ApiGroup } from "../resource/registry.ts";
-import type { ApiContext } from "../verbs/api-context.ts";
 import { aggregatedDiscovery } from "./aggregated-document.ts";
 import { apiGroup, apiGroupList, apiResourceList, apiVersions } from "./legacy-documents.ts";
 

@@ -1,5 +1,5 @@
 import type { HttpRequest } from "@meridian/runtime";
-import type { UserInfo } from "../auth/identity.ts";
+import type { UserInfo } from "../access/identity.ts";
 import type { ServedResource } from "../resource/definition.ts";
 import type { ApiPath } from "./api-path.ts";
 import type { AcceptedForm } from "./negotiation.ts";

@@ -1,5 +1,5 @@
 import { parseFieldSelector } from "@meridian/kube";
-import type { RequestAttributes } from "../auth/identity.ts";
+import type { RequestAttributes } from "../access/identity.ts";
 import type { ApiPath } from "./api-path.ts";
 import { isTrue } from "./query-flag.ts";
 

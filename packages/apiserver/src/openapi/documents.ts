@@ -1,5 +1,5 @@
+import { serverVersion } from "../discovery/health.ts";
 import { hashed, type HashedDocument } from "../http/etag.ts";
-import { serverVersion } from "../http/health.ts";
 import { encodeJson } from "../json/json-text.ts";
 import type { ServedResource } from "../resource/definition.ts";
 import type { ResourceRegistry } from "../resource/registry.ts";

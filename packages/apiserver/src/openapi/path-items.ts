@@ -1,6 +1,6 @@
 import { parseApiVersion } from "@meridian/kube";
 import { builtInKinds, type SubresourceDescription } from "@meridian/kube/built-in";
-import { ownHandler } from "../http/own-handlers.ts";
+import { ownHandler } from "../discovery/own-handlers.ts";
 import { type ServedResource, servedApiVersion, subresourcesOf } from "../resource/definition.ts";
 import { messageSchemaName, metaPrefix, type OpenApiNode, schemaRef } from "./built-in-schemas.ts";
 import { listSchemaName, schemaName } from "./schema-document.ts";

@@ -1,10 +1,10 @@
 import { notAcceptable } from "@meridian/kube";
 import type { HttpRequest, HttpResponse } from "@meridian/runtime";
+import type { ApiContext } from "../context/api-context.ts";
 import { type HashedDocument, respondWithEtag } from "../http/etag.ts";
 import { parseAccept } from "../http/media-type.ts";
 import { respond } from "../http/respond.ts";
 import type { ResourceRegistry } from "../resource/registry.ts";
-import type { ApiContext } from "../verbs/api-context.ts";
 import { apiInfo, OpenApiDocuments } from "./documents.ts";
 
 const documentsOf = new WeakMap<ResourceRegistry, OpenApiDocuments>();

@@ -1,10 +1,10 @@
 import { conflict, invalid, notFound, notSupported, required, serverTimeout } from "@meridian/kube";
+import type { ApiContext } from "../context/api-context.ts";
 import { refOf } from "../objects/object-store.ts";
 import type { ApiObject } from "../resource/definition.ts";
-import type { VerbHandler } from "../verbs/verb-handler.ts";
-import type { ApiContext } from "../verbs/api-context.ts";
 import { checkPreconditions } from "../verbs/delete.ts";
 import { attemptsMax } from "../verbs/update-object.ts";
+import type { VerbHandler } from "../verbs/verb-handler.ts";
 import { type Pod, withPodCondition } from "./pod-conditions.ts";
 import { podActionHandler } from "./serve-action.ts";
 

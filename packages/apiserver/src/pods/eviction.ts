@@ -8,15 +8,15 @@ import {
   StatusError,
   tooManyRequests,
 } from "@meridian/kube";
+import type { ApiContext } from "../context/api-context.ts";
 import { collectionPrefix, refOf } from "../objects/object-store.ts";
 import type { ApiObject } from "../resource/definition.ts";
-import type { VerbHandler } from "../verbs/verb-handler.ts";
 import { specOf } from "../resource/rules/workloads/object-spec.ts";
 import { selects } from "../resource/rules/workloads/pod-selector.ts";
-import type { ApiContext } from "../verbs/api-context.ts";
-import { checkPreconditions, deleteObject } from "../verbs/delete.ts";
 import { deleteOptionsOf } from "../verbs/delete-options.ts";
+import { checkPreconditions, deleteObject } from "../verbs/delete.ts";
 import { updateObject } from "../verbs/update-object.ts";
+import type { VerbHandler } from "../verbs/verb-handler.ts";
 import { type Pod, withPodCondition } from "./pod-conditions.ts";
 import { podActionHandler } from "./serve-action.ts";
 

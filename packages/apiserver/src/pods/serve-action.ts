@@ -1,14 +1,14 @@
 import { badRequest, successStatus } from "@meridian/kube";
 import type { HttpResponse } from "@meridian/runtime";
 import { admit } from "../admission/admit.ts";
+import type { ApiContext } from "../context/api-context.ts";
+import { parseWriteOptions } from "../decoding/write-options.ts";
 import type { ApiRequest } from "../http/api-request.ts";
 import { decodeBody } from "../http/body.ts";
 import { respond } from "../http/respond.ts";
 import { decodeKind } from "../resource/builtin/message-schema.ts";
 import type { ApiObject } from "../resource/definition.ts";
 import type { VerbHandler } from "../verbs/verb-handler.ts";
-import type { ApiContext } from "../verbs/api-context.ts";
-import { parseWriteOptions } from "../verbs/write-options.ts";
 
 /** A request body that acts on a Pod and is not stored. */
 interface PodAction {

@@ -4,11 +4,11 @@
  * is an IPAddress object. A crash can leave a claim without a Service, but never a Service without a claim.
  */
 import { formatTime, type ObjectMeta, parseTime } from "@meridian/kube";
+import type { ApiContext } from "../context/api-context.ts";
 import { collectionPrefix, type ObjectRef, refOf, rootKey } from "../objects/object-store.ts";
 import type { ServedResource } from "../resource/definition.ts";
 import { familyOf } from "../resource/rules/addresses.ts";
 import type { Revision, StoredRecord } from "../storage/storage.ts";
-import type { ApiContext } from "../verbs/api-context.ts";
 import { type Allocation, allocationsOf } from "./service-spec.ts";
 
 const ipPrefix = `${rootKey}networking.k8s.io/ipaddresses/`;

@@ -6,14 +6,14 @@ import {
   type StatusCause,
   StatusError,
 } from "@meridian/kube";
-import { type AdmissionPlugin, type AdmissionRequest, isFor } from "../admission/plugin.ts";
+import { type AdmissionPlugin, type AdmissionRequest, isFor } from "../context/admission-plugin.ts";
+import type { ApiContext } from "../context/api-context.ts";
+import { candidates, familiesOf, ipRange, portRange, type Range } from "../context/service-ranges.ts";
+import { defaultObject, validateObject } from "../decoding/prepare-object.ts";
 import { collectionPrefix, type ObjectRef, refOf } from "../objects/object-store.ts";
 import type { ApiObject } from "../resource/definition.ts";
 import { familyOf } from "../resource/rules/addresses.ts";
-import type { ApiContext } from "../verbs/api-context.ts";
-import { defaultObject, validateObject } from "../verbs/prepare-object.ts";
 import { Claims } from "./claims.ts";
-import { candidates, familiesOf, ipRange, portRange, type Range } from "./ranges.ts";
 import {
   type Allocation,
   allocationsOf,

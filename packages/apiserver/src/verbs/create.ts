@@ -13,21 +13,21 @@ import {
   required,
 } from "@meridian/kube";
 import type { HttpResponse } from "@meridian/runtime";
-import { extended } from "../extended.ts";
 import { type Admission, admit } from "../admission/admit.ts";
 import { recordUpdate } from "../apply/record-update.ts";
+import type { ApiContext } from "../context/api-context.ts";
+import { checkFields, objectOfBody } from "../decoding/decode-object.ts";
+import { checkTypes, completeObject, defaultObject, validateObject } from "../decoding/prepare-object.ts";
+import { parseWriteOptions } from "../decoding/write-options.ts";
+import { extended } from "../extended.ts";
 import type { ApiRequest } from "../http/api-request.ts";
 import { decodeBody } from "../http/body.ts";
 import type { Warnings } from "../http/warnings.ts";
 import { refOf } from "../objects/object-store.ts";
 import { type ApiObject, asObject, groupResourceOf, type ServedResource } from "../resource/definition.ts";
-import type { ApiContext } from "./api-context.ts";
-import { checkFields, objectOfBody } from "./decode-object.ts";
 import { warnAboutFinalizers } from "./finalizer-warnings.ts";
 import { respondObject } from "./respond-object.ts";
-import { checkTypes, completeObject, defaultObject, validateObject } from "./prepare-object.ts";
 import { withManagedFieldsOf } from "./update-object.ts";
-import { parseWriteOptions } from "./write-options.ts";
 
 /** `POST` on a collection. */
 export async function serveCreate(context: ApiContext, request: ApiRequest): Promise<HttpResponse> {

@@ -1,12 +1,12 @@
 import { isNotFound } from "@meridian/kube";
 import type { HttpResponse } from "@meridian/runtime";
+import type { ApiContext } from "../context/api-context.ts";
 import type { ApiRequest } from "../http/api-request.ts";
 import { refOf } from "../objects/object-store.ts";
 import { parseSelection } from "../objects/selection.ts";
 import type { StoredRecord } from "../storage/storage.ts";
-import type { ApiContext } from "./api-context.ts";
-import { deleteObject } from "./delete.ts";
 import { parseDeleteOptions } from "./delete-options.ts";
+import { deleteObject } from "./delete.ts";
 import { parseListQuery } from "./list-options.ts";
 import { listPage } from "./list.ts";
 import { respondPage } from "./respond-page.ts";

@@ -10,14 +10,14 @@ import {
 } from "@meridian/kube";
 import type { HttpResponse } from "@meridian/runtime";
 import { admit } from "../admission/admit.ts";
+import type { ApiContext } from "../context/api-context.ts";
 import type { ApiRequest } from "../http/api-request.ts";
 import { respond } from "../http/respond.ts";
 import type { ObjectRef, StoredObject } from "../objects/object-store.ts";
 import { type ApiObject, groupResourceOf, type ServedResource } from "../resource/definition.ts";
-import type { ApiContext } from "./api-context.ts";
-import { attemptsMax, canBeRemoved } from "./update-object.ts";
 import { type DeleteOptions, parseDeleteOptions } from "./delete-options.ts";
 import { respondObject } from "./respond-object.ts";
+import { attemptsMax, canBeRemoved } from "./update-object.ts";
 import { refOfPath } from "./update.ts";
 
 /** `DELETE` of an object. */

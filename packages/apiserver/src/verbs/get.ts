@@ -1,9 +1,9 @@
 import { badRequest, notFound } from "@meridian/kube";
 import type { HttpResponse } from "@meridian/runtime";
+import type { ApiContext } from "../context/api-context.ts";
 import type { ApiRequest } from "../http/api-request.ts";
 import { parseResourceVersion } from "../objects/resource-version.ts";
 import { groupResourceOf } from "../resource/definition.ts";
-import type { ApiContext } from "./api-context.ts";
 import { waitForRevision } from "./list.ts";
 import { respondRecord } from "./respond-object.ts";
 import { refOfPath } from "./update.ts";

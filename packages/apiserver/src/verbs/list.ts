@@ -1,12 +1,12 @@
 import { expired, serviceUnavailable, tooLargeResourceVersion } from "@meridian/kube";
 import type { HttpResponse } from "@meridian/runtime";
+import type { ApiContext } from "../context/api-context.ts";
 import type { ApiRequest } from "../http/api-request.ts";
 import { collectionPrefix, objectKeyOf } from "../objects/object-store.ts";
-import { parseSelection, recordFilter, type Selection } from "../objects/selection.ts";
 import { resourceVersionOf } from "../objects/resource-version.ts";
+import { parseSelection, recordFilter, type Selection } from "../objects/selection.ts";
 import type { ServedResource } from "../resource/definition.ts";
 import { type Revision, StorageError, type StoredRecord } from "../storage/storage.ts";
-import type { ApiContext } from "./api-context.ts";
 import { type ContinuePoint, formatContinue, parseContinue } from "./continue-token.ts";
 import { type ListQuery, parseListQuery } from "./list-options.ts";
 import { type ListPage, respondPage } from "./respond-page.ts";

@@ -12,18 +12,18 @@ import {
   jsonText,
 } from "@meridian/kube";
 import type { HttpResponse } from "@meridian/runtime";
-import { serveApply } from "../apply/serve-apply.ts";
+import type { ApiContext } from "../context/api-context.ts";
+import { fieldProblems, objectOfBody, strictErrorText } from "../decoding/decode-object.ts";
+import { parseWriteOptions, type WriteOptions } from "../decoding/write-options.ts";
 import type { ApiRequest } from "../http/api-request.ts";
 import { bodyText, decodeJsonText, decodeYamlText } from "../http/body.ts";
 import { parseMediaType } from "../http/media-type.ts";
 import type { DecodedJson } from "../json/json-text.ts";
 import { type ApiObject, asJson, type ServedResource } from "../resource/definition.ts";
-import type { ApiContext } from "./api-context.ts";
-import { updateObject } from "./update-object.ts";
-import { fieldProblems, objectOfBody, strictErrorText } from "./decode-object.ts";
 import { respondObject } from "./respond-object.ts";
+import { serveApply } from "./serve-apply.ts";
+import { updateObject } from "./update-object.ts";
 import { refOfPath, writeTargetOf } from "./update.ts";
-import { parseWriteOptions, type WriteOptions } from "./write-options.ts";
 
 export type PatchType = "json" | "merge" | "strategic" | "apply";
 

@@ -1,5 +1,6 @@
 import { badRequest } from "@meridian/kube";
 import type { HttpResponse } from "@meridian/runtime";
+import type { ApiContext } from "../context/api-context.ts";
 import type { ApiRequest } from "../http/api-request.ts";
 import { isPlainJson } from "../http/negotiation.ts";
 import { joined } from "../http/pieces.ts";
@@ -10,7 +11,6 @@ import type { ApiObject } from "../resource/definition.ts";
 import { partialObject } from "../resource/partial-object.ts";
 import { type IncludeObject, tableOf } from "../resource/table.ts";
 import type { Revision, StoredRecord } from "../storage/storage.ts";
-import type { ApiContext } from "./api-context.ts";
 
 /** Responds with one object in the negotiated representation. */
 export function respondObject(

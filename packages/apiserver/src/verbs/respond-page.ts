@@ -1,4 +1,5 @@
 import type { HttpResponse } from "@meridian/runtime";
+import type { ApiContext } from "../context/api-context.ts";
 import type { ApiRequest } from "../http/api-request.ts";
 import { isPlainJson } from "../http/negotiation.ts";
 import { chunksOf, joined } from "../http/pieces.ts";
@@ -9,7 +10,6 @@ import { type ApiObject, type ServedResource, servedApiVersion } from "../resour
 import { partialObject } from "../resource/partial-object.ts";
 import { tableOf } from "../resource/table.ts";
 import type { StoredRecord } from "../storage/storage.ts";
-import type { ApiContext } from "./api-context.ts";
 import { includeObjectOf } from "./respond-object.ts";
 
 export interface ListPage {

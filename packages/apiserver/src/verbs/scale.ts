@@ -13,6 +13,9 @@ import {
 } from "@meridian/kube";
 import type { HttpResponse } from "@meridian/runtime";
 import { applyConfiguration } from "../apply/apply-configuration.ts";
+import type { ApiContext } from "../context/api-context.ts";
+import { parseMetadata } from "../decoding/decode-object.ts";
+import { parseWriteOptions } from "../decoding/write-options.ts";
 import type { ApiRequest } from "../http/api-request.ts";
 import { decodeBody } from "../http/body.ts";
 import { respond } from "../http/respond.ts";
@@ -23,13 +26,10 @@ import {
   groupResourceOf,
   type ScalePaths,
 } from "../resource/definition.ts";
-import type { ApiContext } from "./api-context.ts";
-import { updateObject, withManagedFieldsOf } from "./update-object.ts";
-import { parseMetadata } from "./decode-object.ts";
 import { serveGet } from "./get.ts";
 import { applyPatchBody, patchTypeOf } from "./patch.ts";
+import { updateObject, withManagedFieldsOf } from "./update-object.ts";
 import { refOfPath } from "./update.ts";
-import { parseWriteOptions } from "./write-options.ts";
 
 /** Serves the `scale` subresource, which exposes any scalable kind's replica count as an autoscaling/v1 Scale. */
 export async function serveScale(

@@ -9,16 +9,16 @@ import {
   serverTimeout,
   unknownPath,
 } from "@meridian/kube";
-import { extended } from "../extended.ts";
 import { type Admission, admit } from "../admission/admit.ts";
 import { recordUpdate } from "../apply/record-update.ts";
+import type { ApiContext } from "../context/api-context.ts";
+import { checkTypes, completeObject, defaultObject, validateObject } from "../decoding/prepare-object.ts";
+import { extended } from "../extended.ts";
 import type { Warnings } from "../http/warnings.ts";
 import { needsMigration } from "../objects/conversion.ts";
 import type { ObjectRef, StoredObject } from "../objects/object-store.ts";
 import { type ApiObject, groupResourceOf, type ServedResource } from "../resource/definition.ts";
-import type { ApiContext } from "./api-context.ts";
 import { warnAboutFinalizers } from "./finalizer-warnings.ts";
-import { checkTypes, completeObject, defaultObject, validateObject } from "./prepare-object.ts";
 
 /** Which part of an object a write may change: `object`, `status`, or one of the kind's own subresources. */
 export type WriteTarget = string;

@@ -1,13 +1,13 @@
 import { badRequest } from "@meridian/kube";
 import type { HttpResponse } from "@meridian/runtime";
+import type { ApiContext } from "../context/api-context.ts";
+import { checkFields, objectOfBody } from "../decoding/decode-object.ts";
+import { parseWriteOptions } from "../decoding/write-options.ts";
 import type { ApiRequest } from "../http/api-request.ts";
 import { decodeBody } from "../http/body.ts";
-import type { ApiContext } from "./api-context.ts";
-import { updateObject, type WriteTarget } from "./update-object.ts";
 import { createObject } from "./create.ts";
-import { checkFields, objectOfBody } from "./decode-object.ts";
 import { respondObject } from "./respond-object.ts";
-import { parseWriteOptions } from "./write-options.ts";
+import { updateObject, type WriteTarget } from "./update-object.ts";
 
 /** `PUT` of an object, or of a subresource that has the same kind. */
 export async function serveUpdate(context: ApiContext, request: ApiRequest): Promise<HttpResponse> {

@@ -1,6 +1,6 @@
 import type { HttpResponse } from "@meridian/runtime";
+import type { ApiContext } from "../context/api-context.ts";
 import type { ApiRequest } from "../http/api-request.ts";
-import type { ApiContext } from "./api-context.ts";
 
 /** Serves an authorized request. It gets only the verbs that discovery lists. */
 export type VerbHandler = (context: ApiContext, request: ApiRequest, verb: string) => Promise<HttpResponse>;

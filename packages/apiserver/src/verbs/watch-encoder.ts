@@ -1,4 +1,5 @@
 import type { Status } from "@meridian/kube";
+import type { ApiContext } from "../context/api-context.ts";
 import type { ApiRequest } from "../http/api-request.ts";
 import { chunksOf, joined } from "../http/pieces.ts";
 import { encodeJson } from "../json/json-text.ts";
@@ -10,7 +11,6 @@ import { type ApiObject, servedApiVersion } from "../resource/definition.ts";
 import { partialObject } from "../resource/partial-object.ts";
 import { type IncludeObject, tableOf } from "../resource/table.ts";
 import type { Revision, StorageEvent, StoredRecord } from "../storage/storage.ts";
-import type { ApiContext } from "./api-context.ts";
 import { includeObjectOf } from "./respond-object.ts";
 
 const lineStart = (type: string): Uint8Array => Buffer.from(`{"type":"${type}","object":`);

@@ -1,5 +1,6 @@
 import { StatusError, tooOldResourceVersion } from "@meridian/kube";
 import { type HttpResponse, Wakeup } from "@meridian/runtime";
+import type { ApiContext } from "../context/api-context.ts";
 import type { ApiRequest } from "../http/api-request.ts";
 import { respondBody } from "../http/respond.ts";
 import { convertEvents } from "../objects/conversion.ts";
@@ -8,7 +9,6 @@ import { resourceVersionOf } from "../objects/resource-version.ts";
 import { parseSelection, type Selection } from "../objects/selection.ts";
 import type { ServedResource } from "../resource/definition.ts";
 import { type Revision, StorageError, type WatchBatch } from "../storage/storage.ts";
-import type { ApiContext } from "./api-context.ts";
 import { parseWatchQuery, type WatchQuery } from "./list-options.ts";
 import { waitForRevision } from "./list.ts";
 import { WatchEncoder } from "./watch-encoder.ts";

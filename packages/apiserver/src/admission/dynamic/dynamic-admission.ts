@@ -1,8 +1,8 @@
+import type { AdmissionHooks, AdmissionPlugin } from "../../context/admission-plugin.ts";
+import type { ApiContext } from "../../context/api-context.ts";
 import { rootKey } from "../../objects/object-store.ts";
 import type { ApiObject } from "../../resource/definition.ts";
 import type { StoredRecord } from "../../storage/storage.ts";
-import type { ApiContext } from "../../verbs/api-context.ts";
-import type { AdmissionHooks, AdmissionPlugin } from "../plugin.ts";
 import { readCore } from "../stored-objects.ts";
 import { WebhookClient } from "../webhook-client.ts";
 import {

@@ -5,7 +5,7 @@ import {
   type PolicyExpression,
   PolicyScope,
 } from "@meridian/kube";
-import { serviceAccountUser } from "../../auth/identity.ts";
+import { serviceAccountUser } from "../../access/identity.ts";
 import { type ApiObject, asJson } from "../../resource/definition.ts";
 import type { NamedExpression, Policy } from "./configuration.ts";
 import type { Review, Reviewer } from "./review.ts";

@@ -1,7 +1,7 @@
 import { labelSelectorFromSpec, type LabelSelectorSpec, matchesLabels } from "@meridian/kube";
+import type { AdmissionAttributes } from "../../context/admission-plugin.ts";
 import type { ApiObject, ServedResource } from "../../resource/definition.ts";
 import type { ResourceRegistry } from "../../resource/registry.ts";
-import type { AdmissionAttributes } from "../plugin.ts";
 import type { MatchResources, Rule } from "./configuration.ts";
 
 /**

@@ -1,8 +1,8 @@
 import { deepEqual, forbiddenField, invalid, parseApiVersion } from "@meridian/kube";
-import { isMaster } from "../../auth/identity.ts";
+import { isMaster } from "../../access/identity.ts";
+import type { AdmissionPlugin } from "../../context/admission-plugin.ts";
+import type { ApiContext } from "../../context/api-context.ts";
 import type { ApiObject } from "../../resource/definition.ts";
-import type { ApiContext } from "../../verbs/api-context.ts";
-import type { AdmissionPlugin } from "../plugin.ts";
 import { configurationGroup, type Policy, type PolicyBinding } from "./configuration.ts";
 
 /** The read access that the author of a policy or binding needs. */

@@ -6,11 +6,11 @@ import {
   type JsonObject,
   parseApiVersion,
 } from "@meridian/kube";
+import type { AdmissionRequest } from "../../context/admission-plugin.ts";
+import type { ApiContext } from "../../context/api-context.ts";
+import { parseMetadata } from "../../decoding/decode-object.ts";
+import { checkTypes, defaultObject } from "../../decoding/prepare-object.ts";
 import { type ApiObject, asJson, asObject, type ServedResource } from "../../resource/definition.ts";
-import type { ApiContext } from "../../verbs/api-context.ts";
-import { parseMetadata } from "../../verbs/decode-object.ts";
-import { checkTypes, defaultObject } from "../../verbs/prepare-object.ts";
-import type { AdmissionRequest } from "../plugin.ts";
 import type { MatchResources } from "./configuration.ts";
 import { matchesSelectors, matchRules } from "./matching.ts";
 

@@ -1,6 +1,6 @@
+import type { ApiContext } from "../../context/api-context.ts";
+import type { ResourceList } from "../../resource/resource-amounts.ts";
 import type { Revision, StoredRecord } from "../../storage/storage.ts";
-import type { ApiContext } from "../../verbs/api-context.ts";
-import type { ResourceList } from "../resource-amounts.ts";
 
 /** Announces a write in progress to the quota checks of all servers. Stored as JSON, outside the API's objects. */
 export interface Reservation {

@@ -1,9 +1,8 @@
 import { forbidden } from "@meridian/kube";
+import { type AdmissionPlugin, type AdmissionRequest, isFor } from "../../context/admission-plugin.ts";
+import type { ApiContext } from "../../context/api-context.ts";
 import { objectKeyOf, refOf } from "../../objects/object-store.ts";
 import { type ApiObject, groupResourceOf } from "../../resource/definition.ts";
-import type { Revision } from "../../storage/storage.ts";
-import type { ApiContext } from "../../verbs/api-context.ts";
-import { type AdmissionPlugin, type AdmissionRequest, isFor } from "../plugin.ts";
 import {
   type Amounts,
   amountsOf,
@@ -12,7 +11,8 @@ import {
   resourceListOf,
   sum,
   zero,
-} from "../resource-amounts.ts";
+} from "../../resource/resource-amounts.ts";
+import type { Revision } from "../../storage/storage.ts";
 import { listInNamespace } from "../stored-objects.ts";
 import { earlierReservations, type Reservation, reserve } from "./reservations.ts";
 import { storedUsage } from "./stored-usage.ts";

@@ -1,8 +1,8 @@
+import type { ApiContext } from "../../context/api-context.ts";
 import { collectionPrefix } from "../../objects/object-store.ts";
 import { type ApiObject, type ResourceDefinition, storedResource } from "../../resource/definition.ts";
+import type { Amounts } from "../../resource/resource-amounts.ts";
 import type { Revision } from "../../storage/storage.ts";
-import type { ApiContext } from "../../verbs/api-context.ts";
-import type { Amounts } from "../resource-amounts.ts";
 import { inScope, type ResourceQuota, usageOf } from "./usage.ts";
 
 /** Decoded objects are shared and immutable, so each is measured once. */

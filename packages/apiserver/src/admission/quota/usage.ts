@@ -12,7 +12,7 @@ import {
   type Requirements,
   type ResourceList,
   sum,
-} from "../resource-amounts.ts";
+} from "../../resource/resource-amounts.ts";
 
 export interface ResourceQuota extends KubeObject {
   readonly spec?: {

@@ -5,11 +5,11 @@ import {
   labelSelectorFromSpec,
   matchesLabels,
 } from "@meridian/kube";
-import type { Reconciler } from "../../background/reconciler.ts";
+import type { ApiContext } from "../../context/api-context.ts";
+import type { Reconciler } from "../../context/reconciler.ts";
 import { collectionPrefix } from "../../objects/object-store.ts";
-import type { ApiContext } from "../../verbs/api-context.ts";
+import { type PolicyRule, rbacResource, type Role, ruleKey } from "../../resource/rbac-objects.ts";
 import { updateObject } from "../../verbs/update-object.ts";
-import { type PolicyRule, rbacResource, type Role, ruleKey } from "./rbac-objects.ts";
 
 /**
  * Keeps the rules of aggregated ClusterRoles up to date. It leaves the order of rules alone,

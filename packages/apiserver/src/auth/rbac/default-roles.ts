@@ -1,6 +1,12 @@
+import {
+  type Binding,
+  type PolicyRule,
+  rbacGroup,
+  type Role,
+  type Subject,
+} from "../../resource/rbac-objects.ts";
 import { aggregatedRules } from "./aggregation.ts";
 import { aggregationTable, bindingTable, roleTable } from "./default-roles.generated.ts";
-import { type Binding, type PolicyRule, rbacGroup, type Role, type Subject } from "./rbac-objects.ts";
 
 /** Set to `"false"` on a default role or binding to keep the server from restoring it. */
 export const autoUpdateAnnotation = "rbac.authorization.kubernetes.io/autoupdate";

@@ -1,11 +1,18 @@
 import { deepEqual, forbidden, type KubeObject, notFound, type StatusError } from "@meridian/kube";
-import type { AdmissionPlugin, AdmissionRequest } from "../../admission/plugin.ts";
+import type { AccessControl } from "../../access/access-control.ts";
+import { isMaster, listText } from "../../access/identity.ts";
+import { allows, type Permission, permissionsGrantedBy } from "../../access/permission.ts";
+import type { Policy } from "../../access/policy.ts";
+import type { AdmissionPlugin, AdmissionRequest } from "../../context/admission-plugin.ts";
 import { groupResourceOf } from "../../resource/definition.ts";
-import type { AccessControl } from "../access-control.ts";
-import { isMaster, listText } from "../identity.ts";
-import { allows, type Permission, permissionsGrantedBy } from "./permission.ts";
-import type { Policy } from "./policy.ts";
-import { type Binding, isRole, pluralOf, type PolicyRule, rbacGroup, type Role } from "./rbac-objects.ts";
+import {
+  type Binding,
+  isRole,
+  pluralOf,
+  type PolicyRule,
+  rbacGroup,
+  type Role,
+} from "../../resource/rbac-objects.ts";
 
 /** A rule grants the product of its lists, so a small role can stand for billions of permissions. */
 const permissionsMax = 100_000;

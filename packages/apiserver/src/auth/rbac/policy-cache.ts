@@ -1,10 +1,10 @@
 import { serviceUnavailable } from "@meridian/kube";
-import { listAndWatch } from "../../background/list-and-watch.ts";
+import { Policy } from "../../access/policy.ts";
+import type { ApiContext } from "../../context/api-context.ts";
+import { listAndWatch } from "../../context/list-and-watch.ts";
 import { rootKey } from "../../objects/object-store.ts";
+import { rbacGroup } from "../../resource/rbac-objects.ts";
 import type { StoredRecord } from "../../storage/storage.ts";
-import type { ApiContext } from "../../verbs/api-context.ts";
-import { Policy } from "./policy.ts";
-import { rbacGroup } from "./rbac-objects.ts";
 
 export type StoreContext = Pick<ApiContext, "objects" | "registry" | "closing">;
 

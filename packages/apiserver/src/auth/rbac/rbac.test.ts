@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { createApiServer } from "../../api-server.ts";
+import type { PolicyRule } from "../../resource/rbac-objects.ts";
 import {
   configMap,
   configMapsPath,
@@ -8,7 +9,6 @@ import {
   TestApi,
   type TestResponse,
 } from "../../testdata/test-api.ts";
-import type { PolicyRule } from "./rbac-objects.ts";
 
 const rbac = "/apis/rbac.authorization.k8s.io/v1";
 const local = `${rbac}/namespaces/default`;

@@ -1,10 +1,10 @@
 import { deepEqual, formatTime } from "@meridian/kube";
+import type { ApiContext } from "../../context/api-context.ts";
 import { refOf } from "../../objects/object-store.ts";
 import { asObject } from "../../resource/definition.ts";
+import { type Binding, rbacResource, type Role, ruleKey, type Subject } from "../../resource/rbac-objects.ts";
 import { StorageError } from "../../storage/storage.ts";
-import type { ApiContext } from "../../verbs/api-context.ts";
 import { autoUpdateAnnotation, defaultRolesAndBindings } from "./default-roles.ts";
-import { type Binding, rbacResource, type Role, ruleKey, type Subject } from "./rbac-objects.ts";
 
 type RbacObject = Role & Binding;
 

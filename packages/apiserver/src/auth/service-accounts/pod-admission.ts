@@ -1,8 +1,8 @@
 import { forbidden, generatedName } from "@meridian/kube";
-import { type AdmissionPlugin, isFor } from "../../admission/plugin.ts";
 import { readCore } from "../../admission/stored-objects.ts";
+import { type AdmissionPlugin, isFor } from "../../context/admission-plugin.ts";
+import type { ApiContext } from "../../context/api-context.ts";
 import type { ApiObject } from "../../resource/definition.ts";
-import type { ApiContext } from "../../verbs/api-context.ts";
 
 const volumePrefix = "kube-api-access-";
 const mountPath = "/var/run/secrets/kubernetes.io/serviceaccount";

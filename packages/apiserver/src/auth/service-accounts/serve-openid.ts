@@ -1,6 +1,6 @@
 import type { HttpRequest, HttpResponse } from "@meridian/runtime";
+import type { TokenSigner } from "../../access/token-signer.ts";
 import { respondText } from "../../http/respond.ts";
-import type { TokenSigner } from "./token-signer.ts";
 import { issuer } from "./tokens.ts";
 
 const keysPath = "openid/v1/jwks";

@@ -10,14 +10,14 @@ import {
 import type { HttpResponse } from "@meridian/runtime";
 import { admit } from "../../admission/admit.ts";
 import { readCore } from "../../admission/stored-objects.ts";
+import type { ApiContext } from "../../context/api-context.ts";
+import { parseWriteOptions } from "../../decoding/write-options.ts";
 import type { ApiRequest } from "../../http/api-request.ts";
 import { decodeBody } from "../../http/body.ts";
 import { respond } from "../../http/respond.ts";
 import { decodeKind } from "../../resource/builtin/message-schema.ts";
 import type { ApiObject } from "../../resource/definition.ts";
-import type { ApiContext } from "../../verbs/api-context.ts";
-import { parseWriteOptions } from "../../verbs/write-options.ts";
-import { type CorePlural } from "./core-objects.ts";
+import type { CorePlural } from "./core-objects.ts";
 import { type BoundObjects, issuer, issueToken } from "./tokens.ts";
 
 const type = { apiVersion: "authentication.k8s.io/v1", kind: "TokenRequest" };

@@ -1,10 +1,10 @@
 import { isConflict, isNotFound } from "@meridian/kube";
 import { readCore } from "../../admission/stored-objects.ts";
-import type { Reconciler } from "../../background/reconciler.ts";
+import type { ApiContext } from "../../context/api-context.ts";
+import type { Reconciler } from "../../context/reconciler.ts";
 import { collectionPrefix, refOf } from "../../objects/object-store.ts";
 import type { ApiObject } from "../../resource/definition.ts";
 import type { StoredRecord } from "../../storage/storage.ts";
-import type { ApiContext } from "../../verbs/api-context.ts";
 import { defaultDeleteOptions } from "../../verbs/delete-options.ts";
 import { deleteObject } from "../../verbs/delete.ts";
 import { updateObject } from "../../verbs/update-object.ts";

@@ -1,14 +1,14 @@
 import { parseTime } from "@meridian/kube";
-import { readCore } from "../../admission/stored-objects.ts";
-import type { ApiObject } from "../../resource/definition.ts";
-import type { ApiContext } from "../../verbs/api-context.ts";
 import {
   authenticatedGroup,
   listText,
   serviceAccountUser,
   serviceAccountUsername,
   type UserInfo,
-} from "../identity.ts";
+} from "../../access/identity.ts";
+import { readCore } from "../../admission/stored-objects.ts";
+import type { ApiContext } from "../../context/api-context.ts";
+import type { ApiObject } from "../../resource/definition.ts";
 import { type CorePlural, dataOf } from "./core-objects.ts";
 
 /** The issuer of ServiceAccount tokens, and the audience that this server accepts. */

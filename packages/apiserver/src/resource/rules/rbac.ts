@@ -1,6 +1,6 @@
 import { validateDns1123Subdomain, validatePathSegmentName } from "@meridian/kube";
-import { rbacGroup } from "../../auth/rbac/rbac-objects.ts";
 import type { ResourceRules } from "../definition.ts";
+import { rbacGroup } from "../rbac-objects.ts";
 import { checkLabelSelector } from "./checks.ts";
 import { defaulter, each, when } from "./defaults.ts";
 import { type Field, validator } from "./field.ts";

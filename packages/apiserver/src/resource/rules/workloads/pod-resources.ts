@@ -1,6 +1,6 @@
 /** Compute resources of Pods and containers: defaults, validation and the QoS class. */
 import { formatQuantity, isJsonObject, type Json, type JsonObject } from "@meridian/kube";
-import { type ContainerResources, podTotal, resourceListOf } from "../../../admission/resource-amounts.ts";
+import { type ContainerResources, podTotal, resourceListOf } from "../../resource-amounts.ts";
 import { nanosOf, textsOf } from "../checks.ts";
 import { type FieldDefault, ifSet, withDefaults } from "../defaults.ts";
 import { type Field, fieldOf } from "../field.ts";

@@ -1,6 +1,6 @@
 import { accessDenied } from "@meridian/kube";
 import type { Authorizer, RequestAttributes, UserInfo } from "./identity.ts";
-import type { Policy } from "./rbac/policy.ts";
+import type { Policy } from "./policy.ts";
 
 /** The server's authorizer: RBAC, unless the `authorizer` option replaces it. */
 export interface AccessControl {

@@ -1,5 +1,5 @@
-import type { RequestAttributes } from "../identity.ts";
-import type { PolicyRule } from "./rbac-objects.ts";
+import type { PolicyRule } from "../resource/rbac-objects.ts";
+import type { RequestAttributes } from "./identity.ts";
 
 /** One verb on one resource or non-resource URL: what a request needs, and what a rule grants one or more of. */
 export type Permission =

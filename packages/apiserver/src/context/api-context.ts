@@ -1,15 +1,15 @@
 import type { Runtime } from "@meridian/runtime";
-import type { RequestCounts } from "../admin/request-counts.ts";
-import type { WriteLedger } from "../admin/write-ledger.ts";
-import type { AdmissionPlugin } from "../admission/plugin.ts";
-import type { AccessControl } from "../auth/access-control.ts";
-import type { UserInfo } from "../auth/identity.ts";
-import type { TokenSigner } from "../auth/service-accounts/token-signer.ts";
+import type { AccessControl } from "../access/access-control.ts";
+import type { UserInfo } from "../access/identity.ts";
+import type { TokenSigner } from "../access/token-signer.ts";
 import type { Warnings } from "../http/warnings.ts";
 import type { ObjectStore } from "../objects/object-store.ts";
 import type { ResourceRegistry } from "../resource/registry.ts";
-import type { ServiceRanges } from "../service-allocation/ranges.ts";
+import type { AdmissionPlugin } from "./admission-plugin.ts";
 import type { OpenStreams } from "./open-streams.ts";
+import type { RequestCounts } from "./request-counts.ts";
+import type { ServiceRanges } from "./service-ranges.ts";
+import type { WriteLedger } from "./write-ledger.ts";
 
 /** The dependencies shared by request handlers and background controllers. */
 export interface ApiContext {

@@ -1,5 +1,5 @@
 import { Wakeup } from "@meridian/runtime";
-import type { ApiContext } from "../verbs/api-context.ts";
+import type { ApiContext } from "./api-context.ts";
 import { listAndWatch } from "./list-and-watch.ts";
 
 /** A level-triggered background controller that works on items identified by strings. */

@@ -10,7 +10,7 @@ import {
 } from "node:crypto";
 import { promisify } from "node:util";
 import type { Random } from "@meridian/runtime";
-import type { Storage } from "../../storage/storage.ts";
+import type { Storage } from "../storage/storage.ts";
 
 /** A JWT signature algorithm (RFC 7518, RFC 8037). */
 export type TokenAlgorithm = "EdDSA" | "RS256";

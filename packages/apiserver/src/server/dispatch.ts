@@ -1,31 +1,31 @@
 import { methodNotAllowed, methodNotAllowedHere, StatusError, unknownPath } from "@meridian/kube";
 import type { HttpRequest, HttpResponse } from "@meridian/runtime";
-import { extended } from "../extended.ts";
-import { serveAdmin } from "../admin/serve-admin.ts";
-import { requireAccess } from "../auth/access-control.ts";
-import type { UserInfo } from "../auth/identity.ts";
+import { requireAccess } from "../access/access-control.ts";
+import type { UserInfo } from "../access/identity.ts";
 import { impersonate } from "../auth/impersonate.ts";
 import { serveOpenId } from "../auth/service-accounts/serve-openid.ts";
+import type { ApiContext } from "../context/api-context.ts";
+import { fieldManagerOf } from "../decoding/write-options.ts";
+import { ownHandler } from "../discovery/own-handlers.ts";
 import { serveDiscovery } from "../discovery/serve-discovery.ts";
+import { extended } from "../extended.ts";
+import { type ApiPath, parseApiPath } from "../http/api-path.ts";
+import type { ApiRequest } from "../http/api-request.ts";
+import { attributesOf, verbOf } from "../http/attributes.ts";
+import { negotiate } from "../http/negotiation.ts";
+import type { Warnings } from "../http/warnings.ts";
 import { serveOpenApi } from "../openapi/serve-openapi.ts";
 import { groupResourceOf, type ServedResource } from "../resource/definition.ts";
-import type { ApiContext } from "../verbs/api-context.ts";
 import { serveCreate } from "../verbs/create.ts";
-import { serveDelete } from "../verbs/delete.ts";
 import { serveDeleteCollection } from "../verbs/delete-collection.ts";
+import { serveDelete } from "../verbs/delete.ts";
 import { serveGet } from "../verbs/get.ts";
 import { serveList } from "../verbs/list.ts";
 import { servePatch } from "../verbs/patch.ts";
 import { serveScale } from "../verbs/scale.ts";
 import { serveUpdate } from "../verbs/update.ts";
 import { serveWatch } from "../verbs/watch.ts";
-import { type ApiPath, parseApiPath } from "./api-path.ts";
-import type { ApiRequest } from "./api-request.ts";
-import { attributesOf, verbOf } from "./attributes.ts";
-import { fieldManagerOf } from "../verbs/write-options.ts";
-import { negotiate } from "./negotiation.ts";
-import { ownHandler } from "./own-handlers.ts";
-import type { Warnings } from "./warnings.ts";
+import { serveAdmin } from "./serve-admin.ts";
 
 /** Authorizes and routes an authenticated request. Returns `undefined` if no handler serves the path. */
 export async function dispatch(

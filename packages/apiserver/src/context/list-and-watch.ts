@@ -1,5 +1,5 @@
 import { type StorageEvent, StorageError, type StoredRecord } from "../storage/storage.ts";
-import type { ApiContext } from "../verbs/api-context.ts";
+import type { ApiContext } from "./api-context.ts";
 
 /** A full snapshot of a prefix, or the changes since the previous step. */
 export type StoreStep =

@@ -1,7 +1,7 @@
 import { methodNotAllowedHere } from "@meridian/kube";
 import type { HttpRequest, HttpResponse } from "@meridian/runtime";
-import type { ApiContext } from "../verbs/api-context.ts";
-import { respond, respondText } from "./respond.ts";
+import type { ApiContext } from "../context/api-context.ts";
+import { respond, respondText } from "../http/respond.ts";
 
 /** The Kubernetes release whose API this server follows. */
 export const serverVersion = {

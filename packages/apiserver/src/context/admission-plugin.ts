@@ -1,5 +1,5 @@
 import type { JsonObject } from "@meridian/kube";
-import type { UserInfo } from "../auth/identity.ts";
+import type { UserInfo } from "../access/identity.ts";
 import type { ApiObject, ServedResource } from "../resource/definition.ts";
 
 /** Describes a write to admission plugins. A patch or apply is a `CREATE` or an `UPDATE`. */

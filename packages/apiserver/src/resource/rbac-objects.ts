@@ -1,6 +1,6 @@
 import type { KubeObject, LabelSelectorSpec } from "@meridian/kube";
-import type { ServedResource } from "../../resource/definition.ts";
-import type { ResourceRegistry } from "../../resource/registry.ts";
+import type { ServedResource } from "./definition.ts";
+import type { ResourceRegistry } from "./registry.ts";
 
 // The RBAC objects as stored. Every field is optional, because objects may predate validation.
 

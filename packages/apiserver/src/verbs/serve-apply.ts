@@ -1,17 +1,17 @@
 import { badRequest, conflict, formatTime, isAlreadyExists, isNotFound, type Json } from "@meridian/kube";
 import type { HttpResponse } from "@meridian/runtime";
+import { applyConfiguration, type ApplyRequest } from "../apply/apply-configuration.ts";
+import type { ApiContext } from "../context/api-context.ts";
+import { duplicateProblems, objectOfBody } from "../decoding/decode-object.ts";
+import type { WriteOptions } from "../decoding/write-options.ts";
 import type { ApiRequest } from "../http/api-request.ts";
 import { bodyText, decodeYamlText } from "../http/body.ts";
 import type { DecodedJson } from "../json/json-text.ts";
 import { type ApiObject, groupResourceOf } from "../resource/definition.ts";
-import type { ApiContext } from "../verbs/api-context.ts";
-import { updateObject } from "../verbs/update-object.ts";
-import { createObject } from "../verbs/create.ts";
-import { duplicateProblems, objectOfBody } from "../verbs/decode-object.ts";
-import { respondObject } from "../verbs/respond-object.ts";
-import { refOfPath, writeTargetOf } from "../verbs/update.ts";
-import type { WriteOptions } from "../verbs/write-options.ts";
-import { applyConfiguration, type ApplyRequest } from "./apply-configuration.ts";
+import { createObject } from "./create.ts";
+import { respondObject } from "./respond-object.ts";
+import { updateObject } from "./update-object.ts";
+import { refOfPath, writeTargetOf } from "./update.ts";
 
 /** The retry limit for when the object is created or deleted between the read and the write. */
 const attemptsMax = 5;

@@ -1,11 +1,11 @@
 import { badRequest, isJsonObject, type Json, methodNotAllowedHere } from "@meridian/kube";
 import type { HttpRequest, HttpResponse } from "@meridian/runtime";
+import type { ApiContext } from "../context/api-context.ts";
 import { bodyText } from "../http/body.ts";
 import { respond } from "../http/respond.ts";
 import { rootKey } from "../objects/object-store.ts";
 import { parseResourceVersion, resourceVersionOf } from "../objects/resource-version.ts";
 import type { Revision, StorageEvent } from "../storage/storage.ts";
-import type { ApiContext } from "../verbs/api-context.ts";
 
 /**
  * Serves the admin endpoints, which are not part of the Kubernetes API: write history, request counts and compaction.

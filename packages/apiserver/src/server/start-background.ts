@@ -1,20 +1,20 @@
 import type { Endpoint } from "@meridian/runtime";
-import type { ApiContext } from "../verbs/api-context.ts";
-import { serviceAccountUser } from "../auth/identity.ts";
+import { serviceAccountUser } from "../access/identity.ts";
 import { clusterRoleAggregation } from "../auth/rbac/aggregation.ts";
 import { reconcileDefaultRoles } from "../auth/rbac/reconcile-default-roles.ts";
 import { tokenSecrets } from "../auth/service-accounts/token-secrets.ts";
+import { runAllocationRepair } from "../background/allocation-repair.ts";
+import { runEventExpiry } from "../background/event-expiry.ts";
+import { runGarbageCollection } from "../background/garbage-collection.ts";
+import { runNamespaceDeletion } from "../background/namespace-deletion.ts";
+import { defaultServiceAccounts, rootCaConfigMaps } from "../background/namespace-objects.ts";
+import { createPermanentNamespaces } from "../background/permanent-namespaces.ts";
+import { runQuotaStatus } from "../background/quota-status.ts";
+import { storageProtection } from "../background/storage-protection.ts";
+import { systemObjects } from "../background/system-objects.ts";
+import type { ApiContext } from "../context/api-context.ts";
+import { reconcileAtStart, type Reconciler, runReconciler } from "../context/reconciler.ts";
 import { startCrdController } from "../crd/crd-controller.ts";
-import { createPermanentNamespaces } from "./permanent-namespaces.ts";
-import { runEventExpiry } from "./event-expiry.ts";
-import { runGarbageCollection } from "./garbage-collection.ts";
-import { runNamespaceDeletion } from "./namespace-deletion.ts";
-import { runQuotaStatus } from "./quota-status.ts";
-import { runAllocationRepair } from "./allocation-repair.ts";
-import { defaultServiceAccounts, rootCaConfigMaps } from "./namespace-objects.ts";
-import { reconcileAtStart, type Reconciler, runReconciler } from "./reconciler.ts";
-import { storageProtection } from "./storage-protection.ts";
-import { systemObjects } from "./system-objects.ts";
 
 /** The name of a controller that runs inside the API server. */
 export type BackgroundController =

@@ -1,14 +1,5 @@
 import type { KubeObject } from "@meridian/kube";
 import {
-  type AuthorizationDecision,
-  type Authorizer,
-  isMaster,
-  type RequestAttributes,
-  serviceAccountUsername,
-  type UserInfo,
-} from "../identity.ts";
-import { allows, permissionNeededFor } from "./permission.ts";
-import {
   type Binding,
   isRole,
   type PolicyRule,
@@ -16,7 +7,16 @@ import {
   type Role,
   type RoleRef,
   type Subject,
-} from "./rbac-objects.ts";
+} from "../resource/rbac-objects.ts";
+import {
+  type AuthorizationDecision,
+  type Authorizer,
+  isMaster,
+  type RequestAttributes,
+  serviceAccountUsername,
+  type UserInfo,
+} from "./identity.ts";
+import { allows, permissionNeededFor } from "./permission.ts";
 
 /** The rules of a user, and a message about the bindings whose role does not exist. */
 export interface ResolvedRules {

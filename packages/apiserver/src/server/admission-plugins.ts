@@ -1,18 +1,18 @@
+import { certificateRequests } from "../admission/certificate-requests.ts";
+import { classDefaults } from "../admission/class-defaults.ts";
+import { deviceTaintTimes } from "../admission/device-taints.ts";
+import { dynamicAdmission } from "../admission/dynamic/dynamic-admission.ts";
+import { paramAccess } from "../admission/dynamic/param-access.ts";
+import { limitRanger } from "../admission/limit-ranger.ts";
+import { nodeTaints } from "../admission/node-taints.ts";
+import { defaultTolerationSeconds, priority, runtimeClass } from "../admission/pod-plugins.ts";
+import { resourceQuota } from "../admission/quota/resource-quota.ts";
+import { storageFinalizers, volumePhaseTimes } from "../admission/volumes.ts";
 import { preventEscalation } from "../auth/rbac/escalation.ts";
 import { serviceAccountAdmission } from "../auth/service-accounts/pod-admission.ts";
+import type { AdmissionPlugin } from "../context/admission-plugin.ts";
+import type { ApiContext } from "../context/api-context.ts";
 import { serviceAllocation } from "../service-allocation/service-allocation.ts";
-import type { ApiContext } from "../verbs/api-context.ts";
-import { certificateRequests } from "./certificate-requests.ts";
-import { classDefaults } from "./class-defaults.ts";
-import { deviceTaintTimes } from "./device-taints.ts";
-import { dynamicAdmission } from "./dynamic/dynamic-admission.ts";
-import { paramAccess } from "./dynamic/param-access.ts";
-import { limitRanger } from "./limit-ranger.ts";
-import { nodeTaints } from "./node-taints.ts";
-import type { AdmissionPlugin } from "./plugin.ts";
-import { defaultTolerationSeconds, priority, runtimeClass } from "./pod-plugins.ts";
-import { resourceQuota } from "./quota/resource-quota.ts";
-import { storageFinalizers, volumePhaseTimes } from "./volumes.ts";
 
 /**
  * Creates the admission plugins of one server. Each phase calls them in this order, which is kube-apiserver's: built-in
