@@ -67,37 +67,92 @@ test("each package imports only packages of a lower level, and declares them", (
   assert.deepEqual(wrong, []);
 });
 
-/** The layers of packages/dns. A folder may import only from earlier ones. */
-const dnsFolders = [
-  "name",
-  "message",
-  "geo",
-  "zone",
-  "tsig",
-  "client",
-  "dnssec",
-  "server",
-  "transfer",
-  "update",
-  "workers",
-  "service",
-];
+/** The folders of each layered package. A folder may import only from earlier ones, even for types. */
+const layers = {
+  dns: [
+    "name",
+    "message",
+    "geo",
+    "zone",
+    "tsig",
+    "client",
+    "dnssec",
+    "server",
+    "transfer",
+    "update",
+    "workers",
+    "service",
+  ],
+  apiserver: [
+    "json",
+    "storage",
+    "resource",
+    "access",
+    "objects",
+    "http",
+    "decoding",
+    "context",
+    "apply",
+    "admission",
+    "verbs",
+    "auth",
+    "service-allocation",
+    "pods",
+    "background",
+    "discovery",
+    "crd",
+    "openapi",
+    "server",
+  ],
+  gslb: [
+    "resources",
+    "tasks",
+    "text",
+    "decide",
+    "config",
+    "state",
+    "references",
+    "cache",
+    "snapshot",
+    "geoip",
+    "keys",
+    "checks",
+    "peers",
+    "publish",
+    "status",
+    "delegation",
+    "ingresses",
+    "migration",
+    "replicas",
+    "reports",
+    "standing",
+    "fleet",
+    "reconcile",
+    "acme",
+    "agreement",
+    "observability",
+    "operator",
+    "diagnosis",
+  ],
+};
 
-test("each folder of the DNS package imports only lower layers", () => {
-  const folderOf = (file: string): string | undefined => /^packages\/dns\/src\/([^/]+)\//.exec(file)?.[1];
-  const rankOf = (file: string): number => dnsFolders.indexOf(folderOf(file) ?? "");
-  const wrong: string[] = [];
-  for (const file of sources) {
-    const folder = folderOf(file);
-    if (folder === undefined || folder === "testdata" || file.endsWith(".test.ts")) continue;
-    if (!dnsFolders.includes(folder)) wrong.push(`${file} is in a folder that has no place in the order`);
-    for (const target of importsOf(file).filter((each) => each.startsWith("."))) {
-      const imported = path.posix.join(path.posix.dirname(file), target);
-      if (rankOf(imported) > rankOf(file)) wrong.push(`${file} imports ${imported}`);
+for (const [name, folders] of Object.entries(layers))
+  test(`each folder of packages/${name} imports only lower layers`, () => {
+    const pattern = new RegExp(`^packages/${name}/src/([^/]+)/`);
+    const folderOf = (file: string): string | undefined => pattern.exec(file)?.[1];
+    const rankOf = (file: string): number => folders.indexOf(folderOf(file) ?? "");
+    const wrong: string[] = [];
+    for (const file of sources) {
+      const folder = folderOf(file);
+      if (folder === undefined || folder === "testdata" || file.endsWith(".test.ts")) continue;
+      if (!folders.includes(folder)) wrong.push(`${file} is in a folder that has no place in the order`);
+      for (const target of importsOf(file).filter((each) => each.startsWith("."))) {
+        const imported = path.posix.join(path.posix.dirname(file), target);
+        if (rankOf(imported) > rankOf(file)) wrong.push(`${file} imports ${imported}`);
+      }
     }
-  }
-  assert.deepEqual(wrong, []);
-});
+    assert.deepEqual(wrong, []);
+  });
 
 test("the DNS package's other entry points do not load the DNS service", () => {
   const wrong = sources.filter(

@@ -28,28 +28,28 @@ export { peerKeyName } from "./keys/peer-key.ts";
 export type { DnsKeys } from "./keys/dns-secrets.ts";
 export type { SignedZonesOptions } from "./keys/signed-zones.ts";
 export { viewTransferServer } from "./publish/view-transfer-server.ts";
-export { drainConfigMap, drainLabel, isDrainConfigMap, parseDrain } from "./fleet/drain-object.ts";
-export type { DrainSpec, ParsedDrain } from "./fleet/drain-object.ts";
-export { failbackConfigMap, failbackLabel, localFailbacks } from "./fleet/failback-object.ts";
-export type { FailbackRequest, FailbackSpec, LocalFailback } from "./fleet/failback-object.ts";
+export { drainConfigMap, drainLabel, isDrainConfigMap, parseDrain } from "./reports/drain-object.ts";
+export type { DrainSpec, ParsedDrain } from "./reports/drain-object.ts";
+export { failbackConfigMap, failbackLabel, localFailbacks } from "./reports/failback-object.ts";
+export type { FailbackRequest, FailbackSpec, LocalFailback } from "./reports/failback-object.ts";
 export { ignoredDrainText } from "./fleet/drain-events.ts";
 export { localDrains } from "./fleet/local-drains.ts";
 export type { DrainContext, LocalDrain } from "./fleet/local-drains.ts";
-export { operatorLeaseName } from "./fleet/operator-lease.ts";
-export { fleetStateName, parseClusterState } from "./fleet/cluster-state.ts";
+export { operatorLeaseName } from "./state/leader-lease.ts";
+export { fleetStateName, parseClusterState } from "./state/cluster-state.ts";
 export type {
   ClusterState,
   PeerAuthentication,
   PeerLinkState,
   ReplicaFault,
   ZoneState,
-} from "./fleet/cluster-state.ts";
+} from "./state/cluster-state.ts";
 export { parseDecisions } from "./status/decision-annotation.ts";
 export type { Unreadable } from "./resources/json-shape.ts";
 export { parseFleetState } from "./fleet/fleet-state-object.ts";
 export type { StoredFleetState } from "./fleet/fleet-state-object.ts";
-export type { FleetReports, PeerReport } from "./fleet/peer-reports.ts";
-export type { ClusterReport, LegacyOutage, ReportedDrain, ReportedOutage } from "./fleet/cluster-report.ts";
+export type { FleetReports, PeerReport } from "./reports/peer-reports.ts";
+export type { ClusterReport, LegacyOutage, ReportedDrain, ReportedOutage } from "./reports/cluster-report.ts";
 export { FleetReader, readFleet } from "./diagnosis/reader/fleet-reader.ts";
 export type { FleetReaderOptions, FleetView, ReadCluster } from "./diagnosis/reader/fleet-reader.ts";
 export type { ClusterSource, ReaderRuntime } from "./diagnosis/reader/cluster-watch.ts";

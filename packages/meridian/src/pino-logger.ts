@@ -1,4 +1,4 @@
-import { type LogFields, type Logger } from "@meridian/runtime";
+import type { LogFields, Logger } from "@meridian/runtime";
 import { printable } from "@meridian/runtime/internal";
 import { destination, pino, type DestinationStream, type Logger as Pino } from "pino";
 

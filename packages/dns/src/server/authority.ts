@@ -8,10 +8,10 @@ import { AnswerCore } from "./answer-core.ts";
 import { createCounters, sumCounters, sumTag, type AuthorityCounters } from "./answer-counters.ts";
 import { CookieSecrets } from "./cookie-secrets.ts";
 import type { RequestInterceptor, RequestPipeline } from "./dns-request.ts";
+import { viewLabelText } from "./lookup.ts";
 import { readNotifySoa } from "./notify-soa.ts";
 import { PublicationLease } from "./publication-lease.ts";
 import type { Query } from "./query.ts";
-import { viewLabelText } from "./lookup.ts";
 import { RateLimit } from "./rate-limit.ts";
 import type { AnswerSettings, SharedAuthority } from "./shared-authority.ts";
 

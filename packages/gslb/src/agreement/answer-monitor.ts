@@ -1,24 +1,25 @@
 import { deepEqual, findCondition } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
 import { pollingIntervalMs } from "../config/operator-config.ts";
+import { describeDifference } from "../decide/describe-difference.ts";
+import type { Difference } from "../decide/difference.ts";
 import { canonicalName } from "../decide/dns-name.ts";
-import { counted } from "../diagnosis/phrases.ts";
-import type { OperatorOptions } from "../operator/options.ts";
-import type { Sources } from "../operator/sources.ts";
+import type { FleetStatus } from "../fleet/fleet-status.ts";
+import type { PeerViews } from "../peers/peer-views.ts";
 import type { ZonePublisher } from "../publish/zone-publisher.ts";
-import type { Reconcilers } from "../reconcile/wiring.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
+import { counted } from "../text/phrases.ts";
 import { childPaths, hostId } from "./answer-tree.ts";
-import { describeDifference } from "./describe-difference.ts";
-import type { Difference } from "./difference.ts";
-import { DigestClient } from "./digest-client.ts";
+import { DigestClient, type DigestClientOptions, type DigestClientInputs } from "./digest-client.ts";
 import { digestLabel, digestRecords, type ClusterIdentity } from "./digest-records.ts";
-import { LocalAnswers } from "./local-answers.ts";
+import type { LastingDifferences } from "./lasting-differences.ts";
+import { LocalAnswers, type LocalAnswersInputs } from "./local-answers.ts";
 import { ZoneAgreement } from "./zone-agreement.ts";
 
-type Options = Pick<OperatorOptions, "config" | "dnsClient">;
-
-interface Inputs extends Sources, Reconcilers {
+interface Inputs extends DigestClientInputs, LocalAnswersInputs {
+  readonly views: Pick<PeerViews, "on">;
+  readonly fleet: Pick<FleetStatus, "on">;
+  readonly differences: LastingDifferences;
   readonly tasks: TaskScope;
   readonly publisher: Pick<ZonePublisher, "setLive" | "on">;
 }
@@ -38,13 +39,13 @@ const settleMsMax = 60_000;
 /** Publishes the digests of this cluster's answers, compares them with the peers', and reports the differences that last. */
 export class AnswerMonitor {
   readonly #runtime: Pick<Runtime, "clock" | "log">;
-  readonly #options: Options;
+  readonly #options: DigestClientOptions;
   readonly #inputs: Inputs;
   readonly #answers: LocalAnswers;
   readonly #client: DigestClient;
   readonly #zones = new Map<string, MonitoredZone>();
 
-  constructor(runtime: Pick<Runtime, "clock" | "log">, options: Options, inputs: Inputs) {
+  constructor(runtime: Pick<Runtime, "clock" | "log">, options: DigestClientOptions, inputs: Inputs) {
     const { gslbs, peerOnlyHosts, views, fleet, servedZones, differences, publisher, tasks } = inputs;
     this.#runtime = runtime;
     this.#options = options;

@@ -1,25 +1,37 @@
-import type { TsigKey } from "@meridian/dns";
+import type { TsigKey, DnsClient } from "@meridian/dns";
 import type { Endpoint } from "@meridian/runtime";
+import type { ClusterCache } from "../cache/cluster-cache.ts";
+import type { OperatorConfig } from "../config/operator-config.ts";
 import { nameLengthMax } from "../decide/dns-name.ts";
 import { liveName } from "../decide/published-host.ts";
 import { nameServerName } from "../decide/zone-names.ts";
 import { addressesOf } from "../delegation/discovery/dns-server-entries.ts";
-import type { OperatorOptions } from "../operator/options.ts";
-import type { Sources } from "../operator/sources.ts";
+import type { EdgeServers } from "../delegation/discovery/edge-servers.ts";
+import type { ServedZones } from "../delegation/served-zones.ts";
 import { peerServers } from "../peers/peer-servers.ts";
+import type { Peers } from "../peers/peers.ts";
 import { digestLabel, parseDigestNode } from "./digest-records.ts";
 import type { Fetched } from "./zone-agreement.ts";
 
-type Options = Pick<OperatorOptions, "config" | "dnsClient">;
-type Inputs = Pick<Sources, "cache" | "peers" | "servedZones" | "edgeServers">;
+export interface DigestClientOptions {
+  readonly config: OperatorConfig;
+  readonly dnsClient: Pick<DnsClient, "query">;
+}
+
+export interface DigestClientInputs {
+  readonly cache: ClusterCache;
+  readonly peers: Peers;
+  readonly servedZones: ServedZones;
+  readonly edgeServers: EdgeServers;
+}
 
 /** Queries other clusters for the nodes of their `AnswerTree`s. */
 export class DigestClient {
-  readonly #options: Options;
-  readonly #inputs: Inputs;
+  readonly #options: DigestClientOptions;
+  readonly #inputs: DigestClientInputs;
   readonly #signal: AbortSignal;
 
-  constructor(options: Options, inputs: Inputs, signal: AbortSignal) {
+  constructor(options: DigestClientOptions, inputs: DigestClientInputs, signal: AbortSignal) {
     this.#options = options;
     this.#inputs = inputs;
     this.#signal = signal;

@@ -1,13 +1,20 @@
 import type { Clock } from "@meridian/runtime";
+import type { ClusterCache } from "../cache/cluster-cache.ts";
 import { decisionOf } from "../decide/decision-record.ts";
 import { canonicalName, zoneOf } from "../decide/dns-name.ts";
-import type { Sources } from "../operator/sources.ts";
+import type { ServedZones } from "../delegation/served-zones.ts";
 import { readIndexedEndpoint } from "../publish/indexed-endpoint.ts";
-import type { Reconcilers } from "../reconcile/wiring.ts";
+import type { GslbController } from "../reconcile/gslb-controller.ts";
+import type { PeerOnlyHosts } from "../reconcile/peer-only-hosts.ts";
 import { AnswerTree } from "./answer-tree.ts";
 import { heldAnswer, hostAnswer, isComparable, staticAnswer, type HostAnswer } from "./host-answer.ts";
 
-type Inputs = Reconcilers & Pick<Sources, "cache" | "servedZones">;
+export interface LocalAnswersInputs {
+  readonly cache: ClusterCache;
+  readonly servedZones: ServedZones;
+  readonly gslbs: GslbController;
+  readonly peerOnlyHosts: PeerOnlyHosts;
+}
 
 interface ZonedAnswer {
   readonly host: string;
@@ -24,7 +31,7 @@ const batchSize = 500;
  */
 export class LocalAnswers {
   readonly #clock: Clock;
-  readonly #inputs: Inputs;
+  readonly #inputs: LocalAnswersInputs;
   readonly #trees = new Map<string, AnswerTree>();
   /** The keys of the Gslbs and DNSEndpoints that have changed. */
   readonly #dirty = new Set<string>();
@@ -32,7 +39,7 @@ export class LocalAnswers {
   /** The keys that have each host. There are two while a host changes owner. */
   readonly #byHost = new Map<string, readonly (ZonedAnswer & { readonly key: string })[]>();
 
-  constructor(clock: Clock, inputs: Inputs) {
+  constructor(clock: Clock, inputs: LocalAnswersInputs) {
     this.#clock = clock;
     this.#inputs = inputs;
     inputs.gslbs.on("records", (key) => this.#dirty.add(key));

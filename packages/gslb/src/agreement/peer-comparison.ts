@@ -1,5 +1,5 @@
+import type { Difference } from "../decide/difference.ts";
 import { childPaths, leafDepth, type AnswerTree } from "./answer-tree.ts";
-import type { Difference } from "./difference.ts";
 import type { DigestNode } from "./digest-records.ts";
 import {
   answersDiffer,

@@ -1,7 +1,7 @@
 import { formatEndpoint, type Endpoint } from "@meridian/runtime";
-import { groupBy } from "../diagnosis/group-by.ts";
+import { namedHostsMax, type Difference, type PeerDifference } from "../decide/difference.ts";
+import { groupBy } from "../text/group-by.ts";
 import type { AnswerTree } from "./answer-tree.ts";
-import { namedHostsMax, type Difference, type PeerDifference } from "./difference.ts";
 import type { ClusterIdentity, DigestNode } from "./digest-records.ts";
 import { geoTagConflict, type Sighting } from "./geo-tag-conflicts.ts";
 import type { ZoneDifferences } from "./lasting-differences.ts";

@@ -1,10 +1,9 @@
-import { parseChoice, type Endpoint } from "@meridian/runtime";
 import { isIpv4, isIpv6, validateDns1123Label } from "@meridian/kube";
+import { parseChoice, type Endpoint } from "@meridian/runtime";
 import { familyOf } from "../decide/address-family.ts";
-import { defaultPeerTimeouts } from "../peers/timeouts.ts";
+import type { AnswerModes } from "../decide/answer-modes.ts";
 import { ttlSecondsMax } from "../decide/gslb-policy.ts";
 import { defaultNameServerPrefix } from "../decide/zone-names.ts";
-import type { AnswerModes } from "../decide/answer-modes.ts";
 import { parseDnsServerConfig, type DnsServerConfig } from "./dns-server-config.ts";
 import { parseDnsZones, type ConfiguredZone } from "./dns-zones.ts";
 import {
@@ -17,6 +16,7 @@ import {
 import { parseGeoConfig, type GeoConfig } from "./geo-config.ts";
 import { parseHealthCheckConfig, type HealthCheckConfig } from "./health-check-config.ts";
 import { parseInfobloxConfig, type InfobloxConfig } from "./infoblox-config.ts";
+import { defaultPeerTimeouts } from "./peer-timeouts.ts";
 import { parseRfc2136Config, type Rfc2136Config } from "./rfc2136-config.ts";
 import { parseSnapshotConfig, type SnapshotConfig } from "./snapshot-config.ts";
 import { parseTracingConfig, type TracingConfig } from "./tracing-config.ts";

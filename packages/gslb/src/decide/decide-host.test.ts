@@ -5,12 +5,12 @@ import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import { host, now, view } from "../testdata/gslb-plans.ts";
 import { noTargets } from "./address-family.ts";
 import { decideHost, type HostStanding } from "./decide-host.ts";
-import { steadyFleet, type FleetState } from "./traffic/fleet-state.ts";
 import type { GslbPolicy } from "./gslb-policy.ts";
 import { decidedRecords } from "./host-records.ts";
 import { parsePublishedPolicy, publishedPolicyText } from "./policy/policy-text.ts";
 import type { PublishedPolicy } from "./policy/published-policy.ts";
 import { answeredTargets, type Strategy } from "./strategy.ts";
+import { steadyFleet, type FleetState } from "./traffic/fleet-state.ts";
 
 const tags = ["eu", "us", "za", "ap"];
 const addressOf = (tag: string): string => `192.0.2.${tags.indexOf(tag) + 1}`;

@@ -1,12 +1,12 @@
-import type { Difference } from "../agreement/difference.ts";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import type { Gslb, GslbProxy } from "../resources/gslb.ts";
 import type { AddressFamily, FamilyTargets } from "./address-family.ts";
-import type { FleetState } from "./traffic/fleet-state.ts";
-import type { HostState } from "./traffic/standing.ts";
+import type { Difference } from "./difference.ts";
 import type { CheckVerdicts } from "./health/health-check-plan.ts";
 import type { BackendHealth } from "./health/health.ts";
 import type { PeerView } from "./peer-view.ts";
+import type { FleetState } from "./traffic/fleet-state.ts";
+import type { HostState } from "./traffic/standing.ts";
 
 /** A reference to a Service. */
 export interface ServiceRef {

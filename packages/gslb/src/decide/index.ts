@@ -28,13 +28,8 @@ export {
 } from "./peer-view.ts";
 export type { PeerAnswer, PeerMemoryEntry, PeerState, PeerView } from "./peer-view.ts";
 export { hostHealth, readyEndpoints } from "./health/health.ts";
-export type {
-  BackendHealth,
-  HostHealth,
-  MinReady,
-  ServiceHealthPolicy,
-  SliceEndpoints,
-} from "./health/health.ts";
+export type { BackendHealth, HostHealth, MinReady, SliceEndpoints } from "./health/health.ts";
+export type { ServiceHealthPolicy } from "../resources/gslb.ts";
 export type { CheckedAddress, CheckVerdicts, HostCheck } from "./health/health-check-plan.ts";
 export type { HealthCheck } from "./health/health-check-settings.ts";
 export type { CheckFailure, CheckVerdict } from "./health/health-check-state.ts";
@@ -72,4 +67,5 @@ export type {
   Server,
   ServiceRef,
 } from "./gslb-snapshot.ts";
-export type { ConditionOutcome, GslbConditionType } from "./conditions/condition-types.ts";
+export type { ConditionOutcome } from "./conditions/condition-types.ts";
+export type { GslbConditionType } from "../resources/gslb.ts";

@@ -2,11 +2,11 @@ import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import { noTargets } from "./address-family.ts";
 import { decideHost, type HostStanding } from "./decide-host.ts";
 import { withoutGslb, type DecisionRecord } from "./decision-record.ts";
-import { steadyFleet, type FleetState } from "./traffic/fleet-state.ts";
-import type { HostState } from "./traffic/standing.ts";
 import { decidedRecords, haveTargets, heldRecords, storedHosts } from "./host-records.ts";
 import { expiresAt, nextOutageReportAt, viewAt, type PeerView } from "./peer-view.ts";
 import type { PublishedPolicy } from "./policy/published-policy.ts";
+import { steadyFleet, type FleetState } from "./traffic/fleet-state.ts";
+import type { HostState } from "./traffic/standing.ts";
 
 /** The current state of a host that has a Gslb in peer clusters but not in this one. */
 export interface PeerOnlyHostSnapshot {

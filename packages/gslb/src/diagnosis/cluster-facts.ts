@@ -1,5 +1,5 @@
-import type { ClusterState } from "../fleet/cluster-state.ts";
 import type { ZoneDelegation } from "../resources/zone-delegation.ts";
+import type { ClusterState } from "../state/cluster-state.ts";
 import type { Cluster, Problem } from "./fleet-model.ts";
 import type { GslbFault, LocalHost } from "./local-hosts.ts";
 

@@ -1,15 +1,15 @@
-import { describeDifference } from "../agreement/describe-difference.ts";
+import { describeDifference } from "../decide/describe-difference.ts";
 import {
   isGeoTagConflict,
   namedHostsMax,
   type Difference,
   type PeerDifference,
-} from "../agreement/difference.ts";
+} from "../decide/difference.ts";
 import { isSameTag } from "../decide/geo-tag.ts";
+import { groupBy } from "../text/group-by.ts";
+import { counted } from "../text/phrases.ts";
 import type { ClusterFacts } from "./cluster-facts.ts";
 import type { HostRow, Problem } from "./fleet-model.ts";
-import { groupBy } from "./group-by.ts";
-import { counted } from "./phrases.ts";
 
 /** A difference with its hosts, as an operator reports it or as the rows show it. */
 interface Observed extends Omit<PeerDifference, "peer"> {

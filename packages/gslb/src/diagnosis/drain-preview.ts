@@ -4,10 +4,10 @@ import { isSameTag } from "../decide/geo-tag.ts";
 import type { Decision } from "../decide/strategy.ts";
 import type { Drain } from "../decide/traffic/fleet-state.ts";
 import { ignoredDrainText } from "../fleet/drain-events.ts";
+import { counted, listed, listedAre } from "../text/phrases.ts";
 import type { ClusterFacts, FleetFacts } from "./cluster-facts.ts";
 import type { DrainChange, DrainPreview, HostStay } from "./fleet-model.ts";
 import type { Answer } from "./host-answers.ts";
-import { counted, listed, listedAre } from "./phrases.ts";
 import { previewSummary, trafficPreview, type Forecast } from "./traffic-preview.ts";
 
 /** Runs `decide` on every cluster's published inputs, with the drains that would be in force after the change. */

@@ -1,7 +1,7 @@
 import { formatTime } from "@meridian/kube";
-import { namedHostsMax } from "../agreement/difference.ts";
+import { namedHostsMax } from "../decide/difference.ts";
+import { groupBy } from "../text/group-by.ts";
 import type { FleetDelay, HostDelay } from "./fleet-model.ts";
-import { groupBy } from "./group-by.ts";
 import type { Answer } from "./host-answers.ts";
 
 /** A host's running failback delays. The waiting cluster's own decision is preferred, because its clock ends the delay. */

@@ -1,12 +1,12 @@
 import { decisionOf } from "../decide/decision-record.ts";
 import { canonicalName } from "../decide/dns-name.ts";
 import type { Deferral } from "../decide/strategy.ts";
+import { counted, listed, listedAre } from "../text/phrases.ts";
 import type { ClusterFacts, FleetFacts } from "./cluster-facts.ts";
 import { fleetDelays, hostDelays } from "./failback-delays.ts";
 import { failbackRoute, failbackStores, ignoresFailbacks } from "./failback-route.ts";
 import type { FailbackPreview, HostStay } from "./fleet-model.ts";
 import { answersFor, isDecided, staleSources, type Answer } from "./host-answers.ts";
-import { counted, listed, listedAre } from "./phrases.ts";
 import { previewSummary, trafficPreview, type Forecast } from "./traffic-preview.ts";
 
 /**

@@ -1,5 +1,5 @@
-import type { Difference } from "../agreement/difference.ts";
 import type { FamilyTargets } from "../decide/address-family.ts";
+import type { Difference } from "../decide/difference.ts";
 import type { ExplainedService, Explanation } from "../decide/explanation.ts";
 import type { Reason } from "../decide/strategy.ts";
 

@@ -1,13 +1,13 @@
 import { formatTime } from "@meridian/kube";
-import type { PeerLinkState } from "../fleet/cluster-state.ts";
 import { omitUndefined } from "../resources/omit-undefined.ts";
+import type { PeerLinkState } from "../state/cluster-state.ts";
+import { groupBy } from "../text/group-by.ts";
+import { counted, listed, listedAre } from "../text/phrases.ts";
 import { freshest, type ClusterFacts, type FleetFacts } from "./cluster-facts.ts";
 import { fleetDelays } from "./failback-delays.ts";
-import type { Cluster, Fleet, FleetDrain, HostRow, Link } from "./fleet-model.ts";
 import { flappingClusters } from "./flapping.ts";
-import { groupBy } from "./group-by.ts";
+import type { Cluster, Fleet, FleetDrain, HostRow, Link } from "./fleet-model.ts";
 import { knownServers, serversByZone } from "./known-servers.ts";
-import { counted, listed, listedAre } from "./phrases.ts";
 import { fleetProblems } from "./problems.ts";
 import { fleetShares } from "./shares.ts";
 

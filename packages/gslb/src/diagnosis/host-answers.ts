@@ -1,7 +1,7 @@
-import { answeredClusters } from "../decide/strategy.ts";
 import { hasTargets, type FamilyTargets } from "../decide/address-family.ts";
+import { answeredClusters } from "../decide/strategy.ts";
+import { groupBy } from "../text/group-by.ts";
 import { freshest, type ClusterFacts } from "./cluster-facts.ts";
-import { groupBy } from "./group-by.ts";
 import type { LocalHost } from "./local-hosts.ts";
 
 /** The addresses in an answer, by the cluster that they lead to. */

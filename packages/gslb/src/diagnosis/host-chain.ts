@@ -1,8 +1,8 @@
 import { hasTargets, type FamilyTargets } from "../decide/address-family.ts";
 import type { ExplainedPeer } from "../decide/explanation.ts";
 import { fallbackNames } from "../decide/strategy.ts";
+import { counted, listed } from "../text/phrases.ts";
 import type { ChainStep, PublishedExplanation } from "./fleet-model.ts";
-import { counted, listed } from "./phrases.ts";
 
 type Services = NonNullable<PublishedExplanation["health"]>["services"];
 

@@ -1,13 +1,13 @@
-import { nxdomainClusters } from "../agreement/difference.ts";
+import { nxdomainClusters } from "../decide/difference.ts";
 import { canonicalName, zoneOf } from "../decide/dns-name.ts";
 import { omitUndefined } from "../resources/omit-undefined.ts";
+import { listed, listedAre } from "../text/phrases.ts";
 import type { ClusterFacts } from "./cluster-facts.ts";
 import { differenceProblems } from "./difference-problems.ts";
 import type { HostDetail, HostInCluster, HostRow } from "./fleet-model.ts";
 import { answersFor, staleAdvice, staleSources } from "./host-answers.ts";
 import { hostChain } from "./host-chain.ts";
 import { hostHeadline } from "./host-headline.ts";
-import { listed, listedAre } from "./phrases.ts";
 import { gslbProblems, hostProblems, worstFirst } from "./problems.ts";
 import { publishedExplanation, type EndpointCounts } from "./published-explanation.ts";
 

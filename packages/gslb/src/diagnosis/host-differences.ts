@@ -1,9 +1,9 @@
-import type { Difference } from "../agreement/difference.ts";
 import { explainDifference, hostAnswer, isNxdomain, type ClusterAnswer } from "../agreement/host-answer.ts";
 import { noTargets } from "../decide/address-family.ts";
+import type { Difference } from "../decide/difference.ts";
 import { zoneOf } from "../decide/dns-name.ts";
+import { groupBy } from "../text/group-by.ts";
 import type { ClusterFacts } from "./cluster-facts.ts";
-import { groupBy } from "./group-by.ts";
 import type { Answer } from "./host-answers.ts";
 import { knownServers } from "./known-servers.ts";
 

@@ -1,11 +1,11 @@
 import { hasTargets, type FamilyTargets } from "../decide/address-family.ts";
-import { fallbackText, type Reason, type ReasonRule } from "../decide/strategy.ts";
-import type { AnswerGroup, HostDetail, PublishedExplanation } from "./fleet-model.ts";
-import { groupBy } from "./group-by.ts";
-import { pickedClusters, unknownCluster, type Picks } from "./host-answers.ts";
-import { listed, listedAre } from "./phrases.ts";
-import { answeredPicks } from "./shares.ts";
 import { strategyKind } from "../decide/policy/strategy-table.ts";
+import { fallbackText, type Reason, type ReasonRule } from "../decide/strategy.ts";
+import { groupBy } from "../text/group-by.ts";
+import { listed, listedAre } from "../text/phrases.ts";
+import type { AnswerGroup, HostDetail, PublishedExplanation } from "./fleet-model.ts";
+import { pickedClusters, unknownCluster, type Picks } from "./host-answers.ts";
+import { answeredPicks } from "./shares.ts";
 
 /** One cluster's explanation of a host. */
 export interface ClusterExplanation {

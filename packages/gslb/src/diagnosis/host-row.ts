@@ -1,17 +1,17 @@
-import { nxdomainClusters } from "../agreement/difference.ts";
 import { hasTargets, noTargets } from "../decide/address-family.ts";
+import { nxdomainClusters } from "../decide/difference.ts";
 import type { PublishedPolicy } from "../decide/policy/published-policy.ts";
+import { parametersOf } from "../decide/policy/strategy-table.ts";
 import type { Reason, ReasonRule } from "../decide/strategy.ts";
 import { minReadyAnnotation } from "../resources/gslb-annotations.ts";
+import { listed, listedAre } from "../text/phrases.ts";
 import type { ClusterFacts } from "./cluster-facts.ts";
 import { hostDelays } from "./failback-delays.ts";
 import type { HostRole, HostRow } from "./fleet-model.ts";
 import { answersFor, unknownCluster, type Answer } from "./host-answers.ts";
 import { hostDifferences } from "./host-differences.ts";
 import { reportedDifference, type LocalHost } from "./local-hosts.ts";
-import { listed, listedAre } from "./phrases.ts";
 import { sharesOf } from "./shares.ts";
-import { parametersOf } from "../decide/policy/strategy-table.ts";
 
 /** The role of a cluster that is not in the answer. */
 const roleByRule: Partial<Record<ReasonRule, HostRole>> = {

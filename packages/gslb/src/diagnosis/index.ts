@@ -6,10 +6,10 @@
  */
 
 export type * from "./fleet-model.ts";
-export type { Difference, DifferenceCause, PeerDifference } from "../agreement/difference.ts";
-export { groupBy } from "./group-by.ts";
+export type { Difference, DifferenceCause, PeerDifference } from "../decide/difference.ts";
+export { groupBy } from "../text/group-by.ts";
 export { hostHeadline } from "./host-headline.ts";
 export type { ClusterExplanation } from "./host-headline.ts";
-export { counted, listed, percent } from "./phrases.ts";
+export { counted, listed, percent } from "../text/phrases.ts";
 export { compareRows, hostStates } from "./row-order.ts";
-export type { ClusterState, PeerAuthentication, PeerLinkState, ZoneState } from "../fleet/cluster-state.ts";
+export type { ClusterState, PeerAuthentication, PeerLinkState, ZoneState } from "../state/cluster-state.ts";

@@ -1,9 +1,9 @@
 import { formatEndpoint } from "@meridian/runtime";
 import { canonicalName } from "../decide/dns-name.ts";
 import { defaultNameServerPrefix, geoTagOfNameServer } from "../decide/zone-names.ts";
+import { groupBy } from "../text/group-by.ts";
 import type { ClusterFacts } from "./cluster-facts.ts";
 import type { Cluster } from "./fleet-model.ts";
-import { groupBy } from "./group-by.ts";
 
 const dnsPort = 53;
 

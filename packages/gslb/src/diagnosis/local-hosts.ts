@@ -1,18 +1,18 @@
 import { findCondition, objectKey, type Condition } from "@meridian/kube";
 import { splitFamilies, type FamilyTargets } from "../decide/address-family.ts";
+import { needsAttention } from "../decide/conditions/condition-types.ts";
 import { decisionOf, type DecisionRecord } from "../decide/decision-record.ts";
 import { canonicalName } from "../decide/dns-name.ts";
 import { parseGslbPolicy } from "../decide/gslb-policy.ts";
-import type { HostHealth, ServiceHealthPolicy } from "../decide/health/health.ts";
+import type { HostHealth } from "../decide/health/health.ts";
 import { allDownModeOf, storedHosts } from "../decide/host-records.ts";
 import type { PublishedPolicy } from "../decide/policy/published-policy.ts";
 import type { Decision } from "../decide/strategy.ts";
 import { addressObject } from "../references/reference-target.ts";
 import type { DnsEndpoint } from "../resources/dns-endpoint.ts";
-import type { Gslb } from "../resources/gslb.ts";
+import type { ServiceHealthPolicy, Gslb } from "../resources/gslb.ts";
 import { parseDecisions } from "../status/decision-annotation.ts";
 import type { PublishedExplanation } from "./fleet-model.ts";
-import { needsAttention } from "../decide/conditions/condition-types.ts";
 
 /** What one cluster's Gslb and DNSEndpoint say about a host. */
 export interface LocalHost {

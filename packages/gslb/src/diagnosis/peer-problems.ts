@@ -1,8 +1,8 @@
-import type { PeerLinkState } from "../fleet/cluster-state.ts";
+import type { PeerLinkState } from "../state/cluster-state.ts";
+import { groupBy } from "../text/group-by.ts";
+import { listed } from "../text/phrases.ts";
 import type { ClusterFacts } from "./cluster-facts.ts";
 import type { Problem } from "./fleet-model.ts";
-import { groupBy } from "./group-by.ts";
-import { listed } from "./phrases.ts";
 
 export const networkRemedy =
   "Check that cluster's operator, and that its DNS port is reachable over UDP and TCP.";

@@ -1,14 +1,14 @@
+import { needsAttention } from "../decide/conditions/condition-types.ts";
+import { isGeoTagConflict, namedHostsMax } from "../decide/difference.ts";
 import { minReadyAnnotation } from "../resources/gslb-annotations.ts";
-import { isGeoTagConflict, namedHostsMax } from "../agreement/difference.ts";
+import { groupBy } from "../text/group-by.ts";
+import { counted } from "../text/phrases.ts";
 import type { ClusterFacts } from "./cluster-facts.ts";
 import { differenceProblems, geoTagProblems } from "./difference-problems.ts";
-import type { HostRow, Problem } from "./fleet-model.ts";
 import { flappingProblem } from "./flapping.ts";
-import { groupBy } from "./group-by.ts";
+import type { HostRow, Problem } from "./fleet-model.ts";
 import type { GslbFault } from "./local-hosts.ts";
-import { needsAttention } from "../decide/conditions/condition-types.ts";
 import { networkRemedy, peerProblems } from "./peer-problems.ts";
-import { counted } from "./phrases.ts";
 import { replicaProblems } from "./replica-problems.ts";
 
 /** By reason, or else by condition type. docs/reference/conditions.md has one for each reason. */

@@ -1,11 +1,11 @@
 import { addressFamilies } from "../decide/address-family.ts";
 import { zoneOf } from "../decide/dns-name.ts";
+import { explainHost } from "../decide/explain-host.ts";
 import { peerOnlyText } from "../decide/explanation.ts";
 import { omitUndefined } from "../resources/omit-undefined.ts";
 import type { ClusterFacts } from "./cluster-facts.ts";
 import type { PublishedExplanation } from "./fleet-model.ts";
 import type { LocalHost } from "./local-hosts.ts";
-import { explainHost } from "../decide/explain-host.ts";
 
 /** The ready and total endpoints of Services, by `namespace/name`. */
 export type EndpointCounts = ReadonlyMap<string, { readonly ready: number; readonly all: number }>;

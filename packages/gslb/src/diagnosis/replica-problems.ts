@@ -1,7 +1,7 @@
-import type { ReplicaFault } from "../fleet/cluster-state.ts";
+import type { ReplicaFault } from "../state/cluster-state.ts";
+import { counted } from "../text/phrases.ts";
 import type { ClusterFacts } from "./cluster-facts.ts";
 import type { Problem } from "./fleet-model.ts";
-import { counted } from "./phrases.ts";
 
 type Description = Pick<Problem, "severity" | "message" | "remedy">;
 

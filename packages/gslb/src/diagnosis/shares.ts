@@ -1,9 +1,9 @@
 import { addressFamilies, hasTargets, type FamilyTargets } from "../decide/address-family.ts";
+import { parametersOf } from "../decide/policy/strategy-table.ts";
 import { weightGroups, weightLabels, type WeightGroup } from "../decide/weight-labels.ts";
 import type { HostRow } from "./fleet-model.ts";
 import type { Picks } from "./host-answers.ts";
 import type { LocalHost } from "./local-hosts.ts";
-import { parametersOf } from "../decide/policy/strategy-table.ts";
 
 /** A cluster's name, and its fraction of some answers. */
 type Share = readonly [cluster: string, fraction: number];

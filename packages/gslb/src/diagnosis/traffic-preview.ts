@@ -1,7 +1,8 @@
 import type { Decision } from "../decide/strategy.ts";
+import { groupBy } from "../text/group-by.ts";
+import { counted, listed, listedAre } from "../text/phrases.ts";
 import type { ClusterFacts, FleetFacts } from "./cluster-facts.ts";
 import type { DrainPreview, HostMove, HostRow, HostStay } from "./fleet-model.ts";
-import { groupBy } from "./group-by.ts";
 import {
   answersFor,
   isDecided,
@@ -11,7 +12,6 @@ import {
   type Answer,
   type Picks,
 } from "./host-answers.ts";
-import { counted, listed, listedAre } from "./phrases.ts";
 import { answeredPicks, fleetShares, sharesOf, weightsOf } from "./shares.ts";
 
 /** A change to the inputs of the clusters' decisions, such as a drain. */

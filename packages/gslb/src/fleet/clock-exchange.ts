@@ -1,10 +1,10 @@
 import type { Clock } from "@meridian/runtime";
-import type { ZonePublisher } from "../publish/zone-publisher.ts";
 import type { Peers } from "../peers/peers.ts";
+import type { ZonePublisher } from "../publish/zone-publisher.ts";
+import { clockIntervalsMs, clockLabel, isReachedDirectly, type PeerClocks } from "../reports/peer-clocks.ts";
 import type { HostStates } from "../standing/host-states.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 import type { FleetStatus, ZoneStatus } from "./fleet-status.ts";
-import { clockIntervalsMs, clockLabel, isReachedDirectly, type PeerClocks } from "./peer-clocks.ts";
 
 export interface ClockExchangeOptions {
   readonly clocks: PeerClocks;

@@ -3,7 +3,7 @@ import { formatTime, objectKey, type ConfigMap } from "@meridian/kube";
 import type { Logger } from "@meridian/runtime";
 import { zoneOf } from "../decide/dns-name.ts";
 import type { Drain } from "../decide/traffic/fleet-state.ts";
-import type { LocalFailback } from "./failback-object.ts";
+import type { LocalFailback } from "../reports/failback-object.ts";
 import type { FleetStatus } from "./fleet-status.ts";
 import type { LocalDrain } from "./local-drains.ts";
 

@@ -1,9 +1,9 @@
 import type { ConfigMap } from "@meridian/kube";
 import { splitList } from "@meridian/runtime";
+import { parseReport, reportRecords, type ClusterReport } from "../reports/cluster-report.ts";
+import type { FleetReports } from "../reports/peer-reports.ts";
 import { omitUndefined } from "../resources/omit-undefined.ts";
-import { parseReport, reportRecords, type ClusterReport } from "./cluster-report.ts";
-import { fleetStateName } from "./cluster-state.ts";
-import type { FleetReports } from "./peer-reports.ts";
+import { fleetStateName } from "../state/cluster-state.ts";
 
 /** What the operator needs after a restart, and what `meridian drain` checks a drain against. */
 export interface StoredFleetState {

@@ -10,19 +10,19 @@ import { Wakeup, type Runtime } from "@meridian/runtime";
 import type { ZoneMembers } from "../delegation/discovery/zone-members.ts";
 import type { Peers } from "../peers/peers.ts";
 import type { Leadership } from "../replicas/leadership.ts";
+import type { ClusterReport } from "../reports/cluster-report.ts";
+import type { PeerReports } from "../reports/peer-reports.ts";
 import type { StoredState } from "../snapshot/stored-state.ts";
-import { isWriteRejected } from "../status/api-errors.ts";
-import type { ClusterReport } from "./cluster-report.ts";
 import {
   clusterStateData,
   clusterStateKey,
   fleetStateName,
   parseClusterState,
   type ClusterState,
-} from "./cluster-state.ts";
+} from "../state/cluster-state.ts";
+import { isWriteRejected } from "../status/api-errors.ts";
 import { fleetStateConfigMap, parseFleetState } from "./fleet-state-object.ts";
 import type { FleetStatus, ZoneStatus } from "./fleet-status.ts";
-import type { PeerReports } from "./peer-reports.ts";
 
 export interface FleetStateStoreOptions {
   readonly client: CollectionClient & Pick<KubeClient, "get" | "create" | "update">;

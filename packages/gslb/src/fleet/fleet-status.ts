@@ -1,20 +1,20 @@
 import { EventEmitter } from "node:events";
 import { deepEqual } from "@meridian/kube";
 import type { Clock } from "@meridian/runtime";
+import type { ConfigMapWatcher } from "../cache/config-map-watcher.ts";
 import { canonicalName } from "../decide/dns-name.ts";
-import { steadyFleet, type Drain, type FleetState } from "../decide/traffic/fleet-state.ts";
 import { isSameTag } from "../decide/geo-tag.ts";
+import { steadyFleet, type Drain, type FleetState } from "../decide/traffic/fleet-state.ts";
 import type { ZoneMembers } from "../delegation/discovery/zone-members.ts";
 import type { ServedZones } from "../delegation/served-zones.ts";
 import type { Peers } from "../peers/peers.ts";
-import type { TaskScope } from "../tasks/task-scope.ts";
+import type { LocalFailback } from "../reports/failback-object.ts";
+import type { PeerClocks } from "../reports/peer-clocks.ts";
+import type { PeerReports } from "../reports/peer-reports.ts";
 import type { StandingTracker } from "../standing/standing-tracker.ts";
 import type { ZoneStanding } from "../standing/zone-standing.ts";
-import type { ConfigMapWatcher } from "./config-map-watcher.ts";
-import type { LocalFailback } from "./failback-object.ts";
-import type { PeerClocks } from "./peer-clocks.ts";
+import type { TaskScope } from "../tasks/task-scope.ts";
 import { localDrains, type LocalDrain } from "./local-drains.ts";
-import type { PeerReports } from "./peer-reports.ts";
 import { WallClockTimer } from "./wall-clock-timer.ts";
 import { zoneDrains, type PeerFacts, type ZoneDrains } from "./zone-drains.ts";
 

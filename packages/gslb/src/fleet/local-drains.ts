@@ -2,9 +2,9 @@ import { objectKey, type ConfigMap } from "@meridian/kube";
 import { parseChoice } from "@meridian/runtime";
 import type { Drain } from "../decide/traffic/fleet-state.ts";
 import { peerKeyName } from "../keys/peer-key.ts";
-import { drainBytes, drainBytesMax } from "./cluster-report.ts";
-import { isDrainConfigMap, parseDrain } from "./drain-object.ts";
-import { oldestFirst } from "./request-fields.ts";
+import { drainBytes, drainBytesMax } from "../reports/cluster-report.ts";
+import { isDrainConfigMap, parseDrain } from "../reports/drain-object.ts";
+import { oldestFirst } from "../reports/request-fields.ts";
 
 /** What one drain ConfigMap of this cluster currently does. */
 export type LocalDrain = { readonly object: ConfigMap } & (

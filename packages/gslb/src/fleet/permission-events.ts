@@ -1,7 +1,7 @@
 import type { EventRecorder } from "@meridian/controller";
 import type { Clock } from "@meridian/runtime";
 import { omitUndefined } from "../resources/omit-undefined.ts";
-import { fleetStateName } from "./cluster-state.ts";
+import { fleetStateName } from "../state/cluster-state.ts";
 
 export interface PermissionEventsOptions {
   readonly namespace: string;

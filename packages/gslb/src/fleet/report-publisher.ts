@@ -3,11 +3,11 @@ import { hostReportLabel } from "../decide/traffic/host-report.ts";
 import type { ServedZones } from "../delegation/served-zones.ts";
 import type { Peers } from "../peers/peers.ts";
 import type { ZonePublisher } from "../publish/zone-publisher.ts";
+import { reportLabel, reportRecords } from "../reports/cluster-report.ts";
+import { copyLabel, copyRecords } from "../reports/lost-drains.ts";
+import type { PeerReports } from "../reports/peer-reports.ts";
 import type { HostStates } from "../standing/host-states.ts";
-import { reportLabel, reportRecords } from "./cluster-report.ts";
 import type { FleetStatus } from "./fleet-status.ts";
-import { copyLabel, copyRecords } from "./lost-drains.ts";
-import type { PeerReports } from "./peer-reports.ts";
 
 export interface ReportPublisherOptions {
   readonly fleet: FleetStatus;

@@ -7,9 +7,9 @@ import type { PeerSession } from "../peers/peer-session.ts";
 import type { PeerViews } from "../peers/peer-views.ts";
 import type { Peers } from "../peers/peers.ts";
 import type { ZonePublisher } from "../publish/zone-publisher.ts";
+import { isReachedDirectly, type PeerClocksOptions } from "../reports/peer-clocks.ts";
+import type { PeerReports } from "../reports/peer-reports.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
-import { isReachedDirectly, type PeerClocksOptions } from "./peer-clocks.ts";
-import type { PeerReports } from "./peer-reports.ts";
 import { keptLabel, keptRecords, parseKept, restartingLabel, type KeptAnswer } from "./restart-records.ts";
 
 export interface RestartSharingOptions {

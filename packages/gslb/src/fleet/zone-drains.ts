@@ -1,8 +1,8 @@
 import { parseChoice } from "@meridian/runtime";
 import { isInZone } from "../decide/dns-name.ts";
 import type { Drain } from "../decide/traffic/fleet-state.ts";
-import { drainBytes, drainBytesMax, type ReportedDrain } from "./cluster-report.ts";
-import type { PeerReport } from "./peer-reports.ts";
+import { drainBytes, drainBytesMax, type ReportedDrain } from "../reports/cluster-report.ts";
+import type { PeerReport } from "../reports/peer-reports.ts";
 
 /** The state of one peer of a zone. */
 export interface PeerFacts {

@@ -7,18 +7,18 @@ import {
   type Ingress,
 } from "@meridian/kube";
 import { defaultTtlSeconds } from "../decide/gslb-policy.ts";
+import { failoverOrderAnnotation, parseFailoverOrder } from "../decide/policy/failover-order.ts";
+import { strategyKind } from "../decide/policy/strategy-table.ts";
+import { referenceTarget } from "../references/reference-target.ts";
 import {
   isCopiedAnnotation,
   primaryAnnotation,
   strategyAnnotation,
   ttlAnnotation,
 } from "../resources/gslb-annotations.ts";
-import { failoverOrderAnnotation, parseFailoverOrder } from "../decide/policy/failover-order.ts";
 import type { Gslb } from "../resources/gslb.ts";
-import { referenceTarget } from "../references/reference-target.ts";
 import { isGslbReference } from "../resources/owner.ts";
 import { gslbType } from "../resources/resource-types.ts";
-import { strategyKind } from "../decide/policy/strategy-table.ts";
 
 export type AnnotatedIngress =
   | { readonly result: "nothing" }

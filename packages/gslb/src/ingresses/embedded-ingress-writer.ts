@@ -2,8 +2,8 @@ import { createOrUpdate, type KubeClient, type Lister } from "@meridian/controll
 import { ingressType, type Ingress } from "@meridian/kube";
 import type { Logger } from "@meridian/runtime";
 import type { ReferenceOutcome } from "../decide/gslb-snapshot.ts";
-import { embeddedIngress, isEmbeddedBy, withEmbeddedSpec } from "./embedded-ingress.ts";
 import { referenceTarget } from "../references/reference-target.ts";
+import { embeddedIngress, isEmbeddedBy, withEmbeddedSpec } from "../resources/embedded-ingress.ts";
 import type { Gslb } from "../resources/gslb.ts";
 import { isDeletingOrMigrating } from "../resources/legacy-gslb.ts";
 import { isWriteRejected } from "../status/api-errors.ts";

@@ -19,10 +19,9 @@ import {
   type KubeObject,
 } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
+import type { ClusterCache } from "../cache/cluster-cache.ts";
 import { withConditions } from "../decide/conditions/condition-types.ts";
-import { decideMigration, type MigrationStep } from "./migration-step.ts";
-import { canonicalGslb, isEmbedding, specDifferences } from "./canonical-gslb.ts";
-import { embeddedIngress } from "../ingresses/embedded-ingress.ts";
+import { embeddedIngress } from "../resources/embedded-ingress.ts";
 import type { Gslb } from "../resources/gslb.ts";
 import {
   isMigrated,
@@ -33,8 +32,9 @@ import {
 } from "../resources/legacy-gslb.ts";
 import { kindName } from "../resources/object-kind.ts";
 import { gslbType, legacyGslbType } from "../resources/resource-types.ts";
-import type { ClusterCache } from "../cache/cluster-cache.ts";
 import { isWriteRejected, rejectedRetryMs } from "../status/api-errors.ts";
+import { canonicalGslb, isEmbedding, specDifferences } from "./canonical-gslb.ts";
+import { decideMigration, type MigrationStep } from "./migration-step.ts";
 
 export interface LegacyMigrationOptions {
   readonly client: Pick<KubeClient, "get" | "create" | "patch" | "updateStatus">;

@@ -4,6 +4,7 @@ import { formatEndpoint } from "@meridian/runtime";
 import { addressFamilies } from "../decide/address-family.ts";
 import type { DecisionRecord } from "../decide/decision-record.ts";
 import { canonicalName } from "../decide/dns-name.ts";
+import { explainHost } from "../decide/explain-host.ts";
 import { peerOnlyText, type Explanation, type ExplainedPeer } from "../decide/explanation.ts";
 import type { HostPlan } from "../decide/host-plan.ts";
 import { viewAt, type PeerView } from "../decide/peer-view.ts";
@@ -11,7 +12,6 @@ import { recordDecisions, type LatestPlan } from "../decide/record-decisions.ts"
 import type { PeerSession } from "../peers/peer-session.ts";
 import { addressObject } from "../references/reference-target.ts";
 import type { Gslb } from "../resources/gslb.ts";
-import { explainHost } from "../decide/explain-host.ts";
 
 export interface ExplainFacts {
   readonly host: string;

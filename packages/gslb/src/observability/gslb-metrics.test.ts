@@ -1,17 +1,17 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Registry } from "prom-client";
-import { GslbCounters } from "./gslb-observer.ts";
-import type { GslbPlan } from "../decide/plan-gslb.ts";
-import type { HostPlan } from "../decide/host-plan.ts";
 import type { HostHealth } from "../decide/health/health.ts";
+import type { HostPlan } from "../decide/host-plan.ts";
+import type { GslbPlan } from "../decide/plan-gslb.ts";
 import type { Strategy } from "../decide/strategy.ts";
 import type { Drain } from "../decide/traffic/fleet-state.ts";
-import { host, plan as planGslb, view, type Given as Scenario } from "../testdata/gslb-plans.ts";
 import type { WapiCall } from "../delegation/providers/infoblox/wapi-client.ts";
-import type { BalancerReadings } from "./metric-sources.ts";
+import { host, plan as planGslb, view, type Given as Scenario } from "../testdata/gslb-plans.ts";
 import type { ConvergenceCause } from "./convergence-timer.ts";
+import { GslbCounters } from "./gslb-counters.ts";
 import { registerGslbMetrics } from "./gslb-metrics.ts";
+import type { BalancerReadings } from "./metric-sources.ts";
 
 interface Given {
   readonly strategy?: Strategy;

@@ -1,10 +1,10 @@
 import { Counter, Gauge, Histogram, type Registry } from "prom-client";
-import { registerProbeMetrics } from "../checks/probe-metrics.ts";
 import { registerChallengeMetrics } from "../acme/challenge-metrics.ts";
-import type { BalancerReadings } from "./metric-sources.ts";
-import { registerDifferenceMetrics } from "../agreement/difference-metrics.ts";
+import { registerProbeMetrics } from "../checks/probe-metrics.ts";
+import { registerDifferenceMetrics } from "./difference-metrics.ts";
 import { registerDrainMetrics } from "./drain-metrics.ts";
 import { registerFleetMetrics } from "./fleet-metrics.ts";
+import type { BalancerReadings } from "./metric-sources.ts";
 import { registerPerGslbMetrics } from "./per-gslb-metrics.ts";
 
 /** Build information for `k8gb_runtime_info`. */

@@ -1,26 +1,27 @@
 import type { Authority } from "@meridian/dns";
-import type { Runtime } from "@meridian/runtime";
 import { deepEqual } from "@meridian/kube";
+import type { Runtime } from "@meridian/runtime";
 import type { LastingDifferences } from "../agreement/lasting-differences.ts";
-import type { OperatorConfig } from "../config/operator-config.ts";
 import { serviceKeyOf, type ClusterCache } from "../cache/cluster-cache.ts";
 import type { HealthChecks } from "../checks/health-checks.ts";
-import type { GslbController } from "../reconcile/gslb-controller.ts";
-import { GslbLog } from "./gslb-log.ts";
-import { GslbCounters, type GslbObserver } from "./gslb-observer.ts";
-import type { GslbPlan } from "../decide/plan-gslb.ts";
+import type { OperatorConfig } from "../config/operator-config.ts";
 import { readyEndpoints } from "../decide/health/health.ts";
+import type { GslbPlan } from "../decide/plan-gslb.ts";
 import type { WapiCall } from "../delegation/providers/infoblox/wapi-client.ts";
-import type { BalancerReadings, PeerReading } from "./metric-sources.ts";
-import { ConvergenceTimer } from "./convergence-timer.ts";
-import { DelegationCounters } from "./delegation-counters.ts";
 import type { FleetStatus } from "../fleet/fleet-status.ts";
 import type { Peers } from "../peers/peers.ts";
 import type { ZonePublisher } from "../publish/zone-publisher.ts";
-import type { Leadership } from "../replicas/leadership.ts";
+import type { GslbController } from "../reconcile/gslb-controller.ts";
+import type { GslbObserver } from "../reconcile/gslb-observer.ts";
 import type { ApiContact } from "../replicas/api-contact.ts";
-import type { OperatorLease } from "../replicas/operator-lease.ts";
+import type { Leadership } from "../replicas/leadership.ts";
 import type { ReplicaSurvey } from "../replicas/replica-survey.ts";
+import type { Watchdog } from "../replicas/watchdog.ts";
+import { ConvergenceTimer } from "./convergence-timer.ts";
+import { DelegationCounters } from "./delegation-counters.ts";
+import { GslbCounters } from "./gslb-counters.ts";
+import { GslbLog } from "./gslb-log.ts";
+import type { BalancerReadings, PeerReading } from "./metric-sources.ts";
 
 export interface ObservedParts {
   readonly config: Pick<OperatorConfig, "geoTag" | "podNamespace">;
@@ -31,7 +32,7 @@ export interface ObservedParts {
   readonly differences: Pick<LastingDifferences, "zones">;
   readonly publisher: Pick<ZonePublisher, "challenges">;
   readonly zones: () => readonly string[];
-  readonly lease: Pick<OperatorLease, "isWithheld">;
+  readonly watchdog: Pick<Watchdog, "isWithheld">;
   readonly leadership: Pick<Leadership, "isLeading">;
   readonly apiContact?: Pick<ApiContact, "state">;
   readonly replicaSurvey?: Pick<ReplicaSurvey, "faults">;
@@ -97,7 +98,7 @@ export class Instrumentation implements GslbObserver {
     fleet,
     differences,
     zones,
-    lease,
+    watchdog,
     publisher,
     leadership,
   }: ObservedParts): BalancerReadings {
@@ -138,7 +139,7 @@ export class Instrumentation implements GslbObserver {
         return publisher.challenges;
       },
       get isVouching() {
-        return !lease.isWithheld;
+        return !watchdog.isWithheld;
       },
       get hasLostApiServer() {
         return (apiContact?.state.lostSeconds ?? 0) > 0;

@@ -1,15 +1,15 @@
-import type { PeerDifference } from "../agreement/difference.ts";
 import type { ProbeCounts } from "../checks/prober.ts";
 import type { ExplainedChallenge } from "../decide/acme-challenge.ts";
-import type { GslbCounts } from "./gslb-observer.ts";
-import type { Drain } from "../decide/traffic/fleet-state.ts";
+import type { PeerDifference } from "../decide/difference.ts";
 import type { LatestPlan } from "../decide/record-decisions.ts";
+import type { Drain } from "../decide/traffic/fleet-state.ts";
 import type { WapiCall } from "../delegation/providers/infoblox/wapi-client.ts";
-import type { ReplicaFault } from "../fleet/cluster-state.ts";
 import type { HeartbeatReport } from "../peers/peer-monitor.ts";
 import type { PeerContact } from "../peers/peer-session.ts";
+import type { ReplicaFault } from "../state/cluster-state.ts";
 import type { ConvergenceCause } from "./convergence-timer.ts";
 import type { DelegationCounts } from "./delegation-counters.ts";
+import type { GslbCounts } from "./gslb-counters.ts";
 
 /** The state of the session with one peer for one zone. */
 export interface PeerReading extends Omit<PeerContact, "lastResponseAtMs"> {

@@ -2,16 +2,16 @@ import type { SourceInformer } from "@meridian/controller";
 import type { GeoStatus, LastGoodGeo } from "@meridian/dns";
 import type { Runtime } from "@meridian/runtime";
 import { withChallenges } from "../acme/explain-challenges.ts";
+import { canonicalName, matchingHost } from "../decide/dns-name.ts";
 import type { Explanation } from "../decide/explanation.ts";
 import { explain, type ExplainFacts } from "../observability/explain.ts";
 import type { BalancerReadings } from "../observability/metric-sources.ts";
 import { announceRestart, announceWhenLast } from "../replicas/announce-restart.ts";
-import { waitAtMost } from "../tasks/wait-at-most.ts";
 import { TaskScope } from "../tasks/task-scope.ts";
+import { waitAtMost } from "../tasks/wait-at-most.ts";
 import type { OperatorOptions } from "./options.ts";
-import { assembleOperator, type OperatorParts } from "./wiring.ts";
 import { startUp } from "./startup.ts";
-import { canonicalName, matchingHost } from "../decide/dns-name.ts";
+import { assembleOperator, type OperatorParts } from "./wiring/assemble.ts";
 
 /** How long shutdown waits for pending writes. */
 const drainMs = 2_000;
@@ -92,7 +92,7 @@ export function startOperator(runtime: Runtime, options: OperatorOptions): Opera
       peers: parts.peers,
       fleet: parts.fleet,
       differences: parts.differences,
-      lease: parts.lease,
+      watchdog: parts.watchdog,
       leadership: parts.leadership,
       replicaSurvey: parts.replicaSurvey,
       apiContact: parts.apiContact,
@@ -103,7 +103,7 @@ export function startOperator(runtime: Runtime, options: OperatorOptions): Opera
     geo: () => parts.geo.status,
     lastGoodGeo: () => parts.geo.lastGood,
     get problem() {
-      return parts.lease.problem;
+      return parts.watchdog.problem;
     },
     snapshotAgeSeconds: () => parts.snapshot.ageSeconds,
     hasReadySibling: () => parts.siblings().length > 0,

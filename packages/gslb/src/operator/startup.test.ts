@@ -7,11 +7,11 @@ import { configMapType, type ConfigMap, type Ingress, type KubeObject } from "@m
 import type { HttpClientRequest } from "@meridian/runtime";
 import { parseOperatorConfig } from "../config/operator-config.ts";
 import { textHash } from "../decide/text-hash.ts";
-import { startOperator, type OperatorReplica } from "./operator.ts";
-import { drainConfigMap, drainLabel } from "../fleet/drain-object.ts";
+import { drainConfigMap, drainLabel } from "../reports/drain-object.ts";
 import type { Gslb } from "../resources/gslb.ts";
 import { dnsEndpointType, gslbType, zoneDelegationType } from "../resources/resource-types.ts";
 import { operatorTypes } from "../testdata/operator-types.ts";
+import { startOperator, type OperatorReplica } from "./operator.ts";
 
 const host = "app.cloud.example.com";
 const app = { namespace: "demo", name: "app" };

@@ -1,17 +1,17 @@
 import type { KubeClient } from "@meridian/controller";
 import { isAlreadyExists, isForbidden, isNotFound, namespaceType, type Namespace } from "@meridian/kube";
 import { whileWaiting, type Runtime } from "@meridian/runtime";
-import type { OperatorConfig } from "../config/operator-config.ts";
-import { watchCluster } from "../reconcile/triggers.ts";
-import { registerInitialClaims } from "../reconcile/initial-claims.ts";
 import { withStoredSpelling } from "../config/dns-zones.ts";
+import type { OperatorConfig } from "../config/operator-config.ts";
 import { applyConfiguredZones, isDelegationOf } from "../delegation/configured-zones.ts";
 import { RestartSharing } from "../fleet/restart-sharing.ts";
 import { RelayServer } from "../peers/relay/relay-server.ts";
+import { registerInitialClaims } from "../reconcile/initial-claims.ts";
+import { watchCluster } from "../reconcile/triggers.ts";
 import { renewLease } from "../replicas/renew-lease.ts";
 import { waitAtMost } from "../tasks/wait-at-most.ts";
 import type { OperatorOptions } from "./options.ts";
-import type { OperatorParts } from "./wiring.ts";
+import type { OperatorParts } from "./wiring/assemble.ts";
 
 /** The longest that a startup step waits for peers, informers or the first reconciles. */
 const stepTimeoutMs = 15_000;
@@ -219,7 +219,7 @@ function startControllers(runtime: Runtime, parts: OperatorParts, options: Opera
   parts.migration.start();
   tasks.start(
     "gslbs",
-    parts.lease.vital("the Gslb controller", (signal) => gslbs.run(signal)),
+    parts.watchdog.vital("the Gslb controller", (signal) => gslbs.run(signal)),
   );
   parts.provisioning.start("annotated ingresses", (signal) =>
     parts.annotatedIngresses.controller.run(signal),
@@ -247,12 +247,12 @@ async function waitForFirstPlans(
 
 /** Loads the DNSEndpoints that have no plan, starts answering, and only then delegates the zones. */
 function startServing(parts: OperatorParts): void {
-  const { tasks, cache, gslbs, publisher, standings, lease, delegation, signing } = parts;
+  const { tasks, cache, gslbs, publisher, standings, watchdog, delegation, signing } = parts;
   for (const key of cache.endpoints.lister.keys()) if (!gslbs.plans.has(key)) publisher.touch(key);
   publisher.flush();
   publisher.open();
   standings.startServing();
-  tasks.start("lease", (signal) => lease.run(signal));
+  tasks.start("watchdog", (signal) => watchdog.run(signal));
   delegation.start();
   const { keyExchanges } = signing;
   if (keyExchanges !== undefined) tasks.start("DNSSEC key exchange", (signal) => keyExchanges.run(signal));

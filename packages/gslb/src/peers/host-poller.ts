@@ -1,22 +1,17 @@
 import type { DnsClient, TsigKey, Verdict } from "@meridian/dns";
 import { forEachParallel, type Clock, type Endpoint } from "@meridian/runtime";
+import type { PeerTimeouts } from "../config/peer-timeouts.ts";
 import { addressFamilies, type AddressFamily } from "../decide/address-family.ts";
 import { nameLengthMax } from "../decide/dns-name.ts";
 import { localTargetsName } from "../decide/local-targets-name.ts";
 import type { PeerAnswer } from "../decide/peer-view.ts";
 import { liveName } from "../decide/published-host.ts";
-import { hostReportLabel, reportedHost } from "../decide/traffic/host-report.ts";
 import { textHash } from "../decide/text-hash.ts";
+import { hostReportLabel, reportedHost } from "../decide/traffic/host-report.ts";
 import { ChildAbort } from "../tasks/child-abort.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 import { peerAnswer } from "./peer-answer.ts";
-import {
-  lateFraction,
-  maxConsecutiveFailures,
-  probesPerPeriod,
-  spreadFraction,
-  type PeerTimeouts,
-} from "./timeouts.ts";
+import { lateFraction, maxConsecutiveFailures, probesPerPeriod, spreadFraction } from "./timeouts.ts";
 
 /** How many hosts `queryNow` queries in parallel. Each takes two queries. */
 const parallelHosts = 64;

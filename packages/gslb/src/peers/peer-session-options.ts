@@ -1,8 +1,8 @@
 import type { DnsClient, ZoneTransferClient } from "@meridian/dns";
+import type { PeerTimeouts } from "../config/peer-timeouts.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 import type { PeerViews } from "./peer-views.ts";
 import type { Relay } from "./relay/relay-client.ts";
-import type { PeerTimeouts } from "./timeouts.ts";
 
 /** What all sessions share. */
 export interface SharedSessionOptions extends PeerTimeouts {

@@ -1,6 +1,6 @@
 import type { DnsClient, TsigKey } from "@meridian/dns";
 import type { Endpoint, Runtime } from "@meridian/runtime";
-import type { PeerAuthentication, PeerLinkState } from "../fleet/cluster-state.ts";
+import type { PeerAuthentication, PeerLinkState } from "../state/cluster-state.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 import { PeerLink } from "./peer-link.ts";
 import type { Absence, HeartbeatReport } from "./peer-monitor.ts";

@@ -8,14 +8,14 @@ import {
   type ZoneTransferQuestion,
 } from "@meridian/dns";
 import { formatEndpoint, type Clock, type Endpoint } from "@meridian/runtime";
+import type { PeerTimeouts } from "../config/peer-timeouts.ts";
 import { localTargetsZone } from "../decide/zone-names.ts";
-import type { PeerAuthentication } from "../fleet/cluster-state.ts";
+import type { PeerAuthentication } from "../state/cluster-state.ts";
 import { ChildAbort } from "../tasks/child-abort.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 import { hedgedTransfer, maxAttempts, type TransferAttempt } from "./hedged-transfer.ts";
 import { withOrigin } from "./relay/relay-protocol.ts";
 import { serialIn } from "./soa-response.ts";
-import type { PeerTimeouts } from "./timeouts.ts";
 import { TransferredView, type ViewChange } from "./transferred-view.ts";
 
 export interface ViewTransferOptions extends PeerTimeouts {

@@ -2,7 +2,6 @@ import { EventEmitter } from "node:events";
 import type { EventRecorder } from "@meridian/controller";
 import { Zone, type Authority, type DnsClient, type RecordProblem, type RecordSet } from "@meridian/dns";
 import type { Runtime } from "@meridian/runtime";
-import type { Challenges } from "../acme/challenges.ts";
 import type { ExplainedChallenge } from "../decide/acme-challenge.ts";
 import type { AnswerModes } from "../decide/answer-modes.ts";
 import { canonicalName, isInZone, nameLengthMax, zoneOf } from "../decide/dns-name.ts";
@@ -12,20 +11,21 @@ import {
   isLocalTargetsName,
   localTargetsName,
 } from "../decide/local-targets-name.ts";
-import { isPublishable, metadataName, publishedName, publishedText } from "../decide/published-host.ts";
 import { publishedPolicyText } from "../decide/policy/policy-text.ts";
+import { isPublishable, metadataName, publishedName, publishedText } from "../decide/published-host.ts";
 import { nameServerName, type ZonePair } from "../decide/zone-names.ts";
+import type { SignedZones } from "../keys/signed-zones.ts";
 import type { PeerSession } from "../peers/peer-session.ts";
 import type { Peers } from "../peers/peers.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
+import type { ChallengeSource } from "./challenge-source.ts";
 import type { IndexedEndpoint } from "./indexed-endpoint.ts";
-import { RecordIndex, type EndpointProblem } from "./record-index.ts";
 import { LiveZone } from "./live-zone.ts";
 import { LocalView } from "./local-view.ts";
+import { RecordIndex, type EndpointProblem } from "./record-index.ts";
 import type { RecordProblems } from "./record-problems.ts";
 import { reservedSubtree } from "./reserved-names.ts";
 import type { SerialStore } from "./serial-store.ts";
-import type { SignedZones } from "../keys/signed-zones.ts";
 
 export interface ZonePublisherOptions {
   readonly authority: Authority;
@@ -44,7 +44,7 @@ export interface ZonePublisherOptions {
   readonly signed?: Pick<SignedZones, "addZone" | "removeZone"> | undefined;
   readonly problems: RecordProblems;
   /** Without it, ACME challenges are served like any other record. */
-  readonly challenges?: Challenges | undefined;
+  readonly challenges?: ChallengeSource | undefined;
   /** Returns an object's records, or `undefined` if it was deleted or is meant for another DNS server. */
   readonly read: (key: string) => IndexedEndpoint | undefined;
 }

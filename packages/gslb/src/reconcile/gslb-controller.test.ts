@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { notFound, type KubeObject } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
 import { Simulation } from "@meridian/runtime/sim";
-import { embeddedIngress } from "../ingresses/embedded-ingress.ts";
+import { embeddedIngress } from "../resources/embedded-ingress.ts";
 import type { Gslb } from "../resources/gslb.ts";
 import { GslbController, type GslbControllerOptions } from "./gslb-controller.ts";
 import { SnapshotBuilder, type SnapshotSources } from "./snapshot-builder.ts";

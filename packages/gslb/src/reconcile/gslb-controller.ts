@@ -5,30 +5,30 @@ import { silentTracer, tracedNow, type Runtime, type Span, type Tracer } from "@
 import { canonicalName, zoneOf } from "../decide/dns-name.ts";
 import { parseGslbPolicy } from "../decide/gslb-policy.ts";
 import type { GslbSnapshot } from "../decide/gslb-snapshot.ts";
+import type { HostPlan } from "../decide/host-plan.ts";
 import { storedHosts } from "../decide/host-records.ts";
 import { balancedHostProblem } from "../decide/local-targets-name.ts";
 import { planGslb, replanHosts, type GslbPlan } from "../decide/plan-gslb.ts";
-import type { HostPlan } from "../decide/host-plan.ts";
-import type { HostStates } from "../standing/host-states.ts";
 import type { LatestPlan } from "../decide/record-decisions.ts";
-import type { Peers } from "../peers/peers.ts";
-import type { ReferenceSource } from "../references/reference-source.ts";
-import { resolveReference, type ResolvedReference } from "../references/resolve-reference.ts";
-import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
-import type { Gslb, GslbServer } from "../resources/gslb.ts";
-import { gslbRecordSource, type IndexedEndpoint } from "../publish/indexed-endpoint.ts";
-import { TrackedHosts } from "./tracked-hosts.ts";
 import {
   EmbeddedIngressController,
   type EmbeddedIngressOptions,
 } from "../ingresses/embedded-ingress-controller.ts";
+import type { Peers } from "../peers/peers.ts";
+import { gslbRecordSource, type IndexedEndpoint } from "../publish/indexed-endpoint.ts";
+import type { ReferenceSource } from "../references/reference-source.ts";
+import { resolveReference, type ResolvedReference } from "../references/resolve-reference.ts";
+import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
+import type { Gslb, GslbServer } from "../resources/gslb.ts";
+import type { HostStates } from "../standing/host-states.ts";
 import { desiredEndpoint } from "../status/desired-dns-endpoint.ts";
-import type { GslbObserver } from "../observability/gslb-observer.ts";
 import { GslbWriter, type GslbWriterOptions } from "../status/gslb-writer.ts";
+import type { GslbObserver } from "./gslb-observer.ts";
 import { HostClaims } from "./host-claims.ts";
 import { ReconcileScheduler } from "./reconcile-scheduler.ts";
 import { ReferenceIndex } from "./reference-index.ts";
 import type { ResolvedGslb, SnapshotBuilder } from "./snapshot-builder.ts";
+import { TrackedHosts } from "./tracked-hosts.ts";
 
 export interface GslbControllerOptions {
   readonly client: GslbWriterOptions["client"];

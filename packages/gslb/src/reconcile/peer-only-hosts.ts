@@ -4,22 +4,22 @@ import { deepEqual, objectKey } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
 import type { DecisionRecord } from "../decide/decision-record.ts";
 import { canonicalName, zoneOf } from "../decide/dns-name.ts";
-import type { FleetState } from "../decide/traffic/fleet-state.ts";
 import { planPeerOnlyHost } from "../decide/peer-only-host.ts";
+import type { FleetState } from "../decide/traffic/fleet-state.ts";
+import { hasHostReport } from "../decide/traffic/host-report.ts";
 import type { PeerViews } from "../peers/peer-views.ts";
 import type { Peers } from "../peers/peers.ts";
+import type { IndexedEndpoint } from "../publish/indexed-endpoint.ts";
 import type { DnsEndpoint, DnsEndpointRecord } from "../resources/dns-endpoint.ts";
-import { hasHostReport } from "../decide/traffic/host-report.ts";
 import type { HostStates } from "../standing/host-states.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
-import type { IndexedEndpoint } from "../publish/indexed-endpoint.ts";
+import { PeerDeclarations, type PeerDeclarationsOptions } from "./peer-declarations.ts";
 import {
   isPeerOnlyEndpoint,
   storedPeerOnlyHosts,
   withPolicy,
   type StoredPeerOnlyHost,
 } from "./peer-only-endpoint.ts";
-import { PeerDeclarations, type PeerDeclarationsOptions } from "./peer-declarations.ts";
 import { PeerOnlyShards, type PeerOnlyHost, type PeerOnlyShardsOptions } from "./peer-only-shards.ts";
 
 export interface PeerOnlyHostsOptions extends PeerDeclarationsOptions, PeerOnlyShardsOptions {

@@ -4,11 +4,11 @@ import type { Runtime } from "@meridian/runtime";
 import type { DecisionRecord } from "../decide/decision-record.ts";
 import type { PublishedPolicy } from "../decide/policy/published-policy.ts";
 import { textHash } from "../decide/text-hash.ts";
+import type { IndexedEndpoint } from "../publish/indexed-endpoint.ts";
 import type { DnsEndpoint, DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import { dnsEndpointType } from "../resources/resource-types.ts";
 import { withDecisions } from "../status/decision-annotation.ts";
 import { EndpointClient } from "../status/endpoint-client.ts";
-import type { IndexedEndpoint } from "../publish/indexed-endpoint.ts";
 import { peerOnlyEndpoint, isPeerOnlyEndpoint } from "./peer-only-endpoint.ts";
 
 export interface PeerOnlyShardsOptions {

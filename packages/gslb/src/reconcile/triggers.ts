@@ -1,22 +1,22 @@
 import type { InformerHandler } from "@meridian/controller";
 import { controllerOf, deepEqual, objectKey, type EndpointSlice, type KubeObject } from "@meridian/kube";
+import { serviceKeyOf, type ClusterCache } from "../cache/cluster-cache.ts";
+import type { ObjectPair } from "../cache/optional-informers.ts";
 import { countEndpoints, readyEndpoints, readyNodes } from "../decide/health/health.ts";
+import { reconciledAnnotations, unknownAnnotations } from "../decide/policy/known-annotations.ts";
+import { recordDecisions } from "../decide/record-decisions.ts";
+import type { ZoneDelegationController } from "../delegation/zone-delegation-controller.ts";
+import type { ZonePublisher } from "../publish/zone-publisher.ts";
 import type { SlicePart } from "../references/reference-source.ts";
 import type { DnsEndpoint } from "../resources/dns-endpoint.ts";
 import type { GslbStatus } from "../resources/gslb.ts";
-import { reconciledAnnotations, unknownAnnotations } from "../decide/policy/known-annotations.ts";
 import { ingressObjects, serviceObjects, type ObjectKind } from "../resources/object-kind.ts";
 import { isGslbReference } from "../resources/owner.ts";
-import type { TaskScope } from "../tasks/task-scope.ts";
-import type { ZonePublisher } from "../publish/zone-publisher.ts";
-import { serviceKeyOf, type ClusterCache } from "../cache/cluster-cache.ts";
-import { recordDecisions } from "../decide/record-decisions.ts";
 import { withDecisions } from "../status/decision-annotation.ts";
 import { isUpToDate } from "../status/desired-dns-endpoint.ts";
+import type { TaskScope } from "../tasks/task-scope.ts";
 import type { GslbController } from "./gslb-controller.ts";
-import type { ObjectPair } from "../cache/optional-informers.ts";
 import { sameRelevantFields } from "./relevant-fields.ts";
-import type { ZoneDelegationController } from "../delegation/zone-delegation-controller.ts";
 
 export interface TriggerTargets {
   readonly tasks: TaskScope;

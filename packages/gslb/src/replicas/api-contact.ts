@@ -1,7 +1,7 @@
 import { absentIfNotFound, type KubeClient } from "@meridian/controller";
 import { leaseType } from "@meridian/kube";
 import { Wakeup, type Clock } from "@meridian/runtime";
-import { operatorLeaseName } from "../fleet/operator-lease.ts";
+import { operatorLeaseName } from "../state/leader-lease.ts";
 import type { ReplicaState } from "./replica-state.ts";
 
 export interface ApiContactOptions {

@@ -1,7 +1,7 @@
 import { EventEmitter } from "node:events";
 import { LeaderElector, type KubeClient, type LeaderTerm } from "@meridian/controller";
 import { untilAborted, type Runtime } from "@meridian/runtime";
-import { operatorLeaseName } from "../fleet/operator-lease.ts";
+import { operatorLeaseName } from "../state/leader-lease.ts";
 
 export interface LeadershipOptions {
   /** Without it, this is the only replica and always leads. */

@@ -1,8 +1,8 @@
 import type { DnsClient, NotifyHint, TsigKey } from "@meridian/dns";
 import type { Clock, Endpoint, Random } from "@meridian/runtime";
-import type { TaskScope } from "../tasks/task-scope.ts";
 import { NotifyThrottle } from "../peers/notify-throttle.ts";
 import type { Peers } from "../peers/peers.ts";
+import type { TaskScope } from "../tasks/task-scope.ts";
 
 export interface NotifyRelayOptions {
   readonly peers: Pick<Peers, "handleNotify" | "key">;

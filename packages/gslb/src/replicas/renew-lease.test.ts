@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { testApi } from "@meridian/controller/testing";
 import { leaseType } from "@meridian/kube";
-import { operatorLeaseName } from "../fleet/operator-lease.ts";
+import { operatorLeaseName } from "../state/leader-lease.ts";
 import { renewLease } from "./renew-lease.ts";
 
 test("an operator that stops does not release the Lease that its replacement has renewed", async () => {

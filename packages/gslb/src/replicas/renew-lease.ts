@@ -1,7 +1,7 @@
 import { createOrUpdate, type KubeClient } from "@meridian/controller";
 import { formatMicroTime, leaseType, type Lease } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
-import { operatorLeaseName } from "../fleet/operator-lease.ts";
+import { operatorLeaseName } from "../state/leader-lease.ts";
 
 export interface RenewLeaseOptions {
   readonly client: Pick<KubeClient, "get" | "create" | "update">;

@@ -1,5 +1,5 @@
-import type { ReplicaFault } from "../fleet/cluster-state.ts";
 import { omitUndefined } from "../resources/omit-undefined.ts";
+import type { ReplicaFault } from "../state/cluster-state.ts";
 import type { DnsReplica } from "./dns-replicas.ts";
 import type { ReplicaState } from "./replica-state.ts";
 

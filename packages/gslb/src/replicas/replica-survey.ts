@@ -1,9 +1,9 @@
 import type { Clock, Endpoint } from "@meridian/runtime";
-import type { ReplicaFault } from "../fleet/cluster-state.ts";
+import type { ReplicaFault } from "../state/cluster-state.ts";
 import type { DnsReplica } from "./dns-replicas.ts";
 import type { Leadership } from "./leadership.ts";
-import { replicaFaults, type ObservedReplica } from "./replica-faults.ts";
 import type { QueryReplica } from "./query-replica.ts";
+import { replicaFaults, type ObservedReplica } from "./replica-faults.ts";
 import type { SiblingMonitor } from "./sibling-monitor.ts";
 
 export interface ReplicaSurveyOptions {

@@ -1,7 +1,7 @@
 import type { CustomResourceDefinition, PrinterColumn, ResourceType, StructuralSchema } from "@meridian/kube";
-import type { GslbConditionType } from "../decide/conditions/condition-types.ts";
-import { conditionsSchema, definitionOf, observedGeneration, text, textMap, texts } from "./schema-parts.ts";
+import type { GslbConditionType } from "./gslb.ts";
 import { gslbType, legacyGslbType } from "./resource-types.ts";
+import { conditionsSchema, definitionOf, observedGeneration, text, textMap, texts } from "./schema-parts.ts";
 
 const atomicList = { "x-kubernetes-list-type": "atomic" } as const;
 const atomicMap = { "x-kubernetes-map-type": "atomic" } as const;

@@ -1,5 +1,4 @@
 import type { Condition, KubeObject } from "@meridian/kube";
-import type { ServiceHealthPolicy } from "../decide/health/health.ts";
 
 /** Balances hosts across clusters (`gslbs.k8gb.io`). This is the stored object, before the operator validates it. */
 export interface Gslb extends KubeObject {
@@ -100,3 +99,36 @@ export interface GslbServer {
   readonly host?: string;
   readonly services?: readonly { readonly name: string; readonly namespace: string }[];
 }
+
+/**
+ * The condition types of a Gslb. They are independent, so an unhealthy backend never looks like an invalid spec.
+ *
+ * - `Accepted`: the spec and its hosts are valid, and no other Gslb owns the hosts.
+ * - `ResolvedRefs`: the referenced objects and their addresses were found.
+ * - `Programmed`: the DNSEndpoint matches the plan.
+ * - `Healthy`: the local Services behind the hosts are healthy.
+ * - `HealthChecksPassing` (only with an active check): every address is checked, and none fails.
+ * - `PeersReachable`: every peer answers queries for the hosts.
+ * - `PeersCarry`: every peer that reports its hosts has a Gslb for these hosts too.
+ * - `GeoReady` (`geoip` only): the DNS server has location data.
+ * - `StrategyEffective` (added when it first becomes False): the strategy does not degrade to plain round robin.
+ * - `PoliciesAgree` (added when it first becomes False): peers that publish a policy for the hosts have this one.
+ * - `AnswersAgree` (added when it first becomes False): peers that publish their answers give the same ones.
+ * - `Diverted` (present only while True): a drain, a delay or the all-down policy shapes an answer.
+ */
+export type GslbConditionType =
+  | "Accepted"
+  | "ResolvedRefs"
+  | "Programmed"
+  | "Healthy"
+  | "HealthChecksPassing"
+  | "PeersReachable"
+  | "PeersCarry"
+  | "GeoReady"
+  | "StrategyEffective"
+  | "PoliciesAgree"
+  | "AnswersAgree"
+  | "Diverted";
+
+/** Whether a host needs any of its Services to be healthy, or all of them. */
+export type ServiceHealthPolicy = "Any" | "All";

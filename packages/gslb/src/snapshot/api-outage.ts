@@ -1,7 +1,7 @@
 import type { KubeClient } from "@meridian/controller";
 import { configMapType, isStatusError } from "@meridian/kube";
 import type { Clock } from "@meridian/runtime";
-import { fleetStateName } from "../fleet/cluster-state.ts";
+import { fleetStateName } from "../state/cluster-state.ts";
 
 export interface OutageProbe {
   readonly client: Pick<KubeClient, "get">;

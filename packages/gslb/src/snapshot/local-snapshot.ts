@@ -1,15 +1,25 @@
-import { Informer, type InformerObserver, type ObservedInformer } from "@meridian/controller";
+import {
+  Informer,
+  type InformerObserver,
+  type ObservedInformer,
+  type KubeClient,
+} from "@meridian/controller";
 import type { KubeObject } from "@meridian/kube";
 import { messageOf, type Runtime } from "@meridian/runtime";
+import type { OperatorConfig } from "../config/operator-config.ts";
 import type { SnapshotConfig } from "../config/snapshot-config.ts";
-import type { OperatorOptions } from "../operator/options.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 import { findOutage } from "./api-outage.ts";
 import { decodeSnapshot, fromPages, type Snapshot, type SnapshotOwner } from "./snapshot-file.ts";
 import { SnapshotWriter } from "./snapshot-writer.ts";
 import type { StoredState } from "./stored-state.ts";
 
-type Options = Pick<OperatorOptions, "client" | "config" | "version">;
+interface Options {
+  readonly client: KubeClient;
+  readonly config: OperatorConfig;
+  readonly version?: string | undefined;
+}
+
 type Step = (signal: AbortSignal) => Promise<void>;
 
 const firstProbeTimeoutMs = 2_000;

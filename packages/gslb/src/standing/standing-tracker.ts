@@ -1,16 +1,16 @@
 import { EventEmitter } from "node:events";
 import { deepEqual } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
+import type { ConfigMapWatcher } from "../cache/config-map-watcher.ts";
 import { canonicalName } from "../decide/dns-name.ts";
 import type { ServedZones } from "../delegation/served-zones.ts";
-import type { ConfigMapWatcher } from "../fleet/config-map-watcher.ts";
-import { localFailbacks, type LocalFailback } from "../fleet/failback-object.ts";
-import type { PeerClocks } from "../fleet/peer-clocks.ts";
 import { maxHoldMs } from "../peers/flap-damping.ts";
-import type { PeerReports } from "../fleet/peer-reports.ts";
 import type { PeerSession } from "../peers/peer-session.ts";
 import type { Peers } from "../peers/peers.ts";
 import type { Leadership } from "../replicas/leadership.ts";
+import { localFailbacks, type LocalFailback } from "../reports/failback-object.ts";
+import type { PeerClocks } from "../reports/peer-clocks.ts";
+import type { PeerReports } from "../reports/peer-reports.ts";
 import type { HostStates } from "./host-states.ts";
 import {
   idTolerance,

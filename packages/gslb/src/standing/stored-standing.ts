@@ -1,3 +1,4 @@
+import { isTargets } from "../decide/address-family.ts";
 import type { ClusterEvent } from "../decide/traffic/fleet-state.ts";
 import { phases, type HostState, type PeerStanding } from "../decide/traffic/standing.ts";
 import type { FlapState } from "../peers/flap-damping.ts";
@@ -14,7 +15,6 @@ import {
   recordOf,
   type Shape,
 } from "../resources/json-shape.ts";
-import { isTargets } from "../decide/address-family.ts";
 import type { Outage, Outages } from "./outages.ts";
 import type { ClusterStanding, Verdict } from "./verdicts.ts";
 

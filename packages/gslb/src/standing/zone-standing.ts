@@ -1,6 +1,6 @@
 import type { FleetState } from "../decide/traffic/fleet-state.ts";
-import type { LegacyOutage, ReportedStanding } from "../fleet/cluster-report.ts";
 import { flappingUntil } from "../peers/flap-damping.ts";
+import type { LegacyOutage, ReportedStanding } from "../reports/cluster-report.ts";
 import { reportedOutage, type Outage, type PeerObservation } from "./outages.ts";
 import { ownFlappingUntil, recentEvents, type ClusterStanding, type Evidence } from "./verdicts.ts";
 

@@ -10,6 +10,7 @@ import {
   type PeerState,
   type PeerView,
 } from "../decide/peer-view.ts";
+import { isPublishedPolicy, publishedPart } from "../decide/policy/published-policy.ts";
 import { deferralRules, type Deferral, type Fallback } from "../decide/strategy.ts";
 import {
   arrayOf,
@@ -25,7 +26,6 @@ import {
   type Shape,
 } from "../resources/json-shape.ts";
 import { omitUndefined } from "../resources/omit-undefined.ts";
-import { isPublishedPolicy, publishedPart } from "../decide/policy/published-policy.ts";
 
 /** A `DecisionRecord` as it is stored: without what the whole annotation shares, and without anything volatile. */
 export interface StoredDecision extends Omit<DecisionRecord, "host" | "geoTag" | "at" | "views"> {

@@ -7,7 +7,7 @@ import {
   type FailbackSpec,
   type FleetView,
 } from "@meridian/gslb";
-import { type FailbackPreview, type FleetDelay } from "@meridian/gslb/diagnosis";
+import type { FailbackPreview, FleetDelay } from "@meridian/gslb/diagnosis";
 import { delayEnd } from "@meridian/gslb/internal";
 import { configMapType, type ConfigMap } from "@meridian/kube";
 import { firstStore, type DrainSession } from "../drain/drain-actions.ts";

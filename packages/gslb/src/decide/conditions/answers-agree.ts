@@ -1,7 +1,7 @@
 import { findCondition } from "@meridian/kube";
-import { describeDifference } from "../../agreement/describe-difference.ts";
-import { namedHostsMax } from "../../agreement/difference.ts";
-import { groupBy } from "../../diagnosis/group-by.ts";
+import { groupBy } from "../../text/group-by.ts";
+import { describeDifference } from "../describe-difference.ts";
+import { namedHostsMax } from "../difference.ts";
 import type { GslbSnapshot } from "../gslb-snapshot.ts";
 import type { HostPlan } from "../host-plan.ts";
 import { outcome, satisfied, type ConditionOutcome } from "./condition-types.ts";

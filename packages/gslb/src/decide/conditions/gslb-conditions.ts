@@ -1,13 +1,7 @@
 import { findCondition, objectKey } from "@meridian/kube";
+import type { DnsEndpointRecord } from "../../resources/dns-endpoint.ts";
 import { assumeHealthyAnnotation, minReadyAnnotation } from "../../resources/gslb-annotations.ts";
-import { unknownAnnotations } from "../policy/known-annotations.ts";
 import { hasTargets } from "../address-family.ts";
-import { outageReportAt } from "../peer-view.ts";
-import { outcome, satisfied, type ConditionOutcome } from "./condition-types.ts";
-import { failingText, healthChecksPassing } from "./health-check-conditions.ts";
-import { answersAgree } from "./answers-agree.ts";
-import { diverted } from "./diverted.ts";
-import { policiesAgree, type PolicyDifference } from "./policies-agree.ts";
 import {
   ineffectiveStrategy,
   overriddenPrimaryWarnings,
@@ -17,8 +11,14 @@ import {
 } from "../gslb-policy.ts";
 import type { ExposedOutcome, GslbSnapshot } from "../gslb-snapshot.ts";
 import type { MinReady } from "../health/health.ts";
-import type { DnsEndpointRecord } from "../../resources/dns-endpoint.ts";
 import type { HostPlan, RefusedHost } from "../host-plan.ts";
+import { outageReportAt } from "../peer-view.ts";
+import { unknownAnnotations } from "../policy/known-annotations.ts";
+import { answersAgree } from "./answers-agree.ts";
+import { outcome, satisfied, type ConditionOutcome } from "./condition-types.ts";
+import { diverted } from "./diverted.ts";
+import { failingText, healthChecksPassing } from "./health-check-conditions.ts";
+import { policiesAgree, type PolicyDifference } from "./policies-agree.ts";
 
 export interface ConditionFacts {
   readonly snapshot: GslbSnapshot;

@@ -2,11 +2,11 @@ import { findCondition } from "@meridian/kube";
 import type { GslbPolicy } from "../gslb-policy.ts";
 import type { GslbSnapshot } from "../gslb-snapshot.ts";
 import type { HostPlan } from "../host-plan.ts";
-import { withoutNamespace } from "../published-host.ts";
+import { comparedSettings } from "../policy/policy-table.ts";
 import { parsePublishedPolicy, publishedPolicyText, unsupportedSetting } from "../policy/policy-text.ts";
 import { settingsOf, type PublishedPolicy } from "../policy/published-policy.ts";
+import { withoutNamespace } from "../published-host.ts";
 import { outcome, satisfied, type ConditionOutcome } from "./condition-types.ts";
-import { comparedSettings } from "../policy/policy-table.ts";
 
 /** A Gslb is usually edited in one cluster after another, so a difference is reported only once it is this old. */
 const graceMs = 5_000;

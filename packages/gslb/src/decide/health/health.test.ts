@@ -1,12 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import {
-  hostHealth,
-  readyEndpoints,
-  type BackendHealth,
-  type HostHealth,
-  type ServiceHealthPolicy,
-} from "./health.ts";
+import type { ServiceHealthPolicy } from "../../resources/gslb.ts";
+import { hostHealth, readyEndpoints, type BackendHealth, type HostHealth } from "./health.ts";
 
 const letters: Readonly<Record<string, BackendHealth>> = { H: "healthy", U: "unhealthy", N: "notFound" };
 

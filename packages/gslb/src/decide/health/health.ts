@@ -1,5 +1,4 @@
-/** Whether a host needs any of its Services to be healthy, or all of them. */
-export type ServiceHealthPolicy = "Any" | "All";
+import type { ServiceHealthPolicy } from "../../resources/gslb.ts";
 
 /** The health of one Service: it has a ready endpoint, has none, or does not exist. */
 export type BackendHealth = "healthy" | "unhealthy" | "notFound";

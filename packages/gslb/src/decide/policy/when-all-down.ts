@@ -1,5 +1,6 @@
 import { parseChoice } from "@meridian/runtime";
 import { either, objectOf, oneOf, optional } from "../../resources/json-shape.ts";
+import { omitUndefined } from "../../resources/omit-undefined.ts";
 import {
   familyOf,
   isTargets,
@@ -8,7 +9,6 @@ import {
   type FamilyTargets,
 } from "../address-family.ts";
 import type { AnnotationReader } from "../annotation-reader.ts";
-import { omitUndefined } from "../../resources/omit-undefined.ts";
 import { fallbackNames } from "../strategy.ts";
 import type { PolicySetting } from "./policy-setting.ts";
 import { listItemsMax, listOf } from "./setting-values.ts";

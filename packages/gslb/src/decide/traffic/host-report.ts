@@ -2,8 +2,8 @@ import { createHash } from "node:crypto";
 import { isUnconnectable, splitFamilies } from "../address-family.ts";
 import { canonicalName } from "../dns-name.ts";
 import { isGeoTag } from "../geo-tag.ts";
-import { stringsOf } from "../published-host.ts";
 import type { PublishedPolicy } from "../policy/published-policy.ts";
+import { stringsOf } from "../published-host.ts";
 import { phases, type HostReport } from "./standing.ts";
 
 const labelPrefix = "host-";

@@ -1,6 +1,5 @@
 import type { InformerRuntime, KubeClient } from "@meridian/controller";
 import { configMapType, type ConfigMap, type KubeObject, type ResourceType } from "@meridian/kube";
-import { fleetStateName } from "../../fleet/cluster-state.ts";
 import type { DnsEndpoint } from "../../resources/dns-endpoint.ts";
 import type { Gslb } from "../../resources/gslb.ts";
 import { isMigrated } from "../../resources/legacy-gslb.ts";
@@ -12,6 +11,7 @@ import {
   zoneDelegationType,
 } from "../../resources/resource-types.ts";
 import type { ZoneDelegation } from "../../resources/zone-delegation.ts";
+import { fleetStateName } from "../../state/cluster-state.ts";
 import { Collection } from "./collection.ts";
 import { soleNamespace, type OperatorSearch } from "./operator-namespace.ts";
 

@@ -1,10 +1,10 @@
 import { isApiError, type ApiError, type KubeClient, type RequestOptions } from "@meridian/controller";
 import type { SeriesEvent } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
-import { parseClusterState, type ClusterState } from "../../fleet/cluster-state.ts";
-import { isOlderOperator } from "../../fleet/operator-lease.ts";
 import { permissionsIn } from "../../fleet/permission-events.ts";
 import type { Unreadable } from "../../resources/json-shape.ts";
+import { parseClusterState, type ClusterState } from "../../state/cluster-state.ts";
+import { isOlderOperator } from "../../state/leader-lease.ts";
 import { ClusterObjects } from "./cluster-objects.ts";
 import { isServerError } from "./collection.ts";
 import { newestPermissionEvent } from "./events.ts";

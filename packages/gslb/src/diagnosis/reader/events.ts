@@ -1,7 +1,7 @@
 import type { KubeClient, RequestOptions } from "@meridian/controller";
 import { seriesEventType, type SeriesEvent } from "@meridian/kube";
-import { fleetStateName } from "../../fleet/cluster-state.ts";
 import { missingPermissionsReason } from "../../fleet/permission-events.ts";
+import { fleetStateName } from "../../state/cluster-state.ts";
 import type { TimelineEntry } from "../fleet-model.ts";
 import type { HostLookup } from "./host-lookups.ts";
 

@@ -1,7 +1,7 @@
 import { isSameTag } from "../../decide/geo-tag.ts";
+import { groupBy } from "../../text/group-by.ts";
 import { unreadCluster, type FleetFacts } from "../cluster-facts.ts";
 import type { Problem, ReadState } from "../fleet-model.ts";
-import { groupBy } from "../group-by.ts";
 import { knownServers } from "../known-servers.ts";
 import { matchContexts } from "../match-contexts.ts";
 import type { ClusterWatch } from "./cluster-watch.ts";

@@ -1,11 +1,12 @@
 import type { KubeClient } from "@meridian/controller";
 import { deepEqual } from "@meridian/kube";
 import { messageOf, Wakeup } from "@meridian/runtime";
-import type { ClusterState } from "../../fleet/cluster-state.ts";
+import { matchingHost } from "../../decide/dns-name.ts";
 import { parseFleetState, type StoredFleetState } from "../../fleet/fleet-state-object.ts";
 import type { Gslb } from "../../resources/gslb.ts";
 import { omitUndefined } from "../../resources/omit-undefined.ts";
 import type { ZoneDelegation } from "../../resources/zone-delegation.ts";
+import type { ClusterState } from "../../state/cluster-state.ts";
 import { TaskScope } from "../../tasks/task-scope.ts";
 import type { FleetFacts } from "../cluster-facts.ts";
 import { drainPreview } from "../drain-preview.ts";
@@ -22,8 +23,8 @@ import type {
 } from "../fleet-model.ts";
 import { fleetSummary } from "../fleet-summary.ts";
 import { hostDetail } from "../host-detail.ts";
-import { matchingHost } from "../../decide/dns-name.ts";
 import { hostRow } from "../host-row.ts";
+import { knownServers } from "../known-servers.ts";
 import { compareRows } from "../row-order.ts";
 import { ClusterWatch, type ClusterSource, type ReaderRuntime } from "./cluster-watch.ts";
 import type { Denial } from "./collection.ts";
@@ -34,7 +35,6 @@ import { endpointCounts, type HostLookup } from "./host-lookups.ts";
 import type { OperatorLiveness } from "./lease-monitor.ts";
 import { suspectOperators } from "./suspect-operators.ts";
 import { denials, missingPermissions, type WatchedFacts } from "./watched-facts.ts";
-import { knownServers } from "../known-servers.ts";
 
 /** A fleet that has been read. No method fails because a cluster does. */
 export interface FleetView {

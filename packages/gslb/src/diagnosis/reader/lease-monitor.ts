@@ -1,7 +1,7 @@
 import type { ApiError, KubeClient, RequestOptions } from "@meridian/controller";
 import { isForbidden, isNotFound, leaseType, type Lease } from "@meridian/kube";
 import type { Clock } from "@meridian/runtime";
-import { operatorLeaseName } from "../../fleet/operator-lease.ts";
+import { operatorLeaseName } from "../../state/leader-lease.ts";
 import { isServerError } from "./collection.ts";
 
 /** The operator's Lease, as last read. */

@@ -1,6 +1,6 @@
 import type { KubeClient, RequestOptions } from "@meridian/controller";
 import { configMapType, isForbidden, isNotFound } from "@meridian/kube";
-import { fleetStateName } from "../../fleet/cluster-state.ts";
+import { fleetStateName } from "../../state/cluster-state.ts";
 
 /** The default of `POD_NAMESPACE`, which the playground uses. */
 export const defaultOperatorNamespace = "k8gb";

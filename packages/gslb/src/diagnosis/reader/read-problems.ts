@@ -1,7 +1,7 @@
 import { ControllerError, isApiError } from "@meridian/controller";
 import { messageOf } from "@meridian/runtime";
-import { fleetStateName } from "../../fleet/cluster-state.ts";
-import { operatorLeaseName } from "../../fleet/operator-lease.ts";
+import { fleetStateName } from "../../state/cluster-state.ts";
+import { operatorLeaseName } from "../../state/leader-lease.ts";
 import type { ClusterFacts } from "../cluster-facts.ts";
 import type { Problem } from "../fleet-model.ts";
 import type { ClusterWatch } from "./cluster-watch.ts";

@@ -1,5 +1,5 @@
 import { isSameTag } from "../../decide/geo-tag.ts";
-import type { ClusterState } from "../../fleet/cluster-state.ts";
+import type { ClusterState } from "../../state/cluster-state.ts";
 import type { Problem } from "../fleet-model.ts";
 import type { ClusterWatch } from "./cluster-watch.ts";
 import type { WatchedFacts } from "./watched-facts.ts";

@@ -1,4 +1,4 @@
-import { type HostDelay } from "@meridian/gslb/diagnosis";
+import type { HostDelay } from "@meridian/gslb/diagnosis";
 import { delayEnd } from "@meridian/gslb/internal";
 import { use, useEffect, useState, type ReactNode } from "react";
 import { call, useLive } from "../data/api.ts";

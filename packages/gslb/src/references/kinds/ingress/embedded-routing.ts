@@ -1,10 +1,10 @@
 import { objectKey, type Ingress } from "@meridian/kube";
 import { canonicalName } from "../../../decide/dns-name.ts";
+import { embeddedIngress, hasEmbeddedSpec, isEmbeddedBy } from "../../../resources/embedded-ingress.ts";
 import type { Gslb } from "../../../resources/gslb.ts";
-import { embeddedIngress, hasEmbeddedSpec, isEmbeddedBy } from "../../../ingresses/embedded-ingress.ts";
-import { ingressRouting } from "./ingress-kind.ts";
-import { routed, type Routing } from "../reference-kind.ts";
 import type { RecordedReads } from "../../reference-source.ts";
+import { routed, type Routing } from "../reference-kind.ts";
+import { ingressRouting } from "./ingress-kind.ts";
 
 /**
  * The hosts of a Gslb with `spec.ingress`. They come from the stored Ingress, because admission rules for Ingresses

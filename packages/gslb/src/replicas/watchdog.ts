@@ -8,7 +8,7 @@ export interface WorkProgress {
   readonly isDue: boolean;
 }
 
-export interface OperatorLeaseOptions {
+export interface WatchdogOptions {
   /** The DNS server's lease on the `localtargets-` names, if it has one. */
   readonly publication: Pick<PublicationLease, "renew"> | undefined;
   readonly leaseMs: number;
@@ -34,10 +34,10 @@ const stuckMs = 300_000;
  * `localtargets-` names and views with SERVFAIL, so that both Meridian and k8gb peers see the state as unknown. Answers
  * for the hosts themselves are unaffected.
  */
-export class OperatorLease {
+export class Watchdog {
   readonly #clock: Pick<Clock, "monotonicMs" | "sleep">;
   readonly #log: Logger;
-  readonly #options: OperatorLeaseOptions;
+  readonly #options: WatchdogOptions;
   readonly #exitedTasks = new Set<string>();
   #lastEnded = -1;
   /** Infinite until `run` is called, so that a slow start-up does not count as stuck. */
@@ -47,7 +47,7 @@ export class OperatorLease {
 
   constructor(
     runtime: { readonly clock: Pick<Clock, "monotonicMs" | "sleep">; readonly log: Logger },
-    options: OperatorLeaseOptions,
+    options: WatchdogOptions,
   ) {
     this.#clock = runtime.clock;
     this.#log = runtime.log;

@@ -1,4 +1,4 @@
-import { listed } from "../diagnosis/phrases.ts";
+import { listed } from "../text/phrases.ts";
 import type { Difference } from "./difference.ts";
 
 /** The same words for conditions, logs and commands. @param hosts such as "app.example.com" or "3 hosts" */

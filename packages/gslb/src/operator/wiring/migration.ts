@@ -1,10 +1,10 @@
 import { EventRecorder, type ControllerMeter, type KubeClient } from "@meridian/controller";
 import type { Runtime } from "@meridian/runtime";
-import type { ClusterCache } from "../cache/cluster-cache.ts";
-import type { Leadership } from "../replicas/leadership.ts";
-import { isLegacy } from "../resources/legacy-gslb.ts";
-import type { TaskScope } from "../tasks/task-scope.ts";
-import { LegacyMigrationController } from "./migration-controller.ts";
+import type { ClusterCache } from "../../cache/cluster-cache.ts";
+import { LegacyMigrationController } from "../../migration/migration-controller.ts";
+import type { Leadership } from "../../replicas/leadership.ts";
+import { isLegacy } from "../../resources/legacy-gslb.ts";
+import type { TaskScope } from "../../tasks/task-scope.ts";
 
 interface MigrationOptions {
   readonly client: KubeClient;

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { localDrains } from "../fleet/local-drains.ts";
 import { parseReport, reportRecords } from "./cluster-report.ts";
 import { drainConfigMap, drainLabel, isDrainConfigMap, parseDrain } from "./drain-object.ts";
-import { localDrains } from "./local-drains.ts";
 
 const until = Date.parse("2030-01-31T18:00:00Z");
 

@@ -1,13 +1,13 @@
 import type { Runtime } from "@meridian/runtime";
-import type { OperatorConfig } from "../config/operator-config.ts";
-import { canonicalName } from "../decide/dns-name.ts";
-import type { Sources } from "../operator/sources.ts";
-import type { Reconcilers } from "../reconcile/wiring.ts";
-import type { TaskScope } from "../tasks/task-scope.ts";
-import { ChallengeEvents } from "./challenge-events.ts";
-import { Challenges } from "./challenges.ts";
-import { FleetOwners } from "./fleet-owners.ts";
-import { PeerChallenges } from "./peer-challenges.ts";
+import { ChallengeEvents } from "../../acme/challenge-events.ts";
+import { Challenges } from "../../acme/challenges.ts";
+import { FleetOwners } from "../../acme/fleet-owners.ts";
+import { PeerChallenges } from "../../acme/peer-challenges.ts";
+import type { OperatorConfig } from "../../config/operator-config.ts";
+import { canonicalName } from "../../decide/dns-name.ts";
+import type { TaskScope } from "../../tasks/task-scope.ts";
+import type { Sources } from "../sources.ts";
+import type { Reconcilers } from "./reconcile.ts";
 
 interface Inputs
   extends Pick<Sources, "events" | "peers" | "servedZones">, Pick<Reconcilers, "gslbs" | "peerOnlyHosts"> {

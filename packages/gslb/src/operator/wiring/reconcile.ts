@@ -1,16 +1,16 @@
 import type { EventRecorder } from "@meridian/controller";
 import type { Runtime } from "@meridian/runtime";
-import { canonicalName } from "../decide/dns-name.ts";
-import type { FleetState } from "../decide/traffic/fleet-state.ts";
-import { ownAddressKey } from "../delegation/discovery/own-dns-addresses.ts";
-import type { Instrumentation } from "../observability/instrumentation.ts";
-import type { OperatorOptions } from "../operator/options.ts";
-import type { Sources } from "../operator/sources.ts";
-import type { TaskScope } from "../tasks/task-scope.ts";
-import { GslbController } from "./gslb-controller.ts";
-import { PeerOnlyHosts } from "./peer-only-hosts.ts";
-import { SnapshotBuilder } from "./snapshot-builder.ts";
-import { strategyKind } from "../decide/policy/strategy-table.ts";
+import { canonicalName } from "../../decide/dns-name.ts";
+import { strategyKind } from "../../decide/policy/strategy-table.ts";
+import type { FleetState } from "../../decide/traffic/fleet-state.ts";
+import { ownAddressKey } from "../../delegation/discovery/own-dns-addresses.ts";
+import type { Instrumentation } from "../../observability/instrumentation.ts";
+import { GslbController } from "../../reconcile/gslb-controller.ts";
+import { PeerOnlyHosts } from "../../reconcile/peer-only-hosts.ts";
+import { SnapshotBuilder } from "../../reconcile/snapshot-builder.ts";
+import type { TaskScope } from "../../tasks/task-scope.ts";
+import type { OperatorOptions } from "../options.ts";
+import type { Sources } from "../sources.ts";
 
 /** The controllers that plan records: one for this cluster's Gslbs, and one for hosts that only peers declare. */
 export interface Reconcilers {

@@ -1,12 +1,12 @@
 import type { Runtime } from "@meridian/runtime";
-import { assembleChallenges } from "../acme/wiring.ts";
-import type { Signing } from "../keys/wiring.ts";
-import type { OperatorOptions } from "../operator/options.ts";
-import type { Sources } from "../operator/sources.ts";
-import type { Reconcilers } from "../reconcile/wiring.ts";
-import type { TaskScope } from "../tasks/task-scope.ts";
-import { readIndexedEndpoint, type IndexedEndpoint } from "./indexed-endpoint.ts";
-import { ZonePublisher } from "./zone-publisher.ts";
+import { readIndexedEndpoint, type IndexedEndpoint } from "../../publish/indexed-endpoint.ts";
+import { ZonePublisher } from "../../publish/zone-publisher.ts";
+import type { TaskScope } from "../../tasks/task-scope.ts";
+import type { OperatorOptions } from "../options.ts";
+import type { Sources } from "../sources.ts";
+import { assembleChallenges } from "./acme.ts";
+import type { Signing } from "./keys.ts";
+import type { Reconcilers } from "./reconcile.ts";
 
 interface Inputs
   extends

@@ -1,5 +1,3 @@
-import type { HostDelay } from "./fleet-model.ts";
-
 /** "eu", "eu and us", "eu, us and za". */
 export function listed(names: readonly string[]): string {
   return names.length < 2 ? names.join("") : `${names.slice(0, -1).join(", ")} and ${names.at(-1)}`;
@@ -30,7 +28,10 @@ export function durationText(ms: number): string {
 }
 
 /** Completes "eu waits": "for another 12 min". @param now wall-clock milliseconds */
-export function delayEnd({ isManual, until }: HostDelay, now: number): string {
+export function delayEnd(
+  { isManual, until }: { readonly isManual: boolean; readonly until?: string },
+  now: number,
+): string {
   if (isManual) return 'until "meridian failback"';
   return until === undefined
     ? "for its failback delay"

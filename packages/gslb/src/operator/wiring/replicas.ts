@@ -1,17 +1,17 @@
 import type { Runtime } from "@meridian/runtime";
-import type { AnswerMonitor } from "../agreement/answer-monitor.ts";
-import { canonicalName } from "../decide/dns-name.ts";
-import { textHash } from "../decide/text-hash.ts";
-import type { OperatorOptions } from "../operator/options.ts";
-import type { Sources } from "../operator/sources.ts";
-import type { ZonePublisher } from "../publish/zone-publisher.ts";
-import type { LocalSnapshot } from "../snapshot/local-snapshot.ts";
-import type { TaskScope } from "../tasks/task-scope.ts";
-import { ApiContact } from "./api-contact.ts";
-import { dnsReplicasIn, expectedReplicasIn, otherReplicas } from "./dns-replicas.ts";
-import { NotifyRelay } from "./notify-relay.ts";
-import { ReplicaSurvey } from "./replica-survey.ts";
-import { SiblingMonitor } from "./sibling-monitor.ts";
+import type { AnswerMonitor } from "../../agreement/answer-monitor.ts";
+import { canonicalName } from "../../decide/dns-name.ts";
+import { textHash } from "../../decide/text-hash.ts";
+import type { ZonePublisher } from "../../publish/zone-publisher.ts";
+import { ApiContact } from "../../replicas/api-contact.ts";
+import { dnsReplicasIn, expectedReplicasIn, otherReplicas } from "../../replicas/dns-replicas.ts";
+import { NotifyRelay } from "../../replicas/notify-relay.ts";
+import { ReplicaSurvey } from "../../replicas/replica-survey.ts";
+import { SiblingMonitor } from "../../replicas/sibling-monitor.ts";
+import type { LocalSnapshot } from "../../snapshot/local-snapshot.ts";
+import type { TaskScope } from "../../tasks/task-scope.ts";
+import type { OperatorOptions } from "../options.ts";
+import type { Sources } from "../sources.ts";
 
 /** The parts that deal with the other replicas of this cluster. */
 export interface Replicas {

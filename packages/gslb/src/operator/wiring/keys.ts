@@ -1,10 +1,10 @@
 import type { Runtime } from "@meridian/runtime";
-import { pollingIntervalMs } from "../config/operator-config.ts";
-import type { OperatorOptions } from "../operator/options.ts";
-import type { Sources } from "../operator/sources.ts";
-import { KeyExchanges } from "./key-exchanges.ts";
-import { KnownKeysStore } from "./known-keys-store.ts";
-import { SignedZones } from "./signed-zones.ts";
+import { pollingIntervalMs } from "../../config/operator-config.ts";
+import { KeyExchanges } from "../../keys/key-exchanges.ts";
+import { KnownKeysStore } from "../../keys/known-keys-store.ts";
+import { SignedZones } from "../../keys/signed-zones.ts";
+import type { OperatorOptions } from "../options.ts";
+import type { Sources } from "../sources.ts";
 
 /** The DNSSEC parts. The optional ones are absent if the DNS server cannot sign. */
 export interface Signing {

@@ -1,23 +1,27 @@
 import { deepEqual, findCondition } from "@meridian/kube";
 import type { Endpoint, Runtime } from "@meridian/runtime";
-import type { ClusterCache } from "../cache/cluster-cache.ts";
-import { canonicalName } from "../decide/dns-name.ts";
-import { localTargetsZone, nameServerName, type ZonePair } from "../decide/zone-names.ts";
-import type { Instrumentation } from "../observability/instrumentation.ts";
-import type { OperatorOptions } from "../operator/options.ts";
-import type { Sources } from "../operator/sources.ts";
-import { lookUpAddresses } from "../references/addresses/address-cache.ts";
-import { dnsTypeLabel, type DnsEndpoint } from "../resources/dns-endpoint.ts";
-import type { TaskScope } from "../tasks/task-scope.ts";
-import { CoreDnsConfigMap } from "./coredns-config-map.ts";
-import { FleetLookup } from "./discovery/fleet-lookup.ts";
-import { ownAddressKey, ownDnsAddresses, type OwnAddresses } from "./discovery/own-dns-addresses.ts";
-import { UnknownPeers } from "./discovery/unknown-peers.ts";
-import { chooseProvider } from "./providers/choose-provider.ts";
-import { delegationLabels } from "./providers/external-dns/delegation-endpoint.ts";
-import { FormerDelegations } from "./providers/external-dns/former-delegations.ts";
-import { UpdateKeys } from "./providers/rfc2136/update-keys.ts";
-import { ZoneDelegationController } from "./zone-delegation-controller.ts";
+import type { ClusterCache } from "../../cache/cluster-cache.ts";
+import { canonicalName } from "../../decide/dns-name.ts";
+import { localTargetsZone, nameServerName, type ZonePair } from "../../decide/zone-names.ts";
+import { CoreDnsConfigMap } from "../../delegation/coredns-config-map.ts";
+import { FleetLookup } from "../../delegation/discovery/fleet-lookup.ts";
+import {
+  ownAddressKey,
+  ownDnsAddresses,
+  type OwnAddresses,
+} from "../../delegation/discovery/own-dns-addresses.ts";
+import { UnknownPeers } from "../../delegation/discovery/unknown-peers.ts";
+import { chooseProvider } from "../../delegation/providers/choose-provider.ts";
+import { delegationLabels } from "../../delegation/providers/external-dns/delegation-endpoint.ts";
+import { FormerDelegations } from "../../delegation/providers/external-dns/former-delegations.ts";
+import { UpdateKeys } from "../../delegation/providers/rfc2136/update-keys.ts";
+import { ZoneDelegationController } from "../../delegation/zone-delegation-controller.ts";
+import type { Instrumentation } from "../../observability/instrumentation.ts";
+import { lookUpAddresses } from "../../references/addresses/address-cache.ts";
+import { dnsTypeLabel, type DnsEndpoint } from "../../resources/dns-endpoint.ts";
+import type { TaskScope } from "../../tasks/task-scope.ts";
+import type { OperatorOptions } from "../options.ts";
+import type { Sources } from "../sources.ts";
 
 /** The parts that find the other clusters and write the delegation into the parent zone. */
 export interface Delegation {

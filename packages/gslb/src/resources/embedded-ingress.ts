@@ -1,9 +1,9 @@
 import { controllerOf, deepEqual, ownerReferenceTo, type Ingress } from "@meridian/kube";
-import { managedByLabel } from "../resources/gslb-annotations.ts";
-import type { Gslb } from "../resources/gslb.ts";
-import { typeOfGslb } from "../resources/legacy-gslb.ts";
-import { omitUndefined } from "../resources/omit-undefined.ts";
-import { isPredecessor } from "../resources/owner.ts";
+import { managedByLabel } from "./gslb-annotations.ts";
+import type { Gslb } from "./gslb.ts";
+import { typeOfGslb } from "./legacy-gslb.ts";
+import { omitUndefined } from "./omit-undefined.ts";
+import { isPredecessor } from "./owner.ts";
 
 /** The Ingress that a Gslb's embedded spec asks for. No annotations are copied. */
 export function embeddedIngress(gslb: Gslb): Ingress {

@@ -1,5 +1,5 @@
 import { type ConfigMap, utf8Length } from "@meridian/kube";
-import type { PeerDifference } from "../agreement/difference.ts";
+import type { PeerDifference } from "../decide/difference.ts";
 import type { Drain } from "../decide/traffic/fleet-state.ts";
 import {
   arrayOf,

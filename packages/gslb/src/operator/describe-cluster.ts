@@ -1,13 +1,13 @@
 import type { DnsClient } from "@meridian/dns";
 import { formatEndpoint } from "@meridian/runtime";
-import type { OperatorOptions } from "../operator/options.ts";
-import type { Sources } from "../operator/sources.ts";
 import { canonicalName } from "../decide/dns-name.ts";
 import { nameServerName } from "../decide/zone-names.ts";
 import { addressesOf } from "../delegation/discovery/dns-server-entries.ts";
 import type { PeerSession } from "../peers/peer-session.ts";
 import { omitUndefined } from "../resources/omit-undefined.ts";
-import type { ClusterState, PeerLinkState, ZoneState } from "./cluster-state.ts";
+import type { ClusterState, PeerLinkState, ZoneState } from "../state/cluster-state.ts";
+import type { OperatorOptions } from "./options.ts";
+import type { Sources } from "./sources.ts";
 
 export type DescribedOptions = Pick<
   OperatorOptions,

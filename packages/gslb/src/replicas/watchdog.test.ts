@@ -2,10 +2,10 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Simulation } from "@meridian/runtime/sim";
 import { TaskScope } from "../tasks/task-scope.ts";
-import { OperatorLease } from "./operator-lease.ts";
+import { Watchdog } from "./watchdog.ts";
 
 function open(): {
-  readonly lease: OperatorLease;
+  readonly lease: Watchdog;
   readonly pass: (ms: number) => Promise<void>;
   readonly work: { ended: number; isDue: boolean };
   readonly tasks: TaskScope;
@@ -18,7 +18,7 @@ function open(): {
   let untilMs = Number.POSITIVE_INFINITY;
   const state = { leftMs: () => untilMs - runtime.clock.monotonicMs(), isWithheld: false };
   const tasks = new TaskScope(runtime.log);
-  const lease = new OperatorLease(runtime, {
+  const lease = new Watchdog(runtime, {
     publication: { renew: (ms) => (untilMs = runtime.clock.monotonicMs() + ms) },
     leaseMs: 30_000,
     progress: () => work,
@@ -32,7 +32,7 @@ test("no problem is reported before the lease loop starts, regardless of uptime"
   const simulation = new Simulation({ seed: 1 });
   const { runtime } = simulation.node({ name: "eu", addresses: ["10.0.0.1"] });
   await simulation.run({ untilMs: 10_000_000 });
-  const lease = new OperatorLease(runtime, {
+  const lease = new Watchdog(runtime, {
     publication: undefined,
     leaseMs: 30_000,
     withhold() {},

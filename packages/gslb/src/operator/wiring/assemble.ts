@@ -1,20 +1,20 @@
 import type { Runtime } from "@meridian/runtime";
-import { AnswerMonitor } from "../agreement/answer-monitor.ts";
-import { assembleDelegation, type Delegation } from "../delegation/wiring.ts";
-import { assembleFleetReporting, type FleetReporting } from "../fleet/wiring.ts";
-import { AnnotatedIngressController } from "../ingresses/annotated-ingress-controller.ts";
-import { assembleSigning, type Signing } from "../keys/wiring.ts";
-import { assembleMigration, type Migration } from "../migration/wiring.ts";
-import { Instrumentation } from "../observability/instrumentation.ts";
-import { assemblePublisher } from "../publish/wiring.ts";
-import type { ZonePublisher } from "../publish/zone-publisher.ts";
-import { assembleReconcilers, type Reconcilers } from "../reconcile/wiring.ts";
-import { OperatorLease } from "../replicas/operator-lease.ts";
-import { assembleReplicas, type Replicas } from "../replicas/wiring.ts";
-import { LocalSnapshot } from "../snapshot/local-snapshot.ts";
-import type { TaskScope } from "../tasks/task-scope.ts";
-import type { OperatorOptions } from "./options.ts";
-import { createSources, type Sources } from "./sources.ts";
+import { AnswerMonitor } from "../../agreement/answer-monitor.ts";
+import { AnnotatedIngressController } from "../../ingresses/annotated-ingress-controller.ts";
+import { Instrumentation } from "../../observability/instrumentation.ts";
+import type { ZonePublisher } from "../../publish/zone-publisher.ts";
+import { Watchdog } from "../../replicas/watchdog.ts";
+import { LocalSnapshot } from "../../snapshot/local-snapshot.ts";
+import type { TaskScope } from "../../tasks/task-scope.ts";
+import type { OperatorOptions } from "../options.ts";
+import { createSources, type Sources } from "../sources.ts";
+import { assembleDelegation, type Delegation } from "./delegation.ts";
+import { assembleFleetReporting, type FleetReporting } from "./fleet.ts";
+import { assembleSigning, type Signing } from "./keys.ts";
+import { assembleMigration, type Migration } from "./migration.ts";
+import { assemblePublisher } from "./publish.ts";
+import { assembleReconcilers, type Reconcilers } from "./reconcile.ts";
+import { assembleReplicas, type Replicas } from "./replicas.ts";
 
 /** The parts of an operator. startup.ts starts them. */
 export interface OperatorParts extends Sources, Reconcilers, Replicas {
@@ -35,7 +35,7 @@ export interface OperatorParts extends Sources, Reconcilers, Replicas {
   readonly fleetReporting: FleetReporting;
   readonly delegation: Delegation;
   readonly answerMonitor: AnswerMonitor;
-  readonly lease: OperatorLease;
+  readonly watchdog: Watchdog;
 }
 
 /**
@@ -82,7 +82,7 @@ export function assembleOperator(
   const answerMonitor = new AnswerMonitor(runtime, options, { ...sources, ...reconcilers, tasks, publisher });
 
   // This replica: withdraw its local targets if it hangs, and keep in step with the other replicas.
-  const lease = new OperatorLease(runtime, {
+  const watchdog = new Watchdog(runtime, {
     publication: authority.lease,
     leaseMs: config.leaseSeconds * 1000,
     progress: () => reconcilers.gslbs.progress,
@@ -120,6 +120,6 @@ export function assembleOperator(
     fleetReporting,
     delegation,
     answerMonitor,
-    lease,
+    watchdog,
   };
 }

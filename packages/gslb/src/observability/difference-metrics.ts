@@ -1,5 +1,5 @@
 import { Gauge, type Registry } from "prom-client";
-import type { BalancerReadings } from "../observability/metric-sources.ts";
+import type { BalancerReadings } from "./metric-sources.ts";
 
 export function registerDifferenceMetrics(registry: Registry, readings: BalancerReadings): void {
   new Gauge({

@@ -1,17 +1,17 @@
 import type { Runtime } from "@meridian/runtime";
-import type { OperatorOptions } from "../operator/options.ts";
-import type { Sources } from "../operator/sources.ts";
-import type { ZonePublisher } from "../publish/zone-publisher.ts";
-import type { GslbController } from "../reconcile/gslb-controller.ts";
-import type { ReplicaSurvey } from "../replicas/replica-survey.ts";
-import type { TaskScope } from "../tasks/task-scope.ts";
-import { exchangeClocks } from "./clock-exchange.ts";
-import { logFlapping } from "./flapping-log.ts";
-import { describeCluster } from "./describe-cluster.ts";
-import { DrainEvents } from "./drain-events.ts";
-import { FleetStateStore } from "./fleet-state-store.ts";
-import { reportMissingPermissions } from "./permission-events.ts";
-import { ReportPublisher } from "./report-publisher.ts";
+import { exchangeClocks } from "../../fleet/clock-exchange.ts";
+import { DrainEvents } from "../../fleet/drain-events.ts";
+import { logFlapping } from "../../fleet/flapping-log.ts";
+import { FleetStateStore } from "../../fleet/fleet-state-store.ts";
+import { reportMissingPermissions } from "../../fleet/permission-events.ts";
+import { ReportPublisher } from "../../fleet/report-publisher.ts";
+import type { ZonePublisher } from "../../publish/zone-publisher.ts";
+import type { GslbController } from "../../reconcile/gslb-controller.ts";
+import type { ReplicaSurvey } from "../../replicas/replica-survey.ts";
+import type { TaskScope } from "../../tasks/task-scope.ts";
+import { describeCluster } from "../describe-cluster.ts";
+import type { OperatorOptions } from "../options.ts";
+import type { Sources } from "../sources.ts";
 
 /** The consumers of the fleet's status, other than the reconcilers. */
 export interface FleetReporting {
