@@ -21,7 +21,11 @@ async function failAndRecover(fleet: DrainTestFleet, tag: Tag): Promise<void> {
   await fleet.setReady(tag, "main", true);
 }
 
-async function recreate(fleet: DrainTestFleet, tags: readonly Tag[], { gapMs = 0, absentMs = 2000 }) {
+async function recreate(
+  fleet: DrainTestFleet,
+  tags: readonly Tag[],
+  { gapMs = 0, absentMs = 2000, isReady = true },
+) {
   for (const tag of tags) {
     await fleet.complete(
       fleet.clusters.get(tag)!.client.delete(gslbType, { namespace: "demo", name: "main" }),
@@ -30,6 +34,7 @@ async function recreate(fleet: DrainTestFleet, tags: readonly Tag[], { gapMs = 0
   }
   await fleet.pass(absentMs);
   for (const tag of tags) {
+    await fleet.setReady(tag, "main", isReady);
     const strategy = { type: "failover", primaryGeoTag: "eu" };
     const annotations = { ...manual, "k8gb.io/exposed-ip-addresses": addresses[tag] };
     await fleet.complete(createGslb(fleet.clusters.get(tag)!.client, "main", { strategy, annotations }));
@@ -58,6 +63,14 @@ for (const kind of ["keyed", "keyless"] as const) {
         }
     });
 
+    test(`${kind}, ${name}: the delay survives a standby that is applied again and needs time to start`, async () => {
+      const fleet = await open();
+      await recreate(fleet, standbys, { isReady: false });
+      await fleet.pass(15_000);
+      await fleet.setReady("us", "main", true);
+      await expect(fleet, "us");
+    });
+
     test(`${kind}, ${name}: traffic stays on a primary that has replaced deleted standbys for 30 s`, async () => {
       const fleet = await open();
       await recreate(fleet, standbys, { absentMs: 35_000 });
@@ -74,6 +87,19 @@ for (const kind of ["keyed", "keyless"] as const) {
       await expect(fleet, "us");
     });
   }
+
+  test(`${kind}: with one standby drained and one deleted, the one that was serving decides`, async () => {
+    const fleet = await DrainTestFleet.open({ eu: kind, us: kind, za: kind }, manual);
+    await failAndRecover(fleet, "eu");
+    await fleet.drain("za", { cluster: "za" });
+    await expect(fleet, "us");
+    await recreate(fleet, ["us"], {});
+    await expect(fleet, "us");
+
+    await recreate(fleet, ["za"], { isReady: false });
+    await fleet.drain("us", { cluster: "us", forMs: 10_000 });
+    await expect(fleet, "eu");
+  });
 
   test(`${kind}: a standby rejoins another of equal rank while the primary waits`, async () => {
     const fleet = await DrainTestFleet.open({ eu: kind, us: kind, za: kind }, manual);

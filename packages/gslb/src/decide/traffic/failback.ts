@@ -132,15 +132,18 @@ function isFirstToRecover(member: Member, members: readonly Member[], policy: Pu
 }
 
 /** Whether this cluster is waiting, but is answered while the Gslb of a standby is deleted. */
-export function replacesDeletedStandby({ members, picked }: Outcome): boolean {
+export function replacesDeletedStandby({ members, picked, previous }: Outcome): boolean {
   const { geoTag, rank, standing } = selfIn(members);
   const standbys = members.filter((other) => other.rank > rank);
   return (
     standing.phase === "waiting" &&
     picked.includes(geoTag) &&
     standbys.some(mayBeDeleted) &&
-    // A standby that is healthy and steady is passed over for another reason, such as a drain.
-    !standbys.some((other) => other.serves && !isWaiting(other.standing))
+    // Traffic that leaves a healthy standby has moved for another reason, such as a drain.
+    !standbys.some(
+      (other) =>
+        other.serves && !mayBeDeleted(other) && other.targets.some((each) => previous.includes(each)),
+    )
   );
 }
 

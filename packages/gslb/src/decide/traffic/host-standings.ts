@@ -4,7 +4,7 @@ import { readFailbackLabels } from "./failback-labels.ts";
 import { delayMsOf, isWaitOver, reapplyMs, replacesDeletedStandby, type Outcome } from "./failback.ts";
 import { needsAddresses } from "./host-report.ts";
 import { selfIn, type Member } from "./members.ts";
-import { ownStanding } from "./own-standing.ts";
+import { isStillDeleted, ownStanding } from "./own-standing.ts";
 import { peerStanding } from "./peer-standing.ts";
 import { type StandingFacts, areAllKnown } from "./standing-facts.ts";
 import { isWaiting, withPhase, type HostReport, type HostState } from "./standing.ts";
@@ -61,7 +61,7 @@ export function stateOf(members: readonly Member[], facts: StandingFacts): HostS
     const { isObserved: _, ...known } = omitUndefined(standing);
     return isKept && Object.keys(known).length > 0 ? [[geoTag, omitUndefined(standing)] as const] : [];
   });
-  const isDeleted = local.isPeerOnly === true || (state?.deletedAt !== undefined && !areAllKnown(members));
+  const isDeleted = local.isPeerOnly === true || isStillDeleted(members, facts);
   return {
     own,
     event: fleet.events?.at(-1)?.number ?? state?.event ?? 0,

@@ -2,8 +2,7 @@ import type { FamilyTargets } from "../address-family.ts";
 import { standbyServed } from "./all-down.ts";
 import { afterEvents, afterRecreation, delayMsOf, reportedWait } from "./failback.ts";
 import { needsAddresses } from "./host-report.ts";
-import type { Member } from "./members.ts";
-import { afterHealth, type Standing } from "./standing.ts";
+import { selfIn, type Member } from "./members.ts";
 import {
   type StandingFacts,
   type StandingContext,
@@ -13,6 +12,7 @@ import {
   limited,
   areAllKnown,
 } from "./standing-facts.ts";
+import { afterHealth, type Standing } from "./standing.ts";
 
 /** This cluster's standing before the decision. */
 export function ownStanding(self: Member, context: StandingContext, facts: StandingFacts): Standing {
@@ -29,7 +29,7 @@ export function ownStanding(self: Member, context: StandingContext, facts: Stand
 }
 
 function ownPhase(self: Member, context: StandingContext, facts: StandingFacts): Standing {
-  const { policy, local, state, now } = facts;
+  const { policy, state, now } = facts;
   const { members, labels } = context;
   const delayMs = delayMsOf(policy);
   if (delayMs === undefined) return {};
@@ -37,7 +37,7 @@ function ownPhase(self: Member, context: StandingContext, facts: StandingFacts):
   const isStored = phase !== undefined && labels?.isLegacy !== true;
   let standing: Standing = isStored ? { phase, since } : inheritedPhase(self, context, facts);
   if (state?.deletedAt !== undefined) {
-    if (local.isPeerOnly === true || !areAllKnown(members)) return standing;
+    if (isStillDeleted(members, facts)) return standing;
     standing = afterRecreation({ ...self, standing }, members, now);
   }
   // Events from before the host had a delay do not concern it.
@@ -70,4 +70,14 @@ function inheritedServed(addresses: FamilyTargets, { stored }: StandingFacts): n
   if (previous.length === 0) return undefined;
   const wasAnswered = [...addresses.A, ...addresses.AAAA].some((address) => previous.includes(address));
   return wasAnswered ? standbyServed + 1 : standbyServed;
+}
+
+/**
+ * Whether a deleted Gslb is not back in service. One that is applied again needs time to get its Pods and address, which
+ * is not a failure of a cluster that was steady.
+ */
+export function isStillDeleted(members: readonly Member[], { state, local }: StandingFacts): boolean {
+  if (state?.deletedAt === undefined) return false;
+  const isStarting = state.own.phase === "steady" && !selfIn(members).serves;
+  return local.isPeerOnly === true || isStarting || !areAllKnown(members);
 }
