@@ -84,6 +84,8 @@ export class ViewTransfer {
   #failure: string | undefined;
   #isRetrying = false;
   #notifiedSerial: number | undefined;
+  /** Transfers are not repeated until then, because the last repeats all reached an outdated replica. */
+  #backoffUntilMs = -Infinity;
   #lastQueryMs = Infinity;
 
   constructor(options: ViewTransferOptions) {
@@ -127,7 +129,7 @@ export class ViewTransfer {
 
   /** Takes the serial of a signed NOTIFY. The next check fetches it, even if its SOA query reaches an outdated replica. */
   expectSerial(serial: number): void {
-    this.#notifiedSerial = serial;
+    if (!isNewerSerial(this.#notifiedSerial ?? serial, serial)) this.#notifiedSerial = serial;
   }
 
   /** Queries the serial and transfers the view if it is newer. Rejects only with the signal's reason. */
@@ -219,7 +221,7 @@ export class ViewTransfer {
     { signal }: SerialQuery,
   ): Promise<ViewCheck> {
     if (this.#failure !== undefined) this.#retryInBackground(server);
-    const notified = this.#notifiedSerial ?? reported;
+    const notified = this.#isBackingOff ? reported : (this.#notifiedSerial ?? reported);
     this.#notifiedSerial = undefined;
     const serial = isNewerSerial(notified, reported) ? notified : reported;
     const transferred = {
@@ -231,7 +233,11 @@ export class ViewTransfer {
     if (request === undefined) return { ...transferred, change: undefined, isBehind: false };
     if (this.#failure === undefined) {
       const result = await this.#transferNewer({ origin: this.#name, server, hedgeMs, ...request }, signal);
-      if (!("failure" in result)) return { ...transferred, ...result };
+      if (!("failure" in result)) {
+        const isPartial = result.change !== undefined && isNewerSerial(serial, this.view.serial ?? serial);
+        if (isPartial) this.expectSerial(serial);
+        return { ...transferred, ...result, isBehind: result.isBehind || isPartial };
+      }
       if (result.failure !== undefined) this.#setFailure(result.failure);
     }
     return { kind: "not transferable", serial, isAuthenticated: true, server };
@@ -239,11 +245,19 @@ export class ViewTransfer {
 
   /** Repeats a transfer that finds no change, because the load balancer may send the next one to a current replica. */
   async #transferNewer(source: TransferSource, signal: AbortSignal): Promise<TransferResult> {
+    const { clock, periodMs } = this.#options;
     const { serial } = this.view;
     for (let attempts = 1; ; attempts++) {
       const result = await this.#transferFrom(source, signal);
-      if ("failure" in result || this.view.serial !== serial || attempts === maxAttempts) return result;
+      if ("failure" in result || this.view.serial !== serial) return result;
+      // Each connection takes a NAT port, and some load balancers always choose the same replica.
+      if (attempts === maxAttempts) this.#backoffUntilMs = clock.monotonicMs() + periodMs;
+      if (this.#isBackingOff) return result;
     }
+  }
+
+  get #isBackingOff(): boolean {
+    return this.#options.clock.monotonicMs() < this.#backoffUntilMs;
   }
 
   /** The transfer that a reported serial calls for, or `undefined` if the view stays as it is. */

@@ -37,7 +37,12 @@ const cases: readonly (readonly [string, readonly Round[], string])[] = [
   ["misses a change, and catches up", [...missed, [at(2), at(2)]], "..x."],
   ["is always one change behind a busy sibling", [1, 2, 3, 4].map((n) => [at(n), at(n + 1)]), "...."],
   ["catches up while the changes continue", [...missed, [at(5), at(6)]], "..x."],
-  ["has a late watch, but reaches the API server", times(4, [at(1), at(2), true]), "...."],
+  ["has a late watch, but reaches the API server", times(20, [at(1), at(2), true]), `${".".repeat(19)}x`],
+  [
+    "has a late watch after an outage",
+    times(30, [at(1, { isCatchingUp: true }), at(2, { isCatchingUp: true }), true]),
+    ".".repeat(30),
+  ],
   [
     "regains the API server and loses the sibling",
     [...missed, [at(1), at(2), true], [at(1), undefined, true]],

@@ -19,6 +19,7 @@ interface MissedSerial {
   /** How many responses have shown that. Counted, so that a stall of this process is not taken for a lost watch. */
   readonly responses: number;
   readonly lastResponseAtMs: number;
+  readonly isConfirmed: boolean;
 }
 
 /** See `outdatedPart`. */
@@ -41,7 +42,11 @@ export interface ComparisonInput {
 }
 
 /** A reachable API server answers a request before the sibling has sent this many responses. */
-const confirmingResponses = 3;
+const responsesWithoutContact = 3;
+/** A watch that is this late has stalled, although the API server responds. */
+const responsesWithContact = 20;
+/** Longer than one lost query. */
+const siblingLostMs = 1_000;
 /** How long the other watches get to deliver a missed change, once its serial has arrived. */
 const deliveryMs = 10_000;
 /** Each replica updates the digest of its answers every 3 s, so a shorter difference means nothing. */
@@ -59,7 +64,7 @@ export function isOutdated(
   { missed, difference }: SiblingComparison,
   { isRestored }: Pick<ReplicaState, "isRestored">,
 ): boolean {
-  if (missed !== undefined && isConfirmed(missed)) return true;
+  if (missed !== undefined && missed.isConfirmed) return true;
   return difference !== undefined && (difference.part === "view" || difference.hasLasted || isRestored);
 }
 
@@ -70,32 +75,30 @@ function nextMissedSerial(
   const { own, sibling, atMs } = input;
   if (sibling?.view === own.view) return undefined;
   const pending = before !== undefined && isStillMissed(before, input) ? before : undefined;
-  if (sibling?.serial !== undefined && hasNewerSerial(sibling, own))
-    return {
-      serial: pending?.serial ?? sibling.serial,
-      sinceMs: pending?.sinceMs ?? atMs,
-      responses: (pending?.responses ?? 0) + 1,
-      lastResponseAtMs: atMs,
-    };
+  if (sibling?.serial !== undefined && hasNewerSerial(sibling, own)) {
+    const missed = pending ?? { serial: sibling.serial, sinceMs: atMs, responses: 0, isConfirmed: false };
+    const responses = missed.responses + 1;
+    const isConfirmed = missed.isConfirmed || responses >= responsesNeeded(missed.sinceMs, input);
+    return { ...missed, responses, isConfirmed, lastResponseAtMs: atMs };
+  }
   if (pending === undefined || cannotCatchUp(input)) return pending;
   return atMs < pending.lastResponseAtMs + deliveryMs ? pending : undefined;
 }
 
-function isStillMissed(missed: MissedSerial, input: ComparisonInput): boolean {
-  const { own, sibling, servedSerial, contactAtMs } = input;
-  const lacks = (serial: number | undefined): boolean =>
-    serial === undefined || isNewerSerial(missed.serial, serial);
-  const hasContact = contactAtMs >= missed.sinceMs;
-  // If the API server responds, only the watch is late.
-  if (!isConfirmed(missed)) return lacks(own.serial) && !hasContact;
-  // Without the sibling, no replica would answer.
-  if (sibling === undefined && hasContact) return false;
-  // Watches reconnect one by one, so an outdated replica needs the content as well as the serial.
-  return lacks(servedSerial);
+function responsesNeeded(sinceMs: number, { own, sibling, contactAtMs }: ComparisonInput): number {
+  if (contactAtMs < sinceMs) return responsesWithoutContact;
+  // After an outage, the serial's watch may just be the last one to reconnect.
+  return own.isCatchingUp || sibling?.isCatchingUp === true ? Infinity : responsesWithContact;
 }
 
-function isConfirmed({ responses }: MissedSerial): boolean {
-  return responses >= confirmingResponses;
+function isStillMissed(missed: MissedSerial, input: ComparisonInput): boolean {
+  const { own, sibling, servedSerial, contactAtMs, atMs } = input;
+  const isSiblingLost = sibling === undefined && atMs >= missed.lastResponseAtMs + siblingLostMs;
+  // No replica would answer, and this one can catch up.
+  if (isSiblingLost && contactAtMs >= missed.sinceMs) return false;
+  // Watches reconnect one by one, so an outdated replica needs the content as well as the serial.
+  const reached = missed.isConfirmed ? servedSerial : own.serial;
+  return reached === undefined || isNewerSerial(missed.serial, reached);
 }
 
 function nextDifference(before: Difference | undefined, input: ComparisonInput): Difference | undefined {
