@@ -7,7 +7,37 @@ on:
 permissions: {}
 
 jobs:
+  # A job of its own, so that dependencies and tests run without permission to publish or sign.
+  package:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 20
+    permissions:
+      contents: read
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 26
+      - name: Build, test and pack
+        env:
+          MERIDIAN_COMMIT: ${{ github.sha }}
+        run: |
+          npm ci
+          npm run build
+          npm test
+          mkdir release
+          npm pack --pack-destination release
+          npm sbom --sbom-format spdx --package-lock-only >"release/meridian-${GITHUB_REF_NAME#v}.spdx.json"
+
+      - uses: actions/upload-artifact@v4
+        with:
+          name: package
+          path: release
+
   release:
+    needs: package
     runs-on: ubuntu-24.04
     timeout-minutes: 45
     permissions:
@@ -19,9 +49,6 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
-      - uses: actions/setup-node@v5
-        with:
-          node-version: 26
       - uses: azure/setup-helm@v4
       - uses: sigstore/cosign-installer@v3
       - uses: docker/setup-qemu-action@v3
@@ -37,16 +64,10 @@ jobs:
           echo "VERSION=$version" >>"$GITHUB_ENV"
           echo "IMAGE=ghcr.io/${GITHUB_REPOSITORY,,}" >>"$GITHUB_ENV"
 
-      - name: Build, test and pack
-        env:
-          MERIDIAN_COMMIT: ${{ github.sha }}
-        run: |
-          npm ci
-          npm run build
-          npm test
-          mkdir release
-          npm pack --pack-destination release
-          npm sbom --sbom-format spdx --package-lock-only >"release/meridian-$VERSION.spdx.json"
+      - uses: actions/download-artifact@v4
+        with:
+          name: package
+          path: release
 
       - name: Package the chart, with this release's image and runbook as its defaults
         run: |
@@ -102,8 +123,9 @@ jobs:
 
       - name: Publish the release
         env:
+          PRERELEASE: ${{ contains(github.ref_name, '-') }}
           GH_TOKEN: ${{ github.token }}
         run: |
           awk '/^## / { section++; next } section == 1' CHANGELOG.md |
             sed "s|](docs/|]($GITHUB_SERVER_URL/$GITHUB_REPOSITORY/blob/$GITHUB_REF_NAME/docs/|g" >notes.md
-          gh release create "$GITHUB_REF_NAME" --verify-tag --notes-file notes.md release/*
+          gh release create "$GITHUB_REF_NAME" --verify-tag --prerelease="$PRERELEASE" --notes-file notes.md release/*

@@ -1,8 +1,8 @@
 import type { SourceInformer } from "@meridian/controller";
-import type { GeoStatus, LastGoodGeo } from "@meridian/dns";
+import type { GeoStatus, LastGoodGeo, Zone } from "@meridian/dns";
 import type { Runtime } from "@meridian/runtime";
 import { withChallenges } from "../acme/explain-challenges.ts";
-import { canonicalName, matchingHost } from "../decide/dns-name.ts";
+import { canonicalName, isInZone, matchingHost } from "../decide/dns-name.ts";
 import type { Explanation } from "../decide/explanation.ts";
 import { explain, type ExplainFacts } from "../observability/explain.ts";
 import type { BalancerReadings } from "../observability/metric-sources.ts";
@@ -136,11 +136,9 @@ function explainHost(
   query: Pick<ExplainFacts, "host" | "geoTag" | "now">,
 ): Explanation {
   const zone = publisher.zoneOf(query.host);
-  const mayBeCovered = zone !== undefined && zone.recordSetsOf(query.host).length === 0;
   const name = canonicalName(query.host);
-  const host = mayBeCovered
-    ? matchingHost(name, [zone.origin], [...gslbs.claims.hosts, ...peerOnlyHosts.hosts])
-    : name;
+  const host =
+    zone === undefined ? name : answeringHost(name, zone, [...gslbs.claims.hosts, ...peerOnlyHosts.hosts]);
   const holder = gslbs.claims.holder(host);
   const explanation = explain({
     ...query,
@@ -161,4 +159,13 @@ function explainHost(
     { ...explanation, host: query.host, ...(host !== name && { wildcard: host }) },
     publisher.challenges,
   );
+}
+
+/** Like `matchingHost`. The records of plain DNSEndpoints also keep a wildcard from covering the names at and below them. */
+function answeringHost(name: string, zone: Zone, hosts: readonly string[]): string {
+  const suffixes = name.split(".").map((_, index, labels) => labels.slice(index).join("."));
+  const existing = suffixes.filter(
+    (each) => isInZone(each, zone.origin) && zone.recordSetsOf(each).length > 0,
+  );
+  return matchingHost(name, [zone.origin], [...hosts, ...existing]);
 }
