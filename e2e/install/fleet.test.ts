@@ -252,9 +252,11 @@ if (await enterSandbox())
         await fleet.withoutFailoverAtPeer(async () => {
           await signalContainer(frozen, "SIGSTOP");
           const isKept = () => assertAnswers(answersAt(us, euApp));
-          await throughout("us keeps the primary", isKept, { forMs: 5_000, everyMs: 500 }).finally(() =>
-            signalContainer(frozen, "SIGCONT"),
-          );
+          try {
+            await throughout("us keeps the primary", isKept, { forMs: 5_000, everyMs: 500 });
+          } finally {
+            await signalContainer(frozen, "SIGCONT");
+          }
         });
         await setPolicy("Local");
       }

@@ -15,7 +15,7 @@ function comparable({ host, wildcard, peers, decision, ...rest }: PublishedExpla
     decision: decision && {
       ...decision,
       at: "",
-      reasons: decision.reasons.map(({ text: _, ...reason }) => reason),
+      reasons: decision.reasons.map((reason) => ({ ...reason, text: "" })),
     },
   };
 }
