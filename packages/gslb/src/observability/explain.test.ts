@@ -81,15 +81,10 @@ test("known hosts are listed only for an unknown host", () => {
     now: 0,
   };
   const hosts = Array.from({ length: 60 }, (_, index) => `h${index}.x`);
-  const shownFor = (more: {
-    holder?: string;
-    wildcard?: { host: string; holder: string };
-  }): number | undefined =>
-    explain({ ...about, hosts, holder: undefined, isPeerOnly: false, wildcard: undefined, ...more })
-      .knownHosts?.length;
+  const shownFor = (more: { holder?: string }): number | undefined =>
+    explain({ ...about, hosts, holder: undefined, isPeerOnly: false, ...more }).knownHosts?.length;
   assert.equal(shownFor({}), 50);
   assert.equal(shownFor({ holder: "a/b" }), undefined);
-  assert.equal(shownFor({ wildcard: { host: "*.x", holder: "a/b" } }), undefined);
 });
 
 test("records that an older DNSEndpoint hides are reported as not served", () => {

@@ -49,6 +49,7 @@ test("the operator and the published state explain each kind of host alike", asy
       assert.equal(clusters.length, 2);
       for (const { cluster, explanation } of clusters) {
         const live = fleet.clusters.get(cluster)!.operator.explain(`${name}.${zone}`);
+        assert.equal(live.knownHosts, undefined);
         assert.deepEqual(comparable(live), comparable(explanation!));
       }
     });
