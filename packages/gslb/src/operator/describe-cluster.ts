@@ -78,7 +78,10 @@ function describeLink(
   const { dnsClient, hasPeerKey, flapping, before } = facts;
   const { geoTag, servers, link, contact, transferFailure } = session;
   if (link.reachability === "unknown" && before !== undefined) return before;
-  const authentication = hasPeerKey ? (session.authentication ?? before?.authentication) : undefined;
+  // A peer that is being uninstalled loses its key before it stops.
+  const hasStopped = before?.authentication === "BADKEY" && session.link.reachability === "unreachable";
+  const last = hasStopped ? undefined : before?.authentication;
+  const authentication = hasPeerKey ? (session.authentication ?? last) : undefined;
   const described = {
     geoTag,
     servers: servers.map(formatEndpoint),
