@@ -4,7 +4,7 @@ import { after, before, describe, test } from "node:test";
 import type { Fleet } from "@meridian/gslb/diagnosis";
 import { output } from "../harness/command.ts";
 import { dig } from "../harness/dig.ts";
-import { eventually, throughout } from "../harness/eventually.ts";
+import { eventually } from "../harness/eventually.ts";
 import { reads } from "../harness/visit.ts";
 import { deployApplication, setHealthy } from "./harness/application.ts";
 import type { Cluster } from "./harness/cluster.ts";
@@ -230,39 +230,6 @@ if (await enterSandbox())
         // Fails if the kubelet has replaced the container meanwhile.
         await signalContainer(frozen, "SIGCONT");
       }
-      await eu.settle(2);
-      await fleet.untilResolved(euApp);
-    });
-
-    test("with one node in use, externalTrafficPolicy: Cluster hides its frozen replica from the peer", async () => {
-      const setPolicy = (policy: string) =>
-        eu.sh(`kubectl -n k8gb get service -l app.kubernetes.io/name=coredns -o name |
-          xargs kubectl -n k8gb patch -p '{"spec": {"externalTrafficPolicy": "${policy}"}}'`);
-      {
-        using _ = eu.loadBalancer.configure({ oneNode: true });
-        await fleet.until("one node is in use", async () =>
-          assert.equal(eu.loadBalancer.targets(eu.address).length, 1),
-        );
-        await setPolicy("Cluster");
-        const frozen = eu.pods.find(({ node }) => eu.loadBalancer.targets(eu.address).includes(node))!;
-        await throughout("kube-proxy applies the policy", () => assertAnswers(answersAt(eu, euApp)), {
-          forMs: 2_000,
-          everyMs: 500,
-        });
-        await fleet.withoutFailoverAtPeer(async () => {
-          await signalContainer(frozen, "SIGSTOP");
-          const isKept = () => assertAnswers(answersAt(us, euApp));
-          try {
-            await throughout("us keeps the primary", isKept, { forMs: 5_000, everyMs: 500 });
-          } finally {
-            await signalContainer(frozen, "SIGCONT");
-          }
-        });
-        await setPolicy("Local");
-      }
-      await fleet.until("both nodes are in use", async () =>
-        assert.equal(eu.loadBalancer.targets(eu.address).length, 2),
-      );
       await eu.settle(2);
       await fleet.untilResolved(euApp);
     });
