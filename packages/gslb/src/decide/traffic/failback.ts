@@ -2,7 +2,7 @@ import { canonicalName } from "../dns-name.ts";
 import { isSameTag } from "../geo-tag.ts";
 import type { PublishedPolicy } from "../policy/published-policy.ts";
 import type { Deferral } from "../strategy.ts";
-import type { FleetState } from "./fleet-state.ts";
+import { activeDrains, type FleetState } from "./fleet-state.ts";
 import { mayServeUnseen, selfIn, type Member } from "./members.ts";
 import { isWaiting, withPhase, type Standing } from "./standing.ts";
 
@@ -49,9 +49,15 @@ export function afterEvents(
   return standing;
 }
 
-/** A Gslb that is applied again has failed if another cluster took its traffic meanwhile. */
-export function afterRecreation({ standing }: Member, members: readonly Member[], now: number): Standing {
-  const isReplaced = members.some(
+/** A Gslb that is applied again has failed if a cluster that is not drained took its traffic meanwhile. */
+export function afterRecreation(
+  { standing }: Member,
+  members: readonly Member[],
+  { host, fleet, now }: FailbackFacts,
+): Standing {
+  const drains = activeDrains(fleet, host, now);
+  const undrained = members.filter(({ geoTag }) => !drains.some((drain) => drain.geoTag === geoTag));
+  const isReplaced = undrained.some(
     (other) =>
       other.contact !== "self" && (other.serves || mayServeUnseen(other)) && !isWaiting(other.standing),
   );

@@ -38,7 +38,7 @@ function ownPhase(self: Member, context: StandingContext, facts: StandingFacts):
   let standing: Standing = isStored ? { phase, since } : inheritedPhase(self, context, facts);
   if (state?.deletedAt !== undefined) {
     if (isStillDeleted(members, facts)) return standing;
-    standing = afterRecreation({ ...self, standing }, members, now);
+    standing = afterRecreation({ ...self, standing }, members, facts);
   }
   // Events from before the host had a delay do not concern it.
   const seen = isStored ? (state?.event ?? 0) : labels === undefined ? Infinity : 0;
