@@ -19,6 +19,8 @@ export interface Liveness {
   readonly unansweredAtMs: number | undefined;
   /** While suspect, how many more probes are sent before the verdict. */
   readonly retriesLeft: number;
+  /** While suspect, how many more times a stall of this process may postpone the verdict. */
+  readonly postponementsLeft: number;
   /** The smoothed round-trip time and its variation (RFC 6298). Absent before the first response. */
   readonly roundTrip: { readonly meanMs: number; readonly variationMs: number } | undefined;
   /** A moving average of the fraction of probes that are lost while the peer is up. */
@@ -43,6 +45,8 @@ export interface LivenessStep {
 
 /** A timer that fires later than this means that the process was stalled, and may have responses still to read. */
 export const stallMs = 100;
+/** How often stalls may postpone a verdict or repeat a query. Limited, so that an overloaded process still drops a dead peer. */
+export const maxStalls = 8;
 
 const minTimeoutMs = 100;
 const maxTimeoutMs = 3000;
@@ -64,6 +68,7 @@ export function initialLiveness(atMs: number): Liveness {
     dueMs: atMs,
     unansweredAtMs: undefined,
     retriesLeft: 0,
+    postponementsLeft: maxStalls,
     roundTrip: undefined,
     lossRate: 0,
   };
@@ -101,9 +106,13 @@ export function maxSilenceMs(state: Liveness, intervalMs: number): number {
   return intervalMs + timeoutMs(state) + (retries(state, intervalMs) + 1) * intervalMs * retryFraction;
 }
 
-/** How many probes follow the first retry. A pause can begin just after a run of losses, so the two allowances add up. */
+/**
+ * How many probes follow the first retry. A pause can begin just after a run of losses, so the two allowances add up. The
+ * variation of the round trip does not count: a peer that resumes answers all the retries of its pause, and one is enough.
+ */
 function retries(state: Liveness, intervalMs: number): number {
-  const pauseMs = Math.max(minPauseMs, 2 * intervalMs) + timeoutMs(state);
+  const roundTripMs = Math.min(timeoutMs(state), (state.roundTrip?.meanMs ?? Infinity) + minTimeoutMs);
+  const pauseMs = Math.max(minPauseMs, 2 * intervalMs) + roundTripMs;
   return probesForLoss(state.lossRate) - 2 + Math.floor(pauseMs / (intervalMs * retryFraction));
 }
 
@@ -113,20 +122,23 @@ function afterTimer(state: Liveness, atMs: number, intervalMs: number): Liveness
     sendsProbe: true,
   });
   const retryMs = intervalMs * retryFraction;
-  const isStalled = atMs - state.dueMs > stallMs;
   switch (state.status) {
     case "unknown":
     case "dead":
       return probe({}, intervalMs);
     case "alive": {
       if (state.unansweredAtMs === undefined) return probe({}, timeoutMs(state));
-      return probe({ status: "suspect", retriesLeft: retries(state, intervalMs) }, retryMs);
+      const retriesLeft = retries(state, intervalMs);
+      return probe({ status: "suspect", retriesLeft, postponementsLeft: maxStalls }, retryMs);
     }
     case "suspect": {
       // After a stall, allow a whole round trip in which this process is running.
-      const atLeast = isStalled ? Math.ceil(timeoutMs(state) / retryMs) : 0;
-      if (state.retriesLeft === 0 && !isStalled) return probe({ status: "dead" }, intervalMs);
-      return probe({ retriesLeft: Math.max(state.retriesLeft - 1, atLeast) }, retryMs);
+      const afterStall = Math.ceil(timeoutMs(state) / retryMs);
+      const isStalled = atMs - state.dueMs > stallMs;
+      if (isStalled && state.retriesLeft <= afterStall && state.postponementsLeft > 0)
+        return probe({ retriesLeft: afterStall, postponementsLeft: state.postponementsLeft - 1 }, retryMs);
+      if (state.retriesLeft === 0) return probe({ status: "dead" }, intervalMs);
+      return probe({ retriesLeft: state.retriesLeft - 1 }, retryMs);
     }
   }
 }

@@ -1,4 +1,5 @@
 import type { DnsClient } from "@meridian/dns";
+import { localTargetsZone } from "../decide/zone-names.ts";
 import { PeerMonitor } from "./peer-monitor.ts";
 import type { PeerSessionOptions } from "./peer-session-options.ts";
 import { orderedServers } from "./peer-session-state.ts";
@@ -10,7 +11,7 @@ import type { SessionContext } from "./session-context.ts";
 import type { ViewFetcher } from "./view-fetcher.ts";
 
 interface Fetching {
-  readonly checker: Pick<SerialChecker, "canTransfer" | "isKeyed" | "checkInBackground">;
+  readonly checker: Pick<SerialChecker, "canTransfer" | "isKeyed">;
   readonly fetcher: Pick<ViewFetcher, "refresh" | "checkSoon">;
 }
 
@@ -56,7 +57,7 @@ export class PeerLink {
         const isKnown = serial === (transfer.view.serial ?? state().polledSerial);
         if (followsSerial && !isKnown) fetcher.checkSoon();
       },
-      onUnsignedAnnouncement: () => checker.checkInBackground(),
+      onUnsignedAnnouncement: () => this.#confirmAnnouncement(),
     });
     this.#relayClient = new RelayClient({
       ...shared,
@@ -105,6 +106,25 @@ export class PeerLink {
     if (needsRelay && servers.length > 0 && this.#checker.canTransfer)
       this.#relayClient.start({ isSuspected: linkStatus !== "unknown" });
     else this.#relayClient.stop();
+  }
+
+  /**
+   * Sends a signed SOA query, whose answer the monitor reads. It does not queue behind a serial check, because a check
+   * whose packets are lost outlasts the announcement.
+   */
+  #confirmAnnouncement(): void {
+    const { options, tasks, transfer, state } = this.#context;
+    const { key } = transfer;
+    if (key === undefined) return;
+    const question = {
+      name: localTargetsZone(options.zone),
+      type: "SOA",
+      deadlineMs: options.deadlineMs,
+      key,
+    };
+    tasks.start("confirm a restart", async (signal) => {
+      await this.monitor.queryOnce({ ...question, servers: orderedServers(state()), signal });
+    });
   }
 
   #onRelayedContact({ via, source, validForMs, isViewCurrent }: RelayedContact): void {

@@ -77,6 +77,18 @@ for (const kind of Object.keys(peerKinds) as PeerKind[]) {
   });
 }
 
+test("a frozen peer is dropped although this process is so overloaded that every timer is late", async () => {
+  const { node, peerNode, advance, session } = await openHeartbeatHarness("a peer with the key");
+  peerNode.pause();
+  for (let stalls = 0; stalls < 45; stalls++) {
+    node.pause();
+    await advance(170);
+    node.resume();
+    await advance(5);
+  }
+  assert.equal(session.heartbeat?.status, "dead");
+});
+
 for (const isAnnounced of [false, true])
   test(`a peer with the key that returns as k8gb after a ${isAnnounced ? "planned restart" : "crash"} is used within seconds`, async () => {
     for (const downMs of [3_000, 12_000]) {

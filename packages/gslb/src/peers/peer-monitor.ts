@@ -3,7 +3,7 @@ import type { Endpoint, Runtime } from "@meridian/runtime";
 import { localTargetsZone } from "../decide/zone-names.ts";
 import { GracePeriod } from "./grace-period.ts";
 import { Heartbeat } from "./heartbeat.ts";
-import { maxSilenceMs, stallMs, type Liveness } from "./liveness.ts";
+import { maxSilenceMs, maxStalls, stallMs, type Liveness } from "./liveness.ts";
 import { NotifyThrottle } from "./notify-throttle.ts";
 import { isReachable, isUnreachable, type Reachability } from "./reachability.ts";
 import { announcedWindowSeconds } from "./restart-announcement.ts";
@@ -32,7 +32,7 @@ export interface PeerMonitorOptions {
   readonly onRefresh: () => void;
   /** A heartbeat returned a newer serial than the one before. */
   readonly onSerial: (serial: number) => void;
-  /** A heartbeat announced a restart, which a signed serial check must confirm. */
+  /** A heartbeat announced a restart, which a signed query must confirm. */
   readonly onUnsignedAnnouncement: () => void;
 }
 
@@ -56,8 +56,6 @@ const lossyRate = 0.005;
 const maxRepeats = 2;
 /** Announcements that are further apart than this are logged as separate restarts. */
 const announcementGapMs = 10_000;
-/** How often a query is repeated because this process stalled. Limited, so that an overloaded process still drops a dead peer. */
-const maxStalls = 8;
 /** A starting peer answers NXDOMAIN for its view until it has stored the serial. One that does so for longer may be k8gb. */
 const viewStartMs = 1_500;
 
@@ -202,13 +200,11 @@ export class PeerMonitor {
    */
   async query(question: DnsQuestion): Promise<Verdict> {
     const { clock } = this.#runtime;
-    const { dnsClient, heartbeatMs } = this.#options;
+    const { heartbeatMs } = this.#options;
     for (let repeats = 0, stalls = 0; ;) {
       const sentAtMs = clock.monotonicMs();
       const wasInGrace = this.#isInGrace;
-      const verdict = await dnsClient.query(question);
-      if (verdict.state === "answered") this.#onAnswer(question, verdict);
-      else if ((this.#lastHeardAtMs ?? -Infinity) < sentAtMs) this.#setAnswersQueries(false);
+      const verdict = await this.queryOnce(question);
       // A starting peer answers the SOA query before it has a view.
       const isUsable =
         question.type === "SOA" ? serialIn(verdict) !== undefined : verdict.state === "answered";
@@ -228,6 +224,15 @@ export class PeerMonitor {
       } else if (!wasInGrace && !this.#mayBeLost(verdict, sentAtMs)) return verdict;
       if (++repeats > maxRepeats) return verdict;
     }
+  }
+
+  /** Like `query`, without repeats. */
+  async queryOnce(question: DnsQuestion): Promise<Verdict> {
+    const sentAtMs = this.#runtime.clock.monotonicMs();
+    const verdict = await this.#options.dnsClient.query(question);
+    if (verdict.state === "answered") this.#onAnswer(question, verdict);
+    else if ((this.#lastHeardAtMs ?? -Infinity) < sentAtMs) this.#setAnswersQueries(false);
+    return verdict;
   }
 
   close(): void {

@@ -85,6 +85,21 @@ test("an unsigned announcement from a peer with the key is ignored", async () =>
   assertWithin(await timeUntil("unreachable"), 1_500, 2_100);
 });
 
+test("an announcement is confirmed although every attempt of the first signed query is lost", async () => {
+  const harness = await openHeartbeatHarness("a peer with the key");
+  const { simulation, peer, peerNode, intercept, advance, timeUntil } = harness;
+  let firstMs: number | undefined;
+  intercept(({ isSigned }) => {
+    if (isSigned) firstMs ??= simulation.nowMs;
+    return isSigned && simulation.nowMs < firstMs! + 1_400 ? "drop" : undefined;
+  });
+  peer().announceRestart();
+  await advance(500);
+  await advance(firstMs! + 1_600 - simulation.nowMs);
+  peerNode.crash("process");
+  assertWithin(await timeUntil("unreachable"), 29_000, 30_020);
+});
+
 test("an announcement keeps the serial and causes no transfer", async () => {
   const { peer, hosts, advance, seen } = await openHeartbeatHarness("a peer with the key");
   const { serial } = peer();
