@@ -129,6 +129,28 @@ if (await enterNamespace())
     await heal();
     await eventually("it has caught up", answers({ first: "eu", second: "eu", us: "eu" }), slow);
 
+    await t.test("status and doctor report a lost API server and a missing replica", async () => {
+      await silence("127.0.0.1", port);
+      await first.kubectl(["-n", "k8gb", "label", "service", "dns", "--overwrite", "meridian/replicas=3"]);
+      for (const command of [["status"], ["doctor", "--server", addresses.balancer, "--wait", "1"]]) {
+        const isReported = async (): Promise<void> => {
+          const { stdout } = await run(process.execPath, [
+            meridianMain,
+            ...command,
+            "--kubeconfig",
+            kubeconfig,
+          ]);
+          const text = stdout.replaceAll(/\s+/g, " ");
+          assert.match(text, /the replica of eu at 10\.77\.0\.2 on node second cannot reach the API server/i);
+          assert.match(text, /eu lacks 1 replica/);
+        };
+        await eventually(`${command[0]} reports both`, isReported, { ...slow, everyMs: 3_000 });
+      }
+      // Nothing has changed, so the replica's last known state is still right.
+      await answers({ first: "eu", second: "eu", us: "eu" })();
+      await heal();
+    });
+
     await t.test("a snapshot that lacks a change is not served during an API server outage", async () => {
       const file = path.join(folder, "snapshot");
       const moreArgs = ["--snapshot-file", file];

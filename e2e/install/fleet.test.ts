@@ -4,7 +4,7 @@ import { after, before, describe, test } from "node:test";
 import type { Fleet } from "@meridian/gslb/diagnosis";
 import { output } from "../harness/command.ts";
 import { dig } from "../harness/dig.ts";
-import { eventually } from "../harness/eventually.ts";
+import { eventually, throughout } from "../harness/eventually.ts";
 import { reads } from "../harness/visit.ts";
 import { deployApplication, setHealthy } from "./harness/application.ts";
 import type { Cluster } from "./harness/cluster.ts";
@@ -42,6 +42,12 @@ let viewer: Viewer;
 
 const upgrade = (cluster: Cluster, flags: string) =>
   cluster.sh(`helm upgrade meridian deploy/chart -n k8gb --reuse-values --wait ${flags}`);
+
+/** Helm flags that serve these zones. */
+const serving = (...zones: readonly string[]) =>
+  `--set-json 'k8gb.dnsZones=${JSON.stringify(
+    zones.map((each) => ({ parentZone: "example.com", loadBalancedZone: each, dnsZoneNegTTL: 30 })),
+  )}'`;
 
 /** Waits until a client that resolves a host through Unbound gets its page from the cluster with this ingress address. */
 const untilServedBy = (expected: string) =>
@@ -189,10 +195,10 @@ if (await enterSandbox())
       using _ = eu.loadBalancer.configure(slowChecks);
       // One node then loses its Pod for good, and another runs an old Pod beside a new one.
       await using _cordoned = await eu.cordon(eu.pods[0]!.node);
-      // The shorter delay saves time in the later tests.
+      // The shorter delay saves time in the later tests, one of which leaves the second zone.
       await withFixedFlows(eu.address, () =>
         fleet.replacePods(eu.pods, () =>
-          upgrade(eu, "--set k8gb.log.format=json,meridian.shutdownDelaySeconds=10"),
+          upgrade(eu, `--set meridian.shutdownDelaySeconds=10 ${serving(zone, "old.example.com")}`),
         ),
       );
     });
@@ -209,13 +215,48 @@ if (await enterSandbox())
       });
     });
 
-    test("a rolling upgrade to a single replica, with the peer key and one node in use, loses and changes no answer", async () => {
+    test("with one node in use, externalTrafficPolicy: Cluster hides its frozen replica from the peer", async () => {
+      const setPolicy = (policy: string) =>
+        eu.sh(`kubectl -n k8gb get service -l app.kubernetes.io/name=coredns -o name |
+          xargs kubectl -n k8gb patch -p '{"spec": {"externalTrafficPolicy": "${policy}"}}'`);
+      const untilNodesInUse = (count: number) =>
+        fleet.until(`${count} nodes are in use`, async () =>
+          assert.equal(eu.loadBalancer.targets(eu.address).length, count),
+        );
+      {
+        using _ = eu.loadBalancer.configure({ oneNode: true });
+        await untilNodesInUse(1);
+        await setPolicy("Cluster");
+        const frozen = eu.pods.find(({ node }) => eu.loadBalancer.targets(eu.address).includes(node))!;
+        await throughout("kube-proxy applies the policy", () => assertAnswers(answersAt(eu, euApp)), {
+          forMs: 2_000,
+          everyMs: 500,
+        });
+        await fleet.withoutFailoverAtPeer(async () => {
+          await signalContainer(frozen, "SIGSTOP");
+          const isKept = () => assertAnswers(answersAt(us, euApp));
+          try {
+            await throughout("us keeps the primary", isKept, { forMs: 5_000, everyMs: 500 });
+          } finally {
+            await signalContainer(frozen, "SIGCONT");
+          }
+        });
+        await setPolicy("Local");
+      }
+      await untilNodesInUse(2);
+      await eu.settle(2);
+      await fleet.untilResolved(euApp);
+    });
+
+    test("a rolling upgrade to a single replica and zone, with the peer key and one node in use, loses and changes no answer", async () => {
       using _ = eu.loadBalancer.configure({ oneNode: true });
-      await fleet.replacePods(
-        eu.pods,
-        () => upgrade(eu, "--set k8gb.log.format=simple,meridian.replicas=1"),
-        1,
-      );
+      const leaveZone = async () => {
+        await upgrade(eu, `--set meridian.replicas=1 ${serving(zone)}`);
+        await eu.sh("kubectl delete zonedelegation old-example-com");
+        assert.ok(eu.pods.length > 1, "an old Pod is still in its shutdown delay");
+      };
+      await fleet.replacePods(eu.pods, leaveZone, 1);
+      assert.doesNotMatch(await eu.sh("kubectl get zonedelegations"), /old-example-com/);
     });
 
     test("a peer fails back although its flows went to a frozen Pod", async () => {
@@ -276,6 +317,25 @@ if (await enterSandbox())
       }
       await fleet.untilResolved(usApp);
       await setHealthy(eu, true);
+      await fleet.untilResolved(euApp);
+    });
+
+    test("the loss of a node causes no failover, and status names its replica", async () => {
+      const application = eu.podHistory.findLast(({ namespace }) => namespace === "demo")!;
+      const lost = eu.pods.find(({ node }) => node !== application.node)!;
+      await eu.settle(2);
+      await fleet.withoutFailoverAtPeer(async () => {
+        await using _ = await eu.disconnect(lost.node);
+        await fleet.until("the load balancer removes the node", async () =>
+          assert.ok(!eu.loadBalancer.targets(eu.address).includes(lost.node)),
+        );
+        const isNamed = async () =>
+          assert.match(
+            (await viewer.meridian("status")).stdout,
+            new RegExp(`${lost.address} on node\\s+${lost.node}`),
+          );
+        await underLoad(fleet.steadyState(), () => fleet.until("status names the replica", isNamed, 3_000));
+      });
       await fleet.untilResolved(euApp);
     });
 

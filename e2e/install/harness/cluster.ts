@@ -13,7 +13,7 @@ import { LoggedProcess } from "../../harness/logged-process.ts";
 import { startRealControlPlane } from "../../harness/real-control-plane.ts";
 import { createImageStore } from "./image-store.ts";
 import { LoadBalancer } from "./load-balancer.ts";
-import { blockPort, clusterNetwork, createNetwork, type ClusterNetwork } from "./network.ts";
+import { blockPort, clusterNetwork, createNetwork, ip, type ClusterNetwork } from "./network.ts";
 import { startNode } from "./node.ts";
 import { podState, type PodState } from "./pods.ts";
 import { Watched } from "./watched.ts";
@@ -36,6 +36,8 @@ export interface Cluster {
   withoutApiServer(during: () => Promise<void>): Promise<void>;
   /** Cuts a node and its Pods from the API server, and from nothing else, until the result is disposed. */
   cutFromApiServer(node: string): Promise<AsyncDisposable>;
+  /** Disconnects a node from the network until the result is disposed. To everyone else, that is a power failure. */
+  disconnect(node: string): Promise<AsyncDisposable>;
   /** Keeps new Pods off a node until the result is disposed. */
   cordon(node: string): Promise<AsyncDisposable>;
   /** The requests of all ServiceAccounts, from the audit log, as `code verb path`. */
@@ -175,6 +177,10 @@ async function startCluster(index: number, imageStore: Promise<string>, own: Own
       }
     },
     cutFromApiServer: (node) => blockPort(port, [network.nodes.find(({ name }) => name === node)!.address]),
+    async disconnect(node) {
+      await ip([`link set ${node} nomaster`]);
+      return { [Symbol.asyncDispose]: () => ip([`link set ${node} master ${network.bridge}`]) };
+    },
     async cordon(node) {
       await sh(`kubectl cordon ${node}`);
       return { [Symbol.asyncDispose]: async () => void (await sh(`kubectl uncordon ${node}`)) };
