@@ -12,8 +12,8 @@ import {
 } from "./strategy.ts";
 import { fallbackOf } from "./traffic/all-down.ts";
 import { failbackLabels } from "./traffic/failback-labels.ts";
-import { failbackDeferrals, waitDeadlines } from "./traffic/failback.ts";
-import { activeDrains, drainDeferral, type FleetState } from "./traffic/fleet-state.ts";
+import { failbackDeferrals, fleetDeferrals, waitDeadlines } from "./traffic/failback.ts";
+import type { FleetState } from "./traffic/fleet-state.ts";
 import { hasHostReport, hostReportText } from "./traffic/host-report.ts";
 import { afterDecision, reportOf, stateOf, withStandings } from "./traffic/host-standings.ts";
 import { membersOf, type Member } from "./traffic/members.ts";
@@ -60,12 +60,10 @@ export interface HostDecision {
 
 /** Applies drains, flap damping, the failback delay and the all-down policy to a host's strategy. */
 export function decideHost(facts: HostFacts): HostDecision {
-  const { host, policy, self, local, views, fleet, now } = facts;
+  const { policy, self, local, views, now } = facts;
   const { strategy, splitBrainThresholdSeconds } = policy;
   const input: DecideInput = { strategy, self, local, peers: views, splitBrainThresholdSeconds, now };
-  // A threshold means that short outages change nothing, however many there are.
-  const flapping = splitBrainThresholdSeconds === 0 ? fleet.flapping : [];
-  const deferrals = [...activeDrains(fleet, host, now).map(drainDeferral), ...flapping.map(flappingDeferral)];
+  const deferrals = fleetDeferrals(facts);
   if (hasHostReport(policy)) return decideWithStandings(facts, { ...input, deferrals });
   const fallback = fallbackOf(policy, { views, members: [], deferrals });
   const decision = decide({ ...input, deferrals, fallback });
@@ -106,10 +104,6 @@ function decideWithStandings(
     labels: delaySeconds === undefined ? {} : failbackLabels(members, delaySeconds),
     deadlines: [...endsOf(input.deferrals), ...waitDeadlines(members, policy).filter((at) => at > now)],
   };
-}
-
-function flappingDeferral(geoTag: string): Deferral {
-  return { geoTag, rule: "Flapping", text: "has been unreachable repeatedly" };
 }
 
 function endsOf(deferrals: readonly Deferral[]): readonly number[] {

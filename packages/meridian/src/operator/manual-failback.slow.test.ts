@@ -7,6 +7,7 @@ import { DrainTestFleet } from "../testdata/drain-fleet.ts";
 // What happens to the standbys while the primary waits for a manual failback.
 
 const manual = { "meridian/failback-delay": "manual" };
+const ordered = { ...manual, "meridian/failover-order": "eu,us,za" };
 const addresses = { eu: "192.0.2.1", us: "192.0.2.2", za: "192.0.2.3" };
 type Tag = keyof typeof addresses;
 
@@ -99,6 +100,42 @@ for (const kind of ["keyed", "keyless"] as const) {
     await recreate(fleet, ["za"], { isReady: false });
     await fleet.drain("us", { cluster: "us", forMs: 10_000 });
     await expect(fleet, "eu");
+  });
+
+  test(`${kind}: the delay survives a long cut of the serving standby while the other is drained`, async () => {
+    const fleet = await DrainTestFleet.open({ eu: kind, us: kind, za: kind }, ordered);
+    await failAndRecover(fleet, "eu");
+    await fleet.drain("za", { cluster: "za" });
+    await expect(fleet, "us");
+    await fleet.isolate(["us"], 45_000);
+    await expect(fleet, "us");
+  });
+
+  test(`${kind}: the delay survives a standby that is applied again while the other is flapping`, async () => {
+    const fleet = await DrainTestFleet.open({ eu: kind, us: kind, za: kind }, manual);
+    await failAndRecover(fleet, "eu");
+    for (let crashes = 0; crashes < 3; crashes++) {
+      fleet.kill("za");
+      await fleet.pass(4000);
+      await fleet.start("za");
+      await fleet.pass(4000);
+    }
+    await expect(fleet, "us");
+    await recreate(fleet, ["us"], {});
+    await fleet.pass(5000);
+    assert.deepEqual(fleet.answers("main"), ["us"]);
+  });
+
+  test(`${kind}: the delay survives a short cut while the standby's Gslb is deleted`, async () => {
+    const fleet = await DrainTestFleet.open({ eu: kind, us: kind }, manual);
+    await failAndRecover(fleet, "eu");
+    await expect(fleet, "us");
+    await recreate(fleet, ["us"], { isReady: false });
+    await fleet.pass(3000);
+    await fleet.isolate(["us"], 4000);
+    await fleet.pass(5000);
+    await fleet.setReady("us", "main", true);
+    await expect(fleet, "us");
   });
 
   test(`${kind}: a standby rejoins another of equal rank while the primary waits`, async () => {

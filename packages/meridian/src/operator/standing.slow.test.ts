@@ -24,21 +24,13 @@ async function expect(fleet: DrainTestFleet, answer: string, name = "main"): Pro
   assert.deepEqual(await fleet.answersDuring(name, () => fleet.pass(10_000)), [answer]);
 }
 
-async function isolate(fleet: DrainTestFleet, names: readonly string[], ms: number): Promise<void> {
-  for (const name of names)
-    for (const other of fleet.clusters.keys())
-      if (!names.includes(other)) fleet.simulation.partition(name, other);
-  await fleet.pass(ms);
-  fleet.simulation.heal();
-}
-
 for (const kind of ["keyed", "keyless"] as const) {
   test(`${kind}: replicas share a delay through cuts, restarts and a recreated Gslb, and end it on request`, async () => {
     const fleet = await DrainTestFleet.open({ eu: kind, eu2: "replica", us: kind, us2: "replica" }, delay);
-    await isolate(fleet, ["eu", "eu2"], 4000);
+    await fleet.isolate(["eu", "eu2"], 4000);
     await expect(fleet, "eu");
     await startDelay(fleet);
-    await isolate(fleet, ["eu", "eu2"], 40_000);
+    await fleet.isolate(["eu", "eu2"], 40_000);
     await expect(fleet, "us");
     fleet.kill("eu2");
     await fleet.start("eu2");
@@ -89,7 +81,7 @@ for (const kind of ["keyed", "keyless"] as const) {
     const fleet = await DrainTestFleet.open({ eu: kind, us: kind }, delay);
     // The shutdown begins before either side has noticed the end of the cut, in between, or after both have.
     for (const gapMs of [0, 250, 500, 1000]) {
-      await isolate(fleet, ["eu"], 4000);
+      await fleet.isolate(["eu"], 4000);
       await fleet.pass(gapMs);
       await fleet.stop("eu");
       await fleet.pass(3000);
@@ -109,7 +101,7 @@ for (const kind of ["keyed", "keyless"] as const) {
       await fleet.stop("eu");
       await fleet.start("eu", settings);
       await fleet.pass(12_000);
-      await isolate(fleet, ["eu"], 3000);
+      await fleet.isolate(["eu"], 3000);
       await fleet.pass(700);
       await fleet.stop("eu");
       await fleet.pass(3000);
@@ -244,7 +236,7 @@ test("a delay that ends during a cut is over, and a drain's expiry does not move
   await startDelay(fleet);
   await fleet.pass(285_000);
   assert.deepEqual(fleet.answers("main"), ["us"]);
-  await isolate(fleet, ["eu"], 20_000);
+  await fleet.isolate(["eu"], 20_000);
   await expect(fleet, "eu");
 
   await startDelay(fleet);
@@ -258,7 +250,7 @@ test("a cluster whose API server is down still publishes its standing", async ()
   await startDelay(fleet);
   fleet.kill("eu");
   await fleet.pass(10_000);
-  await isolate(fleet, ["us"], 4000);
+  await fleet.isolate(["us"], 4000);
   await expect(fleet, "us");
   await fleet.drain("us", { cluster: "us" });
   await fleet.pass(3000);
@@ -304,7 +296,7 @@ test("a cluster that keeps crashing is damped even if it never lives to win the 
 
 test("the verdict on a peer's report is dropped ten minutes after that peer has left the fleet", async () => {
   const fleet = await DrainTestFleet.open({ eu: "keyed", us: "keyed", za: "keyed" }, delay);
-  await isolate(fleet, ["eu"], 4000);
+  await fleet.isolate(["eu"], 4000);
   await fleet.pass(5000);
   await fleet.stop("eu", "za");
   await fleet.start("eu", { EXT_GSLB_CLUSTERS_GEO_TAGS: "eu,us", MERIDIAN_PEERS: "us=10.0.0.2:53" });

@@ -127,6 +127,15 @@ export class DrainTestFleet {
     await this.complete(cluster.ready);
   }
 
+  /** Cuts these clusters from all others for a while. */
+  async isolate(names: readonly string[], ms: number): Promise<void> {
+    for (const name of names)
+      for (const other of this.clusters.keys())
+        if (!names.includes(other)) this.simulation.partition(name, other);
+    await this.pass(ms);
+    this.simulation.heal();
+  }
+
   skewClock(tag: string, ms: number): void {
     this.#nodes.get(tag)!.skewMs = ms;
   }

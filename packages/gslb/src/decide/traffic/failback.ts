@@ -2,7 +2,7 @@ import { canonicalName } from "../dns-name.ts";
 import { isSameTag } from "../geo-tag.ts";
 import type { PublishedPolicy } from "../policy/published-policy.ts";
 import type { Deferral } from "../strategy.ts";
-import { activeDrains, type FleetState } from "./fleet-state.ts";
+import { activeDrains, drainDeferral, type FleetState } from "./fleet-state.ts";
 import { mayServeUnseen, selfIn, type Member } from "./members.ts";
 import { isWaiting, withPhase, type Standing } from "./standing.ts";
 
@@ -26,12 +26,27 @@ export function delayMsOf({ failbackDelaySeconds, isFailbackManual }: PublishedP
   return isFailbackManual === true ? Infinity : failbackDelaySeconds * 1000;
 }
 
+/** The clusters that are drained or flapping. Both are used only after those that wait for a failback. */
+export function fleetDeferrals({ host, policy, fleet, now }: FailbackFacts): readonly Deferral[] {
+  // A threshold means that short outages change nothing, however many there are.
+  const flapping = policy.splitBrainThresholdSeconds === 0 ? fleet.flapping : [];
+  return [
+    ...activeDrains(fleet, host, now).map(drainDeferral),
+    ...flapping.map((geoTag): Deferral => ({
+      geoTag,
+      rule: "Flapping",
+      text: "has been unreachable repeatedly",
+    })),
+  ];
+}
+
 /** Applies this cluster's recoveries and the failback requests that are newer than the event `seen`, in order. */
 export function afterEvents(
   self: Member,
   { members, seen }: { readonly members: readonly Member[]; readonly seen: number },
-  { host, policy, fleet, now }: FailbackFacts,
+  facts: FailbackFacts,
 ): Standing {
+  const { host, policy, fleet, now } = facts;
   let { standing } = self;
   for (const event of fleet.events ?? []) {
     if (event.number <= seen || standing.phase === undefined || standing.phase === "failed") continue;
@@ -42,26 +57,21 @@ export function afterEvents(
     } else if (event.outageSeconds >= policy.splitBrainThresholdSeconds) {
       // A cluster that was cut off kept serving. If it waited although no standby replaced it, the cut could end the
       // delay of a more preferred cluster.
-      if (!event.wasCutOff || members.some((other) => couldReplace(other, self)))
+      if (!event.wasCutOff || members.some((other) => other.rank > self.rank && takesTraffic(other, facts)))
         standing = withPhase(standing, "waiting", now);
     }
   }
   return standing;
 }
 
-/** A Gslb that is applied again has failed if a cluster that is not drained took its traffic meanwhile. */
+/** A Gslb that is applied again has failed if another cluster took its traffic meanwhile. */
 export function afterRecreation(
   { standing }: Member,
   members: readonly Member[],
-  { host, fleet, now }: FailbackFacts,
+  facts: FailbackFacts,
 ): Standing {
-  const drains = activeDrains(fleet, host, now);
-  const undrained = members.filter(({ geoTag }) => !drains.some((drain) => drain.geoTag === geoTag));
-  const isReplaced = undrained.some(
-    (other) =>
-      other.contact !== "self" && (other.serves || mayServeUnseen(other)) && !isWaiting(other.standing),
-  );
-  return isReplaced && standing.phase !== undefined ? withPhase(standing, "failed", now) : standing;
+  const isReplaced = members.some((other) => other.contact !== "self" && takesTraffic(other, facts));
+  return isReplaced && standing.phase !== undefined ? withPhase(standing, "failed", facts.now) : standing;
 }
 
 /**
@@ -155,7 +165,7 @@ export function replacesDeletedStandby({ members, picked, previous }: Outcome): 
 
 /** A polled peer's report and targets come in separate responses, so it can look steady without targets for a moment. */
 function mayBeDeleted({ contact, serves, report }: Member): boolean {
-  return contact === "reachable" && (report?.isDeleted === true || (report?.phase === "steady" && !serves));
+  return report?.isDeleted === true || (contact === "reachable" && report?.phase === "steady" && !serves);
 }
 
 /**
@@ -180,8 +190,10 @@ function cameFromReachable({ members, picked, previous }: Outcome): boolean {
   );
 }
 
-function couldReplace(other: Member, { rank }: Member): boolean {
-  return other.rank > rank && (other.serves || mayServeUnseen(other)) && !isWaiting(other.standing);
+/** Whether a cluster would get the traffic of another that drops out, before any that is waiting. */
+function takesTraffic(member: Member, facts: FailbackFacts): boolean {
+  const isDeferred = fleetDeferrals(facts).some(({ geoTag }) => geoTag === member.geoTag);
+  return (member.serves || mayServeUnseen(member)) && !isWaiting(member.standing) && !isDeferred;
 }
 
 function isReturning({ geoTag, contact }: Member, { policy, fleet }: FailbackFacts): boolean {

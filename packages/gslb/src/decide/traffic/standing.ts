@@ -31,7 +31,7 @@ export const phases = ["steady", "failed", "waiting"] as const;
 export interface HostReport extends Standing {
   /** Only for `last-healthy`: it counts itself as healthy, so its `served` may still rise. */
   readonly isHealthy?: boolean | undefined;
-  /** Its Gslb was deleted while it was steady. */
+  /** Its Gslb was deleted while it was steady, and it has not been healthy since. */
   readonly isDeleted?: boolean | undefined;
   /** The peers that it has lost and retains no targets of, although the host has a split-brain threshold. */
   readonly dropped?: readonly string[] | undefined;
