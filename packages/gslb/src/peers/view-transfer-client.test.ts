@@ -61,12 +61,13 @@ test("a notified serial is fetched although the SOA query and some transfers rea
   // A serial that no replica serves is tried in one check only.
   assert.deepEqual(await check(9), { serial: 8, transfers: 12 });
   assert.deepEqual(await check(), { serial: 8, transfers: 12 });
-  assert.deepEqual(await check(10), { serial: 8, transfers: 12 });
+  // For one polling interval, each NOTIFY then costs one transfer.
+  assert.deepEqual(await check(10), { serial: 8, transfers: 13 });
   await simulation.run({ untilMs: simulation.nowMs + periodMs });
   // A replica that has only a part of the changes does not end the search.
-  [serials[12], serials[13]] = [9, 10];
-  assert.deepEqual(await check(10), { serial: 9, transfers: 13 });
-  assert.deepEqual(await check(), { serial: 10, transfers: 14 });
+  [serials[13], serials[14]] = [9, 10];
+  assert.deepEqual(await check(10), { serial: 9, transfers: 14 });
+  assert.deepEqual(await check(), { serial: 10, transfers: 15 });
 });
 
 test("a slow transfer times out after one polling interval, and the peer is polled per host", async () => {

@@ -221,7 +221,7 @@ export class ViewTransfer {
     { signal }: SerialQuery,
   ): Promise<ViewCheck> {
     if (this.#failure !== undefined) this.#retryInBackground(server);
-    const notified = this.#isBackingOff ? reported : (this.#notifiedSerial ?? reported);
+    const notified = this.#notifiedSerial ?? reported;
     this.#notifiedSerial = undefined;
     const serial = isNewerSerial(notified, reported) ? notified : reported;
     const transferred = {

@@ -94,7 +94,7 @@ function responsesNeeded(sinceMs: number, { own, sibling, contactAtMs }: Compari
 function isStillMissed(missed: MissedSerial, input: ComparisonInput): boolean {
   const { own, sibling, servedSerial, contactAtMs, atMs } = input;
   const isSiblingLost = sibling === undefined && atMs >= missed.lastResponseAtMs + siblingLostMs;
-  // No replica would answer, and this one can catch up.
+  // Resume answering: the sibling is gone, and the API server responds.
   if (isSiblingLost && contactAtMs >= missed.sinceMs) return false;
   // Watches reconnect one by one, so an outdated replica needs the content as well as the serial.
   const reached = missed.isConfirmed ? servedSerial : own.serial;
