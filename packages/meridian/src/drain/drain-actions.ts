@@ -99,9 +99,11 @@ export async function undrain(scope: DrainScope, session: DrainSession): Promise
     terminal.printError(
       `meridian: ${stillDrained(each)}; run "meridian undrain ${cluster}" against that cluster, whose API server must be reachable`,
     );
-  if (widerActive.length + elsewhere.length > 0) return false;
   for (const name of fleet.unreachable)
-    terminal.printError(`warning: the API server of ${name} is unreachable, so its drains were not checked`);
+    terminal.printError(
+      `warning: the API server of ${name} is unreachable or slow, so its drains were not checked`,
+    );
+  if (widerActive.length + elsewhere.length > 0) return false;
   terminal.print(`${cluster} is not drained${hosts === undefined ? "" : ` for ${hostsText(hosts)}`}.`);
   return true;
 }
@@ -182,7 +184,7 @@ function overlapping<T extends FoundDrain>(
 }
 
 function stillDrained({ spec: { cluster, hosts, until }, place }: FoundDrain): string {
-  return `${cluster} stays drained for ${hostsText(hosts)} until ${untilText(until)} by ${place}`;
+  return `${cluster} stays drained for ${hostsText(hosts)} until ${untilText(until)}, because of ${place}`;
 }
 
 /** Prints nothing if the DNSEndpoints cannot be listed, because draining must not need that permission. */

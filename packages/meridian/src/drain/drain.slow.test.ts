@@ -50,7 +50,7 @@ test("a drain from another cluster reaches keyless peers, and survives its clust
   assert.equal(await fleet.undrain("za", { cluster: "eu" }), false);
   assert.match(
     fleet.output.at(-1)!,
-    /eu stays drained for all hosts until .* by a ConfigMap in cluster us; /,
+    /eu stays drained for all hosts until .*, because of a ConfigMap in cluster us; /,
   );
 
   fleet.kill("us");
