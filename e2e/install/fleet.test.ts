@@ -310,6 +310,11 @@ if (await enterSandbox())
         await fleet.until("the replica is muted", async () =>
           assert.equal(await metric(isolated, /^meridian_operator_muted/), 1),
         );
+        // The first change mutes it, while the other replica may still be working through the rest.
+        const server = `${eu.pods.find(({ name }) => name !== isolated.name)!.address}:5353`;
+        await fleet.until("the other replica fails over", () =>
+          assertAnswers(hosts.map((name) => ({ server, name, answer: usApp }))),
+        );
         // The node's kube-proxy is cut off too, so the load balancer still sends it half of the queries.
         const answers = await Promise.all(hosts.map((host) => query(eu.address, host)));
         assert.deepEqual(new Set(answers), new Set([usApp, "ETIMEOUT"]));
