@@ -69,7 +69,7 @@ async function stamp(): Promise<string> {
     .update(await readFile(path.join(root, "package-lock.json")))
     .digest("hex");
   const inputs = await digestOf(source, (file) => !file.endsWith(".test.ts"));
-  const shared = await digestOf(path.join(root, "packages/gslb/src/diagnosis"));
+  const shared = await digestOf(path.join(root, "packages/gslb/diagnosis"));
   return `${builder} ${inputs} ${shared} ${await digestOf(site)}\n`;
 }
 

@@ -53,7 +53,10 @@ export function findTestFiles(root: string, folder = ""): string[] {
 
 /** Where `tsc -b` writes a source file. */
 export function compiledPath(file: string): string {
-  const output = file.startsWith("packages/") ? file.replace("/src/", "/dist/") : `dist/${file}`;
+  // `gslb` has two source folders, so its `dist` keeps their names.
+  const output = file.startsWith("packages/")
+    ? file.replace(/^packages\/gslb\//, "$&dist/").replace(/(?<!\/dist)\/src\//, "/dist/")
+    : `dist/${file}`;
   return output.replace(/\.tsx?$/, ".js");
 }
 

@@ -132,7 +132,6 @@ const layers = {
     "agreement",
     "observability",
     "operator",
-    "diagnosis",
   ],
 };
 
@@ -153,6 +152,15 @@ for (const [name, folders] of Object.entries(layers))
     }
     assert.deepEqual(wrong, []);
   });
+
+test("the operator does not import the diagnosis, which only the package's entry point exports", () => {
+  const wrong = sources.filter(
+    (file) =>
+      /^packages\/gslb\/src\/(?!index\.ts$)/.test(file) &&
+      importsOf(file).some((target) => target.includes("/diagnosis/")),
+  );
+  assert.deepEqual(wrong, []);
+});
 
 test("the DNS package's other entry points do not load the DNS service", () => {
   const wrong = sources.filter(

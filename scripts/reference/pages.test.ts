@@ -24,8 +24,7 @@ test("docs/reference holds only generated pages", () => {
 
 test("scripts/reference/conditions.ts and events.ts describe exactly the reasons in the code", () => {
   // GeoReady passes on the reasons of the DNS package's GeoProblem.
-  // The diagnosis only reads objects, and its reasons are not those of conditions or events.
-  const source = withoutComments(sourcesOf("gslb", "diagnosis") + read("packages/dns/src/geo/geo-source.ts"));
+  const source = withoutComments(sourcesOf("gslb") + read("packages/dns/src/geo/geo-source.ts"));
   // `satisfied` uses the condition's type as its reason, and `Diverted` uses the rule of a deferral.
   const reasons = [...source.matchAll(/\b(?:reason:|reason =|satisfied\()\s*([^=,;}][^,;}]*)/g)].flatMap(
     ([, value]) => value!.match(/(?<=")[A-Z][A-Za-z]+(?=")/g) ?? [],

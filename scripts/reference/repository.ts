@@ -9,11 +9,10 @@ export function read(file: string): string {
 }
 
 /** The text of a package's sources without its tests, in the order of their paths. */
-export function sourcesOf(packageName: string, exceptFolder?: string): string {
+export function sourcesOf(packageName: string): string {
   const folder = `packages/${packageName}/src`;
   return readdirSync(path.join(root, folder), { recursive: true, encoding: "utf8" })
     .filter((file) => file.endsWith(".ts") && !/\.test\.ts$|testdata/.test(file))
-    .filter((file) => file.split(path.sep)[0] !== exceptFolder)
     .toSorted()
     .map((file) => read(`${folder}/${file}`))
     .join("\n");

@@ -16,7 +16,13 @@ export function publicExports(checkout: string): readonly string[] {
     const { name, exports } = JSON.parse(readFileSync(path.join(folder, "package.json"), "utf8")) as Manifest;
     return Object.entries(exports).flatMap(([subpath, target]) => {
       if (subpath === "./internal") return [];
-      const source = path.join(folder, target.default.replace("dist", "src").replace(/js$/, "ts"));
+      const source = path.join(
+        folder,
+        target.default
+          .replace(/dist\/(?=src|diagnosis)/, "")
+          .replace("dist", "src")
+          .replace(/js$/, "ts"),
+      );
       return exportsOf(source).map((text) => `${path.posix.join(name, subpath)} ${text}`);
     });
   });

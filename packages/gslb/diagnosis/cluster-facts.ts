@@ -1,0 +1,64 @@
+import type { ZoneDelegation } from "../src/resources/zone-delegation.ts";
+import type { ClusterState } from "../src/state/cluster-state.ts";
+import type { Cluster, Problem } from "./fleet-model.ts";
+import type { GslbFault, LocalHost } from "./local-hosts.ts";
+
+/** What is known about one cluster. Every part of the model is a pure function of these. */
+export interface ClusterFacts extends Pick<
+  Cluster,
+  "name" | "contexts" | "presumedContext" | "duplicateOf" | "state" | "stateReason" | "detail" | "namespace"
+> {
+  /** Set if the geo tag is unknown, so that `name` is the context's. */
+  readonly isNamedByContext?: boolean;
+  readonly published?: ClusterState;
+  /** Whether its API server responds, even if the operator is down. */
+  readonly isConnected: boolean;
+  /** Whether the Gslbs of all namespaces were read, so that a host that was not found does not exist. */
+  readonly isComplete: boolean;
+  /** The peers that run k8gb or a version without drains. */
+  readonly peersWithoutDrains: readonly string[];
+  /** The clusters that it knows to run k8gb or a version without failback requests, which may include itself. */
+  readonly withoutFailbacks: readonly string[];
+  readonly zoneDelegations: readonly ZoneDelegation[];
+  readonly gslbFaults: readonly GslbFault[];
+  /** The Gslbs whose hosts are unknown, as `namespace/name` with the reason. */
+  readonly gslbsWithoutHosts: () => readonly string[];
+  /** Problems with reading the cluster, and with its operator's process. */
+  readonly problems: readonly Problem[];
+  host(name: string): LocalHost | undefined;
+  /** Whether a plain DNSEndpoint has records at the name. */
+  hasStaticRecords(name: string): boolean;
+}
+
+/** The clusters of a fleet, and the contexts that could not be matched to one. */
+export interface FleetFacts<T extends ClusterFacts = ClusterFacts> {
+  readonly clusters: readonly T[];
+  readonly unmatched: readonly T[];
+}
+
+/** The facts of a cluster from which nothing was read. */
+export function unreadCluster(name: string): ClusterFacts {
+  return {
+    name,
+    contexts: [],
+    state: "unread",
+    stateReason: "no context is known to lead to it, so only its peers' view is shown",
+    detail: "none",
+    isConnected: false,
+    isComplete: false,
+    peersWithoutDrains: [],
+    withoutFailbacks: [],
+    zoneDelegations: [],
+    gslbFaults: [],
+    gslbsWithoutHosts: () => [],
+    problems: [],
+    host: () => undefined,
+    hasStaticRecords: () => false,
+  };
+}
+
+/** The items from clusters whose data is current, or all of them if there is none. */
+export function freshest<T>(items: readonly T[], clusterOf: (item: T) => ClusterFacts): readonly T[] {
+  const current = items.filter((item) => clusterOf(item).state === "reachable");
+  return current.length > 0 ? current : items;
+}

@@ -1,0 +1,184 @@
+import { formatTime } from "@meridian/kube";
+import { omitUndefined } from "../src/resources/omit-undefined.ts";
+import type { PeerLinkState } from "../src/state/cluster-state.ts";
+import { groupBy } from "../src/text/group-by.ts";
+import { counted, listed, listedAre } from "../src/text/phrases.ts";
+import { freshest, type ClusterFacts, type FleetFacts } from "./cluster-facts.ts";
+import { fleetDelays } from "./failback-delays.ts";
+import { flappingClusters } from "./flapping.ts";
+import type { Cluster, Fleet, FleetDrain, HostRow, Link } from "./fleet-model.ts";
+import { knownServers, serversByZone } from "./known-servers.ts";
+import { fleetProblems } from "./problems.ts";
+import { fleetShares } from "./shares.ts";
+
+/** From worst to best. A link is as bad as in its worst zone. */
+const linkStates: readonly Link["state"][] = ["down", "relayed", "flapping", "unknown", "up"];
+
+/** Builds the fleet's overview from its clusters and host rows. @param now wall-clock milliseconds */
+export function fleetSummary(
+  { clusters: facts, unmatched }: FleetFacts,
+  rows: readonly HostRow[],
+  now: number,
+): Fleet {
+  const drains = fleetDrains(facts, now);
+  const shares = fleetShares(
+    rows.filter((row) => row.state !== "down" || Object.keys(row.shares).length > 0).map((row) => row.shares),
+  );
+  const flapping = flappingClusters(facts, rows);
+  const servers = facts.flatMap(knownServers);
+  const clusters = facts.map((cluster): Cluster => {
+    const { name, contexts, presumedContext, state, stateReason, detail, namespace, published } = cluster;
+    const drained = drainedHosts(drains.filter((drain) => drain.cluster === name));
+    return {
+      name,
+      contexts,
+      state,
+      detail,
+      ...omitUndefined({
+        presumedContext,
+        duplicateOf: cluster.duplicateOf,
+        stateReason,
+        namespace,
+        version: published?.version,
+        drained,
+        flapping: flapping.includes(name) || undefined,
+      } as const),
+      zones: serversByZone(servers.filter(({ geoTag }) => geoTag === name)),
+      share: shares.get(name) ?? 0,
+      hosts: hostCounts(name, rows),
+    };
+  });
+  const hosts = { total: rows.length, down: 0, split: 0, degraded: 0, diverted: 0, ok: 0 };
+  for (const { state } of rows) hosts[state] += 1;
+  const delays = fleetDelays(rows);
+  const fleet = {
+    clusters,
+    ...(unmatched.length > 0 && {
+      unmatchedContexts: unmatched.map(({ name, state, stateReason }) => ({
+        name,
+        state,
+        ...omitUndefined({ stateReason }),
+      })),
+    }),
+    links: facts.flatMap(linksOf),
+    drains,
+    ...(delays.length > 0 && { delays }),
+    problems: fleetProblems([...facts, ...unmatched], rows, flapping),
+    hosts,
+  };
+  return { summary: summaryText(fleet), ...fleet };
+}
+
+function drainedHosts(drains: readonly FleetDrain[]): Cluster["drained"] {
+  if (drains.length === 0) return undefined;
+  return drains.some(({ hosts }) => hosts === undefined) ? "all" : "some";
+}
+
+function hostCounts(name: string, rows: readonly HostRow[]): Cluster["hosts"] {
+  const counts = { declared: 0, healthy: 0, answered: 0 };
+  for (const { roles } of rows) {
+    const role = roles[name];
+    if (role === "absent" || role === "unknown") continue;
+    counts.declared += 1;
+    if (role !== "unhealthy" && role !== "unreachable") counts.healthy += 1;
+    if (role === "serving") counts.answered += 1;
+  }
+  return counts;
+}
+
+function linksOf({ name: from, state, published }: ClusterFacts): readonly Link[] {
+  const links = (published?.zones ?? [])
+    .flatMap(({ peers }) => peers)
+    .map((peer): Link => ({ from, to: peer.geoTag, ...linkState(from, peer, state === "reachable") }))
+    .sort((a, b) => linkStates.indexOf(a.state) - linkStates.indexOf(b.state));
+  return groupBy(links, ({ to }) => to)
+    .map(([worst]) => worst)
+    .sort((a, b) => (a.to < b.to ? -1 : 1));
+}
+
+function linkState(from: string, peer: PeerLinkState, isCurrent: boolean): Pick<Link, "state" | "text"> {
+  const { geoTag: to, reachability, reason, via, flapping } = peer;
+  if (!isCurrent || reachability === "unknown")
+    return { state: "unknown", text: `it is unknown whether ${from} reaches ${to}` };
+  if (reachability === "unreachable")
+    return { state: "down", text: `${from} cannot reach ${to}${reason ? `: ${reason}` : ""}` };
+  if (via !== undefined) return { state: "relayed", text: `${from} reaches ${to} only through ${via}` };
+  if (flapping) return { state: "flapping", text: `${from} reaches ${to}, which is flapping` };
+  return { state: "up", text: `${from} reaches ${to}` };
+}
+
+/** Every cluster reports every drain. The report of the cluster that stores it wins, because it has the object and the reason. */
+function fleetDrains(facts: readonly ClusterFacts[], now: number): readonly FleetDrain[] {
+  const reported = freshest(
+    facts.filter(({ published }) => published !== undefined),
+    (cluster) => cluster,
+  ).flatMap((cluster) =>
+    cluster
+      .published!.zones.flatMap(({ drains }) => drains)
+      .filter(({ until = Infinity }) => until > now)
+      .map((drain) => ({ drain, isOwn: drain.storedIn === cluster.name })),
+  );
+  return groupBy(reported, ({ drain: { geoTag, hosts, until, storedIn, source } }) =>
+    JSON.stringify([geoTag, hosts, until, storedIn ?? source]),
+  )
+    .map((group): FleetDrain => {
+      const { drain, isOwn } = group.find((each) => each.isOwn) ?? group[0];
+      const { geoTag, hosts, until, source, storedIn, reason } = drain;
+      return {
+        cluster: geoTag,
+        ...omitUndefined({ hosts, until: until === undefined ? undefined : formatTime(until), reason }),
+        source: isOwn ? `${source} in cluster ${storedIn}` : source,
+      };
+    })
+    .sort((a, b) => a.cluster.localeCompare(b.cluster, "en"));
+}
+
+/** Never starts with a geo tag, because scripts select the lines of `meridian status` by their first word. */
+function summaryText(fleet: Omit<Fleet, "summary">): string {
+  const { clusters, unmatchedContexts = [], links, hosts, problems } = fleet;
+  if (!clusters.some(({ state }) => state === "reachable" || state === "stale"))
+    return clusters.some(({ state }) => state === "connecting")
+      ? "Connecting to the clusters."
+      : "No cluster could be read.";
+  const clustersThatAre = (text: string, test: (cluster: Cluster) => boolean): readonly string[] => {
+    const names = clusters.filter(test).map(({ name }) => name);
+    return names.length === 0 ? [] : [`${listedAre(names)} ${text}`];
+  };
+  const known = links.filter(({ state }) => state !== "unknown");
+  const isCutOff = ({ name }: Cluster): boolean => {
+    const inbound = known.filter(({ to }) => to === name);
+    return inbound.length > 0 && inbound.every(({ state }) => state === "down");
+  };
+  // If no link is up, no cluster is the odd one out.
+  const reporting = [...new Set(known.map(({ from }) => from))];
+  const partitioned = reporting.length > 1 && known.every(({ state }) => state === "down") ? reporting : [];
+  const serving = clusters.filter((cluster) => cluster.hosts.answered > 0).length;
+  const subject = `${serving === clusters.length ? "" : `${serving} of `}${counted(clusters.length, "cluster")}`;
+  const failed = [
+    ...clusters.filter(({ duplicateOf }) => duplicateOf === undefined),
+    ...unmatchedContexts.map((each) => ({ ...each, name: `context ${each.name}` })),
+  ]
+    .filter(({ state }) => state === "failed")
+    .map(({ name }) => name);
+  const notCurrent = [
+    ...(failed.length === 0 ? [] : [`${listed(failed)} cannot be read`]),
+    ...clustersThatAre("stale", ({ state }) => state === "stale"),
+  ];
+  const isCurrent = clusters.some(({ state }) => state === "reachable");
+  const parts = [
+    `${subject} ${serving === 1 ? "serves" : "serve"} ${counted(hosts.total - hosts.down, "host")}`,
+    ...(isCurrent ? notCurrent : []),
+    ...problems.flatMap(({ difference }) =>
+      difference?.cause === "DuplicateGeoTag" ? [`two clusters have the geo tag ${difference.geoTag}`] : [],
+    ),
+    ...(hosts.down > 0 ? [`${counted(hosts.down, "host")} ${hosts.down === 1 ? "is" : "are"} down`] : []),
+    ...(partitioned.length === 0 ? [] : [`${listed(partitioned)} cannot reach each other`]),
+    ...clustersThatAre("unreachable", (cluster) => isCutOff(cluster) && !partitioned.includes(cluster.name)),
+    ...clustersThatAre("drained", ({ drained }) => drained === "all"),
+    ...clustersThatAre("partly drained", ({ drained }) => drained === "some"),
+    ...clustersThatAre("flapping", ({ flapping }) => flapping === true),
+    problems.length === 0 ? "no problems" : counted(problems.length, "problem"),
+  ];
+  const lead = isCurrent ? "" : `No cluster has current data: ${notCurrent.join("; ")}. Last known: `;
+  return `${lead}${parts.join("; ")}.`;
+}

@@ -1,0 +1,113 @@
+import { hasTargets, type FamilyTargets } from "../src/decide/address-family.ts";
+import type { ExplainedPeer } from "../src/decide/explanation.ts";
+import { fallbackNames } from "../src/decide/strategy.ts";
+import { counted, listed } from "../src/text/phrases.ts";
+import type { ChainStep, PublishedExplanation } from "./fleet-model.ts";
+
+type Services = NonNullable<PublishedExplanation["health"]>["services"];
+
+/** The steps from a host's endpoints to one cluster's answer. Steps without data are left out. */
+export function hostChain(explanation: PublishedExplanation): readonly ChainStep[] {
+  return [
+    ...localSteps(explanation),
+    ...peerSteps(explanation),
+    ...decisionSteps(explanation),
+    answerStep(explanation),
+  ];
+}
+
+function localSteps({ health, local, problem = "" }: PublishedExplanation): readonly ChainStep[] {
+  if (health === undefined || local === undefined)
+    return [{ stage: "health", state: "unknown", text: problem, details: [] }];
+  const { services, verdict, policy, check } = health;
+  const isWithdrawn = !local.published && hasTargets(local.targets);
+  return [
+    endpointsStep(services),
+    {
+      stage: "health",
+      state: verdict === "Healthy" ? "ok" : "error",
+      text: { Healthy: "healthy", Unhealthy: "unhealthy", NotFound: "backend not found" }[verdict],
+      details: [
+        `serviceHealthPolicy is ${policy}`,
+        ...(check?.addresses.map(({ address, state }) => `health check of ${address}: ${state}`) ?? []),
+      ],
+    },
+    {
+      stage: "addresses",
+      state: local.published ? "ok" : verdict === "Healthy" ? "error" : "warning",
+      text: `${addressText(local.targets)}${isWithdrawn ? " (withdrawn)" : ""}`,
+      details: [`from ${local.object ?? local.source}`],
+    },
+  ];
+}
+
+function endpointsStep(services: Services): ChainStep {
+  const isCounted = services.every(({ readyEndpoints }) => readyEndpoints !== undefined);
+  const isKnown = services.length > 0 && (isCounted || services.every(({ state }) => state !== undefined));
+  const ready = services.reduce((sum, { readyEndpoints = 0 }) => sum + readyEndpoints, 0);
+  const healthy = services.filter(({ state, readyEndpoints = 0 }) =>
+    state ? state === "healthy" : readyEndpoints > 0,
+  );
+  const grade = healthy.length === services.length ? "ok" : healthy.length > 0 ? "warning" : "error";
+  return {
+    stage: "endpoints",
+    state: isKnown ? grade : "unknown",
+    text: `${isCounted ? `${counted(ready, "ready endpoint")} in ` : ""}${counted(services.length, "Service")}`,
+    details: services.map(serviceText),
+  };
+}
+
+function serviceText({ namespace, name, state, readyEndpoints, unreadyEndpoints }: Services[number]): string {
+  const parts = [
+    `${namespace}/${name}`,
+    state === "notFound" ? "not found" : state,
+    readyEndpoints === undefined ? undefined : `${readyEndpoints} ready`,
+    unreadyEndpoints === undefined ? undefined : `${unreadyEndpoints} not ready`,
+  ];
+  return parts.filter((part) => part !== undefined).join(", ");
+}
+
+function peerSteps({ peers }: PublishedExplanation): readonly ChainStep[] {
+  if (peers.length === 0) return [];
+  const targetsOf = ({ views }: ExplainedPeer): readonly string[] =>
+    views.flatMap(({ state, targets }) => (state === "fresh" ? targets : []));
+  const serving = peers.filter((peer) => targetsOf(peer).length > 0);
+  const details = peers.map((peer) => `${peer.geoTag}: ${targetsOf(peer).join(", ") || whyNoTargets(peer)}`);
+  const text = `${serving.length} of ${counted(peers.length, "peer")} with healthy targets`;
+  return [{ stage: "peers", state: serving.length === peers.length ? "ok" : "warning", text, details }];
+}
+
+function whyNoTargets({ views }: ExplainedPeer): string {
+  const failed = views.find(({ state }) => state !== "fresh" && state !== "empty");
+  if (failed === undefined) return "no healthy targets";
+  return failed.state === "unknown" ? "not queried yet" : `unreachable (${failed.verdict})`;
+}
+
+function decisionSteps({ decision, strategy }: PublishedExplanation): readonly ChainStep[] {
+  if (decision === undefined) return [];
+  const { picked, reasons, held, fallback } = decision;
+  const allDown = fallback === undefined ? "" : `, so the ${fallbackNames[fallback]} are answered`;
+  return [
+    {
+      stage: "decision",
+      state: picked.length === 0 ? "error" : held ? "warning" : "ok",
+      text: `${strategy?.type} picks ${listed(picked) || "no cluster"}${held ? ", but the previous answer is kept" : allDown}`,
+      details: reasons.map(({ text }) => text),
+    },
+  ];
+}
+
+function answerStep({ dns, decision }: PublishedExplanation): ChainStep {
+  const records = dns.flatMap((each) => each.records);
+  const ttl = dns.find((each) => each.ttl !== undefined)?.ttl;
+  return {
+    stage: "answer",
+    state: records.length === 0 ? "error" : decision?.fallback === undefined ? "ok" : "warning",
+    text: records.join(", ") || "no addresses",
+    details: ttl === undefined ? [] : [`TTL ${ttl} s`],
+  };
+}
+
+function addressText({ A, AAAA }: FamilyTargets): string {
+  return [...A, ...AAAA].join(", ") || "no addresses";
+}

@@ -1,0 +1,100 @@
+import { nxdomainClusters } from "../src/decide/difference.ts";
+import { canonicalName, zoneOf } from "../src/decide/dns-name.ts";
+import { omitUndefined } from "../src/resources/omit-undefined.ts";
+import { listed, listedAre } from "../src/text/phrases.ts";
+import type { ClusterFacts } from "./cluster-facts.ts";
+import { differenceProblems } from "./difference-problems.ts";
+import type { HostDetail, HostInCluster, HostRow } from "./fleet-model.ts";
+import { answersFor, staleAdvice, staleSources } from "./host-answers.ts";
+import { hostChain } from "./host-chain.ts";
+import { hostHeadline } from "./host-headline.ts";
+import { gslbProblems, hostProblems, worstFirst } from "./problems.ts";
+import { publishedExplanation, type EndpointCounts } from "./published-explanation.ts";
+
+const knownHostsMax = 50;
+const gslbsMax = 5;
+
+export interface HostRequest {
+  /** The name that the user gave. It differs from the host if that is a wildcard. */
+  readonly name: string;
+  readonly row: HostRow | undefined;
+  /** By cluster. */
+  readonly counts: ReadonlyMap<string, EndpointCounts>;
+  /** All hosts of the fleet, to suggest if this one is unknown. */
+  readonly hosts: Iterable<string>;
+}
+
+export function hostDetail(host: string, facts: readonly ClusterFacts[], request: HostRequest): HostDetail {
+  const { row } = request;
+  const clusters = facts.map((cluster): HostInCluster => {
+    const { name, state, stateReason } = cluster;
+    const local = cluster.host(host);
+    const explanation = local && publishedExplanation(local, cluster, request.counts.get(name));
+    const chain = explanation === undefined ? [] : hostChain(explanation);
+    return {
+      cluster: name,
+      state,
+      role: row?.roles[name] ?? "unknown",
+      chain,
+      ...omitUndefined({ stateReason, explanation, problem: local ? undefined : whyUnknown(host, cluster) }),
+    };
+  });
+  const answers = answersFor(host, facts);
+  const explanations = clusters.flatMap(({ cluster, explanation }) => {
+    const picks = answers.find((answer) => answer.cluster.name === cluster)?.picks;
+    return explanation && picks ? [{ cluster, explanation, picks }] : [];
+  });
+  const requested = canonicalName(request.name);
+  const subject = requested === host ? host : `${requested} (wildcard ${host})`;
+  const common = { host, ...hostHeadline(subject, explanations), clusters };
+  if (row === undefined) {
+    const knownHosts = [...request.hosts].sort().slice(0, knownHostsMax);
+    return { ...common, reason: commonProblem(clusters) ?? common.reason, problems: [], knownHosts };
+  }
+  const differences = differenceProblems([row]);
+  const faults = answers.flatMap(({ cluster, local }) =>
+    gslbProblems(
+      cluster,
+      local.faults.filter(
+        ({ type, hosts }) => hosts.includes(host) && (type !== "AnswersAgree" || differences.length === 0),
+      ),
+    ),
+  );
+  const lacking = nxdomainClusters(row.differences ?? []);
+  const detail = {
+    ...common,
+    ...(lacking.length > 0 && { answer: `${common.answer}, but is NXDOMAIN in ${listed(lacking)}` }),
+    row,
+    problems: worstFirst([...hostProblems([row]), ...differences, ...faults]),
+  };
+  const stale = staleSources(answers);
+  if (stale.length === 0) return detail;
+  return {
+    ...detail,
+    answer: `the current answer for ${subject} is unknown, because ${listedAre(stale)} stale${staleAdvice(facts)}`,
+    reason: `last known: ${common.answer} (${common.reason})`,
+  };
+}
+
+/** Why the host is unknown, if every cluster is reachable and gives the same reason. */
+function commonProblem(clusters: readonly HostInCluster[]): string | undefined {
+  const first = clusters[0]?.problem;
+  return clusters.every(({ state, problem }) => state === "reachable" && problem === first)
+    ? first
+    : undefined;
+}
+
+function whyUnknown(
+  host: string,
+  { isComplete, state, published, gslbsWithoutHosts }: ClusterFacts,
+): string | undefined {
+  if (state !== "reachable" && state !== "stale") return undefined;
+  const zones = published?.zones.map(({ zone }) => zone);
+  if (zones !== undefined && zoneOf(host, zones) === undefined)
+    return `this host is not in a zone that the cluster serves (${zones.join(", ") || "none"})`;
+  const gslbs = gslbsWithoutHosts();
+  const more = gslbs.length > gslbsMax ? ` and ${gslbs.length - gslbsMax} more` : "";
+  if (gslbs.length > 0)
+    return `this host may belong to a Gslb whose hosts are unknown: ${gslbs.slice(0, gslbsMax).join(", ")}${more}`;
+  return isComplete ? "no Gslb has this host" : "none of the Gslbs that could be listed has this host";
+}

@@ -1,0 +1,121 @@
+import { hasTargets, noTargets } from "../src/decide/address-family.ts";
+import { nxdomainClusters } from "../src/decide/difference.ts";
+import type { PublishedPolicy } from "../src/decide/policy/published-policy.ts";
+import { parametersOf } from "../src/decide/policy/strategy-table.ts";
+import type { Reason, ReasonRule } from "../src/decide/strategy.ts";
+import { minReadyAnnotation } from "../src/resources/gslb-annotations.ts";
+import { listed, listedAre } from "../src/text/phrases.ts";
+import type { ClusterFacts } from "./cluster-facts.ts";
+import { hostDelays } from "./failback-delays.ts";
+import type { HostRole, HostRow } from "./fleet-model.ts";
+import { answersFor, unknownCluster, type Answer } from "./host-answers.ts";
+import { hostDifferences } from "./host-differences.ts";
+import { reportedDifference, type LocalHost } from "./local-hosts.ts";
+import { sharesOf } from "./shares.ts";
+
+/** The role of a cluster that is not in the answer. */
+const roleByRule: Partial<Record<ReasonRule, HostRole>> = {
+  LocalUnhealthy: "unhealthy",
+  LocalWithoutAddress: "unhealthy",
+  PeerEmpty: "unhealthy",
+  PeerUnreachable: "unreachable",
+  PeerUnknown: "unknown",
+  Drained: "drained",
+  FailbackDelay: "deferred",
+  Flapping: "deferred",
+};
+
+/** Gslb conditions that a row's note omits, because its roles show the same per host. */
+const shownAsRoles = ["Healthy", "PeersReachable", "PeersCarry", "AnswersAgree"];
+
+/** A host's row, or `undefined` if no cluster knows the host. */
+export function hostRow(host: string, clusters: readonly ClusterFacts[]): HostRow | undefined {
+  const answers = answersFor(host, clusters);
+  if (answers.length === 0) return undefined;
+  const roles = clusters.map((cluster) => [cluster.name, roleOf(cluster, answers)] as const);
+  const { state, ...why } = stateOf(answers, roles, clusters);
+  const { [unknownCluster]: _unknown, ...shares } = sharesOf(answers);
+  const delays = hostDelays(answers);
+  return {
+    host,
+    state,
+    strategy: strategyText(answers.find(({ local }) => local.policy)?.local.policy),
+    roles: Object.fromEntries(roles),
+    shares,
+    ...(delays.length > 0 && { delays }),
+    ...why,
+    ...(state === "down" && answers.some(isBelowMinReady) && { belowMinReady: true }),
+    ...(answers[0]!.cluster.state !== "reachable" && { stale: true }),
+  };
+}
+
+function roleOf({ name, state, detail, isComplete }: ClusterFacts, answers: readonly Answer[]): HostRole {
+  // A cluster that only the all-down policy answers with is still unhealthy.
+  if (answers.some(({ picks, local }) => picks.has(name) && !local.isAllDown)) return "serving";
+  const own = answers.find(({ cluster }) => cluster.name === name)?.local;
+  // Without an operator, a Gslb has no status that lists its hosts.
+  const knowsAllHosts = isComplete && state === "reachable" && detail !== "none";
+  const hasNoGslb = own === undefined ? knowsAllHosts : own.health === undefined;
+  if (hasNoGslb) return "absent";
+  if (own !== undefined && (own.health !== "Healthy" || !own.isPublished)) return "unhealthy";
+  const locals = answers.map(({ local }) => local);
+  const reasonIn = (local: LocalHost | undefined): Reason | undefined =>
+    local?.decision?.reasons.find(({ geoTag }) => geoTag === name);
+  // The cluster's own decision is preferred to a peer's.
+  const reason = reasonIn(own) ?? reasonIn(locals.find(reasonIn));
+  if (reason === undefined) return own === undefined ? "unknown" : "standby";
+  const isAbsentIn = ({ record }: LocalHost): boolean =>
+    record?.views.some(({ geoTag, carried }) => geoTag === name && carried === false) === true;
+  if (own === undefined && locals.some(isAbsentIn)) return "absent";
+  return roleByRule[reason.rule] ?? "standby";
+}
+
+function stateOf(
+  answers: readonly Answer[],
+  roles: readonly (readonly [string, HostRole])[],
+  clusters: readonly ClusterFacts[],
+): Pick<HostRow, "state" | "note" | "noRecords" | "differences"> {
+  const isServed = ({ local: { answer, isAllDown } }: Answer): boolean =>
+    answer !== undefined && hasTargets(answer) && !isAllDown;
+  const fault = answers.flatMap(({ cluster, local }) =>
+    local.faults.flatMap(({ type, reason }) =>
+      shownAsRoles.includes(type) ? [] : [`${reason} in ${cluster.name}`],
+    ),
+  )[0];
+  if (!answers.some(isServed)) {
+    if (answers.some(({ local }) => local.answer !== undefined))
+      return { state: "down", note: "no cluster is healthy" };
+    return { state: "down", note: `no records${fault ? `: ${fault}` : ""}`, noRecords: true };
+  }
+  const distinct = new Set(answers.map(({ local }) => JSON.stringify(local.answer ?? noTargets))).size;
+  const differences = hostDifferences(answers[0]!.local.host, answers, clusters);
+  const lacking = nxdomainClusters(differences);
+  if (lacking.length > 0) return { state: "split", note: `NXDOMAIN in ${listed(lacking)}`, differences };
+  if (differences.length > 0)
+    return { state: "split", note: `${Math.max(2, distinct)} different answers`, differences };
+  // The peer that differs may not have been read.
+  const reported = answers.find(
+    ({ cluster, local }) => cluster.state === "reachable" && reportedDifference(local),
+  );
+  if (reported !== undefined)
+    return { state: "split", note: `${reported.cluster.name} reports different answers` };
+  const notes = (...shown: readonly HostRole[]): readonly string[] =>
+    shown.flatMap((role) => {
+      const names = roles.filter(([, each]) => each === role).map(([name]) => name);
+      return names.length === 0 ? [] : [`${listedAre(names)} ${role}`];
+    });
+  const broken = [...notes("unhealthy", "unreachable"), ...(fault === undefined ? [] : [fault])];
+  const avoided = notes("drained", "deferred");
+  if (broken.length + avoided.length === 0) return { state: "ok" };
+  return { state: broken.length > 0 ? "degraded" : "diverted", note: [...broken, ...avoided].join("; ") };
+}
+
+function isBelowMinReady({ local: { record } }: Answer): boolean {
+  return record?.local?.cause?.includes(minReadyAnnotation) === true;
+}
+
+function strategyText(policy: PublishedPolicy | undefined): string {
+  if (policy === undefined) return "";
+  const { strategy } = policy;
+  return Object.keys(parametersOf(strategy).weight ?? {}).length > 0 ? "weighted" : strategy.type;
+}

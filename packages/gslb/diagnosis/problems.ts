@@ -1,0 +1,149 @@
+import { needsAttention } from "../src/decide/conditions/condition-types.ts";
+import { isGeoTagConflict, namedHostsMax } from "../src/decide/difference.ts";
+import { minReadyAnnotation } from "../src/resources/gslb-annotations.ts";
+import { groupBy } from "../src/text/group-by.ts";
+import { counted } from "../src/text/phrases.ts";
+import type { ClusterFacts } from "./cluster-facts.ts";
+import { differenceProblems, geoTagProblems } from "./difference-problems.ts";
+import { flappingProblem } from "./flapping.ts";
+import type { HostRow, Problem } from "./fleet-model.ts";
+import type { GslbFault } from "./local-hosts.ts";
+import { networkRemedy, peerProblems } from "./peer-problems.ts";
+import { replicaProblems } from "./replica-problems.ts";
+
+/** By reason, or else by condition type. docs/reference/conditions.md has one for each reason. */
+const gslbRemedies = new Map([
+  ["Accepted", "Correct the field, annotation or host that the message names."],
+  ["ResolvedRefs", "Create or correct the object that the message names, or spec.resourceRef."],
+  ["Programmed", "Delete or correct the conflicting DNSEndpoint."],
+  ["WriteRefused", "Check the operator's RBAC permissions, admission policies and quotas."],
+  ["Healthy", "Check the readiness of the Pods behind these Services, and the load balancer's address."],
+  [
+    "HealthChecksPassing",
+    "Check the load balancer, the check's annotations and MERIDIAN_HEALTH_CHECK_NETWORKS.",
+  ],
+  ["PeersReachable", networkRemedy],
+  ["PeersCarry", "Create the Gslb in the other cluster, unless this is intended."],
+  ["GeoReady", "Configure or correct the GeoIP database or the geo map."],
+  ["StrategyEffective", "Set primaryGeoTag or the weights to the geo tags of existing clusters."],
+  ["PoliciesAgree", "Apply the same spec and annotations in every cluster."],
+]);
+const zoneRemedies = new Map([
+  ["Accepted", "Correct the ZoneDelegation, or its entry in DNS_ZONES."],
+  ["Programmed", "Check the DNS provider's settings and this cluster's public DNS address."],
+  ["PeersReachable", networkRemedy],
+]);
+const otherRemedy = "See docs/reference/conditions.md.";
+
+/** The problems that follow from the hosts' rows. */
+const hostChecks: readonly (Omit<Problem, "message"> & {
+  readonly text: string;
+  readonly affects: (row: HostRow) => boolean;
+})[] = [
+  {
+    affects: ({ state, noRecords }) => state === "down" && noRecords === true,
+    text: "no cluster has records",
+    severity: "error",
+    reason: "NoRecords",
+    remedy: "Correct the problem that the Gslb's conditions report.",
+  },
+  {
+    affects: ({ state, noRecords, belowMinReady }) => state === "down" && !noRecords && !belowMinReady,
+    text: "no cluster is healthy",
+    severity: "error",
+    reason: "NoHealthyCluster",
+    remedy: "Restore the application in at least one cluster.",
+  },
+  {
+    affects: ({ noRecords, belowMinReady }) => !noRecords && belowMinReady === true,
+    text: "no cluster is healthy",
+    severity: "error",
+    reason: "NoHealthyCluster",
+    remedy: `Lower the Gslb's annotation ${minReadyAnnotation}, or add ready endpoints in at least one cluster.`,
+  },
+];
+
+export function worstFirst(problems: readonly Problem[]): readonly Problem[] {
+  return ["error", "warning"].flatMap((severity) => problems.filter((each) => each.severity === severity));
+}
+
+/** Everything that needs attention. What a stale cluster last reported is left out, because it may be over. */
+export function fleetProblems(
+  clusters: readonly ClusterFacts[],
+  rows: readonly HostRow[],
+  flapping: readonly string[],
+): readonly Problem[] {
+  const current = clusters.filter(({ state }) => state === "reachable");
+  const own = clusters.flatMap(({ problems }) => problems);
+  const differences = differenceProblems(rows, current);
+  // The published state has the same differences as the conditions, and their causes as data.
+  const faultsOf = ({ gslbFaults, published }: ClusterFacts): readonly GslbFault[] =>
+    gslbFaults.filter(
+      ({ type }) => type !== "AnswersAgree" || (published === undefined && differences.length === 0),
+    );
+  return worstFirst([
+    // A geo tag conflict causes most other problems.
+    ...own.filter(({ reason }) => reason === "DuplicateGeoTag"),
+    ...geoTagProblems(current, own),
+    ...hostProblems(rows),
+    ...own.filter(({ reason }) => reason !== "DuplicateGeoTag"),
+    ...peerProblems(current),
+    ...current.flatMap(replicaProblems),
+    ...flapping.map(flappingProblem),
+    ...differences,
+    ...current.flatMap((cluster) => [...zoneProblems(cluster), ...gslbProblems(cluster, faultsOf(cluster))]),
+  ]);
+}
+
+export function hostProblems(rows: readonly HostRow[]): readonly Problem[] {
+  return hostChecks.flatMap(({ affects, text, ...problem }) => {
+    const hosts = rows.filter(affects).map(({ host }) => host);
+    const subject = hosts.length === 1 ? hosts[0] : counted(hosts.length, "host");
+    return hosts.length === 0 ? [] : [{ ...problem, message: `${text} for ${subject}`, ...sample(hosts) }];
+  });
+}
+
+/** One problem per reason. `PeersReachable` is skipped if the published links already show it. */
+export function gslbProblems(
+  { name, published }: ClusterFacts,
+  faults: readonly GslbFault[],
+): readonly Problem[] {
+  const shown = faults.filter(({ type }) => published === undefined || type !== "PeersReachable");
+  return groupBy(shown, ({ type, reason }) => `${type} ${reason}`).map((group) => {
+    const { gslb, type, reason, message } = group.reduce((a, b) => (b.gslb < a.gslb ? b : a));
+    const more = group.length > 1 ? ` (and ${counted(group.length - 1, "more Gslb")})` : "";
+    const isSplit = type === "AnswersAgree";
+    // That condition's message ends with the remedy for its cause.
+    const [text, advice] = isSplit ? message.split("; ") : [message];
+    return {
+      severity: isSplit ? "error" : "warning",
+      reason: isSplit && !isGeoTagConflict({ cause: reason }) ? "AnswersDiffer" : reason,
+      cluster: name,
+      message: `Gslb ${gslb} in ${name}: ${text}${more}`,
+      remedy: advice
+        ? `${advice[0]!.toUpperCase()}${advice.slice(1)}.`
+        : (gslbRemedies.get(reason) ?? gslbRemedies.get(type) ?? otherRemedy),
+      ...sample(group.flatMap(({ hosts }) => hosts)),
+    };
+  });
+}
+
+function zoneProblems({ name, published, zoneDelegations }: ClusterFacts): readonly Problem[] {
+  return zoneDelegations.flatMap(({ metadata, status }) =>
+    (status?.conditions ?? [])
+      .filter((each) => needsAttention(each) && (published === undefined || each.type !== "PeersReachable"))
+      .map(({ type, status: value, reason, message }) => ({
+        severity: value === "False" && type !== "PeersReachable" ? "error" : "warning",
+        reason,
+        cluster: name,
+        message: `ZoneDelegation ${metadata.name} in ${name}: ${message}`,
+        remedy: zoneRemedies.get(type) ?? otherRemedy,
+      })),
+  );
+}
+
+function sample(hosts: readonly string[]): Pick<Problem, "hosts" | "hostCount"> {
+  return hosts.length === 0
+    ? {}
+    : { hosts: hosts.toSorted().slice(0, namedHostsMax), hostCount: hosts.length };
+}

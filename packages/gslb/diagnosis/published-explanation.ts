@@ -1,0 +1,67 @@
+import { addressFamilies } from "../src/decide/address-family.ts";
+import { zoneOf } from "../src/decide/dns-name.ts";
+import { explainHost } from "../src/decide/explain-host.ts";
+import { peerOnlyText } from "../src/decide/explanation.ts";
+import { omitUndefined } from "../src/resources/omit-undefined.ts";
+import type { ClusterFacts } from "./cluster-facts.ts";
+import type { PublishedExplanation } from "./fleet-model.ts";
+import type { LocalHost } from "./local-hosts.ts";
+
+/** The ready and total endpoints of Services, by `namespace/name`. */
+export type EndpointCounts = ReadonlyMap<string, { readonly ready: number; readonly all: number }>;
+
+/** Builds what the operator's `/explain` would return, as far as API objects record it. */
+export function publishedExplanation(
+  local: LocalHost,
+  { name: geoTag, published }: ClusterFacts,
+  counts: EndpointCounts | undefined,
+): PublishedExplanation {
+  const { host, gslb, record, policy, health, answer } = local;
+  const zone = record?.zone ?? zoneOf(host, published?.zones.map((each) => each.zone) ?? []);
+  const links = published?.zones.find((each) => each.zone === zone)?.peers;
+  const services = local.services.map((service) => {
+    const count = counts?.get(`${service.namespace}/${service.name}`);
+    if (count === undefined) return service;
+    const unreadyEndpoints = count.ready > 0 && count.all > count.ready ? count.all - count.ready : undefined;
+    return { ...service, readyEndpoints: count.ready, ...omitUndefined({ unreadyEndpoints }) };
+  });
+  const views = record?.views ?? [];
+  const { healthPolicy, exposed: targets, isPublished } = local;
+  return explainHost({
+    host,
+    geoTag,
+    zone,
+    gslb,
+    record,
+    withoutRecord: {
+      policy,
+      local: health && { health, healthPolicy, targets, published: isPublished, source: "the Gslb's status" },
+    },
+    problem: problemOf(local),
+    services,
+    addressObject: local.addressObject,
+    peers: [...new Set(views.map((view) => view.geoTag))].map((peer) => ({
+      geoTag: peer,
+      servers: links?.find((link) => link.geoTag === peer)?.servers ?? [],
+    })),
+    views,
+    dns: addressFamilies.map((type) => {
+      const records = answer?.[type] ?? [];
+      if (records.length === 0) return { type, state: answer === undefined ? "nxdomain" : "nodata", records };
+      return {
+        type,
+        state: "data",
+        records,
+        ...omitUndefined({ ttl: policy?.ttlSeconds ?? local.ttlSeconds }),
+      };
+    }),
+    conditions: local.faults,
+  });
+}
+
+function problemOf({ host, health, answer, isEndpointOutdated }: LocalHost): string | undefined {
+  if (health === undefined) return peerOnlyText(host);
+  if (isEndpointOutdated)
+    return "the DNSEndpoint's records and decision are outdated, so only the Gslb's status is shown";
+  return answer === undefined ? "the host has no records; see the Gslb's conditions" : undefined;
+}

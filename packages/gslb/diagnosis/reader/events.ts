@@ -1,0 +1,49 @@
+import type { KubeClient, RequestOptions } from "@meridian/controller";
+import { seriesEventType, type SeriesEvent } from "@meridian/kube";
+import { missingPermissionsReason } from "../../src/fleet/permission-events.ts";
+import { fleetStateName } from "../../src/state/cluster-state.ts";
+import type { TimelineEntry } from "../fleet-model.ts";
+import type { HostLookup } from "./host-lookups.ts";
+
+/** The Events of a host's Gslb, except `ClustersChanged` for its other hosts. @throws ApiError */
+export async function hostEvents({
+  cluster,
+  client,
+  local,
+  deadlineMs,
+}: HostLookup): Promise<readonly TimelineEntry[]> {
+  if (local.gslb === undefined) return [];
+  const { namespace, name } = local.gslb;
+  const fieldSelector = `regarding.kind=Gslb,regarding.name=${name}`;
+  const { items } = await client.list(seriesEventType, { namespace, fieldSelector, deadlineMs });
+  // Last written first, which orders Events of the same millisecond. Their names end randomly.
+  return items
+    .toSorted((a, b) => Number(b.metadata.resourceVersion) - Number(a.metadata.resourceVersion) || 0)
+    .filter(
+      ({ reason, note }) => reason !== "ClustersChanged" || note?.toLowerCase().startsWith(`${local.host} `),
+    )
+    .map((event) => ({
+      at: eventTime(event),
+      cluster,
+      type: event.type === "Warning" ? "Warning" : "Normal",
+      reason: event.reason ?? "",
+      message: event.note ?? "",
+      count: event.series?.count ?? event.deprecatedCount ?? 1,
+    }));
+}
+
+/** The operator's newest Event about missing permissions. `undefined` if there is none, or if the list fails. */
+export async function newestPermissionEvent(
+  client: KubeClient,
+  options: RequestOptions & { readonly namespace: string | undefined },
+): Promise<SeriesEvent | undefined> {
+  const fieldSelector = `reason=${missingPermissionsReason},regarding.name=${fleetStateName}`;
+  const list = await client.list(seriesEventType, { ...options, fieldSelector }).catch(() => undefined);
+  return list?.items.toSorted((a, b) => (eventTime(a) < eventTime(b) ? 1 : -1))[0];
+}
+
+/** When an Event last occurred, in a form that sorts as text. k8gb sets only the deprecated fields. */
+function eventTime({ series, deprecatedLastTimestamp, eventTime: first, metadata }: SeriesEvent): string {
+  const text = series?.lastObservedTime ?? deprecatedLastTimestamp ?? first ?? metadata.creationTimestamp;
+  return new Date(Date.parse(text ?? "") || 0).toISOString();
+}
