@@ -13,14 +13,14 @@ import {
   named,
   refused,
   webhooks,
-} from "../test/conformance/admission/admission-case.ts";
-import { admissionCases, type Connection, prepare } from "../test/conformance/admission/cluster.ts";
-import { boundPolicy } from "../test/conformance/admission/policy-cases.ts";
-import { WebhookServer } from "../test/conformance/admission/webhook-server.ts";
-import { eventually } from "./harness/eventually.ts";
-import { startMeridianApiserver } from "./harness/meridian-apiserver.ts";
-import { realControlPlaneAbsence, startRealControlPlane } from "./harness/real-control-plane.ts";
-import { TestAuthority } from "./harness/test-authority.ts";
+} from "../test/support/admission-suite/admission-case.ts";
+import { admissionCases, type Connection, prepare } from "../test/support/admission-suite/cluster.ts";
+import { boundPolicy } from "../test/support/admission-suite/policy-cases.ts";
+import { WebhookServer } from "../test/support/admission-suite/webhook-server.ts";
+import { eventually } from "../test/support/eventually.ts";
+import { startMeridianApiserver } from "../test/support/meridian-apiserver.ts";
+import { realControlPlaneAbsence, startRealControlPlane } from "../test/support/real-control-plane.ts";
+import { TestAuthority } from "../test/support/test-authority.ts";
 
 // Runs the admission cases against kube-apiserver and against ours, with a webhook server on loopback.
 

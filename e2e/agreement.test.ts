@@ -9,7 +9,7 @@ import { answerOf, settles } from "./game-day/answers.ts";
 import { Applications } from "./game-day/applications.ts";
 import { GameFleet, linksOf } from "./game-day/game-fleet.ts";
 import { failover, ordered, roundRobin } from "./game-day/hosts.ts";
-import { eventually, throughout } from "./harness/eventually.ts";
+import { eventually, throughout } from "../test/support/eventually.ts";
 import { enterNamespace } from "./harness/namespace.ts";
 import { OperatorProcess } from "./harness/operator-process.ts";
 

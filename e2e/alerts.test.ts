@@ -7,7 +7,7 @@ import { fileURLToPath } from "node:url";
 import { registerGslbMetrics, type BalancerReadings } from "@meridian/gslb";
 import { planGslb, type GslbPlan, type GslbSnapshot } from "@meridian/gslb/decide";
 import { Registry } from "prom-client";
-import { output } from "./harness/command.ts";
+import { output } from "../test/support/command.ts";
 import { withCommands } from "./harness/with-commands.ts";
 
 type Fault =

@@ -2,11 +2,11 @@ import assert from "node:assert/strict";
 import path from "node:path";
 import { after, before, describe, test } from "node:test";
 import { chartFolder, helmAbsence } from "./harness/chart.ts";
-import { output, run } from "./harness/command.ts";
-import { eventually } from "./harness/eventually.ts";
-import { type MeridianApiserver, startMeridianApiserver } from "./harness/meridian-apiserver.ts";
-import { realControlPlaneAbsence, startRealControlPlane } from "./harness/real-control-plane.ts";
-import type { RealControlPlane } from "./harness/real-control-plane.ts";
+import { output, run } from "../test/support/command.ts";
+import { eventually } from "../test/support/eventually.ts";
+import { type MeridianApiserver, startMeridianApiserver } from "../test/support/meridian-apiserver.ts";
+import { realControlPlaneAbsence, startRealControlPlane } from "../test/support/real-control-plane.ts";
+import type { RealControlPlane } from "../test/support/real-control-plane.ts";
 
 // RBAC and ServiceAccounts as kubectl and helm see them, compared with kube-apiserver.
 

@@ -5,9 +5,9 @@ import { pickMutations } from "./differential/mutations.ts";
 import { ObservedServer } from "./differential/observed-server.ts";
 import { differences } from "./differential/outcomes.ts";
 import { readSamples } from "./differential/samples.ts";
-import { type MeridianApiserver, startMeridianApiserver } from "./harness/meridian-apiserver.ts";
-import { realControlPlaneAbsence, startRealControlPlane } from "./harness/real-control-plane.ts";
-import type { RealControlPlane } from "./harness/real-control-plane.ts";
+import { type MeridianApiserver, startMeridianApiserver } from "../test/support/meridian-apiserver.ts";
+import { realControlPlaneAbsence, startRealControlPlane } from "../test/support/real-control-plane.ts";
+import type { RealControlPlane } from "../test/support/real-control-plane.ts";
 
 // Sends a sample of every built-in kind, and seeded mutations of it, to kube-apiserver and to our API server. Compares
 // the status code, the reason and field of each cause, and the returned object.

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { deploy, exposedAddress, setReady } from "./harness/application.ts";
-import { eventually } from "./harness/eventually.ts";
-import { Fleet } from "./harness/fleet.ts";
+import { eventually } from "../test/support/eventually.ts";
+import { Fleet } from "../test/support/fleet.ts";
 
 // An invalid object is rejected at admission, or reported in a condition and an event. Other Gslbs keep working.
 

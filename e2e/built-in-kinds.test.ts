@@ -8,13 +8,13 @@ import { after, before, describe, it } from "node:test";
 import { builtInKinds } from "@meridian/kube/built-in";
 import { ObservedServer, type ServerAccess } from "./differential/observed-server.ts";
 import { readSamples } from "./differential/samples.ts";
-import { output } from "./harness/command.ts";
-import { type MeridianApiserver, startMeridianApiserver } from "./harness/meridian-apiserver.ts";
+import { output } from "../test/support/command.ts";
+import { type MeridianApiserver, startMeridianApiserver } from "../test/support/meridian-apiserver.ts";
 import {
   type RealControlPlane,
   realControlPlaneAbsence,
   startRealControlPlane,
-} from "./harness/real-control-plane.ts";
+} from "../test/support/real-control-plane.ts";
 
 // Compares what the two servers publish about the built-in kinds: discovery, OpenAPI and tables.
 

@@ -12,13 +12,13 @@ import {
 } from "@meridian/gslb";
 import { parse, parseAllDocuments, stringify } from "yaml";
 import { chartFolder, helmAbsence, renderChart } from "./harness/chart.ts";
-import { output, run } from "./harness/command.ts";
-import { eventually } from "./harness/eventually.ts";
+import { output, run } from "../test/support/command.ts";
+import { eventually } from "../test/support/eventually.ts";
 import {
   realControlPlaneAbsence,
   startRealControlPlane,
   type RealControlPlane,
-} from "./harness/real-control-plane.ts";
+} from "../test/support/real-control-plane.ts";
 
 // What the chart renders, and that kube-apiserver accepts it. e2e/install runs the Pods.
 

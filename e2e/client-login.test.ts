@@ -20,8 +20,8 @@ import {
 } from "@meridian/kube";
 import { silentLogger, type LocalSystem, type Runtime } from "@meridian/runtime";
 import { nodeLocalSystem, nodeRuntime } from "@meridian/runtime/node";
-import { realControlPlaneAbsence, startRealControlPlane } from "./harness/real-control-plane.ts";
-import type { RealControlPlane } from "./harness/real-control-plane.ts";
+import { realControlPlaneAbsence, startRealControlPlane } from "../test/support/real-control-plane.ts";
+import type { RealControlPlane } from "../test/support/real-control-plane.ts";
 
 // Authentication against a real kube-apiserver: in-cluster with a rotated and revoked token, and with an exec plugin.
 

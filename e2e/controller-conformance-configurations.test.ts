@@ -1,18 +1,18 @@
 import assert from "node:assert/strict";
 import { protobuf } from "@meridian/controller/protobuf";
 import { configMapType } from "@meridian/kube";
-import { clientVerbs } from "../test/conformance/controller/client-verbs.ts";
-import { concurrentWriters } from "../test/conformance/controller/concurrent-writers.ts";
-import { describeConformance } from "../test/conformance/controller/conformance-group.ts";
-import type { ConformanceGroup, ConformanceRun } from "../test/conformance/controller/conformance-group.ts";
-import { controllers } from "../test/conformance/controller/controllers.ts";
-import { informers } from "../test/conformance/controller/informers.ts";
-import { paging } from "../test/conformance/controller/paging.ts";
-import { refusal } from "../test/conformance/controller/refusal.ts";
-import { controllerSuite } from "../test/conformance/controller/suite.ts";
-import { watches } from "../test/conformance/controller/watches.ts";
-import { writeSome } from "../test/conformance/controller/write-some.ts";
-import { realControlPlaneAbsence } from "./harness/real-control-plane.ts";
+import { clientVerbs } from "../test/support/controller-suite/client-verbs.ts";
+import { concurrentWriters } from "../test/support/controller-suite/concurrent-writers.ts";
+import { describeConformance } from "../test/support/controller-suite/conformance-group.ts";
+import type { ConformanceGroup, ConformanceRun } from "../test/support/controller-suite/conformance-group.ts";
+import { controllers } from "../test/support/controller-suite/controllers.ts";
+import { informers } from "../test/support/controller-suite/informers.ts";
+import { paging } from "../test/support/controller-suite/paging.ts";
+import { refusal } from "../test/support/controller-suite/refusal.ts";
+import { controllerSuite } from "../test/support/controller-suite/suite.ts";
+import { watches } from "../test/support/controller-suite/watches.ts";
+import { writeSome } from "../test/support/controller-suite/write-some.ts";
+import { realControlPlaneAbsence } from "../test/support/real-control-plane.ts";
 import { RealServer } from "./harness/real-server.ts";
 
 // Runs the conformance suite against non-default kube-apiserver configurations, which use other cache and connection

@@ -1,6 +1,6 @@
-import { describeConformance } from "../test/conformance/controller/conformance-group.ts";
-import { controllerSuite } from "../test/conformance/controller/suite.ts";
-import { realControlPlaneAbsence } from "./harness/real-control-plane.ts";
+import { describeConformance } from "../test/support/controller-suite/conformance-group.ts";
+import { controllerSuite } from "../test/support/controller-suite/suite.ts";
+import { realControlPlaneAbsence } from "../test/support/real-control-plane.ts";
 import { RealServer } from "./harness/real-server.ts";
 
 // Runs the controller library's full conformance suite against a real kube-apiserver, with no skips.

@@ -6,10 +6,10 @@ import { clientFromKubeconfig, type KubeClient } from "@meridian/controller";
 import { type KubeObject, podType } from "@meridian/kube";
 import { silentLogger } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
-import { installed, output } from "./harness/command.ts";
-import { eventually } from "./harness/eventually.ts";
-import { LoggedProcess } from "./harness/logged-process.ts";
-import { type MeridianApiserver, startMeridianApiserver } from "./harness/meridian-apiserver.ts";
+import { installed, output } from "../test/support/command.ts";
+import { eventually } from "../test/support/eventually.ts";
+import { LoggedProcess } from "../test/support/logged-process.ts";
+import { type MeridianApiserver, startMeridianApiserver } from "../test/support/meridian-apiserver.ts";
 
 // The real kube-controller-manager, with its default controllers and their own ServiceAccounts, against our API server.
 // There is no scheduler and no kubelet, so the test writes the status of Pods itself.

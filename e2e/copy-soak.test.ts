@@ -11,9 +11,10 @@ import { HandlerHistory } from "@meridian/controller/testing";
 import { configMapType, type ConfigMap } from "@meridian/kube";
 import { silentLogger } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
-import { ChildServer, freePort, meridianCommand } from "../test/conformance/child-server.ts";
-import { TcpProxy } from "../test/conformance/tcp-proxy.ts";
-import { eventually } from "./harness/eventually.ts";
+import { ChildServer, meridianCommand } from "../test/support/child-server.ts";
+import { freePort } from "../test/support/free-port.ts";
+import { TcpProxy } from "../test/support/tcp-proxy.ts";
+import { until } from "../test/support/eventually.ts";
 
 // Breaks the connections of informers every five seconds for MERIDIAN_SOAK_SECONDS. `npm run proof` sets it to an hour.
 
@@ -40,9 +41,7 @@ interface Sample {
   readonly serverFiles: number;
 }
 
-function until(what: string, holds: () => boolean): Promise<void> {
-  return eventually(what, () => assert.ok(holds(), what), { withinMs: 120_000, everyMs: 20 });
-}
+const polling = { withinMs: 120_000, everyMs: 20 };
 
 /** An informer that connects through the proxy, with a handler that checks its events. */
 class CheckedInformer implements AsyncDisposable {
@@ -150,7 +149,7 @@ async function sample(server: ChildServer): Promise<Sample> {
 
 test(`informers that are disconnected every 5 s for ${soakMs / 1000} s stay correct and do not leak`, async () => {
   const folder = await mkdtemp(path.join(tmpdir(), "meridian-soak-"));
-  const port = await freePort(runtime);
+  const port = await freePort();
   const args = ["apiserver", "--data", path.join(folder, "data"), "--port", String(port)];
   const server = await ChildServer.start([...meridianCommand, ...args], /kubeconfig: (\S+)\n/);
   try {
@@ -182,11 +181,16 @@ test(`informers that are disconnected every 5 s for ${soakMs / 1000} s stay corr
       const { items } = await reader.list<ConfigMap>(configMapType, { namespace });
       for (const { informer, history, selects } of copies) {
         const expected = textOf(items.filter(selects));
-        await until("the cache equals the server's state", () => textOf(informer.lister.list()) === expected);
-        await until("its watch is open", () => informer.connected);
+        await until(
+          "the cache equals the server's state",
+          () => textOf(informer.lister.list()) === expected,
+          polling,
+        );
+        await until("its watch is open", () => informer.connected, polling);
         await until(
           "its handler has received every event",
           () => textOf([...history.objects.values()]) === expected,
+          polling,
         );
         assert.deepEqual([history.problems, informer.status.handlerErrors], [[], 0]);
       }

@@ -20,10 +20,10 @@ import {
 } from "@meridian/dns";
 import { silentLogger } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
-import { ChildServer } from "../test/conformance/child-server.ts";
-import { datapaths } from "../test/conformance/datapath.ts";
-import { DnsExchange } from "../test/conformance/dns-exchange.ts";
-import { eventually } from "./harness/eventually.ts";
+import { ChildServer } from "../test/support/child-server.ts";
+import { datapaths } from "../test/support/datapath.ts";
+import { DnsExchange } from "../test/support/dns-exchange.ts";
+import { eventually } from "../test/support/eventually.ts";
 import { enterNamespace } from "./harness/namespace.ts";
 import { SignedCluster } from "./harness/signed-cluster.ts";
 import { SignedParent } from "./harness/signed-parent.ts";

@@ -7,8 +7,8 @@ import { test } from "node:test";
 import { openEtcdStorage } from "@meridian/apiserver";
 import { type Logger, silentLogger } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
-import { startEtcdCluster } from "./harness/etcd-cluster.ts";
-import { peerAbsence } from "./harness/peer-programs.ts";
+import { startEtcdCluster } from "../test/support/etcd-cluster.ts";
+import { peerAbsence } from "../test/support/peer-programs.ts";
 
 /** A length-delimited protobuf field of under 128 bytes. */
 function field(number: number, ...parts: readonly (string | Uint8Array)[]): Buffer {

@@ -10,13 +10,14 @@ import { fileURLToPath } from "node:url";
 import type { Service } from "@meridian/kube";
 import { ClosingStack, type HttpClientResponse, silentLogger } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
-import { ChildServer, freePort } from "../test/conformance/child-server.ts";
-import { TcpProxy } from "../test/conformance/tcp-proxy.ts";
+import { ChildServer } from "../test/support/child-server.ts";
+import { freePort } from "../test/support/free-port.ts";
+import { TcpProxy } from "../test/support/tcp-proxy.ts";
 import { AppendHistory, type Lists, type WriteOutcome } from "./harness/append-history.ts";
-import { boundCommand } from "./harness/bound-command.ts";
-import { type EtcdCluster, startEtcdCluster } from "./harness/etcd-cluster.ts";
-import { eventually } from "./harness/eventually.ts";
-import { peerAbsence } from "./harness/peer-programs.ts";
+import { boundCommand } from "../test/support/bound-command.ts";
+import { type EtcdCluster, startEtcdCluster } from "../test/support/etcd-cluster.ts";
+import { eventually } from "../test/support/eventually.ts";
+import { peerAbsence } from "../test/support/peer-programs.ts";
 
 const runtime = nodeRuntime({ dataFolder: ".", log: silentLogger });
 /** The bundle, so that this also checks that gRPC works in it. */
@@ -47,7 +48,7 @@ interface Server {
 
 async function startServer(closing: ClosingStack, etcd: EtcdCluster, name: string): Promise<Server> {
   const folder = join(etcd.folder, name);
-  const port = await freePort(runtime);
+  const port = await freePort();
   const proxies = await Promise.all(
     etcd.members.map(async (member) => closing.use(await TcpProxy.start(member.port))),
   );

@@ -15,12 +15,13 @@ import {
 } from "@meridian/apiserver";
 import { type Clock, silentLogger } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
-import { ChildServer, freePort, meridianCommand } from "../test/conformance/child-server.ts";
-import { TcpProxy } from "../test/conformance/tcp-proxy.ts";
-import { output, run } from "./harness/command.ts";
-import { type EtcdCluster, type EtcdMember, startEtcdCluster } from "./harness/etcd-cluster.ts";
-import { eventually, throughout } from "./harness/eventually.ts";
-import { peerAbsence } from "./harness/peer-programs.ts";
+import { ChildServer, meridianCommand } from "../test/support/child-server.ts";
+import { freePort } from "../test/support/free-port.ts";
+import { TcpProxy } from "../test/support/tcp-proxy.ts";
+import { output, run } from "../test/support/command.ts";
+import { type EtcdCluster, type EtcdMember, startEtcdCluster } from "../test/support/etcd-cluster.ts";
+import { eventually, throughout } from "../test/support/eventually.ts";
+import { peerAbsence } from "../test/support/peer-programs.ts";
 
 // The package does not export its test helpers.
 type TestData = typeof import("../packages/apiserver/src/storage/testdata/storage-contract.ts");
@@ -361,7 +362,7 @@ describe("storage in etcd", { skip: (await peerAbsence("etcd")) ?? false }, () =
       assert.equal((await store.delete(old!.key, old!.modRevision)).outcome, "conflict");
       assert.throws(() => follow(store, { prefix: "", after: source.revision() }), { code: "Compacted" });
 
-      const port = `--port=${await freePort(runtime)}`;
+      const port = `--port=${await freePort()}`;
       // A migrated store does not keep a server from initializing another prefix either.
       if (storage === "lmdb") {
         const elsewhere = [node, command, "apiserver", ...flags.with(-1, newPrefix()), port];

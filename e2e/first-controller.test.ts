@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import path from "node:path";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
-import { installed } from "./harness/command.ts";
+import { installed } from "../test/support/command.ts";
 import { TutorialReader } from "./harness/tutorial-reader.ts";
 import { shownPattern, tutorialSteps } from "./harness/tutorial-steps.ts";
 import type { TutorialStep } from "./harness/tutorial-steps.ts";

@@ -12,7 +12,7 @@ import { configMapType, type ConfigMap } from "@meridian/kube";
 import { silentLogger } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
 import { cut, enterNamespace, heal } from "./harness/namespace.ts";
-import { TestAuthority } from "./harness/test-authority.ts";
+import { TestAuthority } from "../test/support/test-authority.ts";
 
 // A watch whose packets are dropped without FIN or RST, as when a firewall expires the connection, must be detected
 // within 30 s: by PING over HTTP/2, and by TCP keepalive over HTTP/1.1. See kubernetes-client/javascript#596.

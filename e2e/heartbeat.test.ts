@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import type { Explanation } from "@meridian/gslb";
 import { deploy, exposedAddress, hostOf } from "./harness/application.ts";
-import { eventually, throughout } from "./harness/eventually.ts";
-import { Fleet } from "./harness/fleet.ts";
+import { eventually, throughout } from "../test/support/eventually.ts";
+import { Fleet } from "../test/support/fleet.ts";
 import { enterNamespace } from "./harness/namespace.ts";
 
 // The polling interval is an hour, so only the heartbeat can explain what these tests see.

@@ -4,8 +4,8 @@ import { chmod, writeFile } from "node:fs/promises";
 import path from "node:path";
 import { after, before, test } from "node:test";
 import { deploy } from "./harness/application.ts";
-import { eventually } from "./harness/eventually.ts";
-import { Fleet } from "./harness/fleet.ts";
+import { eventually } from "../test/support/eventually.ts";
+import { Fleet } from "../test/support/fleet.ts";
 
 // kubectl, as a person uses it, on every kind that the examples use.
 

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { customResourceDefinitions } from "@meridian/gslb";
 import { backendManifest, ingressRules } from "./harness/application.ts";
-import { eventually } from "./harness/eventually.ts";
-import { Fleet } from "./harness/fleet.ts";
+import { eventually } from "../test/support/eventually.ts";
+import { Fleet } from "../test/support/fleet.ts";
 
 // k8gb's scenarios for migrating from the legacy API group, run with kubectl and dig. The legacy CRD is installed while
 // the cluster is already running.

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { deploy, exposedAddress, hostOf } from "./harness/application.ts";
-import { output } from "./harness/command.ts";
-import { throughout } from "./harness/eventually.ts";
-import { Fleet } from "./harness/fleet.ts";
+import { output } from "../test/support/command.ts";
+import { throughout } from "../test/support/eventually.ts";
+import { Fleet } from "../test/support/fleet.ts";
 import { enterNamespace, nft } from "./harness/namespace.ts";
 
 // All UDP queries of `us` pass a NAT. Linux limits ports per destination, so a set adds Azure's limit for all of them.

@@ -5,12 +5,12 @@ import path from "node:path";
 import { fileURLToPath } from "node:url";
 import { customResourceDefinitions } from "@meridian/gslb";
 import { helmAbsence, renderChart } from "./harness/chart.ts";
-import { output, run, type CommandResult } from "./harness/command.ts";
-import { eventually, throughout } from "./harness/eventually.ts";
+import { output, run, type CommandResult } from "../test/support/command.ts";
+import { eventually, throughout } from "../test/support/eventually.ts";
 import { OperatorOnCluster } from "./harness/operator-on-cluster.ts";
 import { publishedDefinitions } from "./harness/published-definitions.ts";
-import { realControlPlaneAbsence, startRealControlPlane } from "./harness/real-control-plane.ts";
-import type { RealControlPlane } from "./harness/real-control-plane.ts";
+import { realControlPlaneAbsence, startRealControlPlane } from "../test/support/real-control-plane.ts";
+import type { RealControlPlane } from "../test/support/real-control-plane.ts";
 
 // Runs the operator against a real kube-apiserver with only the chart's RBAC permissions, using kubectl and dig.
 

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { deploy, exposedAddress, hostOf, setReady } from "./harness/application.ts";
-import { eventually, throughout } from "./harness/eventually.ts";
-import { Fleet } from "./harness/fleet.ts";
+import { eventually, throughout } from "../test/support/eventually.ts";
+import { Fleet } from "../test/support/fleet.ts";
 import { cut, enterNamespace, heal, silence } from "./harness/namespace.ts";
 
 // Clusters crash, restart and are partitioned. The test uses its own network namespace so that it can drop packets.

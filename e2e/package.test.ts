@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import path from "node:path";
 import { after, before, describe, test } from "node:test";
 import { fileURLToPath } from "node:url";
-import { output } from "./harness/command.ts";
+import { output } from "../test/support/command.ts";
 import { Terminal } from "./harness/terminal.ts";
 
 // Each way of installing Meridian, into an empty project outside the repository.
@@ -64,7 +64,7 @@ const entryPoints: string[] = [];
 for (const name of await readdir(path.join(root, "packages"))) {
   const manifest = await readFile(path.join(root, "packages", name, "package.json"), "utf8");
   for (const key of Object.keys((JSON.parse(manifest) as { exports: object }).exports))
-    if (key !== "./internal") entryPoints.push(name + key.slice(1));
+    if (!key.startsWith("./internal")) entryPoints.push(name + key.slice(1));
 }
 
 const routes = [

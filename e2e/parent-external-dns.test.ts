@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import path from "node:path";
 import { after, before, test } from "node:test";
 import { exposedAddress } from "./harness/application.ts";
-import { boundCommand } from "./harness/bound-command.ts";
+import { boundCommand } from "../test/support/bound-command.ts";
 import {
   balancedZone,
   DelegatedFleet,
@@ -10,10 +10,10 @@ import {
   secondZone,
   nameServerOf,
 } from "./harness/delegated-fleet.ts";
-import { eventually, throughout } from "./harness/eventually.ts";
-import { LoggedProcess } from "./harness/logged-process.ts";
+import { eventually, throughout } from "../test/support/eventually.ts";
+import { LoggedProcess } from "../test/support/logged-process.ts";
 import { enterNamespace } from "./harness/namespace.ts";
-import { peerAbsence, peerProgram } from "./harness/peer-programs.ts";
+import { peerAbsence, peerProgram } from "../test/support/peer-programs.ts";
 import { withCommands } from "./harness/with-commands.ts";
 
 // One external-dns per cluster, built from its upstream packages, publishes the delegation DNSEndpoints to BIND.

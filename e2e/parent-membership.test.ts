@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { exposedAddress } from "./harness/application.ts";
 import { balancedZone, DelegatedFleet, nameServerOf, ownRecordsOnly } from "./harness/delegated-fleet.ts";
-import { eventually } from "./harness/eventually.ts";
+import { eventually } from "../test/support/eventually.ts";
 import { enterNamespace } from "./harness/namespace.ts";
 import { withCommands } from "./harness/with-commands.ts";
 

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { exposedAddress, hostOf, type ApplicationOptions } from "./harness/application.ts";
 import { DelegatedFleet, fleetTags, secondZone, ownRecordsOnly } from "./harness/delegated-fleet.ts";
-import { eventually, throughout } from "./harness/eventually.ts";
+import { eventually, throughout } from "../test/support/eventually.ts";
 import { enterNamespace, heal, silence } from "./harness/namespace.ts";
 import { rootResolvers, RunningResolver } from "./harness/root-resolvers.ts";
 import { withCommands } from "./harness/with-commands.ts";

@@ -9,7 +9,7 @@ import {
   nameServerOf,
   ownRecordsOnly,
 } from "./harness/delegated-fleet.ts";
-import { eventually, throughout } from "./harness/eventually.ts";
+import { eventually, throughout } from "../test/support/eventually.ts";
 import { enterNamespace } from "./harness/namespace.ts";
 import { withCommands } from "./harness/with-commands.ts";
 

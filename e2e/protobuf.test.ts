@@ -10,9 +10,9 @@ import type { KubeObject } from "@meridian/kube";
 import { silentLogger } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
 import { catalogFile, catalogModule } from "../scripts/built-in-kinds.ts";
-import { peerAbsence } from "./harness/peer-programs.ts";
-import { realControlPlaneAbsence, startRealControlPlane } from "./harness/real-control-plane.ts";
-import type { RealControlPlane } from "./harness/real-control-plane.ts";
+import { peerAbsence } from "../test/support/peer-programs.ts";
+import { realControlPlaneAbsence, startRealControlPlane } from "../test/support/real-control-plane.ts";
+import type { RealControlPlane } from "../test/support/real-control-plane.ts";
 import { SchemaObjects } from "./harness/schema-objects.ts";
 import type { Fullness } from "./harness/schema-objects.ts";
 

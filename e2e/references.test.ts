@@ -3,8 +3,8 @@ import { after, before, describe, test } from "node:test";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
 import { backendManifest, ingressRules } from "./harness/application.ts";
-import { eventually } from "./harness/eventually.ts";
-import { Fleet } from "./harness/fleet.ts";
+import { eventually } from "../test/support/eventually.ts";
+import { Fleet } from "../test/support/fleet.ts";
 import {
   definitionsAbsence,
   publishedDefinitions,

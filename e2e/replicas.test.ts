@@ -5,12 +5,12 @@ import { connect, createServer, type AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import path from "node:path";
 import { test } from "node:test";
-import { meridianMain } from "../test/conformance/child-server.ts";
+import { meridianMain } from "../test/support/child-server.ts";
 import { answerOf } from "./game-day/answers.ts";
 import { Applications } from "./game-day/applications.ts";
 import { addressesOf, failover } from "./game-day/hosts.ts";
-import { output, run } from "./harness/command.ts";
-import { eventually, throughout } from "./harness/eventually.ts";
+import { output, run } from "../test/support/command.ts";
+import { eventually, throughout } from "../test/support/eventually.ts";
 import { enterNamespace, heal, silence } from "./harness/namespace.ts";
 import { OperatorProcess } from "./harness/operator-process.ts";
 

@@ -5,12 +5,12 @@ import { tmpdir } from "node:os";
 import path from "node:path";
 import { after, before, test } from "node:test";
 import { deploy, exposedAddress, setReady } from "./harness/application.ts";
-import { installed, output } from "./harness/command.ts";
-import { dig } from "./harness/dig.ts";
-import { eventually } from "./harness/eventually.ts";
-import { Fleet } from "./harness/fleet.ts";
+import { installed, output } from "../test/support/command.ts";
+import { dig } from "../test/support/dig.ts";
+import { eventually } from "../test/support/eventually.ts";
+import { Fleet } from "../test/support/fleet.ts";
 import { enterNamespace } from "./harness/namespace.ts";
-import { namedConfig, unboundConfig } from "./harness/resolver-config.ts";
+import { namedConfig, unboundConfig } from "../test/support/resolver-config.ts";
 
 // Real resolvers that know only the parent zone's server follow the delegation to the clusters, all on port 53.
 

@@ -4,8 +4,8 @@ import https from "node:https";
 import path from "node:path";
 import { after, before, test } from "node:test";
 import { deploy, exposedAddress } from "./harness/application.ts";
-import { run } from "./harness/command.ts";
-import { Fleet } from "./harness/fleet.ts";
+import { run } from "../test/support/command.ts";
+import { Fleet } from "../test/support/fleet.ts";
 
 // Checks against real processes that unauthorized requests change nothing.
 

@@ -3,8 +3,8 @@ import { after, before, test } from "node:test";
 import type { ClusterProcess } from "./harness/cluster-process.ts";
 import { DelegatedFleet, nameServerOf } from "./harness/delegated-fleet.ts";
 import { DelegationWriter } from "./harness/delegation-writer.ts";
-import { dig } from "./harness/dig.ts";
-import { eventually } from "./harness/eventually.ts";
+import { dig } from "../test/support/dig.ts";
+import { eventually } from "../test/support/eventually.ts";
 import { enterNamespace } from "./harness/namespace.ts";
 import { withCommands } from "./harness/with-commands.ts";
 

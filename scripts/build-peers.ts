@@ -1,4 +1,4 @@
-import { peerNames, peerProgram } from "../e2e/harness/peer-programs.ts";
+import { peerNames, peerProgram } from "../test/support/peer-programs.ts";
 
 /** Builds the third-party programs that tests and benchmarks use: `build-peers.js [NAME...]`. Default: all. */
 const names = process.argv.length > 2 ? process.argv.slice(2) : peerNames;

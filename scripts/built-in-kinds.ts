@@ -8,9 +8,9 @@ import {
   type MessageDescription,
   standardVerbs,
 } from "@meridian/kube/built-in";
-import { output } from "../e2e/harness/command.ts";
-import { peerProgram } from "../e2e/harness/peer-programs.ts";
-import { type RealControlPlane, startRealControlPlane } from "../e2e/harness/real-control-plane.ts";
+import { output } from "../test/support/command.ts";
+import { peerProgram } from "../test/support/peer-programs.ts";
+import { type RealControlPlane, startRealControlPlane } from "../test/support/real-control-plane.ts";
 
 // `node dist/scripts/built-in-kinds.js` regenerates the description of the built-in kinds. It needs Go and kubectl. To
 // upgrade Kubernetes, first upgrade kube-apiserver and protobuf-schema as e2e/peers/README.md describes.

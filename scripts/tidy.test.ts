@@ -162,6 +162,31 @@ test("the operator does not import the diagnosis, which only the package's entry
   assert.deepEqual(wrong, []);
 });
 
+/** The test folders that each top-level folder may import besides itself. */
+const testImports: Record<string, readonly string[]> = {
+  packages: [],
+  scripts: ["test/support/"],
+  "test/support": [],
+  test: [],
+  e2e: ["test/support/"],
+  // The failover benchmark runs on the simulator.
+  bench: ["test/support/", "test/simulation/"],
+};
+
+test("test/, e2e/, bench/ and scripts/ share code only through test/support", () => {
+  const wrong: string[] = [];
+  for (const file of sources) {
+    const home = Object.keys(testImports).find((folder) => file.startsWith(`${folder}/`)) ?? "";
+    const allowed = [`${home}/`, ...(testImports[home] ?? [])];
+    for (const target of importsOf(file).filter((each) => each.startsWith("."))) {
+      const imported = path.posix.join(path.posix.dirname(file), target);
+      if (/^(?:test|e2e|bench)\//.test(imported) && !allowed.some((folder) => imported.startsWith(folder)))
+        wrong.push(`${file} imports ${imported}`);
+    }
+  }
+  assert.deepEqual(wrong, []);
+});
+
 test("the DNS package's other entry points do not load the DNS service", () => {
   const wrong = sources.filter(
     (file) =>

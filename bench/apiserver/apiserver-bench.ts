@@ -1,5 +1,5 @@
 import { ClosingStack } from "@meridian/runtime";
-import { realControlPlaneAbsence } from "../../e2e/harness/real-control-plane.ts";
+import { realControlPlaneAbsence } from "../../test/support/real-control-plane.ts";
 import type { BenchRunOptions } from "../report/bench-run-options.ts";
 import { SampleJournal } from "../report/sample-journal.ts";
 import { writeSingleSection, type SingleSection } from "../report/single-section.ts";

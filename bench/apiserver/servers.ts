@@ -1,7 +1,7 @@
 import type { ClosingStack } from "@meridian/runtime";
-import { startEtcdCluster } from "../../e2e/harness/etcd-cluster.ts";
-import { startMeridianApiserver } from "../../e2e/harness/meridian-apiserver.ts";
-import { startRealControlPlane } from "../../e2e/harness/real-control-plane.ts";
+import { startEtcdCluster } from "../../test/support/etcd-cluster.ts";
+import { startMeridianApiserver } from "../../test/support/meridian-apiserver.ts";
+import { startRealControlPlane } from "../../test/support/real-control-plane.ts";
 
 /** An API server on an empty store that syncs each write to disk. */
 export interface RunningServer {

@@ -1,6 +1,6 @@
 import { fileURLToPath } from "node:url";
-import { output } from "../../e2e/harness/command.ts";
-import { peerAbsence, peerProgram } from "../../e2e/harness/peer-programs.ts";
+import { output } from "../../test/support/command.ts";
+import { peerAbsence, peerProgram } from "../../test/support/peer-programs.ts";
 import { clientNode, nodeLts } from "./npm-installs.ts";
 
 export interface ClientCommand {

@@ -1,4 +1,4 @@
-import type { TcpProxy } from "../../test/conformance/tcp-proxy.ts";
+import type { TcpProxy } from "../../test/support/tcp-proxy.ts";
 
 /**
  * An API server in a separate process that clients are measured against. It holds ConfigMaps in the namespace `bench`.

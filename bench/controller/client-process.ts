@@ -1,6 +1,6 @@
 import { spawn, type ChildProcess } from "node:child_process";
 import { createInterface } from "node:readline";
-import { boundCommand } from "../../e2e/harness/bound-command.ts";
+import { boundCommand } from "../../test/support/bound-command.ts";
 import type { ClientReports } from "./client-report.ts";
 
 type At = keyof ClientReports;

@@ -1,5 +1,5 @@
 import { loadavg } from "node:os";
-import { realControlPlaneAbsence } from "../../e2e/harness/real-control-plane.ts";
+import { realControlPlaneAbsence } from "../../test/support/real-control-plane.ts";
 import type { BenchRunOptions } from "../report/bench-run-options.ts";
 import type { ReportFrame } from "../report/report-text.ts";
 import { writeSection } from "../report/result-files.ts";

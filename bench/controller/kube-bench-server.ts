@@ -1,9 +1,9 @@
 import { clientFromKubeconfig, type KubeClient } from "@meridian/controller";
 import { silentLogger } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
-import { startRealControlPlane } from "../../e2e/harness/real-control-plane.ts";
-import type { RealControlPlane } from "../../e2e/harness/real-control-plane.ts";
-import type { TcpProxy } from "../../test/conformance/tcp-proxy.ts";
+import { startRealControlPlane } from "../../test/support/real-control-plane.ts";
+import type { RealControlPlane } from "../../test/support/real-control-plane.ts";
+import type { TcpProxy } from "../../test/support/tcp-proxy.ts";
 import { benchNamespace, objectName, storedObject } from "./bench-object.ts";
 import type { BenchServer } from "./bench-server.ts";
 import { configMaps, createBenchNamespace, touchObject } from "./bench-writes.ts";

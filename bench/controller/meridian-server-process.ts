@@ -2,8 +2,8 @@ import { randomBytes } from "node:crypto";
 import { createApiServer, openMemoryStorage, requestBodyBytesMax } from "@meridian/apiserver";
 import { silentLogger } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
-import { kubeconfigText } from "../../e2e/harness/kubeconfig-text.ts";
-import { TestAuthority } from "../../e2e/harness/test-authority.ts";
+import { kubeconfigText } from "../../test/support/kubeconfig-text.ts";
+import { TestAuthority } from "../../test/support/test-authority.ts";
 
 // Runs Meridian's API server with in-memory storage: `meridian-server-process.js FOLDER`.
 // It prints a one-line kubeconfig and serves until it is killed.

@@ -2,7 +2,7 @@ import { existsSync } from "node:fs";
 import { mkdir, writeFile } from "node:fs/promises";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
-import { output } from "../../e2e/harness/command.ts";
+import { output } from "../../test/support/command.ts";
 
 // Installs pinned versions of the compared packages into `.cache` on first use. They are not project dependencies.
 

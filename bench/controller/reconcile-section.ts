@@ -1,5 +1,5 @@
 import { fileURLToPath } from "node:url";
-import { peerAbsence, peerProgram } from "../../e2e/harness/peer-programs.ts";
+import { peerAbsence, peerProgram } from "../../test/support/peer-programs.ts";
 import type { Figure } from "../report/sample.ts";
 import { ClientProcess } from "./client-process.ts";
 import type { ControllerRun } from "./controller-run.ts";

@@ -1,4 +1,4 @@
-import type { TcpProxy } from "../../test/conformance/tcp-proxy.ts";
+import type { TcpProxy } from "../../test/support/tcp-proxy.ts";
 import type { BenchServer } from "./bench-server.ts";
 import { ClientProcess } from "./client-process.ts";
 import type { ControllerRun } from "./controller-run.ts";

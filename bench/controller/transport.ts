@@ -7,7 +7,7 @@ import path from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { forEachParallel } from "@meridian/runtime";
-import { TestAuthority } from "../../e2e/harness/test-authority.ts";
+import { TestAuthority } from "../../test/support/test-authority.ts";
 import { transports } from "./bench-transports.ts";
 import type { BenchTarget, BenchTransport } from "./bench-transports.ts";
 

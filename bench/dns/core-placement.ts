@@ -1,4 +1,4 @@
-import { run } from "../../e2e/harness/command.ts";
+import { run } from "../../test/support/command.ts";
 
 /**
  * Pins client and server to cores and runs them under SCHED_RR, as far as this machine permits. Like SCHED_FIFO it

@@ -1,4 +1,4 @@
-import { output } from "../../e2e/harness/command.ts";
+import { output } from "../../test/support/command.ts";
 import { waitedCpuSeconds } from "./process-stats.ts";
 
 export interface DnsperfOptions {

@@ -1,10 +1,8 @@
 import { spawn } from "node:child_process";
 import type { ChildProcess } from "node:child_process";
-import { createSocket } from "node:dgram";
 import { mkdir, open, readFile, rm } from "node:fs/promises";
-import { createServer } from "node:net";
-import type { AddressInfo } from "node:net";
 import path from "node:path";
+import { freePort } from "../../test/support/free-port.ts";
 import type { CorePlacement } from "./core-placement.ts";
 import { firstAnswer } from "./first-answer.ts";
 import type { ServerDriver, ServerSettings } from "./server-driver.ts";
@@ -125,22 +123,5 @@ function signal(leader: ChildProcess, name: NodeJS.Signals): void {
     process.kill(-leader.pid, name);
   } catch {
     return;
-  }
-}
-
-/** Returns a port that is currently free for both UDP and TCP. */
-async function freePort(): Promise<number> {
-  for (;;) {
-    const tcp = createServer();
-    await new Promise<void>((resolve) => tcp.listen(0, "127.0.0.1", resolve));
-    const { port } = tcp.address() as AddressInfo;
-    const udp = createSocket("udp4");
-    const free = await new Promise<boolean>((resolve) => {
-      udp.on("error", () => resolve(false));
-      udp.bind(port, "127.0.0.1", () => resolve(true));
-    });
-    await new Promise<void>((resolve) => udp.close(() => resolve()));
-    await new Promise<void>((resolve) => tcp.close(() => resolve()));
-    if (free) return port;
   }
 }

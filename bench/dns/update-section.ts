@@ -1,6 +1,6 @@
 import path from "node:path";
 import { fileURLToPath } from "node:url";
-import { output } from "../../e2e/harness/command.ts";
+import { output } from "../../test/support/command.ts";
 import { summary } from "../summary.ts";
 import type { BenchRun } from "./bench-run.ts";
 import { hostsText } from "./bench-zone.ts";

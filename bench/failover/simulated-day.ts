@@ -1,5 +1,5 @@
 import type { Application } from "../../test/simulation/fleet/application.ts";
-import { between, pick } from "../../test/simulation/fleet/draws.ts";
+import { between, pick } from "../../test/support/draws.ts";
 import type { FleetCluster } from "../../test/simulation/fleet/fleet-cluster.ts";
 import { allTags, balancedZones, forTags, parentName } from "../../test/simulation/fleet/fleet-map.ts";
 import type { FleetSettings } from "../../test/simulation/fleet/fleet-settings.ts";

@@ -1,6 +1,6 @@
-import { output } from "../../e2e/harness/command.ts";
-import { buildImage, imageAbsence, type Image } from "../../e2e/harness/image.ts";
-import { realControlPlaneAbsence, startRealControlPlane } from "../../e2e/harness/real-control-plane.ts";
+import { output } from "../../test/support/command.ts";
+import { buildImage, imageAbsence, type Image } from "../../test/support/image.ts";
+import { realControlPlaneAbsence, startRealControlPlane } from "../../test/support/real-control-plane.ts";
 import type { BenchRunOptions } from "../report/bench-run-options.ts";
 import { SampleJournal } from "../report/sample-journal.ts";
 import { writeSingleSection, type SingleSection } from "../report/single-section.ts";

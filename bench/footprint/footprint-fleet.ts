@@ -4,9 +4,9 @@ import { customResourceDefinitions, dnsEndpointType, dnsKeysLabel } from "@merid
 import { customResourceDefinitionType } from "@meridian/kube";
 import { silentLogger } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
-import type { ContainerOptions } from "../../e2e/harness/container.ts";
-import { eventually } from "../../e2e/harness/eventually.ts";
-import type { RealControlPlane } from "../../e2e/harness/real-control-plane.ts";
+import type { ContainerOptions } from "../../test/support/container.ts";
+import { eventually } from "../../test/support/eventually.ts";
+import type { RealControlPlane } from "../../test/support/real-control-plane.ts";
 import {
   gslb,
   ingress,

@@ -1,7 +1,7 @@
 import { readFile } from "node:fs/promises";
 import { setTimeout as sleep } from "node:timers/promises";
-import { startContainer, type Container, type ContainerOptions } from "../../e2e/harness/container.ts";
-import type { Image } from "../../e2e/harness/image.ts";
+import { startContainer, type Container, type ContainerOptions } from "../../test/support/container.ts";
+import type { Image } from "../../test/support/image.ts";
 import { AnswerProbe } from "../gslb/answer-probe.ts";
 import { machineMs } from "../gslb/cluster-protocol.ts";
 import { dnsPort, targetOf } from "../gslb/fleet-addresses.ts";

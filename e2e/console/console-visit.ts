@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import type { Locator } from "playwright-core";
 import { findings } from "../harness/accessibility.ts";
-import { eventually } from "../harness/eventually.ts";
-import type { Fleet } from "../harness/fleet.ts";
+import { eventually } from "../../test/support/eventually.ts";
+import type { Fleet } from "../../test/support/fleet.ts";
 import { Visit } from "../harness/visit.ts";
 
 /** The first URL that the playground prints. */

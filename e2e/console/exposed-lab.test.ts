@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { eventually } from "../harness/eventually.ts";
-import { Fleet } from "../harness/fleet.ts";
+import { eventually } from "../../test/support/eventually.ts";
+import { Fleet } from "../../test/support/fleet.ts";
 import { enterNamespace } from "../harness/namespace.ts";
 
 // The namespace keeps the wildcard address away from the machine's network.

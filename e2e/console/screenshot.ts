@@ -1,7 +1,7 @@
 // Writes the README's screenshot: the playground's console after the application of one host has failed in eu.
 // Run `npm run build && node dist/e2e/console/screenshot.js` in the repository's root.
 import { startBrowser } from "../harness/browser.ts";
-import { Fleet } from "../harness/fleet.ts";
+import { Fleet } from "../../test/support/fleet.ts";
 import { newPage, reads } from "../harness/visit.ts";
 import { consoleUrl, ConsoleVisit } from "./console-visit.ts";
 

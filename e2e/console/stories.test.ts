@@ -4,7 +4,7 @@ import { connect, createServer, type AddressInfo, type Socket } from "node:net";
 import { after, afterEach, before, beforeEach, describe, test } from "node:test";
 import type { Browser } from "playwright-core";
 import { browserAbsence, startBrowser } from "../harness/browser.ts";
-import { Fleet } from "../harness/fleet.ts";
+import { Fleet } from "../../test/support/fleet.ts";
 import { enterNamespace } from "../harness/namespace.ts";
 import { newPage, reads } from "../harness/visit.ts";
 import { consoleUrl, ConsoleVisit } from "./console-visit.ts";

@@ -1,6 +1,6 @@
 import { Resolver } from "node:dns/promises";
 import type { Endpoint } from "@meridian/runtime";
-import { eventually, throughout } from "../harness/eventually.ts";
+import { eventually, throughout } from "../../test/support/eventually.ts";
 import { ownerOf } from "./hosts.ts";
 
 /** Three times the guaranteed 5 s, for a loaded machine, and half of the shortest flap damping. */

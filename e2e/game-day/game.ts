@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Random } from "@meridian/runtime";
-import { chance, integer, pick, shuffled } from "../../test/simulation/fleet/draws.ts";
+import { chance, integer, pick, shuffled } from "../../test/support/draws.ts";
 import { settles } from "./answers.ts";
 import { linksOf, type GameFleet, type GameFleetOptions } from "./game-fleet.ts";
 import type { Host } from "./hosts.ts";

@@ -1,4 +1,4 @@
-import type { Fleet } from "./fleet.ts";
+import type { Fleet } from "../../test/support/fleet.ts";
 
 /** Documentation addresses (RFC 5737) at which each cluster of the playground exposes its applications. */
 export const exposedAddress: Readonly<Record<string, string>> = {

@@ -1,5 +1,5 @@
 import { fileURLToPath } from "node:url";
-import { installed, output } from "./command.ts";
+import { installed, output } from "../../test/support/command.ts";
 
 export const chartFolder: string = fileURLToPath(new URL("../../../deploy/chart", import.meta.url));
 

@@ -3,11 +3,11 @@ import { randomBytes } from "node:crypto";
 import { closeSync, openSync } from "node:fs";
 import { mkdir, readFile, writeFile } from "node:fs/promises";
 import path from "node:path";
-import { meridianMain } from "../../test/conformance/child-server.ts";
-import { output, run, type CommandResult } from "./command.ts";
-import { dig, type DigAnswer } from "./dig.ts";
-import { kubeconfigText } from "./kubeconfig-text.ts";
-import type { TestAuthority } from "./test-authority.ts";
+import { meridianMain } from "../../test/support/child-server.ts";
+import { output, run, type CommandResult } from "../../test/support/command.ts";
+import { dig, type DigAnswer } from "../../test/support/dig.ts";
+import { kubeconfigText } from "../../test/support/kubeconfig-text.ts";
+import type { TestAuthority } from "../../test/support/test-authority.ts";
 
 export interface ClusterProcessOptions {
   /** Also the cluster's geo tag. */

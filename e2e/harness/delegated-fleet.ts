@@ -4,8 +4,8 @@ import path from "node:path";
 import { applicationManifest, exposedAddress, hostOf, type ApplicationOptions } from "./application.ts";
 import { ClusterProcess } from "./cluster-process.ts";
 import { DynamicParent, type DynamicParentOptions } from "./dynamic-parent.ts";
-import { eventually } from "./eventually.ts";
-import { TestAuthority } from "./test-authority.ts";
+import { eventually } from "../../test/support/eventually.ts";
+import { TestAuthority } from "../../test/support/test-authority.ts";
 
 /** These are not loopback addresses, because Knot Resolver ignores loopback glue. */
 const addresses: Readonly<Record<string, string>> = { eu: "10.53.0.1", us: "10.53.0.2", za: "10.53.0.3" };

@@ -1,9 +1,9 @@
 import { writeFile } from "node:fs/promises";
 import path from "node:path";
-import { ChildServer } from "../../test/conformance/child-server.ts";
-import { boundCommand } from "./bound-command.ts";
-import { output, run, type CommandResult } from "./command.ts";
-import { dig, type DigAnswer } from "./dig.ts";
+import { ChildServer } from "../../test/support/child-server.ts";
+import { boundCommand } from "../../test/support/bound-command.ts";
+import { output, run, type CommandResult } from "../../test/support/command.ts";
+import { dig, type DigAnswer } from "../../test/support/dig.ts";
 
 export interface DynamicParentOptions {
   readonly zone: string;

@@ -1,5 +1,5 @@
 import { spawn } from "node:child_process";
-import { run } from "./command.ts";
+import { run } from "../../test/support/command.ts";
 
 /**
  * Set when the test runs in its own network namespace. That namespace has only a loopback interface, and the test is

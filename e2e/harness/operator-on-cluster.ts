@@ -3,7 +3,7 @@ import { Authority, DnsClient, serveDns, type DnsServer } from "@meridian/dns";
 import { parseOperatorConfig, startOperator, type Operator } from "@meridian/gslb";
 import { nodeRuntime } from "@meridian/runtime/node";
 import type { Logger, Runtime } from "@meridian/runtime";
-import { dig, type DigAnswer } from "./dig.ts";
+import { dig, type DigAnswer } from "../../test/support/dig.ts";
 
 const address = "127.0.0.1";
 

@@ -3,9 +3,9 @@ import path from "node:path";
 import { customResourceDefinitions, operatorPermissions, type PermissionRule } from "@meridian/gslb";
 import { startTestCluster, type TestCluster } from "@meridian/meridian/testing";
 import { parse } from "yaml";
-import { ChildServer, meridianMain } from "../../test/conformance/child-server.ts";
-import { boundCommand } from "./bound-command.ts";
-import { output } from "./command.ts";
+import { ChildServer, meridianMain } from "../../test/support/child-server.ts";
+import { boundCommand } from "../../test/support/bound-command.ts";
+import { output } from "../../test/support/command.ts";
 
 export interface OperatorProcessOptions {
   /** Also the geo tag. */

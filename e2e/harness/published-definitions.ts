@@ -1,7 +1,7 @@
 import { readdir } from "node:fs/promises";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
-import { installed, output } from "./command.ts";
+import { installed, output } from "../../test/support/command.ts";
 
 const module = path.resolve(path.dirname(fileURLToPath(import.meta.url)), "../../../e2e/peers/definitions");
 

@@ -8,10 +8,10 @@ import type {
   Credential,
   ServerUnderTest,
   ServerUser,
-} from "../../test/conformance/controller/server-under-test.ts";
-import type { TcpProxy } from "../../test/conformance/tcp-proxy.ts";
-import { startRealControlPlane } from "./real-control-plane.ts";
-import type { RealControlPlane, RealControlPlaneOptions } from "./real-control-plane.ts";
+} from "../../test/support/controller-suite/server-under-test.ts";
+import type { TcpProxy } from "../../test/support/tcp-proxy.ts";
+import { startRealControlPlane } from "../../test/support/real-control-plane.ts";
+import type { RealControlPlane, RealControlPlaneOptions } from "../../test/support/real-control-plane.ts";
 
 /** Adapts a real kube-apiserver and etcd to the controller library's conformance suite. */
 export class RealServer implements ServerUnderTest {

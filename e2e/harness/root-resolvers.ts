@@ -1,12 +1,12 @@
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import path from "node:path";
-import { boundCommand } from "./bound-command.ts";
-import { output } from "./command.ts";
-import { dig, type DigAnswer } from "./dig.ts";
-import { eventually } from "./eventually.ts";
-import { LoggedProcess } from "./logged-process.ts";
-import { namedConfig, unboundConfig, type ResolverPlace } from "./resolver-config.ts";
+import { boundCommand } from "../../test/support/bound-command.ts";
+import { output } from "../../test/support/command.ts";
+import { dig, type DigAnswer } from "../../test/support/dig.ts";
+import { eventually } from "../../test/support/eventually.ts";
+import { LoggedProcess } from "../../test/support/logged-process.ts";
+import { namedConfig, unboundConfig, type ResolverPlace } from "../../test/support/resolver-config.ts";
 
 /** A resolver implementation that is configured with only the address of a root server. */
 export interface RootResolver {

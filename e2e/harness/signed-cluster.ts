@@ -10,7 +10,7 @@ import {
   type ZoneSigning,
 } from "@meridian/dns";
 import type { Runtime } from "@meridian/runtime";
-import { threadsFor, type Datapath } from "../../test/conformance/datapath.ts";
+import { threadsFor, type Datapath } from "../../test/support/datapath.ts";
 
 /** A DNS server that stands in for one cluster. Several of them serve the same zones. */
 export class SignedCluster implements AsyncDisposable {

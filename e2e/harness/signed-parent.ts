@@ -1,7 +1,7 @@
 import { readFile, writeFile } from "node:fs/promises";
 import path from "node:path";
-import { ChildServer } from "../../test/conformance/child-server.ts";
-import { output } from "./command.ts";
+import { ChildServer } from "../../test/support/child-server.ts";
+import { output } from "../../test/support/command.ts";
 
 /** A name server that the parent delegates to. */
 export interface Delegated {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { mkdir, writeFile } from "node:fs/promises";
 import path from "node:path";
-import { eventually } from "./eventually.ts";
+import { eventually } from "../../test/support/eventually.ts";
 import { Terminal } from "./terminal.ts";
 import { shownPattern, type TutorialStep } from "./tutorial-steps.ts";
 

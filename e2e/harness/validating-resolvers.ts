@@ -1,7 +1,7 @@
 import { writeFile } from "node:fs/promises";
 import path from "node:path";
-import { output } from "./command.ts";
-import { namedConfig, unboundConfig } from "./resolver-config.ts";
+import { output } from "../../test/support/command.ts";
+import { namedConfig, unboundConfig } from "../../test/support/resolver-config.ts";
 
 /** A stub zone, its server, and the trust anchor for validating it. */
 export interface TrustedZone {

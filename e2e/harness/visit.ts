@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import type { Browser, Locator, Page } from "playwright-core";
-import { eventually } from "./eventually.ts";
+import { eventually } from "../../test/support/eventually.ts";
 
 /** Browser settings. The defaults are English, the light theme and a wide viewport. */
 export interface VisitOptions {

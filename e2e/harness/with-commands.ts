@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { installed } from "./command.ts";
+import { installed } from "../../test/support/command.ts";
 
 /**
  * Defines the tests if all needed commands are installed. Otherwise defines one test that skips, or fails if CI=true.

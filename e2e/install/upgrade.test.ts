@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { writeFile } from "node:fs/promises";
 import { after, before, describe, test } from "node:test";
-import { output } from "../harness/command.ts";
-import { exportCommit, previousRelease } from "../harness/image.ts";
+import { output } from "../../test/support/command.ts";
+import { exportCommit, previousRelease } from "../../test/support/image.ts";
 import { deployApplication, setHealthy } from "./harness/application.ts";
 import { euApp, hosts, InstalledFleet, metric, usApp, zone } from "./harness/installed-fleet.ts";
 import { underLoad } from "./harness/queries.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { beforeEach, describe, test } from "node:test";
 import { browserAbsence } from "../harness/browser.ts";
-import { eventually } from "../harness/eventually.ts";
+import { eventually } from "../../test/support/eventually.ts";
 import { reads } from "../harness/visit.ts";
 import { labInBrowser } from "./lab-in-browser.ts";
 import { LabVisit } from "./lab-visit.ts";

@@ -1,9 +1,9 @@
 import { mkdtemp, readFile, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import path from "node:path";
-import { meridianCommand } from "../../test/conformance/child-server.ts";
-import { eventually } from "../harness/eventually.ts";
-import { LoggedProcess } from "../harness/logged-process.ts";
+import { meridianCommand } from "../../test/support/child-server.ts";
+import { eventually } from "../../test/support/eventually.ts";
+import { LoggedProcess } from "../../test/support/logged-process.ts";
 
 /** `meridian lab` as a process. */
 export class LabProcess implements AsyncDisposable {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import type { Browser, Locator, Page } from "playwright-core";
 import type { LabCommand } from "@meridian/console";
-import { eventually } from "../harness/eventually.ts";
+import { eventually } from "../../test/support/eventually.ts";
 import { newPage, Visit, type VisitOptions } from "../harness/visit.ts";
 
 /** The headings by which tests locate the page's regions. */

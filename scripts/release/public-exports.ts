@@ -15,7 +15,7 @@ export function publicExports(checkout: string): readonly string[] {
     const folder = path.join(checkout, "packages", workspace);
     const { name, exports } = JSON.parse(readFileSync(path.join(folder, "package.json"), "utf8")) as Manifest;
     return Object.entries(exports).flatMap(([subpath, target]) => {
-      if (subpath === "./internal") return [];
+      if (subpath.startsWith("./internal")) return [];
       const source = path.join(
         folder,
         target.default

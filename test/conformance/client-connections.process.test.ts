@@ -23,9 +23,9 @@ import {
   type HttpServer,
 } from "@meridian/runtime";
 import { nodeLocalSystem, nodeRuntime } from "@meridian/runtime/node";
-import { kubeconfigText } from "../../e2e/harness/kubeconfig-text.ts";
-import { TestAuthority, type IssuedIdentity } from "../../e2e/harness/test-authority.ts";
-import { TcpProxy } from "./tcp-proxy.ts";
+import { kubeconfigText } from "../support/kubeconfig-text.ts";
+import { TestAuthority, type IssuedIdentity } from "../support/test-authority.ts";
+import { TcpProxy } from "../support/tcp-proxy.ts";
 
 // Tests the client over real sockets and TLS: connection leaks, certificate rotation, exec plugins and server restarts.
 

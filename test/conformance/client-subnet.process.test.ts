@@ -12,9 +12,9 @@ import {
 } from "@meridian/dns";
 import { silentLogger } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
-import { installed, output } from "../../e2e/harness/command.ts";
-import { datapaths, servedBy, type Datapath } from "./datapath.ts";
-import { DnsExchange } from "./dns-exchange.ts";
+import { installed, output } from "../support/command.ts";
+import { datapaths, servedBy, type Datapath } from "../support/datapath.ts";
+import { DnsExchange } from "../support/dns-exchange.ts";
 import { startResolver, type RecursiveResolver } from "./recursive-resolver.ts";
 
 // A shared resolver cache separates tailored answers by their ECS scope. Clients in several networks query the resolver
@@ -98,7 +98,7 @@ async function serve(datapath: Datapath): Promise<Served> {
     listen: [{ address: "127.0.0.1", port: 0 }],
     ...servedBy(datapath, runtime, authority),
   });
-  const resolver = await startResolver(runtime, "unbound", {
+  const resolver = await startResolver("unbound", {
     zone: "p.test",
     server: server.local[0]!.port,
   });

@@ -1,8 +1,9 @@
 import path from "node:path";
 import type { Runtime } from "@meridian/runtime";
-import { ChildServer, freePort, meridianCommand } from "./child-server.ts";
-import { datapaths, type Datapath } from "./datapath.ts";
-import { DnsExchange } from "./dns-exchange.ts";
+import { ChildServer, meridianCommand } from "../support/child-server.ts";
+import { datapaths, type Datapath } from "../support/datapath.ts";
+import { DnsExchange } from "../support/dns-exchange.ts";
+import { freePort } from "../support/free-port.ts";
 import { startReferenceServers, type ReferenceServer } from "./reference-servers.ts";
 
 /** The same zones served by the reference servers and, on each datapath, by `meridian dns`. */
@@ -34,7 +35,7 @@ export class ComparedServers implements AsyncDisposable {
     const children: ChildServer[] = [];
     const exchanges = new Map<Datapath, DnsExchange>();
     for (const datapath of datapaths) {
-      const port = await freePort(runtime);
+      const port = await freePort();
       const how = ["--listen", `127.0.0.1:${port}`, "--datapath", datapath];
       children.push(await ChildServer.start([...meridianCommand, "dns", ...files, ...how], /Serving /));
       exchanges.set(datapath, new DnsExchange(runtime, { address: "127.0.0.1", port }));

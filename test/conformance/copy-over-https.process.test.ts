@@ -9,9 +9,10 @@ import { HandlerHistory } from "@meridian/controller/testing";
 import type { ConfigMap, ResourceType } from "@meridian/kube";
 import { silentLogger } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
-import { eventually } from "../../e2e/harness/eventually.ts";
-import { ChildServer, freePort, meridianCommand } from "./child-server.ts";
-import { TcpProxy } from "./tcp-proxy.ts";
+import { eventually } from "../support/eventually.ts";
+import { ChildServer, meridianCommand } from "../support/child-server.ts";
+import { freePort } from "../support/free-port.ts";
+import { TcpProxy } from "../support/tcp-proxy.ts";
 
 // Tests Meridian's informer against Meridian's API server process, over HTTPS and HTTP/2 on loopback.
 
@@ -43,7 +44,7 @@ function clientThrough(proxy: TcpProxy): KubeClient {
 
 before(async () => {
   folder = await mkdtemp(path.join(tmpdir(), "meridian-https-"));
-  port = await freePort(runtime);
+  port = await freePort();
   await startServer();
 });
 

@@ -9,7 +9,7 @@ import { promisify } from "node:util";
 import { DnsClient, parseTsigKeyFile, updateZone, ZoneTransferClient } from "@meridian/dns";
 import { silentLogger, type Endpoint } from "@meridian/runtime";
 import { mmsgAvailability, nodeRuntime } from "@meridian/runtime/node";
-import { ChildServer, meridianCommand } from "./child-server.ts";
+import { ChildServer, meridianCommand } from "../support/child-server.ts";
 
 const execute = promisify(execFile);
 const root = await mkdtemp(path.join(tmpdir(), "meridian-dns-command-"));

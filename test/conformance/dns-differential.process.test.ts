@@ -8,7 +8,7 @@ import { silentLogger } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
 import { Simulation } from "@meridian/runtime/sim";
 import { fixedZone, occluded, randomZone, type DifferentialZone } from "./differential-zones.ts";
-import { datapaths } from "./datapath.ts";
+import { datapaths } from "../support/datapath.ts";
 import { missingReferenceServers } from "./reference-servers.ts";
 import { ComparedServers } from "./compared-servers.ts";
 

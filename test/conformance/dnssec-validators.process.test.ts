@@ -20,10 +20,11 @@ import {
 } from "@meridian/dns";
 import { silentLogger, type Runtime } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
-import { run } from "../../e2e/harness/command.ts";
-import { unboundConfig } from "../../e2e/harness/resolver-config.ts";
-import { ChildServer, freePort } from "./child-server.ts";
-import { datapaths, threadsFor, type Datapath } from "./datapath.ts";
+import { run } from "../support/command.ts";
+import { freePort } from "../support/free-port.ts";
+import { unboundConfig } from "../support/resolver-config.ts";
+import { ChildServer } from "../support/child-server.ts";
+import { datapaths, threadsFor, type Datapath } from "../support/datapath.ts";
 
 // Checks Meridian's signatures with independent tools. delv and Unbound validate them, drill follows the chain of
 // trust, and BIND's tools read and write the same key files.
@@ -227,7 +228,7 @@ for (const datapath of datapaths) {
   test(`Unbound validates every kind of answer and every type (${datapath})`, async (context) => {
     if (!has(context, "unbound") || !has(context, "dig")) return;
     const { port } = servers.get(datapath)!.local[0]!;
-    const unboundPort = await freePort(nodeRuntime({ dataFolder: folder, log: silentLogger }));
+    const unboundPort = await freePort();
     const file = path.join(folder, "unbound.conf");
     const settings = [
       "val-log-level: 2",

@@ -7,7 +7,7 @@ import test, { after, before } from "node:test";
 import { DnsClient } from "@meridian/dns";
 import { silentLogger, type Clock, type Runtime } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
-import { datapaths, type Datapath } from "./datapath.ts";
+import { datapaths, type Datapath } from "../support/datapath.ts";
 import { keyText, startUpdatedServer, type UpdatedServer } from "./update-servers.ts";
 
 let folder: string;

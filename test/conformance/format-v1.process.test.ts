@@ -9,9 +9,10 @@ import { clientFromKubeconfig, type KubeClient } from "@meridian/controller";
 import { configMapType, isJsonObject, type ConfigMap, type KubeObject } from "@meridian/kube";
 import { formatEndpoint, silentLogger, type Endpoint } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
-import { installed, output } from "../../e2e/harness/command.ts";
-import { eventually } from "../../e2e/harness/eventually.ts";
-import { ChildServer, freePort, meridianCommand } from "./child-server.ts";
+import { installed, output } from "../support/command.ts";
+import { eventually } from "../support/eventually.ts";
+import { ChildServer, meridianCommand } from "../support/child-server.ts";
+import { freePort } from "../support/free-port.ts";
 
 /** What the API server returned for each list path. */
 type StoredLists = Record<
@@ -44,7 +45,7 @@ function start(args: readonly string[], ready: RegExp): Promise<ChildServer> {
 /** Event expiry is off, because the stored Events are older than their TTL. */
 async function startApiServer(data: string, storage: string): Promise<ChildServer> {
   // `--port 0` would prefer the port in the stored kubeconfig, for which the tests would then compete.
-  const port = String(await freePort(runtime));
+  const port = String(await freePort());
   const options = ["--storage", storage, "--port", port, "--disable-controller", "event-expiry"];
   return start(["apiserver", "--data", data, ...options], /kubeconfig: \S+\n/);
 }
@@ -232,7 +233,7 @@ describe("format version 1", { concurrency: true }, () => {
       [
         ...["operator", "--kubeconfig", join(data, "kubeconfig"), "--datapath", "dgram"],
         ...["--listen", `${localhost}:0`, "--dns-addresses", localhost],
-        ...["--metrics-address", `${localhost}:${await freePort(runtime)}`],
+        ...["--metrics-address", `${localhost}:${await freePort()}`],
         ...["--cluster-geo-tag", "eu", "--ext-gslb-clusters-geo-tags", "us"],
         ...["--dns-zones", "example.com:cloud.example.com:30", "--edge-dns-servers", unreachable.at],
         ...["--peers", `us=${unreachable.at}`, "--peer-deadline-ms", "200"],

@@ -12,7 +12,7 @@ import { endpointSliceType, ingressType, secretType, serviceType, type ResourceT
 import { fleetLayout, parentZoneText, startCluster, startParent, type Cluster } from "@meridian/meridian";
 import { formatEndpoint, type Runtime } from "@meridian/runtime";
 import { Simulation } from "@meridian/runtime/sim";
-import { output } from "../../e2e/harness/command.ts";
+import { output } from "../support/command.ts";
 
 const folder = await mkdtemp(join(tmpdir(), "meridian-format-v2-"));
 after(() => rm(folder, { recursive: true, force: true }));

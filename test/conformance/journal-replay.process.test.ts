@@ -4,7 +4,7 @@ import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import path from "node:path";
 import test from "node:test";
-import { ChildServer, meridianCommand } from "./child-server.ts";
+import { ChildServer, meridianCommand } from "../support/child-server.ts";
 
 const owners = 300_000;
 const ownersPerRecord = 1_000;

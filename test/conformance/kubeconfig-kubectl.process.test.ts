@@ -10,8 +10,8 @@ import { clientFromEnvironment } from "@meridian/controller";
 import { configMapType } from "@meridian/kube";
 import { silentLogger } from "@meridian/runtime";
 import { nodeLocalSystem, nodeRuntime } from "@meridian/runtime/node";
-import { installed, run } from "../../e2e/harness/command.ts";
-import { TestAuthority } from "../../e2e/harness/test-authority.ts";
+import { installed, run } from "../support/command.ts";
+import { TestAuthority } from "../support/test-authority.ts";
 
 // kubectl and Meridian's client must choose the same credentials and the same proxy.
 

@@ -4,9 +4,10 @@ import { mkdir, readdir, readFile, writeFile } from "node:fs/promises";
 import path from "node:path";
 import { after, before, test } from "node:test";
 import { SecondaryZone } from "@meridian/dns";
-import { output, run } from "../../e2e/harness/command.ts";
-import { ChildServer, freePort } from "./child-server.ts";
-import { datapaths, type Datapath } from "./datapath.ts";
+import { output, run } from "../support/command.ts";
+import { ChildServer } from "../support/child-server.ts";
+import { datapaths, type Datapath } from "../support/datapath.ts";
+import { freePort } from "../support/free-port.ts";
 import { openTransferFixture, pollUntil, toLines, type TransferFixture } from "./transfer-fixture.ts";
 
 // BIND signs a changing zone (dnssec-policy, inline signing), Meridian follows it by AXFR and IXFR, and delv validates
@@ -53,7 +54,7 @@ interface SigningPrimary {
 async function startPrimary(fixture: TransferFixture): Promise<SigningPrimary> {
   const folder = path.join(fixture.folder, "primary");
   await mkdir(folder);
-  const port = await freePort(fixture.runtime);
+  const port = await freePort();
   const config = (policy: string): string => `options {
   directory "${folder}"; pid-file none; session-keyfile none; managed-keys-directory "${folder}";
   listen-on port ${port} { 127.0.0.1; }; listen-on-v6 { none; };

@@ -7,10 +7,11 @@ import { after, before, test } from "node:test";
 import { Authority, parseZoneFile, serveDns, type DnsServer } from "@meridian/dns";
 import { silentLogger } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
-import { run } from "../../e2e/harness/command.ts";
-import { unboundConfig } from "../../e2e/harness/resolver-config.ts";
-import { ChildServer, freePort } from "./child-server.ts";
-import { datapaths, servedBy, type Datapath } from "./datapath.ts";
+import { run } from "../support/command.ts";
+import { freePort } from "../support/free-port.ts";
+import { unboundConfig } from "../support/resolver-config.ts";
+import { ChildServer } from "../support/child-server.ts";
+import { datapaths, servedBy, type Datapath } from "../support/datapath.ts";
 import { missingSigners, signZone, zoneToSign, type SignedZone, type Signing } from "./signed-zones.ts";
 
 // Meridian serves zones signed by third-party tools. delv and Unbound validate them with the zone's key as trust
@@ -119,7 +120,7 @@ for (const datapath of datapaths)
 
     test(`Unbound validates ${origin} (${datapath})`, { skip }, async () => {
       const { port } = servers.get(datapath)!.local[0]!;
-      const unboundPort = await freePort(nodeRuntime({ dataFolder: folder, log: silentLogger }));
+      const unboundPort = await freePort();
       const file = path.join(folder, "unbound.conf");
       const settings = [
         "val-log-level: 2",

@@ -1,9 +1,9 @@
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import path from "node:path";
-import type { Runtime } from "@meridian/runtime";
-import { namedConfig, unboundConfig, type ResolverPlace } from "../../e2e/harness/resolver-config.ts";
-import { ChildServer, freePort } from "./child-server.ts";
+import { freePort } from "../support/free-port.ts";
+import { namedConfig, unboundConfig, type ResolverPlace } from "../support/resolver-config.ts";
+import { ChildServer } from "../support/child-server.ts";
 
 /** Third-party resolvers, configured to query one server for one zone. */
 export type ResolverKind = "unbound" | "named";
@@ -18,12 +18,11 @@ export interface RecursiveResolver extends AsyncDisposable {
  * server.
  */
 export async function startResolver(
-  runtime: Runtime,
   kind: ResolverKind,
   of: { readonly zone: string; readonly server: number },
 ): Promise<RecursiveResolver | undefined> {
   const folder = await mkdtemp(path.join(tmpdir(), "meridian-resolver-"));
-  const port = await freePort(runtime);
+  const port = await freePort();
   const file = path.join(folder, `${kind}.conf`);
   await writeFile(file, configurations[kind]({ folder, address: "127.0.0.1", port }, of));
   const remove = (): Promise<void> => rm(folder, { recursive: true, force: true });

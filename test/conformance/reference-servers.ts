@@ -2,9 +2,10 @@ import { spawnSync } from "node:child_process";
 import { mkdir, writeFile } from "node:fs/promises";
 import path from "node:path";
 import type { Runtime } from "@meridian/runtime";
-import { ChildServer, freePort } from "./child-server.ts";
+import { ChildServer } from "../support/child-server.ts";
+import { freePort } from "../support/free-port.ts";
 import type { DifferentialZone } from "./differential-zones.ts";
-import { DnsExchange } from "./dns-exchange.ts";
+import { DnsExchange } from "../support/dns-exchange.ts";
 
 /** Where a server finds its zones, and where it listens. */
 interface Placement {
@@ -130,7 +131,7 @@ export async function startReferenceServers(
   for (const kind of kinds) {
     const own = path.join(folder, kind.name.toLowerCase());
     await mkdir(path.join(own, "state"), { recursive: true });
-    const port = await freePort(runtime);
+    const port = await freePort();
     const configPath = path.join(own, kind.configFile);
     await writeFile(configPath, kind.config({ folder: own, zones, port }));
     const child = await ChildServer.start(kind.command(configPath), kind.readyPattern);

@@ -7,7 +7,8 @@ import test, { after, before } from "node:test";
 import { DnsClient, type Verdict } from "@meridian/dns";
 import { silentLogger, type Endpoint } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
-import { ChildServer, freePort } from "./child-server.ts";
+import { ChildServer } from "../support/child-server.ts";
+import { freePort } from "../support/free-port.ts";
 
 const absent =
   spawnSync("ldns-testns", []).error === undefined || process.env["CI"] === "true"
@@ -57,7 +58,7 @@ before(async () => {
   const runtime = nodeRuntime({ dataFolder: folder, log: silentLogger });
   const file = path.join(folder, "script");
   await writeFile(file, script);
-  at = { address: "127.0.0.1", port: await freePort(runtime) };
+  at = { address: "127.0.0.1", port: await freePort() };
   server = await ChildServer.start(["ldns-testns", "-p", String(at.port), file], /Listening on port/);
   client = new DnsClient(runtime);
 });

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { mkdir, readFile, writeFile } from "node:fs/promises";
 import path from "node:path";
-import { output } from "../../e2e/harness/command.ts";
+import { output } from "../support/command.ts";
 import { fixedZone, type DifferentialZone } from "./differential-zones.ts";
 
 /** How a third-party tool signs a zone. */

@@ -18,8 +18,8 @@ import {
 } from "@meridian/dns";
 import { silentLogger, type Runtime } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
-import { eventually } from "../../e2e/harness/eventually.ts";
-import { servedBy, type Datapath } from "./datapath.ts";
+import { eventually } from "../support/eventually.ts";
+import { servedBy, type Datapath } from "../support/datapath.ts";
 import { transferKey } from "./transfer-peers.ts";
 
 /** Meridian's DNS server with zone transfer support and its clients, on a free loopback port. */

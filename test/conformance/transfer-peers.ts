@@ -2,8 +2,8 @@ import { spawnSync } from "node:child_process";
 import { mkdir, writeFile } from "node:fs/promises";
 import path from "node:path";
 import type { TsigKeyText } from "@meridian/dns";
-import type { Runtime } from "@meridian/runtime";
-import { ChildServer, freePort } from "./child-server.ts";
+import { ChildServer } from "../support/child-server.ts";
+import { freePort } from "../support/free-port.ts";
 
 /** The TSIG key that both sides of every transfer use. */
 export const transferKey: TsigKeyText = {
@@ -160,7 +160,6 @@ export function missingPeer(kind: PeerKind): string | false {
 
 /** Starts a peer with one zone, in a subfolder of `folder`. */
 export async function startPeer(
-  runtime: Runtime,
   kind: PeerKind,
   options: { readonly folder: string; readonly origin: string; readonly role: PeerRole },
 ): Promise<TransferPeer> {
@@ -169,7 +168,7 @@ export async function startPeer(
   await mkdir(path.join(folder, "state"), { recursive: true });
   const zoneFile = path.join(folder, "zone");
   if (role.kind === "primary") await writeFile(zoneFile, role.text);
-  const port = await freePort(runtime);
+  const port = await freePort();
   const configPath = path.join(folder, "config");
   await writeFile(configPath, kind.config({ folder, port, origin, role }));
   const child = await ChildServer.start(kind.command(configPath), kind.readyPattern);

@@ -9,7 +9,7 @@ import { createApiServer, openMemoryStorage } from "@meridian/apiserver";
 import type { KubeObject } from "@meridian/kube";
 import { silentLogger } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
-import { output } from "../../e2e/harness/command.ts";
+import { output } from "../support/command.ts";
 
 const root = await mkdtemp(join(tmpdir(), "meridian-unvalidated-"));
 after(() => rm(root, { recursive: true, force: true }));

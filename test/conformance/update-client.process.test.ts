@@ -7,7 +7,7 @@ import test, { after, before } from "node:test";
 import { DnsClient, parseTsigKey, updateZone, type UpdateZoneOptions } from "@meridian/dns";
 import { silentLogger, type Endpoint, type Runtime } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
-import type { ChildServer } from "./child-server.ts";
+import type { ChildServer } from "../support/child-server.ts";
 import { key, keyText, startNamed } from "./update-servers.ts";
 
 const missing = ["named", "openssl"].filter((tool) => spawnSync(tool, ["version"]).error !== undefined);
@@ -29,7 +29,7 @@ before(async () => {
   client = new DnsClient(runtime);
   const identity = await createIdentity(folder);
   caPem = identity.certificatePem;
-  named = await startNamed(runtime, { folder: path.join(folder, "named"), tls: identity });
+  named = await startNamed({ folder: path.join(folder, "named"), tls: identity });
 });
 
 after(async () => {

@@ -7,7 +7,7 @@ import { fileURLToPath } from "node:url";
 import { DnsClient, updateZone } from "@meridian/dns";
 import { silentLogger, type Endpoint } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
-import { ChildServer } from "./child-server.ts";
+import { ChildServer } from "../support/child-server.ts";
 import { key } from "./update-servers.ts";
 
 const child = fileURLToPath(new URL("./update-crash-child.js", import.meta.url));

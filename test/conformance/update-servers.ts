@@ -14,8 +14,9 @@ import {
   type Zone,
 } from "@meridian/dns";
 import type { Endpoint, Runtime } from "@meridian/runtime";
-import { ChildServer, freePort } from "./child-server.ts";
-import { servedBy, type Datapath } from "./datapath.ts";
+import { ChildServer } from "../support/child-server.ts";
+import { servedBy, type Datapath } from "../support/datapath.ts";
+import { freePort } from "../support/free-port.ts";
 
 /** The TSIG key of these tests, in the formats that the tools accept. */
 export const keyText = {
@@ -92,18 +93,15 @@ export async function startUpdatedServer(
 }
 
 /** Starts BIND with the same zone and key, including DNS over TLS. */
-export async function startNamed(
-  runtime: Runtime,
-  options: {
-    readonly folder: string;
-    readonly tls?: { readonly certificatePem: string; readonly privateKeyPem: string };
-  },
-): Promise<{ readonly server: ChildServer; readonly at: Endpoint; readonly tlsAt: Endpoint }> {
+export async function startNamed(options: {
+  readonly folder: string;
+  readonly tls?: { readonly certificatePem: string; readonly privateKeyPem: string };
+}): Promise<{ readonly server: ChildServer; readonly at: Endpoint; readonly tlsAt: Endpoint }> {
   const { folder, tls } = options;
   await mkdir(folder, { recursive: true });
   await writeFile(path.join(folder, "zone"), updateZoneText);
-  const port = await freePort(runtime);
-  const tlsPort = await freePort(runtime);
+  const port = await freePort();
+  const tlsPort = await freePort();
   if (tls !== undefined) {
     await writeFile(path.join(folder, "cert.pem"), tls.certificatePem);
     await writeFile(path.join(folder, "key.pem"), tls.privateKeyPem);

@@ -4,8 +4,8 @@ import { Authority, serveDns, Zone, type RecordSet } from "@meridian/dns";
 import { silentLogger } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
 import { Simulation } from "@meridian/runtime/sim";
-import { datapaths, servedBy, type Datapath } from "./datapath.ts";
-import { DnsExchange } from "./dns-exchange.ts";
+import { datapaths, servedBy, type Datapath } from "../support/datapath.ts";
+import { DnsExchange } from "../support/dns-exchange.ts";
 import { startResolver, type ResolverKind } from "./recursive-resolver.ts";
 
 // Resolvers shuffle the records of an answer, and clients use the first one. Weights must therefore select the records,
@@ -97,7 +97,7 @@ async function count(
     await using exchange = new DnsExchange(runtime, { address: "127.0.0.1", port });
     return await countFirst(exchange, name);
   }
-  await using resolver = await startResolver(runtime, by, { zone: "p.test", server: port });
+  await using resolver = await startResolver(by, { zone: "p.test", server: port });
   if (resolver === undefined) {
     assert.notEqual(process.env["CI"], "true", `${by} is not installed`);
     return undefined;

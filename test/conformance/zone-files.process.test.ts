@@ -5,9 +5,8 @@ import { tmpdir } from "node:os";
 import path from "node:path";
 import { after, before, describe, test } from "node:test";
 import { promisify } from "node:util";
-import { silentLogger } from "@meridian/runtime";
-import { nodeRuntime } from "@meridian/runtime/node";
-import { ChildServer, freePort, meridianCommand } from "./child-server.ts";
+import { ChildServer, meridianCommand } from "../support/child-server.ts";
+import { freePort } from "../support/free-port.ts";
 
 // Each zone file is loaded by `meridian dns` and by BIND. A transfer must list what named-checkzone lists.
 
@@ -112,7 +111,7 @@ describe("zone files", { skip }, () => {
       await writeFile(path.join(folder, "parts", name), text);
     for (const [name, text] of Object.entries(zones))
       await writeFile(path.join(folder, name), text, "latin1");
-    port = await freePort(nodeRuntime({ dataFolder: folder, log: silentLogger }));
+    port = await freePort();
     const transfers = [{ clients: "127.0.0.1/32" }];
     const config = {
       listen: [`127.0.0.1:${port}`],

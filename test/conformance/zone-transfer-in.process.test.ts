@@ -5,7 +5,7 @@ import path from "node:path";
 import { after, before, test } from "node:test";
 import { SecondaryZone, type Verdict } from "@meridian/dns";
 import { missingPeer, peerKinds, startPeer, transferKey, type TransferPeer } from "./transfer-peers.ts";
-import { datapaths, type Datapath } from "./datapath.ts";
+import { datapaths, type Datapath } from "../support/datapath.ts";
 import { openTransferFixture, pollUntil, type TransferFixture } from "./transfer-fixture.ts";
 
 const names = 900;
@@ -104,7 +104,7 @@ for (const [kind, datapath] of peerKinds.flatMap((each) => datapaths.map((way) =
       fixture = fixtures.get(datapath)!;
       const { runtime, client, transfers, authority, key } = fixture;
       const role = { kind: "primary", ours: fixture.port, text: zoneText(origin) } as const;
-      let peer = await startPeer(runtime, kind, { folder: fixture.folder, origin, role });
+      let peer = await startPeer(kind, { folder: fixture.folder, origin, role });
       try {
         const options = {
           origin,
@@ -163,7 +163,7 @@ for (const [kind, datapath] of peerKinds.flatMap((each) => datapaths.map((way) =
           (verdict) => verdict.state === "refused" && verdict.rcode === "SERVFAIL",
         );
         assert.equal(secondary.state.at, "expired");
-        peer = await startPeer(runtime, kind, { folder: fixture.folder, origin, role });
+        peer = await startPeer(kind, { folder: fixture.folder, origin, role });
         await secondary[Symbol.asyncDispose]();
         authority.removeZone(origin);
         // A rebuilt primary may have an older serial. A secondary whose zone has expired accepts it.

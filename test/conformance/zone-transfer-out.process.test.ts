@@ -5,7 +5,7 @@ import path from "node:path";
 import { after, before, test } from "node:test";
 import { parseZoneFile, ZoneNotifier, type RecordSet, type Zone } from "@meridian/dns";
 import { missingPeer, peerKinds, startPeer, transferKey } from "./transfer-peers.ts";
-import { datapaths, type Datapath } from "./datapath.ts";
+import { datapaths, type Datapath } from "../support/datapath.ts";
 import { openTransferFixture, pollUntil, type TransferFixture } from "./transfer-fixture.ts";
 
 const zoneText = (origin: string): string => `
@@ -74,7 +74,7 @@ for (const [kind, datapath] of peerKinds.flatMap((each) => datapaths.map((way) =
       fixture = fixtures.get(datapath)!;
       const zone = serve(origin);
       const { runtime, client } = fixture;
-      await using peer = await startPeer(runtime, kind, {
+      await using peer = await startPeer(kind, {
         folder: fixture.folder,
         origin,
         role: { kind: "secondary", ours: fixture.port },

@@ -6,9 +6,10 @@ import { after, before, test } from "node:test";
 import { composeMessage, parseMessage, type Edns, type Question } from "@meridian/dns";
 import { silentLogger, type Endpoint } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
-import { ChildServer, freePort, meridianCommand } from "../conformance/child-server.ts";
+import { ChildServer, meridianCommand } from "../support/child-server.ts";
 import { fixedZone } from "../conformance/differential-zones.ts";
-import { DnsExchange } from "../conformance/dns-exchange.ts";
+import { DnsExchange } from "../support/dns-exchange.ts";
+import { freePort } from "../support/free-port.ts";
 import { dnsSamples } from "./dns-samples.ts";
 import { fuzzRuns, fuzzSeed, pick, seededIntegers, type Integers } from "./fuzz-seed.ts";
 import { mutateBytes } from "./byte-mutator.ts";
@@ -44,7 +45,7 @@ before(async () => {
   await writeFile(zoneFile, fixedZone.text);
   for (const datapath of datapaths) {
     for (const limit of limits) {
-      const local = { address: "127.0.0.1", port: await freePort(runtime) };
+      const local = { address: "127.0.0.1", port: await freePort() };
       const config = path.join(folder, `${datapath}-${limit}.yaml`);
       const exempt = { ...rateLimit, exemptLoopback: limit === "exempt" };
       // JSON is valid YAML.

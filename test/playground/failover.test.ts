@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { Resolver } from "node:dns/promises";
 import { test } from "node:test";
-import { Fleet } from "../../e2e/harness/fleet.ts";
+import { Fleet } from "../support/fleet.ts";
 
 // The quick suite's check of the whole product: real processes and sockets, but no tool other than Node.
 

@@ -1,6 +1,6 @@
 import { writeFile } from "node:fs/promises";
 import path from "node:path";
-import { installed, output } from "../../../e2e/harness/command.ts";
+import { installed, output } from "../../../test/support/command.ts";
 import { origin } from "../bench-zone.ts";
 import type { ServerDriver } from "../server-driver.ts";
 import { benchKey } from "../tsig-key.ts";

@@ -1,7 +1,7 @@
 import { writeFile } from "node:fs/promises";
 import path from "node:path";
-import { output } from "../../../e2e/harness/command.ts";
-import { peerAbsence, peerProgram } from "../../../e2e/harness/peer-programs.ts";
+import { output } from "../../../test/support/command.ts";
+import { peerAbsence, peerProgram } from "../../../test/support/peer-programs.ts";
 import { origin } from "../bench-zone.ts";
 import type { ServerDriver } from "../server-driver.ts";
 

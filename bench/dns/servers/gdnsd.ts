@@ -1,6 +1,6 @@
 import { mkdir, symlink, writeFile } from "node:fs/promises";
 import path from "node:path";
-import { installed, run } from "../../../e2e/harness/command.ts";
+import { installed, run } from "../../../test/support/command.ts";
 import { origin } from "../bench-zone.ts";
 import type { ServerDriver } from "../server-driver.ts";
 

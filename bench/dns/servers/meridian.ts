@@ -1,7 +1,7 @@
 import { writeFile } from "node:fs/promises";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
-import { output } from "../../../e2e/harness/command.ts";
+import { output } from "../../../test/support/command.ts";
 import { origin } from "../bench-zone.ts";
 import type { ServerCommand, ServerDriver, ServerSettings } from "../server-driver.ts";
 import { benchKey } from "../tsig-key.ts";

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { eventually } from "../../harness/eventually.ts";
+import { eventually } from "../../../test/support/eventually.ts";
 import type { Cluster } from "./cluster.ts";
 import { baseImage } from "./image-store.ts";
 

@@ -2,10 +2,10 @@ import { cp, mkdir, mkdtemp, readFile, realpath, rm, writeFile } from "node:fs/p
 import { tmpdir } from "node:os";
 import path from "node:path";
 import { chartFolder } from "../../harness/chart.ts";
-import { output } from "../../harness/command.ts";
-import { eventually } from "../../harness/eventually.ts";
-import { buildImage, type Image } from "../../harness/image.ts";
-import { LoggedProcess } from "../../harness/logged-process.ts";
+import { output } from "../../../test/support/command.ts";
+import { eventually } from "../../../test/support/eventually.ts";
+import { buildImage, type Image } from "../../../test/support/image.ts";
+import { LoggedProcess } from "../../../test/support/logged-process.ts";
 
 export const pauseImage = "localhost/pause:test";
 /** For Pods that only need Node, or a C library for a program that they mount. It is Meridian's image under another name. */

@@ -3,7 +3,7 @@ import { mkdtemp } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import path from "node:path";
 import { DynamicParent } from "../../harness/dynamic-parent.ts";
-import { eventually } from "../../harness/eventually.ts";
+import { eventually } from "../../../test/support/eventually.ts";
 import { rootResolvers, RunningResolver } from "../../harness/root-resolvers.ts";
 import { startClusters, type Cluster, type Clusters } from "./cluster.ts";
 import { clusterNetwork, parentAddress, rootAddress } from "./network.ts";

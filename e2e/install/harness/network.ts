@@ -1,5 +1,5 @@
 import { writeFile } from "node:fs/promises";
-import { output } from "../../harness/command.ts";
+import { output } from "../../../test/support/command.ts";
 
 // All of these addresses exist only inside the sandbox. The test's own network namespace is the router between the clusters.
 

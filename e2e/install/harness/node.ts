@@ -1,6 +1,6 @@
 import { mkdir, writeFile } from "node:fs/promises";
 import path from "node:path";
-import { LoggedProcess } from "../../harness/logged-process.ts";
+import { LoggedProcess } from "../../../test/support/logged-process.ts";
 import { cloneImageStore, disabledPlugins, pauseImage, programFile } from "./image-store.ts";
 import { isolatedCommand } from "./isolation.ts";
 import { cniFolder, type ClusterNetwork, type NodeNetwork } from "./network.ts";

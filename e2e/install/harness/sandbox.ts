@@ -2,11 +2,11 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { existsSync } from "node:fs";
 import { test } from "node:test";
-import { boundCommand } from "../../harness/bound-command.ts";
-import { installed } from "../../harness/command.ts";
-import { buildImage, commitAbsence, imageAbsence } from "../../harness/image.ts";
-import { peerProgram } from "../../harness/peer-programs.ts";
-import { realControlPlaneAbsence } from "../../harness/real-control-plane.ts";
+import { boundCommand } from "../../../test/support/bound-command.ts";
+import { installed } from "../../../test/support/command.ts";
+import { buildImage, commitAbsence, imageAbsence } from "../../../test/support/image.ts";
+import { peerProgram } from "../../../test/support/peer-programs.ts";
+import { realControlPlaneAbsence } from "../../../test/support/real-control-plane.ts";
 import { cgroupFolders, hierarchies, isolatedCommand } from "./isolation.ts";
 import { cniFolder, startRouter } from "./network.ts";
 

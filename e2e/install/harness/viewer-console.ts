@@ -1,8 +1,8 @@
-import { meridianCommand } from "../../../test/conformance/child-server.ts";
+import { meridianCommand } from "../../../test/support/child-server.ts";
 import { ConsoleVisit } from "../../console/console-visit.ts";
 import { startBrowser } from "../../harness/browser.ts";
-import { eventually } from "../../harness/eventually.ts";
-import { LoggedProcess } from "../../harness/logged-process.ts";
+import { eventually } from "../../../test/support/eventually.ts";
+import { LoggedProcess } from "../../../test/support/logged-process.ts";
 import { newPage } from "../../harness/visit.ts";
 import type { Viewer } from "./viewer.ts";
 

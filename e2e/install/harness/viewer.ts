@@ -1,6 +1,6 @@
 import { writeFile } from "node:fs/promises";
-import { meridianCommand } from "../../../test/conformance/child-server.ts";
-import { run, type CommandResult } from "../../harness/command.ts";
+import { meridianCommand } from "../../../test/support/child-server.ts";
+import { run, type CommandResult } from "../../../test/support/command.ts";
 import type { Cluster } from "./cluster.ts";
 
 /** Runs `meridian` on every cluster, as a user who has only the chart's viewer role. */

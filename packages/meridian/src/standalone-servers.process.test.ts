@@ -174,16 +174,16 @@ for (const datapath of ["auto", "dgram"]) {
     };
     assert.equal(await ask(), "192.0.2.7");
 
-    const until = (pattern: RegExp): Promise<void> =>
-      eventually("the expected output", () => assert.match(server.printed(), pattern), 10_000);
+    const printed = (pattern: RegExp): Promise<void> =>
+      eventually("the expected output", () => assert.match(server.printed(), pattern), { withinMs: 10_000 });
     await writeFile(zoneFile, "www 30 IN A nonsense\n");
     server.signalReload();
-    await until(/zone:1: \\"nonsense\\".*"msg":"reload failed; keeping the previous configuration"/);
+    await printed(/zone:1: \\"nonsense\\".*"msg":"reload failed; keeping the previous configuration"/);
     assert.equal(await ask(), "192.0.2.7");
 
     await writeFile(zoneFile, zone("192.0.2.8"));
     server.signalReload();
-    await until(/configuration reloaded/);
+    await printed(/configuration reloaded/);
     assert.equal(await ask(), "192.0.2.8");
     assert.equal(await server.stop(), 0);
   });
@@ -203,11 +203,9 @@ test("the DNS server writes plain text or the JSON query log to stdout, and JSON
   const args = ["dns", "--zone-file", zoneFile, "--origin", "example.org", "--listen", "127.0.0.1:0"];
   const reload = async (server: Awaited<ReturnType<typeof start>>): Promise<void> => {
     server.signalReload();
-    await eventually(
-      "the reload",
-      () => assert.match(server.streams.log, /"msg":"configuration reloaded"/),
-      10_000,
-    );
+    await eventually("the reload", () => assert.match(server.streams.log, /"msg":"configuration reloaded"/), {
+      withinMs: 10_000,
+    });
   };
   const plain = await start([...args, "--datapath", "dgram"], /Serving example\.org at .*\n/);
   await reload(plain);

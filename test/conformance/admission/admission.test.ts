@@ -14,10 +14,10 @@ import {
   rule,
   type Setting,
   webhooks,
-} from "./admission-case.ts";
-import { admissionCases, type Connection, prepare } from "./cluster.ts";
-import { convertedDefinition, targets } from "./conversion-cases.ts";
-import { WebhookServer } from "./webhook-server.ts";
+} from "../../support/admission-suite/admission-case.ts";
+import { admissionCases, type Connection, prepare } from "../../support/admission-suite/cluster.ts";
+import { convertedDefinition, targets } from "../../support/admission-suite/conversion-cases.ts";
+import { WebhookServer } from "../../support/admission-suite/webhook-server.ts";
 
 // Runs the admission cases against our API server in the simulator. e2e/admission.test.ts runs them against kube-apiserver.
 

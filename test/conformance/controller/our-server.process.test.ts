@@ -1,9 +1,9 @@
 import { protobuf } from "@meridian/controller/protobuf";
-import { describeConformance } from "./conformance-group.ts";
-import { informers } from "./informers.ts";
+import { describeConformance } from "../../support/controller-suite/conformance-group.ts";
+import { informers } from "../../support/controller-suite/informers.ts";
 import { OurServer } from "./our-server.ts";
-import { skipsOfOurServer } from "./skips.ts";
-import { controllerSuite } from "./suite.ts";
+import { skipsOfOurServer } from "../../support/controller-suite/skips.ts";
+import { controllerSuite } from "../../support/controller-suite/suite.ts";
 
 describeConformance(
   { name: "our API server", open: () => OurServer.start(), skips: skipsOfOurServer },

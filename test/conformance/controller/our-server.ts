@@ -5,16 +5,16 @@ import { createApiServer, openMemoryStorage, requestBodyBytesMax } from "@meridi
 import type { ApiServer, Authorizer, Storage } from "@meridian/apiserver";
 import { silentLogger, type HttpServer, type Runtime, type TlsServerIdentity } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
-import { kubeconfigText } from "../../../e2e/harness/kubeconfig-text.ts";
-import { TestAuthority, type IssuedIdentity } from "../../../e2e/harness/test-authority.ts";
-import { TcpProxy } from "../tcp-proxy.ts";
+import { kubeconfigText } from "../../support/kubeconfig-text.ts";
+import { TestAuthority, type IssuedIdentity } from "../../support/test-authority.ts";
+import { TcpProxy } from "../../support/tcp-proxy.ts";
 import type {
   AllowedAccess,
   WireFormatOptions,
   Credential,
   ServerUnderTest,
   ServerUser,
-} from "./server-under-test.ts";
+} from "../../support/controller-suite/server-under-test.ts";
 
 const address = "127.0.0.1";
 

@@ -2,7 +2,7 @@ import { KubeClient } from "@meridian/controller";
 import { isStatusError, type ConfigMap, type KubeObject } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
 import { namespaceName, types } from "../fleet/application.ts";
-import { between, chance } from "../fleet/draws.ts";
+import { between, chance } from "../../support/draws.ts";
 import { placeOf, tokenOf, type Tag } from "../fleet/fleet-map.ts";
 
 export const counterName = "counter";

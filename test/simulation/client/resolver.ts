@@ -1,7 +1,7 @@
 import { DnsClient } from "@meridian/dns";
 import type { Runtime } from "@meridian/runtime";
 import type { Application } from "../fleet/application.ts";
-import { between, pick } from "../fleet/draws.ts";
+import { between, pick } from "../../support/draws.ts";
 import { clientAddress, parentAddress, placeOf, type Tag } from "../fleet/fleet-map.ts";
 
 /** The result of resolving one host. */

@@ -1,6 +1,6 @@
 import { composeMessage, parseMessage, type Message } from "@meridian/dns";
 import type { HttpClient, Runtime } from "@meridian/runtime";
-import { between, chance, pick } from "../fleet/draws.ts";
+import { between, chance, pick } from "../../support/draws.ts";
 import { clientAddress, placeOf, zoneName, type Tag } from "../fleet/fleet-map.ts";
 
 /** An object name that only the unauthorized client uses, so finding it in a store proves a violation. */

@@ -1,6 +1,6 @@
 import type { Random } from "@meridian/runtime";
 import { balancedZones, forTags, type BalancedZone, type ClusterKind, type Tag } from "./fleet-map.ts";
-import { chance, pick } from "./draws.ts";
+import { chance, pick } from "../../support/draws.ts";
 
 /** The configuration of the fleet for one run. */
 export interface FleetSettings {

@@ -1,6 +1,6 @@
 import type { Runtime } from "@meridian/runtime";
 import type { BalancedZone } from "../fleet/fleet-map.ts";
-import { shuffled } from "../fleet/draws.ts";
+import { shuffled } from "../../support/draws.ts";
 import { queryAsK8gb, k8gbServers } from "./k8gb-query.ts";
 import { k8gbEndpoints } from "./k8gb-endpoint.ts";
 import { k8gbNameServer, k8gbTagOf, k8gbZoneOf } from "./k8gb-names.ts";

@@ -1,6 +1,6 @@
 import { composeMessage, type Message, type MessageRecord } from "@meridian/dns";
 import type { Random } from "@meridian/runtime";
-import { shuffled } from "../fleet/draws.ts";
+import { shuffled } from "../../support/draws.ts";
 import type { K8gbEndpoint } from "./k8gb-endpoint.ts";
 
 /** The cache of k8gb's CoreDNS plugin. */

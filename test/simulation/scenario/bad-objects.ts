@@ -9,7 +9,7 @@ import {
   type Application,
 } from "../fleet/application.ts";
 import type { BadObject } from "../fleet/cluster-user.ts";
-import { pick } from "../fleet/draws.ts";
+import { pick } from "../../support/draws.ts";
 import { zoneName } from "../fleet/fleet-map.ts";
 import type { GslbStrategySpec } from "../fleet/host-policy.ts";
 

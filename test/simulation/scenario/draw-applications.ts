@@ -1,6 +1,6 @@
 import type { Random } from "@meridian/runtime";
 import type { Application } from "../fleet/application.ts";
-import { chance, integer, pick } from "../fleet/draws.ts";
+import { chance, integer, pick } from "../../support/draws.ts";
 import type { FleetSettings } from "../fleet/fleet-settings.ts";
 import { forTags, targetsOf, zoneName, type Tag } from "../fleet/fleet-map.ts";
 import type { GslbStrategySpec } from "../fleet/host-policy.ts";

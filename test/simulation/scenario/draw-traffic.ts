@@ -1,6 +1,6 @@
 import type { Random } from "@meridian/runtime";
 import { endpointCount } from "../fleet/application.ts";
-import { chance, integer, pick, shuffled } from "../fleet/draws.ts";
+import { chance, integer, pick, shuffled } from "../../support/draws.ts";
 import type { Tag } from "../fleet/fleet-map.ts";
 import {
   annotationsOf,

@@ -1,6 +1,6 @@
 import type { Random } from "@meridian/runtime";
 import { namespaceName, type Application } from "../fleet/application.ts";
-import { between, chance, pick, shuffled } from "../fleet/draws.ts";
+import { between, chance, pick, shuffled } from "../../support/draws.ts";
 import type { Fleet } from "../fleet/fleet.ts";
 import type { Tag } from "../fleet/fleet-map.ts";
 import { issuedChallenge, issuedDrain, type TransientObject } from "../fleet/operator-objects.ts";

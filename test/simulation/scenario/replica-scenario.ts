@@ -1,5 +1,5 @@
 import type { Random } from "@meridian/runtime";
-import { between, chance, integer, pick, shuffled } from "../fleet/draws.ts";
+import { between, chance, integer, pick, shuffled } from "../../support/draws.ts";
 import type { Fleet } from "../fleet/fleet.ts";
 import { forTags, type Tag } from "../fleet/fleet-map.ts";
 import type { FleetSettings } from "../fleet/fleet-settings.ts";

@@ -1,6 +1,6 @@
 import type { Random } from "@meridian/runtime";
 import { endpointCount, type Application } from "../fleet/application.ts";
-import { between, chance, integer, pick, shuffled } from "../fleet/draws.ts";
+import { between, chance, integer, pick, shuffled } from "../../support/draws.ts";
 import type { Fleet } from "../fleet/fleet.ts";
 import type { FleetSettings } from "../fleet/fleet-settings.ts";
 import { clientName, dnsAddressesOf, forTags, parentName, type Tag } from "../fleet/fleet-map.ts";

@@ -12,7 +12,8 @@ import { drainConfigMap, readFleet } from "@meridian/gslb";
 import type { Fleet } from "@meridian/gslb/diagnosis";
 import { configMapType } from "@meridian/kube";
 import { eventually } from "../testdata/eventually.ts";
-import { freePort, LoopbackFleet } from "../testdata/loopback-fleet.ts";
+import { freePort } from "../testdata/free-port.ts";
+import { LoopbackFleet } from "../testdata/loopback-fleet.ts";
 import { bundledMain, startCommand, type StartedCommand } from "../testdata/started-command.ts";
 
 // Two clusters that the commands know only from a kubeconfig, and a context whose API server is down.

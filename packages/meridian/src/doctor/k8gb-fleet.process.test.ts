@@ -3,8 +3,9 @@ import { after, describe, test } from "node:test";
 import { Authority, DnsClient, parseZoneFile, serveDns, type Zone } from "@meridian/dns";
 import { ClosingStack, silentLogger, type Endpoint } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
+import { freePort } from "../testdata/free-port.ts";
 import { K8gbPeer } from "../testdata/k8gb-peer.ts";
-import { freePort, zoneName } from "../testdata/loopback-fleet.ts";
+import { zoneName } from "../testdata/loopback-fleet.ts";
 import { runZoneChecks, type DoctorRequest } from "./run-checks.ts";
 import type { Report } from "./report.ts";
 

@@ -18,7 +18,7 @@ import { createCertificateAuthority, createServerIdentity } from "../data-folder
 import { queryAddresses } from "../playground/probe.ts";
 import { createBackend, createIngress } from "../testdata/demo-objects.ts";
 import { eventually } from "../testdata/eventually.ts";
-import { freePort } from "../testdata/loopback-fleet.ts";
+import { freePort } from "../testdata/free-port.ts";
 import { startCommand, type StartedCommand } from "../testdata/started-command.ts";
 import { startTestCluster } from "../testing/index.ts";
 

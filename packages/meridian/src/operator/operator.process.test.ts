@@ -17,9 +17,12 @@ import { parseAllDocuments } from "yaml";
 import { installCrds } from "../playground/cluster/install-crds.ts";
 import { createMissing } from "../playground/create-missing.ts";
 import { examplesFolder, readExampleObjects } from "../playground/example-objects.ts";
-import { eventually } from "../testdata/eventually.ts";
+import { until } from "../testdata/eventually.ts";
+import { freePort } from "../testdata/free-port.ts";
 import { startCommand } from "../testdata/started-command.ts";
 import { startTestCluster } from "../testing/index.ts";
+
+const polling = { withinMs: 30_000 };
 
 const main = fileURLToPath(new URL("../main.js", import.meta.url));
 const root = await mkdtemp(join(tmpdir(), "meridian-operator-"));
@@ -124,7 +127,7 @@ test("missing CRDs are logged with the remedy, and the operator continues once t
     missing,
   );
   await installCrds(runtime, client, printed);
-  await until("ready", async () => ((await fetch(`http://${metrics}/readyz`)).ok ? true : undefined));
+  await until("ready", async () => (await fetch(`http://${metrics}/readyz`)).ok, polling);
   assert.equal(await operator.stop(), 0);
 });
 
@@ -148,7 +151,7 @@ test("an operator that is waiting for its cluster still reloads its configuratio
   );
   running.push(operator);
   const logged = (text: RegExp): Promise<unknown> =>
-    until(text.source, async () => text.exec(operator.printed()) ?? undefined);
+    until(text.source, () => text.exec(operator.printed()), polling);
   await writeFile(file, text("31"));
   operator.signalReload();
   await logged(/applying the new configuration/);
@@ -208,19 +211,6 @@ interface Export {
     readonly resource: { readonly attributes: readonly { key: string; value: { stringValue?: string } }[] };
     readonly scopeSpans: readonly { readonly spans: readonly SentSpan[] }[];
   }[];
-}
-
-/** Polls `read` for up to 30 s until it returns a value. */
-function until<T>(what: string, read: () => Promise<T | undefined>): Promise<T> {
-  return eventually(what, async () => (await read()) ?? assert.fail("no value yet"), 30_000);
-}
-
-async function freePort(): Promise<number> {
-  const server = createServer().listen(0, "127.0.0.1");
-  await once(server, "listening");
-  const { port } = server.address() as AddressInfo;
-  server.close();
-  return port;
 }
 
 test("meridian operator serves DNS, metrics and traces, reloads without dropping queries, and reveals no secret", async () => {
@@ -286,7 +276,7 @@ test("meridian operator serves DNS, metrics and traces, reloads without dropping
     return JSON.stringify(reply);
   };
 
-  await until("ready", () => get("/readyz"));
+  await until("ready", () => get("/readyz"), polling);
   const text = (await get("/metrics")) ?? "";
   assert.match(text, /^k8gb_gslb_healthy_records\{namespace="demo",name="roundrobin"\} 2$/m);
   assert.match(text, /^k8gb_runtime_info\{namespace="k8gb",k8gb_version="[^"]+",go_version="node v/m);
@@ -298,25 +288,30 @@ test("meridian operator serves DNS, metrics and traces, reloads without dropping
   operator.signalReload();
   await until(
     "refused",
-    async () => /:5 nsRecordTtl.*invalid configuration; keeping/.exec(operator.streams.output) ?? undefined,
+    () => /:5 nsRecordTtl.*invalid configuration; keeping/.exec(operator.streams.output),
+    polling,
   );
   await writeFile(file, settings(30).replace("192.0.2.2", "192.0.2.3"));
   operator.signalReload();
   const unready: string[] = [];
-  await until("the other address", async () => {
-    const output = await ask();
-    if (!output.includes("192.0.2.1")) unready.push(output);
-    if ((await get("/readyz")) === undefined) unready.push("not ready");
-    return output.includes("192.0.2.3") ? output : undefined;
-  });
+  await until(
+    "the other address",
+    async () => {
+      const output = await ask();
+      if (!output.includes("192.0.2.1")) unready.push(output);
+      if ((await get("/readyz")) === undefined) unready.push("not ready");
+      return output.includes("192.0.2.3") ? output : undefined;
+    },
+    polling,
+  );
   assert.deepEqual(unready, []);
-  await until("taken up", async () => /configuration reloaded/.exec(operator.streams.output) ?? undefined);
+  await until("taken up", () => /configuration reloaded/.exec(operator.streams.output), polling);
   assert.match(
     (await get("/metrics")) ?? "",
     /^k8gb_gslb_healthy_records\{namespace="demo",name="roundrobin"\} 2$/m,
   );
 
-  await until("a connection to the grid", async () => [...tunnels][0]);
+  await until("a connection to the grid", async () => [...tunnels][0], polling);
   assert.deepEqual([...tunnels], [`grid.localhost:9 Basic ${btoa("me:hunter2-of-the-proxy")}`]);
 
   assert.equal(await operator.stop(), 0);

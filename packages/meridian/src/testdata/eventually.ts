@@ -1,18 +1,39 @@
+import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
 
-/** Retries `check` until it does not throw, and returns its result. */
+export interface Polling {
+  /** The timeout. Default: 60 s. */
+  readonly withinMs?: number | undefined;
+  /** The interval. Default: 25 ms. */
+  readonly everyMs?: number | undefined;
+}
+
+/** Polls `check` until it returns without throwing, and returns its value. */
 export async function eventually<T>(
   what: string,
   check: () => Promise<T> | T,
-  timeoutMs = 60_000,
+  { withinMs = 60_000, everyMs = 25 }: Polling = {},
 ): Promise<T> {
-  const endMs = performance.now() + timeoutMs;
+  const deadline = performance.now() + withinMs;
   for (;;) {
     try {
       return await check();
     } catch (error) {
-      if (performance.now() > endMs) throw new Error(`timed out waiting for: ${what}`, { cause: error });
-      await sleep(25);
+      if (performance.now() > deadline) {
+        // The benchmarks print only the message, so it repeats the first line of the cause.
+        const [last] = String(error).split("\n");
+        throw new Error(`${what}: not within ${withinMs} ms (${last})`, { cause: error });
+      }
     }
+    await sleep(everyMs);
   }
+}
+
+/** Polls `read` until it returns a truthy value, and returns that. */
+export function until<T>(
+  what: string,
+  read: () => Promise<T> | T,
+  polling?: Polling,
+): Promise<NonNullable<T>> {
+  return eventually(what, async () => (await read()) || assert.fail("not yet"), polling);
 }

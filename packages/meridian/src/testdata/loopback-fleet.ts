@@ -1,32 +1,13 @@
-import { createSocket } from "node:dgram";
-import { createServer } from "node:net";
-import { once } from "node:events";
 import { openMemoryStorage } from "@meridian/apiserver";
 import { DnsClient, type Verdict } from "@meridian/dns";
 import { silentLogger, type Endpoint, type Runtime } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
 import { startCluster, type Cluster } from "../playground/cluster/cluster.ts";
 import { createBackend, createGslb, createIngress, createPeerKey, setBackendReady } from "./demo-objects.ts";
+import { freePort } from "./free-port.ts";
 
 const address = "127.0.0.1";
 export const zoneName = "cloud.example.com";
-
-/** A port that is free for UDP and TCP now. */
-export async function freePort(): Promise<number> {
-  for (;;) {
-    const socket = createSocket("udp4");
-    socket.bind(0, address);
-    await once(socket, "listening");
-    const { port } = socket.address();
-    const server = createServer();
-    const isFree = await new Promise<boolean>((resolve) => {
-      server.once("error", () => resolve(false));
-      server.listen(port, address, () => server.close(() => resolve(true)));
-    });
-    await new Promise<void>((resolve) => socket.close(() => resolve()));
-    if (isFree) return port;
-  }
-}
 
 /** Clusters in this process, over real sockets of the loopback address. */
 export class LoopbackFleet implements AsyncDisposable {

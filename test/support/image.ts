@@ -87,7 +87,7 @@ interface Inspected {
 async function contextDigest(commit: string | undefined): Promise<string> {
   const allowed = (await readFile(path.join(root, ".dockerignore"), "utf8")).match(/(?<=^!).+/gm) ?? [];
   const context = [...allowed, "Dockerfile", ".dockerignore", ":!*.test.ts", ":!*.md"];
-  const paths = ["e2e/harness/image.ts", ...(commit === undefined ? context : [])];
+  const paths = ["test/support/image.ts", ...(commit === undefined ? context : [])];
   const listed = await output("git", ["ls-files", "-co", "--exclude-standard", ...paths], { cwd: root });
   const hash = createHash("sha256")
     .update(await output(node, ["--version"]))

@@ -1,7 +1,6 @@
 import { spawn, type ChildProcess } from "node:child_process";
 import { readFile } from "node:fs/promises";
 import { fileURLToPath } from "node:url";
-import type { Runtime } from "@meridian/runtime";
 
 /** The bundled command, which the package and the image run. It loads in a fifth of the workspace command's time. */
 export const meridianMain: string = fileURLToPath(new URL("../../package/cli/dist/main.js", import.meta.url));
@@ -104,14 +103,4 @@ export class ChildServer implements AsyncDisposable {
     this.#child.kill("SIGTERM");
     await this.#closed;
   }
-}
-
-/** Returns a port that is currently free on 127.0.0.1. */
-export async function freePort(runtime: Runtime): Promise<number> {
-  await using listener = await runtime.network.listenTcp({
-    address: "127.0.0.1",
-    port: 0,
-    onConnection: (connection) => connection.destroy(),
-  });
-  return listener.local.port;
 }

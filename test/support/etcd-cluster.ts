@@ -2,9 +2,9 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import path from "node:path";
 import { eventually } from "./eventually.ts";
+import { freePorts } from "./free-port.ts";
 import { LoggedProcess } from "./logged-process.ts";
 import { peerProgram } from "./peer-programs.ts";
-import { freePorts } from "./real-control-plane.ts";
 import { TestAuthority } from "./test-authority.ts";
 
 export interface EtcdMember {

@@ -3,7 +3,7 @@ import type { ChildProcess } from "node:child_process";
 import { mkdtemp, readFile, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import path from "node:path";
-import { meridianMain } from "../../test/conformance/child-server.ts";
+import { meridianMain } from "./child-server.ts";
 import { run } from "./command.ts";
 import type { CommandResult } from "./command.ts";
 import { dig } from "./dig.ts";

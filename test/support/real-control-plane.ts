@@ -1,11 +1,10 @@
 import { randomBytes } from "node:crypto";
-import { once } from "node:events";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { request } from "node:https";
-import { createServer, type AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import path from "node:path";
-import { TcpProxy } from "../../test/conformance/tcp-proxy.ts";
+import { freePorts } from "./free-port.ts";
+import { TcpProxy } from "./tcp-proxy.ts";
 import { eventually } from "./eventually.ts";
 import { kubeconfigText } from "./kubeconfig-text.ts";
 import { LoggedProcess } from "./logged-process.ts";
@@ -323,13 +322,4 @@ export class RealControlPlane implements AsyncDisposable {
 
 function newToken(): string {
   return randomBytes(16).toString("hex");
-}
-
-/** Finds free loopback ports. All are held open at once, so that they are distinct. */
-export async function freePorts(count: number): Promise<number[]> {
-  const servers = Array.from({ length: count }, () => createServer().listen(0, address));
-  await Promise.all(servers.map((server) => once(server, "listening")));
-  const ports = servers.map((server) => (server.address() as AddressInfo).port);
-  await Promise.all(servers.map((server) => new Promise((resolve) => server.close(resolve))));
-  return ports;
 }

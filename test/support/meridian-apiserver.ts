@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
 import { parse } from "yaml";
-import { ChildServer } from "../../test/conformance/child-server.ts";
+import { ChildServer } from "./child-server.ts";
 
 export interface MeridianApiserver extends AsyncDisposable {
   readonly url: string;

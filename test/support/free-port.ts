@@ -1,0 +1,1 @@
+export { freePort, freePorts } from "@meridian/meridian/internal/testdata/free-port";
