@@ -1,7 +1,7 @@
 import type { KubeClient } from "@meridian/controller";
 import { deepEqual } from "@meridian/kube";
 import { messageOf, Wakeup } from "@meridian/runtime";
-import { matchingHost } from "../../src/decide/dns-name.ts";
+import { canonicalName, matchingHost, suffixesOf } from "../../src/decide/dns-name.ts";
 import { parseFleetState, type StoredFleetState } from "../../src/fleet/fleet-state-object.ts";
 import type { Gslb } from "../../src/resources/gslb.ts";
 import { omitUndefined } from "../../src/resources/omit-undefined.ts";
@@ -227,8 +227,13 @@ export class FleetReader implements FleetView {
   }
 
   #matchingHost(name: string): string {
-    const zones = this.#facts.clusters.flatMap(knownServers).map(({ zone }) => zone);
-    return matchingHost(name, zones, [...this.#rows.keys()]);
+    const { clusters } = this.#facts;
+    const zones = clusters.flatMap(knownServers).map(({ zone }) => zone);
+    // The records of plain DNSEndpoints also keep a wildcard from covering the names at and below them.
+    const existing = suffixesOf(canonicalName(name)).filter((each) =>
+      clusters.some((cluster) => cluster.hasStaticRecords(each)),
+    );
+    return matchingHost(name, zones, [...this.#rows.keys(), ...existing]);
   }
 
   #lookups(host: string): readonly HostLookup[] {

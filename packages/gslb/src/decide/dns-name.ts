@@ -58,9 +58,13 @@ function hint(label: string): string {
  */
 export function matchingHost(given: string, zones: readonly string[], hosts: readonly string[]): string {
   const name = canonicalName(given);
-  const labels = name.split(".");
-  const closest = labels
-    .map((_, index) => labels.slice(index).join("."))
-    .find((each) => zones.includes(each) || hosts.some((host) => isInZone(host, each)));
+  const closest = suffixesOf(name).find(
+    (each) => zones.includes(each) || hosts.some((host) => isInZone(host, each)),
+  );
   return closest !== name && hosts.includes(`*.${closest}`) ? `*.${closest}` : name;
+}
+
+/** A name and its ancestors, longest first. */
+export function suffixesOf(name: string): readonly string[] {
+  return name.split(".").map((_, index, labels) => labels.slice(index).join("."));
 }

@@ -2,7 +2,7 @@ import type { SourceInformer } from "@meridian/controller";
 import type { GeoStatus, LastGoodGeo, Zone } from "@meridian/dns";
 import type { Runtime } from "@meridian/runtime";
 import { withChallenges } from "../acme/explain-challenges.ts";
-import { canonicalName, isInZone, matchingHost } from "../decide/dns-name.ts";
+import { canonicalName, isInZone, matchingHost, suffixesOf } from "../decide/dns-name.ts";
 import type { Explanation } from "../decide/explanation.ts";
 import { explain, type ExplainFacts } from "../observability/explain.ts";
 import type { BalancerReadings } from "../observability/metric-sources.ts";
@@ -163,8 +163,7 @@ function explainHost(
 
 /** Like `matchingHost`. The records of plain DNSEndpoints also keep a wildcard from covering the names at and below them. */
 function answeringHost(name: string, zone: Zone, hosts: readonly string[]): string {
-  const suffixes = name.split(".").map((_, index, labels) => labels.slice(index).join("."));
-  const existing = suffixes.filter(
+  const existing = suffixesOf(name).filter(
     (each) => isInZone(each, zone.origin) && zone.recordSetsOf(each).length > 0,
   );
   return matchingHost(name, [zone.origin], [...hosts, ...existing]);

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { gslbType } from "@meridian/gslb";
+import { dnsEndpointType, gslbType } from "@meridian/gslb";
 import type { PublishedExplanation } from "@meridian/gslb/diagnosis";
 import { ingressType } from "@meridian/kube";
 import { zone } from "../testdata/drain-fleet.ts";
@@ -32,6 +32,14 @@ test("the operator and the published state explain each kind of host alike", asy
   await fleet.complete(
     client.patch(gslbType, { namespace: "demo", name: "app" }, { type: "merge", body: invalid }),
   );
+  const plain = `plain.wild.${zone}`;
+  const endpoint = {
+    apiVersion: "externaldns.k8s.io/v1alpha1",
+    kind: "DNSEndpoint",
+    metadata: { namespace: "demo", name: "plain", labels: { "k8gb.io/dnstype": "local" } },
+    spec: { endpoints: [{ dnsName: plain, recordType: "A", targets: ["192.0.2.99"] }] },
+  };
+  await fleet.complete(client.create(dnsEndpointType, endpoint));
   await fleet.setReady("eu", "down", false);
   await fleet.drain("eu", { cluster: "eu" });
   await fleet.pass(60_000);
@@ -53,4 +61,9 @@ test("the operator and the published state explain each kind of host alike", asy
         assert.deepEqual(comparable(live), comparable(explanation!));
       }
     });
+
+  await t.test("a plain DNSEndpoint hides the wildcard", async () => {
+    assert.equal(fleet.clusters.get("eu")!.operator.explain(plain).wildcard, undefined);
+    assert.equal((await fleet.complete(view.host(plain))).host, plain);
+  });
 });

@@ -1,18 +1,11 @@
-import { readFleet } from "@meridian/gslb";
-import {
-  hostHeadline,
-  type Cluster,
-  type Fleet,
-  type HostDetail,
-  type Problem,
-  type PublishedExplanation,
-} from "@meridian/gslb/diagnosis";
+import { readFleet, type Explanation } from "@meridian/gslb";
+import type { Cluster, Fleet, HostDetail, Problem, PublishedExplanation } from "@meridian/gslb/diagnosis";
 import type { Endpoint, Runtime } from "@meridian/runtime";
 import { clusterSources } from "../clusters/cluster-sources.ts";
 import type { OpenedClusters } from "../clusters/open-clusters.ts";
 import { dnsServerOf } from "../clusters/query-cluster.ts";
-import { fetchExplanation } from "../playground/fetch-explanation.ts";
 import type { FleetFile } from "../playground/fleet-file.ts";
+import { liveDetails, playgroundTimeoutMs, withLiveDetails } from "./live-details.ts";
 import { stateWithRemedy } from "./status-text.ts";
 
 /** A DNS server's live answer for a host. */
@@ -27,7 +20,7 @@ export interface ServedAnswer {
   readonly client?: string | undefined;
 }
 
-/** One cluster's view of a host: its operator's explanation and its DNS server's answers. */
+/** One cluster's view of a host: its published explanation and its DNS server's answers. */
 export interface ClusterExplanation {
   readonly name: string;
   /** Absent for a context whose geo tag is unknown. */
@@ -74,23 +67,46 @@ export async function readHostReport(
   opened: OpenedClusters,
   request: HostRequest,
 ): Promise<HostReport> {
-  if (opened.playground !== undefined)
-    return playgroundReport(runtime, { ...opened, playground: opened.playground }, request);
   const { host } = request;
-  const view = await readFleet(runtime, clusterSources(opened));
+  const { playground } = opened;
+  const [view, live] = await Promise.all([
+    readFleet(runtime, clusterSources(opened), playground && { timeoutMs: playgroundTimeoutMs }),
+    Promise.all(
+      (playground?.clusters ?? []).map(
+        async (each) => [each.name, await liveDetails(runtime, each, host)] as const,
+      ),
+    ).then((entries) => new Map(entries)),
+  ]);
   const detail = await view.host(host);
-  const { answer, reason, groups, knownHosts } = detail;
-  const clusters = await publishedClusters(view.fleet(), detail, request);
+  const published = await publishedClusters(view.fleet(), detail, { ...request, playground });
+  const clusters = published.map((cluster) => withOperator(cluster, live.get(cluster.name)));
   const isRead = clusters.some(({ unreachable }) => unreachable === undefined);
+  const knownHosts = playground === undefined ? detail.knownHosts : knownHostsOf(clusters);
+  // An operator also knows the names of ACME challenges and plain DNSEndpoints.
+  const isOtherName = isRead && detail.row === undefined && knownHosts === undefined;
+  const problems = detail.problems.filter(
+    ({ reason }) => reason === "AnswersDiffer" || reason === "DuplicateGeoTag",
+  );
   return {
     host,
-    answer,
-    reason,
-    groups,
+    answer: isOtherName ? `${host} is not load balanced` : detail.answer,
+    reason: detail.reason,
+    groups: detail.groups,
     ...(isRead && knownHosts && { knownHosts }),
     clusters,
-    ...differencesOf(detail),
+    ...(problems.length > 0 && { problems }),
   };
+}
+
+/** @param live the result of `liveDetails`. Absent for a real cluster. */
+function withOperator(
+  cluster: ClusterExplanation,
+  live: Explanation | string | undefined,
+): ClusterExplanation {
+  if (live === undefined) return cluster;
+  const { explanation, failed: _failed, ...rest } = cluster;
+  if (typeof live === "string") return { ...rest, unreachable: live };
+  return { ...cluster, explanation: explanation === undefined ? live : withLiveDetails(explanation, live) };
 }
 
 /** The hosts that the reachable operators list instead, if none of them knows the host. */
@@ -104,7 +120,7 @@ export function knownHostsOf(clusters: readonly ClusterExplanation[]): readonly 
 async function publishedClusters(
   fleet: Fleet,
   detail: HostDetail,
-  { host, query }: HostRequest,
+  { host, query, playground }: HostRequest & { readonly playground: FleetFile | undefined },
 ): Promise<readonly ClusterExplanation[]> {
   const problemsOf = (name: string): readonly Problem[] =>
     fleet.problems.filter(({ cluster }) => cluster === name);
@@ -112,7 +128,7 @@ async function publishedClusters(
     const { name, state, stateReason } = cluster;
     const stateText = stateWithRemedy(cluster, fleet);
     // A DNS server keeps answering without its API server, and its peers know its address.
-    const server = dnsServerOf(cluster, host);
+    const server = dnsServerOf(cluster, host, playground);
     const common = { name, geoTag: name, answers: await query(server) };
     if (state === "unread") return common.answers.length === 0 ? [] : [{ ...common, problem: stateReason }];
     if (state === "failed") return [{ ...common, unreachable: stateText, failed: true }];
@@ -133,39 +149,4 @@ async function publishedClusters(
     };
   });
   return [...(await Promise.all(fleet.clusters.map(explain))).flat(), ...unmatched];
-}
-
-async function playgroundReport(
-  runtime: Runtime,
-  opened: OpenedClusters & { readonly playground: FleetFile },
-  { host, query }: HostRequest,
-): Promise<HostReport> {
-  const clusters = await Promise.all(
-    opened.playground.clusters.map(async (cluster): Promise<ClusterExplanation> => {
-      const [fromOperator, answers] = await Promise.all([
-        fetchExplanation(runtime, cluster, host),
-        query(cluster.dns),
-      ]);
-      return { name: cluster.name, geoTag: cluster.geoTag, ...fromOperator, answers };
-    }),
-  );
-  const withHost = clusters.flatMap(({ name, geoTag: cluster = name, explanation }) =>
-    explanation === undefined || explanation.knownHosts !== undefined ? [] : [{ cluster, explanation }],
-  );
-  const knownHosts = knownHostsOf(clusters);
-  const wildcard = withHost[0]?.explanation.wildcard;
-  const subject = wildcard === undefined ? host : `${host} (wildcard ${wildcard})`;
-  const report = { host, ...hostHeadline(subject, withHost), ...(knownHosts && { knownHosts }), clusters };
-  const isLacking = clusters.some(({ explanation }) => explanation?.knownHosts !== undefined);
-  if (report.groups.length + Number(isLacking) < 2) return report;
-  // Only the published state shows whether a difference has lasted.
-  const view = await readFleet(runtime, clusterSources(opened));
-  return { ...report, ...differencesOf(await view.host(host)) };
-}
-
-function differencesOf(detail: HostDetail): Pick<HostReport, "problems"> {
-  const problems = detail.problems.filter(
-    ({ reason }) => reason === "AnswersDiffer" || reason === "DuplicateGeoTag",
-  );
-  return problems.length === 0 ? {} : { problems };
 }

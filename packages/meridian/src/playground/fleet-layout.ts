@@ -20,7 +20,7 @@ export interface ClusterPlace {
   readonly name: string;
   readonly geoTag: string;
   readonly apiServer: Endpoint;
-  /** The operator's HTTPS endpoint, which `meridian explain` queries. */
+  /** The operator's HTTPS endpoint, from which `meridian explain` gets live details. */
   readonly operator: Endpoint;
   readonly dns: Endpoint;
   /** Metrics and health checks, over plain HTTP. */

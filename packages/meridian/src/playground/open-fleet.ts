@@ -1,7 +1,7 @@
 import { readFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
-import { KubeClient, clientFromKubeconfig, connectionFromKubeconfig } from "@meridian/controller";
-import { decodeText, type HttpClient, type Runtime } from "@meridian/runtime";
+import { KubeClient, clientFromKubeconfig } from "@meridian/controller";
+import { decodeText, type Runtime } from "@meridian/runtime";
 import { lockHolder } from "../data-folder/folder-lock.ts";
 import { readTextIfPresent } from "../data-folder/private-file.ts";
 import { MeridianError } from "../meridian-error.ts";
@@ -23,18 +23,4 @@ export async function openFleet(folder: string): Promise<FleetFile> {
 
 export async function clusterClient(runtime: Runtime, cluster: FleetFileCluster): Promise<KubeClient> {
   return clientFromKubeconfig(runtime, decodeText(await readFile(cluster.kubeconfig)));
-}
-
-/** An HTTP client for the operator's endpoint, and the bearer token to send. */
-export async function operatorClient(
-  runtime: Runtime,
-  cluster: FleetFileCluster,
-): Promise<{ readonly http: HttpClient; readonly token: string }> {
-  const { tls, token = "" } = connectionFromKubeconfig(
-    runtime,
-    decodeText(await readFile(cluster.kubeconfig)),
-  );
-  const settings = tls !== undefined && "current" in tls ? await tls.current() : tls;
-  const http = runtime.network.httpClient({ origin: cluster.operator, tls: settings });
-  return { http, token };
 }
