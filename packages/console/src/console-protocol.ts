@@ -81,6 +81,8 @@ export interface DnsAnswer {
   readonly server?: string;
   /** `data`, or why there are no addresses, such as `no records` or `no answer (timeout)`. */
   readonly outcome: string;
+  /** Set if the server sent no valid response in time. */
+  readonly timedOut?: true;
   readonly addresses: readonly string[];
   readonly ttl?: number;
   /** The scope prefix length that the server returned for the client subnet. */

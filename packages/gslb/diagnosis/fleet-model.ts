@@ -247,6 +247,8 @@ export interface TimelineEntry {
   readonly reason: string;
   readonly message: string;
   readonly count: number;
+  /** The message of `ClustersChanged` in parts. All clusters report the same `what`, but each has its own `why`. */
+  readonly change?: { readonly host: string; readonly what: string; readonly why: string };
 }
 
 /** A drain or an undrain to preview. */

@@ -64,6 +64,15 @@ function picksByAddress(
   // A context that is not matched to a geo tag may not be in the fleet.
   const ownerOfRest =
     unread.length === 1 && unread[0]!.isNamedByContext !== true ? unread[0]!.name : unknownCluster;
+  return picksByOwner(answer, owned, ownerOfRest);
+}
+
+/** Splits an answer by the clusters that are known to have its addresses. */
+export function picksByOwner(
+  answer: FamilyTargets,
+  owned: readonly { readonly geoTag: string; readonly targets: readonly string[] }[],
+  ownerOfRest: string,
+): Picks {
   const rest = [...answer.A, ...answer.AAAA].filter(
     (address) => !owned.some(({ targets }) => targets.includes(address)),
   );

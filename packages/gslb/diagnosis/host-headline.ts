@@ -1,10 +1,10 @@
-import { hasTargets, type FamilyTargets } from "../src/decide/address-family.ts";
+import { hasTargets, noTargets, type FamilyTargets } from "../src/decide/address-family.ts";
 import { strategyKind } from "../src/decide/policy/strategy-table.ts";
 import { fallbackText, type Reason, type ReasonRule } from "../src/decide/strategy.ts";
 import { groupBy } from "../src/text/group-by.ts";
 import { listed, listedAre } from "../src/text/phrases.ts";
 import type { AnswerGroup, HostDetail, PublishedExplanation } from "./fleet-model.ts";
-import { pickedClusters, unknownCluster, type Picks } from "./host-answers.ts";
+import { pickedClusters, picksByOwner, unknownCluster, type Picks } from "./host-answers.ts";
 import { answeredPicks } from "./shares.ts";
 
 /** One cluster's explanation of a host. */
@@ -69,7 +69,7 @@ function targetsOf({ dns }: PublishedExplanation): FamilyTargets {
   return { A: recordsOf("A"), AAAA: recordsOf("AAAA") };
 }
 
-/** Without a decision in effect, or while all clusters are down, the addresses show which clusters are picked. */
+/** For callers that have only explanations, which do not record whose address each answer is. */
 function picksOf({ explanation, picks }: ClusterExplanation, all: readonly ClusterExplanation[]): Picks {
   if (picks !== undefined) return picks;
   const { decision } = explanation;
@@ -77,22 +77,11 @@ function picksOf({ explanation, picks }: ClusterExplanation, all: readonly Clust
     { geoTag, targets: local === undefined ? [] : addressesOf(local.targets) },
     ...peers.flatMap((peer) => peer.views.map(({ targets }) => ({ geoTag: peer.geoTag, targets }))),
   ]);
-  const { A, AAAA } = targetsOf(explanation);
-  const ownedBy = (name: string): FamilyTargets => {
-    const isOwn = (address: string): boolean =>
-      owned.some(({ geoTag, targets }) => geoTag === name && targets.includes(address));
-    return { A: A.filter(isOwn), AAAA: AAAA.filter(isOwn) };
-  };
-  const isAllDown = decision?.fallback === "all" || decision?.fallback === "last-healthy";
-  const picked =
-    decision?.held === false && !isAllDown
-      ? decision.picked
-      : owned.map(({ geoTag }) => geoTag).filter((name) => hasTargets(ownedBy(name)));
-  const known = picked.map((name) => [name, ownedBy(name)] as const);
-  // An unhealthy cluster's addresses are only in its own explanation.
-  const isUnowned = (address: string): boolean => !owned.some(({ targets }) => targets.includes(address));
-  const rest = { A: A.filter(isUnowned), AAAA: AAAA.filter(isUnowned) };
-  return new Map(isAllDown ? [...known, [unknownCluster, rest]] : known);
+  const byOwner = picksByOwner(targetsOf(explanation), owned, unknownCluster);
+  // An unhealthy cluster's addresses are only in its own explanation, so some may have no known owner.
+  if (decision?.fallback === "all" || decision?.fallback === "last-healthy") return byOwner;
+  const picked = decision?.held === false ? decision.picked : namedClusters([byOwner]);
+  return new Map(picked.map((name) => [name, byOwner.get(name) ?? noTargets]));
 }
 
 function namedClusters(picks: readonly Picks[]): readonly string[] {
@@ -110,7 +99,9 @@ function reasonsOf(members: readonly ClusterExplanation[]): readonly Reason[] {
   );
   return groupBy(all, ({ reason }) => reason.geoTag)
     .map((group) => (group.find(({ isOwn }) => isOwn) ?? group[0]).reason)
-    .map((reason) => ({ ...reason, text: reason.text.replace(" (this cluster)", "") }))
+    .map(({ predicate, ...reason }) =>
+      predicate === undefined ? reason : { ...reason, text: `${reason.geoTag} ${predicate}` },
+    )
     .sort((a, b) => (a.geoTag < b.geoTag ? -1 : 1));
 }
 
@@ -149,13 +140,13 @@ function reasonText(
   members: readonly [ClusterExplanation, ...ClusterExplanation[]],
   all: readonly ClusterExplanation[],
 ): string {
-  const withGslb = members.filter(({ explanation }) => explanation.health !== undefined);
+  const withGslb = members.filter(({ explanation }) => explanation.gslb !== undefined);
   // A cluster with a decision explains most, and one with a Gslb more than one without.
   const candidates = [...withGslb, ...members];
   const best = candidates.find(({ explanation }) => explanation.decision !== undefined) ?? candidates[0]!;
-  const { decision, strategy, problem, health } = best.explanation;
+  const { decision, strategy, problem, gslb } = best.explanation;
   // For a peer-only host, `problem` says only that there is no Gslb, so its decision is more useful.
-  if (problem !== undefined && (health !== undefined || decision === undefined)) return problem;
+  if (problem !== undefined && (gslb !== undefined || decision === undefined)) return problem;
   if (decision === undefined) {
     if (strategy === undefined) return "the Gslb's spec is invalid, so the previous answer is kept";
     const unhealthy = withGslb.flatMap(({ cluster, explanation }) =>
@@ -167,7 +158,7 @@ function reasonText(
   if (decision.held) return "the previous answer is kept until every peer has been queried";
   const primary = strategy?.primaryGeoTag;
   const hasNoGslb = (geoTag: string): boolean =>
-    all.some(({ explanation }) => explanation.geoTag === geoTag && explanation.health === undefined);
+    all.some(({ explanation }) => explanation.geoTag === geoTag && explanation.gslb === undefined);
   const causes = reasons
     .filter(({ geoTag, rule }) => !routineRules.includes(rule) && (geoTag === primary || !hasNoGslb(geoTag)))
     .map(({ geoTag, text }) => (geoTag === primary ? `the primary ${text}` : text));

@@ -3,8 +3,8 @@ import { nxdomainClusters } from "../src/decide/difference.ts";
 import type { PublishedPolicy } from "../src/decide/policy/published-policy.ts";
 import { parametersOf } from "../src/decide/policy/strategy-table.ts";
 import type { Reason, ReasonRule } from "../src/decide/strategy.ts";
-import { minReadyAnnotation } from "../src/resources/gslb-annotations.ts";
 import { listed, listedAre } from "../src/text/phrases.ts";
+import { isMinReadyCause } from "../src/text/stored-messages.ts";
 import type { ClusterFacts } from "./cluster-facts.ts";
 import { hostDelays } from "./failback-delays.ts";
 import type { HostRole, HostRow } from "./fleet-model.ts";
@@ -35,6 +35,7 @@ export function hostRow(host: string, clusters: readonly ClusterFacts[]): HostRo
   const roles = clusters.map((cluster) => [cluster.name, roleOf(cluster, answers)] as const);
   const { state, ...why } = stateOf(answers, roles, clusters);
   const { [unknownCluster]: _unknown, ...shares } = sharesOf(answers);
+  const isBelowMinReady = answers.some(({ local }) => isMinReadyCause(local.record?.local?.cause));
   const delays = hostDelays(answers);
   return {
     host,
@@ -44,7 +45,7 @@ export function hostRow(host: string, clusters: readonly ClusterFacts[]): HostRo
     shares,
     ...(delays.length > 0 && { delays }),
     ...why,
-    ...(state === "down" && answers.some(isBelowMinReady) && { belowMinReady: true }),
+    ...(state === "down" && isBelowMinReady && { belowMinReady: true }),
     ...(answers[0]!.cluster.state !== "reachable" && { stale: true }),
   };
 }
@@ -108,10 +109,6 @@ function stateOf(
   const avoided = notes("drained", "deferred");
   if (broken.length + avoided.length === 0) return { state: "ok" };
   return { state: broken.length > 0 ? "degraded" : "diverted", note: [...broken, ...avoided].join("; ") };
-}
-
-function isBelowMinReady({ local: { record } }: Answer): boolean {
-  return record?.local?.cause?.includes(minReadyAnnotation) === true;
 }
 
 function strategyText(policy: PublishedPolicy | undefined): string {

@@ -12,6 +12,7 @@ import { addressObject } from "../src/references/reference-target.ts";
 import type { DnsEndpoint } from "../src/resources/dns-endpoint.ts";
 import type { ServiceHealthPolicy, Gslb } from "../src/resources/gslb.ts";
 import { parseDecisions } from "../src/status/decision-annotation.ts";
+import { hostsIn } from "../src/text/stored-messages.ts";
 import type { PublishedExplanation } from "./fleet-model.ts";
 
 /** What one cluster's Gslb and DNSEndpoint say about a host. */
@@ -134,13 +135,6 @@ function lastWriteOf({ metadata }: DnsEndpoint): number | undefined {
   return times.length === 0 ? undefined : Math.max(...times);
 }
 
-/** The hosts that a message names, or all if it names none or only some. */
-function namedHosts(hosts: readonly string[], message: string): readonly string[] {
-  const words = new Set(message.toLowerCase().split(/[\s,;:]+/));
-  const named = hosts.filter((host) => words.has(host));
-  return named.length === 0 || words.has("more") ? hosts : named;
-}
-
 function byHost<T>(entries: readonly (readonly [string, T])[]): ReadonlyMap<string, T> {
   return new Map(entries.map(([host, value]) => [canonicalName(host), value]));
 }
@@ -170,7 +164,7 @@ function faultsOf({ metadata, status }: Gslb, healths: ReadonlyMap<string, strin
     message,
     hosts:
       type === "AnswersAgree"
-        ? namedHosts(hosts, message)
+        ? hostsIn(message, hosts)
         : type === "Healthy" && unhealthy.length > 0
           ? unhealthy
           : hosts,

@@ -3,6 +3,7 @@ import { isGeoTagConflict, namedHostsMax } from "../src/decide/difference.ts";
 import { minReadyAnnotation } from "../src/resources/gslb-annotations.ts";
 import { groupBy } from "../src/text/group-by.ts";
 import { counted } from "../src/text/phrases.ts";
+import { differenceIn } from "../src/text/stored-messages.ts";
 import type { ClusterFacts } from "./cluster-facts.ts";
 import { differenceProblems, geoTagProblems } from "./difference-problems.ts";
 import { flappingProblem } from "./flapping.ts";
@@ -113,16 +114,13 @@ export function gslbProblems(
     const { gslb, type, reason, message } = group.reduce((a, b) => (b.gslb < a.gslb ? b : a));
     const more = group.length > 1 ? ` (and ${counted(group.length - 1, "more Gslb")})` : "";
     const isSplit = type === "AnswersAgree";
-    // That condition's message ends with the remedy for its cause.
-    const [text, advice] = isSplit ? message.split("; ") : [message];
+    const { text, remedy } = isSplit ? differenceIn(message) : { text: message };
     return {
       severity: isSplit ? "error" : "warning",
       reason: isSplit && !isGeoTagConflict({ cause: reason }) ? "AnswersDiffer" : reason,
       cluster: name,
       message: `Gslb ${gslb} in ${name}: ${text}${more}`,
-      remedy: advice
-        ? `${advice[0]!.toUpperCase()}${advice.slice(1)}.`
-        : (gslbRemedies.get(reason) ?? gslbRemedies.get(type) ?? otherRemedy),
+      remedy: remedy ?? gslbRemedies.get(reason) ?? gslbRemedies.get(type) ?? otherRemedy,
       ...sample(group.flatMap(({ hosts }) => hosts)),
     };
   });

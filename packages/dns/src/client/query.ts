@@ -66,6 +66,7 @@ export class Query {
   readonly #resynced = new Set<string>();
   #hasUnverifiedReply = false;
   #reason: string;
+  #tsigError: string | undefined;
 
   constructor(parts: ClientParts, question: DnsQuestion, deadline: number) {
     this.#parts = parts;
@@ -115,7 +116,8 @@ export class Query {
     }
     signal?.throwIfAborted();
     const unproved = this.#hasUnverifiedReply ? { unproved: true } : {};
-    return refused ?? { state: "unreachable", reason: this.#reason, ...unproved };
+    const tsig = this.#tsigError === undefined ? {} : { tsigError: this.#tsigError };
+    return refused ?? { state: "unreachable", reason: this.#reason, ...unproved, ...tsig };
   }
 
   async #attempt(server: Endpoint): Promise<void> {
@@ -197,10 +199,12 @@ export class Query {
       case "unproved":
         this.#hasUnverifiedReply = true;
         this.#reason = verificationErrorText(checked);
+        this.#tsigError = checked.error;
         return "invalid";
       case "badTime":
         this.#parts.memory.takeTime(server, checked.serverSeconds);
         this.#reason = "clock skew between this host and the server (TSIG BADTIME)";
+        this.#tsigError = "BADTIME";
         return "badTime";
       case "verified": {
         const message = tryParseMessage(checked.message);

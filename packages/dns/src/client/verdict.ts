@@ -41,6 +41,8 @@ export interface Unreachable {
   readonly reason: string;
   /** True if responses to a signed query arrived, but none passed TSIG verification. */
   readonly unproved?: boolean;
+  /** The TSIG error in the last rejected response, such as `BADKEY`. It may be forged. */
+  readonly tsigError?: string;
 }
 
 /** The result of a query. An unreachable server is never reported as an empty answer. */

@@ -1,10 +1,10 @@
 import { isApiError, type ApiError, type KubeClient, type RequestOptions } from "@meridian/controller";
 import type { SeriesEvent } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
-import { permissionsIn } from "../../src/fleet/permission-events.ts";
 import type { Unreadable } from "../../src/resources/json-shape.ts";
 import { parseClusterState, type ClusterState } from "../../src/state/cluster-state.ts";
 import { isOlderOperator } from "../../src/state/leader-lease.ts";
+import { permissionsIn } from "../../src/text/stored-messages.ts";
 import { ClusterObjects } from "./cluster-objects.ts";
 import { isServerError } from "./collection.ts";
 import { newestPermissionEvent } from "./events.ts";

@@ -2,6 +2,7 @@ import type { KubeClient, RequestOptions } from "@meridian/controller";
 import { seriesEventType, type SeriesEvent } from "@meridian/kube";
 import { missingPermissionsReason } from "../../src/fleet/permission-events.ts";
 import { fleetStateName } from "../../src/state/cluster-state.ts";
+import { clusterChangeIn } from "../../src/text/stored-messages.ts";
 import type { TimelineEntry } from "../fleet-model.ts";
 import type { HostLookup } from "./host-lookups.ts";
 
@@ -19,17 +20,16 @@ export async function hostEvents({
   // Last written first, which orders Events of the same millisecond. Their names end randomly.
   return items
     .toSorted((a, b) => Number(b.metadata.resourceVersion) - Number(a.metadata.resourceVersion) || 0)
-    .filter(
-      ({ reason, note }) => reason !== "ClustersChanged" || note?.toLowerCase().startsWith(`${local.host} `),
-    )
-    .map((event) => ({
+    .map((event): TimelineEntry => ({
       at: eventTime(event),
       cluster,
       type: event.type === "Warning" ? "Warning" : "Normal",
       reason: event.reason ?? "",
       message: event.note ?? "",
       count: event.series?.count ?? event.deprecatedCount ?? 1,
-    }));
+      ...(event.reason === "ClustersChanged" && { change: clusterChangeIn(event.note ?? "") }),
+    }))
+    .filter(({ change }) => change === undefined || change.host === local.host);
 }
 
 /** The operator's newest Event about missing permissions. `undefined` if there is none, or if the list fails. */

@@ -86,6 +86,8 @@ export interface ExplainedPeer {
   readonly geoTag: string;
   /** The peer's DNS servers as `address:port`, in the order in which they are queried. */
   readonly servers: readonly string[];
+  /** The cluster that relays the views, if the peer does not answer directly. Only the operator reports it. */
+  readonly via?: string;
   /** Absent if heartbeats are disabled. */
   readonly heartbeat?: {
     readonly state: "unknown" | "alive" | "suspect" | "dead" | "restarting";

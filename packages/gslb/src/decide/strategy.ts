@@ -83,6 +83,8 @@ export interface Reason {
   readonly rule: ReasonRule;
   /** A human-readable explanation. */
   readonly text: string;
+  /** For the deciding cluster: `text` without its subject, which is "eu (this cluster)". */
+  readonly predicate?: string;
   /** When a drain or a failback delay ends, in ISO 8601, if that is known. */
   readonly until?: string;
 }
@@ -119,7 +121,7 @@ export interface Decision {
  * that also has IPv6. The exception is a family that a deferral would remove from the answer: see `lastResortOf`.
  */
 export function decide(input: DecideInput): Decision {
-  const { strategy, deferrals = [], fallback } = input;
+  const { strategy, self, deferrals = [], fallback } = input;
   const candidates = candidatesOf(input).map((candidate) => withDeferral(candidate, deferrals));
   const healthy = candidates.filter(({ serves }) => serves);
   const picked = mostPreferred(healthy, strategy);
@@ -132,11 +134,17 @@ export function decide(input: DecideInput): Decision {
     if (lastResort?.clusters.includes(candidate) === true) {
       const { family } = lastResort;
       targets.set(geoTag, { ...noTargets, [family]: candidate.targets[family] });
-      reasons.push({ geoTag, picked: true, family, ...lastResortReason(candidate, family) });
+      reasons.push({
+        geoTag,
+        picked: true,
+        family,
+        ...worded(geoTag, self, lastResortReason(candidate, family)),
+      });
     } else {
       const isPicked = picked.includes(candidate);
       if (isPicked) targets.set(geoTag, candidate.targets);
-      reasons.push({ geoTag, picked: isPicked, ...reasonOf(candidate, { strategy, candidates, picked }) });
+      const grounds = reasonOf(candidate, { strategy, candidates, picked });
+      reasons.push({ geoTag, picked: isPicked, ...worded(geoTag, self, grounds) });
     }
   }
   return picked.length === 0 && fallback !== undefined
@@ -197,7 +205,8 @@ export interface Candidate {
   readonly deferral?: Deferral;
   readonly targets: FamilyTargets;
   readonly rule: ReasonRule;
-  readonly text: string;
+  /** Completes a sentence about the cluster, such as "is healthy". */
+  readonly predicate: string;
 }
 
 /** All clusters, sorted by geo tag. */
@@ -216,20 +225,16 @@ export function candidatesOf(input: DecideInput): Candidate[] {
 }
 
 function localCandidate(geoTag: string, local: LocalTargets): Candidate {
-  if (local.isPeerOnly === true)
-    return excluded(geoTag, "LocalWithoutAddress", `${geoTag} (this cluster) has no Gslb for the host`);
+  if (local.isPeerOnly === true) return excluded(geoTag, "LocalWithoutAddress", "has no Gslb for the host");
   if (!local.healthy) {
     const state =
       local.cause === undefined ? "has no healthy backend" : `is unhealthy because ${local.cause}`;
-    return excluded(geoTag, "LocalUnhealthy", `${geoTag} (this cluster) ${state}`);
+    return excluded(geoTag, "LocalUnhealthy", state);
   }
   // Peers see no targets for this cluster and skip it. It must skip itself too, so that all clusters pick the same.
-  if (!hasTargets(local.targets)) {
-    const text = `${geoTag} (this cluster) is healthy but has no address to publish`;
-    return excluded(geoTag, "LocalWithoutAddress", text);
-  }
-  const text = `${geoTag} (this cluster) is healthy`;
-  return { geoTag, serves: true, targets: local.targets, rule: "LocalHealthy", text };
+  if (!hasTargets(local.targets))
+    return excluded(geoTag, "LocalWithoutAddress", "is healthy but has no address to publish");
+  return { geoTag, serves: true, targets: local.targets, rule: "LocalHealthy", predicate: "is healthy" };
 }
 
 function peerCandidate(geoTag: string, views: readonly PeerView[]): Candidate {
@@ -237,23 +242,23 @@ function peerCandidate(geoTag: string, views: readonly PeerView[]): Candidate {
   const served = views.filter((view) => usableTargets(view).length > 0);
   if (served.length > 0) {
     const held = served.every((view) => view.state === "unreachable");
-    const text = held
-      ? `${geoTag} is unreachable (${served[0]!.verdict}) but still within splitBrainThresholdSeconds`
-      : `${geoTag} reports healthy targets`;
-    return { geoTag, serves: true, targets, rule: held ? "PeerHeld" : "PeerFresh", text };
+    const predicate = held
+      ? `is unreachable (${served[0]!.verdict}) but still within splitBrainThresholdSeconds`
+      : "reports healthy targets";
+    return { geoTag, serves: true, targets, rule: held ? "PeerHeld" : "PeerFresh", predicate };
   }
   const viewIn = (state: PeerView["state"]) => views.find((view) => view.state === state);
   const empty = viewIn("empty");
   if (empty !== undefined)
-    return excluded(geoTag, "PeerEmpty", `${geoTag} reports no healthy targets (${empty.verdict})`);
+    return excluded(geoTag, "PeerEmpty", `reports no healthy targets (${empty.verdict})`);
   const failed = viewIn("expired") ?? viewIn("unreachable");
   if (failed === undefined || viewIn("unknown") !== undefined)
-    return excluded(geoTag, "PeerUnknown", `${geoTag} has not been queried yet`);
-  return excluded(geoTag, "PeerUnreachable", `${geoTag} is unreachable (${failed.verdict})`);
+    return excluded(geoTag, "PeerUnknown", "has not been queried yet");
+  return excluded(geoTag, "PeerUnreachable", `is unreachable (${failed.verdict})`);
 }
 
-function excluded(geoTag: string, rule: ReasonRule, text: string): Candidate {
-  return { geoTag, serves: false, targets: noTargets, rule, text };
+function excluded(geoTag: string, rule: ReasonRule, predicate: string): Candidate {
+  return { geoTag, serves: false, targets: noTargets, rule, predicate };
 }
 
 function familiesOf(views: readonly PeerView[]): FamilyTargets {
@@ -310,23 +315,35 @@ interface Selection {
   readonly picked: readonly Candidate[];
 }
 
-type RuleAndText = Pick<Reason, "rule" | "text" | "until">;
+type Grounds = Pick<Candidate, "rule" | "predicate"> & Pick<Reason, "until">;
 
-function deferralReason({ text }: Candidate, deferral: Deferral, suffix: string): RuleAndText {
-  const end = deferral.until === undefined ? {} : { until: formatTime(deferral.until) };
-  return { rule: deferral.rule, text: `${text} but ${deferral.text}${suffix}`, ...end };
+function worded(
+  geoTag: string,
+  self: string,
+  { rule, predicate, until }: Grounds,
+): Omit<Reason, "geoTag" | "picked"> {
+  const words =
+    geoTag === self
+      ? { text: `${geoTag} (this cluster) ${predicate}`, predicate }
+      : { text: `${geoTag} ${predicate}` };
+  return until === undefined ? { rule, ...words } : { rule, ...words, until };
 }
 
-function lastResortReason(candidate: Candidate, family: AddressFamily): RuleAndText {
-  const { deferral, text } = candidate;
+function deferralReason({ predicate }: Candidate, deferral: Deferral, suffix: string): Grounds {
+  const end = deferral.until === undefined ? {} : { until: formatTime(deferral.until) };
+  return { rule: deferral.rule, predicate: `${predicate} but ${deferral.text}${suffix}`, ...end };
+}
+
+function lastResortReason(candidate: Candidate, family: AddressFamily): Grounds {
+  const { deferral, predicate } = candidate;
   const use = `is used only for ${family} records, because the preferred clusters have none`;
   return deferral === undefined
-    ? { rule: "PrimaryUnavailable", text: `${text} and ${use}` }
+    ? { rule: "PrimaryUnavailable", predicate: `${predicate} and ${use}` }
     : deferralReason(candidate, deferral, `, and ${use}`);
 }
 
-function reasonOf(candidate: Candidate, selection: Selection): RuleAndText {
-  const { serves, deferral, rule, text } = candidate;
+function reasonOf(candidate: Candidate, selection: Selection): Grounds {
+  const { serves, deferral, rule, predicate } = candidate;
   const { strategy, picked } = selection;
   if (deferral !== undefined && serves) {
     const suffix = picked.includes(candidate) ? ", and is used only because no other cluster can be" : "";
@@ -334,26 +351,29 @@ function reasonOf(candidate: Candidate, selection: Selection): RuleAndText {
   }
   return serves && strategy.type === "failover"
     ? failoverReason(candidate, strategy, selection)
-    : { rule, text };
+    : { rule, predicate };
 }
 
 function failoverReason(
   candidate: Candidate,
   { primaryGeoTag: primary, order }: Extract<Strategy, { readonly type: "failover" }>,
   { candidates, picked }: Selection,
-): RuleAndText {
-  const { geoTag, text } = candidate;
-  if (geoTag === primary) return { rule: "Primary", text: `${text} and is the primary` };
+): Grounds {
+  const { geoTag, predicate } = candidate;
+  if (geoTag === primary) return { rule: "Primary", predicate: `${predicate} and is the primary` };
   if (!picked.includes(candidate)) {
     const first = picked[0]!.geoTag;
     const preferred =
       first === primary ? `the primary ${primary}` : `${first}, earlier in the failover order,`;
-    return { rule: "NotPrimary", text: `${text} and is on standby while ${preferred} is available` };
+    return {
+      rule: "NotPrimary",
+      predicate: `${predicate} and is on standby while ${preferred} is available`,
+    };
   }
   const place = order?.includes(geoTag) === true ? ", as the next in the failover order," : "";
   return {
     rule: "PrimaryUnavailable",
-    text: `${text} and is used${place} because ${whyNoPrimary(primary, candidates)}`,
+    predicate: `${predicate} and is used${place} because ${whyNoPrimary(primary, candidates)}`,
   };
 }
 

@@ -45,8 +45,3 @@ export async function reportMissingPermissions(
     );
   }
 }
-
-/** The permissions that such an Event's message lists. */
-export function permissionsIn(message: string | undefined): readonly string[] {
-  return message?.replace(/^[^:]*: /, "").split(", ") ?? [];
-}

@@ -12,6 +12,7 @@ import { recordDecisions, type LatestPlan } from "../decide/record-decisions.ts"
 import type { PeerSession } from "../peers/peer-session.ts";
 import { addressObject } from "../references/reference-target.ts";
 import type { Gslb } from "../resources/gslb.ts";
+import { omitUndefined } from "../resources/omit-undefined.ts";
 
 export interface ExplainFacts {
   readonly host: string;
@@ -32,7 +33,7 @@ export interface ExplainFacts {
   /** The current peer views, which may be newer than those behind the latest plan. */
   readonly views: readonly PeerView[];
   readonly sessions: readonly (Pick<PeerSession, "geoTag" | "servers"> &
-    Partial<Pick<PeerSession, "heartbeat">>)[];
+    Partial<Pick<PeerSession, "heartbeat" | "contact">>)[];
   /** When each flapping cluster is expected to be trusted again. */
   readonly dampedUntil?: ReadonlyMap<string, number> | undefined;
   readonly zone: Zone | undefined;
@@ -65,6 +66,7 @@ export function explain(facts: ExplainFacts): Explanation {
     peers: facts.sessions.map((session) => ({
       geoTag: session.geoTag,
       servers: session.servers.map(formatEndpoint),
+      ...omitUndefined({ via: session.contact?.via }),
       ...explainedHeartbeat(session, facts.dampedUntil?.get(session.geoTag)),
     })),
     views: facts.views.map((view) => viewAt(view, threshold, facts.now)),

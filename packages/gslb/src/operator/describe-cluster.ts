@@ -6,6 +6,7 @@ import { addressesOf } from "../delegation/discovery/dns-server-entries.ts";
 import type { PeerSession } from "../peers/peer-session.ts";
 import { omitUndefined } from "../resources/omit-undefined.ts";
 import type { ClusterState, PeerLinkState, ZoneState } from "../state/cluster-state.ts";
+import { isNoResponse } from "../text/stored-messages.ts";
 import type { OperatorOptions } from "./options.ts";
 import type { Sources } from "./sources.ts";
 
@@ -101,8 +102,4 @@ function describeLink(
     .map((server) => 60 * Math.round(dnsClient.clockOffsetSeconds(server) / 60))
     .find((skew) => skew !== 0);
   return { ...described, ...omitUndefined({ via: contact.via, mode, clockSkewSeconds, transferFailure }) };
-}
-
-function isNoResponse(reason: string | undefined): reason is string {
-  return /^(no response|query timed out|the last query failed)/.test(reason ?? "");
 }

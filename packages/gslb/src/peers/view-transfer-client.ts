@@ -398,7 +398,7 @@ function authenticationIn(responses: SerialResponses): PeerAuthentication | unde
   const { signed, unsigned } = responses;
   if (isSigned(responses)) return "authenticated";
   if (signed?.state !== "unreachable") return unsigned?.state === "answered" ? "unsigned" : undefined;
-  const error = (["BADKEY", "BADSIG", "BADTIME"] as const).find((code) => signed.reason.includes(code));
+  const error = (["BADKEY", "BADSIG", "BADTIME"] as const).find((code) => code === signed.tsigError);
   return error ?? (signed.unproved === true ? "unsigned" : undefined);
 }
 

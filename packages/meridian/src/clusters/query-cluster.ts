@@ -43,6 +43,7 @@ export async function queryCluster(
     server: formatEndpoint(server),
     outcome: describeVerdict(verdict),
     addresses,
+    ...(verdict.state === "unreachable" && { timedOut: true }),
     ...(record && { ttl: record.ttl }),
     ...(answered?.subnetScope !== undefined && { scope: answered.subnetScope }),
   };

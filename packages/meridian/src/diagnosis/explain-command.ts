@@ -111,8 +111,8 @@ async function servedAnswer(
   endpoint: Endpoint | undefined,
   query: ClusterQuery,
 ): Promise<ServedAnswer> {
-  const { outcome, addresses, server } = await queryCluster(dnsClient, endpoint, query);
-  return { type: query.type, said: outcome, addresses, client: query.clientAddress, server };
+  const { outcome, timedOut, addresses, server } = await queryCluster(dnsClient, endpoint, query);
+  return { type: query.type, said: outcome, timedOut, addresses, client: query.clientAddress, server };
 }
 
 function exitCode({ clusters, knownHosts }: HostReport, isPlayground: boolean): number {

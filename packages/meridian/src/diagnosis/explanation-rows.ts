@@ -144,10 +144,9 @@ function peerTexts(peer: ExplainedPeer, now: number): readonly string[] {
         ? ""
         : `, unreachable for ${durationText(now - Date.parse(view.unreachableSince))}`;
     const servers = peer.servers.length === 0 ? "no known server" : `queried at ${peer.servers.join(", ")}`;
-    // For these states, the verdict already names the server.
-    const where = view.state === "fresh" || view.state === "empty" ? "" : `; ${servers}`;
-    const isFamilyEvident = view.state === "fresh" || view.verdict.includes(` ${view.family} record`);
-    const family = isFamilyEvident ? "" : `${view.family}, `;
+    // The verdict on an answer already names the server, and the record type if that matters.
+    const isAnswered = view.state === "fresh" || view.state === "empty";
+    const [family, where] = isAnswered ? ["", ""] : [`${view.family}, `, `; ${servers}`];
     return `${view.state}: ${addressesText(view.targets)} (${family}${view.verdict}${when}${since}${where})`;
   });
 }

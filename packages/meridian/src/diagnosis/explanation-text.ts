@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from "node:util";
 import type { ExplainedPeer } from "@meridian/gslb";
 import type { AnswerGroup } from "@meridian/gslb/diagnosis";
 import { textTable } from "../cli/text-table.ts";
+import { noSuchName } from "../playground/probe.ts";
 import { decisionRows, inputRows, peerRows, type Row } from "./explanation-rows.ts";
 import type { ClusterExplanation, HostReport } from "./host-report.ts";
 
@@ -61,10 +62,9 @@ function sharedPart(cluster: ClusterExplanation, group: AnswerGroup | undefined)
   return { ...cluster, explanation: { ...explanation, ...neutral, peers: peers.filter(needsAttention) } };
 }
 
-function needsAttention({ views, heartbeat }: ExplainedPeer): boolean {
+function needsAttention({ views, via, heartbeat }: ExplainedPeer): boolean {
   const isCurrent = views.every(({ state }) => state === "fresh" || state === "empty");
-  const isRelayed = views.some(({ verdict }) => verdict.includes(" through "));
-  return !isCurrent || isRelayed || heartbeat?.state === "restarting" || heartbeat?.flapping === true;
+  return !isCurrent || via !== undefined || heartbeat?.state === "restarting" || heartbeat?.flapping === true;
 }
 
 function clusterRows(
@@ -79,10 +79,10 @@ function clusterRows(
   }: ClusterExplanation,
   now: number,
 ): readonly Row[] {
-  const rows = answers.map(({ client, type, addresses, said, server }): Row => {
+  const rows = answers.map(({ client, type, addresses, said, server, timedOut }): Row => {
     // `said` is part of the JSON output, so it keeps its wording.
-    const outcome = said === "no such name" ? "NXDOMAIN" : said;
-    const from = server !== undefined && said.startsWith("no answer") ? ` from ${server}` : "";
+    const outcome = said === noSuchName ? "NXDOMAIN" : said;
+    const from = timedOut ? ` from ${server}` : "";
     return [
       client === undefined ? "answer" : `for ${client}`,
       `${type} ${addresses.join(" ") || outcome}${from}`,

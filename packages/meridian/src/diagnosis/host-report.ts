@@ -13,6 +13,8 @@ export interface ServedAnswer {
   readonly type: "A" | "AAAA";
   /** `data`, or why there are no addresses. */
   readonly said: string;
+  /** Set if the server sent no valid response in time. */
+  readonly timedOut?: true | undefined;
   readonly addresses: readonly string[];
   /** The DNS server, as `address:port`. */
   readonly server?: string | undefined;

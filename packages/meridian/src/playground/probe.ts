@@ -66,10 +66,12 @@ export async function queryAddresses(
   };
 }
 
+export const noSuchName = "no such name";
+
 export function describeVerdict(verdict: Verdict): string {
   switch (verdict.state) {
     case "answered":
-      if (verdict.outcome === "nxdomain") return "no such name";
+      if (verdict.outcome === "nxdomain") return noSuchName;
       return verdict.outcome === "nodata" ? "no records" : verdict.outcome;
     case "refused":
       return verdict.rcode;

@@ -1,4 +1,5 @@
 import { findCondition } from "@meridian/kube";
+import { reportsPolicyOf } from "../../text/stored-messages.ts";
 import type { GslbPolicy } from "../gslb-policy.ts";
 import type { GslbSnapshot } from "../gslb-snapshot.ts";
 import type { HostPlan } from "../host-plan.ts";
@@ -34,7 +35,7 @@ export function policyDifference(
       if (withoutNamespace(policyText) === ownText && policyTtl === policy.ttlSeconds) continue;
       const settings = differingSettings(policy, policyText, policyTtl);
       if (settings === "") continue;
-      const text = `${peerPhrase(geoTag)} ${settings}`;
+      const text = `peer ${geoTag} has ${settings}`;
       hostsByDifference.set(text, [...(hostsByDifference.get(text) ?? []), host]);
     }
   if (hostsByDifference.size === 0) return undefined;
@@ -66,13 +67,9 @@ export function policiesAgree(
   if (reported === undefined) return undefined;
   // Peers' policies are not persisted, so after a restart a reported peer must answer before it counts as agreeing.
   const isWaiting = hosts.some(({ views }) =>
-    views.some(({ geoTag, asOf }) => asOf === undefined && reported.message.includes(peerPhrase(geoTag))),
+    views.some(({ geoTag, asOf }) => asOf === undefined && reportsPolicyOf(reported.message, geoTag)),
   );
   return isWaiting ? undefined : satisfied("PoliciesAgree", "all reporting peers have the same policy");
-}
-
-function peerPhrase(geoTag: string): string {
-  return `peer ${geoTag} has`;
 }
 
 /** Empty if the policies are the same. */

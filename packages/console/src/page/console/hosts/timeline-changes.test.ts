@@ -12,13 +12,18 @@ const event = (second: number, cluster: string, message: string): TimelineEntry 
   count: 1,
 });
 
+const moved = (second: number, cluster: string, message: string): TimelineEntry => {
+  const [what = "", why = ""] = message.split(": ");
+  return { ...event(second, cluster, message), change: { host: "app", what, why } };
+};
+
 test("reports of one change are grouped, but not a repeated, a different or a much earlier change", () => {
   const changes = changesOf([
-    event(24, "us", "to us: eu reports no targets"),
-    event(23, "eu", "to us: eu is unhealthy"),
-    event(22, "us", "to eu: eu reports targets"),
-    event(21, "eu", "to us: eu is unhealthy"),
-    event(10, "us", "to us: eu is unreachable"),
+    moved(24, "us", "to us: eu reports no targets"),
+    moved(23, "eu", "to us: eu is unhealthy"),
+    moved(22, "us", "to eu: eu reports targets"),
+    moved(21, "eu", "to us: eu is unhealthy"),
+    moved(10, "us", "to us: eu is unreachable"),
   ]);
   assert.deepEqual(
     changes.map((change) => change.map(({ at }) => Date.parse(at) / 1_000)),
@@ -28,9 +33,9 @@ test("reports of one change are grouped, but not a repeated, a different or a mu
 
 test("a cluster's last report is never folded into a change below its previous one", () => {
   const changes = changesOf([
-    event(3, "us", "to all: za reports targets"),
-    event(2, "us", "to eu, us: za reports no targets"),
-    event(1, "eu", "to all: za reports targets"),
+    moved(3, "us", "to all: za reports targets"),
+    moved(2, "us", "to eu, us: za reports no targets"),
+    moved(1, "eu", "to all: za reports targets"),
   ]);
   assert.deepEqual(
     changes.map((change) => change.map(({ at }) => Date.parse(at) / 1_000)),
@@ -40,11 +45,11 @@ test("a cluster's last report is never folded into a change below its previous o
 
 test("a move is shown above its cause, even if a peer reported it first or the times are equal", () => {
   const cause = { ...event(2, "eu", "no ready endpoint"), reason: "Unhealthy" };
-  const move = event(2, "eu", "to us: eu is unhealthy");
+  const move = moved(2, "eu", "to us: eu is unhealthy");
   for (const entries of [
     [cause, move],
     [move, cause],
-    [cause, move, event(1, "us", "to us: eu reports no targets")],
+    [cause, move, moved(1, "us", "to us: eu reports no targets")],
   ])
     assert.deepEqual(
       changesOf(entries).map(([first]) => first!.reason),

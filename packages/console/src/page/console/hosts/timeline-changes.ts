@@ -3,15 +3,6 @@ import type { TimelineEntry } from "@meridian/gslb/diagnosis";
 /** Clusters that report the same thing within this time are taken to report one change. */
 const windowMs = 5_000;
 
-/** Only `ClustersChanged` has the form `what happened: why`, where each cluster words the cause differently. */
-export function splitMessage({ message, reason }: TimelineEntry): {
-  readonly what: string;
-  readonly why?: string;
-} {
-  const colon = reason === "ClustersChanged" ? message.indexOf(": ") : -1;
-  return colon < 0 ? { what: message } : { what: message.slice(0, colon), why: message.slice(colon + 2) };
-}
-
 /** Groups the Events, newest first, in which different clusters report the same change. */
 export function changesOf(entries: readonly TimelineEntry[]): readonly (readonly TimelineEntry[])[] {
   const changes: TimelineEntry[][] = [];
@@ -19,7 +10,7 @@ export function changesOf(entries: readonly TimelineEntry[]): readonly (readonly
     const isSame = (other: TimelineEntry): boolean =>
       other.reason === entry.reason &&
       Date.parse(entry.at) - Date.parse(other.at) <= windowMs &&
-      splitMessage(other).what === splitMessage(entry).what;
+      (other.change?.what ?? other.message) === (entry.change?.what ?? entry.message);
     // Joining an older change would move the report behind one that it supersedes.
     const previous = changes.findLastIndex((each) =>
       each.some(({ cluster, reason }) => cluster === entry.cluster && reason === entry.reason),

@@ -3,7 +3,7 @@ import type { ReactNode } from "react";
 import { time } from "../format.ts";
 import { Panel } from "../panel.tsx";
 import { Status } from "../status.tsx";
-import { changesOf, splitMessage } from "./timeline-changes.ts";
+import { changesOf } from "./timeline-changes.ts";
 
 /** A host's Kubernetes Events from all clusters, newest first. */
 export function Events({ entries, missing }: Timeline): ReactNode {
@@ -32,8 +32,8 @@ export function Events({ entries, missing }: Timeline): ReactNode {
 /** Shows the cluster that reported the change first, and folds the other clusters' reports. */
 function Change({ entries }: { readonly entries: readonly TimelineEntry[] }): ReactNode {
   const [first, ...others] = entries.toReversed();
-  const { at, cluster, count, reason, type } = first!;
-  const { what, why } = splitMessage(first!);
+  const { at, cluster, count, reason, type, message, change } = first!;
+  const { what, why } = change ?? { what: message };
   return (
     <li>
       <time dateTime={at}>{time(at)}</time>

@@ -1,0 +1,47 @@
+import { minReadyAnnotation } from "../resources/gslb-annotations.ts";
+
+// The only decoders of Meridian's own English. Events, conditions and the published state hold these facts only as text,
+// and released versions write and read that text, so its wording must not change.
+
+/** The permissions that a `MissingPermissions` Event lists. */
+export function permissionsIn(message: string | undefined): readonly string[] {
+  return message?.replace(/^[^:]*: /, "").split(", ") ?? [];
+}
+
+/** The parts of a `ClustersChanged` Event, which has the form `HOST is ...: why`. */
+export function clusterChangeIn(message: string): {
+  readonly host: string;
+  readonly what: string;
+  readonly why: string;
+} {
+  const [what = "", ...why] = message.split(": ");
+  return { host: what.split(" ")[0]!.toLowerCase(), what, why: why.join(": ") };
+}
+
+/** The hosts that an `AnswersAgree` message names, or all if it names none or only some. */
+export function hostsIn(message: string, hosts: readonly string[]): readonly string[] {
+  const words = new Set(message.toLowerCase().split(/[\s,;:]+/));
+  const named = hosts.filter((host) => words.has(host));
+  return named.length === 0 || words.has("more") ? hosts : named;
+}
+
+/** The first difference in an `AnswersAgree` message, and its remedy as a sentence. */
+export function differenceIn(message: string): { readonly text: string; readonly remedy?: string } {
+  const [text = "", advice] = message.split("; ");
+  return advice ? { text, remedy: `${advice[0]!.toUpperCase()}${advice.slice(1)}.` } : { text };
+}
+
+/** Whether a `PoliciesAgree` message reports a peer's policy. */
+export function reportsPolicyOf(message: string, geoTag: string): boolean {
+  return message.includes(`peer ${geoTag} has`);
+}
+
+/** Whether the `cause` in a decision record is `meridian/min-ready`. */
+export function isMinReadyCause(cause: string | undefined): boolean {
+  return cause?.includes(minReadyAnnotation) === true;
+}
+
+/** Whether the `reason` of a peer link is a timeout. */
+export function isNoResponse(reason: string | undefined): reason is string {
+  return /^(no response|query timed out|the last query failed)/.test(reason ?? "");
+}
