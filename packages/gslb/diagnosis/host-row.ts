@@ -1,8 +1,9 @@
 import { hasTargets, noTargets } from "../src/decide/address-family.ts";
+import { idleRole } from "../src/decide/cluster-role.ts";
 import { nxdomainClusters } from "../src/decide/difference.ts";
 import type { PublishedPolicy } from "../src/decide/policy/published-policy.ts";
 import { parametersOf } from "../src/decide/policy/strategy-table.ts";
-import type { Reason, ReasonRule } from "../src/decide/strategy.ts";
+import type { Reason } from "../src/decide/strategy.ts";
 import { listed, listedAre } from "../src/text/phrases.ts";
 import { isMinReadyCause } from "../src/text/stored-messages.ts";
 import type { ClusterFacts } from "./cluster-facts.ts";
@@ -12,18 +13,6 @@ import { answersFor, unknownCluster, type Answer } from "./host-answers.ts";
 import { hostDifferences } from "./host-differences.ts";
 import { reportedDifference, type LocalHost } from "./local-hosts.ts";
 import { sharesOf } from "./shares.ts";
-
-/** The role of a cluster that is not in the answer. */
-const roleByRule: Partial<Record<ReasonRule, HostRole>> = {
-  LocalUnhealthy: "unhealthy",
-  LocalWithoutAddress: "unhealthy",
-  PeerEmpty: "unhealthy",
-  PeerUnreachable: "unreachable",
-  PeerUnknown: "unknown",
-  Drained: "drained",
-  FailbackDelay: "deferred",
-  Flapping: "deferred",
-};
 
 /** Gslb conditions that a row's note omits, because its roles show the same per host. */
 const shownAsRoles = ["Healthy", "PeersReachable", "PeersCarry", "AnswersAgree"];
@@ -68,7 +57,8 @@ function roleOf({ name, state, detail, isComplete }: ClusterFacts, answers: read
   const isAbsentIn = ({ record }: LocalHost): boolean =>
     record?.views.some(({ geoTag, carried }) => geoTag === name && carried === false) === true;
   if (own === undefined && locals.some(isAbsentIn)) return "absent";
-  return roleByRule[reason.rule] ?? "standby";
+  const role = idleRole(reason.rule);
+  return role === "delayed" || role === "flapping" ? "deferred" : role;
 }
 
 function stateOf(

@@ -1,23 +1,12 @@
 import { addressFamilies, type AddressFamily } from "./address-family.ts";
+import { idleRole, type ClusterRole } from "./cluster-role.ts";
 import { withoutFailing } from "./health/health-check-plan.ts";
 import type { HostPlan } from "./host-plan.ts";
 import { usableTargets } from "./peer-view.ts";
 import { preferredClusters, type Reason } from "./strategy.ts";
 
-/**
- * A cluster's role in a host's answer.
- *
- * - `serving`: it is in the answer.
- * - `standby`: it is healthy, but another cluster was picked.
- * - `drained`: it is drained, or has weight 0 while another cluster has a positive weight.
- * - `recovering`: it is healthy again, but its failback delay has not passed.
- * - `flapping`: it is reachable again, but has failed too often.
- * - `unhealthy`: it reports no targets.
- * - `unreachable`: it does not answer queries.
- * - `unknown`: it has not been queried yet.
- */
-export type TargetState =
-  "serving" | "standby" | "drained" | "recovering" | "flapping" | "unhealthy" | "unreachable" | "unknown";
+/** The metric label for a role. `drained` includes weight 0 while another cluster has a positive weight. */
+export type TargetState = Exclude<ClusterRole, "delayed"> | "recovering";
 
 export interface ClusterTargets {
   readonly geoTag: string;
@@ -64,27 +53,6 @@ function stateOf(reason: Reason, family: AddressFamily, hasZeroWeight: boolean):
   const { picked, rule } = reason;
   if (picked && reason.family === family) return "serving";
   if (picked && reason.family === undefined) return hasZeroWeight ? "drained" : "serving";
-  switch (rule) {
-    case "Drained":
-      return "drained";
-    case "FailbackDelay":
-      return "recovering";
-    case "Flapping":
-      return "flapping";
-    case "PeerUnknown":
-      return "unknown";
-    case "PeerUnreachable":
-      return "unreachable";
-    case "LocalUnhealthy":
-    case "LocalWithoutAddress":
-    case "PeerEmpty":
-      return "unhealthy";
-    case "LocalHealthy":
-    case "PeerFresh":
-    case "PeerHeld":
-    case "Primary":
-    case "NotPrimary":
-    case "PrimaryUnavailable":
-      return "standby";
-  }
+  const role = idleRole(rule);
+  return role === "delayed" ? "recovering" : role;
 }
