@@ -1,7 +1,7 @@
 import { nxdomainClusters } from "../src/decide/difference.ts";
 import { canonicalName, zoneOf } from "../src/decide/dns-name.ts";
 import { omitUndefined } from "../src/resources/omit-undefined.ts";
-import { listed, listedAre } from "../src/text/phrases.ts";
+import { listed, listedAre, truncatedList } from "../src/text/phrases.ts";
 import type { ClusterFacts } from "./cluster-facts.ts";
 import { differenceProblems } from "./difference-problems.ts";
 import type { HostDetail, HostInCluster, HostRow } from "./fleet-model.ts";
@@ -93,8 +93,7 @@ function whyUnknown(
   if (zones !== undefined && zoneOf(host, zones) === undefined)
     return `this host is not in a zone that the cluster serves (${zones.join(", ") || "none"})`;
   const gslbs = gslbsWithoutHosts();
-  const more = gslbs.length > gslbsMax ? ` and ${gslbs.length - gslbsMax} more` : "";
   if (gslbs.length > 0)
-    return `this host may belong to a Gslb whose hosts are unknown: ${gslbs.slice(0, gslbsMax).join(", ")}${more}`;
+    return `this host may belong to a Gslb whose hosts are unknown: ${truncatedList(gslbs, gslbsMax)}`;
   return isComplete ? "no Gslb has this host" : "none of the Gslbs that could be listed has this host";
 }

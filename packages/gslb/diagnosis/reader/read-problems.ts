@@ -11,6 +11,22 @@ const viewerRemedy = "Ask for the chart's viewer ClusterRole.";
 
 type ReadStatus = Pick<ClusterFacts, "state" | "stateReason"> & { readonly problem?: Problem };
 
+type BrokenReason = "ClusterUnreadable" | "ClusterStale" | "OperatorDown";
+
+/** The status of a cluster whose data is missing or stale. */
+export function brokenStatus(
+  subject: string,
+  {
+    reason,
+    stateReason,
+    remedy,
+  }: { readonly reason: BrokenReason; readonly stateReason: string; readonly remedy: string },
+): Required<ReadStatus> {
+  const state = reason === "ClusterUnreadable" ? "failed" : "stale";
+  const message = `${subject} ${state === "failed" ? "cannot be read" : "has stale data"}: ${stateReason}`;
+  return { state, stateReason, problem: { severity: "error", reason, message, remedy } };
+}
+
 /**
  * Whether a cluster's data is current, and if not, why.
  *
@@ -18,15 +34,8 @@ type ReadStatus = Pick<ClusterFacts, "state" | "stateReason"> & { readonly probl
  */
 export function readStatusOf(watch: ClusterWatch, subject: string, denied: readonly Denial[]): ReadStatus {
   const { objects, failure, liveness } = watch;
-  const broken = (
-    reason: "ClusterUnreadable" | "ClusterStale" | "OperatorDown",
-    stateReason: string,
-    remedy: string,
-  ): ReadStatus => {
-    const state = reason === "ClusterUnreadable" ? "failed" : "stale";
-    const message = `${subject} ${state === "failed" ? "cannot be read" : "has stale data"}: ${stateReason}`;
-    return { state, stateReason, problem: { severity: "error", reason, message, remedy } };
-  };
+  const broken = (reason: BrokenReason, stateReason: string, remedy: string): ReadStatus =>
+    brokenStatus(subject, { reason, stateReason, remedy });
   if (failure !== undefined)
     return broken(
       objects ? "ClusterStale" : "ClusterUnreadable",

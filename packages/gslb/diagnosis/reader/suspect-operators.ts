@@ -1,7 +1,7 @@
 import { isSameTag } from "../../src/decide/geo-tag.ts";
 import type { ClusterState } from "../../src/state/cluster-state.ts";
-import type { Problem } from "../fleet-model.ts";
 import type { ClusterWatch } from "./cluster-watch.ts";
+import { brokenStatus } from "./read-problems.ts";
 import type { WatchedFacts } from "./watched-facts.ts";
 
 /**
@@ -33,15 +33,12 @@ export function markUninstalled(cluster: WatchedFacts, all: readonly WatchedFact
     return cluster;
   const peers = all.flatMap((each) => (each.state === "reachable" ? (each.published ?? []) : []));
   if (peers.length === 0 || !peers.every((peer) => cannotReach(peer, name))) return cluster;
-  const stateReason = "its operator's state is gone, and no peer reaches it";
-  const problem: Problem = {
-    severity: "error",
+  const { problem, ...status } = brokenStatus(name, {
     reason: "OperatorDown",
-    cluster: name,
-    message: `${name} has stale data: ${stateReason}`,
+    stateReason: "its operator's state is gone, and no peer reaches it",
     remedy: "Install Meridian again, or remove the cluster from the other clusters' geo tags.",
-  };
-  return { ...cluster, state: "stale", stateReason, problems: [problem, ...cluster.problems] };
+  });
+  return { ...cluster, ...status, problems: [{ ...problem, cluster: name }, ...cluster.problems] };
 }
 
 function cannotReach(from: ClusterState, to: string): boolean {

@@ -4,6 +4,7 @@ import type { Logger } from "@meridian/runtime";
 import { zoneOf } from "../decide/dns-name.ts";
 import type { Drain } from "../decide/traffic/fleet-state.ts";
 import type { LocalFailback } from "../reports/failback-object.ts";
+import { truncatedList } from "../text/phrases.ts";
 import type { FleetStatus } from "./fleet-status.ts";
 import type { LocalDrain } from "./local-drains.ts";
 
@@ -99,12 +100,12 @@ export class DrainEvents {
     const outside = hosts.filter((host) => zoneOf(host, zones.keys()) === undefined);
     if (outside.length > 0)
       warnings.push(
-        `data.hosts lists ${listed(outside)}, outside the served zones; use hosts in ${[...zones.keys()].join(", ")}`,
+        `data.hosts lists ${truncatedList(outside, listedHostsMax)}, outside the served zones; use hosts in ${[...zones.keys()].join(", ")}`,
       );
     const unknown = hosts.filter((host) => !outside.includes(host) && !isKnownHost(host));
     if (unknown.length > 0)
       warnings.push(
-        `data.hosts lists ${listed(unknown)}, for which this cluster knows no Gslb; check the spelling, and name a wildcard host as *.DOMAIN`,
+        `data.hosts lists ${truncatedList(unknown, listedHostsMax)}, for which this cluster knows no Gslb; check the spelling, and name a wildcard host as *.DOMAIN`,
       );
     if (peersWithoutDrains.length > 0) warnings.push(ignoredDrainText(geoTag, peersWithoutDrains));
     const target = [...zones.values()]
@@ -146,16 +147,11 @@ function failbackEvents(local: LocalFailback): readonly DrainEvent[] {
       },
     ];
   const { hosts } = local.request;
-  const message = `the request ends the running failback delays of ${hosts === undefined ? "all hosts" : listed(hosts)}, once`;
+  const message = `the request ends the running failback delays of ${hosts === undefined ? "all hosts" : truncatedList(hosts, listedHostsMax)}, once`;
   return [{ object, type: "Normal", reason: "FailbackRequested", message }];
 }
 
 function describe({ geoTag, hosts, until }: Drain): string {
-  const scope = hosts === undefined ? "all hosts" : listed(hosts);
+  const scope = hosts === undefined ? "all hosts" : truncatedList(hosts, listedHostsMax);
   return `${geoTag} is drained for ${scope} until ${until === undefined ? "the drain is removed" : formatTime(until)}`;
-}
-
-function listed(hosts: readonly string[]): string {
-  const more = hosts.length > listedHostsMax ? ` and ${hosts.length - listedHostsMax} more` : "";
-  return `${hosts.slice(0, listedHostsMax).join(", ")}${more}`;
 }

@@ -7,6 +7,7 @@ import { unsupportedSetting } from "../decide/policy/policy-text.ts";
 import type { PublishedPolicy } from "../decide/policy/published-policy.ts";
 import type { Peers } from "../peers/peers.ts";
 import type { ZoneDelegation } from "../resources/zone-delegation.ts";
+import { truncatedList } from "../text/phrases.ts";
 
 export interface PeerDeclarationsOptions {
   readonly peers: Pick<Peers, "sessions">;
@@ -80,7 +81,7 @@ export class PeerDeclarations {
       events.record(object, {
         type: "Normal",
         reason: "HostsWithoutGslb",
-        message: peerOnlyText(listed(hosts)),
+        message: peerOnlyText(truncatedList(hosts, listedHostsMax)),
       });
     const message = now.unsupported;
     if (message === undefined || message === before?.unsupported) return;
@@ -101,13 +102,8 @@ export class PeerDeclarations {
       };
       const affected = hosts.filter((host) => settingOf(host) !== undefined);
       if (affected.length > 0)
-        return `peer ${geoTag} has a policy that this version does not support (${settingOf(affected[0]!)}) for ${listed(affected)}, so answers may differ; upgrade this cluster`;
+        return `peer ${geoTag} has a policy that this version does not support (${settingOf(affected[0]!)}) for ${truncatedList(affected, listedHostsMax)}, so answers may differ; upgrade this cluster`;
     }
     return undefined;
   }
-}
-
-function listed(hosts: readonly string[]): string {
-  const more = hosts.length > listedHostsMax ? ` and ${hosts.length - listedHostsMax} more` : "";
-  return hosts.slice(0, listedHostsMax).join(", ") + more;
 }

@@ -8,6 +8,12 @@ export function listedAre(names: readonly string[]): string {
   return `${listed(names)} ${names.length === 1 ? "is" : "are"}`;
 }
 
+/** "a, b and 3 more". */
+export function truncatedList(names: readonly string[], max: number): string {
+  const more = names.length > max ? ` and ${names.length - max} more` : "";
+  return `${names.slice(0, max).join(", ")}${more}`;
+}
+
 /** "1 host", "10,000 hosts". */
 export function counted(count: number, noun: string): string {
   return `${count.toLocaleString("en-US")} ${noun}${count === 1 ? "" : "s"}`;

@@ -1,5 +1,6 @@
 import { findCondition } from "@meridian/kube";
 import { groupBy } from "../../text/group-by.ts";
+import { truncatedList } from "../../text/phrases.ts";
 import { describeDifference } from "../describe-difference.ts";
 import { namedHostsMax } from "../difference.ts";
 import type { GslbSnapshot } from "../gslb-snapshot.ts";
@@ -23,9 +24,8 @@ export function answersAgree(
       : undefined;
   }
   const messages = groups.map((group) => {
-    const names = group.slice(0, namedHostsMax).map(({ host }) => host);
-    const more = group.length > names.length ? ` and ${group.length - names.length} more` : "";
-    const { message, remedy } = describeDifference(group[0].each, names.join(", ") + more);
+    const hosts = group.map(({ host }) => host);
+    const { message, remedy } = describeDifference(group[0].each, truncatedList(hosts, namedHostsMax));
     return `${message}; ${remedy[0]!.toLowerCase()}${remedy.slice(1, -1)}`;
   });
   const message = [...new Set(messages)].join("; ");
