@@ -31,7 +31,7 @@ export interface ClusterFacts extends Pick<
 }
 
 /** The clusters of a fleet, and the contexts that could not be matched to one. */
-export interface FleetFacts<T extends ClusterFacts = ClusterFacts> {
+export interface KnownClusters<T extends ClusterFacts = ClusterFacts> {
   readonly clusters: readonly T[];
   readonly unmatched: readonly T[];
 }

@@ -2,16 +2,20 @@ import { decisionOf } from "../src/decide/decision-record.ts";
 import { canonicalName } from "../src/decide/dns-name.ts";
 import { isSameTag } from "../src/decide/geo-tag.ts";
 import type { Decision } from "../src/decide/strategy.ts";
-import type { Drain } from "../src/decide/traffic/fleet-state.ts";
+import type { Drain } from "../src/decide/traffic/traffic-state.ts";
 import { ignoredDrainText } from "../src/fleet/drain-events.ts";
 import { counted, listed, listedAre } from "../src/text/phrases.ts";
-import type { ClusterFacts, FleetFacts } from "./cluster-facts.ts";
+import type { ClusterFacts, KnownClusters } from "./cluster-facts.ts";
 import type { DrainChange, DrainPreview, HostStay } from "./fleet-model.ts";
 import type { Answer } from "./host-answers.ts";
 import { previewSummary, trafficPreview, type Forecast } from "./traffic-preview.ts";
 
 /** Runs `decide` on every cluster's published inputs, with the drains that would be in force after the change. */
-export function drainPreview(given: DrainChange, facts: FleetFacts, hosts: Iterable<string>): DrainPreview {
+export function drainPreview(
+  given: DrainChange,
+  facts: KnownClusters,
+  hosts: Iterable<string>,
+): DrainPreview {
   const { clusters } = facts;
   const cluster = clusters.find(({ name }) => isSameTag(name, given.cluster))?.name ?? given.cluster;
   const change = { ...given, cluster, hosts: given.hosts?.map(canonicalName) };

@@ -2,7 +2,7 @@ import { decisionOf } from "../src/decide/decision-record.ts";
 import { canonicalName } from "../src/decide/dns-name.ts";
 import type { Deferral } from "../src/decide/strategy.ts";
 import { counted, listed, listedAre } from "../src/text/phrases.ts";
-import type { ClusterFacts, FleetFacts } from "./cluster-facts.ts";
+import type { ClusterFacts, KnownClusters } from "./cluster-facts.ts";
 import { fleetDelays, hostDelays } from "./failback-delays.ts";
 import { failbackRoute, failbackStores, ignoresFailbacks } from "./failback-route.ts";
 import type { FailbackPreview, HostStay } from "./fleet-model.ts";
@@ -16,7 +16,7 @@ import { previewSummary, trafficPreview, type Forecast } from "./traffic-preview
  */
 export function failbackPreview(
   given: readonly string[] | undefined,
-  facts: FleetFacts,
+  facts: KnownClusters,
   allHosts: Iterable<string>,
 ): FailbackPreview {
   const { clusters } = facts;

@@ -3,7 +3,7 @@ import { omitUndefined } from "../src/resources/omit-undefined.ts";
 import type { PeerLinkState } from "../src/state/cluster-state.ts";
 import { groupBy } from "../src/text/group-by.ts";
 import { counted, listed, listedAre } from "../src/text/phrases.ts";
-import { freshest, type ClusterFacts, type FleetFacts } from "./cluster-facts.ts";
+import { freshest, type ClusterFacts, type KnownClusters } from "./cluster-facts.ts";
 import { fleetDelays } from "./failback-delays.ts";
 import { flappingClusters } from "./flapping.ts";
 import type { Cluster, Fleet, FleetDrain, HostRow, Link } from "./fleet-model.ts";
@@ -16,7 +16,7 @@ const linkStates: readonly Link["state"][] = ["down", "relayed", "flapping", "un
 
 /** Builds the fleet's overview from its clusters and host rows. @param now wall-clock milliseconds */
 export function fleetSummary(
-  { clusters: facts, unmatched }: FleetFacts,
+  { clusters: facts, unmatched }: KnownClusters,
   rows: readonly HostRow[],
   now: number,
 ): Fleet {

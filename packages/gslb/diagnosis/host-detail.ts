@@ -14,7 +14,7 @@ import { publishedExplanation, type EndpointCounts } from "./published-explanati
 const knownHostsMax = 50;
 const gslbsMax = 5;
 
-export interface HostRequest {
+export interface DetailRequest {
   /** The name that the user gave. It differs from the host if that is a wildcard. */
   readonly name: string;
   readonly row: HostRow | undefined;
@@ -24,7 +24,7 @@ export interface HostRequest {
   readonly hosts: Iterable<string>;
 }
 
-export function hostDetail(host: string, facts: readonly ClusterFacts[], request: HostRequest): HostDetail {
+export function hostDetail(host: string, facts: readonly ClusterFacts[], request: DetailRequest): HostDetail {
   const { row } = request;
   const clusters = facts.map((cluster): HostInCluster => {
     const { name, state, stateReason } = cluster;

@@ -1,7 +1,7 @@
 import type { Decision } from "../src/decide/strategy.ts";
 import { groupBy } from "../src/text/group-by.ts";
 import { counted, listed, listedAre } from "../src/text/phrases.ts";
-import type { ClusterFacts, FleetFacts } from "./cluster-facts.ts";
+import type { ClusterFacts, KnownClusters } from "./cluster-facts.ts";
 import type { DrainPreview, HostMove, HostRow, HostStay } from "./fleet-model.ts";
 import {
   answersFor,
@@ -42,7 +42,7 @@ type Outcome = Omit<HostMove, "hosts"> | Omit<HostStay, "hosts">;
 
 /** Compares every host's answers with those after the change. The warnings name the clusters that were not fully read. */
 export function trafficPreview(
-  { clusters, unmatched }: FleetFacts,
+  { clusters, unmatched }: KnownClusters,
   hosts: Iterable<string>,
   change: TrafficChange,
 ): TrafficPreview {

@@ -47,11 +47,16 @@ export type {
 export { parseDecisions } from "./status/decision-annotation.ts";
 export type { Unreadable } from "./resources/json-shape.ts";
 export { parseFleetState } from "./fleet/fleet-state-object.ts";
-export type { StoredFleetState } from "./fleet/fleet-state-object.ts";
+export type { StoredFleetState, StoredMembership } from "./fleet/fleet-state-object.ts";
 export type { FleetReports, PeerReport } from "./reports/peer-reports.ts";
 export type { ClusterReport, LegacyOutage, ReportedDrain, ReportedOutage } from "./reports/cluster-report.ts";
 export { FleetReader, readFleet } from "../diagnosis/reader/fleet-reader.ts";
-export type { FleetReaderOptions, FleetView, ReadCluster } from "../diagnosis/reader/fleet-reader.ts";
+export type {
+  FleetReaderOptions,
+  FleetView,
+  Diagnosis,
+  ReadCluster,
+} from "../diagnosis/reader/fleet-reader.ts";
 export type { ClusterSource, ReaderRuntime } from "../diagnosis/reader/cluster-watch.ts";
 export type { Denial } from "../diagnosis/reader/collection.ts";
 export type { OperatorLiveness } from "../diagnosis/reader/lease-monitor.ts";

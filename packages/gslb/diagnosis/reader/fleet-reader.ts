@@ -2,13 +2,13 @@ import type { KubeClient } from "@meridian/controller";
 import { deepEqual } from "@meridian/kube";
 import { messageOf, Wakeup } from "@meridian/runtime";
 import { canonicalName, matchingHost, suffixesOf } from "../../src/decide/dns-name.ts";
-import { parseFleetState, type StoredFleetState } from "../../src/fleet/fleet-state-object.ts";
+import { parseFleetState, type StoredMembership } from "../../src/fleet/fleet-state-object.ts";
 import type { Gslb } from "../../src/resources/gslb.ts";
 import { omitUndefined } from "../../src/resources/omit-undefined.ts";
 import type { ZoneDelegation } from "../../src/resources/zone-delegation.ts";
 import type { ClusterState } from "../../src/state/cluster-state.ts";
 import { TaskScope } from "../../src/tasks/task-scope.ts";
-import type { FleetFacts } from "../cluster-facts.ts";
+import type { KnownClusters } from "../cluster-facts.ts";
 import { drainPreview } from "../drain-preview.ts";
 import { failbackPreview } from "../failback-preview.ts";
 import type {
@@ -30,14 +30,14 @@ import { ClusterWatch, type ClusterSource, type ReaderRuntime } from "./cluster-
 import type { Denial } from "./collection.ts";
 import { DifferenceAges } from "./difference-ages.ts";
 import { hostEvents } from "./events.ts";
-import { fleetFacts } from "./fleet-facts.ts";
+import { knownClusters } from "./known-clusters.ts";
 import { endpointCounts, type HostLookup } from "./host-lookups.ts";
 import type { OperatorLiveness } from "./lease-monitor.ts";
 import { suspectOperators } from "./suspect-operators.ts";
 import { denials, missingPermissions, type WatchedFacts } from "./watched-facts.ts";
 
 /** A fleet that has been read. No method fails because a cluster does. */
-export interface FleetView {
+export interface Diagnosis {
   fleet(): Fleet;
   /** The worst hosts first. */
   rows(): readonly HostRow[];
@@ -59,7 +59,7 @@ export interface ReadCluster {
   readonly client: KubeClient;
   /** The operator's namespace. */
   readonly namespace?: string;
-  readonly state?: StoredFleetState;
+  readonly state?: StoredMembership;
   /** Absent for k8gb and for older versions. */
   readonly published?: ClusterState;
   readonly lease?: OperatorLiveness;
@@ -91,7 +91,7 @@ export async function readFleet(
   runtime: ReaderRuntime,
   sources: readonly ClusterSource[],
   options: Pick<FleetReaderOptions, "timeoutMs"> = {},
-): Promise<FleetView> {
+): Promise<Diagnosis> {
   const reader = new FleetReader(runtime, sources, { ...options, live: false });
   const stopping = new AbortController();
   const running = reader.run(stopping.signal);
@@ -105,7 +105,7 @@ export async function readFleet(
  * Watches the clusters of a fleet, with read-only requests. A change to an object recomputes only its hosts' rows. Reads
  * return the state as of the last `FleetChange`, so `rows` followed by `subscribe` misses nothing.
  */
-export class FleetReader implements FleetView {
+export class FleetReader implements Diagnosis {
   /** Resolves once every cluster has been read or has failed, and every suspected operator is known to be alive or dead. */
   readonly settled: Promise<void>;
   readonly #runtime: ReaderRuntime;
@@ -115,7 +115,7 @@ export class FleetReader implements FleetView {
   readonly #listeners = new Set<(change: FleetChange) => void>();
   readonly #rows = new Map<string, HostRow>();
   readonly #ages = new DifferenceAges();
-  #facts: FleetFacts<WatchedFacts>;
+  #facts: KnownClusters<WatchedFacts>;
   #fleet: Fleet;
   #setSettled = (): void => {};
 
@@ -125,7 +125,7 @@ export class FleetReader implements FleetView {
     this.#options = { timeoutMs, live };
     const onChange = (): void => this.#wakeup.wake();
     this.#watches = sources.map((source) => new ClusterWatch(runtime, source, { timeoutMs, onChange }));
-    this.#facts = fleetFacts(this.#watches, live);
+    this.#facts = knownClusters(this.#watches, live);
     this.#fleet = fleetSummary(this.#facts, [], runtime.clock.now());
     this.settled = new Promise((resolve) => (this.#setSettled = resolve));
   }
@@ -256,7 +256,7 @@ export class FleetReader implements FleetView {
     const hosts = new Set([...this.#watches.flatMap((watch) => watch.refresh()), ...this.#ages.recent]);
     const now = this.#runtime.clock.now();
     const before = this.#facts;
-    this.#facts = fleetFacts(this.#watches, this.#options.live);
+    this.#facts = knownClusters(this.#watches, this.#options.live);
     if (rowInputs(before) !== rowInputs(this.#facts)) for (const host of this.#allHosts()) hosts.add(host);
     const rows: HostRow[] = [];
     const removed: string[] = [];
@@ -278,7 +278,7 @@ export class FleetReader implements FleetView {
 }
 
 /** What every row depends on, besides its host's objects. */
-function rowInputs({ clusters }: FleetFacts<WatchedFacts>): string {
+function rowInputs({ clusters }: KnownClusters<WatchedFacts>): string {
   return JSON.stringify(
     clusters.map(({ name, state, detail, isComplete, watch, published }) => [
       name,
@@ -290,3 +290,6 @@ function rowInputs({ clusters }: FleetFacts<WatchedFacts>): string {
     ]),
   );
 }
+
+/** @deprecated Use `Diagnosis`. */
+export type FleetView = Diagnosis;

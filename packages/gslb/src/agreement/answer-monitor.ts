@@ -4,7 +4,7 @@ import { pollingIntervalMs } from "../config/operator-config.ts";
 import { describeDifference } from "../decide/describe-difference.ts";
 import type { Difference } from "../decide/difference.ts";
 import { canonicalName } from "../decide/dns-name.ts";
-import type { FleetStatus } from "../fleet/fleet-status.ts";
+import type { TrafficTracker } from "../fleet/traffic-tracker.ts";
 import type { PeerViews } from "../peers/peer-views.ts";
 import type { ZonePublisher } from "../publish/zone-publisher.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
@@ -18,7 +18,7 @@ import { ZoneAgreement } from "./zone-agreement.ts";
 
 interface Inputs extends DigestClientInputs, LocalAnswersInputs {
   readonly views: Pick<PeerViews, "on">;
-  readonly fleet: Pick<FleetStatus, "on">;
+  readonly fleet: Pick<TrafficTracker, "on">;
   readonly differences: LastingDifferences;
   readonly tasks: TaskScope;
   readonly publisher: Pick<ZonePublisher, "setLive" | "on">;

@@ -10,7 +10,7 @@ import { decidedRecords } from "./host-records.ts";
 import { parsePublishedPolicy, publishedPolicyText } from "./policy/policy-text.ts";
 import type { PublishedPolicy } from "./policy/published-policy.ts";
 import { answeredTargets, type Strategy } from "./strategy.ts";
-import { steadyFleet, type FleetState } from "./traffic/fleet-state.ts";
+import { steadyTraffic, type TrafficState } from "./traffic/traffic-state.ts";
 
 const tags = ["eu", "us", "za", "ap"];
 const addressOf = (tag: string): string => `192.0.2.${tags.indexOf(tag) + 1}`;
@@ -31,7 +31,7 @@ interface Step {
   readonly second: number;
   readonly healthy: readonly string[];
   readonly policy: PublishedPolicy;
-  readonly fleet?: FleetState;
+  readonly fleet?: TrafficState;
 }
 
 /** Each cluster's answers, as geo tags or foreign addresses. `exchange` says whether they publish their standings. */
@@ -42,7 +42,7 @@ function answersOf(steps: readonly Step[], exchange = true): ReadonlyMap<string,
     standing: {} as HostStanding,
     answers: [] as string[],
   }));
-  for (const [index, { second, healthy, policy, fleet = steadyFleet }] of steps.entries()) {
+  for (const [index, { second, healthy, policy, fleet = steadyTraffic }] of steps.entries()) {
     // Timers fire just before the step, and each change takes a few rounds to spread.
     const before = steps[index - 1];
     const moments = [{ second, healthy, policy, fleet }];
@@ -358,7 +358,7 @@ test("under any policy and history, clusters agree and answer from healthy clust
     let second = 0;
     const steps = Array.from({ length: 12 }, () => {
       const drains = some().map((geoTag) => ({ geoTag, source: "test" }));
-      const fleet = pick([steadyFleet, { drains, flapping: some() }]);
+      const fleet = pick([steadyTraffic, { drains, flapping: some() }]);
       return { second: (second += pick([1, 20, 70])), healthy: some(), policy, fleet };
     });
     const all = answersOf(steps);
@@ -379,8 +379,8 @@ test("under any policy and history, clusters agree and answer from healthy clust
 test("an outage of this cluster starts the delay only if it ended after the delay was added", () => {
   const healthy = ["eu", "za"];
   const policy = { ...plain, ...delayed };
-  const after = (second: number): FleetState => ({
-    ...steadyFleet,
+  const after = (second: number): TrafficState => ({
+    ...steadyTraffic,
     events: [{ kind: "recovery", number: second, wasCutOff: false, outageSeconds: 3 }],
   });
   const answers = answersOf([
@@ -405,7 +405,7 @@ test("last-healthy ignores a stored record that the operator did not write", () 
     self: "eu",
     local: { healthy: false, targets: noTargets },
     views: [],
-    fleet: steadyFleet,
+    fleet: steadyTraffic,
     stored: [{ dnsName: "app.cloud.example.com", recordType: "A", targets: ["203.0.113.9"] }],
     now: 0,
   });

@@ -13,7 +13,7 @@ import {
 import { fallbackOf } from "./traffic/all-down.ts";
 import { failbackLabels } from "./traffic/failback-labels.ts";
 import { failbackDeferrals, fleetDeferrals, waitDeadlines } from "./traffic/failback.ts";
-import type { FleetState } from "./traffic/fleet-state.ts";
+import type { TrafficState } from "./traffic/traffic-state.ts";
 import { hasHostReport, hostReportText } from "./traffic/host-report.ts";
 import { afterDecision, reportOf, stateOf, withStandings } from "./traffic/host-standings.ts";
 import { membersOf, type Member } from "./traffic/members.ts";
@@ -29,7 +29,7 @@ export interface HostFacts {
   readonly local: LocalTargets;
   /** With the split-brain threshold applied. */
   readonly views: readonly PeerView[];
-  readonly fleet: FleetState;
+  readonly fleet: TrafficState;
   /** The `state` of the previous decision. */
   readonly state?: HostState | undefined;
   /** The host's previous address records. */

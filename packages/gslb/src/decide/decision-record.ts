@@ -5,7 +5,7 @@ import type { BackendHealth, HostHealth } from "./health/health.ts";
 import type { PeerView } from "./peer-view.ts";
 import type { PublishedPolicy } from "./policy/published-policy.ts";
 import { decide, type Decision, type Deferral, type Fallback, type LocalTargets } from "./strategy.ts";
-import { activeDrains, drainDeferral, type Drain } from "./traffic/fleet-state.ts";
+import { activeDrains, drainDeferral, type Drain } from "./traffic/traffic-state.ts";
 
 /** The inputs of one cluster's decision about one host, from which `decisionOf` computes it. Plain JSON. */
 export interface DecisionRecord {

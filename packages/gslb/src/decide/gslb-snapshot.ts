@@ -5,7 +5,7 @@ import type { Difference } from "./difference.ts";
 import type { CheckVerdicts } from "./health/health-check-plan.ts";
 import type { BackendHealth } from "./health/health.ts";
 import type { PeerView } from "./peer-view.ts";
-import type { FleetState } from "./traffic/fleet-state.ts";
+import type { TrafficState } from "./traffic/traffic-state.ts";
 import type { HostState } from "./traffic/standing.ts";
 
 /** A reference to a Service. */
@@ -155,7 +155,7 @@ export interface GslbSnapshot {
   /** Returns this cluster's view of each peer's targets for a host, for both families. */
   readonly views: (host: string) => readonly PeerView[];
   /** Returns the drains and other cluster-wide state of a zone. Default: there are none. */
-  readonly fleet?: ((zone: string) => FleetState) | undefined;
+  readonly fleet?: ((zone: string) => TrafficState) | undefined;
   /** Returns what this cluster has stored about a host. Default: nothing. */
   readonly hostState?: ((host: string) => HostState | undefined) | undefined;
   /** The verdicts of this Gslb's active checks. Default: checks are disabled. */

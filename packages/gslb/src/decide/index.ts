@@ -1,7 +1,7 @@
 export { answeredTargets, decide } from "./strategy.ts";
 export { decisionOf } from "./decision-record.ts";
 export type { DecisionRecord, LocalRecord } from "./decision-record.ts";
-export type { Drain, FleetState } from "./traffic/fleet-state.ts";
+export type { Drain, FleetState, TrafficState } from "./traffic/traffic-state.ts";
 export type { TrafficSettings } from "./gslb-policy.ts";
 export type { WhenAllDown } from "./policy/when-all-down.ts";
 export type {

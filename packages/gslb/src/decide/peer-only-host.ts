@@ -5,7 +5,7 @@ import { withoutGslb, type DecisionRecord } from "./decision-record.ts";
 import { decidedRecords, haveTargets, heldRecords, storedHosts } from "./host-records.ts";
 import { expiresAt, nextOutageReportAt, viewAt, type PeerView } from "./peer-view.ts";
 import type { PublishedPolicy } from "./policy/published-policy.ts";
-import { steadyFleet, type FleetState } from "./traffic/fleet-state.ts";
+import { steadyTraffic, type TrafficState } from "./traffic/traffic-state.ts";
 import type { HostState } from "./traffic/standing.ts";
 
 /** The current state of a host that has a Gslb in peer clusters but not in this one. */
@@ -16,7 +16,7 @@ export interface PeerOnlyHostSnapshot {
   readonly geoTag: string;
   /** This cluster's view of each peer's targets, for both families. */
   readonly views: readonly PeerView[];
-  readonly fleet?: FleetState | undefined;
+  readonly fleet?: TrafficState | undefined;
   readonly state?: HostState | undefined;
   readonly stored: readonly DnsEndpointRecord[];
   /** Wall-clock milliseconds. */
@@ -44,7 +44,7 @@ const defaultPolicy: PublishedPolicy = {
  * targets, and so answers as they do. A host that no cluster serves keeps an empty record and gets NODATA.
  */
 export function planPeerOnlyHost(snapshot: PeerOnlyHostSnapshot): PeerOnlyHostPlan {
-  const { host, policy = defaultPolicy, geoTag, fleet = steadyFleet, state, stored, now } = snapshot;
+  const { host, policy = defaultPolicy, geoTag, fleet = steadyTraffic, state, stored, now } = snapshot;
   const threshold = policy.splitBrainThresholdSeconds;
   const held = heldRecords(storedHosts(stored)(host), noTargets);
   const { decision, views, deferrals, standing, labels, deadlines } = decideHost({

@@ -16,7 +16,7 @@ import type { HostPlan, RefusedHost } from "./host-plan.ts";
 import { allDownModeOf, storedHosts, type StoredHost } from "./host-records.ts";
 import { balancedHostProblem, isLocalTargetsName } from "./local-targets-name.ts";
 import { nextOutageReportAt } from "./peer-view.ts";
-import { answerHost, planHost, type FleetSnapshot, type PlannedHost } from "./plan-host.ts";
+import { answerHost, planHost, type AnswerInputs, type PlannedHost } from "./plan-host.ts";
 
 /** The desired records and status of a Gslb, with the decisions behind them. */
 export interface GslbPlan {
@@ -139,7 +139,7 @@ export function planGslb(snapshot: GslbSnapshot, before?: GslbPlan): GslbPlan {
 export function replanHosts(
   { hosts, policy: { policy } }: GslbPlan,
   current: readonly DnsEndpointRecord[],
-  snapshot: FleetSnapshot,
+  snapshot: AnswerInputs,
 ): readonly PlannedHost[] {
   const stored = storedHosts(current);
   return hosts.map((host) => answerHost(host, { snapshot, policy, stored: stored(host.host), before: host }));

@@ -2,7 +2,7 @@ import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import { minReadyAnnotation } from "../resources/gslb-annotations.ts";
 import { hasTargets, noTargets, type FamilyTargets } from "./address-family.ts";
 import { decideHost } from "./decide-host.ts";
-import { steadyFleet } from "./traffic/fleet-state.ts";
+import { steadyTraffic } from "./traffic/traffic-state.ts";
 import type { GslbPolicy } from "./gslb-policy.ts";
 import type { BackendState, GslbSnapshot, Server } from "./gslb-snapshot.ts";
 import { planCheck, withFailureLabels, withoutFailing } from "./health/health-check-plan.ts";
@@ -43,10 +43,10 @@ export interface HostContext {
 type LocalHost = Omit<HostPlan, "published" | "views" | "deferrals" | "standing" | "decision" | "held">;
 
 /** The part of a snapshot that changes when a peer fails or a cluster is drained. */
-export type FleetSnapshot = Pick<GslbSnapshot, "geoTag" | "views" | "fleet" | "hostState" | "now">;
+export type AnswerInputs = Pick<GslbSnapshot, "geoTag" | "views" | "fleet" | "hostState" | "now">;
 
 interface AnswerContext {
-  readonly snapshot: FleetSnapshot;
+  readonly snapshot: AnswerInputs;
   readonly policy: GslbPolicy | undefined;
   readonly stored: StoredHost;
   readonly before: HostPlan | undefined;
@@ -136,7 +136,7 @@ export function answerHost(local: LocalHost, context: AnswerContext): PlannedHos
       lacksBackend: health === "NotFound" || undefined,
     },
     views,
-    fleet: snapshot.fleet?.(zone) ?? steadyFleet,
+    fleet: snapshot.fleet?.(zone) ?? steadyTraffic,
     state: snapshot.hostState?.(host),
     stored: stored.answers,
     now: snapshot.now,

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { now, plan, view, type Given } from "../testdata/gslb-plans.ts";
-import { steadyFleet } from "./traffic/fleet-state.ts";
+import { steadyTraffic } from "./traffic/traffic-state.ts";
 import { replanHosts } from "./plan-gslb.ts";
 
 const locals: readonly Given[] = [
@@ -12,7 +12,7 @@ const locals: readonly Given[] = [
   { strategy: { type: "invalid" }, stored: plan().records! },
 ];
 const drained = { drains: [{ geoTag: "eu", source: "test" }], flapping: [] };
-const fleets = [steadyFleet, drained].flatMap((fleet) =>
+const fleets = [steadyTraffic, drained].flatMap((fleet) =>
   [
     view("us", "fresh", "198.51.100.1"),
     view("us", "unreachable", "198.51.100.1"),

@@ -4,11 +4,11 @@ import type { ZonePublisher } from "../publish/zone-publisher.ts";
 import { clockIntervalsMs, clockLabel, isReachedDirectly, type PeerClocks } from "../reports/peer-clocks.ts";
 import type { HostStates } from "../standing/host-states.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
-import type { FleetStatus, ZoneStatus } from "./fleet-status.ts";
+import type { TrafficTracker, ZoneStatus } from "./traffic-tracker.ts";
 
 export interface ClockExchangeOptions {
   readonly clocks: PeerClocks;
-  readonly fleet: Pick<FleetStatus, "zones">;
+  readonly fleet: Pick<TrafficTracker, "zones">;
   readonly peers: Pick<Peers, "sessions">;
   readonly hostStates: Pick<HostStates, "longestDelaySeconds">;
   readonly publisher: Pick<ZonePublisher, "setLive">;

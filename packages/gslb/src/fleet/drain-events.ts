@@ -2,14 +2,14 @@ import type { EventRecorder } from "@meridian/controller";
 import { formatTime, objectKey, type ConfigMap } from "@meridian/kube";
 import type { Logger } from "@meridian/runtime";
 import { zoneOf } from "../decide/dns-name.ts";
-import type { Drain } from "../decide/traffic/fleet-state.ts";
+import type { Drain } from "../decide/traffic/traffic-state.ts";
 import type { LocalFailback } from "../reports/failback-object.ts";
 import { truncatedList } from "../text/phrases.ts";
-import type { FleetStatus } from "./fleet-status.ts";
+import type { TrafficTracker } from "./traffic-tracker.ts";
 import type { LocalDrain } from "./local-drains.ts";
 
 export interface DrainEventsOptions {
-  readonly fleet: Pick<FleetStatus, "local" | "failbacks" | "zones" | "peersWithoutDrains">;
+  readonly fleet: Pick<TrafficTracker, "local" | "failbacks" | "zones" | "peersWithoutDrains">;
   readonly isKnownHost: (host: string) => boolean;
   readonly events: Pick<EventRecorder, "record">;
   readonly log: Logger;

@@ -1,8 +1,8 @@
 import type { Logger } from "@meridian/runtime";
-import type { FleetStatus } from "./fleet-status.ts";
+import type { TrafficTracker } from "./traffic-tracker.ts";
 
 /** Logs each cluster that starts or stops flapping. */
-export function logFlapping(fleet: FleetStatus, log: Logger): void {
+export function logFlapping(fleet: TrafficTracker, log: Logger): void {
   const logged = new Map<string, readonly string[]>();
   fleet.on("refresh", () => {
     for (const [zone, { state, peers }] of fleet.zones) {

@@ -6,7 +6,7 @@ import { omitUndefined } from "../resources/omit-undefined.ts";
 import { fleetStateName } from "../state/cluster-state.ts";
 
 /** What the operator needs after a restart, and what `meridian drain` checks a drain against. */
-export interface StoredFleetState {
+export interface StoredMembership {
   readonly geoTag: string;
   /** The geo tags of all clusters, including this one. */
   readonly geoTags: readonly string[];
@@ -25,7 +25,7 @@ interface StoredReport {
   readonly records: readonly string[];
 }
 
-export function fleetStateConfigMap(state: StoredFleetState, namespace: string): ConfigMap {
+export function fleetStateConfigMap(state: StoredMembership, namespace: string): ConfigMap {
   const reports = [...state.reports].flatMap(([zone, peers]) =>
     [...peers].map(([peer, report]): StoredReport => ({ zone, peer, records: reportRecords(report) })),
   );
@@ -45,7 +45,7 @@ export function fleetStateConfigMap(state: StoredFleetState, namespace: string):
 }
 
 /** Reads the ConfigMap `meridian-fleet-state`. `undefined` if it is malformed. */
-export function parseFleetState({ data = {} }: ConfigMap): StoredFleetState | undefined {
+export function parseFleetState({ data = {} }: ConfigMap): StoredMembership | undefined {
   const { cluster: geoTag, clusters, peerKey, peersWithoutDrains = "", "reports.json": text = "" } = data;
   if (geoTag === undefined || clusters === undefined) return undefined;
   const reports = new Map<string, Map<string, ClusterReport>>();
@@ -68,3 +68,6 @@ export function parseFleetState({ data = {} }: ConfigMap): StoredFleetState | un
     reports,
   };
 }
+
+/** @deprecated Use `StoredMembership`. */
+export type StoredFleetState = StoredMembership;

@@ -22,13 +22,13 @@ import {
 } from "../state/cluster-state.ts";
 import { isWriteRejected } from "../status/api-errors.ts";
 import { fleetStateConfigMap, parseFleetState } from "./fleet-state-object.ts";
-import type { FleetStatus, ZoneStatus } from "./fleet-status.ts";
+import type { TrafficTracker, ZoneStatus } from "./traffic-tracker.ts";
 
 export interface FleetStateStoreOptions {
   readonly client: CollectionClient & Pick<KubeClient, "get" | "create" | "update">;
   readonly namespace: string;
   readonly geoTag: string;
-  readonly fleet: FleetStatus;
+  readonly fleet: TrafficTracker;
   readonly reports: PeerReports;
   readonly peers: Pick<Peers, "key">;
   readonly members: Pick<ZoneMembers, "geoTags">;

@@ -7,10 +7,10 @@ import { reportLabel, reportRecords } from "../reports/cluster-report.ts";
 import { copyLabel, copyRecords } from "../reports/lost-drains.ts";
 import type { PeerReports } from "../reports/peer-reports.ts";
 import type { HostStates } from "../standing/host-states.ts";
-import type { FleetStatus } from "./fleet-status.ts";
+import type { TrafficTracker } from "./traffic-tracker.ts";
 
 export interface ReportPublisherOptions {
-  readonly fleet: FleetStatus;
+  readonly fleet: TrafficTracker;
   readonly peers: Pick<Peers, "sessions">;
   readonly reports: Pick<PeerReports, "copyToPublish">;
   readonly servedZones: ServedZones;

@@ -5,7 +5,7 @@ import type { HostHealth } from "../decide/health/health.ts";
 import type { HostPlan } from "../decide/host-plan.ts";
 import type { GslbPlan } from "../decide/plan-gslb.ts";
 import type { Strategy } from "../decide/strategy.ts";
-import type { Drain } from "../decide/traffic/fleet-state.ts";
+import type { Drain } from "../decide/traffic/traffic-state.ts";
 import type { WapiCall } from "../delegation/providers/infoblox/wapi-client.ts";
 import { host, plan as planGslb, view, type Given as Scenario } from "../testdata/gslb-plans.ts";
 import type { ConvergenceCause } from "./convergence-timer.ts";

@@ -8,7 +8,7 @@ import type { OperatorConfig } from "../config/operator-config.ts";
 import { readyEndpoints } from "../decide/health/health.ts";
 import type { GslbPlan } from "../decide/plan-gslb.ts";
 import type { WapiCall } from "../delegation/providers/infoblox/wapi-client.ts";
-import type { FleetStatus } from "../fleet/fleet-status.ts";
+import type { TrafficTracker } from "../fleet/traffic-tracker.ts";
 import type { Peers } from "../peers/peers.ts";
 import type { ZonePublisher } from "../publish/zone-publisher.ts";
 import type { GslbController } from "../reconcile/gslb-controller.ts";
@@ -28,7 +28,7 @@ export interface ObservedParts {
   readonly gslbs: Pick<GslbController, "plans">;
   readonly checks: Pick<HealthChecks, "counts">;
   readonly peers: Peers;
-  readonly fleet: Pick<FleetStatus, "zones" | "of">;
+  readonly fleet: Pick<TrafficTracker, "zones" | "of">;
   readonly differences: Pick<LastingDifferences, "zones">;
   readonly publisher: Pick<ZonePublisher, "challenges">;
   readonly zones: () => readonly string[];

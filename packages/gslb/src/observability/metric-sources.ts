@@ -2,7 +2,7 @@ import type { ProbeCounts } from "../checks/prober.ts";
 import type { ExplainedChallenge } from "../decide/acme-challenge.ts";
 import type { PeerDifference } from "../decide/difference.ts";
 import type { LatestPlan } from "../decide/record-decisions.ts";
-import type { Drain } from "../decide/traffic/fleet-state.ts";
+import type { Drain } from "../decide/traffic/traffic-state.ts";
 import type { WapiCall } from "../delegation/providers/infoblox/wapi-client.ts";
 import type { HeartbeatReport } from "../peers/peer-monitor.ts";
 import type { PeerContact } from "../peers/peer-session.ts";

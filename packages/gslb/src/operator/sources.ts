@@ -9,7 +9,7 @@ import { EdgeServers } from "../delegation/discovery/edge-servers.ts";
 import { lookUpDelegation } from "../delegation/discovery/parent-delegation.ts";
 import { ZoneMembers } from "../delegation/discovery/zone-members.ts";
 import { ServedZones } from "../delegation/served-zones.ts";
-import { FleetStatus } from "../fleet/fleet-status.ts";
+import { TrafficTracker } from "../fleet/traffic-tracker.ts";
 import { GeoLoader } from "../geoip/geo-loader.ts";
 import { KeyWatcher } from "../keys/key-watcher.ts";
 import type { PeerSession } from "../peers/peer-session.ts";
@@ -58,7 +58,7 @@ export interface Sources {
   readonly hostStates: HostStates;
   readonly standings: StandingTracker;
   readonly reports: PeerReports;
-  readonly fleet: FleetStatus;
+  readonly fleet: TrafficTracker;
   readonly members: ZoneMembers;
   readonly servedZones: ServedZones;
   readonly recordProblems: RecordProblems;
@@ -160,7 +160,7 @@ export function createSources(runtime: Runtime, options: OperatorOptions, tasks:
     pollingLagMs: (config.heartbeatMs ?? 0) === 0 ? periodMs : 0,
     parentResponds: config.edgeDnsServers.length === 0 ? undefined : parentResponds,
   });
-  const fleet = new FleetStatus(runtime.clock, {
+  const fleet = new TrafficTracker(runtime.clock, {
     geoTag,
     watcher: drains,
     standings,

@@ -5,7 +5,7 @@ import type { Runtime } from "@meridian/runtime";
 import type { DecisionRecord } from "../decide/decision-record.ts";
 import { canonicalName, zoneOf } from "../decide/dns-name.ts";
 import { planPeerOnlyHost } from "../decide/peer-only-host.ts";
-import type { FleetState } from "../decide/traffic/fleet-state.ts";
+import type { TrafficState } from "../decide/traffic/traffic-state.ts";
 import { hasHostReport } from "../decide/traffic/host-report.ts";
 import type { PeerViews } from "../peers/peer-views.ts";
 import type { Peers } from "../peers/peers.ts";
@@ -26,7 +26,7 @@ export interface PeerOnlyHostsOptions extends PeerDeclarationsOptions, PeerOnlyS
   readonly geoTag: string;
   readonly peers: Pick<Peers, "addHost" | "removeHost" | "sessions">;
   readonly views: Pick<PeerViews, "of">;
-  readonly fleet?: (zone: string) => FleetState;
+  readonly fleet?: (zone: string) => TrafficState;
   readonly hostStates?: Pick<HostStates, "get" | "set" | "release">;
   readonly tasks: TaskScope;
   /** Only the leader writes DNSEndpoints. */

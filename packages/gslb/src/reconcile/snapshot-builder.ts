@@ -9,7 +9,7 @@ import type {
   RecordRefusal,
 } from "../decide/gslb-snapshot.ts";
 import { storedHosts, type StoredHost } from "../decide/host-records.ts";
-import type { FleetSnapshot } from "../decide/plan-host.ts";
+import type { AnswerInputs } from "../decide/plan-host.ts";
 import type { PeerViews } from "../peers/peer-views.ts";
 import type { EndpointCache } from "../publish/indexed-endpoint.ts";
 import type { AddressCache } from "../references/addresses/address-cache.ts";
@@ -96,7 +96,7 @@ export class SnapshotBuilder {
     };
   }
 
-  ofFleet(): FleetSnapshot {
+  ofFleet(): AnswerInputs {
     const { geoTag, views, fleet, hostState } = this.#sources;
     return { geoTag, views: (host) => views.of(host), fleet, hostState, now: this.#clock.now() };
   }

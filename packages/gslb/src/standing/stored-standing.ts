@@ -1,5 +1,5 @@
 import { isTargets } from "../decide/address-family.ts";
-import type { ClusterEvent } from "../decide/traffic/fleet-state.ts";
+import type { ClusterEvent } from "../decide/traffic/traffic-state.ts";
 import { phases, type HostState, type PeerStanding } from "../decide/traffic/standing.ts";
 import type { FlapState } from "../peers/flap-damping.ts";
 import {

@@ -1,5 +1,5 @@
 import { isSameTag } from "../decide/geo-tag.ts";
-import type { ClusterEvent } from "../decide/traffic/fleet-state.ts";
+import type { ClusterEvent } from "../decide/traffic/traffic-state.ts";
 import { afterOutage, afterRecovery, flappingUntil, noFlaps, type FlapState } from "../peers/flap-damping.ts";
 import type { ClusterReport, ReportedOutage } from "../reports/cluster-report.ts";
 import type { FailbackRequest } from "../reports/failback-object.ts";

@@ -1,4 +1,4 @@
-import type { FleetState } from "../decide/traffic/fleet-state.ts";
+import type { TrafficState } from "../decide/traffic/traffic-state.ts";
 import { flappingUntil } from "../peers/flap-damping.ts";
 import type { LegacyOutage, ReportedStanding } from "../reports/cluster-report.ts";
 import { reportedOutage, type Outage, type PeerObservation } from "./outages.ts";
@@ -11,7 +11,7 @@ export interface ZoneStanding {
   readonly legacyOutages: readonly LegacyOutage[];
   /** The flapping clusters, each with when that ends: for a peer that publishes it, on that peer's clock. */
   readonly flappingUntil: Readonly<Record<string, number>>;
-  readonly state: Pick<FleetState, "events" | "returning" | "isolatedSince">;
+  readonly state: Pick<TrafficState, "events" | "returning" | "isolatedSince">;
 }
 
 /** The settings for peers that publish no standing. */

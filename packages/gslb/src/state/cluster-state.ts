@@ -1,6 +1,6 @@
 import { type ConfigMap, utf8Length } from "@meridian/kube";
 import type { PeerDifference } from "../decide/difference.ts";
-import type { Drain } from "../decide/traffic/fleet-state.ts";
+import type { Drain } from "../decide/traffic/traffic-state.ts";
 import {
   arrayOf,
   isBoolean,

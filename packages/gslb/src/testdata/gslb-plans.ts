@@ -1,5 +1,5 @@
 import { findCondition } from "@meridian/kube";
-import { steadyFleet, type FleetState } from "../decide/traffic/fleet-state.ts";
+import { steadyTraffic, type TrafficState } from "../decide/traffic/traffic-state.ts";
 import type { HostState } from "../decide/traffic/standing.ts";
 import type { GslbSnapshot, Server } from "../decide/gslb-snapshot.ts";
 import type { BackendHealth } from "../decide/health/health.ts";
@@ -39,7 +39,7 @@ export interface Given {
   readonly madeAtMs?: number;
   readonly annotations?: Readonly<Record<string, string>>;
   readonly now?: number;
-  readonly fleet?: FleetState;
+  readonly fleet?: TrafficState;
   readonly state?: HostState;
   /** The previous plan. */
   readonly before?: GslbPlan;
@@ -75,7 +75,7 @@ export function plan(given: Given = {}): GslbPlan {
       },
       views: () => given.views ?? [view("us", "fresh", "198.51.100.1"), view("za", "empty")],
       stored: given.stored,
-      fleet: () => given.fleet ?? steadyFleet,
+      fleet: () => given.fleet ?? steadyTraffic,
       hostState: () => given.state,
       recordRefusals: given.recordRefusals,
       ...(given.endpointProblem === undefined ? {} : { endpointProblem: given.endpointProblem }),

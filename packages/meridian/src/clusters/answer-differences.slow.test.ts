@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { dnsEndpointType, gslbType, type FleetView, type Gslb } from "@meridian/gslb";
+import { dnsEndpointType, gslbType, type Diagnosis, type Gslb } from "@meridian/gslb";
 import type { Problem } from "@meridian/gslb/diagnosis";
 import { findCondition, seriesEventType } from "@meridian/kube";
 import { statusText } from "../diagnosis/status-text.ts";
@@ -29,9 +29,9 @@ async function eventCount(fleet: DrainTestFleet, tag: string, reason: string): P
   return items.filter((event) => event.reason === reason).length;
 }
 
-const differences = (view: FleetView): readonly Problem[] =>
+const differences = (view: Diagnosis): readonly Problem[] =>
   view.fleet().problems.filter(({ reason }) => reason === "AnswersDiffer");
-const brief = (view: FleetView): readonly string[] =>
+const brief = (view: Diagnosis): readonly string[] =>
   differences(view).map(({ severity, message }) => `${severity}: ${message}`);
 
 test("without the peer key, a Gslb that is deleted in one cluster", async (t) => {

@@ -7,7 +7,7 @@ import {
   gslbType,
   legacyGslbType,
   readFleet,
-  type FleetView,
+  type Diagnosis,
   type Gslb,
 } from "@meridian/gslb";
 import { formatMicroTime, leaseType, namespaceType, roleBindingType, roleType } from "@meridian/kube";
@@ -167,7 +167,7 @@ test("copes with k8gb, missing CRDs, partial RBAC, duplicate contexts and unreac
       "Unknown",
     );
 
-    const refused = (view: FleetView, cluster: string) => () =>
+    const refused = (view: Diagnosis, cluster: string) => () =>
       checkedPreview(view, { action: "drain", cluster }, fleet.now);
     assert.throws(refused(await read([all[0]!]), "us"), /would have no effect: .* without the key/);
     assert.throws(refused(mixed, "mars"), { code: "Usage" });

@@ -3,12 +3,12 @@ import { test } from "node:test";
 
 import type { AnswerGroup, PublishedExplanation as Explanation } from "@meridian/gslb/diagnosis";
 import { explanationText, unknownHostText } from "./explanation-text.ts";
-import { knownHostsOf, type ClusterExplanation } from "./host-report.ts";
+import { knownHostsOf, type ClusterSection } from "./host-report.ts";
 
 const now = Date.UTC(2026, 10, 30, 12, 0, 10);
 const at = (secondsAgo: number): string => new Date(now - secondsAgo * 1000).toISOString();
 
-const us: ClusterExplanation = {
+const us: ClusterSection = {
   name: "us",
   geoTag: "us",
   explanation: {
@@ -68,17 +68,17 @@ const us: ClusterExplanation = {
   ],
 };
 
-const za: ClusterExplanation = {
+const za: ClusterSection = {
   name: "za",
   geoTag: "za",
   unreachable: "connection refused",
   answers: [{ type: "A", said: "no answer (no reply in 2000 ms)", addresses: [] }],
 };
 
-const verboseText = (host: string, clusters: readonly ClusterExplanation[]): readonly string[] =>
+const verboseText = (host: string, clusters: readonly ClusterSection[]): readonly string[] =>
   explanationText({ host, answer: host, reason: "", groups: [], clusters }, { now, verbose: true });
 
-function unknownText(clusters: readonly ClusterExplanation[]): string | undefined {
+function unknownText(clusters: readonly ClusterSection[]): string | undefined {
   const knownHosts = knownHostsOf(clusters);
   return unknownHostText({
     host: "x.example",
@@ -92,7 +92,7 @@ function unknownText(clusters: readonly ClusterExplanation[]): string | undefine
 
 test("the answer and its reason come first, and clusters that agree share one block", () => {
   const { decision, local, peers } = us.explanation!;
-  const eu: ClusterExplanation = {
+  const eu: ClusterSection = {
     ...us,
     name: "eu",
     geoTag: "eu",
@@ -184,11 +184,11 @@ test("with weights, the output explains why one client does not see them, and re
   assert.deepEqual(linesFor(300), []);
 });
 
-const withExplanation = (changes: Partial<Explanation>): ClusterExplanation => ({
+const withExplanation = (changes: Partial<Explanation>): ClusterSection => ({
   ...us,
   explanation: { ...us.explanation!, ...changes },
 });
-const textOf = (...clusters: ClusterExplanation[]): string => verboseText("x.example", clusters).join("\n");
+const textOf = (...clusters: ClusterSection[]): string => verboseText("x.example", clusters).join("\n");
 const roundRobin = { type: "roundRobin", dnsTtlSeconds: 5, splitBrainThresholdSeconds: 0 };
 const weighted = (weight: Record<string, number>) => withExplanation({ strategy: { ...roundRobin, weight } });
 
@@ -234,7 +234,7 @@ test("a host without a healthy cluster shows NXDOMAIN, and names each peer's rec
 });
 
 test("a host that no reachable cluster knows is reported with the known hosts", () => {
-  const knowing = (knownHosts?: readonly string[]): ClusterExplanation => ({
+  const knowing = (knownHosts?: readonly string[]): ClusterSection => ({
     name: "eu",
     geoTag: "eu",
     answers: [],
@@ -247,7 +247,7 @@ test("a host that no reachable cluster knows is reported with the known hosts", 
       ...(knownHosts === undefined ? {} : { knownHosts }),
     },
   });
-  const unreachable: ClusterExplanation = { name: "us", geoTag: "us", answers: [], unreachable: "no answer" };
+  const unreachable: ClusterSection = { name: "us", geoTag: "us", answers: [], unreachable: "no answer" };
   assert.equal(unknownText([unreachable]), undefined);
   assert.equal(unknownText([knowing(["a.example"]), knowing()]), undefined);
   assert.equal(

@@ -4,7 +4,7 @@ import type { AnswerGroup } from "@meridian/gslb/diagnosis";
 import { textTable } from "../cli/text-table.ts";
 import { noSuchName } from "../playground/probe.ts";
 import { decisionRows, inputRows, peerRows, type Row } from "./explanation-rows.ts";
-import type { ClusterExplanation, HostReport } from "./host-report.ts";
+import type { ClusterSection, HostReport } from "./host-report.ts";
 
 /** The answer and its reason, then one block per group of clusters that agree, or with `verbose` per cluster. */
 export function explanationText(
@@ -32,16 +32,16 @@ export function unknownHostText({ host, knownHosts }: HostReport): string | unde
 
 function collapsedBlocks(
   groups: readonly AnswerGroup[],
-  clusters: readonly ClusterExplanation[],
+  clusters: readonly ClusterSection[],
   now: number,
 ): readonly (readonly string[])[] {
-  const membersOf = (group: AnswerGroup): readonly ClusterExplanation[] =>
+  const membersOf = (group: AnswerGroup): readonly ClusterSection[] =>
     clusters.filter(({ geoTag = "" }) => group.clusters.includes(geoTag));
   const others = clusters.filter(
     ({ geoTag = "" }) => !groups.some((group) => group.clusters.includes(geoTag)),
   );
   const withoutHost = others.filter(({ unreachable }) => unreachable === undefined);
-  const collapse = (members: readonly ClusterExplanation[], group?: AnswerGroup): readonly string[] =>
+  const collapse = (members: readonly ClusterSection[], group?: AnswerGroup): readonly string[] =>
     block(
       members,
       mergeRows(members, (cluster) => clusterRows(sharedPart(cluster, group), now)),
@@ -54,7 +54,7 @@ function collapsedBlocks(
 }
 
 /** Leaves out what differs between clusters that agree: the decision's time and wording, and healthy peer views. */
-function sharedPart(cluster: ClusterExplanation, group: AnswerGroup | undefined): ClusterExplanation {
+function sharedPart(cluster: ClusterSection, group: AnswerGroup | undefined): ClusterSection {
   const { explanation } = cluster;
   if (explanation === undefined) return cluster;
   const { decision, peers } = explanation;
@@ -76,7 +76,7 @@ function clusterRows(
     problem = "no Gslb has this host",
     warnings = [],
     answers,
-  }: ClusterExplanation,
+  }: ClusterSection,
   now: number,
 ): readonly Row[] {
   const rows = answers.map(({ client, type, addresses, said, server, timedOut }): Row => {
@@ -103,8 +103,8 @@ function clusterRows(
 
 /** Lists each distinct row once. A row that only some of the clusters have starts with their names. */
 function mergeRows(
-  clusters: readonly ClusterExplanation[],
-  rowsOf: (cluster: ClusterExplanation) => readonly Row[],
+  clusters: readonly ClusterSection[],
+  rowsOf: (cluster: ClusterSection) => readonly Row[],
 ): readonly Row[] {
   const labels = new Map<string, Map<string, Set<string>>>();
   for (const cluster of clusters) {
@@ -123,7 +123,7 @@ function mergeRows(
   });
 }
 
-function block(clusters: readonly ClusterExplanation[], rows: readonly Row[]): readonly string[] {
+function block(clusters: readonly ClusterSection[], rows: readonly Row[]): readonly string[] {
   const names = clusters.map(({ name }) => name).join(", ");
   const cells = rows.map(([label, text], at) => [label === rows[at - 1]?.[0] ? "" : label, text]);
   const noun = clusters.every(({ geoTag }) => geoTag === undefined) ? "context" : "cluster";

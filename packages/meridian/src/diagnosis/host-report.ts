@@ -23,7 +23,7 @@ export interface ServedAnswer {
 }
 
 /** One cluster's view of a host: its published explanation and its DNS server's answers. */
-export interface ClusterExplanation {
+export interface ClusterSection {
   readonly name: string;
   /** Absent for a context whose geo tag is unknown. */
   readonly geoTag?: string;
@@ -46,7 +46,7 @@ export interface ClusterExplanation {
 export interface HostReport extends Pick<HostDetail, "host" | "answer" | "reason" | "groups" | "knownHosts"> {
   /** Why clusters answer differently. Absent if they agree. */
   readonly problems?: readonly Problem[];
-  readonly clusters: readonly ClusterExplanation[];
+  readonly clusters: readonly ClusterSection[];
 }
 
 export interface HostRequest {
@@ -101,10 +101,7 @@ export async function readHostReport(
 }
 
 /** @param live the result of `liveDetails`. Absent for a real cluster. */
-function withOperator(
-  cluster: ClusterExplanation,
-  live: Explanation | string | undefined,
-): ClusterExplanation {
+function withOperator(cluster: ClusterSection, live: Explanation | string | undefined): ClusterSection {
   if (live === undefined) return cluster;
   const { explanation, failed: _failed, ...rest } = cluster;
   if (typeof live === "string") return { ...rest, unreachable: live };
@@ -112,7 +109,7 @@ function withOperator(
 }
 
 /** The hosts that the reachable operators list instead, if none of them knows the host. */
-export function knownHostsOf(clusters: readonly ClusterExplanation[]): readonly string[] | undefined {
+export function knownHostsOf(clusters: readonly ClusterSection[]): readonly string[] | undefined {
   const explanations = clusters.flatMap(({ explanation }) => explanation ?? []);
   if (explanations.length === 0 || explanations.some(({ knownHosts }) => knownHosts === undefined))
     return undefined;
@@ -123,10 +120,10 @@ async function publishedClusters(
   fleet: Fleet,
   detail: HostDetail,
   { host, query, playground }: HostRequest & { readonly playground: FleetFile | undefined },
-): Promise<readonly ClusterExplanation[]> {
+): Promise<readonly ClusterSection[]> {
   const problemsOf = (name: string): readonly Problem[] =>
     fleet.problems.filter(({ cluster }) => cluster === name);
-  const explain = async (cluster: Cluster): Promise<readonly ClusterExplanation[]> => {
+  const explain = async (cluster: Cluster): Promise<readonly ClusterSection[]> => {
     const { name, state, stateReason } = cluster;
     const stateText = stateWithRemedy(cluster, fleet);
     // A DNS server keeps answering without its API server, and its peers know its address.
@@ -140,7 +137,7 @@ async function publishedClusters(
     );
     return [{ ...common, explanation, problem, warnings, stale: state === "stale" ? stateText : undefined }];
   };
-  const unmatched = (fleet.unmatchedContexts ?? []).map((context): ClusterExplanation => {
+  const unmatched = (fleet.unmatchedContexts ?? []).map((context): ClusterSection => {
     const { name, state } = context;
     if (state === "failed")
       return { name, unreachable: stateWithRemedy(context, fleet), failed: true, answers: [] };

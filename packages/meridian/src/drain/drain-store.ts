@@ -6,7 +6,7 @@ import {
   parseDrain,
   parseFleetState,
   type DrainSpec,
-  type StoredFleetState,
+  type StoredMembership,
 } from "@meridian/gslb";
 import { isSameTag } from "@meridian/gslb/decide";
 import { configMapType, objectKey, type ConfigMap } from "@meridian/kube";
@@ -17,7 +17,7 @@ export interface DrainStore {
   readonly namespace: string;
   /** `undefined` if the operator has not written its state. */
   readonly geoTag: string | undefined;
-  readonly state: StoredFleetState | undefined;
+  readonly state: StoredMembership | undefined;
   /** Tells two contexts of one cluster from two clusters with one geo tag. */
   readonly stateUid: string | undefined;
   /** The drain ConfigMaps, valid or not. */

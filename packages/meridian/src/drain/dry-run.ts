@@ -1,4 +1,4 @@
-import { drainConfigMap, localDrains, readFleet, type FleetView } from "@meridian/gslb";
+import { drainConfigMap, localDrains, readFleet, type Diagnosis } from "@meridian/gslb";
 import { percent, type DrainChange, type DrainPreview } from "@meridian/gslb/diagnosis";
 import { parseChoice, silentLogger } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
@@ -33,7 +33,7 @@ export async function dryRun(
 }
 
 /** @throws MeridianError if no cluster could be read, or if the command itself would refuse the change */
-export function checkedPreview(view: FleetView, change: DrainChange, now: number): DrainPreview {
+export function checkedPreview(view: Diagnosis, change: DrainChange, now: number): DrainPreview {
   checkReadable(view);
   const read = view.clusters();
   const names = view.fleet().clusters.map(({ name }) => name);
@@ -50,7 +50,7 @@ export function checkedPreview(view: FleetView, change: DrainChange, now: number
 }
 
 /** @throws MeridianError if no cluster could be read */
-export function checkReadable(view: FleetView): void {
+export function checkReadable(view: Diagnosis): void {
   const { clusters, problems } = view.fleet();
   if (clusters.some(({ state }) => state === "reachable" || state === "stale")) return;
   throw new MeridianError(

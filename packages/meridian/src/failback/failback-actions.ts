@@ -5,7 +5,7 @@ import {
   fleetStateName,
   localFailbacks,
   type FailbackSpec,
-  type FleetView,
+  type Diagnosis,
 } from "@meridian/gslb";
 import type { FailbackPreview, FleetDelay } from "@meridian/gslb/diagnosis";
 import { delayEnd } from "@meridian/gslb/internal";
@@ -22,7 +22,7 @@ type Hosts = FailbackSpec["hosts"];
  * Stores a request that ends the running delays. It stores none if no delay can be running, because a request may reach a
  * cluster late and end a newer delay.
  */
-export async function failback(spec: FailbackSpec, view: FleetView, session: DrainSession): Promise<void> {
+export async function failback(spec: FailbackSpec, view: Diagnosis, session: DrainSession): Promise<void> {
   const { fleet, terminal, now } = session;
   firstStore(fleet);
   const preview = checkedFailback(view, spec.hosts);
@@ -48,7 +48,7 @@ export async function failback(spec: FailbackSpec, view: FleetView, session: Dra
 /** Prints what `failback` would do. It only reads, so it needs no permission to store a request. */
 export function printDryRun(
   hosts: Hosts,
-  view: FleetView,
+  view: Diagnosis,
   { terminal, now }: Omit<DrainSession, "fleet">,
 ): void {
   checkReadable(view);
@@ -60,7 +60,7 @@ export function printDryRun(
 }
 
 /** @throws MeridianError if none of the hosts exists, or if the request would be refused or ignored */
-export function checkedFailback(view: FleetView, hosts: Hosts): FailbackPreview {
+export function checkedFailback(view: Diagnosis, hosts: Hosts): FailbackPreview {
   const preview = view.previewFailback(hosts);
   const { request, unknownHosts, warnings } = preview;
   if (unknownHosts.length === hosts?.length)

@@ -1,6 +1,6 @@
 import { createApiServer, openMemoryStorage, requestBodyBytesMax } from "@meridian/apiserver";
 import { KubeClient } from "@meridian/controller";
-import { FleetReader, readFleet, type ClusterSource, type FleetView } from "@meridian/gslb";
+import { FleetReader, readFleet, type ClusterSource, type Diagnosis } from "@meridian/gslb";
 import type { HostRow } from "@meridian/gslb/diagnosis";
 import type { Runtime } from "@meridian/runtime";
 import { DrainTestFleet, zone, type ClusterKind } from "./drain-fleet.ts";
@@ -20,7 +20,7 @@ export interface ReaderFleet {
   readonly source: (name: string, at: number, user?: string) => Context;
   /** A context `prod-<geo tag>` for each cluster. */
   readonly all: readonly Context[];
-  readonly read: (sources?: readonly ClusterSource[]) => Promise<FleetView>;
+  readonly read: (sources?: readonly ClusterSource[]) => Promise<Diagnosis>;
   readonly watch: (sources?: readonly ClusterSource[]) => Promise<FleetReader>;
   /** Starts an API server without an operator. It responds with 500 to the paths that `isBroken` selects. */
   readonly bareServer: (at: number, isBroken?: (path: string) => boolean) => Promise<Context>;
@@ -40,7 +40,7 @@ export async function openReaderFleet(
     };
   };
   const all = Object.keys(kinds).map((tag, index) => source(`prod-${tag}`, index + 1));
-  const read = (sources: readonly ClusterSource[] = all): Promise<FleetView> =>
+  const read = (sources: readonly ClusterSource[] = all): Promise<Diagnosis> =>
     fleet.complete(readFleet(runtime, sources));
   const watch = async (sources: readonly ClusterSource[] = all): Promise<FleetReader> => {
     const reader = new FleetReader(runtime, sources);
@@ -65,9 +65,9 @@ export async function openReaderFleet(
   return { fleet, runtime, source, all, read, watch, bareServer };
 }
 
-export const rowOf = (view: FleetView, host: string): HostRow =>
+export const rowOf = (view: Diagnosis, host: string): HostRow =>
   view.rows().find((row) => row.host === host)!;
-export const reasons = (view: FleetView): string[] =>
+export const reasons = (view: Diagnosis): string[] =>
   view.fleet().problems.map(({ reason, cluster }) => `${reason} ${cluster ?? ""}`.trim());
-export const states = (view: FleetView): string[] =>
+export const states = (view: Diagnosis): string[] =>
   view.fleet().clusters.map(({ name, state }) => `${name} ${state}`);

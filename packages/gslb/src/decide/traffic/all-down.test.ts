@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { host, now, plan, view, type Given } from "../../testdata/gslb-plans.ts";
 import type { PeerView } from "../peer-view.ts";
-import { steadyFleet } from "./fleet-state.ts";
+import { steadyTraffic } from "./traffic-state.ts";
 import { hostReportText } from "./host-report.ts";
 import type { HostReport } from "./standing.ts";
 
@@ -29,7 +29,7 @@ test("last-healthy keeps both families of a polled peer whose answers empty one 
 
 test("last-healthy forgets a polled peer that stops publishing its addresses", () => {
   const state = { own: { served: 2 }, event: 0, peers: { us: { served: 3, addresses } } };
-  const fleet = { ...steadyFleet, standingPeers: ["us"] };
+  const fleet = { ...steadyTraffic, standingPeers: ["us"] };
   const { decision } = hostPlan({ health: "unhealthy", views: [view("us", "empty")], state, fleet });
   assert.deepEqual(Object.keys(decision?.fallback?.clusters ?? {}), ["eu"]);
 });

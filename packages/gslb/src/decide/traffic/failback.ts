@@ -2,7 +2,7 @@ import { canonicalName } from "../dns-name.ts";
 import { isSameTag } from "../geo-tag.ts";
 import type { PublishedPolicy } from "../policy/published-policy.ts";
 import type { Deferral } from "../strategy.ts";
-import { activeDrains, drainDeferral, type FleetState } from "./fleet-state.ts";
+import { activeDrains, drainDeferral, type TrafficState } from "./traffic-state.ts";
 import { mayServeUnseen, selfIn, type Member } from "./members.ts";
 import { isWaiting, withPhase, type Standing } from "./standing.ts";
 
@@ -10,7 +10,7 @@ import { isWaiting, withPhase, type Standing } from "./standing.ts";
 export interface FailbackFacts {
   readonly host: string;
   readonly policy: PublishedPolicy;
-  readonly fleet: FleetState;
+  readonly fleet: TrafficState;
   /** Wall-clock milliseconds. */
   readonly now: number;
 }

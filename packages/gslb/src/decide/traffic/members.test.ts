@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { host, now } from "../../testdata/gslb-plans.ts";
 import { decideHost } from "../decide-host.ts";
 import { unknownView, type PeerView } from "../peer-view.ts";
-import { steadyFleet } from "./fleet-state.ts";
+import { steadyTraffic } from "./traffic-state.ts";
 
 type Family = Partial<PeerView>;
 const empty: Family = { state: "empty", asOf: now };
@@ -36,7 +36,7 @@ for (const [name, A, AAAA, phase] of cases)
         { ...unknownView("us", "A"), ...A },
         { ...unknownView("us", "AAAA"), ...AAAA },
       ],
-      fleet: steadyFleet,
+      fleet: steadyTraffic,
       state: { own: { phase: "waiting", since: now - 60_000 }, event: 0 },
       stored: [],
     });

@@ -2,7 +2,7 @@ import type { EventRecorder } from "@meridian/controller";
 import type { Runtime } from "@meridian/runtime";
 import { canonicalName } from "../../decide/dns-name.ts";
 import { strategyKind } from "../../decide/policy/strategy-table.ts";
-import type { FleetState } from "../../decide/traffic/fleet-state.ts";
+import type { TrafficState } from "../../decide/traffic/traffic-state.ts";
 import { ownAddressKey } from "../../delegation/discovery/own-dns-addresses.ts";
 import type { Instrumentation } from "../../observability/instrumentation.ts";
 import { GslbController } from "../../reconcile/gslb-controller.ts";
@@ -32,7 +32,7 @@ export function assembleReconcilers(runtime: Runtime, options: Options, inputs: 
   const { client, config, meter, tracer } = options;
   const { cache, peers, views, members, servedZones, geo, leadership, recordProblems, hostStates } = inputs;
   const zones = (): readonly string[] => servedZones.zones;
-  const fleet = (zone: string): FleetState => inputs.fleet.of(zone);
+  const fleet = (zone: string): TrafficState => inputs.fleet.of(zone);
   const isLeader = (): boolean => leadership.isLeading;
 
   const peerOnlyHosts = new PeerOnlyHosts(runtime, {

@@ -4,7 +4,7 @@ import type { Clock } from "@meridian/runtime";
 import type { ConfigMapWatcher } from "../cache/config-map-watcher.ts";
 import { canonicalName } from "../decide/dns-name.ts";
 import { isSameTag } from "../decide/geo-tag.ts";
-import { steadyFleet, type Drain, type FleetState } from "../decide/traffic/fleet-state.ts";
+import { steadyTraffic, type Drain, type TrafficState } from "../decide/traffic/traffic-state.ts";
 import type { ZoneMembers } from "../delegation/discovery/zone-members.ts";
 import type { ServedZones } from "../delegation/served-zones.ts";
 import type { Peers } from "../peers/peers.ts";
@@ -18,7 +18,7 @@ import { localDrains, type LocalDrain } from "./local-drains.ts";
 import { WallClockTimer } from "./wall-clock-timer.ts";
 import { zoneDrains, type PeerFacts, type ZoneDrains } from "./zone-drains.ts";
 
-export interface FleetStatusOptions {
+export interface TrafficTrackerOptions {
   readonly geoTag: string;
   readonly watcher: ConfigMapWatcher;
   readonly standings: StandingTracker;
@@ -36,10 +36,10 @@ export interface ZoneStatus extends ZoneDrains {
   readonly standing: ZoneStanding | undefined;
   /** When each flapping cluster is expected to be trusted again, in wall-clock milliseconds. */
   readonly dampedUntil: ReadonlyMap<string, number>;
-  readonly state: FleetState;
+  readonly state: TrafficState;
 }
 
-interface FleetStatusEvents {
+interface TrafficTrackerEvents {
   /** The result of `of` has changed in a way that affects these hosts of a zone. */
   change: [zone: string, hosts: ReadonlySet<string> | "all"];
   /** The result of `of` has changed in a way that affects the hosts with a failback delay. */
@@ -48,15 +48,15 @@ interface FleetStatusEvents {
   refresh: [];
 }
 
-/** Combines local drains, peer reports and the standings into each zone's `FleetState`. */
-export class FleetStatus extends EventEmitter<FleetStatusEvents> {
+/** Combines local drains, peer reports and the standings into each zone's `TrafficState`. */
+export class TrafficTracker extends EventEmitter<TrafficTrackerEvents> {
   readonly #clock: Clock;
-  readonly #options: FleetStatusOptions;
+  readonly #options: TrafficTrackerOptions;
   readonly #expiry: WallClockTimer;
   #zones: ReadonlyMap<string, ZoneStatus> = new Map();
   #local: readonly LocalDrain[] = [];
 
-  constructor(clock: Clock, options: FleetStatusOptions) {
+  constructor(clock: Clock, options: TrafficTrackerOptions) {
     super();
     this.#clock = clock;
     this.#options = options;
@@ -73,8 +73,8 @@ export class FleetStatus extends EventEmitter<FleetStatusEvents> {
     peers.on("declaredHostsChange", refresh);
   }
 
-  of(zone: string): FleetState {
-    return this.#zones.get(canonicalName(zone))?.state ?? steadyFleet;
+  of(zone: string): TrafficState {
+    return this.#zones.get(canonicalName(zone))?.state ?? steadyTraffic;
   }
 
   /** By canonical zone name. */
@@ -121,7 +121,7 @@ export class FleetStatus extends EventEmitter<FleetStatusEvents> {
       ...dampings.filter((until) => until > now),
     ]);
     for (const [zone, { state }] of this.#zones)
-      this.#emitChanges(zone, before.get(zone)?.state ?? steadyFleet, state);
+      this.#emitChanges(zone, before.get(zone)?.state ?? steadyTraffic, state);
     this.emit("refresh");
   }
 
@@ -158,7 +158,7 @@ export class FleetStatus extends EventEmitter<FleetStatusEvents> {
     return { active, reported, peers, standing, dampedUntil: new Map(ends), state };
   }
 
-  #emitChanges(zone: string, before: FleetState, after: FleetState): void {
+  #emitChanges(zone: string, before: TrafficState, after: TrafficState): void {
     const changed = [
       ...missingFrom(before.drains, after.drains),
       ...missingFrom(after.drains, before.drains),

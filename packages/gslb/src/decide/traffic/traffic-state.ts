@@ -36,7 +36,7 @@ export type ClusterEvent = { readonly number: number } & (
 );
 
 /** What this cluster knows about the clusters of a zone, independent of any host's health. Times are on its wall clock. */
-export interface FleetState {
+export interface TrafficState {
   readonly drains: readonly Drain[];
   /** The geo tags of the clusters, this one included, that have failed too often to be trusted yet. */
   readonly flapping: readonly string[];
@@ -54,10 +54,10 @@ export interface FleetState {
   readonly ownOutageEnd?: number | undefined;
 }
 
-export const steadyFleet: FleetState = { drains: [], flapping: [] };
+export const steadyTraffic: TrafficState = { drains: [], flapping: [] };
 
 /** The unexpired drains that affect a host. */
-export function activeDrains({ drains }: FleetState, host: string, now: number): readonly Drain[] {
+export function activeDrains({ drains }: TrafficState, host: string, now: number): readonly Drain[] {
   return drains.filter(
     ({ hosts, until = Infinity }) => until > now && (hosts?.includes(canonicalName(host)) ?? true),
   );
@@ -67,3 +67,6 @@ export function drainDeferral({ geoTag, until, source }: Drain): Deferral {
   const end = until === undefined ? "" : ` until ${formatTime(until)}`;
   return { geoTag, rule: "Drained", text: `is drained by ${source}${end}`, until };
 }
+
+/** @deprecated Use `TrafficState`. */
+export type FleetState = TrafficState;

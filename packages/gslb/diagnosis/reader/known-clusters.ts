@@ -1,6 +1,6 @@
 import { isSameTag } from "../../src/decide/geo-tag.ts";
 import { groupBy } from "../../src/text/group-by.ts";
-import { unreadCluster, type FleetFacts } from "../cluster-facts.ts";
+import { unreadCluster, type KnownClusters } from "../cluster-facts.ts";
 import type { Problem, ReadState } from "../fleet-model.ts";
 import { knownServers } from "../known-servers.ts";
 import { matchContexts } from "../match-contexts.ts";
@@ -12,7 +12,10 @@ import { watchedFacts, type WatchedFacts } from "./watched-facts.ts";
 const readStates: readonly ReadState[] = ["reachable", "stale", "connecting", "failed"];
 
 /** One entry per cluster, sorted by name: contexts of the same cluster are merged, and unread peers are added. */
-export function fleetFacts(watches: readonly ClusterWatch[], isLive: boolean): FleetFacts<WatchedFacts> {
+export function knownClusters(
+  watches: readonly ClusterWatch[],
+  isLive: boolean,
+): KnownClusters<WatchedFacts> {
   const merged = mergeContexts(watches.map((watch) => watchedFacts(watch, isLive)));
   const read = merged.map((cluster) => markUninstalled(cluster, merged));
   const geoTags = groupBy(read.flatMap(knownServers), ({ geoTag }) => geoTag.toLowerCase()).map(
