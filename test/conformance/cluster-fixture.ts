@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
-import { openMemoryStorage } from "@meridian/apiserver";
 import { isApiError } from "@meridian/controller";
-import { Authority, DnsClient, parseZoneFile, serveDns } from "@meridian/dns";
+import { DnsClient } from "@meridian/dns";
 import { dnsEndpointType, gslbType } from "@meridian/gslb";
 import {
   customResourceDefinitionType,
@@ -15,10 +14,17 @@ import {
   type KubeObject,
   type ResourceType,
 } from "@meridian/kube";
-import { startCluster, type Cluster, type ClusterOptions } from "@meridian/meridian";
-import { Simulation, type SimLogLine, type SimNode } from "@meridian/runtime/sim";
+import type { Cluster } from "@meridian/meridian";
+import {
+  zone,
+  type ClusterConfig,
+  type Settings,
+} from "@meridian/meridian/internal/testdata/simulated-cluster";
+import { SimulatedFleet } from "@meridian/meridian/internal/testdata/simulated-fleet";
+import type { Simulation, SimLogLine, SimNode } from "@meridian/runtime/sim";
 
-export const zone = "cloud.example.com";
+export { zone };
+
 const namespace = "default";
 
 /** A cluster's place in a fleet. */
@@ -26,8 +32,7 @@ export interface FleetPlacement {
   readonly geoTag: string;
   /** Its addresses are `10.0.<network>.*`. */
   readonly network: number;
-  /** The simulation that it shares with its peers. */
-  readonly simulation: Simulation;
+  readonly fleet: SimulatedFleet;
 }
 
 /** Builds the resource type of a Gateway API or Istio kind. */
@@ -75,78 +80,51 @@ export class ClusterFixture {
   readonly simulation: Simulation;
   /** The log of a standalone cluster. */
   readonly logged: readonly SimLogLine[];
-  cluster: Cluster;
-  readonly #start: () => Promise<Cluster>;
+  readonly #fleet: SimulatedFleet;
+  readonly #geoTag: string;
   readonly #dnsClient: DnsClient;
   readonly #edge: SimNode;
   readonly #address: string;
 
-  private constructor(
-    { simulation, geoTag, network }: FleetPlacement,
-    logged: readonly SimLogLine[],
-    { start, cluster }: { readonly start: () => Promise<Cluster>; readonly cluster: Cluster },
-  ) {
-    this.simulation = simulation;
+  private constructor({ fleet, geoTag, network }: FleetPlacement, logged: readonly SimLogLine[]) {
+    this.simulation = fleet.simulation;
     this.logged = logged;
-    this.cluster = cluster;
-    this.#start = start;
+    this.#fleet = fleet;
+    this.#geoTag = geoTag;
     this.#address = `10.0.${network}.1`;
-    this.#edge = simulation.node({ name: `edge of ${geoTag}`, addresses: [`10.0.${network}.53`] });
-    const client = simulation.node({ name: `client of ${geoTag}`, addresses: [`10.0.${network}.9`] });
-    this.#dnsClient = new DnsClient(client.runtime);
+    this.#edge = fleet.add(`edge of ${geoTag}`, `10.0.${network}.53`);
+    this.#dnsClient = new DnsClient(fleet.add(`client of ${geoTag}`, `10.0.${network}.9`).runtime);
   }
 
   /** Opens a cluster. Without a place, it is a standalone cluster with the geo tag `eu`. */
   static async open(
-    settings: Readonly<Record<string, string>> = {},
-    { place, ...parts }: Pick<ClusterOptions, "openFile"> & { readonly place?: FleetPlacement } = {},
+    settings: Settings = {},
+    { place, ...config }: Pick<ClusterConfig, "openFile"> & { readonly place?: FleetPlacement } = {},
   ): Promise<ClusterFixture> {
     const logged: SimLogLine[] = [];
-    const alone = (): FleetPlacement => ({
+    const at = place ?? {
       geoTag: "eu",
       network: 0,
-      simulation: new Simulation({ seed: 1, onLog: (line) => logged.push(line) }),
-    });
-    const at = place ?? alone();
-    const { simulation, geoTag } = at;
-    const address = `10.0.${at.network}.1`;
-    const node = simulation.node({ name: geoTag, addresses: [address] });
-    const storage = await simulation.complete(openMemoryStorage(node.runtime, { persistent: true }));
-    const start = (): Promise<Cluster> =>
-      startCluster(node.runtime, {
-        storage,
-        ...parts,
-        token: "token",
-        apiServer: { address, port: 6443 },
-        operator: { address, port: 6444 },
-        dns: { address, port: 53 },
-        operatorEnvironment: {
-          CLUSTER_GEO_TAG: geoTag,
-          DNS_ZONES: `example.com:${zone}:30`,
-          EDGE_DNS_SERVERS: `10.0.${at.network}.53`,
-          MERIDIAN_DNS_ADDRESSES: address,
-          ...settings,
-        },
-      });
-    const cluster = await simulation.complete(start());
-    await simulation.complete(cluster.ready, { untilMs: simulation.nowMs + 120_000 });
-    return new ClusterFixture(at, logged, { start, cluster });
+      fleet: new SimulatedFleet({ seed: 1, onLog: (line) => logged.push(line) }),
+    };
+    const edge = { EDGE_DNS_SERVERS: `10.0.${at.network}.53` };
+    at.fleet.add(at.geoTag, `10.0.${at.network}.1`, { ...config, settings: { ...edge, ...settings } });
+    await at.fleet.start(at.geoTag);
+    return new ClusterFixture(at, logged);
+  }
+
+  get cluster(): Cluster {
+    return this.#fleet.clusters.get(this.#geoTag)!;
   }
 
   /** Restarts every component on the same storage. The zones may not be served yet when this resolves. */
   async restart(): Promise<void> {
-    await this.simulation.complete(this.cluster[Symbol.asyncDispose]() as Promise<void>);
-    this.cluster = await this.simulation.complete(this.#start());
+    await this.#fleet.restart(this.#geoTag);
   }
 
   /** Starts the configured edge DNS server with one zone, and returns the means to stop it. */
-  async startEdge(zoneFile: string): Promise<() => Promise<void>> {
-    const { runtime } = this.#edge;
-    const authority = new Authority({ random: runtime.random });
-    authority.setZone(parseZoneFile(zoneFile).zone!);
-    const listen = [{ address: this.#edge.addresses[0]!, port: 53 }];
-    const server = await this.simulation.complete(serveDns(runtime, { authority, listen }));
-    return () => this.simulation.complete(server[Symbol.asyncDispose]() as Promise<void>);
+  startEdge(zoneFile: string): Promise<() => Promise<void>> {
+    return this.#fleet.serveZone(this.#edge, zoneFile);
   }
 
   async create(type: ResourceType, name: string, fields: ObjectFields = {}): Promise<KubeObject> {
@@ -248,7 +226,7 @@ export class ClusterFixture {
 
   /** Advances virtual time, so that pending work completes. */
   async settle(ms = 3000): Promise<void> {
-    await this.simulation.run({ untilMs: this.simulation.nowMs + ms });
+    await this.#fleet.pass(ms);
   }
 
   /** Queries the DNS server and formats the result, for example as `data 192.0.2.1` or `nodata`. */
@@ -298,7 +276,7 @@ export class ClusterFixture {
 
   async close(): Promise<void> {
     await this.simulation.complete(this.#dnsClient[Symbol.asyncDispose]());
-    await this.simulation.complete(this.cluster[Symbol.asyncDispose]() as Promise<void>);
+    await this.#fleet.close(this.#geoTag);
   }
 
   #ref(type: ResourceType, name: string): { readonly namespace?: string; readonly name: string } {

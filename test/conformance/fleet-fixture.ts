@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { gslbType } from "@meridian/gslb";
 import { ingressType, serviceType } from "@meridian/kube";
-import { Simulation } from "@meridian/runtime/sim";
+import { peerSettings, type Settings } from "@meridian/meridian/internal/testdata/simulated-cluster";
+import { SimulatedFleet } from "@meridian/meridian/internal/testdata/simulated-fleet";
 import { foreignType, ingressRules, ClusterFixture, zone } from "./cluster-fixture.ts";
 
 /** The geo tags available to a fleet. */
@@ -20,17 +21,17 @@ export const addressesOf = (tag: string): readonly string[] =>
 export type Variant = "embedded" | "referenced" | "istio";
 export const variants: readonly Variant[] = ["embedded", "referenced", "istio"];
 
-type SettingsOf = (tag: string) => Readonly<Record<string, string>>;
+type SettingsOf = (tag: string) => Settings;
 
 /** Complete clusters in one simulation, configured as each other's peers. */
 export class FleetFixture {
   readonly #clusters = new Map<string, ClusterFixture>();
-  readonly #simulation: Simulation;
+  readonly #fleet: SimulatedFleet;
   readonly #members: readonly string[];
   readonly #settingsOf: SettingsOf;
 
   private constructor(members: readonly string[], settingsOf: SettingsOf) {
-    this.#simulation = new Simulation({ seed: members.length });
+    this.#fleet = new SimulatedFleet({ seed: members.length });
     this.#members = members;
     this.#settingsOf = settingsOf;
   }
@@ -56,15 +57,9 @@ export class FleetFixture {
 
   /** Starts a member that is not running yet. */
   async join(geoTag: string): Promise<void> {
-    const members = this.#members;
-    const network = members.indexOf(geoTag);
-    const peers = members.flatMap((tag, other) => (tag === geoTag ? [] : [`${tag}=10.0.${other}.1:53`]));
-    const settings = {
-      EXT_GSLB_CLUSTERS_GEO_TAGS: members.join(),
-      MERIDIAN_PEERS: peers.join(),
-      ...this.#settingsOf(geoTag),
-    };
-    const place = { geoTag, network, simulation: this.#simulation };
+    const servers = this.#members.map((tag, network) => [tag, `10.0.${network}.1`] as const);
+    const settings = { ...peerSettings(geoTag, servers), ...this.#settingsOf(geoTag) };
+    const place = { geoTag, network: this.#members.indexOf(geoTag), fleet: this.#fleet };
     this.#clusters.set(geoTag, await ClusterFixture.open(settings, { place }));
   }
 

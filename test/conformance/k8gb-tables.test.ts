@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { openMemoryStorage } from "@meridian/apiserver";
 import { DnsClient } from "@meridian/dns";
 import { dnsEndpointType, gslbType } from "@meridian/gslb";
 import type { KubeObject, ResourceType } from "@meridian/kube";
-import { startCluster, type Cluster } from "@meridian/meridian";
-import { Simulation } from "@meridian/runtime/sim";
+import type { Cluster } from "@meridian/meridian";
+import { SimulatedFleet } from "@meridian/meridian/internal/testdata/simulated-fleet";
+import type { Simulation } from "@meridian/runtime/sim";
 
 // Runs k8gb's table tests against a complete cluster (API server, operator and DNS server). The inputs are API objects,
 // and the outputs are the Gslb status and DNS answers.
@@ -77,24 +77,10 @@ let cluster: Cluster;
 let dnsClient: DnsClient;
 
 before(async () => {
-  simulation = new Simulation({ seed: 1 });
-  const node = simulation.node({ name: "eu", addresses: ["10.0.0.1"] });
-  const storage = await simulation.complete(openMemoryStorage(node.runtime, { persistent: true }));
-  const starting = startCluster(node.runtime, {
-    storage,
-    token: "token",
-    apiServer: { address: "10.0.0.1", port: 6443 },
-    operator: { address: "10.0.0.1", port: 6444 },
-    dns: { address: "10.0.0.1", port: 53 },
-    operatorEnvironment: {
-      CLUSTER_GEO_TAG: "eu",
-      DNS_ZONES: `example.com:${zone}:30`,
-      EDGE_DNS_SERVERS: "10.0.0.53",
-      MERIDIAN_DNS_ADDRESSES: "10.0.0.1",
-    },
-  });
-  cluster = await simulation.complete(starting);
-  await simulation.complete(cluster.ready, { untilMs: 120_000 });
+  const fleet = new SimulatedFleet({ seed: 1 });
+  simulation = fleet.simulation;
+  fleet.add("eu", "10.0.0.1", { settings: { EDGE_DNS_SERVERS: "10.0.0.53" } });
+  cluster = await fleet.start("eu");
   dnsClient = new DnsClient(simulation.node({ name: "client", addresses: ["10.0.0.9"] }).runtime);
 });
 

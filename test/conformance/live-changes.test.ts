@@ -1,11 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { openMemoryStorage } from "@meridian/apiserver";
-import { Authority, DnsClient, parseZoneFile, serveDns } from "@meridian/dns";
+import { DnsClient } from "@meridian/dns";
 import { gslbType } from "@meridian/gslb";
 import { endpointSliceType, serviceType, type KubeObject, type ResourceType } from "@meridian/kube";
-import { startCluster, type Cluster } from "@meridian/meridian";
-import { Simulation } from "@meridian/runtime/sim";
+import { SimulatedFleet } from "@meridian/meridian/internal/testdata/simulated-fleet";
 import { ingressRules, ClusterFixture, zone } from "./cluster-fixture.ts";
 
 // Changes the configuration and adds clusters under live traffic. No answer may ever be empty.
@@ -57,65 +55,44 @@ test("every field of a live Gslb can be changed in place, and back, without an e
 /**
  * A fleet of `eu` and `us`. The parent zone delegates to both from the start, but each cluster is started separately.
  */
-class LiveFleet {
-  readonly simulation = new Simulation({ seed: 1 });
-  readonly #client = new DnsClient(this.simulation.node({ name: "client", addresses: ["10.0.9.9"] }).runtime);
-  readonly #clusters = new Map<string, Cluster>();
+class LiveFleet extends SimulatedFleet {
+  readonly #client = new DnsClient(this.add("client", "10.0.9.9").runtime);
   /** Each answer of the first cluster, in order. */
   readonly answers: string[] = [];
 
   static readonly addresses: Readonly<Record<string, string>> = { eu: "10.0.0.1", us: "10.0.1.1" };
 
+  constructor() {
+    super({ seed: 1 });
+  }
+
   async startEdge(): Promise<void> {
-    const { runtime } = this.simulation.node({ name: "edge", addresses: ["10.0.0.53"] });
-    const authority = new Authority({ random: runtime.random });
     const glue = Object.entries(LiveFleet.addresses).map(
       ([tag, address]) => `gslb-ns-${tag}-cloud.example.com. A ${address}`,
     );
     const text = `$ORIGIN example.com.\n$TTL 30\n@ SOA ns hostmaster 1 60 60 60 5\n@ NS ns\nns A 10.0.0.53\n${glue.join("\n")}\n`;
-    authority.setZone(parseZoneFile(text).zone!);
-    await this.#complete(serveDns(runtime, { authority, listen: [{ address: "10.0.0.53", port: 53 }] }));
+    await this.serveZone(this.add("edge", "10.0.0.53"), text);
   }
 
   async join(tag: string): Promise<void> {
-    const address = LiveFleet.addresses[tag]!;
-    const { runtime } = this.simulation.node({ name: tag, addresses: [address] });
-    const storage = await this.#complete(openMemoryStorage(runtime, { persistent: true }));
-    const cluster = await this.#complete(
-      startCluster(runtime, {
-        storage,
-        token: "token",
-        apiServer: { address, port: 6443 },
-        operator: { address, port: 6444 },
-        dns: { address, port: 53 },
-        operatorEnvironment: {
-          CLUSTER_GEO_TAG: tag,
-          EXT_GSLB_CLUSTERS_GEO_TAGS: "eu,us",
-          DNS_ZONES: `example.com:${zone}:30`,
-          EDGE_DNS_SERVERS: "10.0.0.53",
-          MERIDIAN_DNS_ADDRESSES: address,
-          RECONCILE_REQUEUE_SECONDS: "5",
-        },
-      }),
-    );
-    this.#clusters.set(tag, cluster);
-    await this.#complete(cluster.ready, { untilMs: this.simulation.nowMs + 60_000 });
-  }
-
-  async leave(tag: string): Promise<void> {
-    await this.#complete(this.#clusters.get(tag)![Symbol.asyncDispose]() as Promise<void>);
-    this.#clusters.delete(tag);
+    const settings = {
+      EXT_GSLB_CLUSTERS_GEO_TAGS: "eu,us",
+      EDGE_DNS_SERVERS: "10.0.0.53",
+      RECONCILE_REQUEUE_SECONDS: "5",
+    };
+    this.add(tag, LiveFleet.addresses[tag]!, { settings });
+    await this.start(tag);
   }
 
   create(tag: string, type: ResourceType, object: object): Promise<KubeObject> {
     const apiVersion = type.group === "" ? type.version : `${type.group}/${type.version}`;
     const made = { apiVersion, kind: type.kind, metadata: { name: "app", namespace: "default" }, ...object };
-    return this.#complete(this.#clusters.get(tag)!.client.create(type, made));
+    return this.complete(this.clusters.get(tag)!.client.create(type, made));
   }
 
   async patch(tag: string, type: ResourceType, body: object): Promise<void> {
     const ref = { name: "app", namespace: "default" };
-    await this.#complete(this.#clusters.get(tag)!.client.patch(type, ref, { type: "merge", body }));
+    await this.complete(this.clusters.get(tag)!.client.patch(type, ref, { type: "merge", body }));
   }
 
   /** Deploys the application and its Gslb in one cluster. */
@@ -139,7 +116,7 @@ class LiveFleet {
   /** Sends ten queries per second to the first cluster. */
   async ask(seconds: number): Promise<void> {
     for (let question = 0; question < seconds * 10; question += 1) {
-      const verdict = await this.#complete(
+      const verdict = await this.complete(
         this.#client.query({
           name: host,
           type: "A",
@@ -154,7 +131,7 @@ class LiveFleet {
           .sort()
           .join(),
       );
-      await this.simulation.run({ untilMs: this.simulation.nowMs + 100 });
+      await this.pass(100);
     }
   }
 
@@ -163,14 +140,9 @@ class LiveFleet {
     return [...new Set(this.answers.splice(0))];
   }
 
-  async close(): Promise<void> {
-    for (const cluster of this.#clusters.values())
-      await this.#complete(cluster[Symbol.asyncDispose]() as Promise<void>);
-    await this.#complete(this.#client[Symbol.asyncDispose]());
-  }
-
-  #complete<T>(promise: Promise<T>, options?: { readonly untilMs: number }): Promise<T> {
-    return this.simulation.complete(promise, options);
+  async closeAll(): Promise<void> {
+    for (const tag of [...this.clusters.keys()]) await this.close(tag);
+    await this.complete(this.#client[Symbol.asyncDispose]());
   }
 }
 
@@ -219,7 +191,7 @@ for (const order of orders)
     assert.deepEqual(fleet.take().toSorted(), [exposed("eu"), exposed("us")]);
     await fleet.ask(3);
     assert.deepEqual(fleet.take(), [exposed("us")]);
-    await fleet.close();
+    await fleet.closeAll();
   });
 
 for (const [threshold, staysSeconds] of [
@@ -239,11 +211,11 @@ for (const [threshold, staysSeconds] of [
     await fleet.ask(1);
     assert.deepEqual(fleet.take(), [both]);
 
-    await fleet.leave("us");
+    await fleet.close("us");
     await fleet.ask(staysSeconds);
     assert.deepEqual(fleet.take(), staysSeconds === 0 ? [] : [both]);
     await fleet.simulation.run({ untilMs: fleet.simulation.nowMs + 120_000 });
     await fleet.ask(1);
     assert.deepEqual(fleet.take(), [exposed("eu")]);
-    await fleet.close();
+    await fleet.closeAll();
   });

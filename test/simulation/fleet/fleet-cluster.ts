@@ -1,13 +1,14 @@
 import { openMemoryStorage, type Storage } from "@meridian/apiserver";
 import { serveDns } from "@meridian/dns";
-import { startCluster, type ClusterOptions, type StartedCluster } from "@meridian/meridian";
+import type { StartedCluster } from "@meridian/meridian";
+import { boot, startSimulatedCluster } from "@meridian/meridian/internal/testdata/simulated-cluster";
 import { deferred, type HttpHandler, type HttpResponse, type Runtime } from "@meridian/runtime";
 import type { CrashKind, SimNode } from "@meridian/runtime/sim";
 import { compareReopened, recordedStorage } from "../observation/recorded-storage.ts";
 import { WriteLog } from "../observation/write-log.ts";
 import type { DnsGuard } from "../observation/dns-guard.ts";
 import { ClusterUser } from "./cluster-user.ts";
-import { dnsAddressesOf, parentAddress, placeOf, tokenOf, type Tag } from "./fleet-map.ts";
+import { parentAddress, placeOf, tokenOf, type Tag } from "./fleet-map.ts";
 import { checkedNetworks } from "./ingress-servers.ts";
 import type { DnsFault, Member, MemberOptions } from "./member.ts";
 import type { FaultHooks } from "./fault-hooks.ts";
@@ -157,7 +158,7 @@ export class FleetCluster implements Member {
   async start(): Promise<void> {
     if (this.#current !== undefined) return;
     const { simulation, plant, tag } = this.#options;
-    const bare = this.node.running ? this.node.runtime : this.node.restart();
+    const bare = boot(this.node);
     const runtime = this.#wrapped(plant.runtime?.(bare, tag) ?? bare);
     const current: ProcessState = { runtime };
     this.#current = current;
@@ -216,7 +217,6 @@ export class FleetCluster implements Member {
   async #assemble(current: ProcessState): Promise<void> {
     const { simulation, settings, plant, tag } = this.#options;
     const place = placeOf(tag);
-    const addresses = dnsAddressesOf(tag, settings);
     const opened = await openMemoryStorage(current.runtime, {
       persistent: true,
       snapshotAfterBytes: settings.snapshotAfterBytes,
@@ -228,20 +228,19 @@ export class FleetCluster implements Member {
     const recorded = recordedStorage(opened, this.writeLog, () => simulation.nowMs);
     current.storage = plant.storage?.(recorded, tag) ?? recorded;
     const dnsClient = plant.dnsClient?.(current.runtime, place);
-    const options: ClusterOptions = {
+    const { replicaSet } = this;
+    const wrap = (runtime: Runtime): Runtime => this.#wrapped(plant.runtime?.(runtime, tag) ?? runtime);
+    current.cluster = await startSimulatedCluster(this.node, {
+      runtime: current.runtime,
       storage: current.storage,
       token: tokenOf(tag),
       rbac: true,
-      apiServer: place.apiServer,
-      operator: place.operator,
-      dns: place.dns,
       ...(dnsClient === undefined ? {} : { dnsClient }),
-      operatorEnvironment: {
-        CLUSTER_GEO_TAG: tag,
+      ...(replicaSet && { assemble: (runtime, options) => replicaSet.start(runtime, options, wrap) }),
+      settings: {
         EXT_GSLB_CLUSTERS_GEO_TAGS: settings.tags.join(","),
         DNS_ZONES: settings.zones.map(({ name, parent }) => `${parent}:${name}:30`).join(";"),
         EDGE_DNS_SERVERS: `${parentAddress}:${settings.edgePort}`,
-        MERIDIAN_DNS_ADDRESSES: addresses.join(","),
         MERIDIAN_ADDRESS_GRACE_SECONDS: String(settings.addressGraceMs / 1000),
         ...(settings.dynamicParent ? { MERIDIAN_RFC2136_SERVERS: parentAddress } : {}),
         MERIDIAN_LEASE_SECONDS: String(settings.leaseMs / 1000),
@@ -254,13 +253,10 @@ export class FleetCluster implements Member {
         ...(settings.healthChecks[tag] ? { MERIDIAN_HEALTH_CHECK_NETWORKS: checkedNetworks } : {}),
         ...plant.environment,
       },
-    };
-    const wrap = (runtime: Runtime): Runtime => this.#wrapped(plant.runtime?.(runtime, tag) ?? runtime);
-    current.cluster = await (this.replicaSet?.start(current.runtime, options, wrap) ??
-      startCluster(current.runtime, options));
+    });
     const { authority } = current.cluster;
     plant.authority?.(authority);
-    const listen = addresses.slice(1).map((address) => ({ address, port: place.dns.port }));
+    const listen = this.node.addresses.slice(1).map((address) => ({ address, port: place.dns.port }));
     if (listen.length > 0) await serveDns(current.runtime, { authority, listen });
   }
 

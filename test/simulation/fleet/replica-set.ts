@@ -1,5 +1,4 @@
 import { createOrUpdate, type KubeClient } from "@meridian/controller";
-import { parseOperatorConfig } from "@meridian/gslb";
 import { endpointSliceType, serviceType } from "@meridian/kube";
 import {
   startControlPlane,
@@ -46,12 +45,12 @@ export class ReplicaSet {
       closing,
     );
     await this.#applyService(admin);
-    const { config } = parseOperatorConfig({
+    const settings = {
       MERIDIAN_LEADER_ELECTION: "true",
       MERIDIAN_SNAPSHOT_FILE: "/run/snapshot",
       ...options.operatorEnvironment,
-    });
-    this.#template = { config: config!, connection: operatorConnection, dns: options.dns, wrap };
+    };
+    this.#template = { settings, connection: operatorConnection, dns: options.dns, wrap };
     await this.startReplicas();
     const reference = (): Balancer => this.#reference();
     return {

@@ -1,14 +1,14 @@
-import { KubeClient } from "@meridian/controller";
-import type { OperatorConfig } from "@meridian/gslb";
-import { startBalancer, type Balancer, type ControlPlane } from "@meridian/meridian";
-import { ClosingStack, type Endpoint, type Runtime } from "@meridian/runtime";
+import type { Balancer } from "@meridian/meridian";
+import {
+  boot,
+  startSimulatedReplica,
+  type ReplicaConfig,
+} from "@meridian/meridian/internal/testdata/simulated-cluster";
+import type { Endpoint, Runtime } from "@meridian/runtime";
 import type { CrashKind, SimNode } from "@meridian/runtime/sim";
-import { Registry } from "prom-client";
 
 /** What every replica of a cluster starts with. */
-export interface PodTemplate {
-  readonly config: OperatorConfig;
-  readonly connection: ControlPlane["operatorConnection"];
+export interface PodTemplate extends Pick<ReplicaConfig, "settings" | "connection"> {
   /** The load balancer's endpoint. */
   readonly dns: Endpoint;
   readonly wrap: (runtime: Runtime) => Runtime;
@@ -30,26 +30,19 @@ export class Replica {
   }
 
   /** Resolves once the operator is ready. */
-  async start({ config, connection, dns, wrap }: PodTemplate): Promise<void> {
+  async start({ dns, wrap, ...config }: PodTemplate): Promise<void> {
     if (this.#isStarted) return;
     this.#isStarted = true;
-    const runtime = wrap(this.node.running ? this.node.runtime : this.node.restart());
-    const from = this.node.addresses[0]!;
-    this.#balancer = await startBalancer(
-      runtime,
-      {
-        config,
-        client: new KubeClient(runtime, connection),
-        dns: [dns, { address: from, port: dns.port }],
-        from,
-        hostname: this.node.name,
-        registry: new Registry(),
-        renewsLease: true,
-        startsMuted: true,
-      },
-      new ClosingStack(),
-    );
-    await this.#balancer.operator.ready;
+    const { balancer, ready } = await startSimulatedReplica(this.node, {
+      ...config,
+      runtime: wrap(boot(this.node)),
+      dns: [dns, { address: this.node.addresses[0]!, port: dns.port }],
+      hostname: this.node.name,
+      renewsLease: true,
+      startsMuted: true,
+    });
+    this.#balancer = balancer;
+    await ready;
   }
 
   /** Handles SIGTERM: keeps answering for `delayMs`, and then ends the process. */

@@ -1,4 +1,5 @@
 import { parseMessage, type Message } from "@meridian/dns";
+import { boot } from "@meridian/meridian/internal/testdata/simulated-cluster";
 import type { Runtime } from "@meridian/runtime";
 import type { CrashKind, SimNode } from "@meridian/runtime/sim";
 import { dnsAddressesOf, parentAddress, siteOf, type Tag } from "../fleet/fleet-map.ts";
@@ -60,7 +61,7 @@ export class K8gbCluster implements Member {
   async start(): Promise<void> {
     if (this.#current !== undefined) return;
     const { simulation, settings, tag } = this.#options;
-    const runtime = this.node.running ? this.node.runtime : this.node.restart();
+    const runtime = boot(this.node);
     const operator = new K8gbOperator(runtime, {
       tag,
       peers: settings.tags.filter((other) => other !== tag),

@@ -4,13 +4,13 @@ import { DnsClient } from "@meridian/dns";
 import { endpointSliceType } from "@meridian/kube";
 import { formatEndpoint, readBody } from "@meridian/runtime";
 import { fleetLayout } from "../playground/fleet-layout.ts";
-import { simulatedFleet } from "../testdata/simulated-fleet.ts";
+import { playgroundFleet } from "../testdata/playground-fleet.ts";
 
 const untilMs = 600_000;
 const host = "failover.cloud.example.com";
 
 test("/healthz reports why the operator is stalled, the DNS lease expires, and both recover", async () => {
-  const { simulation, clusters, answers } = await simulatedFleet(4);
+  const { simulation, clusters, answers } = await playgroundFleet(4);
   const eu = clusters.get("eu")!;
   await simulation.complete(Promise.all([...clusters.values()].map((cluster) => cluster.ready)), { untilMs });
   await answers(["192.0.2.1", "192.0.2.2"]);

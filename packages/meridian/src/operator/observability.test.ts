@@ -6,7 +6,7 @@ import { gslbType } from "@meridian/gslb";
 import type { KubeObject, ResourceType } from "@meridian/kube";
 import type { Cluster } from "../playground/cluster/cluster.ts";
 import { lintMetrics } from "../testdata/prometheus-lint.ts";
-import { simulatedFleet, type SimulatedFleet } from "../testdata/simulated-fleet.ts";
+import { playgroundFleet, type PlaygroundFleet } from "../testdata/playground-fleet.ts";
 
 const untilMs = 600_000;
 const sliceType: ResourceType = {
@@ -27,8 +27,8 @@ const failover = { namespace: "demo", name: "failover" };
 
 async function readyFleet(
   seed: number,
-): Promise<SimulatedFleet & { readonly eu: Cluster; readonly us: Cluster }> {
-  const fleet = await simulatedFleet(seed);
+): Promise<PlaygroundFleet & { readonly eu: Cluster; readonly us: Cluster }> {
+  const fleet = await playgroundFleet(seed);
   const { clusters, simulation } = fleet;
   await simulation.complete(Promise.all([...clusters.values()].map((cluster) => cluster.ready)), { untilMs });
   await fleet.answers(["192.0.2.1", "192.0.2.2"]);
@@ -37,7 +37,7 @@ async function readyFleet(
   return { ...fleet, eu: clusters.get("eu")!, us: clusters.get("us")! };
 }
 
-async function close({ simulation, clusters }: SimulatedFleet, but?: Cluster): Promise<void> {
+async function close({ simulation, clusters }: PlaygroundFleet, but?: Cluster): Promise<void> {
   const left = [...clusters.values()].filter((cluster) => cluster !== but);
   await simulation.complete(Promise.all(left.map((cluster) => cluster[Symbol.asyncDispose]())), {
     untilMs: simulation.nowMs + 60_000,
@@ -45,7 +45,7 @@ async function close({ simulation, clusters }: SimulatedFleet, but?: Cluster): P
 }
 
 async function series(
-  { registries }: SimulatedFleet,
+  { registries }: PlaygroundFleet,
   cluster: string,
   name: string,
 ): Promise<readonly string[]> {
@@ -54,7 +54,7 @@ async function series(
 }
 
 async function markReady(
-  { simulation, eu }: { simulation: SimulatedFleet["simulation"]; eu: Cluster },
+  { simulation, eu }: { simulation: PlaygroundFleet["simulation"]; eu: Cluster },
   ready: boolean,
 ): Promise<void> {
   const endpoints = [{ addresses: ["10.244.3.11"], conditions: { ready } }];
@@ -67,7 +67,7 @@ interface Event extends KubeObject {
   readonly regarding?: { readonly kind?: string; readonly name?: string };
 }
 
-async function events({ simulation }: SimulatedFleet, { client }: Cluster): Promise<readonly string[]> {
+async function events({ simulation }: PlaygroundFleet, { client }: Cluster): Promise<readonly string[]> {
   // Events are written with a short delay.
   await simulation.run({ untilMs: simulation.nowMs + 5_000 });
   const { items } = await simulation.complete(client.list<Event>(eventType, { namespace: "demo" }), {

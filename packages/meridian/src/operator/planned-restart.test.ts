@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { simulatedFleet } from "../testdata/simulated-fleet.ts";
+import { playgroundFleet } from "../testdata/playground-fleet.ts";
 
 const host = "failover.cloud.example.com";
 const primary = ["192.0.2.1", "192.0.2.2"];
 
 /** The playground's `eu` and `us`, as seen from `us`. */
 async function open() {
-  const fleet = await simulatedFleet(1);
+  const fleet = await playgroundFleet(1);
   const { simulation } = fleet;
   await fleet.answers(primary);
   const pass = (ms: number): Promise<void> => simulation.run({ untilMs: simulation.nowMs + ms });

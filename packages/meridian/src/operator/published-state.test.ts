@@ -17,7 +17,7 @@ import { decisionOf } from "@meridian/gslb/decide";
 import { configMapType, leaseType, roleType, seriesEventType } from "@meridian/kube";
 import type { Cluster } from "../playground/cluster/cluster.ts";
 import { DrainTestFleet, zone } from "../testdata/drain-fleet.ts";
-import { simulatedFleet } from "../testdata/simulated-fleet.ts";
+import { playgroundFleet } from "../testdata/playground-fleet.ts";
 
 const namespace = "k8gb";
 
@@ -234,7 +234,7 @@ test("decisions and links follow the fleet, and cost few writes", async (t) => {
 });
 
 test("the Lease shows that the operator runs, and missing permissions are published", async () => {
-  const { simulation, clusters } = await simulatedFleet(3, { rbac: true, renewsLease: true });
+  const { simulation, clusters } = await playgroundFleet(3, { rbac: true, renewsLease: true });
   const { client, operator } = clusters.get("eu")!;
   const pass = (ms: number): Promise<void> => simulation.run({ untilMs: simulation.nowMs + ms });
   const lease = async () =>

@@ -1,6 +1,5 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { openMemoryStorage } from "@meridian/apiserver";
 import { KubeClient } from "@meridian/controller";
 import {
   Authority,
@@ -20,8 +19,8 @@ import {
   type Operator,
 } from "@meridian/gslb";
 import { configMapType, endpointSliceType, serviceType } from "@meridian/kube";
-import { Simulation } from "@meridian/runtime/sim";
-import { startCluster, type Cluster } from "../playground/cluster/cluster.ts";
+import type { Simulation } from "@meridian/runtime/sim";
+import type { Cluster } from "../playground/cluster/cluster.ts";
 import {
   createBackend,
   createGslb,
@@ -29,6 +28,7 @@ import {
   createPeerKey,
   setBackendReady,
 } from "../testdata/demo-objects.ts";
+import { SimulatedFleet } from "../testdata/simulated-fleet.ts";
 
 const zone = "cloud.example.com";
 const view = `_localtargets.${zone}`;
@@ -61,22 +61,12 @@ interface Fleet {
 }
 
 async function open(changed: { readonly [Tag in "eu" | "us"]?: Settings } = {}): Promise<Fleet> {
-  const simulation = new Simulation({ seed: 5 });
+  const fleet = new SimulatedFleet({ seed: 5 });
+  const { simulation } = fleet;
   const complete = <T>(work: Promise<T>): Promise<T> => simulation.complete(work, { untilMs });
   const start = async (tag: "eu" | "us"): Promise<Cluster> => {
-    const { runtime } = simulation.node({ name: tag, addresses: [addresses[tag]] });
-    const address = addresses[tag];
-    const cluster = await complete(
-      startCluster(runtime, {
-        storage: await complete(openMemoryStorage(runtime, { persistent: false })),
-        token: "token",
-        apiServer: { address, port: 6443 },
-        operator: { address, port: 6444 },
-        dns: { address, port: 53 },
-        operatorEnvironment: { ...settings(tag), ...changed[tag] },
-      }),
-    );
-    await complete(cluster.ready);
+    fleet.add(tag, addresses[tag], { settings: settings(tag) });
+    const cluster = await fleet.start(tag, changed[tag]);
     await complete(prepare(cluster, tag));
     return cluster;
   };

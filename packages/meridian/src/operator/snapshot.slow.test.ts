@@ -2,11 +2,10 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { createApiServer, openMemoryStorage, requestBodyBytesMax } from "@meridian/apiserver";
 import { KubeClient } from "@meridian/controller";
-import { drainConfigMap, parseOperatorConfig } from "@meridian/gslb";
+import { drainConfigMap } from "@meridian/gslb";
 import { configMapType } from "@meridian/kube";
-import { ClosingStack, type HttpHandler } from "@meridian/runtime";
+import type { HttpHandler } from "@meridian/runtime";
 import { Simulation, type SimLogLine } from "@meridian/runtime/sim";
-import { Registry } from "prom-client";
 import { installCrds } from "../playground/cluster/install-crds.ts";
 import {
   createBackend,
@@ -15,17 +14,21 @@ import {
   createPeerKey,
   setBackendReady,
 } from "../testdata/demo-objects.ts";
-import { startBalancer, type Balancer } from "./balancer.ts";
+import {
+  defaultSettings,
+  startSimulatedReplica,
+  zone,
+  type Settings,
+} from "../testdata/simulated-cluster.ts";
+import type { Balancer } from "./balancer.ts";
 import { defaultCrds } from "./default-crds.ts";
 
-const zone = "cloud.example.com";
 const servers = { eu: "10.0.0.1", us: "10.0.0.2" } as const;
 const apiServers = { eu: "10.0.1.1", us: "10.0.1.2" } as const;
 const targets = { eu: "192.0.2.1", us: "198.51.100.1" } as const;
 const file = "run/snapshot";
 
 type Tag = keyof typeof servers;
-type Settings = Readonly<Record<string, string>>;
 
 /** A cluster with one replica, whose API server is on another machine. */
 async function startCluster(simulation: Simulation, tag: Tag, annotations: Settings) {
@@ -47,25 +50,19 @@ async function startCluster(simulation: Simulation, tag: Tag, annotations: Setti
     ) => Promise<Awaited<ReturnType<HttpHandler>> | void>,
     async start(settings: Settings = {}): Promise<void> {
       const peer = tag === "eu" ? "us" : "eu";
-      const { config } = parseOperatorConfig({
-        CLUSTER_GEO_TAG: tag,
+      const all = {
+        ...defaultSettings(node),
         EXT_GSLB_CLUSTERS_GEO_TAGS: peer,
-        DNS_ZONES: `example.com:${zone}:30`,
-        MERIDIAN_DNS_ADDRESSES: servers[tag],
         MERIDIAN_PEERS: `${peer}=${servers[peer]}:53`,
         MERIDIAN_LEADER_ELECTION: "true",
         MERIDIAN_SNAPSHOT_FILE: `/${file}`,
         ...settings,
-      });
-      const { runtime } = node;
-      const client = new KubeClient(runtime, { origin, token: "token" });
-      const dns = [{ address: servers[tag], port: 53 }];
-      const options = { client, config: config!, registry: new Registry(), dns, from: servers[tag] };
-      cluster.balancer = await complete(startBalancer(runtime, options, new ClosingStack()));
+      };
+      const replica = startSimulatedReplica(node, { settings: all, connection: { origin, token: "token" } });
+      cluster.balancer = (await complete(replica)).balancer;
     },
     restart(settings?: Settings): Promise<void> {
       node.crash("process");
-      node.restart();
       return cluster.start(settings);
     },
     answer: (): string =>

@@ -1,12 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { openMemoryStorage } from "@meridian/apiserver";
 import { Authority, DnsClient, serveDns, Zone, type RecordSet } from "@meridian/dns";
 import { dnsEndpointType, zoneDelegationType } from "@meridian/gslb";
 import type { KubeObject } from "@meridian/kube";
-import type { Runtime } from "@meridian/runtime";
-import { Simulation } from "@meridian/runtime/sim";
-import { startCluster, type Cluster } from "../playground/cluster/cluster.ts";
+import type { Simulation } from "@meridian/runtime/sim";
+import type { Cluster } from "../playground/cluster/cluster.ts";
+import { SimulatedFleet } from "../testdata/simulated-fleet.ts";
 
 // Clusters that leave a zone, in every order, with a delegation that external-dns writes for each of them.
 
@@ -71,8 +70,9 @@ async function delegatedFleet(): Promise<{
   /** Whether a cluster's server answers for the zone. */
   readonly ask: (tag: string) => Promise<boolean>;
 }> {
-  const simulation = new Simulation({ seed: 11 });
-  const { runtime } = simulation.node({ name: "parent", addresses: [parentAddress] });
+  const fleet = new SimulatedFleet({ seed: 11 });
+  const { simulation, clusters } = fleet;
+  const { runtime } = fleet.add("parent", parentAddress);
   const parent = new Zone({
     origin: "example.com",
     soa: {
@@ -95,9 +95,7 @@ async function delegatedFleet(): Promise<{
   const authority = new Authority({ random: runtime.random, clock: runtime.clock });
   authority.setZone(parent);
   await simulation.complete(serveDns(runtime, { authority, listen: [{ address: parentAddress, port: 53 }] }));
-  const clusters = new Map<string, Cluster>();
-  for (const tag of tags)
-    clusters.set(tag, await simulation.complete(clusterOf(simulation, tag), { untilMs }));
+  for (const tag of tags) await join(fleet, tag);
 
   const dnsClient = new DnsClient(runtime, { from: parentAddress });
   const writer = new ParentWriter(parent);
@@ -123,31 +121,22 @@ async function delegatedFleet(): Promise<{
   return { simulation, clusters, until, delegation, ask };
 }
 
-async function clusterOf(simulation: Simulation, tag: string): Promise<Cluster> {
-  const address = addresses[tag]!;
-  const { runtime }: { readonly runtime: Runtime } = simulation.node({ name: tag, addresses: [address] });
-  const cluster = await startCluster(runtime, {
-    storage: await openMemoryStorage(runtime, { persistent: true }),
-    token: "token",
-    apiServer: { address, port: 6443 },
-    operator: { address, port: 6444 },
-    dns: { address, port: 53 },
-    operatorEnvironment: {
-      CLUSTER_GEO_TAG: tag,
-      EXT_GSLB_CLUSTERS_GEO_TAGS: tags.join(","),
-      EXTDNS_ENABLED: "true",
-      EDGE_DNS_SERVERS: parentAddress,
-      MERIDIAN_DNS_ADDRESSES: address,
-    },
-  });
-  await cluster.ready;
-  await cluster.client.create(zoneDelegationType, {
+async function join(fleet: SimulatedFleet, tag: string): Promise<void> {
+  const settings = {
+    DNS_ZONES: "",
+    EXT_GSLB_CLUSTERS_GEO_TAGS: tags.join(","),
+    EXTDNS_ENABLED: "true",
+    EDGE_DNS_SERVERS: parentAddress,
+  };
+  fleet.add(tag, addresses[tag]!, { settings });
+  const { client } = await fleet.start(tag);
+  const created = client.create(zoneDelegationType, {
     apiVersion: "k8gb.io/v1beta1",
     kind: "ZoneDelegation",
     metadata: { name: "cloud" },
     spec: { loadBalancedZone: zone, parentZone: "example.com", dnsZoneNegTTL: 5, doFinalize: true },
   } as KubeObject);
-  return cluster;
+  await fleet.complete(created);
 }
 
 const orders = tags.flatMap((first) =>

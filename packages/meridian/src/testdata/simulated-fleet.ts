@@ -1,101 +1,124 @@
-import { openMemoryStorage } from "@meridian/apiserver";
-import { DnsClient } from "@meridian/dns";
-import type { Endpoint } from "@meridian/runtime";
-import { Simulation } from "@meridian/runtime/sim";
+import { Authority, parseZoneFile, serveDns } from "@meridian/dns";
+import { Simulation, type SimNode, type SimulationOptions } from "@meridian/runtime/sim";
 import { Registry } from "prom-client";
-import { startCluster, type StartedCluster } from "../playground/cluster/cluster.ts";
-import { operatorEnvironment } from "../playground/cluster/operator-environment.ts";
-import { startParent } from "../playground/cluster/parent.ts";
-import { createMissing } from "../playground/create-missing.ts";
-import { examplesFolder, readExampleObjects } from "../playground/example-objects.ts";
-import { fleetLayout } from "../playground/fleet-layout.ts";
-import { parentZoneText } from "../playground/parent-zone.ts";
-import { queryAddresses } from "../playground/probe.ts";
+import type { StartedCluster } from "../playground/cluster/cluster.ts";
+import {
+  defaultSettings,
+  startSimulatedCluster,
+  startSimulatedReplica,
+  type ClusterConfig,
+  type Settings,
+} from "./simulated-cluster.ts";
 
-const untilMs = 600_000;
-
-/** Clusters on simulated machines. */
-export interface SimulatedFleet {
+/** Clusters and replicas in one simulation. Each method advances virtual time until it is done. */
+export class SimulatedFleet {
   readonly simulation: Simulation;
-  /** The metrics registry of each cluster's first start. */
-  readonly registries: ReadonlyMap<string, Registry>;
-  readonly clusters: ReadonlyMap<string, StartedCluster>;
-  /** Restarts a cluster on the same storage. */
-  readonly restart: (name: string) => Promise<StartedCluster>;
-  /** Waits until every cluster gives this answer for the failover host. */
-  readonly answers: (addresses: readonly string[]) => Promise<void>;
-}
+  /** The running clusters and replicas. */
+  readonly clusters: Map<string, StartedCluster> = new Map();
+  /** The metrics registry of each one's latest start. */
+  readonly registries: Map<string, Registry> = new Map();
+  readonly nodes: Map<string, SimNode> = new Map();
+  readonly #configs = new Map<string, ClusterConfig>();
+  /** The cluster of each replica. */
+  readonly #replicaOf = new Map<string, string>();
 
-/** Runs the playground's clusters in the simulator. */
-export async function simulatedFleet(
-  seed: number,
-  options: { readonly rbac?: boolean; readonly renewsLease?: boolean } = {},
-): Promise<SimulatedFleet> {
-  const simulation = new Simulation({ seed });
-  const layout = fleetLayout({ kind: "own-addresses", network: 10 }, { clusterCount: 2, dnsPort: 5300 });
-  const examples = await readExampleObjects(examplesFolder, ["eu", "us"]);
-  const parent = simulation.node({ name: "parent", addresses: [layout.parent.dns.address] });
-  await simulation.complete(
-    startParent(parent.runtime, { zoneText: parentZoneText(layout), dns: layout.parent.dns }),
-  );
-
-  const clusters = new Map<string, StartedCluster>();
-  const registries = new Map<string, Registry>();
-  const starts = new Map<string, (registry?: Registry) => Promise<StartedCluster>>();
-  for (const place of layout.clusters) {
-    const { runtime } = simulation.node({ name: place.name, addresses: [place.dns.address] });
-    const storage = await simulation.complete(openMemoryStorage(runtime, { persistent: true }));
-    const start = (registry = new Registry()): Promise<StartedCluster> =>
-      startCluster(runtime, {
-        storage,
-        registry,
-        token: "token",
-        ...place,
-        ...options,
-        operatorEnvironment: operatorEnvironment({
-          kind: "cluster",
-          ...place,
-          peerGeoTags: ["eu", "us"],
-          folder: "",
-          storage: "memory",
-          parentDns: layout.parent.dns,
-          operatorSettings: {},
-          datapath: "dgram",
-        }),
-      });
-    starts.set(place.name, start);
-    const registry = new Registry();
-    registries.set(place.name, registry);
-    const cluster = await simulation.complete(start(registry), { untilMs });
-    const { signal } = new AbortController();
-    await simulation.complete(
-      createMissing(cluster.client, examples.byCluster.get(place.name) ?? [], { signal }),
-      { untilMs },
-    );
-    clusters.set(place.name, cluster);
+  constructor(options: SimulationOptions) {
+    this.simulation = new Simulation(options);
   }
 
-  const client = simulation.node({ name: "client", addresses: ["127.0.10.99"] });
-  const dnsClient = new DnsClient(client.runtime, { from: "127.0.10.99" });
-  const ask = async (server: Endpoint, addresses: readonly string[]): Promise<void> => {
-    const name = "failover.cloud.example.com";
-    while (
-      (await queryAddresses(dnsClient, { server, name, type: "A" })).addresses.join() !== addresses.join()
-    ) {
-      await client.runtime.clock.sleep(10);
-    }
-  };
-  return {
-    simulation,
-    clusters,
-    registries,
-    restart: async (name) => {
-      await simulation.complete(Promise.resolve(clusters.get(name)![Symbol.asyncDispose]()), { untilMs });
-      return simulation.complete(starts.get(name)!(), { untilMs });
-    },
-    answers: async (addresses) => {
-      const all = Promise.all(layout.clusters.map(({ dns }) => ask(dns, addresses)));
-      await simulation.complete(all, { untilMs: simulation.nowMs + 60_000 });
-    },
-  };
+  /** Adds a node, on which `start` runs a cluster with this configuration. */
+  add(name: string, address: string, config: ClusterConfig = {}): SimNode {
+    const node = this.simulation.node({ name, addresses: [address] });
+    this.nodes.set(name, node);
+    this.#configs.set(name, config);
+    return node;
+  }
+
+  /** Adds a node, on which `start` runs another operator and DNS server with the settings of `cluster`. */
+  addReplica(name: string, address: string, cluster: string): void {
+    this.add(name, address, this.#configs.get(cluster));
+    this.#replicaOf.set(name, cluster);
+  }
+
+  /** Starts a cluster or replica on its disk, and resolves when it answers. `settings` apply to this start only. */
+  async start(name: string, settings: Settings = {}): Promise<StartedCluster> {
+    const cluster = await this.launch(name, settings);
+    await this.complete(cluster.ready);
+    return cluster;
+  }
+
+  /** Like `start`, but the zones may not be served yet when this resolves. */
+  async launch(name: string, changes: Settings = {}): Promise<StartedCluster> {
+    const node = this.nodes.get(name)!;
+    const config = this.#configs.get(name)!;
+    const registry = new Registry();
+    const settings = { ...config.settings, ...changes };
+    const first = this.nodes.get(this.#replicaOf.get(name) ?? name)!;
+    const cluster = await this.complete(
+      first === node
+        ? startSimulatedCluster(node, { ...config, settings, registry })
+        : startSimulatedReplica(node, {
+            registry,
+            settings: { ...defaultSettings(first), ...settings },
+            connection: { origin: `http://${first.addresses[0]}:6443`, token: "token" },
+          }),
+    );
+    this.clusters.set(name, cluster);
+    this.registries.set(name, registry);
+    return cluster;
+  }
+
+  /** Stops a cluster's components without announcing a restart. Its process and storage stay up. */
+  async close(name: string): Promise<void> {
+    await this.complete(this.clusters.get(name)![Symbol.asyncDispose]());
+    this.clusters.delete(name);
+  }
+
+  /** Restarts every component on the same storage. The zones may not be served yet when this resolves. */
+  async restart(name: string): Promise<StartedCluster> {
+    await this.close(name);
+    return this.launch(name);
+  }
+
+  /** Shuts clusters down as on SIGTERM, which announces a restart. */
+  async stop(...names: readonly string[]): Promise<void> {
+    const shutDown = async (cluster: StartedCluster): Promise<void> => {
+      await cluster.announceRestart(new AbortController().signal);
+      await cluster[Symbol.asyncDispose]();
+    };
+    await this.complete(Promise.all(names.map((name) => shutDown(this.clusters.get(name)!))));
+    for (const name of names) this.kill(name);
+  }
+
+  kill(name: string): void {
+    this.nodes.get(name)!.crash("process");
+    this.clusters.delete(name);
+  }
+
+  /** Cuts these clusters from all others for a while. */
+  async isolate(names: readonly string[], ms: number): Promise<void> {
+    for (const name of names)
+      for (const other of this.clusters.keys())
+        if (!names.includes(other)) this.simulation.partition(name, other);
+    await this.pass(ms);
+    this.simulation.heal();
+  }
+
+  /** Runs a plain DNS server with one zone on a node, and returns a function that stops it. */
+  async serveZone({ runtime, addresses }: SimNode, zoneFile: string): Promise<() => Promise<void>> {
+    const authority = new Authority(runtime);
+    authority.setZone(parseZoneFile(zoneFile).zone!);
+    const listen = [{ address: addresses[0]!, port: 53 }];
+    const server = await this.complete(serveDns(runtime, { authority, listen }));
+    return () => this.complete(server[Symbol.asyncDispose]());
+  }
+
+  /** Advances virtual time until `work` settles, for at most 120 s. */
+  complete<T>(work: PromiseLike<T>): Promise<T> {
+    return this.simulation.complete(Promise.resolve(work), { untilMs: this.simulation.nowMs + 120_000 });
+  }
+
+  pass(ms: number): Promise<void> {
+    return this.simulation.run({ untilMs: this.simulation.nowMs + ms });
+  }
 }

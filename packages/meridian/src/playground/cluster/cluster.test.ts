@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { DnsClient, generateKey, keyToFiles, parseTsigKeyFile, type TsigKey } from "@meridian/dns";
 import { dnsKeysLabel } from "@meridian/gslb";
 import { secretType, type ResourceType } from "@meridian/kube";
-import { simulatedFleet } from "../../testdata/simulated-fleet.ts";
+import { playgroundFleet } from "../../testdata/playground-fleet.ts";
 import type { Cluster } from "./cluster.ts";
 
 const sliceType: ResourceType = {
@@ -17,7 +17,7 @@ const failover = { namespace: "demo", name: "failover" };
 const untilMs = 600_000;
 
 async function failoverAndBack(seed: number): Promise<string> {
-  const { simulation, clusters, answers } = await simulatedFleet(seed, { rbac: true });
+  const { simulation, clusters, answers } = await playgroundFleet(seed, { rbac: true });
   const eu = clusters.get("eu");
   assert(eu !== undefined);
   await simulation.complete(Promise.all([...clusters.values()].map((cluster) => cluster.ready)), { untilMs });
@@ -43,7 +43,7 @@ async function failoverAndBack(seed: number): Promise<string> {
 }
 
 test("the running DNS server loads cookie, TSIG and signing keys from labelled Secrets", async () => {
-  const { simulation, clusters } = await simulatedFleet(3);
+  const { simulation, clusters } = await playgroundFleet(3);
   const eu = clusters.get("eu");
   assert(eu !== undefined);
   await simulation.complete(eu.ready, { untilMs });
@@ -88,7 +88,7 @@ test("the running DNS server loads cookie, TSIG and signing keys from labelled S
 });
 
 test("the operator exports metrics for its controllers, informers and requests", async () => {
-  const { simulation, clusters, registries } = await simulatedFleet(4);
+  const { simulation, clusters, registries } = await playgroundFleet(4);
   await simulation.complete(Promise.all([...clusters.values()].map((cluster) => cluster.ready)), { untilMs });
   const text = (await registries.get("eu")?.metrics()) ?? "";
   for (const line of [
@@ -110,7 +110,7 @@ test("clusters fail over in the simulator, and the same seed replays the run", a
 });
 
 test("a restarted cluster publishes its peers' keys in its first answer", async () => {
-  const { simulation, clusters, restart } = await simulatedFleet(4);
+  const { simulation, clusters, restart } = await playgroundFleet(4);
   const { random } = simulation.node({ name: "asker", addresses: ["127.0.10.97"] }).runtime;
   const peersText =
     'key "meridian-peers" { algorithm hmac-sha256; secret "MDEyMzQ1Njc4OTAxMjM0NTY3ODkwMTIzNDU2Nzg5MDE="; };';
@@ -144,7 +144,7 @@ test("a restarted cluster publishes its peers' keys in its first answer", async 
 });
 
 test("with RBAC, the operator runs as the chart's ServiceAccount", async () => {
-  const { simulation, clusters, registries, answers } = await simulatedFleet(5, { rbac: true });
+  const { simulation, clusters, registries, answers } = await playgroundFleet(5, { rbac: true });
   await answers(["192.0.2.1", "192.0.2.2"]);
   const counts = await simulation.complete(clusters.get("eu")!.client.getRaw("/meridian/requests"));
   const { requests } = counts as { readonly requests: readonly { user: string; verb: string }[] };
