@@ -70,7 +70,8 @@ export class SimulatedFleet {
 
   /** Stops a cluster's components without announcing a restart. Its process and storage stay up. */
   async close(name: string): Promise<void> {
-    await this.complete(this.clusters.get(name)![Symbol.asyncDispose]());
+    const cluster = this.clusters.get(name);
+    if (cluster !== undefined) await this.complete(cluster[Symbol.asyncDispose]());
     this.clusters.delete(name);
   }
 

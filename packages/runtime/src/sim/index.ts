@@ -9,4 +9,4 @@ export type { NodeOptions, RunOptions, SimLogLine, SimulationOptions } from "./s
 export type { CrashKind, PauseKind, SimNode } from "./sim-node.ts";
 export type { LinkConditions } from "./links.ts";
 export type { TcpConditions } from "./fabric.ts";
-export type { DiskConditions, Platter } from "./platter.ts";
+export type { DiskConditions, Platter, SimDiskDevice } from "./sim-disk-device.ts";

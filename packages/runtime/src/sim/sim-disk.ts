@@ -1,43 +1,43 @@
 import type { Disk, DiskLog, DiskLogOptions } from "../disk.ts";
 import { never, type Boot } from "./boot.ts";
-import type { Platter } from "./platter.ts";
+import type { SimDiskDevice } from "./sim-disk-device.ts";
 import { scheduleAfter, type World } from "./world.ts";
 
 /** The disk of one boot. Every operation takes virtual time, and operations on the same file are applied in order. */
 export class SimDisk implements Disk {
   readonly #world: World;
   readonly #boot: Boot;
-  readonly #platter: Platter;
+  readonly #device: SimDiskDevice;
   readonly #lastByPath = new Map<string, Promise<void>>();
 
-  constructor(world: World, boot: Boot, platter: Platter) {
+  constructor(world: World, boot: Boot, device: SimDiskDevice) {
     this.#world = world;
     this.#boot = boot;
-    this.#platter = platter;
+    this.#device = device;
   }
 
   async read(path: string): Promise<Uint8Array | undefined> {
-    return this.#inOrder(path, () => this.#platter.read(path));
+    return this.#inOrder(path, () => this.#device.read(path));
   }
 
   async replace(path: string, content: Uint8Array): Promise<void> {
     const copy = new Uint8Array(content);
-    return this.#inOrder(path, () => this.#platter.write(path, copy));
+    return this.#inOrder(path, () => this.#device.write(path, copy));
   }
 
   async remove(path: string): Promise<void> {
-    return this.#inOrder(path, () => this.#platter.remove(path));
+    return this.#inOrder(path, () => this.#device.remove(path));
   }
 
   async list(folder: string): Promise<readonly string[]> {
-    return this.#inOrder(folder, () => this.#platter.list(folder));
+    return this.#inOrder(folder, () => this.#device.list(folder));
   }
 
   async openLog(path: string, { durableAppends = false }: DiskLogOptions = {}): Promise<DiskLog> {
-    await this.#inOrder(path, () => this.#platter.create(path));
-    const platter = this.#platter;
+    await this.#inOrder(path, () => this.#device.create(path));
+    const device = this.#device;
     const inOrder = (effect: () => void): Promise<void> => this.#inOrder(path, effect);
-    return new SimDiskLog(path, { platter, inOrder, durableAppends });
+    return new SimDiskLog(path, { device, inOrder, durableAppends });
   }
 
   /**
@@ -62,25 +62,25 @@ export class SimDisk implements Disk {
 
   #afterLatency<T>(effect: () => T): Promise<T> {
     if (!this.#boot.alive) return never();
-    const pending = this.#platter.begin(effect);
+    const pending = this.#device.begin(effect);
     return new Promise((resolve, reject) => {
       const callback = (): void => {
-        this.#platter.finish(pending);
+        this.#device.finish(pending);
         try {
-          this.#platter.checkHealth();
+          this.#device.checkHealth();
           resolve(effect());
         } catch (error) {
           reject(error);
         }
       };
-      scheduleAfter(this.#world, this.#platter.latencyMs(), { callback, owner: this.#boot });
+      scheduleAfter(this.#world, this.#device.latencyMs(), { callback, owner: this.#boot });
     });
   }
 }
 
 class SimDiskLog implements DiskLog {
   readonly #path: string;
-  readonly #platter: Platter;
+  readonly #device: SimDiskDevice;
   readonly #inOrder: (effect: () => void) => Promise<void>;
   readonly #durableAppends: boolean;
   #sizeBytes: number;
@@ -89,17 +89,17 @@ class SimDiskLog implements DiskLog {
   constructor(
     path: string,
     options: {
-      readonly platter: Platter;
+      readonly device: SimDiskDevice;
       readonly inOrder: (effect: () => void) => Promise<void>;
       readonly durableAppends: boolean;
     },
   ) {
-    const { platter } = options;
+    const { device } = options;
     this.#path = path;
-    this.#platter = platter;
+    this.#device = device;
     this.#inOrder = options.inOrder;
     this.#durableAppends = options.durableAppends;
-    this.#sizeBytes = platter.sizeBytes(path);
+    this.#sizeBytes = device.sizeBytes(path);
   }
 
   get sizeBytes(): number {
@@ -110,20 +110,20 @@ class SimDiskLog implements DiskLog {
     this.#checkOpen();
     const copy = new Uint8Array(bytes);
     this.#sizeBytes += copy.length;
-    const appended = this.#inOrder(() => this.#platter.append(this.#path, copy));
+    const appended = this.#inOrder(() => this.#device.append(this.#path, copy));
     // Append and sync are separate effects, so that a crash between them can tear the write, as on a real disk.
     await (this.#durableAppends ? Promise.all([appended, this.sync()]) : appended);
   }
 
   async sync(): Promise<void> {
     this.#checkOpen();
-    return this.#inOrder(() => this.#platter.sync(this.#path));
+    return this.#inOrder(() => this.#device.sync(this.#path));
   }
 
   async truncate(sizeBytes: number): Promise<void> {
     this.#checkOpen();
     this.#sizeBytes = Math.min(this.#sizeBytes, sizeBytes);
-    return this.#inOrder(() => this.#platter.truncate(this.#path, sizeBytes));
+    return this.#inOrder(() => this.#device.truncate(this.#path, sizeBytes));
   }
 
   async close(): Promise<void> {

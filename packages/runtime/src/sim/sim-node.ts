@@ -3,7 +3,7 @@ import type { Runtime } from "../runtime.ts";
 import { Boot } from "./boot.ts";
 import type { Fabric } from "./fabric.ts";
 import type { Host } from "./host.ts";
-import type { Platter } from "./platter.ts";
+import type { SimDiskDevice } from "./sim-disk-device.ts";
 import { SimClock } from "./sim-clock.ts";
 import { SimDisk } from "./sim-disk.ts";
 import { SimNetwork } from "./sim-network.ts";
@@ -23,7 +23,7 @@ export type PauseKind =
   | "machine";
 
 export interface SimNodeOptions {
-  readonly platter: Platter;
+  readonly device: SimDiskDevice;
   readonly log: Logger;
   readonly clockRate: number;
 }
@@ -32,7 +32,7 @@ export interface SimNodeOptions {
 export class SimNode {
   readonly #fabric: Fabric;
   readonly #host: Host;
-  readonly #platter: Platter;
+  readonly #device: SimDiskDevice;
   readonly #log: Logger;
   #runtime: Runtime | undefined;
   #boot: Boot | undefined;
@@ -44,7 +44,7 @@ export class SimNode {
   constructor(fabric: Fabric, host: Host, options: SimNodeOptions) {
     this.#fabric = fabric;
     this.#host = host;
-    this.#platter = options.platter;
+    this.#device = options.device;
     this.#log = options.log;
     this.#clockRate = options.clockRate;
     this.restart();
@@ -69,8 +69,8 @@ export class SimNode {
   }
 
   /** The node's disk, for fault injection through `conditions` and `fail`. It persists across crashes. */
-  get disk(): Platter {
-    return this.#platter;
+  get disk(): SimDiskDevice {
+    return this.#device;
   }
 
   /** How far the node's wall clock is ahead of the simulation's. Setting it makes the clock jump. */
@@ -126,8 +126,8 @@ export class SimNode {
     for (const end of [...this.#host.wireEnds]) {
       end.die(kind === "process" ? "the peer's process exited" : undefined);
     }
-    if (kind === "process") this.#platter.loseProcess();
-    else this.#platter.losePower();
+    if (kind === "process") this.#device.loseProcess();
+    else this.#device.losePower();
     for (const host of this.#fabric.hosts) this.#fabric.suspectBetween(host, this.#host);
   }
 
@@ -150,7 +150,7 @@ export class SimNode {
       }),
       random: world.random(`node/${this.name}/${this.#boots}`),
       network: new SimNetwork(this.#fabric, this.#host, { boot, log: this.#log }),
-      disk: new SimDisk(world, boot, this.#platter),
+      disk: new SimDisk(world, boot, this.#device),
       log: this.#log,
     };
     return this.#runtime;

@@ -4,7 +4,7 @@ import type { Random } from "../random.ts";
 import { Fabric, defaultTcpConditions, type TcpConditions } from "./fabric.ts";
 import { Host } from "./host.ts";
 import { Links, defaultLinkConditions, type LinkConditions } from "./links.ts";
-import { Platter, type DiskConditions } from "./platter.ts";
+import { SimDiskDevice, type DiskConditions } from "./sim-disk-device.ts";
 import { Prng } from "./prng.ts";
 import { SimNode } from "./sim-node.ts";
 import { TimerQueue } from "./timer-queue.ts";
@@ -120,9 +120,9 @@ export class Simulation {
       ...this.#options.disk,
       ...options.disk,
     };
-    const platter = new Platter(this.#world.random(`disk/${name}`), conditions);
+    const device = new SimDiskDevice(this.#world.random(`disk/${name}`), conditions);
     const node = new SimNode(this.#fabric, host, {
-      platter,
+      device,
       log: this.#logger(name, {}),
       clockRate: options.clockRate ?? 1,
     });

@@ -21,7 +21,7 @@ export interface PendingEffect {
 }
 
 /** The storage behind a simulated disk. It tracks synced and unsynced data, and persists across restarts. */
-export class Platter {
+export class SimDiskDevice {
   readonly #random: Prng;
   readonly #files = new Map<string, StoredFile>();
   readonly #pending = new Set<PendingEffect>();
@@ -141,6 +141,9 @@ export class Platter {
     return file;
   }
 }
+
+/** @deprecated Use {@link SimDiskDevice}. */
+export type Platter = SimDiskDevice;
 
 function sizeOf(chunks: readonly Uint8Array[]): number {
   return chunks.reduce((sum, chunk) => sum + chunk.length, 0);
