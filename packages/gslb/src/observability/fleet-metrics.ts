@@ -1,5 +1,5 @@
 import { Counter, Gauge, Histogram, type Registry } from "prom-client";
-import type { HeartbeatReport } from "../peers/peer-monitor.ts";
+import type { HeartbeatReport } from "../peers/peer-monitor-state.ts";
 import type { BalancerReadings, PeerReading } from "./metric-sources.ts";
 
 const convergenceBuckets = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60];

@@ -4,7 +4,7 @@ import type { PeerDifference } from "../decide/difference.ts";
 import type { LatestPlan } from "../decide/record-decisions.ts";
 import type { Drain } from "../decide/traffic/traffic-state.ts";
 import type { WapiCall } from "../delegation/providers/infoblox/wapi-client.ts";
-import type { HeartbeatReport } from "../peers/peer-monitor.ts";
+import type { HeartbeatReport } from "../peers/peer-monitor-state.ts";
 import type { PeerContact } from "../peers/peer-session.ts";
 import type { ReplicaFault } from "../state/cluster-state.ts";
 import type { ConvergenceCause } from "./convergence-timer.ts";

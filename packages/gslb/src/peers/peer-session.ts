@@ -2,8 +2,8 @@ import type { DnsClient, TsigKey } from "@meridian/dns";
 import type { Endpoint, Runtime } from "@meridian/runtime";
 import type { PeerAuthentication, PeerLinkState } from "../state/cluster-state.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
-import { PeerLink } from "./peer-link.ts";
-import type { Absence, HeartbeatReport } from "./peer-monitor.ts";
+import type { Absence, HeartbeatReport } from "./peer-monitor-state.ts";
+import { PeerMonitor } from "./peer-monitor.ts";
 import { PeerSessionLog } from "./peer-session-log.ts";
 import type { PeerSessionOptions } from "./peer-session-options.ts";
 import {
@@ -44,7 +44,7 @@ const contactModes = { undecided: "nothing", transfer: "copy", polling: "questio
  *
  * - `ViewFetcher` polls the peer, and reacts to NOTIFYs and new hosts.
  * - `SerialChecker` checks the serial and transfers the view.
- * - `PeerLink` detects failures between polls, with heartbeats and relays.
+ * - `PeerMonitor` detects failures between polls, with heartbeats and relays.
  */
 export class PeerSession {
   readonly zone: string;
@@ -59,7 +59,7 @@ export class PeerSession {
   readonly #checker: SerialChecker;
   readonly #fetcher: ViewFetcher;
   /** Absent if heartbeats are disabled. */
-  readonly #link: PeerLink | undefined;
+  readonly #monitor: PeerMonitor | undefined;
   #resolveSynced!: () => void;
   /** Why the last heartbeat or serial check failed. */
   #lastFailure = "query timed out";
@@ -69,7 +69,7 @@ export class PeerSession {
     const { zone, geoTag, transfers, deadlineMs, periodMs } = options;
     const tasks = options.tasks.child();
     const dnsClient: Pick<DnsClient, "query"> = {
-      query: (question) => (this.#link?.monitor ?? options.dnsClient).query(question),
+      query: (question) => (this.#monitor ?? options.dnsClient).query(question),
     };
     this.zone = zone;
     this.geoTag = geoTag;
@@ -98,12 +98,12 @@ export class PeerSession {
       state: () => this.#state,
       dispatch: (input) => this.#dispatch(input),
       heartbeat: () => this.heartbeat,
-      isUnresponsive: () => this.#link?.monitor.isUnresponsive ?? false,
+      isUnresponsive: () => this.#monitor?.isUnresponsive ?? false,
       onSynced: this.#resolveSynced,
     };
     const checker = (this.#checker = new SerialChecker(context));
     this.#fetcher = new ViewFetcher(context, checker);
-    this.#link = PeerLink.open(context, { checker, fetcher: this.#fetcher });
+    this.#monitor = PeerMonitor.open(context, { checker, fetcher: this.#fetcher });
   }
 
   /** The peer's DNS servers, in the order given to `setServers`. */
@@ -157,24 +157,24 @@ export class PeerSession {
     return this.#transfer.authentication;
   }
 
-  /** See `PeerLink.asRelay`. */
+  /** See `PeerMonitor.asRelay`. */
   get asRelay(): Relay | undefined {
-    return this.#link?.asRelay;
+    return this.#monitor?.asRelay;
   }
 
-  /** See `PeerLink.relayReport`. */
+  /** See `PeerMonitor.relayReport`. */
   get relayReport(): RelayReport | undefined {
-    return this.#link?.relayReport;
+    return this.#monitor?.relayReport;
   }
 
   /** `undefined` if heartbeats are disabled. */
   get heartbeat(): HeartbeatReport | undefined {
-    return this.#link?.monitor.report;
+    return this.#monitor?.report;
   }
 
-  /** See `PeerMonitor.absence`. */
+  /** See `absenceOf`. */
   get absence(): Absence | undefined {
-    return this.#link?.monitor.absence;
+    return this.#monitor?.absence;
   }
 
   /** See `SerialChecker.isKeyed`. */
@@ -199,7 +199,7 @@ export class PeerSession {
   /** Sets the peer's DNS servers and polls at once if they changed. An empty list makes the peer unreachable. */
   setServers(servers: readonly Endpoint[]): void {
     this.#dispatch({ seen: "servers", servers });
-    this.#link?.handleServersChange();
+    this.#monitor?.handleServersChange();
   }
 
   /** Sets the TSIG key and polls at once if it changed. Without a key, the peer is polled per host. */
@@ -207,7 +207,7 @@ export class PeerSession {
     const isChanged = key !== this.#transfer.key;
     this.#transfer.setKey(key);
     if (isChanged) this.#dispatch({ seen: "key changed", hasKey: key !== undefined });
-    this.#link?.updateRelaying();
+    this.#monitor?.updateRelaying();
   }
 
   /** Fetches one host, typically a new one, without waiting for the next poll. Synchronous calls are batched. */
@@ -217,7 +217,7 @@ export class PeerSession {
 
   /** See `PeerMonitor.confirmRestart`. */
   confirmRestart(ms: number): boolean {
-    return this.#link?.monitor.confirmRestart(ms) ?? false;
+    return this.#monitor?.confirmRestart(ms) ?? false;
   }
 
   /** See `ViewFetcher.recordKept`. */

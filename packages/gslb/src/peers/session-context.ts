@@ -1,7 +1,7 @@
 import type { DnsClient } from "@meridian/dns";
 import type { Runtime } from "@meridian/runtime";
 import type { TaskScope } from "../tasks/task-scope.ts";
-import type { HeartbeatReport } from "./peer-monitor.ts";
+import type { HeartbeatReport } from "./peer-monitor-state.ts";
 import type { PeerSessionOptions } from "./peer-session-options.ts";
 import type { PeerSessionInput, PeerSessionState } from "./peer-session-state.ts";
 import type { ViewRecorder } from "./view-recorder.ts";

@@ -1,6 +1,7 @@
 import {
   isNewerSerial,
   type DnsClient,
+  type DnsQuestion,
   type TsigKey,
   type Verdict,
   type ZoneTransfer,
@@ -165,16 +166,15 @@ export class ViewTransfer {
     return classifyResponses(await this.#querySerial(query, undefined));
   }
 
-  async #querySerial({ servers, signal }: SerialQuery, key: TsigKey | undefined): Promise<SerialResponses> {
-    const { dnsClient, deadlineMs } = this.#options;
-    const verdict = await dnsClient.query({
-      name: this.#name,
-      type: "SOA",
-      servers,
-      deadlineMs,
+  /** The query for the SOA of the peer's view. */
+  soaQuestion({ servers, signal }: SerialQuery, key: TsigKey | undefined): DnsQuestion {
+    return { name: this.#name, type: "SOA", servers, deadlineMs: this.#options.deadlineMs, signal, key };
+  }
+
+  async #querySerial(query: SerialQuery, key: TsigKey | undefined): Promise<SerialResponses> {
+    const verdict = await this.#options.dnsClient.query({
+      ...this.soaQuestion(query, key),
       recursionDesired: true,
-      signal,
-      key,
     });
     return key === undefined ? { unsigned: verdict } : { signed: verdict };
   }
