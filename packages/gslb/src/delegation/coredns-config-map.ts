@@ -1,8 +1,9 @@
 import { createOrUpdate, Informer, type CollectionClient, type KubeClient } from "@meridian/controller";
 import { configMapType, deepEqual, type ConfigMap } from "@meridian/kube";
-import { Wakeup, type Runtime } from "@meridian/runtime";
+import type { Runtime } from "@meridian/runtime";
 import { canonicalName } from "../decide/dns-name.ts";
 import { hashedZoneObjectName, zoneObjectName } from "../decide/zone-names.ts";
+import { RetryingWriter } from "../tasks/retrying-writer.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 
 export interface CoreDnsConfigMapOptions {
@@ -13,17 +14,14 @@ export interface CoreDnsConfigMapOptions {
 
 /** The ConfigMap that a CoreDNS with k8gb's plugin reads its zones from. */
 const configMapName = "k8gb-zone-delegation";
-const maxRetryMs = 30_000;
 
 /** Maintains a ConfigMap that holds exactly one server block per zone, for clusters in which CoreDNS serves DNS. */
 export class CoreDnsConfigMap {
-  readonly #runtime: Pick<Runtime, "clock" | "log">;
   readonly #options: CoreDnsConfigMapOptions;
   readonly #informer: Informer<ConfigMap>;
-  readonly #changed = new Wakeup();
+  readonly #writer: RetryingWriter;
 
   constructor(runtime: Pick<Runtime, "clock" | "log" | "random">, options: CoreDnsConfigMapOptions) {
-    this.#runtime = runtime;
     this.#options = options;
     this.#informer = new Informer<ConfigMap>(runtime, {
       client: options.client,
@@ -31,37 +29,27 @@ export class CoreDnsConfigMap {
       namespace: options.namespace,
       fieldSelector: `metadata.name=${configMapName}`,
     });
+    this.#writer = new RetryingWriter(runtime.clock, {
+      firstRetryMs: 1_000,
+      retryMsMax: 30_000,
+      write: (_name, signal) => this.#write(signal),
+      onFailure: (configMap, error) =>
+        runtime.log.warn("failed to write the CoreDNS zone ConfigMap; retrying", { configMap, error }),
+    });
     const touch = (): void => this.touch();
     this.#informer.addHandler({ onAdd: touch, onUpdate: touch, onDelete: touch });
   }
 
   /** Schedules a write. Call it when the set of zones may have changed. */
   touch(): void {
-    this.#changed.wake();
+    this.#writer.enqueue(`${this.#options.namespace}/${configMapName}`);
   }
 
   /** Reconciles the ConfigMap until the signal aborts, reverting external edits and deletion. */
   async run(signal: AbortSignal, tasks: TaskScope): Promise<void> {
     tasks.start("informer for the CoreDNS zone ConfigMap", (taskSignal) => this.#informer.run(taskSignal));
     this.touch();
-    let failures = 0;
-    while (true) {
-      await this.#changed.wait(signal);
-      if (signal.aborted) return;
-      try {
-        await this.#write(signal);
-        failures = 0;
-      } catch (error) {
-        if (signal.aborted) return;
-        failures += 1;
-        this.#runtime.log.warn("failed to write the CoreDNS zone ConfigMap; retrying", {
-          configMap: `${this.#options.namespace}/${configMapName}`,
-          error,
-        });
-        await this.#runtime.clock.sleep(Math.min(maxRetryMs, 500 * 2 ** failures), signal).catch(() => {});
-        this.touch();
-      }
-    }
+    await this.#writer.run(signal);
   }
 
   async #write(signal: AbortSignal): Promise<void> {

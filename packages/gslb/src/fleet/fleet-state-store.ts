@@ -6,7 +6,7 @@ import {
   type KubeClient,
 } from "@meridian/controller";
 import { configMapType, deepEqual, type ConfigMap } from "@meridian/kube";
-import { Wakeup, type Runtime } from "@meridian/runtime";
+import type { Runtime } from "@meridian/runtime";
 import type { ZoneMembers } from "../delegation/discovery/zone-members.ts";
 import type { Peers } from "../peers/peers.ts";
 import type { Leadership } from "../replicas/leadership.ts";
@@ -21,6 +21,7 @@ import {
   type ClusterState,
 } from "../state/cluster-state.ts";
 import { isWriteRejected } from "../status/api-errors.ts";
+import { RetryingWriter } from "../tasks/retrying-writer.ts";
 import { fleetStateConfigMap, parseFleetState } from "./fleet-state-object.ts";
 import type { TrafficTracker, ZoneStatus } from "./traffic-tracker.ts";
 
@@ -37,7 +38,6 @@ export interface FleetStateStoreOptions {
   readonly describe: (before: ClusterState | undefined) => ClusterState;
 }
 
-const retryMsMax = 60_000;
 /** The state is sampled, because some of it changes without an event. */
 const sampleMs = 1_000;
 /** A token bucket limits the writes that a flapping peer or a competing writer causes. */
@@ -51,7 +51,7 @@ const refillMs = 10_000;
 export class FleetStateStore {
   readonly #runtime: Pick<Runtime, "clock" | "log" | "random">;
   readonly #options: FleetStateStoreOptions;
-  readonly #changed = new Wakeup();
+  readonly #writer: RetryingWriter;
   /** The data that was last loaded or written. `undefined` if the next sample must be written. */
   #stored: ConfigMap["data"];
   /** The data that the API server returned for `#stored`. It differs if admission control changed or rejected a part. */
@@ -62,16 +62,23 @@ export class FleetStateStore {
   #published: ClusterState | undefined;
   /** When the token bucket is full again, in monotonic milliseconds. */
   #refilledAtMs = 0;
-  #failures = 0;
+  #cancelSample: (() => void) | undefined;
   #resourceVersion: string | undefined;
 
   constructor(runtime: Pick<Runtime, "clock" | "log" | "random">, options: FleetStateStoreOptions) {
     this.#runtime = runtime;
     this.#options = options;
-    options.fleet.on("refresh", () => this.#changed.wake());
+    this.#writer = new RetryingWriter(runtime.clock, {
+      firstRetryMs: 500,
+      retryMsMax: 60_000,
+      write: (_name, signal) => this.#sample(signal),
+      onFailure: (configMap, error) =>
+        runtime.log.warn("failed to persist peer state; retrying", { configMap, error }),
+    });
+    options.fleet.on("refresh", () => this.#writer.enqueue(fleetStateName));
     options.leadership.on("elected", () => {
       this.#stored = undefined;
-      this.#changed.wake();
+      this.#writer.enqueue(fleetStateName);
     });
   }
 
@@ -101,7 +108,7 @@ export class FleetStateStore {
 
   /** Whether the last write failed. */
   get isFailing(): boolean {
-    return this.#failures > 0;
+    return this.#writer.isFailing;
   }
 
   /** The ConfigMap's last known version. */
@@ -131,21 +138,15 @@ export class FleetStateStore {
 
   /** Writes each change until the signal aborts. Failed writes are retried with backoff. */
   async run(signal: AbortSignal): Promise<void> {
-    const { clock, log } = this.#runtime;
-    while (!signal.aborted) {
-      try {
-        await this.#store(signal);
-        this.#failures = 0;
-        const cancel = clock.after(sampleMs, () => this.#changed.wake());
-        await this.#changed.wait(signal);
-        cancel();
-      } catch (error) {
-        if (signal.aborted) return;
-        this.#failures += 1;
-        log.warn("failed to persist peer state; retrying", { configMap: fleetStateName, error });
-        await clock.sleep(Math.min(retryMsMax, 250 * 2 ** this.#failures), signal);
-      }
-    }
+    this.#writer.enqueue(fleetStateName);
+    await this.#writer.run(signal);
+    this.#cancelSample?.();
+  }
+
+  async #sample(signal: AbortSignal): Promise<void> {
+    this.#cancelSample?.();
+    await this.#store(signal);
+    this.#cancelSample = this.#runtime.clock.after(sampleMs, () => this.#writer.enqueue(fleetStateName));
   }
 
   async #store(signal: AbortSignal): Promise<void> {

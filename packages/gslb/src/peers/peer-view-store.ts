@@ -1,11 +1,12 @@
 import { createOrUpdate, type KubeClient } from "@meridian/controller";
 import { configMapType, isForbidden, isNotFound, type ConfigMap } from "@meridian/kube";
-import { Wakeup, type Runtime } from "@meridian/runtime";
+import type { Runtime } from "@meridian/runtime";
 import type { AddressFamily } from "../decide/address-family.ts";
 import type { PeerMemoryEntry } from "../decide/peer-view.ts";
 import { textHash } from "../decide/text-hash.ts";
 import { zoneObjectName } from "../decide/zone-names.ts";
 import type { StoredState } from "../snapshot/stored-state.ts";
+import { RetryingWriter } from "../tasks/retrying-writer.ts";
 
 /** Persists the peers' last known targets across operator restarts. */
 export interface PeerViewStore {
@@ -25,7 +26,6 @@ export interface ViewKey {
 type ObjectClient = Pick<KubeClient, "get" | "list" | "create" | "update" | "delete">;
 
 const shards = 16;
-const maxRetryMs = 15_000;
 const labels = { "app.kubernetes.io/managed-by": "meridian", "app.kubernetes.io/component": "peer-views" };
 const contentKey = "views.json";
 
@@ -44,8 +44,7 @@ export class ConfigMapPeerViewStore implements PeerViewStore {
   readonly #client: ObjectClient;
   readonly #namespace: string;
   readonly #shards = new Map<string, Shard>();
-  readonly #dirty = new Set<string>();
-  readonly #changed = new Wakeup();
+  readonly #writer: RetryingWriter;
 
   constructor(
     runtime: Pick<Runtime, "clock" | "log">,
@@ -54,6 +53,13 @@ export class ConfigMapPeerViewStore implements PeerViewStore {
     this.#runtime = runtime;
     this.#client = options.client;
     this.#namespace = options.namespace;
+    this.#writer = new RetryingWriter(runtime.clock, {
+      firstRetryMs: 500,
+      retryMsMax: 15_000,
+      write: (name, signal) => this.#store(name, signal),
+      onFailure: (configMap, error) =>
+        runtime.log.warn("failed to persist peer state; retrying", { configMap, error }),
+    });
   }
 
   /** Loads the persisted state. Call it before the first `get`. An invalid ConfigMap is logged and skipped. */
@@ -92,18 +98,14 @@ export class ConfigMapPeerViewStore implements PeerViewStore {
     if (entry === undefined) families.delete(key.family);
     else families.set(key.family, entry);
     if (families.size === 0) shard.hosts.delete(key.host);
-    this.#dirty.add(name);
-    this.#changed.wake();
+    this.#writer.enqueue(name);
   }
 
   /** Deletes the entries of every host for which `isKept` returns false. */
   retain(isKept: (host: string) => boolean): void {
     for (const [name, shard] of this.#shards) {
-      for (const host of shard.hosts.keys()) {
-        if (isKept(host) || !shard.hosts.delete(host)) continue;
-        this.#dirty.add(name);
-        this.#changed.wake();
-      }
+      for (const host of shard.hosts.keys())
+        if (!isKept(host) && shard.hosts.delete(host)) this.#writer.enqueue(name);
     }
   }
 
@@ -112,32 +114,13 @@ export class ConfigMapPeerViewStore implements PeerViewStore {
     for (const [name, { zone, geoTag, hosts }] of this.#shards) {
       if (peersOf(zone).includes(geoTag)) continue;
       hosts.clear();
-      this.#dirty.add(name);
-      this.#changed.wake();
+      this.#writer.enqueue(name);
     }
   }
 
   /** Writes changed shards one at a time until the signal aborts. Failed writes are retried with backoff. */
-  async run(signal: AbortSignal): Promise<void> {
-    let failures = 0;
-    while (!signal.aborted) {
-      const name = this.#dirty.values().next().value;
-      if (name === undefined) {
-        await this.#changed.wait(signal);
-        continue;
-      }
-      this.#dirty.delete(name);
-      try {
-        await this.#store(name, signal);
-        failures = 0;
-      } catch (error) {
-        if (signal.aborted) return;
-        this.#dirty.add(name);
-        failures += 1;
-        this.#runtime.log.warn("failed to persist peer state; retrying", { configMap: name, error });
-        await this.#runtime.clock.sleep(Math.min(maxRetryMs, 250 * 2 ** failures), signal).catch(() => {});
-      }
-    }
+  run(signal: AbortSignal): Promise<void> {
+    return this.#writer.run(signal);
   }
 
   async #store(name: string, signal: AbortSignal): Promise<void> {

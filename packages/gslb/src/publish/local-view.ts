@@ -1,7 +1,8 @@
 import { Zone, type Authority, type DnsClient, type RecordSet, type TsigKey } from "@meridian/dns";
-import { Wakeup, type Endpoint, type Runtime } from "@meridian/runtime";
+import type { Endpoint, Runtime } from "@meridian/runtime";
 import { localTargetsZone } from "../decide/zone-names.ts";
 import { NotifyThrottle } from "../peers/notify-throttle.ts";
+import { RetryingWriter } from "../tasks/retrying-writer.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 import { ContentDigest, type OwnerKind } from "./content-digest.ts";
 import type { SerialStore, StoredSerial } from "./serial-store.ts";
@@ -26,7 +27,6 @@ export interface NotifiedPeer {
   readonly key: TsigKey | undefined;
 }
 
-const retryMsMax = 15_000;
 /** How long the outdated view is still served while the API server does not respond to the write of a new serial. */
 const slowClaimMs = 1_500;
 
@@ -42,7 +42,7 @@ export class LocalView {
   readonly #runtime: Pick<Runtime, "clock" | "log">;
   readonly #options: LocalViewOptions;
   readonly #origin: string;
-  readonly #changed = new Wakeup();
+  readonly #writer: RetryingWriter;
   readonly #tasks: TaskScope;
   /** The digest of the content, including pending changes. */
   readonly #digest = new ContentDigest();
@@ -60,7 +60,16 @@ export class LocalView {
     this.#options = options;
     this.#origin = localTargetsZone(options.zone);
     this.#tasks = options.tasks.child();
-    this.#tasks.start("publish the _localtargets zone", (signal) => this.#run(signal));
+    this.#writer = new RetryingWriter(runtime.clock, {
+      firstRetryMs: 200,
+      retryMsMax: 15_000,
+      write: (_zone, signal) => this.#publishOrWithdraw(signal),
+      onFailure: (zone, error) => {
+        runtime.log.warn("failed to persist the serial of the _localtargets zone; retrying", { zone, error });
+        this.#withdraw();
+      },
+    });
+    this.#tasks.start("publish the _localtargets zone", (signal) => this.#writer.run(signal));
     options.store.on("change", this.#followSerial);
   }
 
@@ -82,7 +91,7 @@ export class LocalView {
 
   touch(): void {
     this.#staleNotify?.trigger();
-    this.#changed.wake();
+    this.#writer.enqueue(this.#origin);
   }
 
   /** Sends a peer a NOTIFY. Does nothing before the first publication, which notifies all peers. */
@@ -107,32 +116,13 @@ export class LocalView {
     this.#options.authority.removeZone(this.#origin);
   }
 
-  async #run(signal: AbortSignal): Promise<void> {
-    const { clock, log } = this.#runtime;
-    let failures = 0;
-    while (true) {
-      await this.#changed.wait(signal);
-      if (signal.aborted) return;
-      const cancel = clock.after(slowClaimMs, () => {
-        this.#withdraw();
-        this.#staleNotify?.trigger();
-      });
-      try {
-        await this.#publish(signal).finally(cancel);
-        failures = 0;
-        this.#endStaleNotify();
-      } catch (error) {
-        if (signal.aborted) return;
-        failures += 1;
-        log.warn("failed to persist the serial of the _localtargets zone; retrying", {
-          zone: this.#origin,
-          error,
-        });
-        this.#withdraw();
-        await clock.sleep(Math.min(retryMsMax, 100 * 2 ** failures), signal).catch(() => {});
-        this.#changed.wake();
-      }
-    }
+  async #publishOrWithdraw(signal: AbortSignal): Promise<void> {
+    const cancel = this.#runtime.clock.after(slowClaimMs, () => {
+      this.#withdraw();
+      this.#staleNotify?.trigger();
+    });
+    await this.#publish(signal).finally(cancel);
+    this.#endStaleNotify();
   }
 
   /** Makes peers fall back to per-host queries, which return current data. */
@@ -148,7 +138,7 @@ export class LocalView {
   readonly #followSerial = (): void => {
     const { store, zone } = this.#options;
     if (this.#last && store.adoptable(zone, { digest: this.#digest.text, last: this.#last }))
-      this.#changed.wake();
+      this.#writer.enqueue(this.#origin);
   };
 
   #endStaleNotify(): void {
