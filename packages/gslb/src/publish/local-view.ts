@@ -103,7 +103,7 @@ export class LocalView {
     });
   }
 
-  /** Stops or resumes serving the view. It is withheld while the operator's lease has expired. */
+  /** Stops or resumes serving the view. It is withheld while the watchdog has expired. */
   withhold(isWithheld: boolean): void {
     this.#isWithheld = isWithheld;
     this.#zone?.setReady(!isWithheld);

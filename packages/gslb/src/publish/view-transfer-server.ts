@@ -17,7 +17,7 @@ export function viewTransferServer(options: {
     clock: options.clock,
     zones: options.authority,
     policy: {
-      // Once the operator's lease has expired, the view may be stale.
+      // Once the watchdog has expired, the view may be stale.
       allows: (zone, by) => by.key === key && isView(zone) && options.authority.lease?.isOver !== true,
     },
   });

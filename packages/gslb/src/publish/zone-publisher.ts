@@ -176,7 +176,7 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
     this.#options.challenges?.startReporting();
   }
 
-  /** Stops or resumes serving the local views to peers. They are withheld while the operator's lease has expired. */
+  /** Stops or resumes serving the local views to peers. They are withheld while the watchdog has expired. */
   withhold(isWithheld: boolean): void {
     this.#isWithheld = isWithheld;
     for (const { view } of this.#zones.values()) view.withhold(isWithheld);

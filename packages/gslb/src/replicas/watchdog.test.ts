@@ -20,7 +20,7 @@ function open(): {
   const tasks = new TaskScope(runtime.log);
   const lease = new Watchdog(runtime, {
     publication: { renew: (ms) => (untilMs = runtime.clock.monotonicMs() + ms) },
-    leaseMs: 30_000,
+    timeoutMs: 30_000,
     progress: () => work,
     withhold: (isWithheld) => (state.isWithheld = isWithheld),
   });
@@ -34,7 +34,7 @@ test("no problem is reported before the lease loop starts, regardless of uptime"
   await simulation.run({ untilMs: 10_000_000 });
   const lease = new Watchdog(runtime, {
     publication: undefined,
-    leaseMs: 30_000,
+    timeoutMs: 30_000,
     withhold() {},
     progress: () => ({ ended: 0, isDue: true }),
   });

@@ -11,15 +11,15 @@ export interface WorkProgress {
 export interface WatchdogOptions {
   /** The DNS server's lease on the `localtargets-` names, if it has one. */
   readonly publication: Pick<PublicationLease, "renew"> | undefined;
-  readonly leaseMs: number;
+  readonly timeoutMs: number;
   /** While work is queued, some of it must finish within `stuckMs`. */
   readonly progress: () => WorkProgress;
   /** Stops or resumes serving this cluster's views to peers. */
   readonly withhold: (isWithheld: boolean) => void;
 }
 
-/** Several renewals per lease duration, so that a single late one does not let it expire. */
-const renewalsPerLease = 6;
+/** Several renewals per timeout, so that a single late one does not let the watchdog expire. */
+const renewalsPerTimeout = 6;
 /**
  * Queued work counts as stuck if none of it finishes for this long. During an API server outage requests time out,
  * which counts as progress, so an outage withdraws nothing.
@@ -27,10 +27,10 @@ const renewalsPerLease = 6;
 const stuckMs = 300_000;
 
 /**
- * A watchdog that lets the DNS server publish this cluster's state only while the operator is working. The lease is
- * in-process and does not involve the API server: a loop on the operator's thread renews it.
+ * A watchdog that lets the DNS server publish this cluster's state only while the operator is working. It is not a
+ * Kubernetes Lease, and does not involve the API server: a loop on the operator's thread renews it.
  *
- * If the thread hangs, a vital task exits or the work queue is stuck, the lease expires. The DNS server then answers
+ * If the thread hangs, a vital task exits or the work queue is stuck, the watchdog expires. The DNS server then answers
  * `localtargets-` names and views with SERVFAIL, so that both Meridian and k8gb peers see the state as unknown. Answers
  * for the hosts themselves are unaffected.
  */
@@ -54,7 +54,7 @@ export class Watchdog {
     this.#options = options;
   }
 
-  /** Wraps an essential task. If it exits before its signal aborts, the lease is no longer renewed. */
+  /** Wraps an essential task. If it exits before its signal aborts, the watchdog is no longer renewed. */
   vital(name: string, task: (signal: AbortSignal) => Promise<void>): (signal: AbortSignal) => Promise<void> {
     return async (signal) => {
       try {
@@ -65,7 +65,7 @@ export class Watchdog {
     };
   }
 
-  /** Whether the lease has expired, so that this cluster's state is withheld from peers. */
+  /** Whether the watchdog has expired, so that this cluster's state is withheld from peers. */
   get isWithheld(): boolean {
     return this.#isWithheld;
   }
@@ -79,25 +79,25 @@ export class Watchdog {
       : undefined;
   }
 
-  /** Renews the lease while the operator is healthy, until the signal aborts. */
+  /** Renews the watchdog while the operator is healthy, until the signal aborts. */
   async run(signal: AbortSignal): Promise<void> {
     this.#progressAtMs = this.#clock.monotonicMs();
     while (!signal.aborted) {
       this.#step();
-      await this.#clock.sleep(this.#options.leaseMs / renewalsPerLease, signal).catch(() => {});
+      await this.#clock.sleep(this.#options.timeoutMs / renewalsPerTimeout, signal).catch(() => {});
     }
   }
 
   #step(): void {
-    const { publication, leaseMs, progress, withhold } = this.#options;
+    const { publication, timeoutMs, progress, withhold } = this.#options;
     const nowMs = this.#clock.monotonicMs();
     const { ended, isDue } = progress();
     if (ended !== this.#lastEnded || !isDue) this.#progressAtMs = nowMs;
     this.#lastEnded = ended;
     const { problem } = this;
     if (problem === undefined) {
-      publication?.renew(leaseMs);
-      this.#untilMs = nowMs + leaseMs;
+      publication?.renew(timeoutMs);
+      this.#untilMs = nowMs + timeoutMs;
     }
     const isWithheld = nowMs >= this.#untilMs;
     if (isWithheld === this.#isWithheld) return;

@@ -84,7 +84,7 @@ export function assembleOperator(
   // This replica: withdraw its local targets if it hangs, and keep in step with the other replicas.
   const watchdog = new Watchdog(runtime, {
     publication: authority.lease,
-    leaseMs: config.leaseSeconds * 1000,
+    timeoutMs: config.leaseSeconds * 1000,
     progress: () => reconcilers.gslbs.progress,
     withhold: (isWithheld) => publisher.withhold(isWithheld),
   });

@@ -5,7 +5,7 @@ import { textHash } from "../../decide/text-hash.ts";
 import type { ZonePublisher } from "../../publish/zone-publisher.ts";
 import { ApiContact } from "../../replicas/api-contact.ts";
 import { dnsReplicasIn, expectedReplicasIn, otherReplicas } from "../../replicas/dns-replicas.ts";
-import { NotifyRelay } from "../../replicas/notify-relay.ts";
+import { NotifyForwarder } from "../../replicas/notify-forwarder.ts";
 import { ReplicaSurvey } from "../../replicas/replica-survey.ts";
 import { SiblingMonitor } from "../../replicas/sibling-monitor.ts";
 import type { LocalSnapshot } from "../../snapshot/local-snapshot.ts";
@@ -15,7 +15,7 @@ import type { Sources } from "../sources.ts";
 
 /** The parts that deal with the other replicas of this cluster. */
 export interface Replicas {
-  readonly notifyRelay: NotifyRelay;
+  readonly notifyForwarder: NotifyForwarder;
   readonly apiContact: ApiContact;
   readonly replicaSurvey: ReplicaSurvey;
   /** Starts to answer, and to compare this replica with the others. Call it once the zones are served. */
@@ -87,7 +87,7 @@ export function assembleReplicas(
     expected,
   });
   return {
-    notifyRelay: new NotifyRelay(runtime, { peers, dnsClient, tasks, replicas: servers }),
+    notifyForwarder: new NotifyForwarder(runtime, { peers, dnsClient, tasks, replicas: servers }),
     apiContact: contact,
     replicaSurvey: survey,
     watchSiblings() {

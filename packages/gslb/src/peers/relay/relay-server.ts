@@ -26,7 +26,7 @@ export interface RelayedSession {
 export interface RelayServerOptions {
   readonly clock: Clock;
   readonly sessions: (zone: string) => readonly RelayedSession[];
-  /** Whether the operator's lease has expired, so that its sessions may be stale. */
+  /** Whether the watchdog has expired, so that the sessions may be stale. */
   readonly isWithheld: () => boolean;
 }
 

@@ -4,7 +4,7 @@ import { NotifyThrottle } from "../peers/notify-throttle.ts";
 import type { Peers } from "../peers/peers.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 
-export interface NotifyRelayOptions {
+export interface NotifyForwarderOptions {
   readonly peers: Pick<Peers, "handleNotify" | "key">;
   readonly dnsClient: Pick<DnsClient, "notify">;
   readonly tasks: TaskScope;
@@ -18,21 +18,21 @@ export interface NotifyRelayOptions {
  */
 const maxReplicaId = 0xf_ffff;
 /**
- * Handles NOTIFYs from peers. The DNS replicas share one address, so a NOTIFY reaches only one of them, which relays it
- * to the others with its random replica ID in place of the serial, which moves to the SOA's REFRESH field. A relayed
- * NOTIFY is not relayed again, and a replica ignores its own.
+ * Handles NOTIFYs from peers. The DNS replicas share one address, so a NOTIFY reaches only one of them, which forwards it
+ * to the others with its random replica ID in place of the serial, which moves to the SOA's REFRESH field. A forwarded
+ * NOTIFY is not forwarded again, and a replica ignores its own.
  *
- * At most one NOTIFY per second and peer is relayed, or ten if they are authenticated.
+ * At most one NOTIFY per second and peer is forwarded, or ten if they are authenticated.
  */
-export class NotifyRelay {
+export class NotifyForwarder {
   readonly #clock: Clock;
-  readonly #options: NotifyRelayOptions;
+  readonly #options: NotifyForwarderOptions;
   readonly #replicaId: number;
-  readonly #relays = new Map<string, Relay>();
+  readonly #latest = new Map<string, LatestNotify>();
 
   constructor(
     { clock, random }: { readonly clock: Clock; readonly random: Random },
-    options: NotifyRelayOptions,
+    options: NotifyForwarderOptions,
   ) {
     this.#clock = clock;
     this.#options = options;
@@ -42,51 +42,51 @@ export class NotifyRelay {
   handle({ zone, serial, refresh, mname, key }: Omit<NotifyHint, "from">): void {
     if (serial === this.#replicaId) return;
     const { peers } = this.#options;
-    const isRelayed = serial !== undefined && serial <= maxReplicaId;
-    // Earlier versions relay no serial, and set REFRESH to 0.
-    const peerSerial = isRelayed ? refresh || undefined : serial;
+    const isForwarded = serial !== undefined && serial <= maxReplicaId;
+    // Earlier versions forward no serial, and set REFRESH to 0.
+    const peerSerial = isForwarded ? refresh || undefined : serial;
     const sender = peers.handleNotify({
       zone,
       mname: isName(mname) ? mname : undefined,
       key,
       serial: peerSerial,
     });
-    if (sender === undefined || isRelayed) return;
-    const relayKey = `${zone} ${sender}`;
-    const relay: Relay = this.#relays.get(relayKey) ?? {
-      throttle: new NotifyThrottle(this.#clock, () => this.#send(relay)),
+    if (sender === undefined || isForwarded) return;
+    const id = `${zone} ${sender}`;
+    const latest: LatestNotify = this.#latest.get(id) ?? {
+      throttle: new NotifyThrottle(this.#clock, () => this.#send(latest)),
       zone,
       mname: rootName,
       serial: 0,
       signedBy: undefined,
       sending: undefined,
     };
-    // Sign the relayed NOTIFY only if the original was authenticated.
+    // Sign the forwarded NOTIFY only if the original was authenticated.
     const isAuthenticated = key !== undefined && key === peers.key?.name;
-    relay.mname = isName(mname) ? mname : rootName;
-    relay.serial = serial ?? 0;
-    relay.signedBy = isAuthenticated ? peers.key : undefined;
-    this.#relays.set(relayKey, relay);
-    relay.throttle.trigger({ isAuthenticated });
+    latest.mname = isName(mname) ? mname : rootName;
+    latest.serial = serial ?? 0;
+    latest.signedBy = isAuthenticated ? peers.key : undefined;
+    this.#latest.set(id, latest);
+    latest.throttle.trigger({ isAuthenticated });
   }
 
-  #send(relay: Relay): void {
+  #send(latest: LatestNotify): void {
     const { dnsClient, tasks, replicas } = this.#options;
     const servers = replicas();
     if (servers.length < 2) return;
-    const { zone, mname, signedBy } = relay;
-    const times = { refresh: relay.serial, retry: 0, expire: 0, minimum: 0, ttl: 0 };
+    const { zone, mname, signedBy } = latest;
+    const times = { refresh: latest.serial, retry: 0, expire: 0, minimum: 0, ttl: 0 };
     const soa = { mname, rname: rootName, serial: this.#replicaId, ...times };
-    relay.sending?.abort(new Error("superseded by a newer NOTIFY"));
-    relay.sending = tasks.child();
-    relay.sending.start("relayed notify", async (signal) => {
+    latest.sending?.abort(new Error("superseded by a newer NOTIFY"));
+    latest.sending = tasks.child();
+    latest.sending.start("forwarded notify", async (signal) => {
       await dnsClient.notify({ zone, soa, servers, signal, key: signedBy });
     });
   }
 }
 
-/** The latest NOTIFY from one sender for one zone, and the state of relaying it. */
-interface Relay {
+/** The latest NOTIFY from one sender for one zone, and the state of forwarding it. */
+interface LatestNotify {
   readonly throttle: NotifyThrottle;
   readonly zone: string;
   mname: string;
@@ -95,7 +95,7 @@ interface Relay {
   sending: TaskScope | undefined;
 }
 
-/** The MNAME that is relayed if the NOTIFY did not name its sender. */
+/** The MNAME that is forwarded if the NOTIFY did not name its sender. */
 const rootName = ".";
 
 function isName(mname: string | undefined): mname is string {
