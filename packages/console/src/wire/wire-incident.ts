@@ -1,4 +1,4 @@
-import type { BefallenEvent, EventFault } from "@meridian/controller/faults";
+import type { FaultedEvent, EventFault } from "@meridian/controller/faults";
 import type { ArmedFault, LabEvent } from "../lab-state.ts";
 import { parseEventLine, type EventLine } from "./event-line.ts";
 
@@ -10,7 +10,7 @@ export interface WireIncident {
 }
 
 /** Describes an injected fault for the log. Returns `undefined` if the line is not an object event. */
-export function wireIncident({ fault, line, over }: BefallenEvent): WireIncident | undefined {
+export function wireIncident({ fault, line, over }: FaultedEvent): WireIncident | undefined {
   const event = parseEventLine(line);
   if (event === undefined) return undefined;
   switch (fault.do) {

@@ -27,14 +27,14 @@ async function setup(
 
 test("waits for the cache to sync, then reconciles existing objects and each change", async () => {
   const harness = await setup(({ informer }) => [watchObjects(informer)]);
-  for (const name of ["a", "b"]) harness.truth.put(name, {});
+  for (const name of ["a", "b"]) harness.apiServer.put(name, {});
   await harness.pass(100);
   assert.deepEqual([harness.runs, harness.controller.hasSynced], [[], false]);
   harness.start();
   await harness.pass(1000);
   assert.deepEqual([harness.runs.splice(0), harness.controller.hasSynced], [["n/a", "n/b"], true]);
-  harness.truth.put("a", { v: "2" });
-  harness.truth.remove("b");
+  harness.apiServer.put("a", { v: "2" });
+  harness.apiServer.remove("b");
   await harness.pass(1000);
   assert.deepEqual(harness.runs, ["n/a", "n/b"]);
   await harness.stop();
@@ -47,10 +47,10 @@ test("new changes are reconciled before initial objects", async () => {
       harness.runs.push(key);
     },
   });
-  for (let count = 0; count < 20; count++) harness.truth.put(`old${count}`, {});
+  for (let count = 0; count < 20; count++) harness.apiServer.put(`old${count}`, {});
   harness.start();
   await harness.pass(550);
-  harness.truth.put("news", {});
+  harness.apiServer.put("news", {});
   await harness.pass(10_000);
   assert.ok(harness.runs.indexOf("n/news") < 8, harness.runs.join());
   assert.equal(harness.runs.length, 21);
@@ -74,7 +74,7 @@ test("two sources on one informer keep their keys apart, and a failing source is
       },
     }),
   ]);
-  for (const name of ["a", "b"]) harness.truth.put(name, {});
+  for (const name of ["a", "b"]) harness.apiServer.put(name, {});
   harness.start();
   await harness.pass(500);
   assert.deepEqual(harness.runs.toSorted(), ["mapped/a", "n/a"]);
@@ -99,7 +99,7 @@ test("two controllers on one informer have independent queues", async () => {
   void second.run(new AbortController().signal);
   first.start();
   for (let version = 0; version < 20; version++) {
-    first.truth.put("a", { v: String(version) });
+    first.apiServer.put("a", { v: String(version) });
     await first.pass(20);
   }
   await first.pass(1000);
@@ -146,7 +146,7 @@ test("each failure is recorded as an Event on the object, with its cause", async
     },
     retryMsMax: 5,
   });
-  harness.truth.put("a", {});
+  harness.apiServer.put("a", {});
   harness.start();
   await harness.pass(1000);
   assert.equal(observed[0], "a ReconcileFailed test: cannot write: quota is used up");
@@ -168,7 +168,7 @@ test("a failure to record an Event does not stop the worker", async () => {
       },
     },
   });
-  for (const name of ["a", "b"]) harness.truth.put(name, {});
+  for (const name of ["a", "b"]) harness.apiServer.put(name, {});
   harness.start();
   await harness.pass(1000);
   assert.deepEqual(harness.runs, ["n/b"]);

@@ -68,13 +68,13 @@ test("k8s#140890: a streaming list without an end marker falls back to a list, e
 });
 
 test("k8s#129408: changes between the list and the watch are delivered", async () => {
-  const { truth, informer, start, simulation, pass, isEqual } = await informerHarness();
-  for (const name of ["a", "b"]) truth.put(name, { v: "1" });
+  const { apiServer, informer, start, simulation, pass, isEqual } = await informerHarness();
+  for (const name of ["a", "b"]) apiServer.put(name, { v: "1" });
   start();
   await simulation.run({ until: () => informer.hasSynced });
-  assert.equal(truth.watchesOpened, 0, "the watch is not open yet");
-  truth.remove("a");
-  truth.put("c", { v: "1" });
+  assert.equal(apiServer.watchesOpened, 0, "the watch is not open yet");
+  apiServer.remove("a");
+  apiServer.put("c", { v: "1" });
   await pass(5_000);
   assert.ok(isEqual());
 });
@@ -90,8 +90,8 @@ test("k8s#86015: changes found by a relist also reach handlers without resync", 
 });
 
 test("k8s#115658, k8s#27004: a short-lived object gives both an add and a delete, or neither", async () => {
-  const { truth, informer, start, pass, runtime, isEqual } = await informerHarness();
-  truth.put("slow", { v: "1" });
+  const { apiServer, informer, start, pass, runtime, isEqual } = await informerHarness();
+  apiServer.put("slow", { v: "1" });
   const known = new Set<string>();
   informer.addHandler({
     async onAdd({ metadata }) {
@@ -103,15 +103,15 @@ test("k8s#115658, k8s#27004: a short-lived object gives both an add and a delete
   });
   start();
   await pass(5_000);
-  truth.put("brief", { v: "1" });
-  truth.put("gone in a gap", { v: "1" });
+  apiServer.put("brief", { v: "1" });
+  apiServer.put("gone in a gap", { v: "1" });
   await pass(100);
-  truth.remove("brief");
-  truth.endWatches();
-  truth.remove("gone in a gap");
-  truth.tick();
-  truth.compact();
-  truth.remove("slow");
+  apiServer.remove("brief");
+  apiServer.endWatches();
+  apiServer.remove("gone in a gap");
+  apiServer.tick();
+  apiServer.compact();
+  apiServer.remove("slow");
   await pass(120_000);
   assert.deepEqual([...known], []);
   assert.equal(informer.status.handlerErrors, 0);
@@ -119,8 +119,8 @@ test("k8s#115658, k8s#27004: a short-lived object gives both an add and a delete
 });
 
 test("client-go#1312: a resync reaches exactly the handlers that are due, from the first period on", async () => {
-  const { truth, informer, start, pass } = await informerHarness();
-  truth.put("a", { v: "1" });
+  const { apiServer, informer, start, pass } = await informerHarness();
+  apiServer.put("a", { v: "1" });
   const counts = { often: 0, seldom: 0, never: 0 };
   const count = (name: keyof typeof counts) => ({
     onUpdate: (_: unknown, __: unknown, { resync }: { readonly resync: boolean }) => {
@@ -136,7 +136,7 @@ test("client-go#1312: a resync reaches exactly the handlers that are due, from t
   assert.deepEqual(counts, { often: 1, seldom: 0, never: 0 });
   await pass(41_000);
   assert.deepEqual(counts, { often: 5, seldom: 2, never: 0 });
-  assert.equal(truth.lists, 1, "no further list request is sent");
+  assert.equal(apiServer.lists, 1, "no further list request is sent");
 });
 
 test("client-go#1330: a hung handler costs one entry per object, which is freed on removal", async () => {

@@ -69,8 +69,8 @@ test("kfc#1043, kfc#1000: consecutive failures of any kind are all retried", asy
 });
 
 test("kfc#1105: a failed handler call is retried without blocking other objects", async () => {
-  const { truth, informer, start, pass } = await informerHarness();
-  for (const name of ["bad", "good"]) truth.put(name, { v: "1" });
+  const { apiServer, informer, start, pass } = await informerHarness();
+  for (const name of ["bad", "good"]) apiServer.put(name, { v: "1" });
   const observed: string[] = [];
   let healed = false;
   const registration = informer.addHandler({
@@ -85,11 +85,11 @@ test("kfc#1105: a failed handler call is retried without blocking other objects"
   await pass(500);
   assert.ok(registration.hasSynced, "one failing object does not block the initial sync");
   assert.deepEqual(observed.splice(0), ["add bad=1", "add good=1"]);
-  truth.put("bad", { v: "2" });
-  truth.put("good", { v: "2" });
-  truth.endWatches();
-  truth.tick();
-  truth.compact();
+  apiServer.put("bad", { v: "2" });
+  apiServer.put("good", { v: "2" });
+  apiServer.endWatches();
+  apiServer.tick();
+  apiServer.compact();
   await pass(7_000);
   const calls = observed.splice(0);
   assert.ok(calls.includes("update good 1 2"));
@@ -104,7 +104,7 @@ test("kfc#1105: a failed handler call is retried without blocking other objects"
   assert.deepEqual(observed, ["add bad=2"]);
   assert.equal(registration.pending, 0);
   assert.equal(informer.status.handlerErrors, 4);
-  truth.put("bad", { v: "3" });
+  apiServer.put("bad", { v: "3" });
   await pass(1000);
   assert.deepEqual(observed.slice(1), ["update bad 2 3"]);
 });
@@ -162,7 +162,7 @@ test("kfc#258: deletes during a disconnect are delivered, and a recreated object
 });
 
 test("pepr#1119: handlers are independent, and each one's calls for an object never overlap", async () => {
-  const { truth, informer, start, pass, runtime } = await informerHarness();
+  const { apiServer, informer, start, pass, runtime } = await informerHarness();
   const calls: Record<string, string[]> = { first: [], second: [] };
   const running = new Set<string>();
   for (const name of ["first", "second"]) {
@@ -179,7 +179,7 @@ test("pepr#1119: handlers are independent, and each one's calls for an object ne
   start();
   await pass(100);
   for (let v = 1; v <= 5; v++) {
-    for (const name of ["a", "b"]) truth.put(name, { v: String(v) });
+    for (const name of ["a", "b"]) apiServer.put(name, { v: String(v) });
     await pass(100);
   }
   await pass(30_000);

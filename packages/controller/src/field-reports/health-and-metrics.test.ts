@@ -9,39 +9,39 @@ import { informerHarness } from "../testdata/informer-harness.ts";
 /** Health checks and metrics that users often request, especially in reports of hung watches (js#596). */
 
 test("js#596: readiness fails if the cache is stale, even with an open watch", async () => {
-  const { truth, informer, start, stop, pass } = await informerHarness();
-  truth.put("a", {});
+  const { apiServer, informer, start, stop, pass } = await informerHarness();
+  apiServer.put("a", {});
   assert.match(String(freshness([informer])), /configmaps cache has not synced/);
   start();
   await pass(1000);
   const bounds = { silentMsMax: 150_000 };
   for (let minute = 0; minute < 5; minute++) {
     await pass(60_000);
-    truth.bookmark();
+    apiServer.bookmark();
     await pass(1000);
     assert.equal(freshness([informer], bounds), true);
   }
   await pass(160_000);
   assert.equal(informer.connected, true);
   assert.match(String(freshness([informer], bounds)), /^configmaps cache is \d+ s stale$/);
-  truth.bookmark();
+  apiServer.bookmark();
   await pass(1000);
   assert.equal(freshness([informer], bounds), true);
   await stop();
 });
 
 test("informer metrics report the version, lag, and watch, list and expiry counts", async () => {
-  const { truth, informer, start, stop, pass } = await informerHarness();
+  const { apiServer, informer, start, stop, pass } = await informerHarness();
   const registry = new Registry();
   registerInformerMetrics(registry, [informer]);
-  truth.put("a", {});
+  apiServer.put("a", {});
   start();
   await pass(1000);
-  truth.endWatches();
+  apiServer.endWatches();
   await pass(5000);
-  truth.failWatches(expired("the history is gone"));
+  apiServer.failWatches(expired("the history is gone"));
   await pass(60_000);
-  truth.put("c", {});
+  apiServer.put("c", {});
   await pass(30_000);
   const text = await registry.metrics();
   const value = (name: string): number =>

@@ -21,8 +21,8 @@ import {
 /** Regression tests for issues reported against kubernetes-client/javascript (`js#`). */
 
 test("js#596: a stalled connection is detected within 30 s, and each change is delivered once", async () => {
-  const { truth, informer, start, pass, simulation } = await informerHarness();
-  truth.put("a", { v: "1" });
+  const { apiServer, informer, start, pass, simulation } = await informerHarness();
+  apiServer.put("a", { v: "1" });
   const observed: string[] = [];
   informer.addHandler({
     onAdd: ({ metadata, data }) => void observed.push(`add ${metadata.name}=${data?.["v"]}`),
@@ -34,9 +34,9 @@ test("js#596: a stalled connection is detected within 30 s, and each change is d
   assert.ok(informer.connected);
   simulation.partition("client", "server");
   const cutAtMs = simulation.nowMs;
-  truth.put("a", { v: "2" });
-  truth.put("b", { v: "1" });
-  truth.remove("a");
+  apiServer.put("a", { v: "2" });
+  apiServer.put("b", { v: "1" });
+  apiServer.remove("a");
   await simulation.run({ until: () => !informer.connected, untilMs: cutAtMs + 60_000 });
   assert.ok(simulation.nowMs - cutAtMs <= 30_000, `noticed after ${simulation.nowMs - cutAtMs} ms`);
   assert.ok(
@@ -50,10 +50,10 @@ test("js#596: a stalled connection is detected within 30 s, and each change is d
 });
 
 test("js#596: an idle watch on a healthy connection is not reopened", async () => {
-  const { truth, informer, start, pass } = await informerHarness();
+  const { apiServer, informer, start, pass } = await informerHarness();
   start();
   await pass(290_000);
-  assert.equal(truth.watchesOpened, 1);
+  assert.equal(apiServer.watchesOpened, 1);
   assert.ok(informer.connected);
 });
 

@@ -105,7 +105,7 @@ test("kube-rs#1193: null items mean an empty list, and missing items are an erro
 });
 
 test("kube-rs#1316: the final state of each object is reconciled under heavy churn", async () => {
-  const { truth, informer, start, pass, runtime, simulation } = await informerHarness();
+  const { apiServer, informer, start, pass, runtime, simulation } = await informerHarness();
   const reconciled = new Map<string, string | undefined>();
   const controller = new Controller(runtime, {
     name: "storm",
@@ -122,14 +122,18 @@ test("kube-rs#1316: the final state of each object is reconciled under heavy chu
   const names = ["a", "b", "c", "d", "e"];
   for (let step = 0; step < 300; step++) {
     const name = names[step % names.length] as string;
-    if (step % 7 === 3) truth.remove(name);
-    else truth.put(name, { v: String(step) });
-    if (step % 50 === 49) truth.endWatches({ inside: step % 100 === 99 });
+    if (step % 7 === 3) apiServer.remove(name);
+    else apiServer.put(name, { v: String(step) });
+    if (step % 50 === 49) apiServer.endWatches({ inside: step % 100 === 99 });
     await pass(step % 10 === 0 ? 100 : 3);
   }
   await pass(120_000);
   for (const name of names) {
-    assert.equal(reconciled.get(`n/${name}`), truth.objects.get(`n/${name}`)?.metadata.resourceVersion, name);
+    assert.equal(
+      reconciled.get(`n/${name}`),
+      apiServer.objects.get(`n/${name}`)?.metadata.resourceVersion,
+      name,
+    );
   }
   stopping.abort(new Error("stopped"));
   await simulation.complete(running);

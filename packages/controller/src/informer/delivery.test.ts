@@ -5,7 +5,7 @@ import { HandlerHistory } from "../testing/programs/handler-history.ts";
 import { informerHarness } from "../testdata/informer-harness.ts";
 
 test("a slow handler gets the delete of the object it saw, not of a short-lived replacement", async () => {
-  const { truth, informer, start, pass, runtime } = await informerHarness();
+  const { apiServer, informer, start, pass, runtime } = await informerHarness();
   const observed: string[] = [];
   const history = new HandlerHistory<ConfigMap>({
     async onAdd({ metadata }) {
@@ -16,13 +16,13 @@ test("a slow handler gets the delete of the object it saw, not of a short-lived 
       void observed.push(`delete ${metadata.uid}${missed ? " missed" : ""}`),
   });
   informer.addHandler(history.handler);
-  truth.put("a", { v: "1" });
-  const uid = truth.objects.get("n/a")?.metadata.uid;
+  apiServer.put("a", { v: "1" });
+  const uid = apiServer.objects.get("n/a")?.metadata.uid;
   start();
   await pass(5_000);
-  truth.remove("a");
-  truth.put("a", { v: "2" });
-  truth.remove("a");
+  apiServer.remove("a");
+  apiServer.put("a", { v: "2" });
+  apiServer.remove("a");
   await pass(20_000);
   assert.deepEqual(observed, [`add ${uid}`, `delete ${uid}`]);
   history.check([]);

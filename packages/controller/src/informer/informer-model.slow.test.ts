@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ConfigMap } from "@meridian/kube";
-import { checkCopies } from "../testing/programs/check-copies.ts";
+import { checkInformers } from "../testing/programs/check-informers.ts";
 import { dropManagedFields } from "./managed-fields.ts";
 
 const runs = Number(process.env["MERIDIAN_RUNS"] ?? 60);
@@ -13,7 +13,7 @@ const transforms: Readonly<Record<string, (object: ConfigMap) => ConfigMap>> = {
 
 for (const [name, transform] of Object.entries(transforms)) {
   test(`under any faults, ${name} a cache that equals the server's state, and old states match earlier events`, () =>
-    checkCopies<ConfigMap>({
+    checkInformers<ConfigMap>({
       runs,
       seed: 5,
       informer: { transform },

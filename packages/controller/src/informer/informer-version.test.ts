@@ -9,21 +9,23 @@ import { Informer } from "./informer.ts";
 const never = (): AbortSignal => new AbortController().signal;
 
 test("waitForVersion resolves when the cache reaches the version, by any route", async () => {
-  const { truth, informer, start, pass, simulation } = await informerHarness();
-  truth.put("a", { v: "1" });
+  const { apiServer, informer, start, pass, simulation } = await informerHarness();
+  apiServer.put("a", { v: "1" });
   const reached: string[] = [];
   const wait = (what: string, version: number): void => {
     void informer.waitForVersion(String(version), { signal: never() }).then(() => reached.push(what));
   };
-  wait("by the list", truth.version);
+  wait("by the list", apiServer.version);
   start();
   await pass(1000);
   assert.deepEqual(reached, ["by the list"]);
-  assert.ok(informer.hasReached(String(truth.version)) && !informer.hasReached(String(truth.version + 1)));
+  assert.ok(
+    informer.hasReached(String(apiServer.version)) && !informer.hasReached(String(apiServer.version + 1)),
+  );
 
   simulation.partition("client", "server");
-  truth.put("a", { v: "2" });
-  wait("by an event", truth.version);
+  apiServer.put("a", { v: "2" });
+  wait("by an event", apiServer.version);
   await pass(1000);
   assert.deepEqual(reached.length, 1);
   assert.equal(informer.lister.get("n/a")?.data?.["v"], "1");
@@ -32,19 +34,19 @@ test("waitForVersion resolves when the cache reaches the version, by any route",
   assert.deepEqual(reached, ["by the list", "by an event"]);
   assert.equal(informer.lister.get("n/a")?.data?.["v"], "2");
 
-  truth.tick();
-  wait("by a bookmark", truth.version);
+  apiServer.tick();
+  wait("by a bookmark", apiServer.version);
   await pass(1000);
   assert.equal(reached.length, 2);
-  truth.bookmark();
+  apiServer.bookmark();
   await pass(1000);
-  wait("at once", truth.version);
+  wait("at once", apiServer.version);
   await pass(1);
   assert.deepEqual(reached.slice(2), ["by a bookmark", "at once"]);
 });
 
 test("aborting waitForVersion rejects and leaks nothing", async () => {
-  const { informer, start, pass, truth, simulation } = await informerHarness();
+  const { informer, start, pass, apiServer, simulation } = await informerHarness();
   start();
   await pass(1000);
   const stopping = new AbortController();
@@ -56,7 +58,7 @@ test("aborting waitForVersion rejects and leaks nothing", async () => {
   await assert.rejects(informer.waitForVersion("1", { signal: stopping.signal }), gone);
   for (const none of ["", undefined])
     await assert.rejects(informer.waitForVersion(none, { signal: never() }), { code: "NoVersion" });
-  truth.put("a", { v: "1" });
+  apiServer.put("a", { v: "1" });
   await pass(1000);
 });
 

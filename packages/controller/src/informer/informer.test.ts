@@ -27,34 +27,34 @@ function recorder(): {
 }
 
 test("lists, watches, and notifies handlers in order", async () => {
-  const { truth, informer, start, pass, isEqual, stop } = await informerHarness({ pageSize: 2 });
-  for (const name of ["a", "b", "c", "d", "e"]) truth.put(name, { v: "1" });
+  const { apiServer, informer, start, pass, isEqual, stop } = await informerHarness({ pageSize: 2 });
+  for (const name of ["a", "b", "c", "d", "e"]) apiServer.put(name, { v: "1" });
   const { handler, take } = recorder();
   const registration = informer.addHandler(handler);
   assert.deepEqual([informer.hasSynced, registration.hasSynced, informer.lagMs()], [false, false, Infinity]);
   start();
   await pass(1000);
-  assert.equal(truth.lists, 3);
+  assert.equal(apiServer.lists, 3);
   assert.deepEqual([informer.hasSynced, registration.hasSynced, informer.connected], [true, true, true]);
   assert.deepEqual(
     take(),
     ["a", "b", "c", "d", "e"].map((name) => `add ${name}=1 initial`),
   );
-  truth.put("a", { v: "2" });
-  truth.remove("b");
-  truth.put("f", { v: "1" });
+  apiServer.put("a", { v: "2" });
+  apiServer.remove("b");
+  apiServer.put("f", { v: "1" });
   await pass(1000);
   assert.deepEqual(take(), ["update a=1 a=2", "delete b=1", "add f=1"]);
   assert.ok(isEqual());
-  assert.equal(informer.version, String(truth.version));
+  assert.equal(informer.version, String(apiServer.version));
   assert.ok(informer.lagMs() <= 1000);
   await stop();
   assert.equal(informer.connected, false);
 });
 
 test("items have apiVersion and kind and are deeply frozen", async () => {
-  const { truth, informer, start, pass } = await informerHarness();
-  truth.put("a", { v: "1" });
+  const { apiServer, informer, start, pass } = await informerHarness();
+  apiServer.put("a", { v: "1" });
   start();
   await pass(1000);
   const a = informer.lister.get("n/a") as ConfigMap & { data: Record<string, string> };
@@ -63,42 +63,42 @@ test("items have apiVersion and kind and are deeply frozen", async () => {
 });
 
 test("a late handler receives the existing objects and later changes, and can be removed", async () => {
-  const { truth, informer, start, pass } = await informerHarness();
-  truth.put("a", { v: "1" });
+  const { apiServer, informer, start, pass } = await informerHarness();
+  apiServer.put("a", { v: "1" });
   start();
   await pass(1000);
-  truth.put("a", { v: "2" });
-  truth.put("b", { v: "1" });
+  apiServer.put("a", { v: "2" });
+  apiServer.put("b", { v: "1" });
   await pass(1000);
   const { handler, take } = recorder();
   const registration = informer.addHandler(handler);
   assert.deepEqual(take(), [], "not before addHandler has returned");
-  truth.put("a", { v: "3" });
+  apiServer.put("a", { v: "3" });
   await registration.synced;
   await pass(1000);
   assert.deepEqual(take(), ["add a=2 initial", "add b=1 initial", "update a=2 a=3"]);
   registration.remove();
-  truth.put("a", { v: "4" });
+  apiServer.put("a", { v: "4" });
   await pass(1000);
   assert.deepEqual(take(), []);
 });
 
 test("missed deletes carry the last known state, and a recreated object is a delete and an add", async () => {
-  const { truth, informer, start, pass, isEqual } = await informerHarness();
-  for (const name of ["gone", "replaced", "changed", "same"]) truth.put(name, { v: "1" });
+  const { apiServer, informer, start, pass, isEqual } = await informerHarness();
+  for (const name of ["gone", "replaced", "changed", "same"]) apiServer.put(name, { v: "1" });
   const { handler, take } = recorder();
   informer.addHandler(handler);
   start();
   await pass(1000);
   take();
-  truth.refusals.push(...Array.from({ length: 3 }, () => refusals["busy"]?.() as never));
-  truth.endWatches();
-  truth.remove("gone");
-  truth.remove("replaced");
-  truth.put("replaced", { v: "2" });
-  truth.put("changed", { v: "2" });
-  truth.put("new", { v: "1" });
-  truth.compact();
+  apiServer.refusals.push(...Array.from({ length: 3 }, () => refusals["busy"]?.() as never));
+  apiServer.endWatches();
+  apiServer.remove("gone");
+  apiServer.remove("replaced");
+  apiServer.put("replaced", { v: "2" });
+  apiServer.put("changed", { v: "2" });
+  apiServer.put("new", { v: "1" });
+  apiServer.compact();
   await pass(60_000);
   assert.deepEqual(take(), [
     "delete gone=1 missed",
@@ -112,17 +112,17 @@ test("missed deletes carry the last known state, and a recreated object is a del
 });
 
 test("an unchanged relist calls no handler", async () => {
-  const { truth, informer, start, pass } = await informerHarness();
-  truth.put("a", { v: "1" });
+  const { apiServer, informer, start, pass } = await informerHarness();
+  apiServer.put("a", { v: "1" });
   const { handler, take } = recorder();
   informer.addHandler(handler);
   start();
   await pass(1000);
   take();
   const before = informer.lister.get("n/a");
-  truth.tick();
-  truth.compact();
-  truth.endWatches();
+  apiServer.tick();
+  apiServer.compact();
+  apiServer.endWatches();
   await pass(60_000);
   assert.equal(informer.resyncs, 1);
   assert.deepEqual(take(), []);
@@ -130,22 +130,22 @@ test("an unchanged relist calls no handler", async () => {
 });
 
 test("bookmarks let an idle watch resume after a compaction", async () => {
-  const { truth, informer, start, pass } = await informerHarness();
-  truth.put("a", { v: "1" });
+  const { apiServer, informer, start, pass } = await informerHarness();
+  apiServer.put("a", { v: "1" });
   start();
   await pass(1000);
-  truth.tick();
-  truth.compact();
-  truth.bookmark();
+  apiServer.tick();
+  apiServer.compact();
+  apiServer.bookmark();
   await pass(1000);
-  truth.endWatches();
+  apiServer.endWatches();
   await pass(60_000);
-  assert.deepEqual([informer.resyncs, informer.version], [0, String(truth.version)]);
+  assert.deepEqual([informer.resyncs, informer.version], [0, String(apiServer.version)]);
 });
 
 test("each handler is resynced at its own period", async () => {
-  const { truth, informer, start, pass } = await informerHarness();
-  truth.put("a", { v: "1" });
+  const { apiServer, informer, start, pass } = await informerHarness();
+  apiServer.put("a", { v: "1" });
   const [often, never] = [recorder(), recorder()];
   informer.addHandler(often.handler, { resyncMs: 10_000 });
   informer.addHandler(never.handler);
@@ -156,9 +156,9 @@ test("each handler is resynced at its own period", async () => {
 });
 
 test("a handler that throws or rejects is logged, and no handler misses an event", async () => {
-  const { truth, informer, start, pass, logged } = await informerHarness();
-  truth.put("a", { v: "1" });
-  truth.put("b", { v: "1" });
+  const { apiServer, informer, start, pass, logged } = await informerHarness();
+  apiServer.put("a", { v: "1" });
+  apiServer.put("b", { v: "1" });
   const { handler, take } = recorder();
   let calls = 0;
   informer.addHandler({
@@ -181,9 +181,9 @@ test("a handler that throws or rejects is logged, and no handler misses an event
 });
 
 test("a slow handler is called sequentially, with its pending changes merged", async () => {
-  const { truth, informer, start, pass, runtime } = await informerHarness();
-  truth.put("a", { v: "1" });
-  truth.put("b", { v: "1" });
+  const { apiServer, informer, start, pass, runtime } = await informerHarness();
+  apiServer.put("a", { v: "1" });
+  apiServer.put("b", { v: "1" });
   const lines: string[] = [];
   let running = 0;
   const slow = async (line: string): Promise<void> => {
@@ -200,21 +200,21 @@ test("a slow handler is called sequentially, with its pending changes merged", a
   });
   start();
   await pass(1000);
-  truth.put("a", { v: "2" });
-  truth.put("a", { v: "3" });
-  truth.put("short", { v: "1" });
-  truth.remove("short");
-  truth.put("b", { v: "2" });
-  truth.remove("b");
-  truth.put("b", { v: "3" });
+  apiServer.put("a", { v: "2" });
+  apiServer.put("a", { v: "3" });
+  apiServer.put("short", { v: "1" });
+  apiServer.remove("short");
+  apiServer.put("b", { v: "2" });
+  apiServer.remove("b");
+  apiServer.put("b", { v: "3" });
   await pass(100_000);
   assert.deepEqual(lines, ["add a=1", "add b=3", "update a 1 3"]);
 });
 
 test("indexes stay consistent for objects cached before and after addIndex", async () => {
-  const { truth, informer, start, pass, logged } = await informerHarness();
-  truth.put("a", { v: "x" });
-  truth.put("b", { v: "x" });
+  const { apiServer, informer, start, pass, logged } = await informerHarness();
+  apiServer.put("a", { v: "x" });
+  apiServer.put("b", { v: "x" });
   informer.addIndex("v", ({ data }) => (data?.["v"] === "bad" ? fail() : [data?.["v"] ?? "", "all"]));
   const names = (objects: readonly ConfigMap[]): string =>
     objects
@@ -229,9 +229,9 @@ test("indexes stay consistent for objects cached before and after addIndex", asy
   start();
   await pass(1000);
   assert.equal(names(informer.lister.byIndex("v", "x")), "a,b");
-  truth.put("a", { v: "y" });
+  apiServer.put("a", { v: "y" });
   await pass(1000);
-  truth.remove("b");
+  apiServer.remove("b");
   await pass(1000);
   assert.deepEqual(seen, ["a", "a"]);
   assert.equal(names(informer.lister.byIndex("v", "x")), "");
@@ -239,7 +239,7 @@ test("indexes stay consistent for objects cached before and after addIndex", asy
   assert.equal(names(informer.lister.byIndex("late", "a")), "a");
   assert.equal(names(informer.lister.list("n")), "a");
   assert.equal(names(informer.lister.list("other")), "");
-  truth.put("a", { v: "bad" });
+  apiServer.put("a", { v: "bad" });
   await pass(1000);
   assert.equal(names(informer.lister.byIndex("v", "all")), "");
   assert.equal(logged.filter(({ message }) => message === "index function failed").length, 1);
@@ -259,9 +259,9 @@ test("a transform is applied, and its failure is only logged", async () => {
     if (object.metadata.name === "b") fail();
     return { ...object, data: { v: "short" } };
   };
-  const { truth, informer, start, pass } = await informerHarness({ transform });
-  truth.put("a", { v: "long" });
-  truth.put("b", { v: "long" });
+  const { apiServer, informer, start, pass } = await informerHarness({ transform });
+  apiServer.put("a", { v: "long" });
+  apiServer.put("b", { v: "long" });
   start();
   await pass(1000);
   assert.deepEqual(
@@ -272,8 +272,8 @@ test("a transform is applied, and its failure is only logged", async () => {
 });
 
 test("a stopped informer calls no handler, stays readable, and resumes from its cache", async () => {
-  const { truth, informer, start, stop, pass, isEqual, simulation } = await informerHarness();
-  truth.put("a", { v: "1" });
+  const { apiServer, informer, start, stop, pass, isEqual, simulation } = await informerHarness();
+  apiServer.put("a", { v: "1" });
   const { handler, take } = recorder();
   informer.addHandler(handler);
   start();
@@ -281,7 +281,7 @@ test("a stopped informer calls no handler, stays readable, and resumes from its 
   await pass(1000);
   await stop();
   take();
-  truth.put("b", { v: "1" });
+  apiServer.put("b", { v: "1" });
   await pass(60_000);
   assert.deepEqual(take(), []);
   assert.equal(informer.lister.size, 1);
@@ -295,10 +295,10 @@ test("a stopped informer calls no handler, stays readable, and resumes from its 
 });
 
 test("a stopped informer leaves no timer or open request", async () => {
-  const { truth, informer, start, stop, pass, simulation, client } = await informerHarness({
+  const { apiServer, informer, start, stop, pass, simulation, client } = await informerHarness({
     resyncMs: 1000,
   });
-  truth.put("a", { v: "1" });
+  apiServer.put("a", { v: "1" });
   informer.addHandler({});
   start();
   await pass(5000);
@@ -309,29 +309,29 @@ test("a stopped informer leaves no timer or open request", async () => {
 });
 
 test("a streaming list gives the same cache as a regular list", async () => {
-  const { truth, informer, start, pass, isEqual } = await informerHarness({ watchList: true });
-  for (const name of ["a", "b", "c"]) truth.put(name, { v: "1" });
+  const { apiServer, informer, start, pass, isEqual } = await informerHarness({ watchList: true });
+  for (const name of ["a", "b", "c"]) apiServer.put(name, { v: "1" });
   const { handler, take } = recorder();
   informer.addHandler(handler);
   start();
   await pass(1000);
-  assert.deepEqual([truth.lists, truth.watchesOpened, informer.hasSynced], [0, 1, true]);
+  assert.deepEqual([apiServer.lists, apiServer.watchesOpened, informer.hasSynced], [0, 1, true]);
   assert.deepEqual(take(), ["add a=1 initial", "add b=1 initial", "add c=1 initial"]);
-  truth.put("a", { v: "2" });
+  apiServer.put("a", { v: "2" });
   await pass(1000);
   assert.deepEqual(take(), ["update a=1 a=2"]);
   assert.ok(isEqual());
 });
 
 test("watches and other requests do not wait for each other", async () => {
-  const { truth, informer, start, pass, client, simulation } = await informerHarness();
+  const { apiServer, informer, start, pass, client, simulation } = await informerHarness();
   start();
   await pass(1000);
-  truth.refusals.push(conflict({ group: "", plural: "configmaps" }, "x"));
+  apiServer.refusals.push(conflict({ group: "", plural: "configmaps" }, "x"));
   await assert.rejects(simulation.complete(client.get(informer.type, { namespace: "n", name: "x" })), {
     code: 409,
   });
-  truth.put("a", { v: "1" });
+  apiServer.put("a", { v: "1" });
   await pass(1000);
   assert.equal(informer.lister.size, 1);
 });
@@ -353,13 +353,13 @@ test("keys of the old and the new state are enqueued", () => {
 });
 
 test("restored objects sync the cache until the first list replaces them", async () => {
-  const { truth, informer: saved, runtime, client, start, pass } = await informerHarness();
-  for (const name of ["same", "changed", "deleted"]) truth.put(name, { v: "1" });
+  const { apiServer, informer: saved, runtime, client, start, pass } = await informerHarness();
+  for (const name of ["same", "changed", "deleted"]) apiServer.put(name, { v: "1" });
   start();
   await pass(1000);
   const objects = Array.from(saved.encoded(), (bytes): unknown => JSON.parse(Buffer.from(bytes).toString()));
-  truth.put("changed", { v: "2" });
-  truth.remove("deleted");
+  apiServer.put("changed", { v: "2" });
+  apiServer.remove("deleted");
 
   const informerObserver: InformerObserver = {
     onRun: (running) => running.restore(objects),

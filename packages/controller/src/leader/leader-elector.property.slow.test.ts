@@ -200,7 +200,7 @@ async function perform(
     readonly broken: NonNullable<Parameters<Runtime["network"]["serveHttp"]>[0]["handler"]>;
   },
 ): Promise<void> {
-  const { simulation, truth } = harness;
+  const { simulation, apiServer } = harness;
   switch (step.do) {
     case "pass":
       return harness.pass(step.ms);
@@ -235,8 +235,8 @@ async function perform(
       return;
     case "touch": {
       const { lease } = harness;
-      const labels = { touched: String(truth.version) };
-      if (lease !== undefined) truth.put({ ...lease, metadata: { ...lease.metadata, labels } });
+      const labels = { touched: String(apiServer.version) };
+      if (lease !== undefined) apiServer.put({ ...lease, metadata: { ...lease.metadata, labels } });
     }
   }
 }

@@ -45,9 +45,9 @@ test("a leader renews without reading, and a candidate only reads", async () => 
   const harness = await ElectionHarness.start();
   const leader = harness.run(harness.machine("a", "10.0.0.2"));
   await harness.pass(1_000);
-  const before = harness.truth.counts;
+  const before = harness.apiServer.counts;
   await harness.pass(20_000);
-  const after = harness.truth.counts;
+  const after = harness.apiServer.counts;
   assert.equal(after.get - before.get, 0);
   assert.ok(after.write - before.write >= 9);
   assert.equal(leader.elector.status.slowPaths, 0);
@@ -62,7 +62,7 @@ test("an external update of the Lease causes a read, not a loss of leadership", 
   await harness.pass(1_000);
   const { lease } = harness;
   assert.ok(lease !== undefined);
-  harness.truth.put({ ...lease, metadata: { ...lease.metadata, labels: { touched: "yes" } } });
+  harness.apiServer.put({ ...lease, metadata: { ...lease.metadata, labels: { touched: "yes" } } });
   await harness.pass(5_000);
   assert.deepEqual([leader.elector.status.leading, leader.elector.status.slowPaths], [true, 1]);
   assert.deepEqual(harness.lease?.metadata.labels, { touched: "yes" });
@@ -99,13 +99,13 @@ test("in a longer outage, the leader steps down before another candidate can tak
 
 test("the renew deadline counts from sending a renewal, not from its response", async () => {
   const harness = await ElectionHarness.start();
-  const { simulation, truth } = harness;
+  const { simulation, apiServer } = harness;
   const leader = harness.run(harness.machine("a", "10.0.0.2"));
   await harness.pass(1_000);
   let arrivedAtMs = 0;
   harness.instead = async (request) => {
     arrivedAtMs = simulation.nowMs;
-    const answer = await truth.handler(request);
+    const answer = await apiServer.handler(request);
     await new Promise<void>((resolve) => simulation.schedule(simulation.nowMs + 4_500, resolve));
     return answer;
   };
@@ -291,10 +291,10 @@ test("the Lease is released when the work returns or fails, and run rethrows its
 
 test("stopping during the first write leaves the Lease unheld", async () => {
   const harness = await ElectionHarness.start();
-  const { truth, simulation } = harness;
+  const { apiServer, simulation } = harness;
   let stop = (): void => {};
   harness.instead = async (request) => {
-    const answer = await truth.handler(request);
+    const answer = await apiServer.handler(request);
     // The server has applied the write, but the client never sees the response.
     if (request.method === "POST") stop();
     return answer;
@@ -311,7 +311,7 @@ test("the term ends immediately when the Lease has another holder", async () => 
   await harness.pass(1_000);
   const { lease } = harness;
   assert.ok(lease !== undefined);
-  harness.truth.put({ ...lease, spec: { ...lease.spec, holderIdentity: "usurper" } });
+  harness.apiServer.put({ ...lease, spec: { ...lease.spec, holderIdentity: "usurper" } });
   await harness.pass(2_500);
   assert.match(String(leader.outcome()), /the current holder is usurper/);
   assert.equal(harness.holder, "usurper");
@@ -324,7 +324,7 @@ test("a deleted Lease is recreated by its leader, not by candidates that had obs
   const other = harness.run(harness.machine("b", "10.0.0.3"));
   await harness.pass(10_000);
   for (let time = 0; time < 5; time++) {
-    harness.truth.remove(leaseType, { namespace: "n", name: "role" });
+    harness.apiServer.remove(leaseType, { namespace: "n", name: "role" });
     await harness.pass(6_000);
   }
   assert.deepEqual([leader.elector.status.leading, other.elector.status.leading], [true, false]);

@@ -60,8 +60,8 @@ async function setup(more: Partial<ControllerProgram> = {}, deadlineMs = 600_000
 }
 
 test("runs informers and controllers, serves health, and stops cleanly", async () => {
-  const { truth, pass, runs, ask, end, simulation, running } = await setup();
-  truth.put("a", {});
+  const { apiServer, pass, runs, ask, end, simulation, running } = await setup();
+  apiServer.put("a", {});
   await pass(5000);
   assert.deepEqual(runs, ["n/a"]);
   assert.equal(await ask("/healthz"), "200 ok");
@@ -73,7 +73,7 @@ test("runs informers and controllers, serves health, and stops cleanly", async (
 
 test("runs the factory's informers together with those of other sources", async () => {
   const harness = await informerHarness();
-  const { simulation, runtime, truth } = harness;
+  const { simulation, runtime, apiServer } = harness;
   const factory = new InformerFactory(runtime, { client: harness.client });
   const runs: string[] = [];
   const controller = new Controller(runtime, {
@@ -86,7 +86,7 @@ test("runs the factory's informers together with those of other sources", async 
   });
   const stopping = new AbortController();
   const running = runControllers(runtime, { controllers: [controller], factory }, stopping.signal);
-  truth.put("a", {});
+  apiServer.put("a", {});
   await harness.pass(2000);
   assert.deepEqual(runs.toSorted(), ["n/a", "own/a"]);
   stopping.abort();
@@ -94,12 +94,12 @@ test("runs the factory's informers together with those of other sources", async 
 });
 
 test("readiness fails while a cache is stale, and recovers with the server", async () => {
-  const { truth, pass, ask } = await setup();
-  truth.put("a", {});
+  const { apiServer, pass, ask } = await setup();
+  apiServer.put("a", {});
   await pass(5000);
   assert.equal(await ask("/readyz"), "200 ok");
-  truth.isUnavailable = true;
-  truth.endWatches();
+  apiServer.isUnavailable = true;
+  apiServer.endWatches();
   await pass(50_000);
   assert.equal(await ask("/readyz"), "200 ok");
   await pass(15_000);
@@ -108,19 +108,19 @@ test("readiness fails while a cache is stale, and recovers with the server", asy
     /^503 not ready: configmaps cache is \d+ s stale and has no open watch$/,
   );
   assert.equal(await ask("/healthz"), "200 ok", "a restart would not help");
-  truth.isUnavailable = false;
+  apiServer.isUnavailable = false;
   await pass(35_000);
   assert.equal(await ask("/readyz"), "200 ok");
   for (let minute = 0; minute < 20; minute++) {
     await pass(60_000);
-    truth.bookmark();
+    apiServer.bookmark();
   }
   assert.equal(await ask("/readyz"), "200 ok", "bookmarks keep the cache fresh");
 });
 
 test("a stuck reconcile fails the liveness check", async () => {
-  const { truth, pass, ask } = await setup({}, 1000);
-  truth.put("endless", {});
+  const { apiServer, pass, ask } = await setup({}, 1000);
+  apiServer.put("endless", {});
   await pass(4000);
   assert.equal(await ask("/healthz"), "200 ok");
   await pass(4000);
@@ -140,7 +140,7 @@ test("a failing component stops everything, and its error is thrown", async () =
 
 test("controllers work only while they lead, and the lease is released after their work has ended", async () => {
   const observed: string[] = [];
-  const { truth, pass, runs, running, simulation, informer } = await setup({
+  const { apiServer, pass, runs, running, simulation, informer } = await setup({
     election: {
       name: "lease",
       status: { leading: false, holder: undefined, transitions: 0, overdueMs: 0, slowPaths: 0 },
@@ -154,7 +154,7 @@ test("controllers work only while they lead, and the lease is released after the
       },
     },
   });
-  truth.put("a", {});
+  apiServer.put("a", {});
   await pass(9_000);
   assert.deepEqual([runs, informer.hasSynced], [[], true]);
   await pass(3_000);
@@ -184,9 +184,9 @@ test("many components cause no listener leak warning", async () => {
 });
 
 test("metrics have the names of client-go and controller-runtime", async () => {
-  const { truth, pass, ask } = await setup();
-  truth.put("a", {});
-  truth.put("bad", {});
+  const { apiServer, pass, ask } = await setup();
+  apiServer.put("a", {});
+  apiServer.put("bad", {});
   await pass(100);
   const lines = (await ask("/metrics")).split("\n");
   for (const line of [

@@ -8,11 +8,11 @@ import {
 import type { ConfigMap, StatusError } from "@meridian/kube";
 import type { HttpHandler, Runtime } from "@meridian/runtime";
 import { FaultyHttp } from "../testing/faults/faulty-http.ts";
-import { ApiTruth } from "../testing/truth/api-truth.ts";
+import { FakeApiServer } from "../testing/fake-api/fake-api-server.ts";
 
-/** A convenience wrapper around `ApiTruth` for informer tests, with ConfigMaps in namespace `n`. */
+/** A convenience wrapper around `FakeApiServer` for informer tests, with ConfigMaps in namespace `n`. */
 export class ConfigMapServer {
-  readonly api: ApiTruth;
+  readonly api: FakeApiServer;
   /** The fault injector to put in front of clients. */
   readonly box: FaultyHttp;
   /** Errors to return for the next requests, in order. */
@@ -21,7 +21,7 @@ export class ConfigMapServer {
   isUnavailable = false;
 
   constructor(runtime: Pick<Runtime, "clock" | "random">) {
-    this.api = new ApiTruth({ types: [configMaps], clock: runtime.clock });
+    this.api = new FakeApiServer({ types: [configMaps], clock: runtime.clock });
     this.box = new FaultyHttp(runtime);
   }
 

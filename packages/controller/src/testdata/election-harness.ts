@@ -6,7 +6,7 @@ import type { EventNote } from "../events/event-correlation.ts";
 import type { LeaderElectionOptions } from "../leader/election-options.ts";
 import { LeaderElector } from "../leader/leader-elector.ts";
 import type { LeaderTerm } from "../leader/leader-term.ts";
-import { ApiTruth } from "../testing/truth/api-truth.ts";
+import { FakeApiServer } from "../testing/fake-api/fake-api-server.ts";
 
 /** A running candidate and its observed behaviour. */
 export interface Runner {
@@ -25,7 +25,7 @@ export interface Runner {
 /** A simulated API server, with each candidate on its own node. */
 export class ElectionHarness {
   readonly simulation: Simulation;
-  readonly truth: ApiTruth;
+  readonly apiServer: FakeApiServer;
   readonly logged: SimLogLine[] = [];
   /** If set, handles requests instead of the API server. */
   instead: HttpHandler | undefined;
@@ -33,7 +33,7 @@ export class ElectionHarness {
   private constructor(seed: number) {
     this.simulation = new Simulation({ seed, onLog: (line) => this.logged.push(line) });
     const server = this.simulation.node({ name: "server", addresses: ["10.0.0.1"] });
-    this.truth = new ApiTruth({ types: [leaseType], clock: server.runtime.clock });
+    this.apiServer = new FakeApiServer({ types: [leaseType], clock: server.runtime.clock });
     this.#server = server;
   }
 
@@ -47,14 +47,14 @@ export class ElectionHarness {
         address: "10.0.0.1",
         port: 6443,
         bodyBytesMax: 1e5,
-        handler: (request) => (harness.instead ?? harness.truth.handler)(request),
+        handler: (request) => (harness.instead ?? harness.apiServer.handler)(request),
       }),
     );
     return harness;
   }
 
   get lease(): Lease | undefined {
-    return this.truth.get<Lease>(leaseType, { namespace: "n", name: "role" });
+    return this.apiServer.get<Lease>(leaseType, { namespace: "n", name: "role" });
   }
 
   get holder(): string {

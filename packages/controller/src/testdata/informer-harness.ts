@@ -10,7 +10,7 @@ export { configMaps };
 /** A fake API server and an informer, connected by a simulated network. */
 export interface InformerHarness {
   readonly simulation: Simulation;
-  readonly truth: ConfigMapServer;
+  readonly apiServer: ConfigMapServer;
   readonly runtime: Runtime;
   readonly client: KubeClient;
   readonly informer: Informer<ConfigMap>;
@@ -34,17 +34,22 @@ export async function informerHarness(
   const simulation = new Simulation({ seed: options.seed ?? 1, onLog: (line) => logged.push(line) });
   const server = simulation.node({ name: "server", addresses: ["10.0.0.1"] }).runtime;
   const { runtime } = simulation.node({ name: "client", addresses: ["10.0.0.2"] });
-  const truth = new ConfigMapServer(server);
+  const apiServer = new ConfigMapServer(server);
   await simulation.complete(
-    server.network.serveHttp({ address: "10.0.0.1", port: 6443, handler: truth.handler, bodyBytesMax: 1e6 }),
+    server.network.serveHttp({
+      address: "10.0.0.1",
+      port: 6443,
+      handler: apiServer.handler,
+      bodyBytesMax: 1e6,
+    }),
   );
-  const client = new KubeClient(truth.box.inFrontOf(runtime), { origin: "http://10.0.0.1:6443" });
+  const client = new KubeClient(apiServer.box.inFrontOf(runtime), { origin: "http://10.0.0.1:6443" });
   const informer = new Informer<ConfigMap>(runtime, { client, type: configMaps, ...options });
   const stopping = new AbortController();
   let running: Promise<void> = Promise.resolve();
   return {
     simulation,
-    truth,
+    apiServer,
     runtime,
     client,
     informer,
@@ -55,9 +60,9 @@ export async function informerHarness(
       return simulation.complete(running);
     },
     pass: (ms) => simulation.run({ untilMs: simulation.nowMs + ms }),
-    isEqual: () => textOf(informer.lister.list()) === textOf(truth.objects.values()),
+    isEqual: () => textOf(informer.lister.list()) === textOf(apiServer.objects.values()),
     isConsistent: () =>
-      textOf(informer.lister.list()) === textOf(truth.stateAt(Number(informer.version)).values()),
+      textOf(informer.lister.list()) === textOf(apiServer.stateAt(Number(informer.version)).values()),
   };
 }
 

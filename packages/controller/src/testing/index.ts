@@ -8,19 +8,51 @@ export { testApi } from "./test-api.ts";
 export type { TestApi, TestApiOptions } from "./test-api.ts";
 export { FakeClock, testRuntime } from "./test-runtime.ts";
 export type { TestRuntime, TestRuntimeOptions } from "./test-runtime.ts";
-export { ApiTruth } from "./truth/api-truth.ts";
-export type { ApiTruthOptions, TruthCounts } from "./truth/api-truth.ts";
-export type { TruthChange } from "./truth/truth-history.ts";
+export {
+  FakeApiServer,
+  /** @deprecated Use `FakeApiServer`. */
+  FakeApiServer as ApiTruth,
+} from "./fake-api/fake-api-server.ts";
+export type {
+  FakeApiServerOptions,
+  /** @deprecated Use `FakeApiServerOptions`. */
+  FakeApiServerOptions as ApiTruthOptions,
+  RequestCounts,
+  /** @deprecated Use `RequestCounts`. */
+  RequestCounts as TruthCounts,
+} from "./fake-api/fake-api-server.ts";
+export type {
+  RecordedWrite,
+  /** @deprecated Use `RecordedWrite`. */
+  RecordedWrite as TruthChange,
+} from "./fake-api/fake-history.ts";
 export { FaultyHttp } from "./faults/faulty-http.ts";
-export type { FaultAim } from "./faults/faulty-http.ts";
-export type { BefallenEvent, FaultObserver } from "./faults/fault-observer.ts";
+export type {
+  FaultTarget,
+  /** @deprecated Use `FaultTarget`. */
+  FaultTarget as FaultAim,
+} from "./faults/faulty-http.ts";
+export type {
+  FaultedEvent,
+  /** @deprecated Use `FaultedEvent`. */
+  FaultedEvent as BefallenEvent,
+  FaultObserver,
+} from "./faults/fault-observer.ts";
 export { refusals } from "./faults/fault.ts";
 export type { CutKind, EventFault, Refusal, RequestFault } from "./faults/fault.ts";
 export { httpTo } from "./faults/http-to.ts";
-export { checkCopies } from "./programs/check-copies.ts";
-export type { CheckOptions } from "./programs/check-copies.ts";
-export { playProgram } from "./programs/play-program.ts";
-export type { ModelObject, ModelOptions, ModelSubject, ModelWorld } from "./programs/play-program.ts";
+export {
+  checkInformers,
+  /** @deprecated Use `checkInformers`. */
+  checkInformers as checkCopies,
+} from "./programs/check-informers.ts";
+export type { CheckOptions } from "./programs/check-informers.ts";
+export {
+  runProgram,
+  /** @deprecated Use `runProgram`. */
+  runProgram as playProgram,
+} from "./programs/run-program.ts";
+export type { ModelObject, ModelOptions, ModelSubject, ModelWorld } from "./programs/run-program.ts";
 export { randomProgram } from "./programs/program.ts";
 export type { Act, Program } from "./programs/program.ts";
 export { HandlerHistory } from "./programs/handler-history.ts";

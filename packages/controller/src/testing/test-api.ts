@@ -5,7 +5,7 @@ import { FaultyHttp } from "./faults/faulty-http.ts";
 import { httpTo } from "./faults/http-to.ts";
 import { withHttpClient } from "./faults/with-http-client.ts";
 import { testRuntime, type TestRuntime, type TestRuntimeOptions } from "./test-runtime.ts";
-import { ApiTruth } from "./truth/api-truth.ts";
+import { FakeApiServer } from "./fake-api/fake-api-server.ts";
 
 /** Options for `testApi`. */
 export interface TestApiOptions extends TestRuntimeOptions {
@@ -20,9 +20,11 @@ export interface TestApiOptions extends TestRuntimeOptions {
   readonly client?: Omit<KubeClientOptions, "origin">;
 }
 
-/** An in-memory API server (`truth`), a client, and a fault injector between them (`box`). */
+/** An in-memory API server (`apiServer`), a client, and a fault injector between them (`box`). */
 export interface TestApi extends TestRuntime {
-  readonly truth: ApiTruth;
+  readonly apiServer: FakeApiServer;
+  /** @deprecated Use `apiServer`. */
+  readonly truth: FakeApiServer;
   readonly box: FaultyHttp;
   readonly client: KubeClient;
 }
@@ -31,24 +33,24 @@ export interface TestApi extends TestRuntime {
  * Sets up a controller test that runs in one process on simulated time.
  *
  * ```ts
- * const { runtime, clock, truth, client, box } = testApi({ types: [services, configMaps] });
+ * const { runtime, clock, apiServer, client, box } = testApi({ types: [services, configMaps] });
  * const running = run(runtime, client, stopping.signal);
- * truth.put(service("web"));
+ * apiServer.put(service("web"));
  * await clock.advance(1_000);
- * assert.equal(truth.get<ConfigMap>(configMaps, { namespace: "shop", name: "web-address" })?.data?.address, "10.0.0.1");
+ * assert.equal(apiServer.get<ConfigMap>(configMaps, { namespace: "shop", name: "web-address" })?.data?.address, "10.0.0.1");
  * ```
  */
 export function testApi(options: TestApiOptions): TestApi {
   const base = testRuntime(options);
-  const truth = new ApiTruth({
+  const apiServer = new FakeApiServer({
     types: options.types,
     clock: base.clock,
     onUnserved: options.unserved === "answer" ? undefined : (message) => base.clock.fail(unserved(message)),
   });
   const box = new FaultyHttp(base.runtime);
-  const runtime = withHttpClient(base.runtime, () => box.client(httpTo(truth.handler)));
+  const runtime = withHttpClient(base.runtime, () => box.client(httpTo(apiServer.handler)));
   const client = new KubeClient(runtime, { ...options.client, origin: "http://truth" });
-  return { ...base, runtime, truth, box, client };
+  return { ...base, runtime, apiServer, truth: apiServer, box, client };
 }
 
 function unserved(message: string): Error {

@@ -99,14 +99,14 @@ test("createOrUpdate does not write an object that has another controller", asyn
   const theirs = configMap([owner("Service", "db")], { v: "theirs" });
   const keepsOwners = (current: ConfigMap): ConfigMap => ({ ...current, data: { v: "mine" } });
   for (const options of [{ desired: mine }, { desired: mine, mutate: keepsOwners }]) {
-    const { client, clock, truth } = testApi({ types: [configMapType] });
-    const stored = truth.put(theirs);
-    const { version } = truth;
+    const { client, clock, apiServer } = testApi({ types: [configMapType] });
+    const stored = apiServer.put(theirs);
+    const { version } = apiServer;
     for (const current of [undefined, stored]) {
       const writing = createOrUpdate(client, configMapType, { ...options, current });
       await assert.rejects(clock.outcome(writing), { code: "AlreadyOwned" });
     }
-    assert.equal(truth.version, version);
+    assert.equal(apiServer.version, version);
   }
 });
 
@@ -122,8 +122,8 @@ test("createOrUpdate adopts unowned objects, those of a former owner, and those 
     { before: configMap([owner("Service", "web", { uid: "uid-of-before" })]) },
     { before: configMap([owner("Service", "db")]), mutate: takesOver },
   ]) {
-    const { client, clock, truth } = testApi({ types: [configMapType] });
-    truth.put(before);
+    const { client, clock, apiServer } = testApi({ types: [configMapType] });
+    apiServer.put(before);
     const options = { desired: mine, ...(mutate === undefined ? {} : { mutate }) };
     const { outcome, object } = await clock.outcome(createOrUpdate(client, configMapType, options));
     assert.equal(outcome, "updated");
@@ -135,8 +135,8 @@ test("createOrUpdate adopts unowned objects, those of a former owner, and those 
 });
 
 test("createOrUpdate keeps the existing controller if desired has none", async () => {
-  const { client, clock, truth } = testApi({ types: [configMapType] });
-  truth.put(configMap([owner("Service", "db")]));
+  const { client, clock, apiServer } = testApi({ types: [configMapType] });
+  apiServer.put(configMap([owner("Service", "db")]));
   const desired = configMap(undefined, { v: "1" });
   const { object } = await clock.outcome(createOrUpdate(client, configMapType, { desired }));
   assert.deepEqual([object.data, object.metadata.ownerReferences], [{ v: "1" }, [owner("Service", "db")]]);

@@ -8,7 +8,7 @@ import {
 import {
   assertPortFree,
   openMmsgSocket,
-  receiveBufferBytesAsked,
+  requestedReceiveBufferBytes,
   type MmsgSocket,
 } from "@meridian/runtime/node";
 import type { ZoneSigning } from "../dnssec/online-signer.ts";
@@ -155,12 +155,12 @@ export class UdpWorkers {
       threads: sockets.length,
       receiveBufferBytes,
     });
-    if (receiveBufferBytes < receiveBufferBytesAsked)
+    if (receiveBufferBytes < requestedReceiveBufferBytes)
       log.warn(
         "UDP receive buffers are smaller than requested, so bursts may be dropped; raise net.core.rmem_max",
         {
           receiveBufferBytes,
-          receiveBufferBytesAsked,
+          requestedReceiveBufferBytes,
         },
       );
     return sockets;

@@ -55,7 +55,7 @@ export class ClientStream {
         return;
       }
       case "chunk":
-        this.#chunks.push(frame.octets);
+        this.#chunks.push(frame.bytes);
         return this.#wake();
       case "end":
         this.#end();

@@ -135,7 +135,7 @@ class ClientSession {
       method: request.method,
       target: request.target,
       headers: lowerCased(request.headers ?? {}),
-      octets: new Uint8Array(request.body ?? []),
+      bytes: new Uint8Array(request.body ?? []),
     });
     return stream.response;
   }

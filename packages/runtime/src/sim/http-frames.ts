@@ -11,7 +11,7 @@ export type ClientFrame = WireMessage &
         readonly method: string;
         readonly target: string;
         readonly headers: HttpHeaders;
-        readonly octets: Uint8Array;
+        readonly bytes: Uint8Array;
       }
     /** Cancels the stream. */
     | { readonly kind: "cancel"; readonly stream: number }
@@ -28,7 +28,7 @@ export type StreamFrame = WireMessage &
         readonly status: number;
         readonly headers: HttpHeaders;
       }
-    | { readonly kind: "chunk"; readonly stream: number; readonly octets: Uint8Array }
+    | { readonly kind: "chunk"; readonly stream: number; readonly bytes: Uint8Array }
     | { readonly kind: "end"; readonly stream: number }
     /** The response was aborted partway. */
     | { readonly kind: "failed"; readonly stream: number }

@@ -118,7 +118,7 @@ class ServerConnection {
       method: frame.method,
       target: frame.target,
       headers: frame.headers,
-      body: frame.octets,
+      body: frame.bytes,
       client: this.#end.remote,
       signal: stream.signal,
     };
@@ -235,7 +235,7 @@ class ServerStream {
     }
     if (this.#abandoned || chunk.length === 0) return;
     this.#outstandingBytes += chunk.length;
-    this.#send({ kind: "chunk", stream: this.#id, octets: new Uint8Array(chunk) });
+    this.#send({ kind: "chunk", stream: this.#id, bytes: new Uint8Array(chunk) });
   }
 
   /** Closes the handler's body iterator. An iterator that is blocked is only notified through the request's signal. */

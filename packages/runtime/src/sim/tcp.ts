@@ -30,7 +30,7 @@ export function listenSimTcp(
   };
 }
 
-type Data = WireMessage & { readonly kind: "octets"; readonly octets: Uint8Array };
+type Data = WireMessage & { readonly kind: "bytes"; readonly bytes: Uint8Array };
 type Credit = WireMessage & { readonly kind: "credit"; readonly byteCount: number };
 
 /** One side of a simulated TCP connection, with flow control. */
@@ -70,7 +70,7 @@ export class SimTcpConnection implements TcpConnection {
     this.#throwIfFailed();
     if (bytes.length === 0) return;
     this.#outstandingBytes += bytes.length;
-    const message: Data = { kind: "octets", octets: new Uint8Array(bytes) };
+    const message: Data = { kind: "bytes", bytes: new Uint8Array(bytes) };
     this.#end.send(message);
   }
 
@@ -115,7 +115,7 @@ export class SimTcpConnection implements TcpConnection {
   }
 
   #receive(message: WireMessage): void {
-    if (isData(message)) this.#inbox.push(message.octets);
+    if (isData(message)) this.#inbox.push(message.bytes);
     else if (isCredit(message)) this.#outstandingBytes -= message.byteCount;
     else if (message.kind === "fin") this.#receivedFin = true;
     this.#closeWhenBothEnded();
@@ -156,7 +156,7 @@ export class SimTcpConnection implements TcpConnection {
 }
 
 function isData(message: WireMessage): message is Data {
-  return message.kind === "octets";
+  return message.kind === "bytes";
 }
 
 function isCredit(message: WireMessage): message is Credit {

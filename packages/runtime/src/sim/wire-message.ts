@@ -1,9 +1,9 @@
 import type { NetworkError } from "../network.ts";
 
-/** One message on a connection. `octets` is the payload that the trace records. */
+/** One message on a connection. `bytes` is the payload that the trace records. */
 export interface WireMessage {
   readonly kind: string;
-  readonly octets?: Uint8Array;
+  readonly bytes?: Uint8Array;
 }
 
 /** Receives the messages of a connection end. It must be set right after the end is created. */

@@ -151,7 +151,7 @@ export class WireEnd implements ConnectionEnd {
     const { world } = this.#fabric;
     if (peer.open) {
       peer.#lastReceivedMs = world.nowMs;
-      world.trace.add(world.nowMs, `connection ${this.#describe()} ${message.kind}`, message.octets);
+      world.trace.add(world.nowMs, `connection ${this.#describe()} ${message.kind}`, message.bytes);
       peer.boot.enter(() => {
         if (peer.open) peer.reader?.receive(message);
       });

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { configMapType, type ConfigMap } from "@meridian/kube";
 import { testRuntime } from "../test-runtime.ts";
-import { ApiTruth } from "../truth/api-truth.ts";
+import { FakeApiServer } from "../fake-api/fake-api-server.ts";
 import type { EventFault } from "./fault.ts";
 import { FaultyHttp } from "./faulty-http.ts";
 import { httpTo } from "./http-to.ts";
@@ -17,7 +17,7 @@ interface Asked {
 /** A fake API server behind a `FaultyHttp` with a recording observer, and a watch client. */
 class Fixture {
   readonly #base = testRuntime();
-  readonly #truth = new ApiTruth({ types: [configMapType], clock: this.#base.clock });
+  readonly #apiServer = new FakeApiServer({ types: [configMapType], clock: this.#base.clock });
   /** The observed faults: the fault, `…` if it is still in progress, and the object's name. */
   readonly observed: string[] = [];
   /** Each distinct successive value of `heldEvents`. */
@@ -34,7 +34,7 @@ class Fixture {
         this.observed.push(`${fault.do}${over ? "" : "…"} ${namesIn(new TextDecoder().decode(line))}`),
     },
   });
-  readonly #client = this.box.client(httpTo(this.#truth.handler));
+  readonly #client = this.box.client(httpTo(this.#apiServer.handler));
 
   /** Sends a request, by default a watch from the current version, and reads the response to its end. */
   async open({ target = this.#watch, signal }: Asked = {}): Promise<void> {
@@ -48,18 +48,22 @@ class Fixture {
   }
 
   get #watch(): string {
-    return `${collection}?watch=1&resourceVersion=${this.#truth.version}`;
+    return `${collection}?watch=1&resourceVersion=${this.#apiServer.version}`;
   }
 
   async write(...names: readonly string[]): Promise<void> {
     for (const name of names) {
-      this.#truth.put<ConfigMap>({ apiVersion: "v1", kind: "ConfigMap", metadata: { namespace: "n", name } });
+      this.#apiServer.put<ConfigMap>({
+        apiVersion: "v1",
+        kind: "ConfigMap",
+        metadata: { namespace: "n", name },
+      });
     }
     await this.pass();
   }
 
   async bookmark(): Promise<void> {
-    this.#truth.bookmark();
+    this.#apiServer.bookmark();
     await this.pass();
   }
 

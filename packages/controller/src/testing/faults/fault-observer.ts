@@ -1,7 +1,7 @@
 import type { EventFault } from "./fault.ts";
 
 /** A fault and the watch event that it was applied to. */
-export interface BefallenEvent {
+export interface FaultedEvent {
   readonly fault: EventFault;
   /** The event as the server sent it, including the newline. */
   readonly line: Uint8Array;
@@ -13,5 +13,5 @@ export interface BefallenEvent {
 export interface FaultObserver {
   /** Called, frequently, when `mode`, `watches` or `heldEvents` may have changed. */
   readonly onChange?: () => void;
-  readonly onEventFault?: (befallen: BefallenEvent) => void;
+  readonly onEventFault?: (befallen: FaultedEvent) => void;
 }

@@ -4,7 +4,7 @@ import { configMapType, type ConfigMap } from "@meridian/kube";
 import type { KubeClient } from "../../client/kube-client.ts";
 import { testApi } from "../test-api.ts";
 import type { FakeClock } from "../test-runtime.ts";
-import type { ApiTruth } from "../truth/api-truth.ts";
+import type { FakeApiServer } from "../fake-api/fake-api-server.ts";
 import { refusals } from "./fault.ts";
 import type { FaultyHttp } from "./faulty-http.ts";
 
@@ -12,12 +12,12 @@ import type { FaultyHttp } from "./faulty-http.ts";
 class Fixture {
   readonly #api = testApi({ types: [configMapType], client: { deadlineMs: 10_000 } });
   readonly clock: FakeClock = this.#api.clock;
-  readonly truth: ApiTruth = this.#api.truth;
+  readonly apiServer: FakeApiServer = this.#api.apiServer;
   readonly box: FaultyHttp = this.#api.box;
   readonly client: KubeClient = this.#api.client;
 
   write(name: string): void {
-    this.truth.put<ConfigMap>({
+    this.apiServer.put<ConfigMap>({
       apiVersion: "v1",
       kind: "ConfigMap",
       metadata: { namespace: "n", name },
@@ -28,7 +28,7 @@ class Fixture {
   /** Opens a watch and records its events and how it ended. */
   async watch(options: { readonly sendInitialEvents?: boolean } = {}): Promise<string[]> {
     const observed: string[] = [];
-    const resourceVersion = String(this.truth.version);
+    const resourceVersion = String(this.apiServer.version);
     const watch = await this.clock.outcome(
       this.client.watch<ConfigMap>(configMapType, {
         ...(options.sendInitialEvents === true
@@ -128,13 +128,17 @@ const stories: readonly Story[] = [
   },
   {
     name: "bookmarks that do not come through",
-    tell({ box, truth }) {
+    tell({ box, apiServer }) {
       box.suppressBookmarks = true;
-      truth.bookmark();
+      apiServer.bookmark();
     },
     expected: ["ADDED b"],
   },
-  { name: "bookmarks that do", tell: ({ truth }) => truth.bookmark(), expected: ["BOOKMARK", "ADDED b"] },
+  {
+    name: "bookmarks that do",
+    tell: ({ apiServer }) => apiServer.bookmark(),
+    expected: ["BOOKMARK", "ADDED b"],
+  },
 ];
 
 for (const { name, tell, expected } of stories) {
@@ -176,11 +180,11 @@ const failures: readonly {
 
 for (const { fault, reason, done } of failures) {
   test(`write fault: ${JSON.stringify(fault)}`, async () => {
-    const { box, client, clock, truth } = new Fixture();
+    const { box, client, clock, apiServer } = new Fixture();
     box.befallRequest(fault, { only: ({ method }) => method === "POST" });
     const body: ConfigMap = { apiVersion: "v1", kind: "ConfigMap", metadata: { namespace: "n", name: "a" } };
     await assert.rejects(clock.outcome(client.create(configMapType, body)), { reason });
-    assert.equal(truth.list(configMapType).length, done ? 1 : 0);
+    assert.equal(apiServer.list(configMapType).length, done ? 1 : 0);
   });
 }
 
@@ -207,7 +211,7 @@ test("requests hang after cut and continue after connect", async () => {
   fixture.box.cut();
   const waiting = fixture.list;
   await fixture.clock.advance(5_000);
-  assert.equal(fixture.truth.counts.list, 0);
+  assert.equal(fixture.apiServer.counts.list, 0);
   fixture.box.connect();
   assert.equal(await fixture.clock.outcome(waiting), 0);
 });
@@ -216,7 +220,7 @@ test("nothing is retained after all requests have ended", async () => {
   const fixture = new Fixture();
   const observed = await fixture.watch();
   assert.equal(fixture.box.watches, 1);
-  fixture.truth.endWatches();
+  fixture.apiServer.endWatches();
   await fixture.clock.advance(1);
-  assert.deepEqual([observed, fixture.box.watches, fixture.truth.openWatches], [["end"], 0, 0]);
+  assert.deepEqual([observed, fixture.box.watches, fixture.apiServer.openWatches], [["end"], 0, 0]);
 });

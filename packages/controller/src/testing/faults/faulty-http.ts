@@ -24,7 +24,7 @@ interface WaitingFault {
 }
 
 /** Selects the requests that a fault applies to. */
-export interface FaultAim {
+export interface FaultTarget {
   /** The number of consecutive matching requests. Default 1. */
   readonly times?: number;
   /** Default: all requests. */
@@ -164,7 +164,7 @@ export class FaultyHttp {
   }
 
   /** Injects a fault into the next matching requests. Queued faults are applied in order, one per request. */
-  befallRequest(fault: RequestFault, { times = 1, only = () => true }: FaultAim = {}): void {
+  befallRequest(fault: RequestFault, { times = 1, only = () => true }: FaultTarget = {}): void {
     for (let count = 0; count < times; count++) this.#requestFaults.push({ fault, meant: only });
   }
 

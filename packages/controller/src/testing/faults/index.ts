@@ -5,7 +5,16 @@
  */
 
 export { FaultyHttp } from "./faulty-http.ts";
-export type { FaultAim } from "./faulty-http.ts";
-export type { BefallenEvent, FaultObserver } from "./fault-observer.ts";
+export type {
+  FaultTarget,
+  /** @deprecated Use `FaultTarget`. */
+  FaultTarget as FaultAim,
+} from "./faulty-http.ts";
+export type {
+  FaultedEvent,
+  /** @deprecated Use `FaultedEvent`. */
+  FaultedEvent as BefallenEvent,
+  FaultObserver,
+} from "./fault-observer.ts";
 export { refusals } from "./fault.ts";
 export type { CutKind, EventFault, Refusal, RequestFault } from "./fault.ts";

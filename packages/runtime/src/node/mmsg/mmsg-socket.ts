@@ -43,7 +43,7 @@ const option = {
 const mtuDiscoverOmit = 5;
 
 /** The requested receive buffer size, which absorbs bursts while the thread is busy. The kernel may grant less. */
-export const receiveBufferBytesAsked: number = 4 * 1024 * 1024;
+export const requestedReceiveBufferBytes: number = 4 * 1024 * 1024;
 /** How long a receive blocks at most, so that the caller's loop can check whether to stop. */
 const receiveTimeoutMs = 40;
 
@@ -127,7 +127,7 @@ function setUp(libc: Libc, fd: number, socket: Omit<MmsgDescriptor, "fd">): void
 
 /** Exceeds the system limit if the process has CAP_NET_ADMIN, and is capped at that limit otherwise. */
 function growReceiveBuffer(libc: Libc, fd: number): number {
-  const value = Int32Array.of(receiveBufferBytesAsked);
+  const value = Int32Array.of(requestedReceiveBufferBytes);
   if (libc.setsockopt(fd, level.socket, option.receiveBufferForce, value, 4) < 0)
     libc.setsockopt(fd, level.socket, option.receiveBuffer, value, 4);
   libc.getsockopt(fd, level.socket, option.receiveBuffer, value, Uint32Array.of(4));

@@ -6,11 +6,11 @@ import { type InformerSelection, Informer, type InformerOptions } from "../../in
 import type { HandlerRegistration, InformerHandler } from "../../informer/informer-handler.ts";
 import { refusals } from "../faults/fault.ts";
 import { FaultyHttp } from "../faults/faulty-http.ts";
-import { ApiTruth } from "../truth/api-truth.ts";
+import { FakeApiServer } from "../fake-api/fake-api-server.ts";
 import { HandlerHistory } from "./handler-history.ts";
 import type { Act, Program } from "./program.ts";
 
-/** Options for `playProgram`. */
+/** Options for `runProgram`. */
 export interface ModelOptions<T extends KubeObject = KubeObject> {
   /** The resource type. Default: ConfigMaps. */
   readonly type?: ResourceType;
@@ -41,7 +41,9 @@ export interface ModelObject {
 
 /** The simulated environment in which a program runs. */
 export interface ModelWorld {
-  readonly truth: ApiTruth;
+  readonly apiServer: FakeApiServer;
+  /** @deprecated Use `apiServer`. */
+  readonly truth: FakeApiServer;
   readonly box: FaultyHttp;
   /** The runtime of the process that runs the informers. */
   readonly runtime: Runtime;
@@ -88,7 +90,7 @@ interface Listener<T extends KubeObject> {
  *
  * @throws Error describing the violation
  */
-export async function playProgram<T extends KubeObject = KubeObject>(
+export async function runProgram<T extends KubeObject = KubeObject>(
   program: Program,
   options: ModelOptions<T> = {},
 ): Promise<void> {
@@ -115,21 +117,21 @@ class Play<T extends KubeObject> {
     this.#server = this.#simulation.node({ name: "server", addresses: ["10.0.0.1"] }).runtime;
     const { runtime } = this.#simulation.node({ name: "client", addresses: ["10.0.0.2"] });
     const type = options.type ?? configMapType;
-    const truth = new ApiTruth({ types: [type], clock: this.#server.clock });
+    const apiServer = new FakeApiServer({ types: [type], clock: this.#server.clock });
     const box = new FaultyHttp({ clock: runtime.clock, random: this.#simulation.random("box") });
     const client = new KubeClient(box.inFrontOf(runtime), { origin: "http://10.0.0.1:6443" });
-    this.#harness = { truth, box, runtime, client, type };
+    this.#harness = { apiServer, truth: apiServer, box, runtime, client, type };
     this.#simulation.onStep(() => this.#checkConsistent());
   }
 
   static async start<T extends KubeObject>(program: Program, options: ModelOptions<T>): Promise<Play<T>> {
     const play = new Play(program, options);
-    const { truth } = play.#harness;
+    const { apiServer } = play.#harness;
     await play.#simulation.complete(
       play.#server.network.serveHttp({
         address: "10.0.0.1",
         port: 6443,
-        handler: truth.handler,
+        handler: apiServer.handler,
         bodyBytesMax: 1e6,
       }),
     );
@@ -140,23 +142,23 @@ class Play<T extends KubeObject> {
   }
 
   async perform(act: Act): Promise<void> {
-    const { truth, box, type } = this.#harness;
+    const { apiServer, box, type } = this.#harness;
     const simulation = this.#simulation;
     switch (act.do) {
       case "put":
         return this.#put(act.name, act.shown);
       case "remove":
-        return truth.remove(type, { ...this.#scope(act.name), name: act.name });
+        return apiServer.remove(type, { ...this.#scope(act.name), name: act.name });
       case "tick":
-        return truth.tick();
+        return apiServer.tick();
       case "compact":
         // Advance the version first, so that every version seen so far expires.
-        truth.tick();
-        return truth.compact();
+        apiServer.tick();
+        return apiServer.compact();
       case "bookmark":
-        return truth.bookmark();
+        return apiServer.bookmark();
       case "end watches":
-        return truth.endWatches();
+        return apiServer.endWatches();
       case "garbage":
         return box.forge("<html>502 Bad Gateway</html>\n");
       case "silence":
@@ -206,7 +208,7 @@ class Play<T extends KubeObject> {
 
   /** Ends all faults, waits for convergence, and checks the final state. */
   async end(): Promise<void> {
-    const { truth, box, type, client } = this.#harness;
+    const { apiServer, box, type, client } = this.#harness;
     const simulation = this.#simulation;
     box.calm();
     simulation.heal();
@@ -214,7 +216,7 @@ class Play<T extends KubeObject> {
     await simulation.run({ untilMs: simulation.nowMs + 900_000 });
     for (const { informer, part, listeners } of this.#copies) {
       await simulation.run({ until: () => informer.connected, untilMs: simulation.nowMs + 60_000 });
-      const there = truth.list<T>(type).filter(part.selects);
+      const there = apiServer.list<T>(type).filter(part.selects);
       if (statesOf(informer.lister.list()) !== statesOf(there)) {
         throw new Error("an informer cache did not converge to the API server's state");
       }
@@ -228,7 +230,7 @@ class Play<T extends KubeObject> {
     await simulation.complete(Promise.all(this.#running));
     await simulation.complete(client[Symbol.asyncDispose]());
     await simulation.run({ untilMs: simulation.nowMs + 1_000 });
-    if (truth.openWatches > 0) throw new Error(`${truth.openWatches} watches were left open`);
+    if (apiServer.openWatches > 0) throw new Error(`${apiServer.openWatches} watches were left open`);
   }
 
   #scope(name: string): { readonly namespace?: string } {
@@ -236,10 +238,10 @@ class Play<T extends KubeObject> {
   }
 
   #put(name: string, shown: boolean): void {
-    const { truth, type } = this.#harness;
+    const { apiServer, type } = this.#harness;
     const labels = shown ? shownLabel : {};
     const at = { name, namespace: namespaceOf(name), labels, value: ++this.#value };
-    truth.put(this.#options.object?.(at) ?? plainObject(type, this.#scope(name), at));
+    apiServer.put(this.#options.object?.(at) ?? plainObject(type, this.#scope(name), at));
   }
 
   #follow(): void {
@@ -275,10 +277,10 @@ class Play<T extends KubeObject> {
   }
 
   #checkConsistent(): void {
-    const { truth, type } = this.#harness;
+    const { apiServer, type } = this.#harness;
     for (const { informer, part } of this.#copies) {
       if (!informer.hasSynced || part.ofSeveralVersions === true) continue;
-      const there = truth.list<T>(type, Number(informer.version)).filter(part.selects);
+      const there = apiServer.list<T>(type, Number(informer.version)).filter(part.selects);
       if (statesOf(informer.lister.list()) !== statesOf(there)) {
         throw new Error(
           `the informer cache at resourceVersion ${informer.version} differs from the API server's state at that version`,

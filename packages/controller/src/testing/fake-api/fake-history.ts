@@ -1,7 +1,7 @@
 import { objectKey, type KubeObject, type ResourceType } from "@meridian/kube";
 
 /** One write to the fake API server. */
-export interface TruthChange {
+export interface RecordedWrite {
   readonly version: number;
   readonly type: ResourceType;
   /** `namespace/name`, or `name`. */
@@ -13,10 +13,10 @@ export interface TruthChange {
 }
 
 /** The fake API server's objects and their complete history. */
-export class TruthHistory {
-  #changes: TruthChange[] = [];
+export class FakeHistory {
+  #changes: RecordedWrite[] = [];
   readonly #now = new Map<string, Map<string, KubeObject>>();
-  readonly #observers = new Set<(change: TruthChange) => void>();
+  readonly #observers = new Set<(change: RecordedWrite) => void>();
   #version: number;
   #compactedAt = 0;
 
@@ -84,11 +84,11 @@ export class TruthHistory {
   }
 
   /** The changes of a collection after a version, in order. */
-  changesAfter(type: ResourceType, version: number): readonly TruthChange[] {
+  changesAfter(type: ResourceType, version: number): readonly RecordedWrite[] {
     const collection = collectionOf(type);
-    const found: TruthChange[] = [];
+    const found: RecordedWrite[] = [];
     for (let at = this.#changes.length - 1; at >= 0; at--) {
-      const change = this.#changes[at] as TruthChange;
+      const change = this.#changes[at] as RecordedWrite;
       if (change.version <= version) break;
       if (collectionOf(change.type) === collection) found.push(change);
     }
@@ -96,7 +96,7 @@ export class TruthHistory {
   }
 
   /** Calls `observer` synchronously for each change. Returns a function that unsubscribes it. */
-  observe(observer: (change: TruthChange) => void): () => void {
+  observe(observer: (change: RecordedWrite) => void): () => void {
     this.#observers.add(observer);
     return () => void this.#observers.delete(observer);
   }

@@ -22,13 +22,13 @@ import {
 } from "@meridian/kube";
 import type { Clock, HttpHandler, HttpResponse } from "@meridian/runtime";
 import { refOf } from "../../client/resource-path.ts";
-import { TruthHistory, type TruthChange } from "./truth-history.ts";
-import { jsonBody, parseTruthRequest, type TruthRequest } from "./truth-request.ts";
-import { watchResponse, type OpenWatch, type Selects } from "./truth-watch.ts";
-import { createdObject, patchedObject, updatedObject } from "./truth-writes.ts";
+import { FakeHistory, type RecordedWrite } from "./fake-history.ts";
+import { jsonBody, parseFakeRequest, type FakeRequest } from "./fake-request.ts";
+import { watchResponse, type OpenWatch, type Selects } from "./fake-watch.ts";
+import { createdObject, patchedObject, updatedObject } from "./fake-writes.ts";
 
-/** Options for `ApiTruth`. */
-export interface ApiTruthOptions {
+/** Options for `FakeApiServer`. */
+export interface FakeApiServerOptions {
   /** The types to serve. Requests for others get a 404. */
   readonly types: readonly ResourceType[];
   /** Called with an explanatory message for each request for an unserved type. */
@@ -39,7 +39,7 @@ export interface ApiTruthOptions {
 }
 
 /** Request counts by verb. */
-export interface TruthCounts {
+export interface RequestCounts {
   readonly get: number;
   /** Each page counts as one request. */
   readonly list: number;
@@ -56,22 +56,22 @@ export interface TruthCounts {
  * defaulting, admission or garbage collection, and treats server-side apply and strategic merge patches as merge
  * patches.
  *
- * Pass `handler` to `network.serveHttp`, or use `httpTo(truth.handler)` to skip the network.
+ * Pass `handler` to `network.serveHttp`, or use `httpTo(apiServer.handler)` to skip the network.
  */
-export class ApiTruth {
+export class FakeApiServer {
   readonly #types: readonly ResourceType[];
   readonly #onUnserved: ((message: string) => void) | undefined;
   readonly #clock: Pick<Clock, "now" | "after">;
-  readonly #history: TruthHistory;
+  readonly #history: FakeHistory;
   readonly #watches = new Set<OpenWatch>();
   readonly #counts = { get: 0, list: 0, watch: 0, write: 0 };
   #uids = 0;
 
-  constructor(options: ApiTruthOptions) {
+  constructor(options: FakeApiServerOptions) {
     this.#types = options.types;
     this.#onUnserved = options.onUnserved;
     this.#clock = options.clock;
-    this.#history = new TruthHistory(options.firstVersion ?? 10);
+    this.#history = new FakeHistory(options.firstVersion ?? 10);
   }
 
   /** The version of the newest write. */
@@ -79,7 +79,7 @@ export class ApiTruth {
     return this.#history.version;
   }
 
-  get counts(): TruthCounts {
+  get counts(): RequestCounts {
     return { ...this.#counts };
   }
 
@@ -120,7 +120,7 @@ export class ApiTruth {
   }
 
   /** Calls `observer` for each change. Returns a function that unsubscribes it. */
-  observe(observer: (change: TruthChange) => void): () => void {
+  observe(observer: (change: RecordedWrite) => void): () => void {
     return this.#history.observe(observer);
   }
 
@@ -152,7 +152,7 @@ export class ApiTruth {
 
   readonly handler: HttpHandler = async (request) => {
     try {
-      const parsed = parseTruthRequest(request, this.#types);
+      const parsed = parseFakeRequest(request, this.#types);
       if (!("unserved" in parsed)) return this.#answer(parsed);
       const message = `the fake API server does not serve ${parsed.unserved}; add its type to "types"`;
       this.#onUnserved?.(message);
@@ -163,7 +163,7 @@ export class ApiTruth {
     }
   };
 
-  #answer(request: TruthRequest): HttpResponse {
+  #answer(request: FakeRequest): HttpResponse {
     const { method, name, namespace, type, query } = request;
     if (method === "GET" && name !== undefined) {
       this.#counts.get++;
@@ -211,7 +211,7 @@ export class ApiTruth {
     return json(before === undefined ? 201 : 200, stored);
   }
 
-  #delete(request: TruthRequest, before: KubeObject | undefined): HttpResponse {
+  #delete(request: FakeRequest, before: KubeObject | undefined): HttpResponse {
     const { type, name = "" } = request;
     if (before === undefined) throw notFound(type, name);
     const { preconditions } = (request.body.length === 0 ? {} : jsonBody(request)) as {
@@ -232,7 +232,7 @@ export class ApiTruth {
     return json(200, this.#history.put(type, { ...before, metadata: { ...metadata, deletionTimestamp } }));
   }
 
-  #list(request: TruthRequest): HttpResponse {
+  #list(request: FakeRequest): HttpResponse {
     const { query, type } = request;
     const token = query.get("continue");
     const [version, start] = token === null ? [this.version, ""] : parseToken(token);
@@ -259,7 +259,7 @@ export class ApiTruth {
     });
   }
 
-  #present({ type, namespace, name = "" }: TruthRequest): KubeObject {
+  #present({ type, namespace, name = "" }: FakeRequest): KubeObject {
     const object = this.#history.get(type, objectKey(refOf({ name, namespace })));
     if (object === undefined) throw notFound(type, name);
     return object;
@@ -278,7 +278,7 @@ export class ApiTruth {
   }
 }
 
-function selection({ namespace, query, type }: TruthRequest): Selects {
+function selection({ namespace, query, type }: FakeRequest): Selects {
   const labels = parseLabelSelector(query.get("labelSelector") ?? "");
   const fields = parseFieldSelector(query.get("fieldSelector") ?? "");
   for (const { field } of fields.requirements) {

@@ -1,7 +1,7 @@
 import { badRequest, unknownPath, type ResourceType } from "@meridian/kube";
 import type { HttpRequest } from "@meridian/runtime";
 
-export interface TruthRequest {
+export interface FakeRequest {
   readonly method: string;
   readonly type: ResourceType;
   /** `undefined` for all namespaces or a cluster-scoped type. */
@@ -16,10 +16,10 @@ export interface TruthRequest {
 }
 
 /** Parses a request, or names the resource if it is not in `types`. @throws StatusError 404 for any other path */
-export function parseTruthRequest(
+export function parseFakeRequest(
   request: HttpRequest,
   types: readonly ResourceType[],
-): TruthRequest | { readonly unserved: string } {
+): FakeRequest | { readonly unserved: string } {
   const [path = "", search = ""] = request.target.split("?");
   const segments = path.split("/").slice(1).map(decodeURIComponent);
   const core = segments[0] === "api";
@@ -64,7 +64,7 @@ function kindText({ body, method }: HttpRequest, collection: string): string {
 }
 
 /** @throws StatusError 400 */
-export function jsonBody(request: TruthRequest): unknown {
+export function jsonBody(request: FakeRequest): unknown {
   try {
     return JSON.parse(new TextDecoder().decode(request.body)) as unknown;
   } catch {

@@ -15,17 +15,17 @@ function configMap(name: string, data: Readonly<Record<string, string>> = {}, re
 
 /** Each case starts with one ConfigMap `a`. */
 const cases: Readonly<Record<string, (api: TestApi, a: ConfigMap) => Promise<unknown>>> = {
-  "an object gets its UID, version and creation time on create": async ({ client, truth }, a) => {
+  "an object gets its UID, version and creation time on create": async ({ client, apiServer }, a) => {
     assert.match(a.metadata.uid ?? "", /^[0-9a-f-]{36}$/);
-    assert.equal(a.metadata.resourceVersion, String(truth.version));
+    assert.equal(a.metadata.resourceVersion, String(apiServer.version));
     assert.equal(a.metadata.creationTimestamp, "2026-01-01T00:00:00Z");
     const changed = await client.update(configMapType, { ...a, data: { v: "2" } });
     assert.deepEqual({ ...changed.metadata, resourceVersion: "" }, { ...a.metadata, resourceVersion: "" });
   },
-  "a no-op write keeps the resource version": async ({ client, truth }, a) => {
-    const { version } = truth;
+  "a no-op write keeps the resource version": async ({ client, apiServer }, a) => {
+    const { version } = apiServer;
     await client.update(configMapType, a);
-    assert.equal(truth.version, version);
+    assert.equal(apiServer.version, version);
   },
   "a write with a stale resource version conflicts": async ({ client }, a) => {
     await client.update(configMapType, { ...a, data: { v: "2" } });
@@ -48,20 +48,20 @@ const cases: Readonly<Record<string, (api: TestApi, a: ConfigMap) => Promise<unk
     await assert.rejects(client.get(configMapType, { namespace: "n", name: "b" }), { reason: "NotFound" });
     await assert.rejects(client.list({ ...configMapType, plural: "others" }), { code: 404 });
   },
-  "pages share one version and expire with it": async ({ client, truth }) => {
-    for (const name of ["b", "c"]) truth.put(configMap(name));
+  "pages share one version and expire with it": async ({ client, apiServer }) => {
+    for (const name of ["b", "c"]) apiServer.put(configMap(name));
     const first = await client.list<ConfigMap>(configMapType, { limit: 2 });
-    truth.remove(configMapType, { namespace: "n", name: "c" });
+    apiServer.remove(configMapType, { namespace: "n", name: "c" });
     const continueToken = first.metadata.continue ?? "";
     const second = await client.list<ConfigMap>(configMapType, { limit: 2, continueToken });
     const names = [...first.items, ...second.items].map(({ metadata }) => metadata.name);
     assert.deepEqual(names, ["a", "b", "c"]);
-    truth.compact();
+    apiServer.compact();
     await assert.rejects(client.list(configMapType, { limit: 2, continueToken }), { reason: "Expired" });
   },
-  "lists are filtered by selectors and namespace": async ({ client, truth }) => {
-    truth.put(configMap("b", {}, { labels: { app: "web" } }));
-    truth.put(configMap("c", {}, { namespace: "m" }));
+  "lists are filtered by selectors and namespace": async ({ client, apiServer }) => {
+    apiServer.put(configMap("b", {}, { labels: { app: "web" } }));
+    apiServer.put(configMap("c", {}, { namespace: "m" }));
     const names = async (options: object): Promise<readonly (string | undefined)[]> =>
       (await client.list(configMapType, options)).items.map(({ metadata }) => metadata.name);
     assert.deepEqual(await names({ labelSelector: "app=web" }), ["b"]);
@@ -107,19 +107,19 @@ const cases: Readonly<Record<string, (api: TestApi, a: ConfigMap) => Promise<unk
     const changed = await client.update<Halves>(halves, { ...rest, spec: { v: 2 } });
     assert.deepEqual([changed.spec, changed.status, changed.metadata.generation], [{ v: 2 }, { v: 1 }, 2]);
   },
-  "a finalizer delays deletion until it is removed": async ({ client, truth }, a) => {
+  "a finalizer delays deletion until it is removed": async ({ client, apiServer }, a) => {
     await client.update(configMapType, { ...a, metadata: { ...a.metadata, finalizers: ["x.y/z"] } });
     await client.delete(configMapType, ref);
-    const deleting = truth.get<ConfigMap>(configMapType, ref);
+    const deleting = apiServer.get<ConfigMap>(configMapType, ref);
     assert.ok(deleting?.metadata.deletionTimestamp !== undefined);
     await client.update(configMapType, { ...deleting, metadata: { ...deleting.metadata, finalizers: [] } });
-    assert.equal(truth.get(configMapType, ref), undefined);
+    assert.equal(apiServer.get(configMapType, ref), undefined);
   },
-  "delete checks its preconditions": async ({ client, truth }) => {
+  "delete checks its preconditions": async ({ client, apiServer }) => {
     await assert.rejects(client.delete(configMapType, ref, { preconditions: { uid: "another" } }), {
       code: 409,
     });
-    assert.ok(truth.get(configMapType, ref) !== undefined);
+    assert.ok(apiServer.get(configMapType, ref) !== undefined);
   },
   "Lease timestamps must have six decimals": async ({ client, clock }) => {
     const lease = (renewTime: string): Lease => ({
@@ -137,7 +137,7 @@ const cases: Readonly<Record<string, (api: TestApi, a: ConfigMap) => Promise<unk
 for (const [name, run] of Object.entries(cases)) {
   test(`fake API server: ${name}`, async () => {
     const api = testApi({ types, unserved: "answer" });
-    await api.clock.outcome(run(api, api.truth.put(configMap("a", { v: "1" }))));
+    await api.clock.outcome(run(api, api.apiServer.put(configMap("a", { v: "1" }))));
   });
 }
 
@@ -194,12 +194,12 @@ test("the error for an unlisted kind names it as the request does", async () => 
 });
 
 test("a filtered watch sees objects start and stop matching, from any uncompacted version", async () => {
-  const { client, clock, truth } = testApi({ types });
-  truth.put(configMap("a", {}, { labels: { app: "web" } }));
-  const start = String(truth.version);
-  truth.put(configMap("a", {}, { labels: {} }));
-  truth.put(configMap("b", {}, { labels: { app: "web" } }));
-  truth.remove(configMapType, { namespace: "n", name: "b" });
+  const { client, clock, apiServer } = testApi({ types });
+  apiServer.put(configMap("a", {}, { labels: { app: "web" } }));
+  const start = String(apiServer.version);
+  apiServer.put(configMap("a", {}, { labels: {} }));
+  apiServer.put(configMap("b", {}, { labels: { app: "web" } }));
+  apiServer.remove(configMapType, { namespace: "n", name: "b" });
   const watch = (resourceVersion: string): Promise<readonly string[]> =>
     clock.outcome(
       (async () => {
@@ -213,46 +213,46 @@ test("a filtered watch sees objects start and stop matching, from any uncompacte
       })(),
     );
   assert.deepEqual(await watch(start), ["DELETED a@12", "ADDED b@13", "DELETED b@14"]);
-  truth.tick();
-  truth.compact();
+  apiServer.tick();
+  apiServer.compact();
   await assert.rejects(watch(start), { reason: "Expired" });
 });
 
 test("an informer progresses only when the clock advances, and leaves no timers", async () => {
-  const { client, clock, truth, runtime } = testApi({ types });
-  truth.put(configMap("a"));
+  const { client, clock, apiServer, runtime } = testApi({ types });
+  apiServer.put(configMap("a"));
   const copy = new Informer<ConfigMap>(runtime, { client, type: configMapType });
   const stopping = new AbortController();
   const running = copy.run(stopping.signal);
   await clock.until(() => copy.connected);
-  assert.equal(truth.openWatches, 1);
-  truth.put(configMap("b"));
+  assert.equal(apiServer.openWatches, 1);
+  apiServer.put(configMap("b"));
   assert.equal(copy.lister.list().length, 1);
   await clock.advance(1);
   assert.equal(copy.lister.list().length, 2);
   stopping.abort();
   await clock.outcome(running);
-  assert.deepEqual([truth.openWatches, clock.pendingTimers], [0, 0]);
+  assert.deepEqual([apiServer.openWatches, clock.pendingTimers], [0, 0]);
 });
 
 test("an informer follows a server that is restored from a backup", async () => {
-  const { client, clock, truth, runtime } = testApi({ types });
-  truth.put(configMap("a", { v: "1" }));
-  const { version } = truth;
+  const { client, clock, apiServer, runtime } = testApi({ types });
+  apiServer.put(configMap("a", { v: "1" }));
+  const { version } = apiServer;
   const copy = new Informer<ConfigMap>(runtime, { client, type: configMapType });
   const history = new HandlerHistory<ConfigMap>();
   copy.addHandler(history.handler);
   const stopping = new AbortController();
   const running = copy.run(stopping.signal);
   await clock.until(() => copy.connected);
-  truth.put(configMap("a", { v: "2" }));
-  truth.put(configMap("b"));
+  apiServer.put(configMap("a", { v: "2" }));
+  apiServer.put(configMap("b"));
   await clock.advance(5_000);
   assert.equal(copy.lister.list().length, 2);
-  truth.restore(version);
+  apiServer.restore(version);
   await clock.advance(120_000);
-  assert.deepEqual(copy.lister.list(), truth.list(configMapType));
-  truth.put(configMap("c"));
+  assert.deepEqual(copy.lister.list(), apiServer.list(configMapType));
+  apiServer.put(configMap("c"));
   await clock.advance(1_000);
   assert.deepEqual(copy.lister.keys ? [...copy.lister.keys()] : [], ["n/a", "n/c"]);
   assert.deepEqual([...history.objects.keys()].sort(), ["n/a", "n/c"]);

@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { leaseType, objectKey, type KubeObject } from "@meridian/kube";
-import { checkCopies } from "./check-copies.ts";
-import { playProgram, type ModelOptions } from "./play-program.ts";
+import { checkInformers } from "./check-informers.ts";
+import { runProgram, type ModelOptions } from "./run-program.ts";
 import type { Act } from "./program.ts";
 
 const runs = Number(process.env["MERIDIAN_RUNS"] ?? 150);
 const seed = Number(process.env["MERIDIAN_SEED"] ?? 20_261_130);
 
 test(`under any writes, faults and compactions, caches and handlers converge (${runs} programs, seed ${seed})`, () =>
-  checkCopies({ runs, seed }));
+  checkInformers({ runs, seed }));
 
 interface Held extends KubeObject {
   readonly spec: { readonly holderIdentity: string };
@@ -17,7 +17,7 @@ interface Held extends KubeObject {
 
 test("a custom handler is checked with its own kind, and may fail occasionally", async () => {
   let added = 0;
-  await checkCopies<Held>({
+  await checkInformers<Held>({
     runs: Math.ceil(runs / 10),
     seed,
     type: leaseType,
@@ -96,7 +96,7 @@ const planted: readonly {
 
 for (const { name, acts, options = {}, message } of planted) {
   test(`the model notices ${name}`, async () => {
-    await assert.rejects(playProgram({ seed: 1, watchList: false, pageSize: 500, acts }, options), {
+    await assert.rejects(runProgram({ seed: 1, watchList: false, pageSize: 500, acts }, options), {
       message,
     });
   });
@@ -104,20 +104,21 @@ for (const { name, acts, options = {}, message } of planted) {
 
 test("a failure is reported as a shrunk program that reproduces it", async () => {
   const options: ModelOptions = {
-    atRest({ truth, type }) {
-      if (truth.get(type, { namespace: "other", name: "d" }) !== undefined) throw new Error("no d, please");
+    atRest({ apiServer, type }) {
+      if (apiServer.get(type, { namespace: "other", name: "d" }) !== undefined)
+        throw new Error("no d, please");
     },
   };
-  const failure: Error = await checkCopies({ ...options, runs: 20, seed: 3 }).then(
+  const failure: Error = await checkInformers({ ...options, runs: 20, seed: 3 }).then(
     () => assert.fail("it passed"),
     (error: unknown) => error as Error,
   );
   assert.match(failure.message, /^program \d+ with seed 3 failed: no d, please\nplayProgram\(/);
-  const text = /playProgram\((.*)\)$/.exec(failure.message)?.[1] ?? "";
-  const program = JSON.parse(text) as Parameters<typeof playProgram>[0];
+  const text = /runProgram\((.*)\)$/.exec(failure.message)?.[1] ?? "";
+  const program = JSON.parse(text) as Parameters<typeof runProgram>[0];
   assert.deepEqual(
     program.acts.map(({ do: what }) => what),
     ["put"],
   );
-  await assert.rejects(playProgram(program, options), /no d, please/);
+  await assert.rejects(runProgram(program, options), /no d, please/);
 });

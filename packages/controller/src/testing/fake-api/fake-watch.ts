@@ -1,8 +1,8 @@
 import { apiVersionOf, tooLargeResourceVersion, tooOldResourceVersion } from "@meridian/kube";
 import type { KubeObject, ResourceType } from "@meridian/kube";
 import type { Clock, HttpResponse } from "@meridian/runtime";
-import { isSameCollection, withVersion, type TruthChange, type TruthHistory } from "./truth-history.ts";
-import type { TruthRequest } from "./truth-request.ts";
+import { isSameCollection, withVersion, type RecordedWrite, type FakeHistory } from "./fake-history.ts";
+import type { FakeRequest } from "./fake-request.ts";
 
 /** Whether an object matches a request's namespace and selectors. */
 export type Selects = (object: KubeObject) => boolean;
@@ -14,7 +14,7 @@ export interface OpenWatch {
 }
 
 export interface WatchSource {
-  readonly history: TruthHistory;
+  readonly history: FakeHistory;
   readonly clock: Pick<Clock, "after">;
   readonly selects: Selects;
   readonly onOpen: (watch: OpenWatch) => void;
@@ -22,7 +22,7 @@ export interface WatchSource {
 }
 
 /** Serves a watch: the initial events if requested, then past changes, then live ones. @throws StatusError 410 */
-export function watchResponse(request: TruthRequest, source: WatchSource): HttpResponse {
+export function watchResponse(request: FakeRequest, source: WatchSource): HttpResponse {
   const { history, selects } = source;
   const { query, type } = request;
   const streams = query.get("sendInitialEvents") === "true";
@@ -51,7 +51,7 @@ export function watchResponse(request: TruthRequest, source: WatchSource): HttpR
 /** Subscribes immediately, so that changes before the first read of the body are not lost. */
 function watchBody(
   lines: string[],
-  { type, query, signal }: TruthRequest,
+  { type, query, signal }: FakeRequest,
   { history, clock, selects, onOpen, onEnd }: WatchSource,
 ): AsyncIterable<Uint8Array> {
   let wake = (): void => {};
@@ -94,7 +94,7 @@ function watchBody(
 }
 
 /** The events for a change under a selector. An object that stops matching is reported as deleted. */
-function changeLines({ object, before, version }: TruthChange, selects: Selects): readonly string[] {
+function changeLines({ object, before, version }: RecordedWrite, selects: Selects): readonly string[] {
   const was = before !== undefined && selects(before);
   const is = object !== undefined && selects(object);
   if (is) return [lineOf(was ? "MODIFIED" : "ADDED", object)];

@@ -12,7 +12,7 @@ import {
   unsupportedMediaType,
 } from "@meridian/kube";
 import type { Json, KubeObject } from "@meridian/kube";
-import { jsonBody, type TruthRequest } from "./truth-request.ts";
+import { jsonBody, type FakeRequest } from "./fake-request.ts";
 
 interface WritableObject extends KubeObject {
   readonly spec?: unknown;
@@ -27,7 +27,7 @@ export interface Creation {
 
 /** The object to store for a POST. @throws StatusError */
 export function createdObject(
-  request: TruthRequest,
+  request: FakeRequest,
   present: (key: { readonly name: string }) => KubeObject | undefined,
   creation: Creation,
 ): KubeObject {
@@ -44,7 +44,7 @@ export function createdObject(
 }
 
 /** The object to store for a PUT. @throws StatusError */
-export function updatedObject(request: TruthRequest, before: KubeObject | undefined): KubeObject {
+export function updatedObject(request: FakeRequest, before: KubeObject | undefined): KubeObject {
   const sent = sentObject(request, jsonBody(request));
   if (before === undefined) throw notFound(request.type, request.name ?? "");
   return changedObject(request, before, sent);
@@ -52,7 +52,7 @@ export function updatedObject(request: TruthRequest, before: KubeObject | undefi
 
 /** The object to store for a PATCH. An apply patch may create it. @throws StatusError */
 export function patchedObject(
-  request: TruthRequest,
+  request: FakeRequest,
   before: KubeObject | undefined,
   creation: Creation,
 ): KubeObject {
@@ -86,7 +86,7 @@ function newObject(sent: KubeObject, { name, uid, nowMs }: Creation & { readonly
 }
 
 /** Applies a write to either the status or the rest of the object. Returns `before` itself for a no-op. */
-function changedObject(request: TruthRequest, before: WritableObject, sent: WritableObject): KubeObject {
+function changedObject(request: FakeRequest, before: WritableObject, sent: WritableObject): KubeObject {
   const { type, name = "" } = request;
   const { uid, resourceVersion } = sent.metadata;
   if (uid !== undefined && uid !== before.metadata.uid) {
@@ -124,7 +124,7 @@ function ownedByServer({ metadata }: KubeObject): Partial<KubeObject["metadata"]
 }
 
 /** Validates a request body and fills in its type, namespace and name. @throws StatusError 400, 422 */
-function sentObject(request: TruthRequest, value: unknown): WritableObject {
+function sentObject(request: FakeRequest, value: unknown): WritableObject {
   if (typeof value !== "object" || value === null || Array.isArray(value))
     throw badRequest("the request body is not a JSON object");
   const { type, namespace, name } = request;

@@ -1,9 +1,9 @@
 import type { KubeObject } from "@meridian/kube";
 import { Simulation } from "@meridian/runtime/sim";
-import { playProgram, type ModelOptions } from "./play-program.ts";
+import { runProgram, type ModelOptions } from "./run-program.ts";
 import { randomProgram, type Act, type Program } from "./program.ts";
 
-/** Options for `checkCopies`. */
+/** Options for `checkInformers`. */
 export interface CheckOptions<T extends KubeObject = KubeObject> extends ModelOptions<T> {
   /** The number of programs to run. Default 50. */
   readonly runs?: number;
@@ -21,11 +21,11 @@ const shrinksMax = 400;
  * Checks that every cache converges to the API server's state, and that each handler sees a valid sequence: no update
  * before the add, nothing after the delete, and the final state last.
  *
- * @throws Error containing a shrunk failing program, which `playProgram` can replay
+ * @throws Error containing a shrunk failing program, which `runProgram` can replay
  *
  * ```ts
  * test("the addresses follow the services, whatever happens", () =>
- *   checkCopies({
+ *   checkInformers({
  *     type: services,
  *     object: ({ name, namespace, labels, value }) => service(name, namespace, labels, `10.0.0.${value % 250}`),
  *     subject: () => {
@@ -35,7 +35,7 @@ const shrinksMax = 400;
  *   }));
  * ```
  */
-export async function checkCopies<T extends KubeObject = KubeObject>(
+export async function checkInformers<T extends KubeObject = KubeObject>(
   options: CheckOptions<T> = {},
 ): Promise<void> {
   const { runs = 50, seed = 1, length = 60 } = options;
@@ -58,7 +58,7 @@ async function failureOf<T extends KubeObject>(
   options: ModelOptions<T>,
 ): Promise<Error | undefined> {
   try {
-    await playProgram(program, options);
+    await runProgram(program, options);
     return undefined;
   } catch (error) {
     return error instanceof Error ? error : new Error(String(error));
