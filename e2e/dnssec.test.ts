@@ -13,7 +13,7 @@ import {
   keyState,
   keyTagOf,
   type ForeignKey,
-  type KeyQuestion,
+  type KeyQueryOptions,
   type KeyState,
   type Message,
   type SigningKey,
@@ -141,7 +141,7 @@ function define(): void {
       resolvers.push(new DnsExchange(runtime, { address: resolver.address, port: 53 }));
     }
     const client = new DnsClient(runtime);
-    const question = (address: string): KeyQuestion => ({
+    const question = (address: string): KeyQueryOptions => ({
       servers: [{ address, port: 53 }],
       deadlineMs: 5_000,
     });

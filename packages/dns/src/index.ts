@@ -5,11 +5,23 @@
  */
 
 export { Authority } from "./server/authority.ts";
-export type { AuthorityOptions, NotifyHint, TakeNotify } from "./server/authority.ts";
+export type {
+  AuthorityOptions,
+  ReceivedNotify,
+  /** @deprecated Use `ReceivedNotify`. */
+  ReceivedNotify as NotifyHint,
+  NotifyHandler,
+  /** @deprecated Use `NotifyHandler`. */
+  NotifyHandler as TakeNotify,
+} from "./server/authority.ts";
 export type { AuthorityCounters } from "./server/answer-counters.ts";
 export { PublicationLease } from "./server/publication-lease.ts";
 export { CookieSecrets } from "./server/cookie-secrets.ts";
-export type { CookieSecretOctets } from "./server/cookie-secrets.ts";
+export type {
+  CookieSecretBytes,
+  /** @deprecated Use `CookieSecretBytes`. */
+  CookieSecretBytes as CookieSecretOctets,
+} from "./server/cookie-secrets.ts";
 export { AnswerCore } from "./server/answer-core.ts";
 export type { AnswerCoreOptions } from "./server/answer-core.ts";
 export type { AnswerSettings, SharedAuthority, SharedZone } from "./server/shared-authority.ts";
@@ -57,7 +69,11 @@ export { isNewerSerial, nextSerial } from "./zone/serial.ts";
 export { DnsClient } from "./client/dns-client.ts";
 export type { DnsClientOptions, NotifyOptions, NotifyResult } from "./client/dns-client.ts";
 export type { DnsProbe } from "./client/probe.ts";
-export type { DnsQuestion } from "./client/query.ts";
+export type {
+  DnsQueryOptions,
+  /** @deprecated Use `DnsQueryOptions`. */
+  DnsQueryOptions as DnsQuestion,
+} from "./client/query.ts";
 export type { DnsTlsOptions } from "./client/stream-exchanges.ts";
 export type { Answered, Refused, Unreachable, Verdict } from "./client/verdict.ts";
 export type { ResourceRecord } from "./message/resource-record.ts";
@@ -98,7 +114,9 @@ export type {
   ZoneTransfer,
   ZoneTransferClientOptions,
   ZoneTransferCounters,
-  ZoneTransferQuestion,
+  ZoneTransferRequest,
+  /** @deprecated Use `ZoneTransferRequest`. */
+  ZoneTransferRequest as ZoneTransferQuestion,
 } from "./transfer/zone-transfer-client.ts";
 export type { Primary, TransferOutcome } from "./transfer/transfer-exchange.ts";
 export { SecondaryZone } from "./transfer/secondary-zone.ts";
@@ -121,7 +139,12 @@ export type { KeySightings, RolloverDelays } from "./dnssec/key-rollover.ts";
 export { fetchPeerKeys } from "./dnssec/peer-keys.ts";
 export { KeyExchange } from "./dnssec/key-exchange.ts";
 export type { KeyExchangeOptions, KeyExchangeRound } from "./dnssec/key-exchange.ts";
-export type { KeyQuestion, PeerKeys } from "./dnssec/peer-keys.ts";
+export type {
+  KeyQueryOptions,
+  /** @deprecated Use `KeyQueryOptions`. */
+  KeyQueryOptions as KeyQuestion,
+  PeerKeys,
+} from "./dnssec/peer-keys.ts";
 export { findPrimary } from "./update/find-primary.ts";
 export type { PrimaryResult } from "./update/find-primary.ts";
 export { updateZone } from "./update/update-zone.ts";

@@ -55,7 +55,7 @@ function roleOf({ name, state, detail, isComplete }: ClusterFacts, answers: read
   const reason = reasonIn(own) ?? reasonIn(locals.find(reasonIn));
   if (reason === undefined) return own === undefined ? "unknown" : "standby";
   const isAbsentIn = ({ record }: LocalHost): boolean =>
-    record?.views.some(({ geoTag, carried }) => geoTag === name && carried === false) === true;
+    record?.views.some(({ geoTag, hasGslb }) => geoTag === name && hasGslb === false) === true;
   if (own === undefined && locals.some(isAbsentIn)) return "absent";
   const role = idleRole(reason.rule);
   return role === "delayed" || role === "flapping" ? "deferred" : role;

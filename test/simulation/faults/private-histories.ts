@@ -1,4 +1,4 @@
-import { DnsClient, type Authority, type DnsProbe, type DnsQuestion, type Verdict } from "@meridian/dns";
+import { DnsClient, type Authority, type DnsProbe, type DnsQueryOptions, type Verdict } from "@meridian/dns";
 import type { Runtime } from "@meridian/runtime";
 import { changingZones } from "./wrong-zones.ts";
 
@@ -25,7 +25,7 @@ abstract class PrivateHistoryClient extends DnsClient {
     return super.probe({ ...question, onResponse });
   }
 
-  override async query(question: DnsQuestion): Promise<Verdict> {
+  override async query(question: DnsQueryOptions): Promise<Verdict> {
     const verdict = await super.query(question);
     if (verdict.state !== "answered") return verdict;
     const { outages = 0 } = this.#peers.get(verdict.server.address) ?? {};

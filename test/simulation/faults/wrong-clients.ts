@@ -1,10 +1,10 @@
-import { DnsClient, type DnsQuestion, type Verdict } from "@meridian/dns";
+import { DnsClient, type DnsQueryOptions, type Verdict } from "@meridian/dns";
 import type { Runtime } from "@meridian/runtime";
 
 export class StaleAnswerClient extends DnsClient {
   readonly #last = new Map<string, Verdict>();
 
-  override async query(question: DnsQuestion): Promise<Verdict> {
+  override async query(question: DnsQueryOptions): Promise<Verdict> {
     const key = `${question.name} ${question.type} ${question.servers[0]?.address}`;
     const verdict = await super.query(question);
     if (verdict.state === "answered") this.#last.set(key, verdict);
@@ -13,7 +13,7 @@ export class StaleAnswerClient extends DnsClient {
 }
 
 export class EmptyOnTimeoutClient extends DnsClient {
-  override async query(question: DnsQuestion): Promise<Verdict> {
+  override async query(question: DnsQueryOptions): Promise<Verdict> {
     const verdict = await super.query(question);
     const [server] = question.servers;
     if (verdict.state === "answered" || server === undefined) return verdict;
@@ -23,7 +23,7 @@ export class EmptyOnTimeoutClient extends DnsClient {
 }
 
 export class TargetDroppingClient extends DnsClient {
-  override async query(question: DnsQuestion): Promise<Verdict> {
+  override async query(question: DnsQueryOptions): Promise<Verdict> {
     const verdict = await super.query(question);
     const isPeerQuery = question.name.startsWith("localtargets-");
     if (!isPeerQuery || verdict.state !== "answered" || verdict.records.length < 2) return verdict;
@@ -34,7 +34,7 @@ export class TargetDroppingClient extends DnsClient {
 export class EmptyFirstAnswerClient extends DnsClient {
   readonly #queried = new Set<string>();
 
-  override async query(question: DnsQuestion): Promise<Verdict> {
+  override async query(question: DnsQueryOptions): Promise<Verdict> {
     const verdict = await super.query(question);
     const key = `${question.name} ${question.servers[0]?.address}`;
     const isFirst = question.name.startsWith("localtargets-") && !this.#queried.has(key);
@@ -53,7 +53,7 @@ export class BackingOffClient extends DnsClient {
     this.#runtime = runtime;
   }
 
-  override async query(question: DnsQuestion): Promise<Verdict> {
+  override async query(question: DnsQueryOptions): Promise<Verdict> {
     const key = question.servers[0]?.address ?? "";
     const nowMs = this.#runtime.clock.monotonicMs();
     const pause = this.#until.get(key);
@@ -71,7 +71,7 @@ export class BackingOffClient extends DnsClient {
 export class SerializingClient extends DnsClient {
   #queue: Promise<unknown> = Promise.resolve();
 
-  override query(question: DnsQuestion): Promise<Verdict> {
+  override query(question: DnsQueryOptions): Promise<Verdict> {
     const result = this.#queue.then(() => super.query(question));
     this.#queue = result.catch(() => {});
     return result;
@@ -80,7 +80,7 @@ export class SerializingClient extends DnsClient {
 
 /** Rejects responses without the AA flag, which k8gb never sets. */
 export class StrictClient extends DnsClient {
-  override async query(question: DnsQuestion): Promise<Verdict> {
+  override async query(question: DnsQueryOptions): Promise<Verdict> {
     const verdict = await super.query(question);
     const isPeerQuery = question.name.startsWith("localtargets-");
     return isPeerQuery && verdict.state === "answered" && !verdict.authoritative
@@ -91,7 +91,7 @@ export class StrictClient extends DnsClient {
 
 /** Queries only a peer's first address. k8gb has the same flaw with the last address. */
 export class OneAddressClient extends DnsClient {
-  override query(question: DnsQuestion): Promise<Verdict> {
+  override query(question: DnsQueryOptions): Promise<Verdict> {
     const { address } = question.servers[0] ?? { address: "" };
     return super.query({
       ...question,
@@ -104,7 +104,7 @@ export class OneAddressClient extends DnsClient {
 export class StuckSerialClient extends DnsClient {
   readonly #first = new Map<string, Verdict>();
 
-  override async query(question: DnsQuestion): Promise<Verdict> {
+  override async query(question: DnsQueryOptions): Promise<Verdict> {
     const verdict = await super.query(question);
     if (question.type !== "SOA" || verdict.state !== "answered") return verdict;
     const key = `${question.name} ${question.key === undefined} ${question.servers[0]?.address}`;
@@ -116,7 +116,7 @@ export class StuckSerialClient extends DnsClient {
 
 /** Never gets a response from a relay. */
 export class NoRelayClient extends DnsClient {
-  override async query(question: DnsQuestion): Promise<Verdict> {
+  override async query(question: DnsQueryOptions): Promise<Verdict> {
     return question.name.startsWith("_via-")
       ? { state: "unreachable", reason: "no relay" }
       : super.query(question);

@@ -8,7 +8,7 @@ import { parseTsigKey } from "../tsig/tsig-key.ts";
 import { TsigKeyring } from "../tsig/tsig-keyring.ts";
 import { verifyRequest } from "../tsig/verify-request.ts";
 import { DnsClient } from "./dns-client.ts";
-import type { DnsQuestion } from "./query.ts";
+import type { DnsQueryOptions } from "./query.ts";
 import type { Verdict } from "./verdict.ts";
 
 const key = parseTsigKey({
@@ -23,7 +23,7 @@ interface Fixture {
   readonly sim: Simulation;
   readonly client: DnsClient;
   readonly server: SimNode;
-  readonly ask: (more?: Partial<DnsQuestion>) => Promise<Verdict>;
+  readonly ask: (more?: Partial<DnsQueryOptions>) => Promise<Verdict>;
 }
 
 function setup(): Fixture {
@@ -237,6 +237,7 @@ test("a signed query accepts only signed responses", async () => {
   assert.deepEqual(await ask({ key, deadlineMs: 600 }), {
     state: "unreachable",
     reason: "the response is unsigned",
+    unverified: true,
     unproved: true,
   });
 });

@@ -3,11 +3,11 @@ import test from "node:test";
 import type { AnswerDatagram } from "@meridian/runtime";
 import { Simulation, type SimNode } from "@meridian/runtime/sim";
 import { composeMessage, parseMessage, type Message } from "../message/message.ts";
-import { Authority, type NotifyHint } from "../server/authority.ts";
+import { Authority, type ReceivedNotify } from "../server/authority.ts";
 import { serveDns } from "../server/serve-dns.ts";
 import { caseZoneText, loadZone } from "../testdata/case-zone.ts";
 import { DnsClient } from "./dns-client.ts";
-import type { DnsQuestion } from "./query.ts";
+import type { DnsQueryOptions } from "./query.ts";
 import type { Verdict } from "./verdict.ts";
 
 const port = 53;
@@ -21,7 +21,7 @@ interface Fixture {
     octet: number,
     answer: (question: Message) => Partial<Message> | undefined,
   ) => Promise<SimNode>;
-  readonly ask: (servers: readonly number[], more?: Partial<DnsQuestion>) => Promise<Verdict>;
+  readonly ask: (servers: readonly number[], more?: Partial<DnsQueryOptions>) => Promise<Verdict>;
 }
 
 function setup(options: { randomCase?: boolean } = {}): Fixture {
@@ -321,7 +321,7 @@ test("an aborted query rejects with the signal's reason", async () => {
 
 test("NOTIFY is acknowledged and reported with serial and MNAME, for zones that are served", async () => {
   const { sim, client } = setup();
-  const notifies: NotifyHint[] = [];
+  const notifies: ReceivedNotify[] = [];
   const { authority: server } = await authority(sim, 2);
   server.onNotify = (received) => {
     notifies.push(received);

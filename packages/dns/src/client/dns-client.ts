@@ -7,7 +7,7 @@ import type { ZoneSoa } from "../zone/zone-apex.ts";
 import type { ClientParts } from "./client-parts.ts";
 import { exchange } from "./exchange.ts";
 import { probe, type DnsProbe } from "./probe.ts";
-import { Query, type DnsQuestion } from "./query.ts";
+import { Query, type DnsQueryOptions } from "./query.ts";
 import { ServerCache } from "./server-cache.ts";
 import { StreamExchanges } from "./stream-exchanges.ts";
 import { UdpExchanges } from "./udp-exchanges.ts";
@@ -81,7 +81,7 @@ export class DnsClient implements AsyncDisposable {
    *
    * @throws DnsError `BadName` or `BadRecord` if the name or type is invalid
    */
-  async query(question: DnsQuestion): Promise<Verdict> {
+  async query(question: DnsQueryOptions): Promise<Verdict> {
     const deadline = this.parts.runtime.clock.monotonicMs() + question.deadlineMs;
     let name = question.name;
     const collected: Answered[] = [];

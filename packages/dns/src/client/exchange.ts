@@ -26,7 +26,7 @@ export type ExchangeResult =
       readonly sent: number;
     }
   /** The server responded, but no response passed TSIG verification. */
-  | { readonly kind: "unproved"; readonly reason: string; readonly error?: string }
+  | { readonly kind: "unverified"; readonly reason: string; readonly error?: string }
   | { readonly kind: "timeout" };
 
 /** Sends a request, retrying until it gets a response or runs out of attempts. Rejects only with `signal.reason`. */
@@ -128,12 +128,12 @@ class Exchange {
     switch (reply.kind) {
       case "verified":
         return { kind: "replied", message: reply.message };
-      case "unproved":
+      case "unverified":
         this.#result = reply;
         return undefined;
       case "badTime":
         this.#result = {
-          kind: "unproved",
+          kind: "unverified",
           reason: "clock skew between this host and the server (TSIG BADTIME)",
           error: "BADTIME",
         };

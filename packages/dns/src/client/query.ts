@@ -15,7 +15,7 @@ import { endpointKey } from "./udp-exchanges.ts";
 import type { Verdict } from "./verdict.ts";
 
 /** A query, the servers to send it to, and its timeout. */
-export interface DnsQuestion {
+export interface DnsQueryOptions {
   readonly name: string;
   /** A type mnemonic such as `A`, or the generic form `TYPE666`. */
   readonly type: string;
@@ -58,7 +58,7 @@ const shortestTryMs = 20;
 
 export class Query {
   readonly #parts: ClientParts;
-  readonly #question: DnsQuestion;
+  readonly #question: DnsQueryOptions;
   readonly #deadline: number;
   readonly #inbox: Inbox<Reply>;
   readonly #cancels: (() => void)[] = [];
@@ -68,7 +68,7 @@ export class Query {
   #reason: string;
   #tsigError: string | undefined;
 
-  constructor(parts: ClientParts, question: DnsQuestion, deadline: number) {
+  constructor(parts: ClientParts, question: DnsQueryOptions, deadline: number) {
     this.#parts = parts;
     this.#question = question;
     this.#deadline = deadline;
@@ -115,9 +115,9 @@ export class Query {
       for (const cancel of this.#cancels) cancel();
     }
     signal?.throwIfAborted();
-    const unproved = this.#hasUnverifiedReply ? { unproved: true } : {};
+    const unverified = this.#hasUnverifiedReply ? { unverified: true, unproved: true } : {};
     const tsig = this.#tsigError === undefined ? {} : { tsigError: this.#tsigError };
-    return refused ?? { state: "unreachable", reason: this.#reason, ...unproved, ...tsig };
+    return refused ?? { state: "unreachable", reason: this.#reason, ...unverified, ...tsig };
   }
 
   async #attempt(server: Endpoint): Promise<void> {
@@ -196,7 +196,7 @@ export class Query {
   /** Parses a response. Returns `badTime` for an authenticated BADTIME error and `invalid` for an invalid response. */
   #read({ server, withEdns, checked }: Reply): Message | "badTime" | "invalid" {
     switch (checked.kind) {
-      case "unproved":
+      case "unverified":
         this.#hasUnverifiedReply = true;
         this.#reason = verificationErrorText(checked);
         this.#tsigError = checked.error;

@@ -33,6 +33,6 @@ export function requestSignerFor(
 export function verificationErrorText({
   reason,
   error,
-}: Extract<CheckedReply, { readonly kind: "unproved" }>): string {
+}: Extract<CheckedReply, { readonly kind: "unverified" }>): string {
   return error === undefined || reason.includes(error) ? reason : `${reason} (unverified error: ${error})`;
 }

@@ -40,6 +40,8 @@ export interface Unreachable {
   readonly state: "unreachable";
   readonly reason: string;
   /** True if responses to a signed query arrived, but none passed TSIG verification. */
+  readonly unverified?: boolean;
+  /** @deprecated Use `unverified`. */
   readonly unproved?: boolean;
   /** The TSIG error in the last rejected response, such as `BADKEY`. It may be forged. */
   readonly tsigError?: string;

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { silentLogger } from "@meridian/runtime";
-import type { DnsQuestion } from "../client/query.ts";
+import type { DnsQueryOptions } from "../client/query.ts";
 import type { Verdict } from "../client/verdict.ts";
 import { rdataFromText } from "../message/rdata.ts";
 import { typeDnskey } from "../message/type-numbers.ts";
@@ -67,7 +67,7 @@ class Fleet {
     return cluster;
   }
 
-  answer({ name, type, servers }: DnsQuestion): Verdict {
+  answer({ name, type, servers }: DnsQueryOptions): Verdict {
     const [server] = servers;
     if (this.unreachable.has(server!.address)) return { state: "unreachable", reason: "query timed out" };
     const answered = {

@@ -2,7 +2,7 @@ import type { Clock } from "@meridian/runtime";
 import type { DnsClient } from "../client/dns-client.ts";
 import { wallSeconds } from "../wall-seconds.ts";
 import { scheduleTakeover, type RolloverDelays } from "./key-rollover.ts";
-import { fetchPeerKeys, hasDs, isKeyPublished, type KeyQuestion } from "./peer-keys.ts";
+import { fetchPeerKeys, hasDs, isKeyPublished, type KeyQueryOptions } from "./peer-keys.ts";
 import {
   dnskeyOf,
   keyState,
@@ -25,9 +25,9 @@ export interface KeyExchangeOptions {
    * server list for a cluster whose address is unknown. Called in every round. The keys of a cluster that is no longer
    * listed are withdrawn.
    */
-  readonly peers: () => ReadonlyMap<string, KeyQuestion>;
+  readonly peers: () => ReadonlyMap<string, KeyQueryOptions>;
   /** Returns the options for querying the parent zone's servers for the DS RRset. Called in every round. */
-  readonly parent: () => KeyQuestion;
+  readonly parent: () => KeyQueryOptions;
   readonly delays: RolloverDelays;
   /**
    * Persists keys before they are used. Store the peers' keys too, or a restarted cluster would publish an incomplete

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { DnsQuestion } from "../client/query.ts";
+import type { DnsQueryOptions } from "../client/query.ts";
 import type { Verdict } from "../client/verdict.ts";
 import { rdataToText } from "../message/rdata.ts";
 import { typeDnskey } from "../message/type-numbers.ts";
@@ -17,7 +17,7 @@ const text = (key: typeof ksk): string => rdataToText(typeDnskey, dnskeyOf(key))
 /** A fake peer with RRsets keyed by `name type`. Other queries get `otherwise` or NODATA. */
 function peer(sets: Readonly<Record<string, readonly string[]>>, otherwise?: Verdict) {
   return {
-    query: ({ name, type }: DnsQuestion): Promise<Verdict> => {
+    query: ({ name, type }: DnsQueryOptions): Promise<Verdict> => {
       const data = sets[`${name} ${type}`];
       if (data === undefined && otherwise !== undefined) return Promise.resolve(otherwise);
       return Promise.resolve({

@@ -2,7 +2,7 @@ import { typeFromText } from "../message/codes.ts";
 import { rdataFromText } from "../message/rdata.ts";
 import { nameFromText } from "../name/name.ts";
 import type { DnsClient } from "../client/dns-client.ts";
-import type { DnsQuestion } from "../client/query.ts";
+import type { DnsQueryOptions } from "../client/query.ts";
 import {
   algorithmEcdsaP256,
   dnskeyFlags,
@@ -13,7 +13,7 @@ import {
 } from "./signing-key.ts";
 
 /** Options for a key query. The function that receives them sets the name and type. */
-export type KeyQuestion = Omit<DnsQuestion, "name" | "type">;
+export type KeyQueryOptions = Omit<DnsQueryOptions, "name" | "type">;
 
 /** The keys of one peer. `unknown` does not mean that it has none: keep publishing its last known keys. */
 export type PeerKeys =
@@ -32,7 +32,7 @@ const peerKeysMax = 6;
 export async function fetchPeerKeys(
   client: Pick<DnsClient, "query">,
   { zone, ownKeysLabel }: { readonly zone: string; readonly ownKeysLabel: string },
-  question: KeyQuestion,
+  question: KeyQueryOptions,
 ): Promise<PeerKeys> {
   const name = `${ownKeysLabel}.${zone}`;
   const dnskeys = await fetchRdatas(client, { ...question, name, type: "DNSKEY" });
@@ -57,7 +57,7 @@ export async function fetchPeerKeys(
 export async function isKeyPublished(
   client: Pick<DnsClient, "query">,
   { zone, key }: { readonly zone: string; readonly key: SigningKey },
-  question: KeyQuestion,
+  question: KeyQueryOptions,
 ): Promise<boolean | undefined> {
   const found = await fetchRdatas(client, { ...question, name: zone, type: "DNSKEY" });
   return typeof found === "string" ? undefined : includes(found, dnskeyOf(key));
@@ -67,7 +67,7 @@ export async function isKeyPublished(
 export async function hasDs(
   client: Pick<DnsClient, "query">,
   { zone, key }: { readonly zone: string; readonly key: SigningKey },
-  question: KeyQuestion,
+  question: KeyQueryOptions,
 ): Promise<boolean | undefined> {
   const found = await fetchRdatas(client, { ...question, name: zone, type: "DS" });
   return typeof found === "string" ? undefined : includes(found, dsOf(nameFromText(zone), dnskeyOf(key)));
@@ -76,7 +76,7 @@ export async function hasDs(
 /** Returns the RDATA of an RRset (empty if it does not exist), or an error message if the query fails. */
 async function fetchRdatas(
   client: Pick<DnsClient, "query">,
-  question: DnsQuestion,
+  question: DnsQueryOptions,
 ): Promise<readonly Uint8Array[] | string> {
   const verdict = await client.query(question);
   const query = `${question.name} ${question.type}`;

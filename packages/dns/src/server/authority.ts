@@ -16,7 +16,7 @@ import { RateLimit } from "./rate-limit.ts";
 import type { AnswerSettings, SharedAuthority } from "./shared-authority.ts";
 
 /** A received NOTIFY (RFC 1996). If it is unsigned, treat it only as a reason to query the primary. */
-export interface NotifyHint {
+export interface ReceivedNotify {
   /** The zone's name in lowercase, without the trailing dot. */
   readonly zone: string;
   /** The serial of the SOA in the answer section, if there is one. `mname` is its MNAME, normalized like `zone`. */
@@ -30,7 +30,7 @@ export interface NotifyHint {
 }
 
 /** Handles a NOTIFY. Return `refuse` to respond with REFUSED, if the sender is not authorized for the zone. */
-export type TakeNotify = (hint: NotifyHint) => "refuse" | void;
+export type NotifyHandler = (hint: ReceivedNotify) => "refuse" | void;
 
 /** The dependencies and settings of an `Authority`. */
 export interface AuthorityOptions {
@@ -39,7 +39,7 @@ export interface AuthorityOptions {
   /** The clock for server cookies (RFC 9018), rate limiting and the publication lease. Without it, all are disabled. */
   readonly clock?: Clock;
   /** Called synchronously from `answer`, so it must return quickly. Errors that it throws are ignored. */
-  readonly onNotify?: TakeNotify;
+  readonly onNotify?: NotifyHandler;
   /** The largest UDP response and the advertised EDNS payload size, from 512 to 4096 bytes. Default 1232. */
   readonly udpPayloadBytesMax?: number;
   /** The answer to `version.bind` and `version.server` in class CH. By default, these queries are refused. */
@@ -85,7 +85,7 @@ const udpOctetsMax = 4_096;
  * that could cause a loop are dropped.
  */
 export class Authority {
-  onNotify: TakeNotify | undefined;
+  onNotify: NotifyHandler | undefined;
   /** Sees each query and transfer request with a valid TSIG signature first, and may answer it instead of the zones. */
   onSignedQuery: RequestInterceptor | undefined;
   /** The TSIG key that signed the current message. The verifier sets it for the duration of one call. */

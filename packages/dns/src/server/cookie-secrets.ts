@@ -5,7 +5,7 @@ const secretOctets = 16;
 const headWords = 2;
 
 /** The secret that generates server cookies, and others that are accepted when validating them. */
-export interface CookieSecretOctets {
+export interface CookieSecretBytes {
   readonly active: Uint8Array;
   /** Secrets used only for validation, typically the next and the previous one. Default: none. */
   readonly accepted?: readonly Uint8Array[];
@@ -39,7 +39,7 @@ export class CookieSecrets {
    *
    * @throws DnsError `BadRecord` if a secret is not 16 bytes long, or `accepted` has more than two
    */
-  set({ active, accepted = [] }: CookieSecretOctets): void {
+  set({ active, accepted = [] }: CookieSecretBytes): void {
     const all = [active, ...accepted];
     if (all.length > secretsMax || all.some((secret) => secret.length !== secretOctets)) {
       throw new DnsError(

@@ -14,7 +14,7 @@ import { SignedRequest } from "../tsig/signed-request.ts";
 import { parseTsigKey } from "../tsig/tsig-key.ts";
 import { TsigKeyring } from "../tsig/tsig-keyring.ts";
 import { findTsig } from "../tsig/tsig-record.ts";
-import { Authority, type NotifyHint } from "./authority.ts";
+import { Authority, type ReceivedNotify } from "./authority.ts";
 import type { RequestHandler, VerifiedRequest } from "./dns-request.ts";
 import { RateLimit } from "./rate-limit.ts";
 import { readRequestHead, truncateAnswer } from "./request-head.ts";
@@ -29,7 +29,7 @@ type Transport = "udp" | "tcp" | "tls" | "https";
 
 interface Fixture {
   readonly authority: Authority;
-  readonly notifies: NotifyHint[];
+  readonly notifies: ReceivedNotify[];
   /** Sends a message unchanged and returns all responses. */
   readonly send: (message: Uint8Array, transport?: Transport) => Promise<Uint8Array[]>;
   /** Signs and sends a message, then verifies and parses its single response. */
@@ -37,7 +37,7 @@ interface Fixture {
 }
 
 function createFixture(options: Partial<RequestPipelineOptions> = {}): Fixture {
-  const notifies: NotifyHint[] = [];
+  const notifies: ReceivedNotify[] = [];
   const authority = new Authority({
     random: fixedRandom,
     clock: frozenClock,

@@ -7,7 +7,7 @@ import {
   keyFromFiles,
   parseTsigKey,
   parseTsigKeyFile,
-  type CookieSecretOctets,
+  type CookieSecretBytes,
   type ForeignKey,
   type SigningKey,
   type SigningKeys,
@@ -26,7 +26,7 @@ import type {
 export interface DnsCredentials {
   /** By lower-case name. */
   readonly keys: ReadonlyMap<string, TsigKey>;
-  readonly cookies: CookieSecretOctets | undefined;
+  readonly cookies: CookieSecretBytes | undefined;
   readonly identity: TlsServerIdentity | undefined;
   /** CA certificates in PEM format, by path. */
   readonly cas: ReadonlyMap<string, string>;
@@ -127,7 +127,7 @@ async function readKeys(settings: KeySettings, problems: string[], log: Logger):
   }
 }
 
-async function readCookies(file: NamedFile, problems: string[]): Promise<CookieSecretOctets | undefined> {
+async function readCookies(file: NamedFile, problems: string[]): Promise<CookieSecretBytes | undefined> {
   const text = await readNamed(file, problems);
   if (text === undefined) return undefined;
   const lines = text

@@ -148,7 +148,7 @@ async function receive(
           return broken("a response does not match the request");
         const verdict = signed?.verifyNext(frame) ?? { kind: "verified" as const, message: frame };
         if (verdict.kind === "badTime") return verdict;
-        if (verdict.kind === "unproved")
+        if (verdict.kind === "unverified")
           return broken(
             verdict.error === undefined ? verdict.reason : `${verdict.reason} (${verdict.error})`,
           );

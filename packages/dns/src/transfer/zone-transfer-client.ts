@@ -28,7 +28,7 @@ export interface ZoneTransferClientOptions {
 }
 
 /** The zone to transfer and its primaries. */
-export interface ZoneTransferQuestion {
+export interface ZoneTransferRequest {
   readonly zone: string;
   /** Tried in this order until one transfers the zone or reports that it is up to date. */
   readonly primaries: readonly Primary[];
@@ -100,7 +100,7 @@ export class ZoneTransferClient {
    *
    * @throws DnsError `BadName` if the zone name is invalid
    */
-  async fetchZone(question: ZoneTransferQuestion): Promise<ZoneTransfer> {
+  async fetchZone(question: ZoneTransferRequest): Promise<ZoneTransfer> {
     const { zone, primaries, haveSerial, signal, onStart } = question;
     let failure: ZoneTransfer = { kind: "unreachable", reason: "no primaries configured" };
     for (const primary of primaries) {

@@ -14,7 +14,7 @@ export type SingleReplyVerdict =
   /** An authenticated BADTIME error. `serverSeconds` is the server's time since the epoch. */
   | { readonly kind: "badTime"; readonly serverSeconds: number }
   /** Verification failed. `error` is the TSIG error in the response, which may be forged. */
-  | { readonly kind: "unproved"; readonly reason: string; readonly error?: string };
+  | { readonly kind: "unverified"; readonly reason: string; readonly error?: string };
 
 /** `pending` is an unsigned message within a transfer. Trust it only after a later message is verified. */
 export type ReplyVerdict = SingleReplyVerdict | { readonly kind: "pending"; readonly message: Uint8Array };
@@ -71,9 +71,9 @@ export class SignedRequest {
   /** Verifies a single response. It changes no state, so a forged response does not invalidate the real one. */
   verify(reply: Uint8Array): SingleReplyVerdict {
     const search = findTsig(reply);
-    if (search.kind === "none") return { kind: "unproved", reason: "the response is unsigned" };
+    if (search.kind === "none") return { kind: "unverified", reason: "the response is unsigned" };
     if (search.kind === "malformed")
-      return { kind: "unproved", reason: "the response has a malformed TSIG record" };
+      return { kind: "unverified", reason: "the response has a malformed TSIG record" };
     return this.#check(reply, search.record, { priorMac: this.#mac, before: [], timersOnly: false });
   }
 
@@ -81,11 +81,11 @@ export class SignedRequest {
   verifyNext(reply: Uint8Array): ReplyVerdict {
     const search = findTsig(reply);
     if (search.kind === "malformed")
-      return { kind: "unproved", reason: "the response has a malformed TSIG record" };
+      return { kind: "unverified", reason: "the response has a malformed TSIG record" };
     if (search.kind === "none") {
-      if (this.#first) return { kind: "unproved", reason: "the response is unsigned" };
+      if (this.#first) return { kind: "unverified", reason: "the response is unsigned" };
       if (this.#unsigned.length >= unsignedMax)
-        return { kind: "unproved", reason: `${unsignedMax + 1} consecutive messages are unsigned` };
+        return { kind: "unverified", reason: `${unsignedMax + 1} consecutive messages are unsigned` };
       this.#unsigned.push(reply.slice());
       return { kind: "pending", message: reply };
     }
@@ -113,13 +113,13 @@ export class SignedRequest {
   ): SingleReplyVerdict {
     const key = this.#key;
     const claim = record.error === 0 ? {} : { error: tsigErrorToText(record.error) };
-    const unproved = (reason: string): SingleReplyVerdict => ({ kind: "unproved", reason, ...claim });
+    const unverified = (reason: string): SingleReplyVerdict => ({ kind: "unverified", reason, ...claim });
     if (
       !equalNames(record.keyName, preparedKey(key).name) ||
       !equalNames(record.algorithm, preparedKey(key).algorithm)
     )
-      return unproved("the response is signed with a different TSIG key");
-    if (record.mac.length === 0) return unproved("the response has a TSIG record without a MAC");
+      return unverified("the response is signed with a different TSIG key");
+    if (record.mac.length === 0) return unverified("the response has a TSIG record without a MAC");
     const stripped = stripTsig(reply, record);
     const whole = computeMac(key, {
       priorMac: context.priorMac,
@@ -129,15 +129,16 @@ export class SignedRequest {
     });
     // Reject a truncated MAC unless the key allows truncation.
     const isWhole = record.mac.length >= (key.macOctetsMin ?? macOctets(key.algorithm));
-    if (!isWhole || !isStartOfMac(record.mac, whole)) return unproved("the response has an invalid TSIG MAC");
+    if (!isWhole || !isStartOfMac(record.mac, whole))
+      return unverified("the response has an invalid TSIG MAC");
     if (record.error === tsigError.badTime) {
       const serverSeconds = readServerTime(record.otherData);
       if (serverSeconds !== undefined) return { kind: "badTime", serverSeconds };
     }
     if (Math.abs(this.#nowSeconds() - record.timeSigned) > record.fudge)
-      return unproved("the response's TSIG time is outside the allowed clock skew");
+      return unverified("the response's TSIG time is outside the allowed clock skew");
     if (record.error !== 0)
-      return unproved(`the server returned TSIG error ${tsigErrorToText(record.error)}`);
+      return unverified(`the server returned TSIG error ${tsigErrorToText(record.error)}`);
     return { kind: "verified", message: stripped };
   }
 

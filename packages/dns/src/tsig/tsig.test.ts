@@ -268,7 +268,7 @@ test("the MACs of a transfer are chained and must be verified in order", () => {
     assert.deepEqual(request.verifyNext(message), { kind: "verified", message: answers[index] });
   assert.ok(request.complete);
   const other = new SignedRequest(question, { key, clock });
-  assert.equal(other.verifyNext(signed[1]!).kind, "unproved");
+  assert.equal(other.verifyNext(signed[1]!).kind, "unverified");
 });
 
 test("the next signed message of a transfer authenticates the unsigned ones before it", () => {
@@ -290,17 +290,17 @@ test("the next signed message of a transfer authenticates the unsigned ones befo
     assert.equal(request.verifyNext(firstSigned).kind, "verified");
     assert.equal(request.verifyNext(tampered ? answers[4]! : second).kind, "pending");
     assert.equal(request.complete, false);
-    assert.equal(request.verifyNext(thirdSigned).kind, tampered ? "unproved" : "verified");
+    assert.equal(request.verifyNext(thirdSigned).kind, tampered ? "unverified" : "verified");
     assert.equal(request.complete, !tampered);
   }
 });
 
 test("the first and at least every hundredth message must be signed", () => {
   const request = new SignedRequest(question, { key, clock });
-  assert.equal(request.verifyNext(answers[0]!).kind, "unproved");
+  assert.equal(request.verifyNext(answers[0]!).kind, "unverified");
   assert.equal(request.verifyNext(signerFor(request).sign(answers[0]!)).kind, "verified");
   const kinds = Array.from({ length: 100 }, () => request.verifyNext(answers[1]!).kind);
-  assert.equal(kinds.indexOf("unproved"), 99);
+  assert.equal(kinds.indexOf("unverified"), 99);
 });
 
 test("a response is rejected if it is unsigned or malformed, or has the wrong key, MAC or time", () => {
@@ -317,14 +317,14 @@ test("a response is rejected if it is unsigned or malformed, or has the wrong ke
   ];
   for (const [message, reason] of cases) {
     const verdict = request.verify(message);
-    assert.ok(verdict.kind === "unproved");
+    assert.ok(verdict.kind === "unverified");
     assert.match(verdict.reason, reason);
   }
   const search = findTsig(request.message);
   assert.ok(search.kind === "found");
   const slow = new TsigSigner({ key, clock: clockAt(1_000), request: search.record });
   const verdict = request.verify(slow.sign(answers[0]!));
-  assert.ok(verdict.kind === "unproved" && /outside the allowed clock skew/.test(verdict.reason));
+  assert.ok(verdict.kind === "unverified" && /outside the allowed clock skew/.test(verdict.reason));
 });
 
 test("verifying a truncated or corrupt message never throws", () => {

@@ -110,7 +110,7 @@ function toVerdict(result: ExchangeResult, server: Endpoint): UpdateVerdict {
   switch (result.kind) {
     case "timeout":
       return { state: "unreachable", reason: "update timed out" };
-    case "unproved": {
+    case "unverified": {
       const { reason, error } = result;
       return { state: "unproved", reason, server, ...(error === undefined ? {} : { error }) };
     }

@@ -26,7 +26,14 @@ export {
   usableTargets,
   viewAt,
 } from "./peer-view.ts";
-export type { PeerAnswer, PeerMemoryEntry, PeerState, PeerView } from "./peer-view.ts";
+export type {
+  PeerAnswer,
+  PersistedPeerView,
+  /** @deprecated Use `PersistedPeerView`. */
+  PersistedPeerView as PeerMemoryEntry,
+  PeerState,
+  PeerView,
+} from "./peer-view.ts";
 export { hostHealth, readyEndpoints } from "./health/health.ts";
 export type { BackendHealth, HostHealth, MinReady, SliceEndpoints } from "./health/health.ts";
 export type { ServiceHealthPolicy } from "../resources/gslb.ts";

@@ -27,6 +27,8 @@ export interface PeerView {
   /** When the first query failed since the last answer. Survives a restart. */
   readonly unreachableSince?: number;
   /** Whether the peer has a Gslb for the host. Absent if the peer does not report this, like k8gb. */
+  readonly hasGslb?: boolean;
+  /** @deprecated Use `hasGslb`. Returned views have both, and this one takes precedence. */
   readonly carried?: boolean;
   /** The policy that the peer publishes for the host, as TXT data. Absent if it publishes none. */
   readonly policyText?: string;
@@ -38,12 +40,19 @@ export interface PeerView {
   readonly verdict: string;
 }
 
+/** Reads `hasGslb` under either of its names. */
+export function peerHasGslb(view: Pick<PeerView, "hasGslb" | "carried">): boolean | undefined {
+  return view.carried ?? view.hasGslb;
+}
+
 /** The result of one query to a peer. */
 export type PeerAnswer =
   | {
       readonly kind: "answered";
       readonly targets: readonly string[];
       readonly verdict: string;
+      readonly hasGslb?: boolean;
+      /** @deprecated Use `hasGslb`. */
       readonly carried?: boolean;
       readonly policyText?: string | undefined;
       readonly policyTtl?: number | undefined;
@@ -53,7 +62,7 @@ export type PeerAnswer =
   | { readonly kind: "failed"; readonly verdict: string };
 
 /** The part of a peer view that is persisted across restarts. See `rememberedView`. */
-export interface PeerMemoryEntry {
+export interface PersistedPeerView {
   readonly targets: readonly string[];
   readonly unreachableSince?: number;
 }
@@ -64,7 +73,7 @@ export function unknownView(geoTag: string, family: AddressFamily): PeerView {
 }
 
 /** The view after a restart: still `unknown`, but with the persisted targets and failure time. */
-export function rememberedView(unknown: PeerView, memory: PeerMemoryEntry): PeerView {
+export function rememberedView(unknown: PeerView, memory: PersistedPeerView): PeerView {
   return {
     ...unknown,
     targets: memory.targets,
@@ -78,9 +87,10 @@ export function afterAnswer(view: PeerView, answer: PeerAnswer, now: number): Pe
   if (answer.kind === "answered") {
     const targets = [...new Set(answer.targets)].sort();
     const state = targets.length > 0 ? "fresh" : "empty";
-    const { verdict, carried, policyText, policyTtl } = answer;
+    const { verdict, policyText, policyTtl } = answer;
+    const hasGslb = peerHasGslb(answer);
     const reportText = answer.reportText === null ? view.reportText : answer.reportText;
-    const declared = omitUndefined({ carried, policyText, policyTtl, reportText });
+    const declared = omitUndefined({ hasGslb, carried: hasGslb, policyText, policyTtl, reportText });
     return { geoTag, family, state, targets, asOf: now, verdict, ...declared };
   }
   return {
@@ -147,7 +157,7 @@ export function sameView(a: PeerView, b: PeerView): boolean {
   return (
     a.state === b.state &&
     a.unreachableSince === b.unreachableSince &&
-    a.carried === b.carried &&
+    peerHasGslb(a) === peerHasGslb(b) &&
     a.policyText === b.policyText &&
     a.policyTtl === b.policyTtl &&
     a.reportText === b.reportText &&

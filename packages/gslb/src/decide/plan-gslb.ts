@@ -15,7 +15,7 @@ import { readHealthCheck } from "./health/health-check-settings.ts";
 import type { HostPlan, RefusedHost } from "./host-plan.ts";
 import { allDownModeOf, storedHosts, type StoredHost } from "./host-records.ts";
 import { balancedHostProblem, isLocalTargetsName } from "./local-targets-name.ts";
-import { nextOutageReportAt } from "./peer-view.ts";
+import { nextOutageReportAt, peerHasGslb } from "./peer-view.ts";
 import { answerHost, planHost, type AnswerInputs, type PlannedHost } from "./plan-host.ts";
 
 /** The desired records and status of a Gslb, with the decisions behind them. */
@@ -155,7 +155,7 @@ function keptConditions(
 ): readonly Condition[] | undefined {
   const hasGeo = policy === undefined || policy.strategy.type === "geoip";
   const mayReport = hosts.some(({ views }) =>
-    views.some(({ state, carried }) => carried !== undefined || (state !== "fresh" && state !== "empty")),
+    views.some((view) => peerHasGslb(view) !== undefined || (view.state !== "fresh" && view.state !== "empty")),
   );
   const isKept = new Map([
     ["GeoReady", hasGeo],

@@ -2,7 +2,7 @@ import {
   DnsError,
   keyFromFiles,
   parseTsigKeyFile,
-  type CookieSecretOctets,
+  type CookieSecretBytes,
   type SigningKey,
   type TsigKey,
 } from "@meridian/dns";
@@ -18,7 +18,7 @@ export interface DnsKeys {
   readonly tsig: readonly TsigKey[];
   /** TSIG keys that sign updates of parent zones. This cluster's DNS server does not accept them. */
   readonly parent: readonly TsigKey[];
-  readonly cookies: CookieSecretOctets | undefined;
+  readonly cookies: CookieSecretBytes | undefined;
   /** DNSSEC keys by lower-case zone name. */
   readonly signing: ReadonlyMap<string, readonly SigningKey[]>;
   /** Lower-case names of zones that must not be signed, even if they have keys. */
@@ -93,7 +93,7 @@ function readTsigKeys([name, text]: readonly [string, string]): readonly TsigKey
   }
 }
 
-function readCookieSecrets(texts: ReadonlyMap<string, string>): CookieSecretOctets {
+function readCookieSecrets(texts: ReadonlyMap<string, string>): CookieSecretBytes {
   const [active] = readHexSecrets(texts.get("active"));
   if (active === undefined) throw new DnsError("BadKey", "the entry active must be 32 hexadecimal digits");
   const accepted = readHexSecrets(texts.get("accepted"));

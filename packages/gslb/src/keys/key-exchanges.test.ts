@@ -8,7 +8,7 @@ import {
   keyState,
   parseTsigKeyFile,
   Zone,
-  type DnsQuestion,
+  type DnsQueryOptions,
   type SigningKey,
   type Verdict,
 } from "@meridian/dns";
@@ -31,7 +31,7 @@ class Harness {
   readonly simulation = new Simulation({ seed: 1 });
   readonly node: SimNode = this.simulation.node({ name: "eu", addresses: ["10.0.0.1"] });
   readonly objects = new FakeObjects();
-  readonly asked: DnsQuestion[] = [];
+  readonly asked: DnsQueryOptions[] = [];
   /** The endpoints of each peer: `peerServers` below, or none. */
   servers: ReadonlyMap<string, readonly Endpoint[]> = new Map();
   /** The key of the peer at each address. A peer without one is unreachable. */
@@ -87,7 +87,7 @@ class Harness {
     return found === undefined ? "removed" : keyState(found, this.node.runtime.clock.now() / 1000);
   }
 
-  #answer(question: DnsQuestion): Verdict {
+  #answer(question: DnsQueryOptions): Verdict {
     this.asked.push(question);
     const { name, type } = question;
     const records = this.#records(question);
@@ -96,7 +96,7 @@ class Harness {
     return { state: "answered", outcome: "data", records: found } as unknown as Verdict;
   }
 
-  #records({ name, type, servers: [server] }: DnsQuestion): readonly string[] | undefined {
+  #records({ name, type, servers: [server] }: DnsQueryOptions): readonly string[] | undefined {
     if (type === "DS") return this.ds;
     const key = this.peerKeys.get(server?.address ?? "");
     if (key === undefined) return undefined;

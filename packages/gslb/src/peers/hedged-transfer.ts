@@ -1,10 +1,10 @@
-import type { ZoneTransfer, ZoneTransferQuestion } from "@meridian/dns";
+import type { ZoneTransfer, ZoneTransferRequest } from "@meridian/dns";
 import type { Clock } from "@meridian/runtime";
 import { ChildAbort } from "../tasks/child-abort.ts";
 
 /** Transfers a zone over a new connection. */
 export type TransferAttempt = (
-  hooks: Pick<ZoneTransferQuestion, "onStart"> & { readonly signal: AbortSignal },
+  hooks: Pick<ZoneTransferRequest, "onStart"> & { readonly signal: AbortSignal },
 ) => Promise<ZoneTransfer>;
 
 export interface HedgeOptions {

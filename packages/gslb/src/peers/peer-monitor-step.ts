@@ -1,4 +1,4 @@
-import { isNewerSerial, type DnsQuestion, type Verdict } from "@meridian/dns";
+import { isNewerSerial, type DnsQueryOptions, type Verdict } from "@meridian/dns";
 import type { Endpoint } from "@meridian/runtime";
 import type { HeartbeatResponse } from "./heartbeat-sender.ts";
 import { initialLiveness, livenessStep, stallMs, type Liveness, type LivenessInput } from "./liveness.ts";
@@ -24,7 +24,7 @@ export type MonitorInput =
   /** One of the session's queries was answered. */
   | {
       readonly seen: "answer";
-      readonly question: Pick<DnsQuestion, "type" | "key">;
+      readonly question: Pick<DnsQueryOptions, "type" | "key">;
       readonly verdict: Verdict;
     }
   | { readonly seen: "query failed"; readonly sentAtMs: number }

@@ -1,4 +1,4 @@
-import type { DnsClient, DnsQuestion, Verdict } from "@meridian/dns";
+import type { DnsClient, DnsQueryOptions, Verdict } from "@meridian/dns";
 import type { Clock } from "@meridian/runtime";
 import { localTargetsZone } from "../decide/zone-names.ts";
 import { HeartbeatSender } from "./heartbeat-sender.ts";
@@ -159,7 +159,7 @@ export class PeerMonitor {
   }
 
   /** Sends one of the session's queries, and repeats it as query-repeats.ts decides. An answer counts as a sign of life. */
-  async query(question: DnsQuestion): Promise<Verdict> {
+  async query(question: DnsQueryOptions): Promise<Verdict> {
     let repeats: Repeats = { losses: 0, stalls: 0 };
     while (true) {
       const sent = { question, sentAtMs: this.#clock.monotonicMs(), wasInGrace: isInGrace(this.#state) };
@@ -179,7 +179,7 @@ export class PeerMonitor {
     }
   }
 
-  async #queryOnce(question: DnsQuestion): Promise<Verdict> {
+  async #queryOnce(question: DnsQueryOptions): Promise<Verdict> {
     const sentAtMs = this.#clock.monotonicMs();
     const verdict = await this.#parts.dnsClient.query(question);
     if (verdict.state === "answered") this.#dispatch({ seen: "answer", question, verdict });

@@ -2,7 +2,7 @@ import { createOrUpdate, type KubeClient } from "@meridian/controller";
 import { configMapType, isForbidden, isNotFound, type ConfigMap } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
 import type { AddressFamily } from "../decide/address-family.ts";
-import type { PeerMemoryEntry } from "../decide/peer-view.ts";
+import type { PersistedPeerView } from "../decide/peer-view.ts";
 import { textHash } from "../decide/text-hash.ts";
 import { zoneObjectName } from "../decide/zone-names.ts";
 import type { StoredState } from "../snapshot/stored-state.ts";
@@ -10,9 +10,9 @@ import { RetryingWriter } from "../tasks/retrying-writer.ts";
 
 /** Persists the peers' last known targets across operator restarts. */
 export interface PeerViewStore {
-  get(key: ViewKey): PeerMemoryEntry | undefined;
+  get(key: ViewKey): PersistedPeerView | undefined;
   /** Sets an entry, or deletes it if `undefined`. Changes are written asynchronously. */
-  set(key: ViewKey, entry: PeerMemoryEntry | undefined): void;
+  set(key: ViewKey, entry: PersistedPeerView | undefined): void;
 }
 
 /** Identifies one peer's targets for one host and address family. */
@@ -32,7 +32,7 @@ const contentKey = "views.json";
 interface Shard {
   readonly zone: string;
   readonly geoTag: string;
-  readonly hosts: Map<string, Map<AddressFamily, PeerMemoryEntry>>;
+  readonly hosts: Map<string, Map<AddressFamily, PersistedPeerView>>;
 }
 
 /**
@@ -84,16 +84,16 @@ export class ConfigMapPeerViewStore implements PeerViewStore {
     }
   }
 
-  get(key: ViewKey): PeerMemoryEntry | undefined {
+  get(key: ViewKey): PersistedPeerView | undefined {
     return this.#shards.get(shardName(key))?.hosts.get(key.host)?.get(key.family);
   }
 
-  set(key: ViewKey, entry: PeerMemoryEntry | undefined): void {
+  set(key: ViewKey, entry: PersistedPeerView | undefined): void {
     if (sameEntry(this.get(key), entry)) return;
     const name = shardName(key);
     const shard = this.#shards.get(name) ?? { zone: key.zone, geoTag: key.geoTag, hosts: new Map() };
     this.#shards.set(name, shard);
-    const families = shard.hosts.get(key.host) ?? new Map<AddressFamily, PeerMemoryEntry>();
+    const families = shard.hosts.get(key.host) ?? new Map<AddressFamily, PersistedPeerView>();
     shard.hosts.set(key.host, families);
     if (entry === undefined) families.delete(key.family);
     else families.set(key.family, entry);
@@ -156,7 +156,7 @@ export class ConfigMapPeerViewStore implements PeerViewStore {
   }
 }
 
-function sameEntry(a: PeerMemoryEntry | undefined, b: PeerMemoryEntry | undefined): boolean {
+function sameEntry(a: PersistedPeerView | undefined, b: PersistedPeerView | undefined): boolean {
   if (a === undefined || b === undefined) return a === b;
   return a.unreachableSince === b.unreachableSince && a.targets.join(" ") === b.targets.join(" ");
 }
@@ -168,7 +168,7 @@ function shardName({ zone, geoTag, host }: ViewKey): string {
 interface EncodedShard {
   readonly zone: string;
   readonly geoTag: string;
-  readonly hosts: Readonly<Record<string, Readonly<Partial<Record<AddressFamily, PeerMemoryEntry>>>>>;
+  readonly hosts: Readonly<Record<string, Readonly<Partial<Record<AddressFamily, PersistedPeerView>>>>>;
 }
 
 function encodeShard(shard: Shard): string {
@@ -186,7 +186,7 @@ function decodeShard(text: string): Shard | undefined {
     const { zone, geoTag, hosts } = JSON.parse(text) as EncodedShard;
     const decoded = Object.entries(hosts).map(
       ([host, families]) =>
-        [host, new Map(Object.entries(families) as [AddressFamily, PeerMemoryEntry][])] as const,
+        [host, new Map(Object.entries(families) as [AddressFamily, PersistedPeerView][])] as const,
     );
     const isValid = decoded.every(([, families]) =>
       [...families.values()].every(({ targets }) => Array.isArray(targets)),

@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { PeerMemoryEntry } from "../decide/peer-view.ts";
+import type { PersistedPeerView } from "../decide/peer-view.ts";
 import type { PeerViewStore, ViewKey } from "./peer-view-store.ts";
 import { PeerViews } from "./peer-views.ts";
 
 /** An in-memory store. */
 class MapStore implements PeerViewStore {
-  readonly entries = new Map<string, PeerMemoryEntry>();
-  get(key: ViewKey): PeerMemoryEntry | undefined {
+  readonly entries = new Map<string, PersistedPeerView>();
+  get(key: ViewKey): PersistedPeerView | undefined {
     return this.entries.get(text(key));
   }
-  set(key: ViewKey, entry: PeerMemoryEntry | undefined): void {
+  set(key: ViewKey, entry: PersistedPeerView | undefined): void {
     if (entry === undefined) this.entries.delete(text(key));
     else this.entries.set(text(key), entry);
   }

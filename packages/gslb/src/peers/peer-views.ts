@@ -218,8 +218,8 @@ export class PeerViews extends EventEmitter<PeerViewsEvents> {
 /** A polled view lacks the report that nobody asked for. It is unknown again, or a delay that the peer keeps would be missed. */
 function awaitReports(views: HostViews["views"]): void {
   for (const [id, entry] of views) {
-    const { state, carried, reportText } = entry.view;
-    const isPolled = (state === "fresh" || state === "empty") && carried === undefined;
+    const { state, hasGslb, reportText } = entry.view;
+    const isPolled = (state === "fresh" || state === "empty") && hasGslb === undefined;
     if (isPolled && reportText === undefined)
       views.set(id, { ...entry, view: { ...entry.view, state: "unknown" } });
   }

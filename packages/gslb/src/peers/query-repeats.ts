@@ -1,4 +1,4 @@
-import type { DnsQuestion, Verdict } from "@meridian/dns";
+import type { DnsQueryOptions, Verdict } from "@meridian/dns";
 import { maxStalls, stallMs } from "./liveness.ts";
 import { isInGrace, isServing, type MonitorState } from "./peer-monitor-state.ts";
 import { serialIn } from "./soa-response.ts";
@@ -10,7 +10,7 @@ export interface Repeats {
 }
 
 export interface QueryAttempt {
-  readonly question: Pick<DnsQuestion, "type" | "deadlineMs">;
+  readonly question: Pick<DnsQueryOptions, "type" | "deadlineMs">;
   readonly verdict: Verdict;
   readonly sentAtMs: number;
   readonly endedAtMs: number;
@@ -39,7 +39,7 @@ export function afterAttempt(state: MonitorState, attempt: QueryAttempt, repeats
   if (isUsable || state.isDeclaredDead) return { do: "return" };
   const isTimeout = verdict.state === "unreachable";
   // With neither the key nor a view, the server is not the restarted replica: the peer was rolled back to k8gb.
-  if (isTimeout && verdict.unproved === true && state.last?.lacksView === true)
+  if (isTimeout && verdict.unverified === true && state.last?.lacksView === true)
     return { do: "end restart window" };
   const isStalled = endedAtMs - sentAtMs > question.deadlineMs + stallMs;
   if (isTimeout && isStalled && repeats.stalls < maxStalls)
@@ -60,6 +60,6 @@ function afterLoss({ losses, stalls }: Repeats): RepeatDecision {
 /** Whether packet loss may explain a failed query. On a clean link a timeout is the peer's fault, for example because its main thread hangs. */
 function mayBeLost(state: MonitorState, { verdict, sentAtMs }: QueryAttempt): boolean {
   const { status, lossRate } = state.liveness;
-  if (verdict.state !== "unreachable" || verdict.unproved === true || status === "unknown") return false;
+  if (verdict.state !== "unreachable" || verdict.unverified === true || status === "unknown") return false;
   return lossRate > lossyRate || status === "suspect" || state.livenessChangedAtMs >= sentAtMs;
 }

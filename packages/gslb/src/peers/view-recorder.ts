@@ -34,7 +34,7 @@ export class ViewRecorder {
     for (const host of hosts) {
       // A new sequence number is safe, because the transferred view never goes back to older data.
       const order = this.nextOrder();
-      const carried = view.declares(host);
+      const hasGslb = view.declares(host);
       const policy = {
         policyText: view.policyText(host),
         policyTtl: view.policyTtl(host),
@@ -42,12 +42,12 @@ export class ViewRecorder {
       };
       for (const family of addressFamilies) {
         const targets = view.targets(host, family);
-        const summary = carried ? recordCountText(targets.length, family) : "no Gslb for this host";
+        const summary = hasGslb ? recordCountText(targets.length, family) : "no Gslb for this host";
         const verdict = `${summary}, ${source}`;
         this.record({
           host,
           family,
-          answer: { kind: "answered", targets, verdict, carried, ...policy },
+          answer: { kind: "answered", targets, verdict, hasGslb, ...policy },
           order,
         });
       }

@@ -1,12 +1,12 @@
 import {
   isNewerSerial,
   type DnsClient,
-  type DnsQuestion,
+  type DnsQueryOptions,
   type TsigKey,
   type Verdict,
   type ZoneTransfer,
   type ZoneTransferClient,
-  type ZoneTransferQuestion,
+  type ZoneTransferRequest,
 } from "@meridian/dns";
 import { formatEndpoint, type Clock, type Endpoint } from "@meridian/runtime";
 import type { PeerTimeouts } from "../config/peer-timeouts.ts";
@@ -167,7 +167,7 @@ export class ViewTransfer {
   }
 
   /** The query for the SOA of the peer's view. */
-  soaQuestion({ servers, signal }: SerialQuery, key: TsigKey | undefined): DnsQuestion {
+  soaQuestion({ servers, signal }: SerialQuery, key: TsigKey | undefined): DnsQueryOptions {
     return { name: this.#name, type: "SOA", servers, deadlineMs: this.#options.deadlineMs, signal, key };
   }
 
@@ -331,7 +331,7 @@ export class ViewTransfer {
 
   /** Limits a transfer to one polling interval. Otherwise a slow one would keep the old view in use indefinitely. */
   async #fetchWithTimeout(
-    request: ZoneTransferQuestion & { readonly signal: AbortSignal },
+    request: ZoneTransferRequest & { readonly signal: AbortSignal },
     hedgeMs?: number,
   ): Promise<ZoneTransfer> {
     const { clock, periodMs, transfers } = this.#options;
@@ -382,7 +382,7 @@ function classifyResponses(responses: SerialResponses): ViewCheck {
   const { signed, unsigned } = responses;
   const hasUnsignedResponse = unsigned?.state === "answered" || unsigned?.state === "refused";
   const isAuthenticated = isSigned(responses);
-  const hasUnverifiedResponse = signed?.state === "unreachable" && signed.unproved === true;
+  const hasUnverifiedResponse = signed?.state === "unreachable" && signed.unverified === true;
   if (hasUnsignedResponse || isAuthenticated || hasUnverifiedResponse) {
     const server = unsigned?.state === "answered" ? unsigned.server : undefined;
     return { kind: "not transferable", serial: serialIn(unsigned), isAuthenticated, server };
@@ -399,7 +399,7 @@ function authenticationIn(responses: SerialResponses): PeerAuthentication | unde
   if (isSigned(responses)) return "authenticated";
   if (signed?.state !== "unreachable") return unsigned?.state === "answered" ? "unsigned" : undefined;
   const error = (["BADKEY", "BADSIG", "BADTIME"] as const).find((code) => code === signed.tsigError);
-  return error ?? (signed.unproved === true ? "unsigned" : undefined);
+  return error ?? (signed.unverified === true ? "unsigned" : undefined);
 }
 
 function isSigned({ signed }: SerialResponses): boolean {

@@ -1,4 +1,4 @@
-import type { DnsClient, NotifyHint, TsigKey } from "@meridian/dns";
+import type { DnsClient, ReceivedNotify, TsigKey } from "@meridian/dns";
 import type { Clock, Endpoint, Random } from "@meridian/runtime";
 import { NotifyThrottle } from "../peers/notify-throttle.ts";
 import type { Peers } from "../peers/peers.ts";
@@ -39,7 +39,7 @@ export class NotifyForwarder {
     this.#replicaId = Math.floor(random.float() * (maxReplicaId + 1));
   }
 
-  handle({ zone, serial, refresh, mname, key }: Omit<NotifyHint, "from">): void {
+  handle({ zone, serial, refresh, mname, key }: Omit<ReceivedNotify, "from">): void {
     if (serial === this.#replicaId) return;
     const { peers } = this.#options;
     const isForwarded = serial !== undefined && serial <= maxReplicaId;

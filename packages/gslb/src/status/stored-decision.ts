@@ -4,6 +4,7 @@ import type { CheckedAddress, HostCheck } from "../decide/health/health-check-pl
 import type { HealthCheck } from "../decide/health/health-check-settings.ts";
 import { checkFailures } from "../decide/health/health-check-state.ts";
 import {
+  peerHasGslb,
   recordCountText,
   unknownView,
   usableTargets,
@@ -77,7 +78,7 @@ export function restoredDecision(
 
 function storedPeer(geoTag: string, views: readonly PeerView[]): StoredPeer {
   const own = views.filter((view) => view.geoTag === geoTag);
-  const hasGslb = own.find(({ state }) => state === "fresh" || state === "empty")?.carried;
+  const hasGslb = peerHasGslb(own.find(({ state }) => state === "fresh" || state === "empty") ?? {});
   const [A, AAAA] = addressFamilies.map((family) => storedView(own.find((view) => view.family === family)));
   return { geoTag, ...omitUndefined({ hasGslb, A, AAAA }) };
 }
@@ -96,7 +97,7 @@ function restoredViews({ geoTag, hasGslb, ...families }: StoredPeer): readonly P
     if (state === "unknown") return unknownView(geoTag, family);
     const verdict =
       error ?? (hasGslb === false ? "no Gslb for this host" : recordCountText(targets.length, family));
-    return { geoTag, family, state, targets, verdict, ...omitUndefined({ carried: hasGslb }) };
+    return { geoTag, family, state, targets, verdict, ...omitUndefined({ hasGslb, carried: hasGslb }) };
   });
 }
 

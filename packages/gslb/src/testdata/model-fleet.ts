@@ -188,7 +188,7 @@ function nextLink(
   const { reportText } = peer.host;
   const view = afterAnswer(
     link.view,
-    { kind: "answered", targets, verdict: "", carried: peer.hasGslb, reportText },
+    { kind: "answered", targets, verdict: "", hasGslb: peer.hasGslb, reportText },
     now,
   );
   return {

@@ -1,4 +1,4 @@
-import type { DnsClient, DnsQuestion, Verdict } from "@meridian/dns";
+import type { DnsClient, DnsQueryOptions, Verdict } from "@meridian/dns";
 import type { Endpoint } from "@meridian/runtime";
 
 /** How DNS queries are sent. */
@@ -14,7 +14,7 @@ export interface DnsOptions {
 export function queryServer(
   { dnsClient, deadlineMs, signal }: DnsOptions,
   server: Endpoint,
-  question: Omit<DnsQuestion, "servers" | "deadlineMs">,
+  question: Omit<DnsQueryOptions, "servers" | "deadlineMs">,
 ): Promise<Verdict> {
   return dnsClient.query({ ...question, servers: [server], deadlineMs, signal });
 }

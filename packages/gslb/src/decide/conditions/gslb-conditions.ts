@@ -12,7 +12,7 @@ import {
 import type { ExposedOutcome, GslbSnapshot } from "../gslb-snapshot.ts";
 import type { MinReady } from "../health/health.ts";
 import type { HostPlan, RefusedHost } from "../host-plan.ts";
-import { outageReportAt } from "../peer-view.ts";
+import { peerHasGslb, outageReportAt } from "../peer-view.ts";
 import { unknownAnnotations } from "../policy/known-annotations.ts";
 import { answersAgree } from "./answers-agree.ts";
 import { outcome, satisfied, type ConditionOutcome } from "./condition-types.ts";
@@ -217,7 +217,7 @@ export function missingGslbGraceEnd(
   { gslb, now }: GslbSnapshot,
 ): number | undefined {
   const untilMs = Date.parse(gslb.metadata.creationTimestamp ?? "") + missingGslbGraceMs;
-  const isMissing = hosts.some(({ views }) => views.some(({ carried }) => carried === false));
+  const isMissing = hosts.some(({ views }) => views.some((view) => peerHasGslb(view) === false));
   // The lower limit keeps a clock that is far behind the API server's from extending the grace period indefinitely.
   const isYoung = now < untilMs && now >= untilMs - 2 * missingGslbGraceMs;
   return isMissing && isYoung ? untilMs : undefined;
@@ -226,12 +226,13 @@ export function missingGslbGraceEnd(
 /** A peer without the Gslb answers with other clusters' targets. That may be intended, but is reported. */
 function peersCarry({ snapshot, hosts }: ConditionFacts): ConditionOutcome | undefined {
   const reported = hosts.flatMap(({ host, views }) =>
-    views.flatMap(({ family, geoTag, carried }) =>
-      family === "A" && carried !== undefined ? [{ host, geoTag, carried }] : [],
-    ),
+    views.flatMap((view) => {
+      const hasGslb = peerHasGslb(view);
+      return view.family === "A" && hasGslb !== undefined ? [{ host, geoTag: view.geoTag, hasGslb }] : [];
+    }),
   );
   if (reported.length === 0) return undefined;
-  const missing = reported.filter(({ carried }) => !carried);
+  const missing = reported.filter(({ hasGslb }) => !hasGslb);
   if (missing.length === 0) return satisfied("PeersCarry", "all reporting peers have a matching Gslb");
   if (missingGslbGraceEnd(hosts, snapshot) !== undefined) return undefined;
   const tags = [...new Set(missing.map(({ geoTag }) => geoTag))].sort();

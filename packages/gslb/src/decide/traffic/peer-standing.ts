@@ -5,6 +5,7 @@ import {
   splitFamilies,
   type FamilyTargets,
 } from "../address-family.ts";
+import { peerHasGslb } from "../peer-view.ts";
 import { allDownModeOf } from "../host-records.ts";
 import { standbyServed } from "./all-down.ts";
 import { afterEvents, delayMsOf } from "./failback.ts";
@@ -70,7 +71,8 @@ function observedStanding(peer: Member, context: StandingContext, facts: Standin
   }
   if (!needsAddresses(policy)) return { ...standing, isObserved: true };
   // A peer that could publish its addresses, and does not, has no Gslb for the host.
-  const isPolled = peer.contact === "reachable" && peer.views.every(({ carried }) => carried === undefined);
+  const isPolled =
+    peer.contact === "reachable" && peer.views.every((view) => peerHasGslb(view) === undefined);
   if (isPolled && facts.fleet.standingPeers?.includes(peer.geoTag) === true)
     return { ...standing, isObserved: true };
   const before = state === undefined ? inheritedAnswer(peer, context, facts) : kept;
@@ -88,7 +90,7 @@ function observedStanding(peer: Member, context: StandingContext, facts: Standin
  */
 function isViewBehind({ geoTag, contact, views }: Member, { state, fleet }: StandingFacts): boolean {
   const { isObserved, phase } = state?.peers?.[geoTag] ?? {};
-  const lacksGslb = contact === "reachable" && views.some(({ carried }) => carried === false);
+  const lacksGslb = contact === "reachable" && views.some((view) => peerHasGslb(view) === false);
   return (
     lacksGslb && isObserved === true && phase === "steady" && fleet.standingPeers?.includes(geoTag) === true
   );
@@ -113,13 +115,13 @@ function observedAddresses(
   { serves, views }: Member,
   before: FamilyTargets | undefined,
 ): FamilyTargets | undefined {
-  if (!serves) return views.some(({ carried }) => carried === false) ? undefined : before;
+  if (!serves) return views.some((view) => peerHasGslb(view) === false) ? undefined : before;
   const servedAt = Math.max(...views.map(({ targets, asOf = 0 }) => (targets.length > 0 ? asOf : 0)));
   const [A = [], AAAA = []] = addressFamilies.map((family) => {
     const view = views.find((each) => each.family === family);
     // A polled peer's families arrive one by one, so the other one may be about to go too.
     const mayBeFailing =
-      view?.carried === undefined && view?.targets.length === 0 && (view.asOf ?? 0) >= servedAt;
+      view?.targets.length === 0 && peerHasGslb(view) === undefined && (view.asOf ?? 0) >= servedAt;
     return mayBeFailing ? before?.[family] : view?.targets;
   });
   return limited({ A, AAAA });

@@ -1,4 +1,5 @@
 import type { DnsEndpointRecord } from "../../resources/dns-endpoint.ts";
+import { peerHasGslb } from "../peer-view.ts";
 import type { FamilyTargets } from "../address-family.ts";
 import { allDownModeOf } from "../host-records.ts";
 import type { LocalTargets } from "../strategy.ts";
@@ -40,7 +41,7 @@ export function earlierPhase(
 ): Standing {
   if (labels !== undefined) return labelledStanding(member, members, labels);
   // The delay is often added during an outage, to keep traffic from returning at once.
-  const hasGslb = member.views.every(({ carried }) => carried !== false);
+  const hasGslb = member.views.every((view) => peerHasGslb(view) !== false);
   const wasPlanned = stored.some(({ labels: written }) => written?.["strategy"] !== undefined);
   return hasGslb && wasPlanned ? { phase: "steady" } : {};
 }

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { DnsQuestion, Verdict } from "@meridian/dns";
+import type { DnsQueryOptions, Verdict } from "@meridian/dns";
 import { silentLogger } from "@meridian/runtime";
 import { Simulation } from "@meridian/runtime/sim";
 import { TaskScope } from "../../tasks/task-scope.ts";
@@ -28,7 +28,7 @@ function open(): {
   const answers = new Map<string, Known>();
   const asked: string[] = [];
   const changed: string[] = [];
-  const query = async ({ name, type }: DnsQuestion): Promise<Verdict> => {
+  const query = async ({ name, type }: DnsQueryOptions): Promise<Verdict> => {
     asked.push(`${name} ${type}`);
     const known = answers.get(name);
     const families: Families = Array.isArray(known) ? { A: known, AAAA: [] } : ((known as Families) ?? {});
