@@ -304,6 +304,15 @@ describe("the rendered chart", { skip }, () => {
       assert.deepEqual((await render(values)).config.dnsServer?.rateLimit, expected, values);
   });
 
+  test("lets extraEnv override requirePeerKey under either name", async () => {
+    for (const name of ["MERIDIAN_PEER_AUTH", "MERIDIAN_PEER_PROOF"]) {
+      const extraEnv = [{ name, value: "preferred" }];
+      const peerKey = keyFile("meridian-peers");
+      const { config } = await render({ meridian: { requirePeerKey: true, peerKey, extraEnv } });
+      assert.equal(config.peerProof, "preferred", name);
+    }
+  });
+
   test("passes its options on, and grants no wildcards", async () => {
     const { objects, find, config } = await render(allOptions);
     assert.deepEqual(

@@ -273,17 +273,25 @@ const gslbConditions: readonly Condition[] = [
     ],
   },
   {
-    type: "PeersCarry",
+    type: "PeersHaveGslb",
     about:
       "Whether the other clusters have a Gslb for the hosts too. Only peers that share the TSIG key report this, so the condition\nis absent without one.",
     reasons: [
-      ["PeersCarry", "True", "All reporting peers have a matching Gslb."],
+      ["PeersHaveGslb", "True", "All reporting peers have a matching Gslb."],
       [
-        "HostNotCarried",
+        "PeerLacksGslb",
         "False",
         "A peer has no Gslb for a host. It still answers for the host, with the other clusters' addresses.",
         "Create the Gslb there, unless this is intended.",
       ],
+    ],
+  },
+  {
+    type: "PeersCarry",
+    about: "The [deprecated name](../upgrade.md#deprecated-names) of `PeersHaveGslb`.",
+    reasons: [
+      ["PeersCarry", "True", "As `PeersHaveGslb`."],
+      ["HostNotCarried", "False", "As `PeerLacksGslb`."],
     ],
   },
   {

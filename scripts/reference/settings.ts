@@ -45,7 +45,7 @@ export const settingNotes: Readonly<Record<string, string>> = {
   RECONCILE_REQUEUE_SECONDS:
     "With 0, peers are still polled every 30 seconds, so that an outage is detected.",
   MERIDIAN_PEER_DEADLINE_MS: "A peer that was reachable is queried twice before it counts as unreachable.",
-  MERIDIAN_PEER_PROOF:
+  MERIDIAN_PEER_AUTH:
     "`required` ignores peers that do not authenticate with the [shared key](../security.md), which includes every k8gb cluster. It has no effect without a key.",
   MERIDIAN_RATE_LIMIT: "Enabled by default. See the [options](#rate-limit-and-tcp-options).",
   MERIDIAN_TCP: "See the [options](#rate-limit-and-tcp-options).",

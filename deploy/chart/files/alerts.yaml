@@ -94,7 +94,7 @@ groups:
           description: The existing records in the parent zone are unchanged. The ZoneDelegation's Programmed condition has the error.
           runbook_url: "docs/runbook.md#meridiandelegationfails"
       - alert: MeridianOperatorDead
-        expr: meridian_operator_vouching == 0
+        expr: meridian_operator_responsive == 0
         labels: { severity: critical }
         annotations:
           summary: The Meridian operator has stalled

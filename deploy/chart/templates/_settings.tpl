@@ -47,6 +47,8 @@ MERIDIAN_HEALTH_CHECK_NETWORKS: {{ join "," .healthChecks.networks | quote }}
 MERIDIAN_HEALTH_CHECK_CONCURRENCY: {{ int .healthChecks.concurrency | default "" | quote }}
 {{- end }}
 MERIDIAN_DNS_ADDRESSES: {{ join "," .dnsAddresses | quote }}
+{{- /* Under the deprecated name too, so that a pinned older image does not silently stop requiring the key. */}}
+MERIDIAN_PEER_AUTH: {{ .requirePeerKey | ternary "required" "" | quote }}
 MERIDIAN_PEER_PROOF: {{ .requirePeerKey | ternary "required" "" | quote }}
 MERIDIAN_RFC2136_SERVERS: {{ join "," .rfc2136.servers | quote }}
 MERIDIAN_PROXIES: {{ join "," .proxies | quote }}

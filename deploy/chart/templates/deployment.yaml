@@ -19,6 +19,9 @@
 {{- end }}
 {{- range $meridian.extraEnv }}
 {{- $settings = omit $settings .name }}
+{{- if has .name (list "MERIDIAN_PEER_AUTH" "MERIDIAN_PEER_PROOF") }}
+{{- $settings = omit $settings "MERIDIAN_PEER_AUTH" "MERIDIAN_PEER_PROOF" }}
+{{- end }}
 {{- end -}}
 apiVersion: apps/v1
 kind: Deployment

@@ -382,6 +382,22 @@ for (const { name, environment, variables } of refused) {
   });
 }
 
+test("Configuration: peer authentication is required if either of its names says so", () => {
+  for (const [current, old, expected, warnings] of [
+    ["required", "", "required", 0],
+    ["required", "required", "required", 0],
+    ["", "required", "required", 1],
+    ["", "preferred", "preferred", 1],
+    ["preferred", "required", "required", 1],
+    ["required", "preferred", "required", 1],
+  ] as const) {
+    const { peerProof, deprecations } = config({ MERIDIAN_PEER_AUTH: current, MERIDIAN_PEER_PROOF: old });
+    assert.deepEqual([peerProof, deprecations.length], [expected, warnings], `${current}, ${old}`);
+  }
+  for (const variable of ["MERIDIAN_PEER_AUTH", "MERIDIAN_PEER_PROOF"])
+    assert.deepEqual(refusedVariables({ [variable]: "yes" }), [variable]);
+});
+
 test("Configuration: the deprecated edge server is used, with one warning per deprecated variable", () => {
   const both = config({ EDGE_DNS_SERVERS: "", EDGE_DNS_SERVER: "x.test", EDGE_DNS_SERVER_PORT: "1053" });
   assert.deepEqual([both.edgeDnsServers, both.deprecations.length], [[{ host: "x.test", port: 1053 }], 2]);

@@ -72,7 +72,7 @@ export interface OperatorConfig {
   readonly healthChecks?: HealthCheckConfig;
   /** `MERIDIAN_ADDRESS_GRACE_SECONDS`: how long addresses are kept after an existing object stops reporting any. */
   readonly addressGraceSeconds: number;
-  /** `MERIDIAN_PEER_PROOF`: whether peers must authenticate with the fleet's TSIG key. */
+  /** `MERIDIAN_PEER_AUTH`: whether peers must authenticate with the fleet's TSIG key. */
   readonly peerProof: "preferred" | "required";
   /** `MERIDIAN_ACME_NAMESPACES`: the namespaces, besides the operator's, that may write ACME challenges for any host. */
   readonly acmeNamespaces?: readonly string[];
@@ -186,7 +186,7 @@ export function parseOperatorConfig(
       max: 300,
     }),
     healthChecks: parseHealthCheckConfig(reader),
-    peerProof: reader.choice("MERIDIAN_PEER_PROOF", ["preferred", "required"], "preferred"),
+    peerProof: parsePeerAuth(reader, deprecations),
     acmeNamespaces: parseAcmeNamespaces(reader),
     leaderElection: reader.flag("MERIDIAN_LEADER_ELECTION", false),
     leaseSeconds: reader.integer("MERIDIAN_LEASE_SECONDS", { fallback: 30, min: 1, max: 3_600 }),
@@ -209,6 +209,18 @@ export function parseOperatorConfig(
   };
   reader.flag("COREDNS_EXPOSED", false);
   return reader.problems.length === 0 ? { config } : { problems: reader.problems };
+}
+
+/** `required` under either name wins, so that a forgotten setting cannot turn authentication off. */
+function parsePeerAuth(reader: EnvironmentReader, deprecations: string[]): OperatorConfig["peerProof"] {
+  const [current, old] = ["MERIDIAN_PEER_AUTH", "MERIDIAN_PEER_PROOF"].map((variable) =>
+    reader.isSet(variable) ? reader.choice(variable, ["preferred", "required"], "preferred") : undefined,
+  );
+  if (old !== undefined && old !== current)
+    deprecations.push(
+      "MERIDIAN_PEER_PROOF is deprecated: use MERIDIAN_PEER_AUTH; if they differ, required applies",
+    );
+  return current === "required" || old === "required" ? "required" : "preferred";
 }
 
 function isGeoTag(text: string): boolean {

@@ -133,8 +133,8 @@ const groups: Readonly<Record<string, readonly Row[]>> = {
       "30",
     ],
     [
-      "MERIDIAN_PEER_PROOF",
-      "peer-proof",
+      "MERIDIAN_PEER_AUTH",
+      "peer-auth",
       "MODE",
       "TSIG authentication of peers: preferred or required",
       "preferred",
@@ -367,6 +367,7 @@ const groups: Readonly<Record<string, readonly Row[]>> = {
   "Deprecated settings": [
     ["EDGE_DNS_SERVER", "edge-dns-server", "HOST", "Deprecated: use EDGE_DNS_SERVERS"],
     ["EDGE_DNS_SERVER_PORT", "edge-dns-server-port", "PORT", "Deprecated: add the port to EDGE_DNS_SERVERS"],
+    ["MERIDIAN_PEER_PROOF", "peer-proof", "MODE", "Deprecated: use MERIDIAN_PEER_AUTH"],
   ],
   [ignoredGroup]: [
     ["COREDNS_EXPOSED", "core-dns-exposed", "BOOL", "Ignored, as in k8gb"],

@@ -5,7 +5,7 @@ import { splitFamilies, type FamilyTargets } from "./address-family.ts";
 import { AnnotationReader } from "./annotation-reader.ts";
 import { canonicalName, zoneOf } from "./dns-name.ts";
 import { gslbConditions, missingGslbGraceEnd } from "./conditions/gslb-conditions.ts";
-import { withConditions } from "./conditions/condition-types.ts";
+import { withAliases, withConditions } from "./conditions/condition-types.ts";
 import { diverted } from "./conditions/diverted.ts";
 import { policyDifference, type PolicyDifference } from "./conditions/policies-agree.ts";
 import { parseGslbPolicy, type ParsedPolicy } from "./gslb-policy.ts";
@@ -107,10 +107,12 @@ export function planGslb(snapshot: GslbSnapshot, before?: GslbPlan): GslbPlan {
         .map(({ name, namespace }) => ({ name, namespace })),
     })),
     ...(proxies && { proxies }),
-    conditions: withConditions(keptConditions(snapshot, { policy, hosts }), conditions, {
-      generation: gslb.metadata.generation,
-      now,
-    }),
+    conditions: withAliases(
+      withConditions(keptConditions(snapshot, { policy, hosts }), conditions, {
+        generation: gslb.metadata.generation,
+        now,
+      }),
+    ),
     ...(gslb.metadata.generation === undefined ? {} : { observedGeneration: gslb.metadata.generation }),
   };
   const expiries = [
@@ -155,7 +157,9 @@ function keptConditions(
 ): readonly Condition[] | undefined {
   const hasGeo = policy === undefined || policy.strategy.type === "geoip";
   const mayReport = hosts.some(({ views }) =>
-    views.some((view) => peerHasGslb(view) !== undefined || (view.state !== "fresh" && view.state !== "empty")),
+    views.some(
+      (view) => peerHasGslb(view) !== undefined || (view.state !== "fresh" && view.state !== "empty"),
+    ),
   );
   const isKept = new Map([
     ["GeoReady", hasGeo],

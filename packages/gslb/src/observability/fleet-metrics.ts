@@ -3,7 +3,16 @@ import type { HeartbeatReport } from "../peers/peer-monitor-state.ts";
 import type { BalancerReadings, PeerReading } from "./metric-sources.ts";
 
 const convergenceBuckets = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60];
-const modes: readonly PeerReading["mode"][] = ["copy", "questions", "nothing"];
+const syncModes: Readonly<Record<PeerReading["mode"], string>> = {
+  copy: "transfer",
+  questions: "polling",
+  nothing: "none",
+};
+const extraLabels: Readonly<Record<string, readonly string[]>> = {
+  sync_mode: ["mode"],
+  mode: ["mode"],
+  state: ["state"],
+};
 const states: readonly HeartbeatReport["status"][] = ["alive", "suspect", "dead", "restarting", "unknown"];
 
 /** Registers fleet metrics that k8gb lacks, such as peer state and convergence time. */
@@ -32,8 +41,13 @@ export function registerFleetMetrics(registry: Registry, readings: BalancerReadi
     });
   };
   flag(
-    "meridian_operator_vouching",
+    "meridian_operator_responsive",
     "1 while the operator renews its lease on the DNS server; 0 once the lease has expired and this cluster's targets are withheld from peers.",
+    () => readings.isVouching,
+  );
+  flag(
+    "meridian_operator_vouching",
+    "Deprecated: use meridian_operator_responsive.",
     () => readings.isVouching,
   );
   flag(
@@ -74,7 +88,7 @@ function registerPeers(registry: Registry, readings: BalancerReadings): void {
     new Gauge({
       name: `meridian_peer_${name}`,
       help,
-      labelNames: ["zone", "geotag", ...(name === "mode" || name === "state" ? [name] : [])],
+      labelNames: ["zone", "geotag", ...(extraLabels[name] ?? [])],
       registers: [registry],
       collect() {
         this.reset();
@@ -103,9 +117,14 @@ function registerPeers(registry: Registry, readings: BalancerReadings): void {
     ({ serial }) => (serial === undefined ? [] : [[{}, serial]]),
   );
   gauge(
+    "sync_mode",
+    "1 for the way the peer's targets are read: transfer (zone transfers), polling (a query per host) or none (neither works).",
+    (peer) => Object.values(syncModes).map((mode) => [{ mode }, syncModes[peer.mode] === mode ? 1 : 0]),
+  );
+  gauge(
     "mode",
-    "1 for the way the peer's targets are read: copy (zone transfer), questions (a query per host) or nothing (neither works).",
-    (peer) => modes.map((mode) => [{ mode }, peer.mode === mode ? 1 : 0]),
+    "Deprecated: use meridian_peer_sync_mode. The modes are copy, questions and nothing.",
+    (peer) => Object.keys(syncModes).map((mode) => [{ mode }, peer.mode === mode ? 1 : 0]),
   );
   gauge(
     "state",

@@ -309,6 +309,9 @@ test("peer metrics show reachability, heartbeats and age, and a peer that never 
     [`meridian_peer_age_seconds{${us}}`]: 2,
     [`meridian_peer_age_seconds{${za}}`]: undefined,
     [`meridian_peer_view_serial{${us}}`]: 7,
+    [`meridian_peer_sync_mode{${us},mode="transfer"}`]: 1,
+    [`meridian_peer_sync_mode{${us},mode="polling"}`]: 0,
+    [`meridian_peer_sync_mode{${za},mode="none"}`]: 1,
     [`meridian_peer_mode{${us},mode="copy"}`]: 1,
     [`meridian_peer_mode{${us},mode="questions"}`]: 0,
     [`meridian_peer_state{${us},state="suspect"}`]: 1,
@@ -318,6 +321,7 @@ test("peer metrics show reachability, heartbeats and age, and a peer that never 
     [`meridian_peer_suspicions_total{${us}}`]: 5,
     [`meridian_peer_verdicts_total{${us}}`]: 3,
     [`meridian_peer_flapping{${us}}`]: 1,
+    meridian_operator_responsive: 1,
     meridian_operator_vouching: 1,
     'meridian_delegation_passes_total{zone="z.test",provider="Infoblox",outcome="failed"}': 1,
   };

@@ -1,4 +1,5 @@
 import type { Gauge, Registry } from "prom-client";
+import { isAlias } from "../decide/conditions/condition-types.ts";
 import type { ChangeCause } from "../decide/cluster-change.ts";
 import { gslbMetricValues, hostHealths } from "../decide/gslb-metric-values.ts";
 import type { HostPlan } from "../decide/host-plan.ts";
@@ -204,7 +205,7 @@ function addGslb(
   for (const [name, count] of values.endpoints)
     lines.add("k8gb_endpoint_status_num", [...gslbLabels, ["dns_name", name]], count);
   for (const { type, status, reason } of plan.status.conditions ?? []) {
-    if (status !== "False") continue;
+    if (status !== "False" || isAlias({ type })) continue;
     lines.add("meridian_gslb_false_conditions", [...gslbLabels, ["condition", type], ["reason", reason]], 1);
   }
   const strategy = plan.policy.policy?.strategy;

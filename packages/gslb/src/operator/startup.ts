@@ -42,9 +42,7 @@ export async function startUp(
   await syncCaches(runtime, parts, options);
   await Promise.all([loadKeys(runtime, parts, config), loadFleetState(runtime, parts)]);
   if (config.peerProof === "required" && parts.peers.key === undefined)
-    runtime.log.warn(
-      "MERIDIAN_PEER_PROOF=required has no effect until a Secret holds the key meridian-peers",
-    );
+    runtime.log.warn("MERIDIAN_PEER_AUTH=required has no effect until a Secret holds the key meridian-peers");
   await registerZonesAndHosts(runtime, parts, options);
   startRelaying(runtime, parts, options);
   parts.tasks.start("share restarts", (signal) => new RestartSharing(runtime.clock, parts).run(signal));

@@ -6,12 +6,12 @@ import type { SerialQuery, ViewCheck } from "./view-transfer-client.ts";
 
 const notAuthenticated: ViewCheck = {
   kind: "unreachable",
-  verdict: "not authenticated with the TSIG key meridian-peers, and MERIDIAN_PEER_PROOF=required",
+  verdict: "not authenticated with the TSIG key meridian-peers, and MERIDIAN_PEER_AUTH=required",
 };
 
 const diedDuringCheck: ViewCheck = { kind: "unreachable", verdict: "no response to heartbeats" };
 
-/** Checks the serial of a peer's view, one check at a time, and enforces `MERIDIAN_PEER_PROOF`. */
+/** Checks the serial of a peer's view, one check at a time, and enforces `MERIDIAN_PEER_AUTH`. */
 export class SerialChecker {
   readonly #context: SessionContext;
   #isChecking = false;

@@ -109,7 +109,7 @@ export interface GslbServer {
  * - `Healthy`: the local Services behind the hosts are healthy.
  * - `HealthChecksPassing` (only with an active check): every address is checked, and none fails.
  * - `PeersReachable`: every peer answers queries for the hosts.
- * - `PeersCarry`: every peer that reports its hosts has a Gslb for these hosts too.
+ * - `PeersHaveGslb`: every peer that reports its hosts has a Gslb for these hosts too. `PeersCarry` is its deprecated name.
  * - `GeoReady` (`geoip` only): the DNS server has location data.
  * - `StrategyEffective` (added when it first becomes False): the strategy does not degrade to plain round robin.
  * - `PoliciesAgree` (added when it first becomes False): peers that publish a policy for the hosts have this one.
@@ -123,6 +123,7 @@ export type GslbConditionType =
   | "Healthy"
   | "HealthChecksPassing"
   | "PeersReachable"
+  | "PeersHaveGslb"
   | "PeersCarry"
   | "GeoReady"
   | "StrategyEffective"

@@ -1,6 +1,7 @@
 import type { EventNote } from "@meridian/controller";
 import { controllerOf, findCondition, type Condition, type KubeObject } from "@meridian/kube";
 import { clusterChanges } from "../decide/cluster-change.ts";
+import { isAlias } from "../decide/conditions/condition-types.ts";
 import { canonicalName } from "../decide/dns-name.ts";
 import type { GslbPlan } from "../decide/plan-gslb.ts";
 
@@ -29,6 +30,7 @@ export function conditionEvents(
 ): readonly EventNote[] {
   const notes: EventNote[] = [];
   for (const condition of after.conditions ?? []) {
+    if (isAlias(condition)) continue;
     const old = findCondition(before?.conditions, condition.type);
     const isSame =
       old?.status === condition.status &&

@@ -245,7 +245,7 @@ test("matches contexts to clusters, and names to wildcard hosts", async (t) => {
       { clusters, [Symbol.asyncDispose]: async () => {} },
       {
         host,
-        query: async (server) => [{ type: "A", said: `from ${server?.address}`, addresses: [] }],
+        query: async (server) => [{ type: "A", outcome: `from ${server?.address}`, addresses: [] }],
       },
     );
     return explanationText(await fleet.complete(report), { now: fleet.now, verbose: false }).join("\n");

@@ -112,7 +112,15 @@ async function servedAnswer(
   query: ClusterQuery,
 ): Promise<ServedAnswer> {
   const { outcome, timedOut, addresses, server } = await queryCluster(dnsClient, endpoint, query);
-  return { type: query.type, said: outcome, timedOut, addresses, client: query.clientAddress, server };
+  return {
+    type: query.type,
+    outcome,
+    said: outcome,
+    timedOut,
+    addresses,
+    client: query.clientAddress,
+    server,
+  };
 }
 
 function exitCode({ clusters, knownHosts }: HostReport, isPlayground: boolean): number {

@@ -63,8 +63,8 @@ const us: ClusterSection = {
     warnings: [],
   },
   answers: [
-    { type: "A", said: "data", addresses: ["192.0.2.1"] },
-    { type: "AAAA", said: "no records", addresses: [] },
+    { type: "A", outcome: "data", addresses: ["192.0.2.1"] },
+    { type: "AAAA", outcome: "no records", addresses: [] },
   ],
 };
 
@@ -72,7 +72,7 @@ const za: ClusterSection = {
   name: "za",
   geoTag: "za",
   unreachable: "connection refused",
-  answers: [{ type: "A", said: "no answer (no reply in 2000 ms)", addresses: [] }],
+  answers: [{ type: "A", outcome: "no answer (no reply in 2000 ms)", addresses: [] }],
 };
 
 const verboseText = (host: string, clusters: readonly ClusterSection[]): readonly string[] =>
@@ -228,7 +228,7 @@ test("a host without a healthy cluster shows NXDOMAIN, and names each peer's rec
     decision: { picked: [], targets: { A: [], AAAA: [] }, reasons: [], held: false, at: at(1) },
     peers: [{ geoTag: "eu", servers: [], views: [view] }],
   });
-  const text = textOf({ ...cluster, answers: [{ type: "A", said: "no such name", addresses: [] }] });
+  const text = textOf({ ...cluster, answers: [{ type: "A", outcome: "no such name", addresses: [] }] });
   assert.match(text, /answer +A NXDOMAIN\n +decision +no healthy cluster \(1\.0 s ago\)/);
   assert.match(text, /peer eu +empty: no addresses \(0 A records from /);
 });

@@ -79,13 +79,13 @@ function clusterRows(
   }: ClusterSection,
   now: number,
 ): readonly Row[] {
-  const rows = answers.map(({ client, type, addresses, said, server, timedOut }): Row => {
-    // `said` is part of the JSON output, so it keeps its wording.
-    const outcome = said === noSuchName ? "NXDOMAIN" : said;
+  const rows = answers.map(({ client, type, addresses, outcome, server, timedOut }): Row => {
+    // `outcome` is part of the JSON output, so it keeps its wording.
+    const text = outcome === noSuchName ? "NXDOMAIN" : outcome;
     const from = timedOut ? ` from ${server}` : "";
     return [
       client === undefined ? "answer" : `for ${client}`,
-      `${type} ${addresses.join(" ") || outcome}${from}`,
+      `${type} ${addresses.join(" ") || text}${from}`,
     ];
   });
   if (stale !== undefined) rows.unshift(["stale", stale]);

@@ -12,7 +12,9 @@ import { stateWithRemedy } from "./status-text.ts";
 export interface ServedAnswer {
   readonly type: "A" | "AAAA";
   /** `data`, or why there are no addresses. */
-  readonly said: string;
+  readonly outcome: string;
+  /** @deprecated Use `outcome`. */
+  readonly said?: string;
   /** Set if the server sent no valid response in time. */
   readonly timedOut?: true | undefined;
   readonly addresses: readonly string[];

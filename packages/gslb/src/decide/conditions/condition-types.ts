@@ -24,6 +24,25 @@ export function withConditions(
   return result;
 }
 
+/**
+ * Repeats the deprecated `PeersCarry` as `PeersHaveGslb`. It is derived, so that both change in one write, and a value that
+ * went stale during a rollback is replaced. Events, metrics and diagnostics skip it, so that they report a fault once.
+ */
+export function withAliases(conditions: readonly Condition[]): readonly Condition[] {
+  return conditions.flatMap((condition) => {
+    if (condition.type !== "PeersCarry") return isAlias(condition) ? [] : condition;
+    const isTrue = condition.status === "True";
+    return [
+      { ...condition, type: "PeersHaveGslb", reason: isTrue ? "PeersHaveGslb" : "PeerLacksGslb" },
+      condition,
+    ];
+  });
+}
+
+export function isAlias({ type }: Pick<Condition, "type">): boolean {
+  return type === "PeersHaveGslb";
+}
+
 /** Messages are truncated: a list of thousands of hosts is unreadable, and Events have a size limit. */
 const messageLengthMax = 900;
 
@@ -42,7 +61,7 @@ export function outcome(
 }
 
 /** Reasons that only follow from another condition. */
-const secondaryReasons = ["NothingToPublish", "NotAccepted"];
+const secondaryReasons = ["NothingToPublish", "NotAccepted", "PeerLacksGslb"];
 
 export function needsAttention({ status, reason }: Pick<Condition, "status" | "reason">): boolean {
   return (status === "False" && !secondaryReasons.includes(reason)) || reason === "AcceptedWithWarnings";

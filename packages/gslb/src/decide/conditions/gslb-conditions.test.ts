@@ -4,6 +4,8 @@ import { findCondition } from "@meridian/kube";
 import { host, conditionSummary, now, plan, view, type Given } from "../../testdata/gslb-plans.ts";
 import type { PeerView } from "../peer-view.ts";
 import type { GslbPlan } from "../plan-gslb.ts";
+import { conditionEvents } from "../../status/gslb-events.ts";
+import { needsAttention } from "./condition-types.ts";
 
 test("conditions name what is missing: the Service, the address or an accepted host", () => {
   const messageOf = (result: GslbPlan, type: string): string =>
@@ -63,6 +65,27 @@ test("peers without a matching Gslb are reported only after a grace period", () 
   );
   const all = views.map((each) => ({ ...each, carried: true }));
   assert.deepEqual(carried({ madeAtMs: now, views: all }), ["PeersCarry", undefined]);
+});
+
+test("PeersHaveGslb follows PeersCarry, whichever field the view has, and adds no event or warning", () => {
+  const peer = view("us", "fresh", "198.51.100.1");
+  const both = (result: ReturnType<typeof plan>): readonly string[] =>
+    ["PeersHaveGslb", "PeersCarry"].map((type) => conditionSummary(result, type));
+  const views = [{ ...peer, hasGslb: false }];
+  const missing = plan({ views });
+  const { status } = missing;
+  assert.deepEqual(both(missing), ["False PeerLacksGslb", "False HostNotCarried"]);
+  assert.deepEqual(plan({ views: [{ ...peer, carried: false }] }).status, status);
+  assert.deepEqual(plan({ views, status }).status, status, "no further write is needed");
+  const fixed = plan({ views: [{ ...peer, hasGslb: true }], status });
+  assert.deepEqual(both(fixed), ["True PeersHaveGslb", "True PeersCarry"]);
+  assert.deepEqual(both(plan({ views: [peer], status })), ["absent", "absent"]);
+  const reported = [
+    conditionEvents(undefined, status),
+    conditionEvents(status, fixed.status),
+    status.conditions!.filter(needsAttention),
+  ].map((notes) => notes.map(({ reason }) => reason));
+  assert.deepEqual(reported, [["HostNotCarried"], ["PeersCarry"], ["HostNotCarried"]]);
 });
 
 test("PeersCarry is removed when no peer reports its hosts, or there are no peers", () => {

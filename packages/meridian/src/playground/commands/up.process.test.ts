@@ -166,8 +166,13 @@ describe("a running fleet", () => {
     ]);
     assert.equal(explained.code, 0, explained.printed);
     const { clusters } = JSON.parse(explained.printed) as {
-      clusters: { explanation: { decision: { picked: string[] } } }[];
+      clusters: {
+        explanation: { decision: { picked: string[] } };
+        answers: { outcome: string; said: string }[];
+      }[];
     };
+    const { outcome, said } = clusters[0]!.answers[0]!;
+    assert.deepEqual([outcome, said], ["data", "data"]);
     assert.deepEqual(
       clusters.map(({ explanation }) => explanation.decision.picked),
       [["eu"], ["eu"], ["eu"]],
