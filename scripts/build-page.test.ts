@@ -6,7 +6,7 @@ import path from "node:path";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
-import { buildPage } from "./build-page.ts";
+import { buildPages } from "./build-page.ts";
 
 const root = path.resolve(path.dirname(fileURLToPath(import.meta.url)), "../..");
 const site = path.join(root, "packages/console/dist/site");
@@ -32,7 +32,7 @@ test("the page build is reproducible, and is skipped if nothing changed", async 
 
   const folder = await mkdtemp(path.join(tmpdir(), "meridian-page-"));
   try {
-    await buildPage(folder);
+    await buildPages(folder);
     assert.deepEqual(await contentOf(folder), await contentOf(site));
   } finally {
     await rm(folder, { recursive: true, force: true });

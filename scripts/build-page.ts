@@ -1,14 +1,16 @@
 import { createHash } from "node:crypto";
-import { readFile, readdir, writeFile } from "node:fs/promises";
+import { readFile, readdir, rm, writeFile } from "node:fs/promises";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
 
 /**
- * Builds the console's page with Vite into `packages/console/dist/site`, unless it is up to date. The build is
- * reproducible.
+ * Builds the pages of the console and the lab with Vite into `packages/console/dist/site`, unless they are up to date.
+ * The build is reproducible.
  */
 const root = path.resolve(path.dirname(fileURLToPath(import.meta.url)), "../..");
-const source = path.join(root, "packages/console/src");
+const pages = ["packages/lab/src/page/index.html", "packages/console/src/page/console.html"];
+/** The folders whose code the pages can import. */
+const sources = ["console/src", "lab/src", "web/src", "gslb/diagnosis"];
 const site = path.join(root, "packages/console/dist/site");
 /** Records the digests of the inputs and the output of the last build. */
 const stampFile = path.join(root, "packages/console/dist/site.sha256");
@@ -16,20 +18,27 @@ const stampFile = path.join(root, "packages/console/dist/site.sha256");
 /** Lists the bundled modules, so that `build-package.ts` can collect their licenses. */
 const modulesFile = path.join(root, "packages/console/dist/site.modules");
 
-/** Builds the page into `outDir`, which is emptied first. Returns the paths of the bundled modules. */
-export async function buildPage(outDir: string): Promise<string[]> {
+/** Builds the pages into `outDir`, which is emptied first. Returns the paths of the bundled modules. */
+export async function buildPages(outDir: string): Promise<string[]> {
+  await rm(outDir, { recursive: true, force: true });
+  const modules: string[] = [];
+  for (const page of pages) modules.push(...(await buildPage(path.join(root, page), outDir)));
+  return modules;
+}
+
+async function buildPage(input: string, outDir: string): Promise<string[]> {
   // Loaded lazily, because loading Vite takes longer than the up-to-date check.
   const { build } = await import("vite");
   const result = await build({
     configFile: false,
-    root: path.join(source, "page"),
+    root: path.dirname(input),
     base: "./",
     mode: "production",
     logLevel: "warn",
     envDir: false,
     build: {
       outDir,
-      emptyOutDir: true,
+      emptyOutDir: false,
       target: "es2022",
       // The page's Content Security Policy forbids inline content.
       assetsInlineLimit: 0,
@@ -38,7 +47,7 @@ export async function buildPage(outDir: string): Promise<string[]> {
       rolldownOptions: {
         // The libraries' "use client" directives matter only to server rendering.
         checks: { moduleLevelDirective: false },
-        input: ["index.html", "console.html"].map((file) => path.join(source, "page", file)),
+        input,
       },
     },
   });
@@ -68,15 +77,17 @@ async function stamp(): Promise<string> {
     .update(await readFile(fileURLToPath(import.meta.url)))
     .update(await readFile(path.join(root, "package-lock.json")))
     .digest("hex");
-  const inputs = await digestOf(source, (file) => !file.endsWith(".test.ts"));
-  const shared = await digestOf(path.join(root, "packages/gslb/diagnosis"));
-  return `${builder} ${inputs} ${shared} ${await digestOf(site)}\n`;
+  const isInput = (file: string): boolean => !file.endsWith(".test.ts");
+  const inputs = await Promise.all(
+    sources.map((folder) => digestOf(path.join(root, "packages", folder), isInput)),
+  );
+  return `${builder} ${inputs.join(" ")} ${await digestOf(site)}\n`;
 }
 
 async function main(): Promise<void> {
   const before = await stamp();
   if (before === (await readFile(stampFile, "utf8").catch(() => ""))) return;
-  const modules = await buildPage(site);
+  const modules = await buildPages(site);
   await writeFile(modulesFile, modules.map((id) => path.relative(root, id.replace("\0", ""))).join("\n"));
   await writeFile(stampFile, await stamp());
 }

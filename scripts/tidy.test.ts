@@ -26,7 +26,9 @@ const levels: Record<string, readonly string[]> = {
   apiserver: ["kube", "runtime"],
   controller: ["kube", "runtime"],
   gslb: ["controller", "dns", "kube", "runtime"],
-  console: ["gslb", "controller", "kube", "runtime"],
+  web: ["runtime"],
+  lab: ["web", "controller", "kube", "runtime"],
+  console: ["lab", "web", "gslb", "runtime"],
   meridian: ["console", "gslb", "apiserver", "controller", "dns", "kube", "runtime"],
 };
 
@@ -196,35 +198,43 @@ test("the DNS package's other entry points do not load the DNS service", () => {
   assert.deepEqual(wrong, []);
 });
 
-test("the console's page imports no server code: only its own files, its libraries and the shared protocol", () => {
-  const agreed = [
-    ...["lab-state", "lab-commands", "console-protocol"].map((name) => `packages/console/src/${name}.ts`),
+/** The modules outside its folder that each package's page may import. They hold no server code. */
+const pageImports: Record<string, readonly string[]> = {
+  web: [],
+  lab: ["packages/lab/src/lab-state.ts", "packages/lab/src/lab-commands.ts", "@meridian/web/internal/page"],
+  console: [
+    "packages/console/src/console-protocol.ts",
     "@meridian/gslb/diagnosis",
     "@meridian/gslb/internal",
-  ];
-  const libraries = /^(?:react|react-dom\/client|d3-shape|@tanstack\/react-(?:table|virtual))$/;
-  const page = "packages/console/src/page/";
-  const wrong: string[] = [];
-  for (const file of sources.filter((source) => source.startsWith("packages/console/src/"))) {
-    const inPage = file.startsWith(page);
-    if (!inPage && !agreed.includes(file)) continue;
-    for (const target of importsOf(file)) {
-      const imported = target.startsWith(".") ? path.posix.join(path.posix.dirname(file), target) : target;
-      const fits =
-        agreed.includes(imported) ||
-        (inPage && (imported.startsWith(page) || libraries.test(imported))) ||
-        (inPage && file.endsWith(".test.ts") && imported.startsWith("node:"));
-      if (!fits) wrong.push(`${file} imports ${target}`);
+    "@meridian/web/internal/page",
+  ],
+};
+
+for (const [name, agreed] of Object.entries(pageImports))
+  test(`the page of packages/${name} imports no server code: only its own files, its libraries and the shared protocol`, () => {
+    const libraries = /^(?:react|react-dom\/client|d3-shape|@tanstack\/react-(?:table|virtual))$/;
+    const page = `packages/${name}/src/page/`;
+    const wrong: string[] = [];
+    for (const file of sources.filter((source) => source.startsWith(`packages/${name}/src/`))) {
+      const inPage = file.startsWith(page);
+      if (!inPage && !agreed.includes(file)) continue;
+      for (const target of importsOf(file)) {
+        const imported = target.startsWith(".") ? path.posix.join(path.posix.dirname(file), target) : target;
+        const fits =
+          agreed.includes(imported) ||
+          (inPage && (imported.startsWith(page) || libraries.test(imported))) ||
+          (inPage && file.endsWith(".test.ts") && imported.startsWith("node:"));
+        if (!fits) wrong.push(`${file} imports ${target}`);
+      }
     }
-  }
-  const server = sources.filter(
-    (file) =>
-      file.startsWith("packages/console/src/") &&
-      !file.startsWith(page) &&
-      importsOf(file).some((target) => /^\.\.?\/(?:.*\/)?page\//.test(target)),
-  );
-  assert.deepEqual([...wrong, ...server], []);
-});
+    const server = sources.filter(
+      (file) =>
+        file.startsWith(`packages/${name}/src/`) &&
+        !file.startsWith(page) &&
+        importsOf(file).some((target) => /^\.\.?\/(?:.*\/)?page\//.test(target)),
+    );
+    assert.deepEqual([...wrong, ...server], []);
+  });
 
 test("only the command, the DNS worker threads and the DNS service import the Node.js runtime", () => {
   const wrong = sources.filter(

@@ -1,6 +1,6 @@
+import { Fields } from "@meridian/web/internal";
 import type { ConsoleBackend } from "../console-backend.ts";
 import type { ConsoleRoutes, DrainScope, Fault } from "../console-protocol.ts";
-import { Fields } from "./request-body.ts";
 
 type Actions = {
   readonly [Route in keyof ConsoleRoutes & `POST ${string}`]?: (

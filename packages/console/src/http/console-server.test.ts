@@ -3,10 +3,10 @@ import { test } from "node:test";
 import type { DrainPreview, FailbackPreview, Fleet, HostDetail } from "@meridian/gslb/diagnosis";
 import type { HttpResponse } from "@meridian/runtime";
 import { Simulation } from "@meridian/runtime/sim";
+import { respondText } from "@meridian/web/internal";
 import type { ConsoleBackend } from "../console-backend.ts";
 import type { Fault, FleetUpdate } from "../console-protocol.ts";
 import { startConsoleServer } from "./console-server.ts";
-import { respondText } from "./respond-text.ts";
 
 const [encoder, decoder] = [new TextEncoder(), new TextDecoder()];
 const done = { done: true, messages: [], warnings: [] };

@@ -5,16 +5,21 @@ import {
   type HttpResponse,
   type Runtime,
 } from "@meridian/runtime";
+import {
+  checkCommand,
+  checkSameOrigin,
+  jsonBody,
+  respondJson,
+  respondText,
+  secureHandler,
+  servePageFile,
+  StateStreams,
+  type PageFiles,
+} from "@meridian/web/internal";
 import type { ConsoleBackend } from "../console-backend.ts";
 import type { ConsoleError, ConsoleRoutes } from "../console-protocol.ts";
 import { consoleActions } from "./console-actions.ts";
 import { FleetUpdates } from "./fleet-updates.ts";
-import { servePageFile, type PageFiles } from "./page-files.ts";
-import { jsonBody } from "./request-body.ts";
-import { checkCommand, checkSameOrigin } from "./request-checks.ts";
-import { respondJson, respondText } from "./respond-text.ts";
-import { secureHandler } from "./secure-handler.ts";
-import { StateStreams } from "./state-stream.ts";
 
 /** The maximum size of a request body, to pass to `serveHttp`. */
 export const consoleBodyBytesMax: number = 64 * 1024;

@@ -1,7 +1,7 @@
 import type { Fleet, FleetChange, HostRow } from "@meridian/gslb/diagnosis";
 import type { Runtime } from "@meridian/runtime";
+import type { StateEvent, StateSource } from "@meridian/web/internal";
 import type { Fault, FleetUpdate } from "../console-protocol.ts";
-import type { StateEvent, StateSource } from "./state-stream.ts";
 
 /** The limit on remembered removals. Beyond it they are cleared, and older readers get the whole state. */
 const tombstonesMax = 10_000;

@@ -1,0 +1,118 @@
+import type { FleetDrain, HostDetail } from "@meridian/gslb/diagnosis";
+import type { ReactNode } from "react";
+import type { Fault } from "../../console-protocol.ts";
+import { DrainButton } from "../actions/drain-button.tsx";
+import { FailbackPanel } from "../actions/failback.tsx";
+import { Playground } from "../actions/playground.tsx";
+import { useLive } from "../data/api.ts";
+import { ShareBar } from "../fleet/share-bar.tsx";
+import { ErrorNotice, Panel, RowHeader, Table } from "../panel.tsx";
+import { Problems } from "../problems.tsx";
+import { dataLabels, hostLabels, roleLabels, Sign, Status } from "../status.tsx";
+import { Chains } from "./chain.tsx";
+import { QueryBox } from "./query-box.tsx";
+import { Events } from "./timeline.tsx";
+
+export interface HostViewProps {
+  readonly name: string;
+  readonly drains: readonly FleetDrain[];
+  readonly faults: readonly Fault[] | undefined;
+  readonly revision: number;
+}
+
+/** One host: its answer and the reason, then how each cluster arrives at it. */
+export function HostView({ drains, faults, name, revision }: HostViewProps): ReactNode {
+  const { data: detail, error } = useLive("GET api/host", { name }, revision);
+  if (detail?.row === undefined) {
+    return (
+      <>
+        <h1>{name}</h1>
+        <ErrorNotice>{error ?? detail?.answer}</ErrorNotice>
+        <p>{(error ?? detail) ? <a href="#/hosts">Search all hosts</a> : "Loading…"}</p>
+      </>
+    );
+  }
+  const { answer, clusters, host, problems, reason, row } = detail;
+  const [tone, state] = hostLabels[row.state];
+  return (
+    <>
+      <ErrorNotice>{error && `This page is stale. ${error}`}</ErrorNotice>
+      <div className="verdict signed" data-tone={tone}>
+        <Sign of={[tone, state]} />
+        <div aria-live="polite">
+          <h1>{answer}</h1>
+          {reason !== "" && <p className="lead">Reason: {reason}</p>}
+          <p className="note">
+            {[
+              state,
+              row.strategy && `${row.strategy} strategy`,
+              row.stale && "stale: no cluster with current data has this host",
+            ]
+              .filter(Boolean)
+              .join(" · ")}
+          </p>
+        </div>
+      </div>
+      <div className="columns">
+        <div>
+          {row.delays !== undefined && <FailbackPanel host={host} delays={row.delays} />}
+          <Traffic {...detail} drains={drains} />
+          {problems.length > 0 && (
+            <Panel title="Problems">
+              <Problems problems={problems.map(({ hosts: _thisHost, ...problem }) => problem)} />
+            </Panel>
+          )}
+        </div>
+        <div>
+          <QueryBox host={name} />
+          {faults !== undefined && (
+            <Playground faults={faults} clusters={clusters.map(({ cluster }) => cluster)} hosts={[host]} />
+          )}
+        </div>
+      </div>
+      <Chains {...detail} />
+      <Events {...detail.timeline} />
+    </>
+  );
+}
+
+function Traffic(props: HostDetail & Pick<HostViewProps, "drains">): ReactNode {
+  const { clusters, drains, host, row } = props;
+  return (
+    <Panel title="Where traffic goes">
+      <Table label="Share of answers" columns={["Cluster", "Share of answers", "Role", "Action"]}>
+        {clusters.map(({ cluster, role, state }) => {
+          // The role does not show this: a drained cluster can be unhealthy, or serving as the last resort.
+          const drain = drains.find(
+            (each) => each.cluster === cluster && (each.hosts?.includes(host) ?? true),
+          );
+          return (
+            <tr key={cluster}>
+              <RowHeader>{cluster}</RowHeader>
+              <td>
+                <ShareBar share={row?.shares[cluster] ?? 0} />
+              </td>
+              <td className="statuses">
+                <Status of={roleLabels[role]} />{" "}
+                {drain && role !== "drained" && <Status of={roleLabels.drained} />}{" "}
+                {state === "stale" && <Status of={dataLabels.stale} />}
+              </td>
+              <td>
+                {drain === undefined ? (
+                  role !== "absent" && <DrainButton action="drain" cluster={cluster} hosts={[host]} />
+                ) : (
+                  <DrainButton action="undrain" cluster={cluster} hosts={drain.hosts && [host]} />
+                )}
+              </td>
+            </tr>
+          );
+        })}
+      </Table>
+      {row?.strategy.startsWith("geoip") && (
+        <p className="note">
+          These shares ignore where clients are. Query with a subnet to see a client's answer.
+        </p>
+      )}
+    </Panel>
+  );
+}
