@@ -200,30 +200,19 @@ test("the old view is withdrawn while the API server does not respond, and peers
   assert.equal(fixture.authority.zone(origin)?.ready, true);
   await fixture.settle();
   assert.deepEqual([fixture.authority.zone(origin)?.ready, fixture.notified.length], [false, 2]);
+  fixture.view.withhold(true);
+  fixture.view.withhold(false);
+  assert.equal(fixture.authority.zone(origin)?.ready, false);
 });
 
-test("a lagging replica serves its view again after a slow write shows that it is behind", async () => {
-  const simulation = new Simulation({ seed: 1 });
-  const server = new FakeObjects();
-  const one = open(server, simulation, "10.0.0.1");
-  await one.publish("192.0.2.1", "192.0.2.2");
-  // A new order changes the served serial but not the digest, so the next publication has to consult the store.
-  await one.publish("192.0.2.2", "192.0.2.1");
-  await open(server, simulation, "10.0.0.2").publish("192.0.2.3");
-  // A write for another zone makes the store read the newer entry.
-  const { signal } = new AbortController();
-  await one.store.claim("other.example.com", { digest: "0", last: undefined, now: 0, signal });
-  const kinds: string[] = [];
-  const claim = one.store.claim.bind(one.store);
-  one.store.claim = async (...args) => {
-    await new Promise<void>((resolve) => simulation.schedule(simulation.nowMs + 2_000, resolve));
-    const claimed = await claim(...args);
-    kinds.push(claimed.kind);
-    return claimed;
-  };
-  one.view.touch();
-  await one.settle(5_000);
-  assert.deepEqual([kinds, one.authority.zone(origin)?.ready], [["behind"], true]);
+test("another order of the addresses does not use up the serial of the next change", async () => {
+  const fixture = open();
+  await fixture.publish("192.0.2.1", "192.0.2.2");
+  const serial = fixture.view.serial!;
+  await fixture.publish("192.0.2.2", "192.0.2.1");
+  assert.equal(fixture.view.serial, serial);
+  await fixture.publish("192.0.2.3");
+  assert.deepEqual([fixture.view.serial! > serial, contentOf(fixture)], [true, ["192.0.2.3"]]);
 });
 
 test("a replacement operator continues with the stored serial", async () => {

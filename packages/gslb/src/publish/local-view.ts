@@ -106,7 +106,7 @@ export class LocalView {
   /** Stops or resumes serving the view. It is withheld while the watchdog has expired. */
   withhold(isWithheld: boolean): void {
     this.#isWithheld = isWithheld;
-    this.#zone?.setReady(!isWithheld);
+    this.#zone?.setReady(!isWithheld && this.#staleNotify === undefined);
   }
 
   close(): void {
@@ -156,14 +156,15 @@ export class LocalView {
     } finally {
       if (serial === undefined) this.#pending = new Map([...changes, ...this.#pending]);
     }
-    // This replica lags, but its content is unchanged, so a view that a slow write withdrew can be served again.
-    if (serial === undefined) return this.#zone?.setReady(!this.#isWithheld);
+    if (serial === undefined) return;
     const before = this.#zone?.serial;
     const zone = (this.#zone ??= this.#newZone(serial));
     if (before === undefined) {
       zone.load(changes, serial);
       this.#options.authority.setZone(zone);
-    } else zone.replace(changes, { serial });
+    }
+    // The same serial means the same records. Another order of them would make the zone increment its serial.
+    else if (before !== serial) zone.replace(changes, { serial });
     zone.setReady(!this.#isWithheld);
     if (before !== serial) this.#notifyPeers();
   }
