@@ -1,6 +1,6 @@
 import { hasTargets, type FamilyTargets } from "../src/decide/address-family.ts";
 import type { ExplainedPeer } from "../src/decide/explanation.ts";
-import { fallbackNames } from "../src/decide/strategy.ts";
+import { fallbackNames } from "../src/policy/when-all-down.ts";
 import { counted, listed } from "../src/text/phrases.ts";
 import type { ChainStep, PublishedExplanation } from "./fleet-model.ts";
 

@@ -1,6 +1,6 @@
 import { hasTargets, noTargets, type FamilyTargets } from "../src/decide/address-family.ts";
-import { strategyKind } from "../src/decide/policy/strategy-table.ts";
 import { fallbackText, type Reason, type ReasonRule } from "../src/decide/strategy.ts";
+import { strategyKind } from "../src/policy/strategy-table.ts";
 import { groupBy } from "../src/text/group-by.ts";
 import { listed, listedAre } from "../src/text/phrases.ts";
 import type { AnswerGroup, HostDetail, PublishedExplanation } from "./fleet-model.ts";

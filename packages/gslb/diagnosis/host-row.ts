@@ -1,9 +1,9 @@
 import { hasTargets, noTargets } from "../src/decide/address-family.ts";
 import { idleRole } from "../src/decide/cluster-role.ts";
 import { nxdomainClusters } from "../src/decide/difference.ts";
-import type { PublishedPolicy } from "../src/decide/policy/published-policy.ts";
-import { parametersOf } from "../src/decide/policy/strategy-table.ts";
 import type { Reason } from "../src/decide/strategy.ts";
+import type { PublishedPolicy } from "../src/policy/published-policy.ts";
+import { parametersOf } from "../src/policy/strategy-table.ts";
 import { listed, listedAre } from "../src/text/phrases.ts";
 import { isMinReadyCause } from "../src/text/stored-messages.ts";
 import type { ClusterFacts } from "./cluster-facts.ts";

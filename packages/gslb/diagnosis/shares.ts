@@ -1,6 +1,6 @@
 import { addressFamilies, hasTargets, type FamilyTargets } from "../src/decide/address-family.ts";
-import { parametersOf } from "../src/decide/policy/strategy-table.ts";
 import { weightGroups, weightLabels, type WeightGroup } from "../src/decide/weight-labels.ts";
+import { parametersOf } from "../src/policy/strategy-table.ts";
 import type { HostRow } from "./fleet-model.ts";
 import type { Picks } from "./host-answers.ts";
 import type { LocalHost } from "./local-hosts.ts";

@@ -31,7 +31,8 @@ export { viewTransferServer } from "./publish/view-transfer-server.ts";
 export { drainConfigMap, drainLabel, isDrainConfigMap, parseDrain } from "./reports/drain-object.ts";
 export type { DrainSpec, ParsedDrain } from "./reports/drain-object.ts";
 export { failbackConfigMap, failbackLabel, localFailbacks } from "./reports/failback-object.ts";
-export type { FailbackRequest, FailbackSpec, LocalFailback } from "./reports/failback-object.ts";
+export type { FailbackRequest } from "./protocol/cluster-report.ts";
+export type { FailbackSpec, LocalFailback } from "./reports/failback-object.ts";
 export { ignoredDrainText } from "./fleet/drain-events.ts";
 export { localDrains } from "./fleet/local-drains.ts";
 export type { DrainContext, LocalDrain } from "./fleet/local-drains.ts";
@@ -49,7 +50,7 @@ export type { Unreadable } from "./resources/json-shape.ts";
 export { parseFleetState } from "./fleet/fleet-state-object.ts";
 export type { StoredFleetState, StoredMembership } from "./fleet/fleet-state-object.ts";
 export type { FleetReports, PeerReport } from "./reports/peer-reports.ts";
-export type { ClusterReport, LegacyOutage, ReportedDrain, ReportedOutage } from "./reports/cluster-report.ts";
+export type { ClusterReport, LegacyOutage, ReportedDrain, ReportedOutage } from "./protocol/cluster-report.ts";
 export { FleetReader, readFleet } from "../diagnosis/reader/fleet-reader.ts";
 export type {
   FleetReaderOptions,

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Challenge } from "../decide/acme-challenge.ts";
-import { metadataName, publishedHost } from "../decide/published-host.ts";
+import { metadataName, publishedHost } from "../protocol/published-host.ts";
 import { challengeLabel, challengesIn, challengeText } from "./challenge-metadata.ts";
 
 const name = "_acme-challenge.app.z.example";

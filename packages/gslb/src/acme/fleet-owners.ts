@@ -1,8 +1,8 @@
 import { parseObjectKey } from "@meridian/kube";
 import type { HostOwners } from "../decide/acme-challenge.ts";
 import { zoneOf } from "../decide/dns-name.ts";
-import { publishedNamespace } from "../decide/published-host.ts";
 import type { Peers } from "../peers/peers.ts";
+import { publishedNamespace } from "../protocol/published-host.ts";
 import type { HostClaims } from "../reconcile/host-claims.ts";
 import type { PeerOnlyHosts } from "../reconcile/peer-only-hosts.ts";
 

@@ -6,7 +6,7 @@ import {
   type ChallengeSnapshot,
 } from "../decide/acme-challenge.ts";
 import { nameLengthMax } from "../decide/dns-name.ts";
-import { metadataName } from "../decide/published-host.ts";
+import { metadataName } from "../protocol/published-host.ts";
 import type { RecordIndex } from "../publish/record-index.ts";
 import { challengeLabel, challengeText } from "./challenge-metadata.ts";
 import { SurroundingRecords } from "./surrounding-records.ts";

@@ -3,13 +3,13 @@ import type { Endpoint } from "@meridian/runtime";
 import type { ClusterCache } from "../cache/cluster-cache.ts";
 import type { OperatorConfig } from "../config/operator-config.ts";
 import { nameLengthMax } from "../decide/dns-name.ts";
-import { liveName } from "../decide/published-host.ts";
 import { nameServerName } from "../decide/zone-names.ts";
 import { addressesOf } from "../delegation/discovery/dns-server-entries.ts";
 import type { EdgeServers } from "../delegation/discovery/edge-servers.ts";
 import type { ServedZones } from "../delegation/served-zones.ts";
 import { peerServers } from "../peers/peer-servers.ts";
 import type { Peers } from "../peers/peers.ts";
+import { liveName } from "../protocol/published-host.ts";
 import { digestLabel, parseDigestNode } from "./digest-records.ts";
 import type { Fetched } from "./zone-agreement.ts";
 

@@ -1,4 +1,4 @@
-import { stringsOf } from "../decide/published-host.ts";
+import { stringsOf } from "../protocol/txt-data.ts";
 import type { HostAnswer } from "./host-answer.ts";
 
 /** Tells the clusters of a fleet apart, even if two have the same geo tag. */

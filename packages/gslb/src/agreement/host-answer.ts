@@ -1,9 +1,9 @@
 import type { DecisionRecord } from "../decide/decision-record.ts";
 import type { Difference } from "../decide/difference.ts";
-import { publishedPolicyText } from "../decide/policy/policy-text.ts";
-import type { PublishedPolicy } from "../decide/policy/published-policy.ts";
 import { answeredClusters, type Decision } from "../decide/strategy.ts";
 import { textHash } from "../decide/text-hash.ts";
+import type { PublishedPolicy } from "../policy/published-policy.ts";
+import { publishedPolicyText } from "../protocol/policy-text.ts";
 
 /** What a cluster answers for a host, with the inputs that can explain a difference. Geo tags are lowercase and sorted. */
 export interface HostAnswer {

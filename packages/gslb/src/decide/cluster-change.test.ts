@@ -1,12 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import type { Strategy } from "../policy/strategy-type.ts";
 import { plan as planOf } from "../testdata/gslb-plans.ts";
 import { clusterChanges } from "./cluster-change.ts";
 import type { HostPlan } from "./host-plan.ts";
-import type { GslbPlan } from "./plan-gslb.ts";
-import { targetStatesOf } from "./target-states.ts";
-import { decide, type Strategy } from "./strategy.ts";
 import type { PeerView } from "./peer-view.ts";
+import type { GslbPlan } from "./plan-gslb.ts";
+import { decide } from "./strategy.ts";
+import { targetStatesOf } from "./target-states.ts";
 
 const noAddresses = { A: [], AAAA: [] };
 const failover: Strategy = { type: "failover", primaryGeoTag: "eu" };

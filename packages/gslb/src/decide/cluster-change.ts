@@ -1,5 +1,6 @@
+import type { Strategy } from "../policy/strategy-type.ts";
 import type { GslbPlan } from "./plan-gslb.ts";
-import { fallbackText, preferredClusters, rankOf, type Strategy } from "./strategy.ts";
+import { fallbackText, preferredClusters, rankOf } from "./strategy.ts";
 
 /** Why the set of clusters in a host's answer changed. Used as a metric label, so the set of values is closed. */
 export type ChangeCause =

@@ -1,15 +1,16 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Simulation } from "@meridian/runtime/sim";
+import type { PublishedPolicy } from "../policy/published-policy.ts";
+import type { Strategy } from "../policy/strategy-type.ts";
+import { parsePublishedPolicy, publishedPolicyText } from "../protocol/policy-text.ts";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import { host, now, view } from "../testdata/gslb-plans.ts";
 import { noTargets } from "./address-family.ts";
 import { decideHost, type HostStanding } from "./decide-host.ts";
 import type { GslbPolicy } from "./gslb-policy.ts";
 import { decidedRecords } from "./host-records.ts";
-import { parsePublishedPolicy, publishedPolicyText } from "./policy/policy-text.ts";
-import type { PublishedPolicy } from "./policy/published-policy.ts";
-import { answeredTargets, type Strategy } from "./strategy.ts";
+import { answeredTargets } from "./strategy.ts";
 import { steadyTraffic, type TrafficState } from "./traffic/traffic-state.ts";
 
 const tags = ["eu", "us", "za", "ap"];

@@ -1,6 +1,7 @@
+import type { PublishedPolicy } from "../policy/published-policy.ts";
+import { hasHostReport, hostReportText } from "../protocol/host-report.ts";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import type { PeerView } from "./peer-view.ts";
-import type { PublishedPolicy } from "./policy/published-policy.ts";
 import {
   candidatesOf,
   decide,
@@ -13,13 +14,12 @@ import {
 import { fallbackOf } from "./traffic/all-down.ts";
 import { failbackLabels } from "./traffic/failback-labels.ts";
 import { failbackDeferrals, fleetDeferrals, waitDeadlines } from "./traffic/failback.ts";
-import type { TrafficState } from "./traffic/traffic-state.ts";
-import { hasHostReport, hostReportText } from "./traffic/host-report.ts";
 import { afterDecision, reportOf, stateOf, withStandings } from "./traffic/host-standings.ts";
 import { membersOf, type Member } from "./traffic/members.ts";
 import { droppedPeers, withoutDropped } from "./traffic/retained-targets.ts";
 import { previousAnswer } from "./traffic/standing-facts.ts";
 import { whileDeleted, type HostState } from "./traffic/standing.ts";
+import type { TrafficState } from "./traffic/traffic-state.ts";
 
 /** Everything that one host's answer depends on. */
 export interface HostFacts {

@@ -1,9 +1,9 @@
+import type { PublishedPolicy } from "../policy/published-policy.ts";
 import type { ServiceHealthPolicy } from "../resources/gslb.ts";
 import { noTargets, type FamilyTargets } from "./address-family.ts";
 import { withoutFailing, type HostCheck } from "./health/health-check-plan.ts";
 import type { BackendHealth, HostHealth } from "./health/health.ts";
 import type { PeerView } from "./peer-view.ts";
-import type { PublishedPolicy } from "./policy/published-policy.ts";
 import { decide, type Decision, type Deferral, type Fallback, type LocalTargets } from "./strategy.ts";
 import { activeDrains, drainDeferral, type Drain } from "./traffic/traffic-state.ts";
 

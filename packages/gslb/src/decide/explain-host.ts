@@ -1,10 +1,10 @@
 import { formatTime, type Condition } from "@meridian/kube";
+import { settingsOf, type PublishedPolicy } from "../policy/published-policy.ts";
 import { omitUndefined } from "../resources/omit-undefined.ts";
 import { needsAttention } from "./conditions/condition-types.ts";
 import { decisionOf, type DecisionRecord, type LocalRecord } from "./decision-record.ts";
 import type { ExplainedPeer, Explanation } from "./explanation.ts";
 import type { PeerView } from "./peer-view.ts";
-import { settingsOf, type PublishedPolicy } from "./policy/published-policy.ts";
 import { answeredTargets } from "./strategy.ts";
 
 /** What is known about a host in one cluster, from the operator's memory or from API objects. */

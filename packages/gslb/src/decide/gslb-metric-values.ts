@@ -1,7 +1,7 @@
-import { allDownModeOf } from "./host-records.ts";
+import type { Strategy } from "../policy/strategy-type.ts";
 import type { HostHealth } from "./health/health.ts";
+import { allDownModeOf } from "./host-records.ts";
 import type { GslbPlan } from "./plan-gslb.ts";
-import type { Strategy } from "./strategy.ts";
 
 export const hostHealths: readonly HostHealth[] = ["Healthy", "Unhealthy", "NotFound"];
 

@@ -1,15 +1,15 @@
+import { AnnotationReader } from "../policy/annotation-reader.ts";
+import { failoverOrderAnnotation } from "../policy/failover-order.ts";
+import type { SpecSettings } from "../policy/policy-setting.ts";
+import { readSettings } from "../policy/policy-table.ts";
+import { policyFrom, type PublishedPolicy, type SharedFields } from "../policy/published-policy.ts";
+import { strategyTable } from "../policy/strategy-table.ts";
+import { weightMax, weightsAnnotation, weightsFrom } from "../policy/weights.ts";
 import type { Gslb, ServiceHealthPolicy } from "../resources/gslb.ts";
-import { AnnotationReader } from "./annotation-reader.ts";
 import { isSameTag } from "./geo-tag.ts";
 import { readHealthCheck, type HealthCheck } from "./health/health-check-settings.ts";
 import type { MinReady } from "./health/health.ts";
 import { readMinReady } from "./health/min-ready.ts";
-import { failoverOrderAnnotation } from "./policy/failover-order.ts";
-import type { SpecSettings } from "./policy/policy-setting.ts";
-import { readSettings } from "./policy/policy-table.ts";
-import { policyFrom, type PublishedPolicy, type SharedFields } from "./policy/published-policy.ts";
-import { strategyTable } from "./policy/strategy-table.ts";
-import { weightMax, weightsAnnotation, weightsFrom } from "./policy/weights.ts";
 
 /** The TTL of a Gslb that sets none, as in k8gb. */
 export const defaultTtlSeconds = 30;

@@ -1,8 +1,8 @@
+import { localTargetsName } from "../protocol/local-targets-name.ts";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import { hasTargets, type AddressFamily, type FamilyTargets } from "./address-family.ts";
 import { canonicalName } from "./dns-name.ts";
 import type { GslbPolicy } from "./gslb-policy.ts";
-import { localTargetsName } from "./local-targets-name.ts";
 import type { PeerView } from "./peer-view.ts";
 import { answeredClusters, answeredTargets, type Decision } from "./strategy.ts";
 import { weightLabels } from "./weight-labels.ts";

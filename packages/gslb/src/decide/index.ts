@@ -3,18 +3,9 @@ export { decisionOf } from "./decision-record.ts";
 export type { DecisionRecord, LocalRecord } from "./decision-record.ts";
 export type { Drain, FleetState, TrafficState } from "./traffic/traffic-state.ts";
 export type { TrafficSettings } from "./gslb-policy.ts";
-export type { WhenAllDown } from "./policy/when-all-down.ts";
-export type {
-  DecideInput,
-  Decision,
-  Deferral,
-  DeferralRule,
-  Fallback,
-  LocalTargets,
-  Reason,
-  ReasonRule,
-  Strategy,
-} from "./strategy.ts";
+export type { WhenAllDown } from "../policy/when-all-down.ts";
+export type { DecideInput, Decision, Deferral, DeferralRule, Fallback, LocalTargets, Reason, ReasonRule } from "./strategy.ts";
+export type { Strategy } from "../policy/strategy-type.ts";
 export { addressFamilies, familyOf, hasTargets, noTargets, splitFamilies } from "./address-family.ts";
 export type { AddressFamily, FamilyTargets } from "./address-family.ts";
 export {
@@ -44,8 +35,8 @@ export type { ExplainedPeer, ExplainedService, Explanation } from "./explanation
 export type { ExplainedChallenge } from "./acme-challenge.ts";
 export { canonicalName, hostNameProblem, isInZone, zoneOf } from "./dns-name.ts";
 export { isGeoTag, isSameTag } from "./geo-tag.ts";
-export { balancedHostProblem, isLocalTargetsName, localTargetsName } from "./local-targets-name.ts";
-export { publishedName } from "./published-host.ts";
+export { balancedHostProblem, isLocalTargetsName, localTargetsName } from "../protocol/local-targets-name.ts";
+export { publishedName } from "../protocol/published-host.ts";
 export {
   defaultNameServerPrefix,
   geoTagOfNameServer,

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { parsePublishedPolicy } from "../protocol/policy-text.ts";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import { planPeerOnlyHost, type PeerOnlyHostSnapshot } from "./peer-only-host.ts";
 import type { PeerView } from "./peer-view.ts";
-import { parsePublishedPolicy } from "./policy/policy-text.ts";
 
 const host = "app.x";
 const now = 100_000;

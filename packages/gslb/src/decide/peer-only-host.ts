@@ -1,12 +1,12 @@
+import type { PublishedPolicy } from "../policy/published-policy.ts";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import { noTargets } from "./address-family.ts";
 import { decideHost, type HostStanding } from "./decide-host.ts";
 import { withoutGslb, type DecisionRecord } from "./decision-record.ts";
 import { decidedRecords, haveTargets, heldRecords, storedHosts } from "./host-records.ts";
 import { expiresAt, nextOutageReportAt, viewAt, type PeerView } from "./peer-view.ts";
-import type { PublishedPolicy } from "./policy/published-policy.ts";
-import { steadyTraffic, type TrafficState } from "./traffic/traffic-state.ts";
 import type { HostState } from "./traffic/standing.ts";
+import { steadyTraffic, type TrafficState } from "./traffic/traffic-state.ts";
 
 /** The current state of a host that has a Gslb in peer clusters but not in this one. */
 export interface PeerOnlyHostSnapshot {

@@ -1,20 +1,20 @@
 import type { Condition } from "@meridian/kube";
+import { AnnotationReader } from "../policy/annotation-reader.ts";
+import { balancedHostProblem, isLocalTargetsName } from "../protocol/local-targets-name.ts";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import type { GslbStatus } from "../resources/gslb.ts";
 import { splitFamilies, type FamilyTargets } from "./address-family.ts";
-import { AnnotationReader } from "./annotation-reader.ts";
-import { canonicalName, zoneOf } from "./dns-name.ts";
-import { gslbConditions, missingGslbGraceEnd } from "./conditions/gslb-conditions.ts";
 import { withAliases, withConditions } from "./conditions/condition-types.ts";
 import { diverted } from "./conditions/diverted.ts";
+import { gslbConditions, missingGslbGraceEnd } from "./conditions/gslb-conditions.ts";
 import { policyDifference, type PolicyDifference } from "./conditions/policies-agree.ts";
+import { canonicalName, zoneOf } from "./dns-name.ts";
 import { parseGslbPolicy, type ParsedPolicy } from "./gslb-policy.ts";
 import type { BackendState, ExposedOutcome, GslbSnapshot, Server } from "./gslb-snapshot.ts";
 import { storedFailures } from "./health/health-check-plan.ts";
 import { readHealthCheck } from "./health/health-check-settings.ts";
 import type { HostPlan, RefusedHost } from "./host-plan.ts";
 import { allDownModeOf, storedHosts, type StoredHost } from "./host-records.ts";
-import { balancedHostProblem, isLocalTargetsName } from "./local-targets-name.ts";
 import { nextOutageReportAt, peerHasGslb } from "./peer-view.ts";
 import { answerHost, planHost, type AnswerInputs, type PlannedHost } from "./plan-host.ts";
 

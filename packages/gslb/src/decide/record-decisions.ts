@@ -1,9 +1,9 @@
+import { localTargetsName } from "../protocol/local-targets-name.ts";
 import { omitUndefined } from "../resources/omit-undefined.ts";
 import type { DecisionRecord } from "./decision-record.ts";
 import { canonicalName } from "./dns-name.ts";
 import type { ExposedOutcome } from "./gslb-snapshot.ts";
 import type { HostPlan } from "./host-plan.ts";
-import { localTargetsName } from "./local-targets-name.ts";
 import type { GslbPlan } from "./plan-gslb.ts";
 
 /** A Gslb's plan, with the inputs that its `DecisionRecord`s also need. */

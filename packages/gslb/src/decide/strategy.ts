@@ -1,4 +1,6 @@
 import { formatTime } from "@meridian/kube";
+import type { Strategy } from "../policy/strategy-type.ts";
+import { fallbackNames } from "../policy/when-all-down.ts";
 import {
   addressFamilies,
   hasTargets,
@@ -7,17 +9,6 @@ import {
   type FamilyTargets,
 } from "./address-family.ts";
 import { usableTargets, viewAt, type PeerView } from "./peer-view.ts";
-
-/** How a host's clusters are chosen. `geoip` decides like `roundRobin`; the DNS server applies locations per query. */
-export type Strategy =
-  | { readonly type: "roundRobin"; readonly weight?: Readonly<Record<string, number>> }
-  | { readonly type: "geoip" }
-  | {
-      readonly type: "failover";
-      readonly primaryGeoTag: string;
-      /** Geo tags in order of preference, starting with the primary. Unlisted clusters come last, together. */
-      readonly order?: readonly string[];
-    };
 
 /** From mild to severe. If every healthy cluster is deferred, those with the mildest reason are used. */
 export const deferralRules = ["FailbackDelay", "Flapping", "Drained"] as const;
@@ -168,13 +159,6 @@ export function preferredClusters({ targets, reasons }: Decision): readonly stri
 export function isDeferralRule(rule: ReasonRule): rule is DeferralRule {
   return deferralRules.some((each) => each === rule);
 }
-
-/** What each all-down mode answers with. */
-export const fallbackNames: Readonly<Record<Fallback["mode"], string>> = {
-  "last-healthy": "last healthy targets",
-  all: "addresses of the unhealthy clusters",
-  fallback: "fallback addresses",
-};
 
 export function fallbackText({ mode }: Fallback): string {
   return `no cluster is healthy, so the ${fallbackNames[mode]} are answered`;

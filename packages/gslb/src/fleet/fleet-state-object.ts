@@ -1,6 +1,6 @@
 import type { ConfigMap } from "@meridian/kube";
 import { splitList } from "@meridian/runtime";
-import { parseReport, reportRecords, type ClusterReport } from "../reports/cluster-report.ts";
+import { parseReport, reportRecords, type ClusterReport } from "../protocol/cluster-report.ts";
 import type { FleetReports } from "../reports/peer-reports.ts";
 import { omitUndefined } from "../resources/omit-undefined.ts";
 import { fleetStateName } from "../state/cluster-state.ts";

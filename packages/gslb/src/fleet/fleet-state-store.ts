@@ -9,8 +9,8 @@ import { configMapType, deepEqual, type ConfigMap } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
 import type { ZoneMembers } from "../delegation/discovery/zone-members.ts";
 import type { Peers } from "../peers/peers.ts";
+import type { ClusterReport } from "../protocol/cluster-report.ts";
 import type { Leadership } from "../replicas/leadership.ts";
-import type { ClusterReport } from "../reports/cluster-report.ts";
 import type { PeerReports } from "../reports/peer-reports.ts";
 import type { StoredState } from "../snapshot/stored-state.ts";
 import {

@@ -2,7 +2,7 @@ import { objectKey, type ConfigMap } from "@meridian/kube";
 import { parseChoice } from "@meridian/runtime";
 import type { Drain } from "../decide/traffic/traffic-state.ts";
 import { peerKeyName } from "../keys/peer-key.ts";
-import { drainBytes, drainBytesMax } from "../reports/cluster-report.ts";
+import { drainBytes, drainBytesMax } from "../protocol/cluster-report.ts";
 import { isDrainConfigMap, parseDrain } from "../reports/drain-object.ts";
 import { oldestFirst } from "../reports/request-fields.ts";
 

@@ -1,10 +1,10 @@
 import { zoneOf } from "../decide/dns-name.ts";
-import { hostReportLabel } from "../decide/traffic/host-report.ts";
 import type { ServedZones } from "../delegation/served-zones.ts";
 import type { Peers } from "../peers/peers.ts";
+import { reportLabel, reportRecords } from "../protocol/cluster-report.ts";
+import { hostReportLabel } from "../protocol/host-report.ts";
+import { copyLabel, copyRecords } from "../protocol/lost-drains.ts";
 import type { ZonePublisher } from "../publish/zone-publisher.ts";
-import { reportLabel, reportRecords } from "../reports/cluster-report.ts";
-import { copyLabel, copyRecords } from "../reports/lost-drains.ts";
 import type { PeerReports } from "../reports/peer-reports.ts";
 import type { HostStates } from "../standing/host-states.ts";
 import type { TrafficTracker } from "./traffic-tracker.ts";

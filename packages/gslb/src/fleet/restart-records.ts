@@ -1,9 +1,9 @@
 import { createHash } from "node:crypto";
 import { isUnconnectable, splitFamilies, type FamilyTargets } from "../decide/address-family.ts";
 import { canonicalName } from "../decide/dns-name.ts";
-import { stringsOf } from "../decide/published-host.ts";
-import { reportedHost } from "../decide/traffic/host-report.ts";
 import { limited } from "../decide/traffic/standing-facts.ts";
+import { reportedHost } from "../protocol/host-report.ts";
+import { stringsOf, txtData } from "../protocol/txt-data.ts";
 
 /** The last answer of a restarting peer for one host. */
 export interface KeptAnswer {
@@ -22,8 +22,8 @@ export function keptLabel(geoTag: string, host: string): string {
 /** Encodes TXT data: one record with the targets, and the peer's host report as it was. */
 export function keptRecords({ targets, reportText }: KeptAnswer): readonly string[] {
   const { A, AAAA } = limited(targets);
-  const strings = ["targets", ...A, ...AAAA].map((text) => `"${text}"`);
-  return reportText === undefined ? [strings.join(" ")] : [strings.join(" "), reportText];
+  const data = txtData(["targets", ...A, ...AAAA]);
+  return reportText === undefined ? [data] : [data, reportText];
 }
 
 /** The inverse of `keptRecords`, or `undefined` if the records hold no answer. */

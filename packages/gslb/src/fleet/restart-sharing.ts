@@ -1,11 +1,11 @@
 import { forEachParallel, type Clock } from "@meridian/runtime";
 import { canonicalName } from "../decide/dns-name.ts";
 import type { PeerView } from "../decide/peer-view.ts";
-import { liveName } from "../decide/published-host.ts";
 import type { ServedZones } from "../delegation/served-zones.ts";
 import type { PeerSession } from "../peers/peer-session.ts";
 import type { PeerViews } from "../peers/peer-views.ts";
 import type { Peers } from "../peers/peers.ts";
+import { liveName } from "../protocol/published-host.ts";
 import type { ZonePublisher } from "../publish/zone-publisher.ts";
 import { isReachedDirectly, type PeerClocksOptions } from "../reports/peer-clocks.ts";
 import type { PeerReports } from "../reports/peer-reports.ts";

@@ -1,7 +1,7 @@
 import { parseChoice } from "@meridian/runtime";
 import { isInZone } from "../decide/dns-name.ts";
 import type { Drain } from "../decide/traffic/traffic-state.ts";
-import { drainBytes, drainBytesMax, type ReportedDrain } from "../reports/cluster-report.ts";
+import { drainBytes, drainBytesMax, type ReportedDrain } from "../protocol/cluster-report.ts";
 import type { PeerReport } from "../reports/peer-reports.ts";
 
 /** The state of one peer of a zone. */

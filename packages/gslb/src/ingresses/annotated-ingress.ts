@@ -7,8 +7,8 @@ import {
   type Ingress,
 } from "@meridian/kube";
 import { defaultTtlSeconds } from "../decide/gslb-policy.ts";
-import { failoverOrderAnnotation, parseFailoverOrder } from "../decide/policy/failover-order.ts";
-import { strategyKind } from "../decide/policy/strategy-table.ts";
+import { failoverOrderAnnotation, parseFailoverOrder } from "../policy/failover-order.ts";
+import { strategyKind } from "../policy/strategy-table.ts";
 import { referenceTarget } from "../references/reference-target.ts";
 import {
   isCopiedAnnotation,

@@ -2,8 +2,8 @@ import { findCondition } from "@meridian/kube";
 import type { Logger } from "@meridian/runtime";
 import { clusterChanges } from "../decide/cluster-change.ts";
 import type { GslbPlan } from "../decide/plan-gslb.ts";
-import { parametersOf } from "../decide/policy/strategy-table.ts";
 import { answeredTargets } from "../decide/strategy.ts";
+import { parametersOf } from "../policy/strategy-table.ts";
 
 /** Logs Gslb decisions with k8gb's messages, which users search for. Only changes are logged. */
 export class GslbLog {

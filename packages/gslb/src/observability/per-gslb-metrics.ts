@@ -3,9 +3,9 @@ import { isAlias } from "../decide/conditions/condition-types.ts";
 import type { ChangeCause } from "../decide/cluster-change.ts";
 import { gslbMetricValues, hostHealths } from "../decide/gslb-metric-values.ts";
 import type { HostPlan } from "../decide/host-plan.ts";
-import { parametersOf, strategyTable } from "../decide/policy/strategy-table.ts";
 import type { LatestPlan } from "../decide/record-decisions.ts";
 import { targetStatesOf } from "../decide/target-states.ts";
+import { parametersOf, strategyTable } from "../policy/strategy-table.ts";
 import type { BalancerReadings } from "./metric-sources.ts";
 
 type Labels = readonly (readonly [name: string, value: string])[];

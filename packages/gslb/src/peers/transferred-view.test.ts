@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { RecordSet, ZoneSoa } from "@meridian/dns";
-import { publishedName, publishedText } from "../decide/published-host.ts";
+import { publishedName, publishedText } from "../protocol/published-host.ts";
 import { TransferredView, type ViewTransferContent } from "./transferred-view.ts";
 
 const zone = "cloud.example.com";

@@ -2,10 +2,10 @@ import { isDeepStrictEqual } from "node:util";
 import type { RecordSet, ZoneTransfer } from "@meridian/dns";
 import type { AddressFamily } from "../decide/address-family.ts";
 import { canonicalName } from "../decide/dns-name.ts";
-import { parsePublishedPolicy } from "../decide/policy/policy-text.ts";
-import type { PublishedPolicy } from "../decide/policy/published-policy.ts";
-import { metadataLabel, publishedHost, publishedName } from "../decide/published-host.ts";
-import { isHostReportLabel, reportedHost } from "../decide/traffic/host-report.ts";
+import type { PublishedPolicy } from "../policy/published-policy.ts";
+import { isHostReportLabel, reportedHost } from "../protocol/host-report.ts";
+import { parsePublishedPolicy } from "../protocol/policy-text.ts";
+import { metadataLabel, publishedHost, publishedName } from "../protocol/published-host.ts";
 
 /** Immutable: a transfer that changes a host replaces its object. */
 export interface HostRecords {

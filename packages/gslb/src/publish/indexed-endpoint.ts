@@ -1,8 +1,8 @@
 import type { Lister } from "@meridian/controller";
 import { controllerOf, objectKey } from "@meridian/kube";
 import { parseGslbPolicy, type GslbPolicy } from "../decide/gslb-policy.ts";
-import { publishedPolicyText } from "../decide/policy/policy-text.ts";
-import { withNamespace } from "../decide/published-host.ts";
+import { publishedPolicyText } from "../protocol/policy-text.ts";
+import { withNamespace } from "../protocol/published-host.ts";
 import { isLocalDnsEndpoint, type DnsEndpoint, type DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import type { Gslb } from "../resources/gslb.ts";
 import { isGslbReference, isPredecessor } from "../resources/owner.ts";

@@ -1,6 +1,6 @@
 import { Zone, type Authority } from "@meridian/dns";
 import { nameLengthMax } from "../decide/dns-name.ts";
-import { liveName } from "../decide/published-host.ts";
+import { liveName } from "../protocol/published-host.ts";
 
 /**
  * Serves TXT records for peers straight from this replica's memory, in the zone `--cluster._localtargets.<zone>`. Unlike

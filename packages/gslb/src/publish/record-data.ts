@@ -1,8 +1,8 @@
 import { textToTxtData, type AnswerPolicy, type RecordSet } from "@meridian/dns";
 import { isIpv4, isIpv6 } from "@meridian/kube";
 import type { AnswerModes } from "../decide/answer-modes.ts";
-import { strategyKind } from "../decide/policy/strategy-table.ts";
 import { weightGroups } from "../decide/weight-labels.ts";
+import { strategyKind } from "../policy/strategy-table.ts";
 
 /** One object's records for a name and type, merged across its entries. */
 export interface MergedRecords {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { publishedName } from "../decide/published-host.ts";
+import { publishedName } from "../protocol/published-host.ts";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import { createPublisherFixture, type PublisherFixture } from "../testdata/publisher-fixture.ts";
 

@@ -6,17 +6,17 @@ import type { ExplainedChallenge } from "../decide/acme-challenge.ts";
 import type { AnswerModes } from "../decide/answer-modes.ts";
 import { canonicalName, isInZone, nameLengthMax, zoneOf } from "../decide/dns-name.ts";
 import { ttlSecondsMax } from "../decide/gslb-policy.ts";
-import {
-  hostOfLocalTargetsName,
-  isLocalTargetsName,
-  localTargetsName,
-} from "../decide/local-targets-name.ts";
-import { publishedPolicyText } from "../decide/policy/policy-text.ts";
-import { isPublishable, metadataName, publishedName, publishedText } from "../decide/published-host.ts";
 import { nameServerName, type ZonePair } from "../decide/zone-names.ts";
 import type { SignedZones } from "../keys/signed-zones.ts";
 import type { PeerSession } from "../peers/peer-session.ts";
 import type { Peers } from "../peers/peers.ts";
+import {
+  hostOfLocalTargetsName,
+  isLocalTargetsName,
+  localTargetsName,
+} from "../protocol/local-targets-name.ts";
+import { publishedPolicyText } from "../protocol/policy-text.ts";
+import { isPublishable, metadataName, publishedName, publishedText } from "../protocol/published-host.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 import type { ChallengeSource } from "./challenge-source.ts";
 import type { IndexedEndpoint } from "./indexed-endpoint.ts";

@@ -7,7 +7,6 @@ import { parseGslbPolicy } from "../decide/gslb-policy.ts";
 import type { GslbSnapshot } from "../decide/gslb-snapshot.ts";
 import type { HostPlan } from "../decide/host-plan.ts";
 import { storedHosts } from "../decide/host-records.ts";
-import { balancedHostProblem } from "../decide/local-targets-name.ts";
 import { planGslb, replanHosts, type GslbPlan } from "../decide/plan-gslb.ts";
 import type { LatestPlan } from "../decide/record-decisions.ts";
 import {
@@ -15,6 +14,7 @@ import {
   type EmbeddedIngressOptions,
 } from "../ingresses/embedded-ingress-controller.ts";
 import type { Peers } from "../peers/peers.ts";
+import { balancedHostProblem } from "../protocol/local-targets-name.ts";
 import { gslbRecordSource, type IndexedEndpoint } from "../publish/indexed-endpoint.ts";
 import type { ReferenceSource } from "../references/reference-source.ts";
 import { resolveReference, type ResolvedReference } from "../references/resolve-reference.ts";

@@ -2,10 +2,10 @@ import type { EventRecorder } from "@meridian/controller";
 import type { Logger } from "@meridian/runtime";
 import { canonicalName, zoneOf } from "../decide/dns-name.ts";
 import { peerOnlyText } from "../decide/explanation.ts";
-import { balancedHostProblem } from "../decide/local-targets-name.ts";
-import { unsupportedSetting } from "../decide/policy/policy-text.ts";
-import type { PublishedPolicy } from "../decide/policy/published-policy.ts";
 import type { Peers } from "../peers/peers.ts";
+import type { PublishedPolicy } from "../policy/published-policy.ts";
+import { balancedHostProblem } from "../protocol/local-targets-name.ts";
+import { unsupportedSetting } from "../protocol/policy-text.ts";
 import type { ZoneDelegation } from "../resources/zone-delegation.ts";
 import { truncatedList } from "../text/phrases.ts";
 

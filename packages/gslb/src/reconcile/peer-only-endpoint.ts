@@ -1,6 +1,6 @@
 import { canonicalName } from "../decide/dns-name.ts";
-import { parsePublishedPolicy, publishedPolicyText } from "../decide/policy/policy-text.ts";
-import type { PublishedPolicy } from "../decide/policy/published-policy.ts";
+import type { PublishedPolicy } from "../policy/published-policy.ts";
+import { parsePublishedPolicy, publishedPolicyText } from "../protocol/policy-text.ts";
 import { localDnsTypeLabels, type DnsEndpoint, type DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import { dnsEndpointType } from "../resources/resource-types.ts";
 

@@ -2,8 +2,8 @@ import { absentIfNotFound, withDesired, type KubeClient, type Lister } from "@me
 import { deepEqual, parseObjectKey } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
 import type { DecisionRecord } from "../decide/decision-record.ts";
-import type { PublishedPolicy } from "../decide/policy/published-policy.ts";
 import { textHash } from "../decide/text-hash.ts";
+import type { PublishedPolicy } from "../policy/published-policy.ts";
 import type { IndexedEndpoint } from "../publish/indexed-endpoint.ts";
 import type { DnsEndpoint, DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import { dnsEndpointType } from "../resources/resource-types.ts";

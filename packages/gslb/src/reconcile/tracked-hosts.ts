@@ -1,6 +1,6 @@
-import type { PublishedPolicy } from "../decide/policy/published-policy.ts";
-import { hasHostReport } from "../decide/traffic/host-report.ts";
 import type { Peers } from "../peers/peers.ts";
+import type { PublishedPolicy } from "../policy/published-policy.ts";
+import { hasHostReport } from "../protocol/host-report.ts";
 import type { HostClaims } from "./host-claims.ts";
 
 /**

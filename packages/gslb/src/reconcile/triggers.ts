@@ -3,9 +3,9 @@ import { controllerOf, deepEqual, objectKey, type EndpointSlice, type KubeObject
 import { serviceKeyOf, type ClusterCache } from "../cache/cluster-cache.ts";
 import type { ObjectPair } from "../cache/optional-informers.ts";
 import { countEndpoints, readyEndpoints, readyNodes } from "../decide/health/health.ts";
-import { reconciledAnnotations, unknownAnnotations } from "../decide/policy/known-annotations.ts";
 import { recordDecisions } from "../decide/record-decisions.ts";
 import type { ZoneDelegationController } from "../delegation/zone-delegation-controller.ts";
+import { reconciledAnnotations, unknownAnnotations } from "../policy/known-annotations.ts";
 import type { ZonePublisher } from "../publish/zone-publisher.ts";
 import type { SlicePart } from "../references/reference-source.ts";
 import type { DnsEndpoint } from "../resources/dns-endpoint.ts";

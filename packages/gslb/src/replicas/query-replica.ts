@@ -1,6 +1,6 @@
 import type { DnsClient, TsigKey } from "@meridian/dns";
 import type { Endpoint } from "@meridian/runtime";
-import { liveName } from "../decide/published-host.ts";
+import { liveName } from "../protocol/published-host.ts";
 import { parseReplicaState, replicaLabel, type ReplicaState } from "./replica-state.ts";
 
 /** Queries a replica for its state. One of an earlier version has none. */

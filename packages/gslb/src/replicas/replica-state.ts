@@ -1,5 +1,5 @@
 import { isNewerSerial } from "@meridian/dns";
-import { stringsOf } from "../decide/published-host.ts";
+import { stringsOf, txtData, valuesOf } from "../protocol/txt-data.ts";
 
 /** What a replica reports to its siblings about one zone. */
 export interface ReplicaState {
@@ -23,7 +23,6 @@ export interface ReplicaState {
 
 /** The label of the record, for `liveName`. */
 export const replicaLabel = "replica";
-const contactPrefix = "contact=";
 /** Replicas that lose the API server together notice it up to this far apart. */
 const marginSeconds = 3;
 /** A replica that reports contact may have lost it this long ago. */
@@ -65,7 +64,7 @@ export function replicaText({
   answers,
   contacts,
 }: ReplicaState): string {
-  const strings = [
+  return txtData([
     `lost=${lostSeconds}`,
     `view=${view}`,
     `hosts=${hosts}`,
@@ -73,22 +72,17 @@ export function replicaText({
     ...(serial === undefined ? [] : [`serial=${serial}`]),
     ...(isCatchingUp ? ["catching-up"] : []),
     ...(isRestored ? ["restored"] : []),
-    ...contacts.map((geoTag) => `${contactPrefix}${geoTag}`),
-  ];
-  return strings.map((each) => `"${each}"`).join(" ");
+    ...contacts.map((geoTag) => `contact=${geoTag}`),
+  ]);
 }
 
 /** The inverse of `replicaText`, or `undefined` for any other text. */
 export function parseReplicaState(text: string): ReplicaState | undefined {
   const strings = stringsOf(text);
-  const valueOf = (key: string): string | undefined =>
-    strings.find((each) => each.startsWith(`${key}=`))?.slice(key.length + 1);
+  const valueOf = (key: string): string | undefined => valuesOf(strings, key)[0];
   const [lost = "", view, answers, hosts = ""] = ["lost", "view", "answers", "hosts"].map(valueOf);
   if (!/^\d{1,9}$/.test(lost) || view === undefined || answers === undefined) return undefined;
   const serial = valueOf("serial") ?? "";
-  const contacts = strings.flatMap((each) =>
-    each.startsWith(contactPrefix) ? each.slice(contactPrefix.length) : [],
-  );
   return {
     lostSeconds: Number(lost),
     isCatchingUp: strings.includes("catching-up"),
@@ -97,6 +91,6 @@ export function parseReplicaState(text: string): ReplicaState | undefined {
     view,
     hosts,
     answers,
-    contacts,
+    contacts: valuesOf(strings, "contact"),
   };
 }

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { localDrains } from "../fleet/local-drains.ts";
-import { parseReport, reportRecords } from "./cluster-report.ts";
+import { parseReport, reportRecords } from "../protocol/cluster-report.ts";
 import { drainConfigMap, drainLabel, isDrainConfigMap, parseDrain } from "./drain-object.ts";
 
 const until = Date.parse("2030-01-31T18:00:00Z");

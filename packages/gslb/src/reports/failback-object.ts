@@ -1,5 +1,6 @@
 import { createHash } from "node:crypto";
 import { parseTime, type ConfigMap } from "@meridian/kube";
+import type { FailbackRequest } from "../protocol/cluster-report.ts";
 import { omitUndefined } from "../resources/omit-undefined.ts";
 import { distinctHosts, hasRequestLabel, oldestFirst, readFields, readHosts } from "./request-fields.ts";
 
@@ -12,16 +13,6 @@ export interface FailbackSpec {
   readonly hosts?: readonly string[] | undefined;
   /** Free text for people. It is never sent to peers. */
   readonly reason?: string | undefined;
-}
-
-/** A request as clusters exchange it. Each cluster ends its running delays once, when it first sees the `id`. */
-export interface FailbackRequest {
-  /** 16 hex digits. It changes with the ConfigMap's UID and hosts. */
-  readonly id: string;
-  /** Default: all hosts. */
-  readonly hosts?: readonly string[] | undefined;
-  /** Set after 10 minutes. Only a cluster that has been cut off since may still apply it. */
-  readonly isOld?: boolean | undefined;
 }
 
 /** What one failback ConfigMap of this cluster currently does. */

@@ -1,9 +1,10 @@
 import { EventEmitter } from "node:events";
 import type { Clock } from "@meridian/runtime";
 import { isSameTag } from "../decide/geo-tag.ts";
-import { liveName, stringsOf } from "../decide/published-host.ts";
 import type { PeerSession } from "../peers/peer-session.ts";
 import type { Peers } from "../peers/peers.ts";
+import { liveName } from "../protocol/published-host.ts";
+import { stringsOf } from "../protocol/txt-data.ts";
 
 export interface PeerClocksOptions {
   readonly geoTag: string;

@@ -2,13 +2,13 @@ import { EventEmitter } from "node:events";
 import { deepEqual } from "@meridian/kube";
 import { Wakeup, type Clock } from "@meridian/runtime";
 import { isSameTag } from "../decide/geo-tag.ts";
-import { metadataName } from "../decide/published-host.ts";
 import type { PeerSession } from "../peers/peer-session.ts";
 import type { Peers } from "../peers/peers.ts";
+import { parseReport, reportLabel, type ClusterReport, type ReportedDrain } from "../protocol/cluster-report.ts";
+import { copyLabel, isNewerCopy, parseCopy, type DrainCopy } from "../protocol/lost-drains.ts";
+import { metadataName } from "../protocol/published-host.ts";
 import { oneAtATime } from "../tasks/one-at-a-time.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
-import { parseReport, reportLabel, type ClusterReport, type ReportedDrain } from "./cluster-report.ts";
-import { copyLabel, isNewerCopy, parseCopy, type DrainCopy } from "./lost-drains.ts";
 import type { PeerClocks, PeerClocksOptions } from "./peer-clocks.ts";
 
 /** A peer's last report, or `none` if it publishes none, like k8gb and older versions. */

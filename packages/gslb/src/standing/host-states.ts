@@ -2,9 +2,9 @@ import { EventEmitter } from "node:events";
 import type { Clock } from "@meridian/runtime";
 import type { HostStanding } from "../decide/decide-host.ts";
 import { canonicalName } from "../decide/dns-name.ts";
-import type { PublishedPolicy } from "../decide/policy/published-policy.ts";
-import { hostReportText } from "../decide/traffic/host-report.ts";
 import { whileDeleted, type HostState } from "../decide/traffic/standing.ts";
+import type { PublishedPolicy } from "../policy/published-policy.ts";
+import { hostReportText } from "../protocol/host-report.ts";
 import type { StandingStore } from "./standing-store.ts";
 
 /** A Gslb that is applied again within this time continues its failback delay. */

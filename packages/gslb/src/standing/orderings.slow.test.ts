@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { PublishedPolicy } from "../decide/policy/published-policy.ts";
+import type { PublishedPolicy } from "../policy/published-policy.ts";
 import {
   after,
   changed,

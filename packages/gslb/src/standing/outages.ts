@@ -1,6 +1,6 @@
 import { isSameTag } from "../decide/geo-tag.ts";
 import { afterOutage, afterRecovery, noFlaps, type FlapState } from "../peers/flap-damping.ts";
-import type { ClusterReport, ReportedOutage } from "../reports/cluster-report.ts";
+import type { ClusterReport, ReportedOutage } from "../protocol/cluster-report.ts";
 
 /** This cluster's record of a peer's latest outage. It is evidence for that peer: see verdicts.ts. */
 export interface Outage {

@@ -1,5 +1,5 @@
 import type { Clock } from "@meridian/runtime";
-import type { ReportedOutage } from "../reports/cluster-report.ts";
+import type { ReportedOutage } from "../protocol/cluster-report.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 
 const intervalMs = 5_000;

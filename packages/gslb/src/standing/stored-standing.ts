@@ -1,7 +1,8 @@
 import { isTargets } from "../decide/address-family.ts";
+import type { HostState, PeerStanding } from "../decide/traffic/standing.ts";
 import type { ClusterEvent } from "../decide/traffic/traffic-state.ts";
-import { phases, type HostState, type PeerStanding } from "../decide/traffic/standing.ts";
 import type { FlapState } from "../peers/flap-damping.ts";
+import { phases } from "../protocol/host-report.ts";
 import {
   arrayOf,
   either,

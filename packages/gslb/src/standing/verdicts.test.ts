@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { FailbackRequest } from "../reports/failback-object.ts";
+import type { FailbackRequest } from "../protocol/cluster-report.ts";
 import { after, changed, modelFleet, type ModelCluster, type ModelFleet } from "../testdata/model-fleet.ts";
 
 type Step = readonly [geoTag: string, change: Partial<ModelCluster>, seconds: number];

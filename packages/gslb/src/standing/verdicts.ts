@@ -1,8 +1,7 @@
 import { isSameTag } from "../decide/geo-tag.ts";
 import type { ClusterEvent } from "../decide/traffic/traffic-state.ts";
 import { afterOutage, afterRecovery, flappingUntil, noFlaps, type FlapState } from "../peers/flap-damping.ts";
-import type { ClusterReport, ReportedOutage } from "../reports/cluster-report.ts";
-import type { FailbackRequest } from "../reports/failback-object.ts";
+import type { ClusterReport, FailbackRequest, ReportedOutage } from "../protocol/cluster-report.ts";
 import { idTolerance, isSignificant, type FleetObservation, type Outage, type Outages } from "./outages.ts";
 
 /** What this cluster has concluded from its peers' reports. It applies to all hosts of a zone. */

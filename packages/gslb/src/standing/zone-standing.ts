@@ -1,6 +1,6 @@
 import type { TrafficState } from "../decide/traffic/traffic-state.ts";
 import { flappingUntil } from "../peers/flap-damping.ts";
-import type { LegacyOutage, ReportedStanding } from "../reports/cluster-report.ts";
+import type { LegacyOutage, ReportedStanding } from "../protocol/cluster-report.ts";
 import { reportedOutage, type Outage, type PeerObservation } from "./outages.ts";
 import { ownFlappingUntil, recentEvents, type ClusterStanding, type Evidence } from "./verdicts.ts";
 

@@ -11,8 +11,8 @@ import {
   type PeerState,
   type PeerView,
 } from "../decide/peer-view.ts";
-import { isPublishedPolicy, publishedPart } from "../decide/policy/published-policy.ts";
 import { deferralRules, type Deferral, type Fallback } from "../decide/strategy.ts";
+import { isPublishedPolicy, publishedPart } from "../policy/published-policy.ts";
 import {
   arrayOf,
   isBoolean,

@@ -1,5 +1,5 @@
-import { AnnotationReader } from "../decide/annotation-reader.ts";
 import { readHealthCheck, type HealthCheck } from "../decide/health/health-check-settings.ts";
+import { AnnotationReader } from "../policy/annotation-reader.ts";
 
 /** Annotations by the part after `meridian/health-check-`. `protocol` stands for `meridian/health-check` itself. */
 export type CheckSample = Readonly<Record<string, string>>;

@@ -13,14 +13,14 @@ import {
 } from "@meridian/dns";
 import { silentLogger, type Endpoint } from "@meridian/runtime";
 import { Simulation, type LinkConditions, type SimNode } from "@meridian/runtime/sim";
-import { localTargetsName } from "../decide/local-targets-name.ts";
-import { publishedName, publishedText } from "../decide/published-host.ts";
 import { localTargetsZone } from "../decide/zone-names.ts";
 import { PeerSession } from "../peers/peer-session.ts";
 import { PeerViews } from "../peers/peer-views.ts";
 import { restartTimers } from "../peers/restart-announcement.ts";
-import { TaskScope } from "../tasks/task-scope.ts";
+import { localTargetsName } from "../protocol/local-targets-name.ts";
+import { publishedName, publishedText } from "../protocol/published-host.ts";
 import { viewTransferServer } from "../publish/view-transfer-server.ts";
+import { TaskScope } from "../tasks/task-scope.ts";
 
 export const zoneName = "cloud.example.com";
 export const periodMs = 30_000;

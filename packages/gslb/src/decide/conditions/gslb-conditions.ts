@@ -1,4 +1,5 @@
 import { findCondition, objectKey } from "@meridian/kube";
+import { unknownAnnotations } from "../../policy/known-annotations.ts";
 import type { DnsEndpointRecord } from "../../resources/dns-endpoint.ts";
 import { assumeHealthyAnnotation, minReadyAnnotation } from "../../resources/gslb-annotations.ts";
 import { hasTargets } from "../address-family.ts";
@@ -13,7 +14,6 @@ import type { ExposedOutcome, GslbSnapshot } from "../gslb-snapshot.ts";
 import type { MinReady } from "../health/health.ts";
 import type { HostPlan, RefusedHost } from "../host-plan.ts";
 import { peerHasGslb, outageReportAt } from "../peer-view.ts";
-import { unknownAnnotations } from "../policy/known-annotations.ts";
 import { answersAgree } from "./answers-agree.ts";
 import { outcome, satisfied, type ConditionOutcome } from "./condition-types.ts";
 import { diverted } from "./diverted.ts";

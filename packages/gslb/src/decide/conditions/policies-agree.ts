@@ -1,12 +1,12 @@
 import { findCondition } from "@meridian/kube";
+import { comparedSettings } from "../../policy/policy-table.ts";
+import { settingsOf, type PublishedPolicy } from "../../policy/published-policy.ts";
+import { parsePublishedPolicy, publishedPolicyText, unsupportedSetting } from "../../protocol/policy-text.ts";
+import { withoutNamespace } from "../../protocol/published-host.ts";
 import { reportsPolicyOf } from "../../text/stored-messages.ts";
 import type { GslbPolicy } from "../gslb-policy.ts";
 import type { GslbSnapshot } from "../gslb-snapshot.ts";
 import type { HostPlan } from "../host-plan.ts";
-import { comparedSettings } from "../policy/policy-table.ts";
-import { parsePublishedPolicy, publishedPolicyText, unsupportedSetting } from "../policy/policy-text.ts";
-import { settingsOf, type PublishedPolicy } from "../policy/published-policy.ts";
-import { withoutNamespace } from "../published-host.ts";
 import { outcome, satisfied, type ConditionOutcome } from "./condition-types.ts";
 
 /** A Gslb is usually edited in one cluster after another, so a difference is reported only once it is this old. */

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { AnnotationReader } from "../../policy/annotation-reader.ts";
 import { checkAnnotations, checkOf, type CheckSample } from "../../testdata/health-check-samples.ts";
-import { AnnotationReader } from "../annotation-reader.ts";
 import { checkOfHost, readHealthCheck } from "./health-check-settings.ts";
 
 function read(sample: CheckSample) {

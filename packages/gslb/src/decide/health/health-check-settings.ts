@@ -1,6 +1,6 @@
 import { parseBoolean, parseChoice, parseNumber, splitList } from "@meridian/runtime";
+import { parseSeconds, type AnnotationReader } from "../../policy/annotation-reader.ts";
 import { healthCheckAnnotations as names } from "../../resources/gslb-annotations.ts";
-import { parseSeconds, type AnnotationReader } from "../annotation-reader.ts";
 import { canonicalName, hostNameProblem } from "../dns-name.ts";
 
 const protocols = ["http", "https", "tcp"] as const;

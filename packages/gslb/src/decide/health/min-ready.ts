@@ -1,6 +1,6 @@
 import { parseNumber } from "@meridian/runtime";
+import type { AnnotationReader } from "../../policy/annotation-reader.ts";
 import { minReadyAnnotation } from "../../resources/gslb-annotations.ts";
-import type { AnnotationReader } from "../annotation-reader.ts";
 import type { MinReady } from "./health.ts";
 
 export function readMinReady(reader: AnnotationReader): MinReady | undefined {

@@ -1,10 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { hostReportText, type HostReport } from "../../protocol/host-report.ts";
 import { host, now, plan, view, type Given } from "../../testdata/gslb-plans.ts";
 import type { PeerView } from "../peer-view.ts";
 import { steadyTraffic } from "./traffic-state.ts";
-import { hostReportText } from "./host-report.ts";
-import type { HostReport } from "./standing.ts";
 
 const annotations = { "meridian/when-all-down": "last-healthy" };
 const addresses = { A: ["198.51.100.1"], AAAA: ["2001:db8::1"] };

@@ -1,6 +1,6 @@
+import type { PublishedPolicy } from "../../policy/published-policy.ts";
 import { canonicalName } from "../dns-name.ts";
 import { isSameTag } from "../geo-tag.ts";
-import type { PublishedPolicy } from "../policy/published-policy.ts";
 import type { Deferral } from "../strategy.ts";
 import { activeDrains, drainDeferral, type TrafficState } from "./traffic-state.ts";
 import { mayServeUnseen, selfIn, type Member } from "./members.ts";

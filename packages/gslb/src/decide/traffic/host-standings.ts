@@ -1,13 +1,13 @@
+import { needsAddresses, type HostReport } from "../../protocol/host-report.ts";
 import { omitUndefined } from "../../resources/omit-undefined.ts";
 import { nextServed } from "./all-down.ts";
 import { readFailbackLabels } from "./failback-labels.ts";
 import { delayMsOf, isWaitOver, reapplyMs, replacesDeletedStandby, type Outcome } from "./failback.ts";
-import { needsAddresses } from "./host-report.ts";
 import { selfIn, type Member } from "./members.ts";
 import { isStillDeleted, ownStanding } from "./own-standing.ts";
 import { peerStanding } from "./peer-standing.ts";
 import { type StandingFacts, areAllKnown } from "./standing-facts.ts";
-import { isWaiting, withPhase, type HostReport, type HostState } from "./standing.ts";
+import { isWaiting, withPhase, type HostState } from "./standing.ts";
 
 /** Gives each cluster its standing before the decision: the published one, or else one from what this cluster knows. */
 export function withStandings(members: readonly Member[], facts: StandingFacts): readonly Member[] {

@@ -1,7 +1,7 @@
+import { parseHostReport, type HostReport } from "../../protocol/host-report.ts";
 import type { PeerView } from "../peer-view.ts";
 import { rankOf, type Candidate, type DecideInput } from "../strategy.ts";
-import { parseHostReport } from "./host-report.ts";
-import type { HostReport, PeerStanding } from "./standing.ts";
+import type { PeerStanding } from "./standing.ts";
 
 /** One cluster of the fleet, this one included, as a decision about a host sees it. */
 export interface Member {

@@ -1,7 +1,7 @@
+import { needsAddresses } from "../../protocol/host-report.ts";
 import type { FamilyTargets } from "../address-family.ts";
 import { standbyServed } from "./all-down.ts";
 import { afterEvents, afterRecreation, delayMsOf, reportedWait } from "./failback.ts";
-import { needsAddresses } from "./host-report.ts";
 import { selfIn, type Member } from "./members.ts";
 import {
   type StandingFacts,

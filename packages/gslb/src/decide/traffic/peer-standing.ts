@@ -1,3 +1,4 @@
+import { needsAddresses, type HostReport } from "../../protocol/host-report.ts";
 import {
   addressFamilies,
   hasTargets,
@@ -9,9 +10,7 @@ import { peerHasGslb } from "../peer-view.ts";
 import { allDownModeOf } from "../host-records.ts";
 import { standbyServed } from "./all-down.ts";
 import { afterEvents, delayMsOf } from "./failback.ts";
-import { needsAddresses } from "./host-report.ts";
 import type { Member } from "./members.ts";
-import { afterHealth, withPhase, type HostReport, type PeerStanding, type Standing } from "./standing.ts";
 import {
   type StandingFacts,
   type StandingContext,
@@ -20,6 +19,7 @@ import {
   onOwnClock,
   limited,
 } from "./standing-facts.ts";
+import { afterHealth, withPhase, type PeerStanding, type Standing } from "./standing.ts";
 
 /** A peer's standing: the one that it publishes, its last one if it is lost, or else one from watching it. */
 export function peerStanding(peer: Member, context: StandingContext, facts: StandingFacts): PeerStanding {

@@ -1,4 +1,4 @@
-import type { FamilyTargets } from "../address-family.ts";
+import type { HostReport, PublishedStanding } from "../../protocol/host-report.ts";
 
 /**
  * What a cluster's past means for one host. The cluster decides this itself and publishes it, so that all read the same.
@@ -10,33 +10,9 @@ import type { FamilyTargets } from "../address-family.ts";
  *     steady    waiting   it returns from an outage in which another cluster may have taken its traffic
  *     waiting   steady    the delay has passed, a failback is requested, or the fleet uses it anyway
  */
-export interface Standing {
-  /** Only for a host with a failback delay. */
-  readonly phase?: (typeof phases)[number] | undefined;
-  /** When the wait began, in wall-clock milliseconds. */
-  readonly since?: number | undefined;
+export interface Standing extends PublishedStanding {
   /** Not published. The wait goes on if a standby's deleted Gslb is applied again by this time, in wall-clock milliseconds. */
   readonly reapplyBy?: number | undefined;
-  /** Only for `last-healthy`. A logical clock: the cluster that served last has the highest value. See `nextServed`. */
-  readonly served?: number | undefined;
-  /** For `last-healthy` and `all`: the cluster's addresses, healthy or not. */
-  readonly addresses?: FamilyTargets | undefined;
-  /** The host's backends do not exist in the cluster, so it is the least likely to serve. */
-  readonly lacksBackend?: boolean | undefined;
-}
-
-export const phases = ["steady", "failed", "waiting"] as const;
-
-/** What a cluster publishes about a host, besides its targets and policy. */
-export interface HostReport extends Standing {
-  /** Only for `last-healthy`: it counts itself as healthy, so its `served` may still rise. */
-  readonly isHealthy?: boolean | undefined;
-  /** Its Gslb was deleted while it was steady, and it has not been healthy since. */
-  readonly isDeleted?: boolean | undefined;
-  /** The peers that it has lost and retains no targets of, although the host has a split-brain threshold. */
-  readonly dropped?: readonly string[] | undefined;
-  /** The peers that it holds back because they cannot say so themselves, each with the start of its wait, or 0 if failed. */
-  readonly waits?: Readonly<Record<string, number>> | undefined;
 }
 
 /** What a cluster stores about a host. It outlives the Gslb. */

@@ -1,10 +1,10 @@
 import type { EventRecorder } from "@meridian/controller";
 import type { Runtime } from "@meridian/runtime";
 import { canonicalName } from "../../decide/dns-name.ts";
-import { strategyKind } from "../../decide/policy/strategy-table.ts";
 import type { TrafficState } from "../../decide/traffic/traffic-state.ts";
 import { ownAddressKey } from "../../delegation/discovery/own-dns-addresses.ts";
 import type { Instrumentation } from "../../observability/instrumentation.ts";
+import { strategyKind } from "../../policy/strategy-table.ts";
 import { GslbController } from "../../reconcile/gslb-controller.ts";
 import { PeerOnlyHosts } from "../../reconcile/peer-only-hosts.ts";
 import { SnapshotBuilder } from "../../reconcile/snapshot-builder.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Answered } from "@meridian/dns";
-import { metadataName, publishedName, publishedText } from "../../decide/published-host.ts";
+import { metadataName, publishedName, publishedText } from "../../protocol/published-host.ts";
 import { TransferredView } from "../transferred-view.ts";
 import { relayOrigin, reportIn, reportSections, withOrigin } from "./relay-protocol.ts";
 import { RelayedZone } from "./relayed-zone.ts";

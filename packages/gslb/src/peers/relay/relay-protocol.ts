@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto";
 import type { Message, RecordSet, Verdict } from "@meridian/dns";
 import { canonicalName } from "../../decide/dns-name.ts";
-import { stringsOf } from "../../decide/published-host.ts";
+import { stringsOf } from "../../protocol/txt-data.ts";
 import type { ViewTransferContent } from "../transferred-view.ts";
 
 /** What a relay knows from its own, direct contact with a peer. */

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseMessage } from "@meridian/dns";
-import { metadataName } from "../../decide/published-host.ts";
+import { metadataName } from "../../protocol/published-host.ts";
 import { TaskScope } from "../../tasks/task-scope.ts";
 import { fleetKey, hostNames, zoneName } from "../../testdata/peer-harness.ts";
 import { appHost, RelayFleet, type MemberOptions } from "../../testdata/relay-fleet.ts";

@@ -1,7 +1,7 @@
 import { isNewerSerial, Zone, type RecordSet } from "@meridian/dns";
 import { addressFamilies } from "../../decide/address-family.ts";
-import { metadataName, publishedName } from "../../decide/published-host.ts";
-import { hostReportLabel } from "../../decide/traffic/host-report.ts";
+import { hostReportLabel } from "../../protocol/host-report.ts";
+import { metadataName, publishedName } from "../../protocol/published-host.ts";
 import type { HostRecords, TransferredView } from "../transferred-view.ts";
 import { renamed } from "./relay-protocol.ts";
 

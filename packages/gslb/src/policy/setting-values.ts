@@ -1,4 +1,4 @@
-import { isGeoTag } from "../geo-tag.ts";
+import { isGeoTag } from "../names/geo-tag.ts";
 
 /** Keeps the policy that is published for each host small. */
 export const listItemsMax = 64;

@@ -1,5 +1,5 @@
 import type { KubeObject } from "@meridian/kube";
-import { isCopiedAnnotation, localAnnotations } from "../../resources/gslb-annotations.ts";
+import { isCopiedAnnotation, localAnnotations } from "../resources/gslb-annotations.ts";
 import { policyAnnotations } from "./policy-table.ts";
 
 /** The Gslb annotations that affect a reconcile. */

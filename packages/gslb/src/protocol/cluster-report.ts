@@ -1,9 +1,8 @@
-import { canonicalName } from "../decide/dns-name.ts";
-import { isGeoTag } from "../decide/geo-tag.ts";
-import { balancedHostProblem } from "../decide/local-targets-name.ts";
-import { stringsOf } from "../decide/published-host.ts";
+import { canonicalName } from "../names/dns-name.ts";
+import { isGeoTag } from "../names/geo-tag.ts";
 import { omitUndefined } from "../resources/omit-undefined.ts";
-import type { FailbackRequest } from "./failback-object.ts";
+import { balancedHostProblem } from "./local-targets-name.ts";
+import { stringsOf, txtData, valuesOf } from "./txt-data.ts";
 
 /** The label of the metadata record that holds a cluster's report. See `metadataName`. */
 export const reportLabel = "cluster";
@@ -25,6 +24,16 @@ export interface ReportedStanding {
   readonly requests: readonly FailbackRequest[];
   /** Set while the cluster is flapping. That ends when the field goes, which is expected at this time. */
   readonly flappingUntil?: number | undefined;
+}
+
+/** A request as clusters exchange it. Each cluster ends its running delays once, when it first sees the `id`. */
+export interface FailbackRequest {
+  /** 16 hex digits. It changes with the ConfigMap's UID and hosts. */
+  readonly id: string;
+  /** Default: all hosts. */
+  readonly hosts?: readonly string[] | undefined;
+  /** Set after 10 minutes. Only a cluster that has been cut off since may still apply it. */
+  readonly isOld?: boolean | undefined;
 }
 
 /** An outage of a peer, as the reporting cluster saw it. */
@@ -68,14 +77,14 @@ const standingVersion = "standing=1";
 /** Encodes a report as sorted TXT data: one record for the version, and one for each item. */
 export function reportRecords({ drains, legacyOutages, standing }: ClusterReport): readonly string[] {
   const legacyRecords = legacyOutages.map(({ geoTag, end }) =>
-    record([`outage=${geoTag}`, ...timePart("end", end)]),
+    txtData([`outage=${geoTag}`, ...timePart("end", end)]),
   );
   const others = [
     ...drains.map(drainRecord),
     ...legacyRecords,
     ...(standing ? standingRecords(standing) : []),
   ];
-  return [...new Set([record([version]), ...others])].sort();
+  return [...new Set([txtData([version]), ...others])].sort();
 }
 
 /** An upper bound on the size of a drain in a report. */
@@ -102,11 +111,11 @@ function standingRecords({
   flappingUntil,
 }: ReportedStanding): readonly string[] {
   return [
-    record([standingVersion, ...timePart("flapping", flappingUntil)]),
+    txtData([standingVersion, ...timePart("flapping", flappingUntil)]),
     ...outages.map(outageRecord),
-    ...acknowledgements.map(({ geoTag, id }) => record([`ack=${geoTag}`, `id=${id}`])),
+    ...acknowledgements.map(({ geoTag, id }) => txtData([`ack=${geoTag}`, `id=${id}`])),
     ...requests.map(({ id, hosts = [], isOld }) =>
-      record([`failback=${id}`, ...(isOld === true ? ["old"] : []), ...hosts.map((host) => `host=${host}`)]),
+      txtData([`failback=${id}`, ...(isOld === true ? ["old"] : []), ...hosts.map((host) => `host=${host}`)]),
     ),
   ];
 }
@@ -133,7 +142,7 @@ function parseStanding(all: readonly (readonly string[])[]): ReportedStanding | 
 function outageRecord({ geoTag, id, isOngoing, isLong, seconds, isolation, parent }: ReportedOutage): string {
   const fields = omitUndefined({ lost: geoTag, id, seconds, isolation, parent });
   const flags = [...(isOngoing ? ["ongoing"] : []), ...(isLong ? ["long"] : [])];
-  return record([...Object.entries(fields).map(([key, value]) => `${key}=${value}`), ...flags]);
+  return txtData([...Object.entries(fields).map(([key, value]) => `${key}=${value}`), ...flags]);
 }
 
 function parseOutageRecord(parts: readonly string[]): readonly ReportedOutage[] {
@@ -162,7 +171,7 @@ function numberOf(parts: readonly string[], key: string): number | undefined {
 }
 
 function drainRecord({ geoTag, hosts = [], until, from }: ReportedDrain): string {
-  return record([
+  return txtData([
     `drain=${geoTag}`,
     ...timePart("until", until),
     ...(from === undefined ? [] : [`from=${from}`]),
@@ -189,14 +198,6 @@ function parseLegacyOutageRecord(parts: readonly string[]): readonly LegacyOutag
   const [geoTag = ""] = valuesOf(parts, "outage");
   const end = timeOf(parts, "end");
   return isGeoTag(geoTag) && !Number.isNaN(end) ? [{ geoTag, ...omitUndefined({ end }) }] : [];
-}
-
-function record(parts: readonly string[]): string {
-  return parts.map((part) => `"${part}"`).join(" ");
-}
-
-function valuesOf(parts: readonly string[], key: string): readonly string[] {
-  return parts.flatMap((part) => (part.startsWith(`${key}=`) ? [part.slice(key.length + 1)] : []));
 }
 
 function timePart(key: string, ms: number | undefined): readonly string[] {

@@ -1,7 +1,7 @@
-import { isNumber, isString, objectOf, type FieldShapes, type Shape } from "../../resources/json-shape.ts";
-import type { Strategy } from "../strategy.ts";
+import { isNumber, isString, objectOf, type FieldShapes, type Shape } from "../resources/json-shape.ts";
 import { fromRows, type PolicySettings, type TableFields } from "./policy-table.ts";
 import { parametersOf, strategyKind, strategyTable, type StrategyParameters } from "./strategy-table.ts";
+import type { Strategy } from "./strategy-type.ts";
 
 /** The table's fields that are not part of the strategy. */
 export type SharedFields = Omit<TableFields, keyof StrategyParameters>;

@@ -1,15 +1,14 @@
 import { parseChoice } from "@meridian/runtime";
-import { either, objectOf, oneOf, optional } from "../../resources/json-shape.ts";
-import { omitUndefined } from "../../resources/omit-undefined.ts";
 import {
   familyOf,
   isTargets,
   isUnconnectable,
   splitFamilies,
   type FamilyTargets,
-} from "../address-family.ts";
-import type { AnnotationReader } from "../annotation-reader.ts";
-import { fallbackNames } from "../strategy.ts";
+} from "../names/address-family.ts";
+import { either, objectOf, oneOf, optional } from "../resources/json-shape.ts";
+import { omitUndefined } from "../resources/omit-undefined.ts";
+import type { AnnotationReader } from "./annotation-reader.ts";
 import type { PolicySetting } from "./policy-setting.ts";
 import { listItemsMax, listOf } from "./setting-values.ts";
 
@@ -17,6 +16,13 @@ import { listItemsMax, listOf } from "./setting-values.ts";
 export type WhenAllDown =
   | { readonly mode: "last-healthy" | "all" }
   | { readonly mode: "fallback"; readonly addresses: FamilyTargets };
+
+/** What each all-down mode answers with. */
+export const fallbackNames: Readonly<Record<WhenAllDown["mode"], string>> = {
+  "last-healthy": "last healthy targets",
+  all: "addresses of the unhealthy clusters",
+  fallback: "fallback addresses",
+};
 
 const whenAllDownAnnotation = "meridian/when-all-down";
 const fallbackAddressesAnnotation = "meridian/fallback-addresses";

@@ -1,6 +1,6 @@
 import { parseChoice, parseNumber } from "@meridian/runtime";
-import { isBoolean, isNumber, optional } from "../../resources/json-shape.ts";
-import { parseSeconds } from "../annotation-reader.ts";
+import { isBoolean, isNumber, optional } from "../resources/json-shape.ts";
+import { parseSeconds } from "./annotation-reader.ts";
 import type { PolicySetting } from "./policy-setting.ts";
 
 interface Fields {

@@ -1,5 +1,5 @@
-import type { AnnotationReader } from "../annotation-reader.ts";
-import { isSameTag } from "../geo-tag.ts";
+import { isSameTag } from "../names/geo-tag.ts";
+import type { AnnotationReader } from "./annotation-reader.ts";
 import { failbackDelay } from "./failback-delay.ts";
 import { failoverOrder } from "./failover-order.ts";
 import type { PolicySetting, SettingText, SpecSettings } from "./policy-setting.ts";

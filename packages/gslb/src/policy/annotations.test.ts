@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { GslbStrategy } from "../../resources/gslb.ts";
-import { conditionSummary, plan } from "../../testdata/gslb-plans.ts";
-import type { GslbPolicy } from "../gslb-policy.ts";
-import { parsePublishedPolicy, publishedPolicyText } from "./policy-text.ts";
+import type { GslbPolicy } from "../decide/gslb-policy.ts";
+import { parsePublishedPolicy, publishedPolicyText } from "../protocol/policy-text.ts";
+import type { GslbStrategy } from "../resources/gslb.ts";
+import { conditionSummary, plan } from "../testdata/gslb-plans.ts";
 
 const failover = { type: "failover", primaryGeoTag: "eu" };
 const roundRobin = { type: "roundRobin" };

@@ -1,6 +1,6 @@
-import { canonicalName, hostNameProblem, isInZone, labelLengthMax, nameLengthMax } from "./dns-name.ts";
+import { canonicalName, hostNameProblem, isInZone, labelLengthMax, nameLengthMax } from "../names/dns-name.ts";
+import { localTargetsZone } from "../names/zone-names.ts";
 import { isPublishable, publishedName } from "./published-host.ts";
-import { localTargetsZone } from "./zone-names.ts";
 
 const prefix = "localtargets-";
 /** `localtargets-<zone>` is outside the zone, so the apex needs another name. No host starts with a hyphen. */

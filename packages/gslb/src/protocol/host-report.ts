@@ -1,10 +1,37 @@
 import { createHash } from "node:crypto";
-import { isUnconnectable, splitFamilies } from "../address-family.ts";
-import { canonicalName } from "../dns-name.ts";
-import { isGeoTag } from "../geo-tag.ts";
+import { isUnconnectable, splitFamilies, type FamilyTargets } from "../names/address-family.ts";
+import { canonicalName } from "../names/dns-name.ts";
+import { isGeoTag } from "../names/geo-tag.ts";
 import type { PublishedPolicy } from "../policy/published-policy.ts";
-import { stringsOf } from "../published-host.ts";
-import { phases, type HostReport } from "./standing.ts";
+import { stringsOf, txtData, valuesOf } from "./txt-data.ts";
+
+export const phases = ["steady", "failed", "waiting"] as const;
+
+/** The part of a `Standing` that peers read. */
+export interface PublishedStanding {
+  /** Only for a host with a failback delay. */
+  readonly phase?: (typeof phases)[number] | undefined;
+  /** When the wait began, in wall-clock milliseconds. */
+  readonly since?: number | undefined;
+  /** Only for `last-healthy`. A logical clock: the cluster that served last has the highest value. See `nextServed`. */
+  readonly served?: number | undefined;
+  /** For `last-healthy` and `all`: the cluster's addresses, healthy or not. */
+  readonly addresses?: FamilyTargets | undefined;
+  /** The host's backends do not exist in the cluster, so it is the least likely to serve. */
+  readonly lacksBackend?: boolean | undefined;
+}
+
+/** What a cluster publishes about a host, besides its targets and policy. */
+export interface HostReport extends PublishedStanding {
+  /** Only for `last-healthy`: it counts itself as healthy, so its `served` may still rise. */
+  readonly isHealthy?: boolean | undefined;
+  /** Its Gslb was deleted while it was steady, and it has not been healthy since. */
+  readonly isDeleted?: boolean | undefined;
+  /** The peers that it has lost and retains no targets of, although the host has a split-brain threshold. */
+  readonly dropped?: readonly string[] | undefined;
+  /** The peers that it holds back because they cannot say so themselves, each with the start of its wait, or 0 if failed. */
+  readonly waits?: Readonly<Record<string, number>> | undefined;
+}
 
 const labelPrefix = "host-";
 
@@ -44,7 +71,7 @@ export function hostReportText(host: string, report: HostReport): string {
     ...dropped.map((geoTag) => `dropped=${geoTag}`),
     ...Object.entries(waits).map(([geoTag, start]) => `waits=${geoTag}:${seconds(start)}`),
   ];
-  return parts.flatMap((part) => (typeof part === "string" ? [`"${part}"`] : [])).join(" ");
+  return txtData(parts.filter((part) => typeof part === "string"));
 }
 
 /** The host that a report is about. */
@@ -55,8 +82,7 @@ export function reportedHost(text: string): string | undefined {
 /** The inverse of `hostReportText`. Unknown keys and malformed values are ignored. */
 export function parseHostReport(text: string): HostReport {
   const parts = stringsOf(text);
-  const values = (key: string): readonly string[] =>
-    parts.flatMap((part) => (part.startsWith(`${key}=`) ? [part.slice(key.length + 1)] : []));
+  const values = (key: string): readonly string[] => valuesOf(parts, key);
   const since = wholeNumber(values("since")[0]);
   const waits = values("waits").flatMap((value): [string, number][] => {
     const [geoTag = "", startText] = value.split(":");

@@ -1,4 +1,4 @@
-import { isStrings, optional } from "../../resources/json-shape.ts";
+import { isStrings, optional } from "../resources/json-shape.ts";
 import type { PolicySetting } from "./policy-setting.ts";
 import { areDistinctTags, listOf } from "./setting-values.ts";
 

@@ -7,14 +7,14 @@ import {
   optional,
   recordOf,
   type Shape,
-} from "../../resources/json-shape.ts";
-import type { Strategy } from "../strategy.ts";
+} from "../resources/json-shape.ts";
 import type { PolicySettings } from "./policy-table.ts";
+import type { Strategy } from "./strategy-type.ts";
 
 /** The settings that a `Strategy` holds. */
 export type StrategyParameters = Pick<PolicySettings, "primaryGeoTag" | "weight" | "failoverOrder">;
 
-/** What other code needs to know about a strategy. Its choice of clusters is in strategy.ts. */
+/** What other code needs to know about a strategy. Its choice of clusters is in decide/strategy.ts. */
 interface StrategyKind<S extends Strategy> {
   /** The suffix of the metric `k8gb_gslb_status_count_for_*`. */
   readonly metricName: string;

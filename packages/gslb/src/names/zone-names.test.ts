@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { balancedHostProblem, isLocalTargetsName, localTargetsName } from "../protocol/local-targets-name.ts";
 import { hostNameProblem, isInZone, zoneOf } from "./dns-name.ts";
-import { balancedHostProblem, isLocalTargetsName, localTargetsName } from "./local-targets-name.ts";
 import {
   geoTagOfNameServer,
   geoTagsOfNameServers,

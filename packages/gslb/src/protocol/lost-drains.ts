@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
-import { stringsOf } from "../decide/published-host.ts";
 import { parseReport, reportRecords, type ReportedDrain } from "./cluster-report.ts";
+import { stringsOf } from "./txt-data.ts";
 
 /**
  * The drains that a lost cluster stored, as another cluster last saw them. Clusters may have lost it at different times,

@@ -1,6 +1,6 @@
-import type { FieldShapes } from "../../resources/json-shape.ts";
-import type { AnnotationReader } from "../annotation-reader.ts";
-import type { Strategy } from "../strategy.ts";
+import type { FieldShapes } from "../resources/json-shape.ts";
+import type { AnnotationReader } from "./annotation-reader.ts";
+import type { Strategy } from "./strategy-type.ts";
 
 /** The settings in k8gb's `spec.strategy`, with defaults applied. */
 export interface SpecSettings {

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { parseGslbPolicy } from "./gslb-policy.ts";
+import { parseGslbPolicy } from "../decide/gslb-policy.ts";
 import { balancedHostProblem } from "./local-targets-name.ts";
-import { parsePublishedPolicy, publishedPolicyText } from "./policy/policy-text.ts";
+import { parsePublishedPolicy, publishedPolicyText } from "./policy-text.ts";
 import { isPublishable, publishedHost, publishedName, publishedText } from "./published-host.ts";
 
 const zone = "cloud.example.com";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { host } from "../../testdata/gslb-plans.ts";
+import { host } from "../testdata/gslb-plans.ts";
 import { hostReportText, parseHostReport, reportedHost } from "./host-report.ts";
 
 test("a host's report survives its wire format", () => {

@@ -1,6 +1,7 @@
 import { createHash } from "node:crypto";
-import { canonicalName, isInZone, nameLengthMax } from "./dns-name.ts";
-import { localTargetsZone } from "./zone-names.ts";
+import { canonicalName, isInZone, nameLengthMax } from "../names/dns-name.ts";
+import { localTargetsZone } from "../names/zone-names.ts";
+import { stringsOf, valuesOf } from "./txt-data.ts";
 
 /**
  * The name of a host in the view of a zone that a cluster publishes: `app._localtargets.x` for `app.x`. A TXT record at
@@ -26,7 +27,7 @@ export function isPublishable(host: string, zone: string): boolean {
 export function publishedText(host: string, zone: string, policyText: string): string {
   const name = publishedName(host, zone);
   return publishedHost(name, zone) === undefined
-    ? `${policyText} "${hostPrefix}${canonicalName(host)}"`
+    ? `${policyText} "host=${canonicalName(host)}"`
     : policyText;
 }
 
@@ -39,9 +40,7 @@ export function publishedHost(name: string, zone: string, text = ""): string | u
   const canonical = canonicalName(name);
   if (!canonical.endsWith(suffix)) return undefined;
   if (!canonical.startsWith("-")) return `${canonical.slice(0, -suffix.length)}.${canonicalName(zone)}`;
-  const [host] = stringsOf(text).flatMap((each) =>
-    each.startsWith(hostPrefix) ? [each.slice(hostPrefix.length)] : [],
-  );
+  const [host] = valuesOf(stringsOf(text), "host");
   return host !== undefined && isInZone(host, zone) && publishedName(host, zone) === canonical
     ? host
     : undefined;
@@ -67,16 +66,9 @@ export function metadataLabel(name: string, zone: string): string | undefined {
   return label !== undefined && metadataName(label, zone) === canonicalName(name) ? label : undefined;
 }
 
-const hostPrefix = "host=";
-
 /** 128 bits of SHA-256. Tenants choose their hosts, so the hash must be collision-resistant. */
 function hashLabel(name: string): string {
   return `-${createHash("sha256").update(name).digest("hex").slice(0, 32)}`;
-}
-
-/** The strings of TXT data in presentation form. Those with escapes are skipped. */
-export function stringsOf(data: string): readonly string[] {
-  return [...data.matchAll(/"([^"\\]*)"/g)].map(([, text = ""]) => text);
 }
 
 const namespacePattern = / "namespace=([a-z0-9-]+)"/;

@@ -1,5 +1,5 @@
 import { parseNumber } from "@meridian/runtime";
-import { isNumber, optional, recordOf } from "../../resources/json-shape.ts";
+import { isNumber, optional, recordOf } from "../resources/json-shape.ts";
 import type { PolicySetting, SpecSettings } from "./policy-setting.ts";
 import { areDistinctTags, decodeTag, encodeTag, listOf } from "./setting-values.ts";
 

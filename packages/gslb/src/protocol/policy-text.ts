@@ -1,7 +1,7 @@
-import { stringsOf } from "../published-host.ts";
-import { fromRows, policyTable, type TableFields } from "./policy-table.ts";
-import { policyFrom, settingsOf, type PublishedPolicy } from "./published-policy.ts";
-import { decodeTag, encodeTag } from "./setting-values.ts";
+import { fromRows, policyTable, type TableFields } from "../policy/policy-table.ts";
+import { policyFrom, settingsOf, type PublishedPolicy } from "../policy/published-policy.ts";
+import { decodeTag, encodeTag } from "../policy/setting-values.ts";
+import { stringsOf, txtData, valuesOf } from "./txt-data.ts";
 
 const version = "v=1";
 
@@ -19,22 +19,20 @@ export function publishedPolicyText(policy: PublishedPolicy | undefined): string
     if (threshold > 0) parts.push(`threshold=${threshold}`);
     for (const row of policyTable) parts.push(...row.encode(settings));
   }
-  return parts.map((part) => `"${part}"`).join(" ");
+  return txtData(parts);
 }
 
 /** The inverse of `publishedPolicyText`. `undefined` if the version or strategy is missing or unknown. */
 export function parsePublishedPolicy(data: string, ttlSeconds: number): PublishedPolicy | undefined {
   const parts = stringsOf(data);
   if (!parts.includes(version)) return undefined;
-  const valuesOf = (key: string): readonly string[] =>
-    parts.flatMap((part) => (part.startsWith(`${key}=`) ? part.slice(key.length + 1) : []));
-  const threshold = Number(valuesOf("threshold")[0] ?? 0);
+  const threshold = Number(valuesOf(parts, "threshold")[0] ?? 0);
   return policyFrom({
-    type: valuesOf("strategy")[0] ?? "",
-    primaryGeoTag: decodeTag(valuesOf("primary")[0] ?? ""),
+    type: valuesOf(parts, "strategy")[0] ?? "",
+    primaryGeoTag: decodeTag(valuesOf(parts, "primary")[0] ?? ""),
     dnsTtlSeconds: ttlSeconds,
     splitBrainThresholdSeconds: Number.isSafeInteger(threshold) && threshold > 0 ? threshold : 0,
-    ...fromRows<TableFields>((row) => row.decode(valuesOf)),
+    ...fromRows<TableFields>((row) => row.decode((key) => valuesOf(parts, key))),
   });
 }
 

@@ -1,0 +1,70 @@
+import { isIpv4, isIpv6 } from "@meridian/kube";
+import { isStrings, objectOf, type Shape } from "../resources/json-shape.ts";
+
+/** An address record type. Each family is queried, published and answered separately. */
+export type AddressFamily = "A" | "AAAA";
+
+/** Both address families, IPv4 first. */
+export const addressFamilies: readonly AddressFamily[] = ["A", "AAAA"];
+
+/** Addresses by family, in the order in which they are published. */
+export interface FamilyTargets {
+  readonly A: readonly string[];
+  readonly AAAA: readonly string[];
+}
+
+/** No address in either family. */
+export const noTargets: FamilyTargets = { A: [], AAAA: [] };
+
+/** Whether there is an address in either family. */
+export function hasTargets(targets: FamilyTargets): boolean {
+  return targets.A.length > 0 || targets.AAAA.length > 0;
+}
+
+/** The family of an IP address, or `undefined` if the text is not an IP address. */
+export function familyOf(address: string): AddressFamily | undefined {
+  if (isIpv4(address)) return "A";
+  return isIpv6(address) ? "AAAA" : undefined;
+}
+
+/** Whether an address is unspecified, multicast or the broadcast address: no client can connect to it. */
+export function isUnconnectable(address: string): boolean {
+  if (isIpv4(address)) return /^(0\.0\.0\.0$|22[4-9]\.|23\d\.|255\.255\.255\.255$)/.test(address);
+  return isIpv6(address) && /^(::$|ff[0-9a-f]{2}:)/.test(canonicalIpv6(address));
+}
+
+/** Whether a known address must be kept: the lookup of its family failed, and it is not in `reported`. */
+export function isAddressUnconfirmed(
+  address: string,
+  unknownFamily: AddressFamily | undefined,
+  reported: readonly string[],
+): boolean {
+  return unknownFamily !== undefined && familyOf(address) === unknownFamily && !reported.includes(address);
+}
+
+/**
+ * Splits addresses by family, keeping their order and dropping duplicates. IPv6 addresses are put in canonical form.
+ * Strings that are not IP addresses are returned in `refused`.
+ */
+export function splitFamilies(addresses: readonly string[]): {
+  readonly targets: FamilyTargets;
+  readonly refused: readonly string[];
+} {
+  const A = new Set<string>();
+  const AAAA = new Set<string>();
+  const refused: string[] = [];
+  for (const address of addresses) {
+    const family = familyOf(address);
+    if (family === "A") A.add(address);
+    else if (family === "AAAA") AAAA.add(canonicalIpv6(address));
+    else refused.push(address);
+  }
+  return { targets: { A: [...A], AAAA: [...AAAA] }, refused };
+}
+
+/** The RFC 5952 form of an IPv6 address, so that every cluster spells it the same way. */
+function canonicalIpv6(address: string): string {
+  return new URL(`http://[${address}]`).hostname.slice(1, -1);
+}
+
+export const isTargets: Shape<FamilyTargets> = objectOf<FamilyTargets>({ A: isStrings, AAAA: isStrings });

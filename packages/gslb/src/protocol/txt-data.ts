@@ -1,0 +1,14 @@
+/** TXT data in presentation form: `"v=1" "strategy=failover"`. The strings must need no escapes. */
+export function txtData(strings: readonly string[]): string {
+  return strings.map((text) => `"${text}"`).join(" ");
+}
+
+/** The strings of TXT data in presentation form. Those with escapes are skipped. */
+export function stringsOf(data: string): readonly string[] {
+  return [...data.matchAll(/"([^"\\]*)"/g)].map(([, text = ""]) => text);
+}
+
+/** The values of all `key=value` strings with this key. */
+export function valuesOf(strings: readonly string[], key: string): readonly string[] {
+  return strings.flatMap((text) => (text.startsWith(`${key}=`) ? [text.slice(key.length + 1)] : []));
+}
