@@ -46,7 +46,7 @@ export type {
   ZoneState,
 } from "./state/cluster-state.ts";
 export { parseDecisions } from "./status/decision-annotation.ts";
-export type { Unreadable } from "./resources/json-shape.ts";
+export type { Unreadable } from "./resources/stored-json.ts";
 export { parseFleetState } from "./fleet/fleet-state-object.ts";
 export type { StoredFleetState, StoredMembership } from "./fleet/fleet-state-object.ts";
 export type { FleetReports, PeerReport } from "./reports/peer-reports.ts";

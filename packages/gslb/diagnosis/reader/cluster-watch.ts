@@ -1,7 +1,7 @@
 import { isApiError, type ApiError, type KubeClient, type RequestOptions } from "@meridian/controller";
 import type { SeriesEvent } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
-import type { Unreadable } from "../../src/resources/json-shape.ts";
+import type { Unreadable } from "../../src/resources/stored-json.ts";
 import { parseClusterState, type ClusterState } from "../../src/state/cluster-state.ts";
 import { isOlderOperator } from "../../src/state/leader-lease.ts";
 import { permissionsIn } from "../../src/text/stored-messages.ts";

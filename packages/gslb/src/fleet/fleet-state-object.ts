@@ -1,8 +1,10 @@
 import type { ConfigMap } from "@meridian/kube";
 import { splitList } from "@meridian/runtime";
+import * as v from "valibot";
 import { parseReport, reportRecords, type ClusterReport } from "../protocol/cluster-report.ts";
 import type { FleetReports } from "../reports/peer-reports.ts";
 import { omitUndefined } from "../resources/omit-undefined.ts";
+import { parseJson, strings, unchecked } from "../resources/stored-json.ts";
 import { fleetStateName } from "../state/cluster-state.ts";
 
 /** What the operator needs after a restart, and what `meridian drain` checks a drain against. */
@@ -19,11 +21,8 @@ export interface StoredMembership {
   readonly reports: FleetReports;
 }
 
-interface StoredReport {
-  readonly zone: string;
-  readonly peer: string;
-  readonly records: readonly string[];
-}
+const reportSchema = v.object({ zone: unchecked<string>(), peer: unchecked<string>(), records: strings });
+type StoredReport = v.InferInput<typeof reportSchema>;
 
 export function fleetStateConfigMap(state: StoredMembership, namespace: string): ConfigMap {
   const reports = [...state.reports].flatMap(([zone, peers]) =>
@@ -47,15 +46,12 @@ export function fleetStateConfigMap(state: StoredMembership, namespace: string):
 /** Reads the ConfigMap `meridian-fleet-state`. `undefined` if it is malformed. */
 export function parseFleetState({ data = {} }: ConfigMap): StoredMembership | undefined {
   const { cluster: geoTag, clusters, peerKey, peersWithoutDrains = "", "reports.json": text = "" } = data;
-  if (geoTag === undefined || clusters === undefined) return undefined;
+  const stored = parseJson(text, v.array(reportSchema));
+  if (geoTag === undefined || clusters === undefined || stored === undefined) return undefined;
   const reports = new Map<string, Map<string, ClusterReport>>();
-  try {
-    for (const { zone, peer, records } of JSON.parse(text) as readonly StoredReport[]) {
-      const report = parseReport(records);
-      if (report !== undefined) reports.set(zone, new Map(reports.get(zone)).set(peer, report));
-    }
-  } catch {
-    return undefined;
+  for (const { zone, peer, records } of stored) {
+    const report = parseReport(records);
+    if (report !== undefined) reports.set(zone, new Map(reports.get(zone)).set(peer, report));
   }
   return {
     geoTag,

@@ -2,15 +2,18 @@ import { absentIfNotFound, createOrUpdate, type KubeClient } from "@meridian/con
 import { dnskeyOf, type ForeignKey, type KeyTimes, type SigningKey, type SigningKeys } from "@meridian/dns";
 import { secretType, type Secret } from "@meridian/kube";
 import type { Logger } from "@meridian/runtime";
+import * as v from "valibot";
 import { canonicalName } from "../decide/dns-name.ts";
+import { parseJson, recordOf } from "../resources/stored-json.ts";
 import type { StoredState } from "../snapshot/stored-state.ts";
 
 /** The stored state of one zone. It is not confidential, but write access to it would allow signing for the zone. */
-interface StoredKeys {
-  /** Rollover times that this cluster chose for its keys and that no Secret specifies, by base64 DNSKEY RDATA. */
-  readonly own: Readonly<Record<string, Partial<KeyTimes>>>;
-  readonly foreign: readonly { readonly dnskey: string; readonly wantsDs: boolean }[];
-}
+const keysSchema = v.object({
+  /** The `KeyTimes` that this cluster chose for its keys and that no Secret specifies, by base64 DNSKEY RDATA. */
+  own: recordOf(recordOf(v.pipe(v.number(), v.integer()))),
+  foreign: v.array(v.object({ dnskey: v.string(), wantsDs: v.boolean() })),
+});
+type StoredKeys = v.InferInput<typeof keysSchema>;
 
 const secretName = "meridian-known-keys";
 
@@ -126,13 +129,6 @@ function base64(bytes: Uint8Array): string {
 }
 
 function decode(text: string): StoredKeys | undefined {
-  try {
-    const { own, foreign } = JSON.parse(Buffer.from(text, "base64").toString("utf8")) as StoredKeys;
-    const isValid =
-      Object.values(own).every((times) => Object.values(times).every(Number.isInteger)) &&
-      foreign.every(({ dnskey, wantsDs }) => typeof dnskey === "string" && typeof wantsDs === "boolean");
-    return isValid ? { own, foreign } : undefined;
-  } catch {
-    return undefined;
-  }
+  const stored = parseJson(Buffer.from(text, "base64").toString("utf8"), keysSchema);
+  return stored && { own: stored.own, foreign: stored.foreign };
 }

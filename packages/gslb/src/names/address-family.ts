@@ -1,5 +1,5 @@
 import { isIpv4, isIpv6 } from "@meridian/kube";
-import { isStrings, objectOf, type Shape } from "../resources/json-shape.ts";
+import { objectOf, strings, type Schema } from "../resources/stored-json.ts";
 
 /** An address record type. Each family is queried, published and answered separately. */
 export type AddressFamily = "A" | "AAAA";
@@ -67,4 +67,4 @@ function canonicalIpv6(address: string): string {
   return new URL(`http://[${address}]`).hostname.slice(1, -1);
 }
 
-export const isTargets: Shape<FamilyTargets> = objectOf<FamilyTargets>({ A: isStrings, AAAA: isStrings });
+export const targetsSchema: Schema<FamilyTargets> = objectOf<FamilyTargets>({ A: strings, AAAA: strings });

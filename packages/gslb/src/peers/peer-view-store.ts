@@ -1,10 +1,12 @@
 import { createOrUpdate, type KubeClient } from "@meridian/controller";
 import { configMapType, isForbidden, isNotFound, type ConfigMap } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
+import * as v from "valibot";
 import type { AddressFamily } from "../decide/address-family.ts";
 import type { PersistedPeerView } from "../decide/peer-view.ts";
 import { textHash } from "../decide/text-hash.ts";
 import { zoneObjectName } from "../decide/zone-names.ts";
+import { objectOf, parseJson, recordOf, unchecked } from "../resources/stored-json.ts";
 import type { StoredState } from "../snapshot/stored-state.ts";
 import { RetryingWriter } from "../tasks/retrying-writer.ts";
 
@@ -165,15 +167,17 @@ function shardName({ zone, geoTag, host }: ViewKey): string {
   return `meridian-peer-${geoTag.toLowerCase()}-${zoneObjectName(zone)}-${textHash(host) % shards}`;
 }
 
-interface EncodedShard {
-  readonly zone: string;
-  readonly geoTag: string;
-  readonly hosts: Readonly<Record<string, Readonly<Partial<Record<AddressFamily, PersistedPeerView>>>>>;
-}
+const entrySchema = objectOf<PersistedPeerView>({ targets: v.array(unchecked<string>()), unreachableSince: unchecked<number>() });
+const shardSchema = v.object({
+  zone: v.string(),
+  geoTag: unchecked<string>(),
+  /** By host and address family. */
+  hosts: recordOf(recordOf(entrySchema)),
+});
 
 function encodeShard(shard: Shard): string {
   const hosts = [...shard.hosts].sort(([a], [b]) => (a < b ? -1 : 1));
-  const encoded: EncodedShard = {
+  const encoded: v.InferInput<typeof shardSchema> = {
     zone: shard.zone,
     geoTag: shard.geoTag,
     hosts: Object.fromEntries(hosts.map(([host, families]) => [host, Object.fromEntries(families)])),
@@ -182,17 +186,11 @@ function encodeShard(shard: Shard): string {
 }
 
 function decodeShard(text: string): Shard | undefined {
-  try {
-    const { zone, geoTag, hosts } = JSON.parse(text) as EncodedShard;
-    const decoded = Object.entries(hosts).map(
-      ([host, families]) =>
-        [host, new Map(Object.entries(families) as [AddressFamily, PersistedPeerView][])] as const,
-    );
-    const isValid = decoded.every(([, families]) =>
-      [...families.values()].every(({ targets }) => Array.isArray(targets)),
-    );
-    return isValid && typeof zone === "string" ? { zone, geoTag, hosts: new Map(decoded) } : undefined;
-  } catch {
-    return undefined;
-  }
+  const shard = parseJson(text, shardSchema);
+  if (shard === undefined) return undefined;
+  const hosts = Object.entries(shard.hosts).map(
+    ([host, families]) =>
+      [host, new Map(Object.entries(families) as [AddressFamily, PersistedPeerView][])] as const,
+  );
+  return { zone: shard.zone, geoTag: shard.geoTag, hosts: new Map(hosts) };
 }

@@ -1,5 +1,6 @@
 import { parseChoice, parseNumber } from "@meridian/runtime";
-import { isBoolean, isNumber, optional } from "../resources/json-shape.ts";
+import * as v from "valibot";
+import { finite } from "../resources/stored-json.ts";
 import { parseSeconds } from "./annotation-reader.ts";
 import type { PolicySetting } from "./policy-setting.ts";
 
@@ -18,7 +19,7 @@ export const failbackDelay: PolicySetting<Fields> = {
       "How long a recovered cluster must stay healthy before traffic fails back to it, such as `5m`, or `manual`.",
   },
   requires: "failover",
-  shapes: { failbackDelaySeconds: optional(isNumber), isFailbackManual: optional(isBoolean) },
+  schemas: { failbackDelaySeconds: v.optional(finite), isFailbackManual: v.optional(v.boolean()) },
   read(reader) {
     const delay = reader.read(
       annotation,

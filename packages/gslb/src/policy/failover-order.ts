@@ -1,4 +1,5 @@
-import { isStrings, optional } from "../resources/json-shape.ts";
+import * as v from "valibot";
+import { strings } from "../resources/stored-json.ts";
 import type { PolicySetting } from "./policy-setting.ts";
 import { areDistinctTags, listOf } from "./setting-values.ts";
 
@@ -10,7 +11,7 @@ export const failoverOrder: PolicySetting<{ readonly failoverOrder?: readonly st
       "Comma-separated geo tags, most preferred first. With `failover`, only the first healthy one is answered.",
   },
   requires: "failover",
-  shapes: { failoverOrder: optional(isStrings) },
+  schemas: { failoverOrder: v.optional(strings) },
   read(reader, { spelled }) {
     const rule = "a comma-separated list of distinct geo tags, for example eu,za,us";
     const order = reader.read(failoverOrderAnnotation, rule, parseFailoverOrder)?.map(spelled);

@@ -1,4 +1,4 @@
-import type { FieldShapes } from "../resources/json-shape.ts";
+import type { FieldSchemas } from "../resources/stored-json.ts";
 import type { AnnotationReader } from "./annotation-reader.ts";
 import type { Strategy } from "./strategy-type.ts";
 
@@ -18,7 +18,7 @@ export interface PolicySetting<Fields> {
   /** With any other strategy, the annotations are reported and ignored. */
   readonly requires?: Strategy["type"];
   /** Checks the fields in a stored decision. */
-  readonly shapes: FieldShapes<Fields>;
+  readonly schemas: FieldSchemas<Fields>;
   /** Parses the annotations, which may override the spec. */
   read(reader: AnnotationReader, context: ReadContext): Fields & Partial<SpecSettings>;
   /** The `key=value` strings of the host's TXT record, which peers read. */

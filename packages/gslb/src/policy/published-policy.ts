@@ -1,4 +1,5 @@
-import { isNumber, isString, objectOf, type FieldShapes, type Shape } from "../resources/json-shape.ts";
+import * as v from "valibot";
+import { finite, objectOf, type FieldSchemas, type Schema } from "../resources/stored-json.ts";
 import { fromRows, type PolicySettings, type TableFields } from "./policy-table.ts";
 import { parametersOf, strategyKind, strategyTable, type StrategyParameters } from "./strategy-table.ts";
 import type { Strategy } from "./strategy-type.ts";
@@ -15,15 +16,15 @@ export interface PublishedPolicy extends SharedFields {
   readonly splitBrainThresholdSeconds: number;
 }
 
-const tableShapes = fromRows<FieldShapes<TableFields>>((row) => row.shapes);
-const fieldNames = Object.keys(tableShapes) as readonly (keyof TableFields)[];
+const tableSchemas = fromRows<FieldSchemas<TableFields>>((row) => row.schemas);
+const fieldNames = Object.keys(tableSchemas) as readonly (keyof TableFields)[];
 
-export const isPublishedPolicy: Shape<PublishedPolicy> = objectOf<PublishedPolicy>({
-  strategy: (value): value is Strategy => Object.values(strategyTable).some(({ shape }) => shape(value)),
-  strategyName: isString,
-  ttlSeconds: isNumber,
-  splitBrainThresholdSeconds: isNumber,
-  ...tableShapes,
+export const policySchema: Schema<PublishedPolicy> = objectOf<PublishedPolicy>({
+  strategy: v.union(Object.values(strategyTable).map(({ schema }) => schema)),
+  strategyName: v.string(),
+  ttlSeconds: finite,
+  splitBrainThresholdSeconds: finite,
+  ...tableSchemas,
 });
 
 /** `undefined` if the strategy is unknown. */

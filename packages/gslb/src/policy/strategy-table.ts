@@ -1,13 +1,5 @@
-import {
-  isNumber,
-  isString,
-  isStrings,
-  objectOf,
-  oneOf,
-  optional,
-  recordOf,
-  type Shape,
-} from "../resources/json-shape.ts";
+import * as v from "valibot";
+import { finite, objectOf, recordOf, strings, type Schema } from "../resources/stored-json.ts";
 import type { PolicySettings } from "./policy-table.ts";
 import type { Strategy } from "./strategy-type.ts";
 
@@ -22,7 +14,7 @@ interface StrategyKind<S extends Strategy> {
   /** Whether the DNS server chooses among the clusters by each client's location. */
   readonly usesLocation: boolean;
   /** Checks it in a stored decision. */
-  readonly shape: Shape<S>;
+  readonly schema: Schema<S>;
   create(parameters: StrategyParameters): S;
   /** The inverse of `create`. */
   parameters(strategy: S): StrategyParameters;
@@ -35,7 +27,7 @@ export const strategyTable: { readonly [Type in Strategy["type"]]: StrategyKind<
     metricName: "roundrobin",
     needsPrimary: false,
     usesLocation: false,
-    shape: objectOf<Named<"roundRobin">>({ type: oneOf("roundRobin"), weight: optional(recordOf(isNumber)) }),
+    schema: objectOf<Named<"roundRobin">>({ type: v.literal("roundRobin"), weight: v.optional(recordOf(finite)) }),
     create: ({ weight }) => ({ type: "roundRobin", ...(weight && { weight }) }),
     parameters: ({ weight }) => (weight === undefined ? {} : { weight }),
   },
@@ -43,10 +35,10 @@ export const strategyTable: { readonly [Type in Strategy["type"]]: StrategyKind<
     metricName: "failover",
     needsPrimary: true,
     usesLocation: false,
-    shape: objectOf<Named<"failover">>({
-      type: oneOf("failover"),
-      primaryGeoTag: isString,
-      order: optional(isStrings),
+    schema: objectOf<Named<"failover">>({
+      type: v.literal("failover"),
+      primaryGeoTag: v.string(),
+      order: v.optional(strings),
     }),
     create: ({ primaryGeoTag = "", failoverOrder: order }) => ({
       type: "failover",
@@ -59,7 +51,7 @@ export const strategyTable: { readonly [Type in Strategy["type"]]: StrategyKind<
     metricName: "geoip",
     needsPrimary: false,
     usesLocation: true,
-    shape: objectOf<Named<"geoip">>({ type: oneOf("geoip") }),
+    schema: objectOf<Named<"geoip">>({ type: v.literal("geoip") }),
     create: () => ({ type: "geoip" }),
     parameters: () => ({}),
   },

@@ -1,5 +1,6 @@
 import { parseNumber } from "@meridian/runtime";
-import { isNumber, optional, recordOf } from "../resources/json-shape.ts";
+import * as v from "valibot";
+import { finite, recordOf } from "../resources/stored-json.ts";
 import type { PolicySetting, SpecSettings } from "./policy-setting.ts";
 import { areDistinctTags, decodeTag, encodeTag, listOf } from "./setting-values.ts";
 
@@ -14,7 +15,7 @@ export const weights: PolicySetting<Fields> = {
       "Weights for `roundRobin`, such as `eu=5,us=3`, unless `spec.strategy.weight` is set.",
   },
   requires: "roundRobin",
-  shapes: { weight: optional(recordOf(isNumber)) },
+  schemas: { weight: v.optional(recordOf(finite)) },
   read(reader, { spec, spelled }) {
     if (spec.weight !== undefined) {
       reader.forbid(weightsAnnotation, "spec.strategy.weight is set; remove one of the two");

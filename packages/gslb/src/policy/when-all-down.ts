@@ -1,13 +1,14 @@
 import { parseChoice } from "@meridian/runtime";
+import * as v from "valibot";
 import {
   familyOf,
-  isTargets,
+  targetsSchema,
   isUnconnectable,
   splitFamilies,
   type FamilyTargets,
 } from "../names/address-family.ts";
-import { either, objectOf, oneOf, optional } from "../resources/json-shape.ts";
 import { omitUndefined } from "../resources/omit-undefined.ts";
+import { objectOf } from "../resources/stored-json.ts";
 import type { AnnotationReader } from "./annotation-reader.ts";
 import type { PolicySetting } from "./policy-setting.ts";
 import { listItemsMax, listOf } from "./setting-values.ts";
@@ -27,10 +28,10 @@ export const fallbackNames: Readonly<Record<WhenAllDown["mode"], string>> = {
 const whenAllDownAnnotation = "meridian/when-all-down";
 const fallbackAddressesAnnotation = "meridian/fallback-addresses";
 
-const isWhenAllDown = either(
-  objectOf<Exclude<WhenAllDown, { mode: "fallback" }>>({ mode: oneOf("last-healthy", "all") }),
-  objectOf<Extract<WhenAllDown, { mode: "fallback" }>>({ mode: oneOf("fallback"), addresses: isTargets }),
-);
+const whenAllDownSchema = v.union([
+  objectOf<Exclude<WhenAllDown, { mode: "fallback" }>>({ mode: v.picklist(["last-healthy", "all"]) }),
+  objectOf<Extract<WhenAllDown, { mode: "fallback" }>>({ mode: v.literal("fallback"), addresses: targetsSchema }),
+]);
 
 export const whenAllDown: PolicySetting<{ readonly whenAllDown?: WhenAllDown }> = {
   annotations: {
@@ -38,7 +39,7 @@ export const whenAllDown: PolicySetting<{ readonly whenAllDown?: WhenAllDown }> 
       "The answer when no cluster is healthy: `empty` (the default), `all`, `last-healthy` or `fallback`.",
     [fallbackAddressesAnnotation]: "Comma-separated IP addresses to answer when no cluster is healthy.",
   },
-  shapes: { whenAllDown: optional(isWhenAllDown) },
+  schemas: { whenAllDown: v.optional(whenAllDownSchema) },
   read: (reader) => omitUndefined({ whenAllDown: readWhenAllDown(reader) }),
   encode({ whenAllDown: policy }) {
     if (policy === undefined) return [];

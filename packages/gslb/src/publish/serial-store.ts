@@ -2,13 +2,17 @@ import { EventEmitter } from "node:events";
 import { createOrUpdate, type KubeClient } from "@meridian/controller";
 import { isNewerSerial, nextSerial } from "@meridian/dns";
 import { configMapType, type ConfigMap } from "@meridian/kube";
+import * as v from "valibot";
 import { canonicalName } from "../decide/dns-name.ts";
+import { objectOf, parseJson } from "../resources/stored-json.ts";
 
 /** A view's serial and the digest of its content. Equal serials mean equal content. */
 export interface StoredSerial {
   readonly serial: number;
   readonly digest: string;
 }
+
+const serialSchema = objectOf<StoredSerial>({ serial: v.pipe(v.number(), v.integer()), digest: v.string() });
 
 export type ClaimedSerial =
   | (StoredSerial & { readonly kind: "claimed" })
@@ -145,12 +149,7 @@ function encode(claimed: ClaimedSerial): string {
   return claimed.kind === "behind" ? "" : JSON.stringify({ serial: claimed.serial, digest: claimed.digest });
 }
 
-function decode(text: string | undefined): StoredSerial | undefined {
-  if (text === undefined) return undefined;
-  try {
-    const { serial, digest } = JSON.parse(text) as Partial<StoredSerial>;
-    return Number.isInteger(serial) && typeof digest === "string" ? { serial: serial!, digest } : undefined;
-  } catch {
-    return undefined;
-  }
+function decode(text = ""): StoredSerial | undefined {
+  const stored = parseJson(text, serialSchema);
+  return stored && { serial: stored.serial, digest: stored.digest };
 }

@@ -1,6 +1,7 @@
 import { createHash } from "node:crypto";
 import { deflateSync, inflateSync } from "node:zlib";
-import { isString, isStrings, isTime, objectOf, parseDocument, recordOf } from "../resources/json-shape.ts";
+import * as v from "valibot";
+import { objectOf, parseDocument, recordOf, strings, time } from "../resources/stored-json.ts";
 
 /** A JSON array of objects, compressed and in base64. Small pages keep the memory for reading and writing low. */
 export type Page = string;
@@ -25,7 +26,7 @@ export interface SnapshotExpectation {
 const document = {
   format: 1,
   bytesMax: 2 ** 28,
-  shape: objectOf<Snapshot>({ owner: recordOf(isString), confirmedAt: isTime, caches: recordOf(isStrings) }),
+  schema: objectOf<Snapshot>({ owner: recordOf(v.string()), confirmedAt: time, caches: recordOf(strings) }),
 };
 const pageBytes = 256 * 1024;
 /** If the clock was set back further than this, the snapshot's age is unknown. */

@@ -2,11 +2,12 @@ import { EventEmitter } from "node:events";
 import { Controller, createOrUpdate, type CollectionClient, type KubeClient } from "@meridian/controller";
 import { configMapType, type ConfigMap } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
+import * as v from "valibot";
 import { ConfigMapWatcher } from "../cache/config-map-watcher.ts";
 import { textHash } from "../decide/text-hash.ts";
 import type { Leadership } from "../replicas/leadership.ts";
-import { objectOf, parseDocument, recordOf } from "../resources/json-shape.ts";
-import { storedShapes, type StoredKinds } from "./stored-standing.ts";
+import { parseDocument, parseJson, recordOf } from "../resources/stored-json.ts";
+import { storedSchemas, type StoredKinds } from "./stored-standing.ts";
 
 export interface StandingStoreOptions {
   readonly client: CollectionClient & Pick<KubeClient, "get" | "create" | "update">;
@@ -44,9 +45,7 @@ const leaderLostMs = 10_000;
 const document = {
   format: 1,
   bytesMax: 2 ** 20,
-  shape: objectOf<{ readonly entries: Readonly<Record<string, unknown>> }>({
-    entries: recordOf((_value): _value is unknown => true),
-  }),
+  schema: v.object({ entries: recordOf(v.unknown()) }),
 };
 
 /**
@@ -99,10 +98,7 @@ export class StandingStore extends EventEmitter<{ adopt: [kind: Kind, name: stri
     const shard = this.#shards.get(shardName(key));
     const text = shard?.entries.get(key);
     if (shard === undefined || text === undefined) return undefined;
-    if (!shard.parsed.has(key)) {
-      const value: unknown = JSON.parse(text);
-      shard.parsed.set(key, storedShapes[kind](value) ? value : undefined);
-    }
+    if (!shard.parsed.has(key)) shard.parsed.set(key, parseJson(text, storedSchemas[kind]));
     return shard.parsed.get(key) as StoredKinds[K] | undefined;
   }
 

@@ -1,21 +1,10 @@
-import { isTargets } from "../decide/address-family.ts";
+import * as v from "valibot";
+import { targetsSchema } from "../decide/address-family.ts";
 import type { HostState, PeerStanding } from "../decide/traffic/standing.ts";
 import type { ClusterEvent } from "../decide/traffic/traffic-state.ts";
 import type { FlapState } from "../peers/flap-damping.ts";
 import { phases } from "../protocol/host-report.ts";
-import {
-  arrayOf,
-  either,
-  isBoolean,
-  isNumber,
-  isStrings,
-  isTime,
-  objectOf,
-  oneOf,
-  optional,
-  recordOf,
-  type Shape,
-} from "../resources/json-shape.ts";
+import { finite, objectOf, recordOf, strings, time, type Schema } from "../resources/stored-json.ts";
 import type { Outage, Outages } from "./outages.ts";
 import type { ClusterStanding, Verdict } from "./verdicts.ts";
 
@@ -26,72 +15,72 @@ export interface StoredKinds {
   readonly outages: Outages;
 }
 
-const isStanding = objectOf<PeerStanding>({
-  phase: optional(oneOf(...phases)),
-  since: optional(isTime),
-  reapplyBy: optional(isTime),
-  served: optional(isNumber),
-  addresses: optional(isTargets),
-  lacksBackend: optional(isBoolean),
-  isObserved: optional(isBoolean),
+const standingSchema = objectOf<PeerStanding>({
+  phase: v.optional(v.picklist(phases)),
+  since: v.optional(time),
+  reapplyBy: v.optional(time),
+  served: v.optional(finite),
+  addresses: v.optional(targetsSchema),
+  lacksBackend: v.optional(v.boolean()),
+  isObserved: v.optional(v.boolean()),
 });
 
-const isFlapState = objectOf<FlapState>({
-  outagesAt: arrayOf(isTime),
-  hold: optional(objectOf<NonNullable<FlapState["hold"]>>({ ms: isNumber, until: isTime })),
+const flapsSchema = objectOf<FlapState>({
+  outagesAt: v.array(time),
+  hold: v.optional(objectOf<NonNullable<FlapState["hold"]>>({ ms: finite, until: time })),
 });
 
 type StoredEvent<Kind> = Extract<ClusterEvent, { kind: Kind }> & { readonly at: number };
 
-const isEvent = either(
+const eventSchema = v.union([
   objectOf<StoredEvent<"recovery">>({
-    kind: oneOf("recovery"),
-    number: isNumber,
-    at: isTime,
-    wasCutOff: isBoolean,
-    outageSeconds: isNumber,
+    kind: v.literal("recovery"),
+    number: finite,
+    at: time,
+    wasCutOff: v.boolean(),
+    outageSeconds: finite,
   }),
   objectOf<StoredEvent<"failback">>({
-    kind: oneOf("failback"),
-    number: isNumber,
-    at: isTime,
-    hosts: optional(isStrings),
-    knownUntil: optional(isTime),
+    kind: v.literal("failback"),
+    number: finite,
+    at: time,
+    hosts: v.optional(strings),
+    knownUntil: v.optional(time),
   }),
-);
+]);
 
-export const storedShapes: { readonly [Kind in keyof StoredKinds]: Shape<StoredKinds[Kind]> } = {
+export const storedSchemas: { readonly [Kind in keyof StoredKinds]: Schema<StoredKinds[Kind]> } = {
   host: objectOf<StoredKinds["host"]>({
-    own: isStanding,
-    event: isNumber,
-    deletedAt: optional(isTime),
-    peers: optional(recordOf(isStanding)),
+    own: standingSchema,
+    event: finite,
+    deletedAt: v.optional(time),
+    peers: v.optional(recordOf(standingSchema)),
   }),
   cluster: objectOf<ClusterStanding>({
     verdicts: recordOf(
       objectOf<Verdict>({
-        id: isNumber,
-        fault: optional(oneOf("down", "cut off")),
-        startsDelay: isBoolean,
-        isFinal: isBoolean,
-        flaps: isFlapState,
+        id: finite,
+        fault: v.optional(v.picklist(["down", "cut off"])),
+        startsDelay: v.boolean(),
+        isFinal: v.boolean(),
+        flaps: flapsSchema,
       }),
     ),
-    events: arrayOf(isEvent),
-    requests: recordOf(isTime),
+    events: v.array(eventSchema),
+    requests: recordOf(time),
   }),
   outages: recordOf(
     objectOf<Outage>({
-      id: isNumber,
-      since: isTime,
-      end: optional(isTime),
-      isReportable: isBoolean,
-      isLong: isBoolean,
-      isolatedSince: optional(isTime),
-      isolation: optional(oneOf("short", "long")),
-      parent: optional(oneOf("reached", "lost")),
-      heldUntil: optional(isTime),
-      flaps: isFlapState,
+      id: finite,
+      since: time,
+      end: v.optional(time),
+      isReportable: v.boolean(),
+      isLong: v.boolean(),
+      isolatedSince: v.optional(time),
+      isolation: v.optional(v.picklist(["short", "long"])),
+      parent: v.optional(v.picklist(["reached", "lost"])),
+      heldUntil: v.optional(time),
+      flaps: flapsSchema,
     }),
   ),
 };

@@ -1,19 +1,8 @@
 import { type ConfigMap, utf8Length } from "@meridian/kube";
+import * as v from "valibot";
 import type { PeerDifference } from "../decide/difference.ts";
 import type { Drain } from "../decide/traffic/traffic-state.ts";
-import {
-  arrayOf,
-  isBoolean,
-  isNumber,
-  isString,
-  isStrings,
-  isTime,
-  objectOf,
-  oneOf,
-  optional,
-  parseDocument,
-  type Unreadable,
-} from "../resources/json-shape.ts";
+import { finite, objectOf, parseDocument, strings, time, type Unreadable } from "../resources/stored-json.ts";
 
 /** The name of the ConfigMap in which the operator stores what it knows about its fleet. */
 export const fleetStateName = "meridian-fleet-state";
@@ -99,65 +88,65 @@ export interface PeerLinkState {
   readonly transferFailure?: string;
 }
 
-const isClusterState = objectOf<ClusterState>({
-  geoTag: isString,
-  version: optional(isString),
-  renewsLease: isBoolean,
-  hasPeerKey: isBoolean,
-  requiresAuthentication: isBoolean,
-  missingPermissions: isStrings,
-  replicaFaults: optional(
-    arrayOf(
+const stateSchema = objectOf<ClusterState>({
+  geoTag: v.string(),
+  version: v.optional(v.string()),
+  renewsLease: v.boolean(),
+  hasPeerKey: v.boolean(),
+  requiresAuthentication: v.boolean(),
+  missingPermissions: strings,
+  replicaFaults: v.optional(
+    v.array(
       objectOf<ReplicaFault>({
-        reason: isString,
-        address: optional(isString),
-        node: optional(isString),
-        count: optional(isNumber),
+        reason: v.string(),
+        address: v.optional(v.string()),
+        node: v.optional(v.string()),
+        count: v.optional(finite),
       }),
     ),
   ),
-  zones: arrayOf(
+  zones: v.array(
     objectOf<ZoneState>({
-      zone: isString,
-      parentZone: isString,
-      nameServer: isString,
-      addresses: isStrings,
-      peers: arrayOf(
+      zone: v.string(),
+      parentZone: v.string(),
+      nameServer: v.string(),
+      addresses: strings,
+      peers: v.array(
         objectOf<PeerLinkState>({
-          geoTag: isString,
-          servers: isStrings,
-          reachability: oneOf("reachable", "unreachable", "unknown"),
-          reason: optional(isString),
-          via: optional(isString),
-          mode: optional(oneOf("transfer", "polling")),
-          flapping: isBoolean,
-          authentication: oneOf(...authentications),
-          clockSkewSeconds: optional(isNumber),
-          transferFailure: optional(isString),
+          geoTag: v.string(),
+          servers: strings,
+          reachability: v.picklist(["reachable", "unreachable", "unknown"]),
+          reason: v.optional(v.string()),
+          via: v.optional(v.string()),
+          mode: v.optional(v.picklist(["transfer", "polling"])),
+          flapping: v.boolean(),
+          authentication: v.picklist(authentications),
+          clockSkewSeconds: v.optional(finite),
+          transferFailure: v.optional(v.string()),
         }),
       ),
-      differences: optional(
-        arrayOf(
+      differences: v.optional(
+        v.array(
           objectOf<PeerDifference>({
-            peer: isString,
-            cause: isString,
-            clusters: isStrings,
-            geoTag: optional(isString),
-            about: optional(isStrings),
-            server: optional(isString),
-            hosts: isStrings,
-            hostCount: isNumber,
+            peer: v.string(),
+            cause: v.string(),
+            clusters: strings,
+            geoTag: v.optional(v.string()),
+            about: v.optional(strings),
+            server: v.optional(v.string()),
+            hosts: strings,
+            hostCount: finite,
           }),
         ),
       ),
-      drains: arrayOf(
+      drains: v.array(
         objectOf<Drain>({
-          geoTag: isString,
-          hosts: optional(isStrings),
-          until: optional(isTime),
-          source: isString,
-          storedIn: optional(isString),
-          reason: optional(isString),
+          geoTag: v.string(),
+          hosts: v.optional(strings),
+          until: v.optional(time),
+          source: v.string(),
+          storedIn: v.optional(v.string()),
+          reason: v.optional(v.string()),
         }),
       ),
     }),
@@ -165,7 +154,7 @@ const isClusterState = objectOf<ClusterState>({
 });
 
 /** A quarter of a ConfigMap, so that the peers' persisted reports still fit. */
-const document = { format: 1, bytesMax: 256 * 1024, shape: isClusterState };
+const document = { format: 1, bytesMax: 256 * 1024, schema: stateSchema };
 
 /** Reads the state from the ConfigMap `meridian-fleet-state`. It is `missing` for k8gb and for older operators. */
 export function parseClusterState(object: Pick<ConfigMap, "data"> | undefined): ClusterState | Unreadable {

@@ -1,19 +1,12 @@
 import { deepEqual, utf8Length } from "@meridian/kube";
+import * as v from "valibot";
 import type { DecisionRecord } from "../decide/decision-record.ts";
 import { outageReportAt } from "../decide/peer-view.ts";
 import { textHash } from "../decide/text-hash.ts";
 import type { DnsEndpoint, DnsEndpointRecord } from "../resources/dns-endpoint.ts";
+import { finite, parseDocument, strings, time, type Unreadable } from "../resources/stored-json.ts";
 import {
-  arrayOf,
-  isNumber,
-  isString,
-  isTime,
-  objectOf,
-  parseDocument,
-  type Unreadable,
-} from "../resources/json-shape.ts";
-import {
-  isStoredDecision,
+  decisionSchema,
   restoredDecision,
   storedDecision,
   type StoredDecision,
@@ -22,29 +15,24 @@ import {
 /** On a DNSEndpoint: the decisions behind its records, as JSON. */
 export const decisionsAnnotation = "meridian/decisions";
 
-interface StoredDecisions extends Pick<DecisionRecord, "geoTag" | "at"> {
-  /** The hash of the records. An older operator changes them and keeps the annotation. */
-  readonly digest: number;
-  /** Hosts with equal decisions share an entry. */
-  readonly entries: readonly Entry[];
-}
-
-interface Entry {
-  readonly hosts: readonly string[];
-  readonly decision: StoredDecision;
-}
+const entrySchema = v.object({ hosts: strings, decision: decisionSchema });
+type Entry = v.InferInput<typeof entrySchema>;
 
 const document = {
   format: 1,
   /** Half of what Kubernetes allows for all annotations of an object. */
   bytesMax: 128 * 1024,
-  shape: objectOf<StoredDecisions>({
-    geoTag: isString,
-    at: isTime,
-    digest: isNumber,
-    entries: arrayOf(objectOf<Entry>({ hosts: arrayOf(isString), decision: isStoredDecision })),
+  schema: v.object({
+    geoTag: v.string(),
+    at: time,
+    /** The hash of the records. An older operator changes them and keeps the annotation. */
+    digest: finite,
+    /** Hosts with equal decisions share an entry. */
+    entries: v.array(entrySchema),
   }),
 };
+type StoredDecisions = v.InferInput<typeof document.schema>;
+
 /** Upper bounds on the JSON around all entries, and around one. */
 const overheadBytes = { document: 512, entry: 32 };
 

@@ -1,4 +1,5 @@
-import { addressFamilies, isTargets } from "../decide/address-family.ts";
+import * as v from "valibot";
+import { addressFamilies, targetsSchema } from "../decide/address-family.ts";
 import type { DecisionRecord, LocalRecord } from "../decide/decision-record.ts";
 import type { CheckedAddress, HostCheck } from "../decide/health/health-check-plan.ts";
 import type { HealthCheck } from "../decide/health/health-check-settings.ts";
@@ -12,21 +13,9 @@ import {
   type PeerView,
 } from "../decide/peer-view.ts";
 import { deferralRules, type Deferral, type Fallback } from "../decide/strategy.ts";
-import { isPublishedPolicy, publishedPart } from "../policy/published-policy.ts";
-import {
-  arrayOf,
-  isBoolean,
-  isNumber,
-  isString,
-  isStrings,
-  isTime,
-  objectOf,
-  oneOf,
-  optional,
-  recordOf,
-  type Shape,
-} from "../resources/json-shape.ts";
+import { policySchema, publishedPart } from "../policy/published-policy.ts";
 import { omitUndefined } from "../resources/omit-undefined.ts";
+import { finite, objectOf, recordOf, strings, time, type Schema } from "../resources/stored-json.ts";
 
 /** A `DecisionRecord` as it is stored: without what the whole annotation shares, and without anything volatile. */
 export interface StoredDecision extends Omit<DecisionRecord, "host" | "geoTag" | "at" | "views"> {
@@ -114,81 +103,81 @@ function storedLocal(local: LocalRecord): LocalRecord {
   };
 }
 
-const isCheck = objectOf<HostCheck>({
+const checkSchema = objectOf<HostCheck>({
   settings: objectOf<HealthCheck>({
-    protocol: oneOf("http", "https", "tcp"),
-    port: isNumber,
-    http: optional(
+    protocol: v.picklist(["http", "https", "tcp"]),
+    port: finite,
+    http: v.optional(
       objectOf<NonNullable<HealthCheck["http"]>>({
-        path: isString,
-        host: optional(isString),
-        statusCodes: arrayOf(
-          (range): range is [number, number] => arrayOf(isNumber)(range) && range.length === 2,
+        path: v.string(),
+        host: v.optional(v.string()),
+        statusCodes: v.array(
+          v.strictTuple([finite, finite]),
         ),
-        verifyCertificate: optional(isBoolean),
+        verifyCertificate: v.optional(v.boolean()),
       }),
     ),
-    intervalSeconds: isNumber,
-    timeoutSeconds: isNumber,
-    rise: isNumber,
-    fall: isNumber,
+    intervalSeconds: finite,
+    timeoutSeconds: finite,
+    rise: finite,
+    fall: finite,
   }),
-  addresses: arrayOf(
+  addresses: v.array(
     objectOf<CheckedAddress>({
-      address: isString,
-      state: oneOf("unknown", "passing", "failing", "disabled", "notAllowed"),
-      cause: optional(oneOf(...checkFailures)),
+      address: v.string(),
+      state: v.picklist(["unknown", "passing", "failing", "disabled", "notAllowed"]),
+      cause: v.optional(v.picklist(checkFailures)),
     }),
   ),
 });
 
-const isLocal = objectOf<LocalRecord>({
-  health: oneOf("Healthy", "Unhealthy", "NotFound"),
-  healthPolicy: oneOf("Any", "All"),
-  cause: optional(isString),
-  services: arrayOf(
+const localSchema = objectOf<LocalRecord>({
+  health: v.picklist(["Healthy", "Unhealthy", "NotFound"]),
+  healthPolicy: v.picklist(["Any", "All"]),
+  cause: v.optional(v.string()),
+  services: v.array(
     objectOf<LocalRecord["services"][number]>({
-      namespace: isString,
-      name: isString,
-      state: oneOf("healthy", "unhealthy", "notFound"),
+      namespace: v.string(),
+      name: v.string(),
+      state: v.picklist(["healthy", "unhealthy", "notFound"]),
     }),
   ),
-  check: optional(isCheck),
-  targets: isTargets,
-  source: isString,
-  published: isBoolean,
-  refusal: optional(isString),
+  check: v.optional(checkSchema),
+  targets: targetsSchema,
+  source: v.string(),
+  published: v.boolean(),
+  refusal: v.optional(v.string()),
 });
 
-const isView = optional(
+const viewSchema = v.optional(
   objectOf<StoredView>({
-    state: oneOf("unknown", "fresh", "empty", "unreachable", "expired"),
-    targets: optional(isStrings),
-    error: optional(isString),
+    state: v.picklist(["unknown", "fresh", "empty", "unreachable", "expired"]),
+    targets: v.optional(strings),
+    error: v.optional(v.string()),
   }),
 );
 
-export const isStoredDecision: Shape<StoredDecision> = objectOf<StoredDecision>({
-  zone: isString,
-  policy: optional(isPublishedPolicy),
-  local: optional(isLocal),
-  peers: arrayOf(
-    objectOf<StoredPeer>({ geoTag: isString, hasGslb: optional(isBoolean), A: isView, AAAA: isView }),
+export const decisionSchema: Schema<StoredDecision> = objectOf<StoredDecision>({
+  zone: v.string(),
+  policy: v.optional(policySchema),
+  local: v.optional(localSchema),
+  peers: v.array(
+    objectOf<StoredPeer>({ geoTag: v.string(), hasGslb: v.optional(v.boolean()), A: viewSchema, AAAA: viewSchema }),
   ),
-  deferrals: arrayOf(
+  deferrals: v.array(
     objectOf<Deferral>({
-      geoTag: isString,
-      rule: oneOf(...deferralRules),
-      text: isString,
-      until: optional(isTime),
+      geoTag: v.string(),
+      rule: v.picklist(deferralRules),
+      text: v.string(),
+      until: v.optional(time),
     }),
   ),
-  fallback: optional(
+  fallback: v.optional(
     objectOf<Fallback>({
-      mode: oneOf("last-healthy", "all", "fallback"),
-      targets: isTargets,
-      clusters: optional(recordOf(isTargets)),
+      mode: v.picklist(["last-healthy", "all", "fallback"]),
+      targets: targetsSchema,
+      clusters: v.optional(recordOf(targetsSchema)),
     }),
   ),
-  held: isBoolean,
+  held: v.boolean(),
 });
