@@ -21,7 +21,7 @@ const sources = tracked.filter((file) => /\.tsx?$/.test(file));
 /** What each package may import: lower levels only (ARCHITECTURE.md, "Packages"). */
 const levels: Record<string, readonly string[]> = {
   runtime: [],
-  kube: [],
+  kube: ["runtime"],
   dns: ["runtime"],
   apiserver: ["kube", "runtime"],
   controller: ["kube", "runtime"],

@@ -1,5 +1,37 @@
 /** Rejects leading zeros, because some parsers read `010` as 8 and others as 10. */
 const dotted = /^(0|[1-9]\d{0,2})\.(0|[1-9]\d{0,2})\.(0|[1-9]\d{0,2})\.(0|[1-9]\d{0,2})$/;
+const textLengthMax = 45;
+/** `::ffff:0:0/96` (RFC 4291 §2.5.5.2). */
+const ipv4Mapped = new Uint8Array(12).fill(0xff, 10);
+
+/** Parses an IPv4 or IPv6 address into 4 or 16 bytes. Returns `undefined` if it is invalid or has a zone (`%eth0`). */
+export function ipFromText(text: string): Uint8Array | undefined {
+  if (text.length > textLengthMax) return undefined;
+  return text.includes(":") ? ipv6FromText(text) : ipv4FromText(text);
+}
+
+/** Formats 4 or 16 bytes as an address. IPv6 has the canonical form of RFC 5952, without dotted notation. */
+export function ipToText(bytes: Uint8Array): string {
+  return bytes.length === 4 ? ipv4ToText(bytes) : ipv6ToText(bytes);
+}
+
+/** The IPv4 address in an IPv4-mapped IPv6 address. Any other address is returned unchanged. */
+export function unmapIpv4(bytes: Uint8Array): Uint8Array {
+  return bytes.length === 16 && sharesPrefix(bytes, ipv4Mapped, 96) ? bytes.subarray(12) : bytes;
+}
+
+/** Whether two addresses of one family have the same leading bits. It does not allocate, so it can run per query. */
+export function sharesPrefix(a: Uint8Array, b: Uint8Array, prefixLength: number): boolean {
+  const whole = prefixLength >> 3;
+  for (let index = 0; index < whole; index++) if (a[index] !== b[index]) return false;
+  const spare = 8 - (prefixLength & 7);
+  return spare === 8 || a[whole]! >>> spare === b[whole]! >>> spare;
+}
+
+/** Whether any bit after the prefix is set. */
+export function hasHostBits(bytes: Uint8Array, prefixLength: number): boolean {
+  return bytes.some((byte, at) => (byte & (0xff >> Math.min(8, Math.max(0, prefixLength - at * 8)))) !== 0);
+}
 
 /** Parses a dotted IPv4 address without leading zeros into 4 bytes. Returns `undefined` if it is invalid. */
 export function ipv4FromText(text: string): Uint8Array | undefined {

@@ -1,4 +1,4 @@
-import { ipv4FromText, ipv4ToText, ipv6FromText, ipv6ToText } from "./ip-address.ts";
+import { ipFromText, ipv4ToText, ipv6ToText } from "./ip-address.ts";
 import type { Endpoint } from "./endpoint.ts";
 import type { DatagramClient } from "./network.ts";
 
@@ -60,7 +60,7 @@ export class ReusedClient implements DatagramClient {
 
   #parse(): void {
     const text = (this.#text ?? "").split("%")[0]!;
-    const octets = ipv4FromText(text) ?? ipv6FromText(text) ?? new Uint8Array(4);
+    const octets = ipFromText(text) ?? new Uint8Array(4);
     this.#octets.set(octets);
     this.#octetCount = octets.length === 4 ? 4 : 16;
     this.#hasOctets = true;

@@ -1,4 +1,4 @@
-import { ipv4FromText, ipv6FromText } from "@meridian/runtime";
+import { ipFromText } from "@meridian/runtime/internal";
 import type { Edns, Message } from "../message/message.ts";
 
 const code = 8;
@@ -6,7 +6,7 @@ const code = 8;
 /** The EDNS Client Subnet option (RFC 7871 §6) for an address or a CIDR, or no option if the text is invalid. */
 export function clientSubnetOptions(text = ""): Edns["options"] {
   const [, given = "", length] = /^([^/]*)(?:\/(\d{1,3}))?$/.exec(text) ?? [];
-  const address = ipv4FromText(given) ?? ipv6FromText(given);
+  const address = ipFromText(given);
   if (address === undefined) return [];
   const prefix = Number(length ?? 8 * address.length);
   if (prefix > 8 * address.length) return [];

@@ -1,4 +1,5 @@
-import { ipv4ToText, ipv6ToText, type AnswerDatagram, type Runtime } from "@meridian/runtime";
+import type { AnswerDatagram, Runtime } from "@meridian/runtime";
+import { ipToText } from "@meridian/runtime/internal";
 import { rcodeToText, typeToText } from "../message/codes.ts";
 import { nameToAbsoluteText } from "../name/name.ts";
 import { QueryLogRing, type QueryLogEntry } from "./query-log-ring.ts";
@@ -146,7 +147,7 @@ function fieldsOf(entry: QueryLogEntry): EntryFields {
   return {
     time: new Date(entry.timeMs).toISOString(),
     transport: entry.transport,
-    client: client.length === 4 ? ipv4ToText(client) : ipv6ToText(client),
+    client: ipToText(client),
     port: entry.port,
     opcode: opcodeNames[opcode] ?? `OPCODE${opcode}`,
     ...questionOf(entry.question),

@@ -1,4 +1,5 @@
 import { ipv4FromText, ipv6FromText } from "@meridian/runtime";
+import { unmapIpv4 } from "@meridian/runtime/internal";
 import { DnsError } from "../dns-error.ts";
 import { isInNetwork, networkFromText, type GeoNetwork } from "../geo/geo-network.ts";
 import { equalOctets } from "../message/octets.ts";
@@ -72,10 +73,7 @@ function parseNetwork(text: string): GeoNetwork {
 /** Parses an address, converting an IPv4-mapped IPv6 address to IPv4. */
 function addressOctets(text: string): Uint8Array | undefined {
   const octets = ipv4FromText(text) ?? ipv6FromText(text.split("%")[0]!);
-  if (octets?.length !== 16) return octets;
-  const mapped =
-    octets.subarray(0, 10).every((octet) => octet === 0) && octets[10] === 0xff && octets[11] === 0xff;
-  return mapped ? octets.subarray(12) : octets;
+  return octets && unmapIpv4(octets);
 }
 
 export function sameAddress(left: string, right: string): boolean {

@@ -1,8 +1,6 @@
 import { isInNetwork, networkFromText, type GeoNetwork } from "@meridian/dns";
-import { ipv4FromText, ipv4ToText, ipv6FromText, ipv6ToText } from "@meridian/runtime";
+import { ipFromText, ipToText, unmapIpv4 } from "@meridian/runtime/internal";
 import { isUnconnectable } from "../decide/address-family.ts";
-
-const ipv4MappedPrefix = [0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff];
 
 /** The networks that the administrator allows to be probed. Tenants choose the addresses, so none is trusted. */
 export class AllowedNetworks {
@@ -21,16 +19,14 @@ export class AllowedNetworks {
    * checked, so the system cannot read it as another address or as a name.
    */
   destination(address: string): string | undefined {
-    const parsed = ipv4FromText(address) ?? ipv6FromText(address);
+    const parsed = ipFromText(address);
     if (parsed === undefined) return undefined;
     // A connection to ::ffff:a.b.c.d goes to a.b.c.d, so only the IPv4 networks apply to it.
-    const isMapped = parsed.length === 16 && ipv4MappedPrefix.every((byte, index) => parsed[index] === byte);
-    const bytes = isMapped ? parsed.subarray(ipv4MappedPrefix.length) : parsed;
-    const isIpv4 = bytes.length === 4;
-    const text = isIpv4 ? ipv4ToText(bytes) : ipv6ToText(bytes);
+    const bytes = unmapIpv4(parsed);
+    const text = ipToText(bytes);
     // A connection to an unspecified address goes to the local host.
     if (isUnconnectable(text)) return undefined;
-    const candidate = { octets: bytes, octetCount: isIpv4 ? 4 : 16 } as const;
+    const candidate = { octets: bytes, octetCount: bytes.length === 4 ? 4 : 16 } as const;
     return this.#networks.some((network) => isInNetwork(network, candidate)) ? text : undefined;
   }
 }

@@ -1,4 +1,4 @@
-import { isIpv4, isIpv6 } from "@meridian/kube";
+import { formatIpAddress, isIpv4, isIpv6, parseIpAddress } from "@meridian/kube";
 import { objectOf, strings, type Schema } from "../resources/stored-json.ts";
 
 /** An address record type. Each family is queried, published and answered separately. */
@@ -64,7 +64,7 @@ export function splitFamilies(addresses: readonly string[]): {
 
 /** The RFC 5952 form of an IPv6 address, so that every cluster spells it the same way. */
 function canonicalIpv6(address: string): string {
-  return new URL(`http://[${address}]`).hostname.slice(1, -1);
+  return formatIpAddress(parseIpAddress(address)!);
 }
 
 export const targetsSchema: Schema<FamilyTargets> = objectOf<FamilyTargets>({ A: strings, AAAA: strings });

@@ -1,12 +1,12 @@
 /** Validation of IP addresses, networks and host names. */
 import {
-  type Cidr,
   cidrContains,
   formatIpAddress,
   parseCidr,
   parseIpAddress,
   validateDns1123Subdomain,
 } from "@meridian/kube";
+import { hasHostBits } from "@meridian/runtime/internal";
 import { validateIp } from "./checks.ts";
 import type { Field } from "./field.ts";
 
@@ -28,11 +28,7 @@ export function validateCanonicalIp(text: string): string[] {
 export function validateCidr(text: string): string[] {
   const cidr = parseCidr(text);
   if (cidr === undefined) return ["must be a valid CIDR value, (e.g. 10.9.8.0/24 or 2001:db8::/64)"];
-  return hasHostBits(cidr) ? ["must not have bits set beyond the prefix length"] : [];
-}
-
-function hasHostBits({ address, prefixLength }: Cidr): boolean {
-  return address.some((byte, at) => (byte & (0xff >> Math.min(8, Math.max(0, prefixLength - at * 8)))) !== 0);
+  return hasHostBits(cidr.address, cidr.prefixLength) ? ["must not have bits set beyond the prefix length"] : [];
 }
 
 const unroutable: readonly (readonly [description: string, networks: readonly string[]])[] = [

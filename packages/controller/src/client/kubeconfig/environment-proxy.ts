@@ -1,4 +1,4 @@
-import { ipv4FromText, ipv6FromText } from "@meridian/runtime";
+import { ipFromText, sharesPrefix, unmapIpv4 } from "@meridian/runtime/internal";
 import { ControllerError } from "../../controller-error.ts";
 
 type Environment = Readonly<Record<string, string | undefined>>;
@@ -71,15 +71,11 @@ function isInRange(address: Uint8Array | undefined, network: string, prefixBits?
   const base = parseAddress(network);
   if (address === undefined || base?.length !== address.length) return false;
   const hostBits = prefixBits === undefined ? 0 : (network.includes(":") ? 128 : 32) - prefixBits;
-  const prefixOf = (bytes: Uint8Array): bigint =>
-    bytes.reduce((value, byte) => (value << 8n) | BigInt(byte), 0n) >> BigInt(hostBits);
-  return hostBits >= 0 && prefixOf(address) === prefixOf(base);
+  return hostBits >= 0 && sharesPrefix(address, base, Math.max(0, 8 * base.length - hostBits));
 }
 
 /** An IPv4-mapped IPv6 address counts as its IPv4 address. */
 function parseAddress(text: string): Uint8Array | undefined {
-  const bytes = ipv4FromText(text) ?? ipv6FromText(text);
-  const isMapped =
-    bytes?.length === 16 && bytes.subarray(0, 12).every((byte, index) => byte === (index < 10 ? 0 : 0xff));
-  return isMapped ? bytes.subarray(12) : bytes;
+  const bytes = ipFromText(text);
+  return bytes && unmapIpv4(bytes);
 }

@@ -1,6 +1,6 @@
 import { networkInterfaces } from "node:os";
 
-import { ipv4FromText, ipv4ToText, ipv6FromText, ipv6ToText } from "../../ip-address.ts";
+import { ipFromText, ipToText } from "../../ip-address.ts";
 import type { Endpoint } from "../../endpoint.ts";
 
 /** `AF_INET` and `AF_INET6` on Linux. */
@@ -15,7 +15,7 @@ export const socketAddress = {
 /** Encodes an endpoint as `struct sockaddr_in` or `struct sockaddr_in6`. Returns `undefined` for an invalid address. */
 export function composeSocketAddress({ address, port }: Endpoint): Uint8Array | undefined {
   const [text = "", zone] = address.split("%");
-  const bytes = ipv4FromText(text) ?? ipv6FromText(text);
+  const bytes = ipFromText(text);
   if (bytes === undefined) return undefined;
   const isV4 = bytes.length === 4;
   const layout = socketAddress[isV4 ? 4 : 16];
@@ -34,7 +34,7 @@ export function parseSocketAddress(bytes: Uint8Array): Endpoint {
   const port = (bytes[2]! << 8) | bytes[3]!;
   const { addressAt } = socketAddress[isV4 ? 4 : 16];
   const address = bytes.subarray(addressAt, addressAt + (isV4 ? 4 : 16));
-  return { address: isV4 ? ipv4ToText(address) : ipv6ToText(address), port };
+  return { address: ipToText(address), port };
 }
 
 /** Resolves a zone, given as an interface name or number, to a scope ID. */

@@ -1,3 +1,4 @@
+import { unmapIpv4 } from "@meridian/runtime/internal";
 import { type Cidr, cidrContains, formatIpAddress, parseCidr, parseIpAddress } from "../../../ip-address.ts";
 import { type CelLibrary, quoteExcerpt } from "./library.ts";
 
@@ -60,10 +61,8 @@ export const addressLibrary: CelLibrary = {
   },
 };
 
-const ipv4Mapped: Cidr = { address: new Uint8Array(16).fill(0xff, 10, 12), prefixLength: 96 };
-
 function isPlain(address: Uint8Array | undefined): address is Uint8Array {
-  return address !== undefined && !cidrContains(ipv4Mapped, address);
+  return address !== undefined && unmapIpv4(address) === address;
 }
 
 function ipOf(text: string): IP {
