@@ -254,6 +254,15 @@ zones:
   for (const hidden of ["hidden", secrets.first, secrets.second]) assert.ok(!stderr.includes(hidden));
 });
 
+test("a wildcard matches the names that the operator reserves", async () => {
+  const folder = await folderWith({
+    "dns.yaml": `listen: ["${localhost}:0"]\nzones: [{ file: a.zone }]\n`,
+    "a.zone": `${zoneText("a.test")}* A 192.0.2.9\n`,
+  });
+  await using server = await serve(folder);
+  assert.equal(await ask(server.at, "localtargets-app.a.test"), "192.0.2.9");
+});
+
 test("flags that contradict the configuration are usage errors", () => {
   const both = meridian("--config", "dns.yaml", "--zone-file", "a.zone");
   assert.equal(both.status, 2);

@@ -41,6 +41,7 @@ export type { TlsIdentityFilesOptions } from "./server/tls-identity.ts";
 export { answerProxied } from "./server/proxy-datagrams.ts";
 export { ProxySources } from "./server/proxy-sources.ts";
 export { Zone } from "./zone/zone.ts";
+export type { ReservedNames } from "./name/reserved-names.ts";
 export type { ZoneOptions } from "./zone/zone.ts";
 export type { ZoneSoa } from "./zone/zone-apex.ts";
 export type { WireRecord, ZoneDelta, ZoneSnapshot } from "./zone/wire-record.ts";

@@ -50,7 +50,12 @@ export type { Unreadable } from "./resources/stored-json.ts";
 export { parseFleetState } from "./fleet/fleet-state-object.ts";
 export type { StoredFleetState, StoredMembership } from "./fleet/fleet-state-object.ts";
 export type { FleetReports, PeerReport } from "./reports/peer-reports.ts";
-export type { ClusterReport, LegacyOutage, ReportedDrain, ReportedOutage } from "./protocol/cluster-report.ts";
+export type {
+  ClusterReport,
+  LegacyOutage,
+  ReportedDrain,
+  ReportedOutage,
+} from "./protocol/cluster-report.ts";
 export { FleetReader, readFleet } from "../diagnosis/reader/fleet-reader.ts";
 export type {
   FleetReaderOptions,

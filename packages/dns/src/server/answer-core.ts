@@ -7,9 +7,9 @@ import {
 } from "@meridian/runtime";
 import type { GeoState } from "../geo/geo-state.ts";
 import { headerOctets, rcode } from "../message/header.ts";
+import { ReservedNameMatcher } from "../name/reserved-names.ts";
 import type { ZoneSigner } from "../zone/zone-signer.ts";
 import { ZoneView } from "../zone/zone-view.ts";
-import { ResponseLimits, isFromZone, udpOctetsMin } from "./response-limits.ts";
 import { counter, counterSlot, countTag, typeCounter } from "./answer-counters.ts";
 import { AnswerSigning } from "./answer-signing.ts";
 import { ChaosZone } from "./chaos-zone.ts";
@@ -22,6 +22,7 @@ import { PublicationLease } from "./publication-lease.ts";
 import { Query } from "./query.ts";
 import { RateLimit, rateVerdict } from "./rate-limit.ts";
 import { RecordOrder } from "./record-order.ts";
+import { ResponseLimits, isFromZone, udpOctetsMin } from "./response-limits.ts";
 import { Response } from "./response.ts";
 import { ServerCookie } from "./server-cookie.ts";
 import type { SharedAuthority } from "./shared-authority.ts";
@@ -185,8 +186,9 @@ export class AnswerCore {
       if (wanted.get(origin)?.generation === generation) wanted.delete(origin);
       else this.removeZone(origin);
     }
-    for (const { origin, memory, generation } of wanted.values()) {
+    for (const { origin, memory, generation, reservedNames } of wanted.values()) {
       const view = new ZoneView(memory);
+      view.reserved = new ReservedNameMatcher(reservedNames);
       view.signer = this.#signing.signerFor(origin);
       this.setZone(view);
       this.#generations.set(origin, generation);

@@ -3,12 +3,12 @@ import { DnsError } from "../dns-error.ts";
 import type { GeoState } from "../geo/geo-state.ts";
 import { rcode } from "../message/header.ts";
 import { foldNameText } from "../name/name.ts";
+import { ReservedNameMatcher, type ReservedNames } from "../name/reserved-names.ts";
 import type { Zone } from "../zone/zone.ts";
 import { AnswerCore } from "./answer-core.ts";
 import { createCounters, sumCounters, sumTag, type AuthorityCounters } from "./answer-counters.ts";
 import { CookieSecrets } from "./cookie-secrets.ts";
 import type { RequestInterceptor, RequestPipeline } from "./dns-request.ts";
-import { viewLabelText } from "./lookup.ts";
 import { readNotifySoa } from "./notify-soa.ts";
 import { PublicationLease } from "./publication-lease.ts";
 import type { Query } from "./query.ts";
@@ -63,6 +63,8 @@ export interface AuthorityOptions {
   readonly rateLimit?: RateLimit | false | undefined;
   /** The location data for `geo` policies. */
   readonly geo?: GeoState;
+  /** For zones that declare none; `{}` reserves nothing. Default: `localtargets-` and `_localtargets`, as in 0.2.0. */
+  readonly reservedNames?: ReservedNames;
 }
 
 const udpOctetsMin = 512;
@@ -101,9 +103,7 @@ export class Authority {
   onShareChanged: (() => void) | undefined;
   /** The server cookie secrets. A random secret is used until others are set. */
   readonly cookieSecrets: CookieSecrets;
-  /**
-   * The lease that the publisher of `localtargets-` names may hold, so that they expire if it stops. Requires `clock`.
-   */
+  /** The lease that the publisher of reserved names may hold, so that they expire if it stops. Requires `clock`. */
   readonly lease: PublicationLease | undefined;
   /** The response rate limiter, exposed for its counters and for the request pipeline. */
   readonly rateLimit: RateLimit | undefined;
@@ -117,6 +117,7 @@ export class Authority {
   readonly #muted = new Uint8Array(new SharedArrayBuffer(1));
   readonly #zones = new Map<string, { readonly zone: Zone; readonly generation: number }>();
   readonly #hasCookies: boolean;
+  readonly #reservedNames: ReservedNames;
   #settings: AnswerSettings;
   #geo: GeoState | undefined;
   #generation = 0;
@@ -125,6 +126,7 @@ export class Authority {
     const { random, clock, version, serverId, rateLimit } = options;
     this.#seed = random.uint32() | 0;
     this.onNotify = options.onNotify;
+    this.#reservedNames = options.reservedNames ?? { prefix: "localtargets-", label: "_localtargets" };
     this.#hasCookies = clock !== undefined;
     this.lease = clock === undefined ? undefined : new PublicationLease(clock);
     this.cookieSecrets = new CookieSecrets();
@@ -206,8 +208,13 @@ export class Authority {
   #serveTree(zone: Zone): void {
     zone.tree.reseed(this.#seed);
     this.#zones.set(zone.origin, { zone, generation: ++this.#generation });
+    zone.tree.view.reserved = new ReservedNameMatcher(this.#reservedIn(zone));
     this.#core.setZone(zone.tree.view);
     this.onShareChanged?.();
+  }
+
+  #reservedIn(zone: Zone): ReservedNames {
+    return zone.reservedNames ?? this.#reservedNames;
   }
 
   /** Stops serving a zone. Returns false if it was not served. */
@@ -262,6 +269,7 @@ export class Authority {
         origin,
         memory: zone.tree.memory,
         generation,
+        reservedNames: this.#reservedIn(zone),
       })),
       counters: this.#counters,
       muted: this.#muted.buffer,
@@ -276,9 +284,10 @@ export class Authority {
   #handleNotify(query: Query, client: DatagramClient): number {
     const message = query.input.subarray(query.start, query.end);
     const { zone, soa } = readNotifySoa(message, query.answerCount > 0 ? query.answersAt - query.start : -1);
-    // Accept a NOTIFY for a zone's `_localtargets` view even if this cluster has no such view yet, as during startup.
-    const viewed = zone.startsWith(`${viewLabelText}.`) ? zone.slice(viewLabelText.length + 1) : zone;
-    if (!this.#zones.has(zone) && !this.#zones.has(viewed)) return rcode.notAuth;
+    const parent = this.#zones.get(zone.slice(zone.indexOf(".") + 1))?.zone;
+    const label = parent && this.#reservedIn(parent).label;
+    const isReserved = label !== undefined && zone.startsWith(`${label}.`);
+    if (!this.#zones.has(zone) && !isReserved) return rcode.notAuth;
     const from = { address: client.address, port: client.port };
     const key = this.signedBy === undefined ? {} : { key: this.signedBy };
     try {

@@ -9,7 +9,6 @@ import {
   typeNsec,
   typeRrsig,
 } from "../message/type-numbers.ts";
-import type { LookupName } from "../name/lookup-name.ts";
 import { targetsAt } from "../zone/content-reader.ts";
 import { questionNameAt } from "../zone/owner-pointer.ts";
 import { isHidden, topmostCutOrDname } from "../zone/zone-cuts.ts";
@@ -33,12 +32,6 @@ import { responseClass } from "./rate-limit.ts";
 import type { Response, Section } from "./response.ts";
 import type { ZoneIndex } from "./zone-index.ts";
 import { ZoneReadSet } from "./zone-read-set.ts";
-
-/** Wildcards never match names with this prefix, because they report a cluster's own addresses. */
-const localTargets = Uint8Array.from("localtargets-", (character) => character.charCodeAt(0));
-/** The first label of the view zone, in which a cluster publishes its `localtargets-` names for peers to transfer. */
-export const viewLabelText = "_localtargets";
-const viewLabel = Uint8Array.from(viewLabelText, (character) => character.charCodeAt(0));
 
 /**
  * Answers a query from the zones, following RFC 1034 §4.3.2 with RFC 4592 (wildcards), RFC 6672 (DNAME) and RFC 6604
@@ -102,7 +95,7 @@ export class Lookup {
     this.limitHash = query.name.hashes[0]!;
     this.read.enter(view);
     if (!view.ready) return false;
-    if (needsLease(query.name) && this.#lease?.isOver === true) return false;
+    if (view.reserved.matches(query.name) && this.#lease?.isOver === true) return false;
     response.authoritative = true;
     let current: ZoneView | undefined = view;
     while (this.#step(current)) {
@@ -143,7 +136,7 @@ export class Lookup {
     let source = node;
     if (source === 0) {
       source = words[encloser + nodeWord.wildcard]!;
-      if (source === 0 || (isLocalTargets(name) && words[header.presigned] === 0)) {
+      if (source === 0 || (view.reserved.hasPrefix(name) && words[header.presigned] === 0)) {
         response.rcode = rcode.nxDomain;
         response.outcome = "nxdomain";
         return this.#writeSoa(view, responseClass.nxdomain);
@@ -181,7 +174,7 @@ export class Lookup {
     }
     const base = this.#write(view, set, "answer");
     if (base < 0) {
-      if (this.#allowsPartialAnswer(view.words, set)) this.#response.writePart(view, set);
+      if (this.#allowsPartialAnswer(view, set)) this.#response.writePart(view, set);
       return false;
     }
     const { written } = this.#response;
@@ -190,14 +183,11 @@ export class Lookup {
     return false;
   }
 
-  /**
-   * Whether to send the part of an RRset that fits. k8gb queries `localtargets-` names without EDNS, never retries over
-   * TCP, and treats a truncated answer as complete.
-   */
-  #allowsPartialAnswer(words: Int32Array, set: number): boolean {
+  /** Whether to send the part of an RRset that fits. See `ReservedNames.prefix`. */
+  #allowsPartialAnswer({ words, reserved }: ZoneView, set: number): boolean {
     const type = words[set]! & 0xffff;
     const isAddress = (type === typeA || type === typeAaaa) && (words[set]! & tailored) === 0;
-    return isAddress && !this.#overTcp && this.#chain.isAtQuestion && isLocalTargets(this.#chain.name);
+    return isAddress && !this.#overTcp && this.#chain.isAtQuestion && reserved.hasPrefix(this.#chain.name);
   }
 
   /** Answers ANY with the smallest RRset over UDP, to prevent amplification (RFC 8482), and with all over TCP. */
@@ -274,27 +264,4 @@ export class Lookup {
 
 function isRedirected(type: number): boolean {
   return type !== typeCname && type !== typeAny && type !== typeRrsig && type !== typeNsec;
-}
-
-/**
- * Whether a name is answered only while the publication lease is held: `localtargets-*` and the apex of a view zone.
- */
-function needsLease(name: LookupName): boolean {
-  return isLocalTargets(name) || isViewApex(name);
-}
-
-function isViewApex({ octets }: LookupName): boolean {
-  if (octets[0] !== viewLabel.length) return false;
-  for (let index = 0; index < viewLabel.length; index++) {
-    if (octets[index + 1] !== viewLabel[index]) return false;
-  }
-  return true;
-}
-
-function isLocalTargets(name: LookupName): boolean {
-  if (name.octets[0]! < localTargets.length) return false;
-  for (let index = 0; index < localTargets.length; index++) {
-    if (name.octets[index + 1] !== localTargets[index]) return false;
-  }
-  return true;
 }

@@ -4,9 +4,9 @@ import type { Clock } from "@meridian/runtime";
 const octets = 8;
 
 /**
- * A lease that the publisher of `localtargets-*` names and `_localtargets.*` zones renews periodically. After it
- * expires, every thread answers SERVFAIL for those names and for the apexes of those zones, because the data may be
- * stale. Other names are unaffected. The lease does not expire until it has been renewed once.
+ * A lease that the publisher of `ReservedNames` renews periodically. After it expires, every thread answers SERVFAIL
+ * for those names, because the data may be stale. Other names are unaffected. The lease does not expire until it has
+ * been renewed once.
  */
 export class PublicationLease {
   readonly memory: SharedArrayBuffer;

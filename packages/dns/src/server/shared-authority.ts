@@ -1,4 +1,5 @@
 import type { GeoState } from "../geo/geo-state.ts";
+import type { ReservedNames } from "../name/reserved-names.ts";
 import type { SharedRateLimit } from "./rate-limit.ts";
 
 /** The state that an authority answers from, in shared memory. It can be sent to a worker thread. */
@@ -12,7 +13,7 @@ export interface SharedAuthority {
   readonly muted?: SharedArrayBuffer;
   /** The memory of the `CookieSecrets`. If absent, cookies are disabled. */
   readonly cookies?: SharedArrayBuffer;
-  /** The memory of the `PublicationLease`. If absent, `localtargets-` names never expire. */
+  /** The memory of the `PublicationLease`. If absent, reserved names never expire. */
   readonly lease?: SharedArrayBuffer;
   readonly settings: AnswerSettings;
   readonly rateLimit?: SharedRateLimit;
@@ -25,6 +26,7 @@ export interface SharedZone {
   readonly memory: SharedArrayBuffer;
   /** Changes whenever `memory` is replaced. Buffers that were sent to a thread cannot be compared by identity. */
   readonly generation: number;
+  readonly reservedNames?: ReservedNames;
 }
 
 /** The response settings that apply to all zones. */

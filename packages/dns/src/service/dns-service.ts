@@ -79,6 +79,7 @@ export class DnsService implements AsyncDisposable {
     this.#authority = new Authority({
       random,
       clock,
+      reservedNames: {},
       ...settings.answers,
       rateLimit:
         settings.rateLimit !== "off" && RateLimit.create({ ...settings.rateLimit, seed: random.uint32() }),

@@ -92,7 +92,7 @@ const output = new Uint8Array(65_535);
  * Returns the raw response, or `undefined` if the query is dropped. Passes the query at an offset, as a batch would.
  */
 export function exchange(
-  authority: Authority,
+  authority: Pick<Authority, "answer">,
   message: Uint8Array,
   client: Partial<DatagramClient> = {},
 ): Uint8Array | undefined {

@@ -1,5 +1,6 @@
 import { LookupName } from "../name/lookup-name.ts";
 import type { Name } from "../name/name.ts";
+import { ReservedNameMatcher } from "../name/reserved-names.ts";
 import { readSet, type SetMemory } from "./content-reader.ts";
 import { content, header, node as nodeWord, segmentBits, set as setWord } from "./zone-layout.ts";
 import type { ZoneSigner } from "./zone-signer.ts";
@@ -29,6 +30,8 @@ export class ZoneView implements SetMemory {
   words: Int32Array;
   /** Adds the stored signatures if the zone is presigned. */
   presigned: ZoneSigner | undefined;
+  /** Set by the authority that serves the zone. */
+  reserved: ReservedNameMatcher = new ReservedNameMatcher();
   #signer: ZoneSigner | undefined;
   #lookup: LookupName | undefined;
   #lookupSeed = 0;

@@ -1,5 +1,6 @@
 import { DnsError } from "../dns-error.ts";
 import { equalNames, foldName, nameFromText, nameToText, type Name } from "../name/name.ts";
+import type { ReservedNames } from "../name/reserved-names.ts";
 import { ContentBuilder } from "./content-builder.ts";
 import { buildChanges, type OwnerContent, type RecordProblem } from "./record-check.ts";
 import type { RecordSet } from "./record-set.ts";
@@ -32,6 +33,8 @@ export interface ZoneOptions {
   readonly nameServerTtl: number;
   /** Whether the zone is ready to be served. Until it is, queries for it get SERVFAIL. Default true. */
   readonly ready?: boolean;
+  /** Default: those of the `Authority` that serves the zone. */
+  readonly reservedNames?: ReservedNames;
 }
 
 /** The options of a zone change, including changes to the SOA and the apex NS RRset. */
@@ -73,6 +76,7 @@ interface Step {
 export class Zone {
   /** The zone's name in lowercase, without the trailing dot. The root is `.`. */
   readonly origin: string;
+  readonly reservedNames: ReservedNames | undefined;
   #tree: ZoneTree;
   readonly #builder: ContentBuilder;
   readonly #deltas = new ZoneDeltas();
@@ -86,6 +90,7 @@ export class Zone {
   constructor(options: ZoneOptions, tree?: ZoneTree) {
     const origin = foldName(nameFromText(options.origin));
     this.origin = nameToText(origin);
+    this.reservedNames = options.reservedNames;
     this.#tree = tree ?? new ZoneTree(origin);
     this.#builder = new ContentBuilder(origin);
     const { soa, nameServers, nameServerTtl } = options;

@@ -81,21 +81,25 @@ export function zoneObjectName(zone: string): string {
   return canonicalName(zone).replaceAll(".", "-");
 }
 
+export const localTargetsLabel = "_localtargets";
+
 /** The zone in which a cluster publishes its local targets. NOTIFY messages between clusters refer to this zone. */
 export function localTargetsZone(zone: string): string {
-  return `_localtargets.${canonicalName(zone)}`;
+  return `${localTargetsLabel}.${canonicalName(zone)}`;
 }
 
 /** The inverse of `localTargetsZone`, or `undefined` for any other name. */
 export function zoneOfLocalTargetsZone(name: string): string | undefined {
   const canonical = canonicalName(name);
-  return canonical.startsWith("_localtargets.") ? canonical.slice("_localtargets.".length) : undefined;
+  return canonical.startsWith(`${localTargetsLabel}.`)
+    ? canonical.slice(localTargetsLabel.length + 1)
+    : undefined;
 }
 
 /** Whether a zone's names would collide with the names that the peer protocol uses. */
 function isReservedZone(zone: string): boolean {
   const labels = canonicalName(zone).split(".");
-  return labels.includes("_localtargets") || labels[0]!.startsWith("localtargets-");
+  return labels.includes(localTargetsLabel) || labels[0]!.startsWith("localtargets-");
 }
 
 function zonePart(zone: ZonePair): string {

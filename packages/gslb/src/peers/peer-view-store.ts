@@ -167,7 +167,10 @@ function shardName({ zone, geoTag, host }: ViewKey): string {
   return `meridian-peer-${geoTag.toLowerCase()}-${zoneObjectName(zone)}-${textHash(host) % shards}`;
 }
 
-const entrySchema = objectOf<PersistedPeerView>({ targets: v.array(unchecked<string>()), unreachableSince: unchecked<number>() });
+const entrySchema = objectOf<PersistedPeerView>({
+  targets: v.array(unchecked<string>()),
+  unreachableSince: unchecked<number>(),
+});
 const shardSchema = v.object({
   zone: v.string(),
   geoTag: unchecked<string>(),

@@ -27,7 +27,10 @@ export const strategyTable: { readonly [Type in Strategy["type"]]: StrategyKind<
     metricName: "roundrobin",
     needsPrimary: false,
     usesLocation: false,
-    schema: objectOf<Named<"roundRobin">>({ type: v.literal("roundRobin"), weight: v.optional(recordOf(finite)) }),
+    schema: objectOf<Named<"roundRobin">>({
+      type: v.literal("roundRobin"),
+      weight: v.optional(recordOf(finite)),
+    }),
     create: ({ weight }) => ({ type: "roundRobin", ...(weight && { weight }) }),
     parameters: ({ weight }) => (weight === undefined ? {} : { weight }),
   },

@@ -30,7 +30,10 @@ const fallbackAddressesAnnotation = "meridian/fallback-addresses";
 
 const whenAllDownSchema = v.union([
   objectOf<Exclude<WhenAllDown, { mode: "fallback" }>>({ mode: v.picklist(["last-healthy", "all"]) }),
-  objectOf<Extract<WhenAllDown, { mode: "fallback" }>>({ mode: v.literal("fallback"), addresses: targetsSchema }),
+  objectOf<Extract<WhenAllDown, { mode: "fallback" }>>({
+    mode: v.literal("fallback"),
+    addresses: targetsSchema,
+  }),
 ]);
 
 export const whenAllDown: PolicySetting<{ readonly whenAllDown?: WhenAllDown }> = {

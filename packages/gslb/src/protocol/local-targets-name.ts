@@ -1,10 +1,23 @@
-import { canonicalName, hostNameProblem, isInZone, labelLengthMax, nameLengthMax } from "../names/dns-name.ts";
-import { localTargetsZone } from "../names/zone-names.ts";
+import type { ReservedNames } from "@meridian/dns";
+import {
+  canonicalName,
+  hostNameProblem,
+  isInZone,
+  labelLengthMax,
+  nameLengthMax,
+} from "../names/dns-name.ts";
+import { localTargetsLabel, localTargetsZone } from "../names/zone-names.ts";
 import { isPublishable, publishedName } from "./published-host.ts";
 
 const prefix = "localtargets-";
 /** `localtargets-<zone>` is outside the zone, so the apex needs another name. No host starts with a hyphen. */
 const apexPrefix = `${prefix}-apex.`;
+
+/**
+ * For the zones that the operator serves. These names report a cluster's own addresses, so a wildcard must not supply
+ * them, and they must expire if the operator hangs. k8gb treats a truncated answer for them as complete.
+ */
+export const reservedNames: ReservedNames = { prefix, label: localTargetsLabel };
 
 /**
  * The name under which a cluster publishes its local targets for a host. A wildcard is taken literally: `*.x` gives

@@ -26,9 +26,7 @@ export function isPublishable(host: string, zone: string): boolean {
 /** The TXT data at the published name: the policy, plus the host if the name is hashed. */
 export function publishedText(host: string, zone: string, policyText: string): string {
   const name = publishedName(host, zone);
-  return publishedHost(name, zone) === undefined
-    ? `${policyText} "host=${canonicalName(host)}"`
-    : policyText;
+  return publishedHost(name, zone) === undefined ? `${policyText} "host=${canonicalName(host)}"` : policyText;
 }
 
 /**

@@ -2,6 +2,7 @@ import { Zone, type Authority, type DnsClient, type RecordSet, type TsigKey } fr
 import type { Endpoint, Runtime } from "@meridian/runtime";
 import { localTargetsZone } from "../decide/zone-names.ts";
 import { NotifyThrottle } from "../peers/notify-throttle.ts";
+import { reservedNames } from "../protocol/local-targets-name.ts";
 import { RetryingWriter } from "../tasks/retrying-writer.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 import { ContentDigest, type OwnerKind } from "./content-digest.ts";
@@ -194,6 +195,7 @@ export class LocalView {
     };
     return new Zone({
       origin: this.#origin,
+      reservedNames,
       soa: { mname, rname: `hostmaster.${zone}`, serial, ...times },
       nameServers: [mname],
       nameServerTtl: nameServerTtlSeconds,

@@ -31,6 +31,18 @@ test("a zone lists every configured cluster's name server, and is ready only aft
   assert.equal(zone.ready, true);
 });
 
+test("a zone and its view reserve the peer protocol's names, whatever the authority's default", async () => {
+  const fixture = createPublisherFixture();
+  fixture.publisher.setZone(cloud);
+  fixture.publisher.open();
+  await fixture.simulation.run({ untilMs: 1_000 });
+  for (const origin of ["cloud.example.com", "_localtargets.cloud.example.com"])
+    assert.deepEqual(fixture.authority.zone(origin)?.reservedNames, {
+      prefix: "localtargets-",
+      label: "_localtargets",
+    });
+});
+
 test("a burst of changes increments the serial once, and an unchanged object does not", async () => {
   const fixture = createPublisherFixture();
   fixture.publisher.setZone(cloud);

@@ -14,6 +14,7 @@ import {
   hostOfLocalTargetsName,
   isLocalTargetsName,
   localTargetsName,
+  reservedNames,
 } from "../protocol/local-targets-name.ts";
 import { publishedPolicyText } from "../protocol/policy-text.ts";
 import { isPublishable, metadataName, publishedName, publishedText } from "../protocol/published-host.ts";
@@ -234,6 +235,7 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
     const { negativeTtlSeconds } = pair;
     const zone = new Zone({
       origin,
+      reservedNames,
       // Starting from the current time keeps the serial increasing across restarts, given less than one change per
       // second.
       soa: {

@@ -4,7 +4,12 @@ import { Wakeup, type Clock } from "@meridian/runtime";
 import { isSameTag } from "../decide/geo-tag.ts";
 import type { PeerSession } from "../peers/peer-session.ts";
 import type { Peers } from "../peers/peers.ts";
-import { parseReport, reportLabel, type ClusterReport, type ReportedDrain } from "../protocol/cluster-report.ts";
+import {
+  parseReport,
+  reportLabel,
+  type ClusterReport,
+  type ReportedDrain,
+} from "../protocol/cluster-report.ts";
 import { copyLabel, isNewerCopy, parseCopy, type DrainCopy } from "../protocol/lost-drains.ts";
 import { metadataName } from "../protocol/published-host.ts";
 import { oneAtATime } from "../tasks/one-at-a-time.ts";

@@ -5,12 +5,7 @@ import { outageReportAt } from "../decide/peer-view.ts";
 import { textHash } from "../decide/text-hash.ts";
 import type { DnsEndpoint, DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import { finite, parseDocument, strings, time, type Unreadable } from "../resources/stored-json.ts";
-import {
-  decisionSchema,
-  restoredDecision,
-  storedDecision,
-  type StoredDecision,
-} from "./stored-decision.ts";
+import { decisionSchema, restoredDecision, storedDecision, type StoredDecision } from "./stored-decision.ts";
 
 /** On a DNSEndpoint: the decisions behind its records, as JSON. */
 export const decisionsAnnotation = "meridian/decisions";

@@ -111,9 +111,7 @@ const checkSchema = objectOf<HostCheck>({
       objectOf<NonNullable<HealthCheck["http"]>>({
         path: v.string(),
         host: v.optional(v.string()),
-        statusCodes: v.array(
-          v.strictTuple([finite, finite]),
-        ),
+        statusCodes: v.array(v.strictTuple([finite, finite])),
         verifyCertificate: v.optional(v.boolean()),
       }),
     ),
@@ -162,7 +160,12 @@ export const decisionSchema: Schema<StoredDecision> = objectOf<StoredDecision>({
   policy: v.optional(policySchema),
   local: v.optional(localSchema),
   peers: v.array(
-    objectOf<StoredPeer>({ geoTag: v.string(), hasGslb: v.optional(v.boolean()), A: viewSchema, AAAA: viewSchema }),
+    objectOf<StoredPeer>({
+      geoTag: v.string(),
+      hasGslb: v.optional(v.boolean()),
+      A: viewSchema,
+      AAAA: viewSchema,
+    }),
   ),
   deferrals: v.array(
     objectOf<Deferral>({

@@ -5,7 +5,12 @@ import { decidedRecords } from "../decide/host-records.ts";
 import { afterAnswer, unknownView, viewAt, type PeerView } from "../decide/peer-view.ts";
 import { answeredTargets } from "../decide/strategy.ts";
 import type { PublishedPolicy } from "../policy/published-policy.ts";
-import { parseReport, reportRecords, type ClusterReport, type FailbackRequest } from "../protocol/cluster-report.ts";
+import {
+  parseReport,
+  reportRecords,
+  type ClusterReport,
+  type FailbackRequest,
+} from "../protocol/cluster-report.ts";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import { nextOutages, resumedOutage, type Outages, type PeerObservation } from "../standing/outages.ts";
 import { initialStanding, nextStanding, type ClusterStanding } from "../standing/verdicts.ts";

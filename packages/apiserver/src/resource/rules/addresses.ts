@@ -28,7 +28,9 @@ export function validateCanonicalIp(text: string): string[] {
 export function validateCidr(text: string): string[] {
   const cidr = parseCidr(text);
   if (cidr === undefined) return ["must be a valid CIDR value, (e.g. 10.9.8.0/24 or 2001:db8::/64)"];
-  return hasHostBits(cidr.address, cidr.prefixLength) ? ["must not have bits set beyond the prefix length"] : [];
+  return hasHostBits(cidr.address, cidr.prefixLength)
+    ? ["must not have bits set beyond the prefix length"]
+    : [];
 }
 
 const unroutable: readonly (readonly [description: string, networks: readonly string[]])[] = [
