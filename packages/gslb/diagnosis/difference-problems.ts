@@ -5,7 +5,7 @@ import {
   type Difference,
   type PeerDifference,
 } from "../src/decide/difference.ts";
-import { isSameTag } from "../src/decide/geo-tag.ts";
+import { isSameTag } from "../src/names/geo-tag.ts";
 import { groupBy } from "../src/text/group-by.ts";
 import { counted } from "../src/text/phrases.ts";
 import type { ClusterFacts } from "./cluster-facts.ts";

@@ -1,9 +1,9 @@
 import { decisionOf } from "../src/decide/decision-record.ts";
-import { canonicalName } from "../src/decide/dns-name.ts";
-import { isSameTag } from "../src/decide/geo-tag.ts";
 import type { Decision } from "../src/decide/strategy.ts";
 import type { Drain } from "../src/decide/traffic/traffic-state.ts";
 import { ignoredDrainText } from "../src/fleet/drain-events.ts";
+import { canonicalName } from "../src/names/dns-name.ts";
+import { isSameTag } from "../src/names/geo-tag.ts";
 import { counted, listed, listedAre } from "../src/text/phrases.ts";
 import type { ClusterFacts, KnownClusters } from "./cluster-facts.ts";
 import type { DrainChange, DrainPreview, HostStay } from "./fleet-model.ts";

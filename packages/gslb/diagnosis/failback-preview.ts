@@ -1,6 +1,6 @@
 import { decisionOf } from "../src/decide/decision-record.ts";
-import { canonicalName } from "../src/decide/dns-name.ts";
 import type { Deferral } from "../src/decide/strategy.ts";
+import { canonicalName } from "../src/names/dns-name.ts";
 import { counted, listed, listedAre } from "../src/text/phrases.ts";
 import type { ClusterFacts, KnownClusters } from "./cluster-facts.ts";
 import { fleetDelays, hostDelays } from "./failback-delays.ts";

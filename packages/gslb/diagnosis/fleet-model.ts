@@ -1,7 +1,7 @@
-import type { FamilyTargets } from "../src/decide/address-family.ts";
 import type { Difference } from "../src/decide/difference.ts";
 import type { ExplainedService, Explanation } from "../src/decide/explanation.ts";
 import type { Reason } from "../src/decide/strategy.ts";
+import type { FamilyTargets } from "../src/names/address-family.ts";
 
 // Everything here is plain JSON, and times are ISO 8601. Text comes from API objects: escape it before showing it.
 

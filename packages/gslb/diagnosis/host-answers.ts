@@ -1,5 +1,5 @@
-import { hasTargets, type FamilyTargets } from "../src/decide/address-family.ts";
 import { answeredClusters } from "../src/decide/strategy.ts";
+import { hasTargets, type FamilyTargets } from "../src/names/address-family.ts";
 import { groupBy } from "../src/text/group-by.ts";
 import { freshest, type ClusterFacts } from "./cluster-facts.ts";
 import type { LocalHost } from "./local-hosts.ts";

@@ -1,5 +1,5 @@
-import { hasTargets, type FamilyTargets } from "../src/decide/address-family.ts";
 import type { ExplainedPeer } from "../src/decide/explanation.ts";
+import { hasTargets, type FamilyTargets } from "../src/names/address-family.ts";
 import { fallbackNames } from "../src/policy/when-all-down.ts";
 import { counted, listed } from "../src/text/phrases.ts";
 import type { ChainStep, PublishedExplanation } from "./fleet-model.ts";

@@ -1,5 +1,5 @@
 import { nxdomainClusters } from "../src/decide/difference.ts";
-import { canonicalName, zoneOf } from "../src/decide/dns-name.ts";
+import { canonicalName, zoneOf } from "../src/names/dns-name.ts";
 import { omitUndefined } from "../src/resources/omit-undefined.ts";
 import { listed, listedAre, truncatedList } from "../src/text/phrases.ts";
 import type { ClusterFacts } from "./cluster-facts.ts";

@@ -4,9 +4,9 @@ import {
   isNxdomain,
   type ClusterAnswer,
 } from "../src/agreement/host-answer.ts";
-import { noTargets } from "../src/decide/address-family.ts";
 import type { Difference } from "../src/decide/difference.ts";
-import { zoneOf } from "../src/decide/dns-name.ts";
+import { noTargets } from "../src/names/address-family.ts";
+import { zoneOf } from "../src/names/dns-name.ts";
 import { groupBy } from "../src/text/group-by.ts";
 import type { ClusterFacts } from "./cluster-facts.ts";
 import type { Answer } from "./host-answers.ts";

@@ -1,5 +1,5 @@
-import { hasTargets, noTargets, type FamilyTargets } from "../src/decide/address-family.ts";
 import { fallbackText, type Reason, type ReasonRule } from "../src/decide/strategy.ts";
+import { hasTargets, noTargets, type FamilyTargets } from "../src/names/address-family.ts";
 import { strategyKind } from "../src/policy/strategy-table.ts";
 import { groupBy } from "../src/text/group-by.ts";
 import { listed, listedAre } from "../src/text/phrases.ts";

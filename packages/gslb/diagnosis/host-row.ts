@@ -1,7 +1,7 @@
-import { hasTargets, noTargets } from "../src/decide/address-family.ts";
 import { idleRole } from "../src/decide/cluster-role.ts";
 import { nxdomainClusters } from "../src/decide/difference.ts";
 import type { Reason } from "../src/decide/strategy.ts";
+import { hasTargets, noTargets } from "../src/names/address-family.ts";
 import type { PublishedPolicy } from "../src/policy/published-policy.ts";
 import { parametersOf } from "../src/policy/strategy-table.ts";
 import { listed, listedAre } from "../src/text/phrases.ts";

@@ -1,6 +1,6 @@
 import { formatEndpoint } from "@meridian/runtime";
-import { canonicalName } from "../src/decide/dns-name.ts";
-import { defaultNameServerPrefix, geoTagOfNameServer } from "../src/decide/zone-names.ts";
+import { canonicalName } from "../src/names/dns-name.ts";
+import { defaultNameServerPrefix, geoTagOfNameServer } from "../src/names/zone-names.ts";
 import { groupBy } from "../src/text/group-by.ts";
 import type { ClusterFacts } from "./cluster-facts.ts";
 import type { Cluster } from "./fleet-model.ts";

@@ -1,12 +1,12 @@
 import { findCondition, objectKey, type Condition } from "@meridian/kube";
-import { splitFamilies, type FamilyTargets } from "../src/decide/address-family.ts";
 import { needsAttention } from "../src/decide/conditions/condition-types.ts";
 import { decisionOf, type DecisionRecord } from "../src/decide/decision-record.ts";
-import { canonicalName } from "../src/decide/dns-name.ts";
 import { parseGslbPolicy } from "../src/decide/gslb-policy.ts";
 import type { HostHealth } from "../src/decide/health/health.ts";
 import { allDownModeOf, storedHosts } from "../src/decide/host-records.ts";
 import type { Decision } from "../src/decide/strategy.ts";
+import { splitFamilies, type FamilyTargets } from "../src/names/address-family.ts";
+import { canonicalName } from "../src/names/dns-name.ts";
 import type { PublishedPolicy } from "../src/policy/published-policy.ts";
 import { addressObject } from "../src/references/reference-target.ts";
 import type { DnsEndpoint } from "../src/resources/dns-endpoint.ts";

@@ -1,7 +1,7 @@
-import { addressFamilies } from "../src/decide/address-family.ts";
-import { zoneOf } from "../src/decide/dns-name.ts";
 import { explainHost } from "../src/decide/explain-host.ts";
 import { peerOnlyText } from "../src/decide/explanation.ts";
+import { addressFamilies } from "../src/names/address-family.ts";
+import { zoneOf } from "../src/names/dns-name.ts";
 import { omitUndefined } from "../src/resources/omit-undefined.ts";
 import type { ClusterFacts } from "./cluster-facts.ts";
 import type { PublishedExplanation } from "./fleet-model.ts";

@@ -1,5 +1,5 @@
-import { addressFamilies, hasTargets, type FamilyTargets } from "../src/decide/address-family.ts";
 import { weightGroups, weightLabels, type WeightGroup } from "../src/decide/weight-labels.ts";
+import { addressFamilies, hasTargets, type FamilyTargets } from "../src/names/address-family.ts";
 import { parametersOf } from "../src/policy/strategy-table.ts";
 import type { HostRow } from "./fleet-model.ts";
 import type { Picks } from "./host-answers.ts";

@@ -1,8 +1,8 @@
 import type { KubeClient } from "@meridian/controller";
 import { deepEqual } from "@meridian/kube";
 import { messageOf, Wakeup } from "@meridian/runtime";
-import { canonicalName, matchingHost, suffixesOf } from "../../src/decide/dns-name.ts";
 import { parseFleetState, type StoredMembership } from "../../src/fleet/fleet-state-object.ts";
+import { canonicalName, matchingHost, suffixesOf } from "../../src/names/dns-name.ts";
 import type { Gslb } from "../../src/resources/gslb.ts";
 import { omitUndefined } from "../../src/resources/omit-undefined.ts";
 import type { ZoneDelegation } from "../../src/resources/zone-delegation.ts";
@@ -30,8 +30,8 @@ import { ClusterWatch, type ClusterSource, type ReaderRuntime } from "./cluster-
 import type { Denial } from "./collection.ts";
 import { DifferenceAges } from "./difference-ages.ts";
 import { hostEvents } from "./events.ts";
-import { knownClusters } from "./known-clusters.ts";
 import { endpointCounts, type HostLookup } from "./host-lookups.ts";
+import { knownClusters } from "./known-clusters.ts";
 import type { OperatorLiveness } from "./lease-monitor.ts";
 import { suspectOperators } from "./suspect-operators.ts";
 import { denials, missingPermissions, type WatchedFacts } from "./watched-facts.ts";

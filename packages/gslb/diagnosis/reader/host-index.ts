@@ -1,6 +1,6 @@
 import { controllerOf } from "@meridian/kube";
 import type { Logger } from "@meridian/runtime";
-import { canonicalName } from "../../src/decide/dns-name.ts";
+import { canonicalName } from "../../src/names/dns-name.ts";
 import { isLocalDnsEndpoint, type DnsEndpoint } from "../../src/resources/dns-endpoint.ts";
 import { isGslbReference } from "../../src/resources/owner.ts";
 import { parseDecisions } from "../../src/status/decision-annotation.ts";

@@ -1,4 +1,4 @@
-import { isSameTag } from "../../src/decide/geo-tag.ts";
+import { isSameTag } from "../../src/names/geo-tag.ts";
 import { groupBy } from "../../src/text/group-by.ts";
 import { unreadCluster, type KnownClusters } from "../cluster-facts.ts";
 import type { Problem, ReadState } from "../fleet-model.ts";

@@ -1,4 +1,4 @@
-import { isSameTag } from "../../src/decide/geo-tag.ts";
+import { isSameTag } from "../../src/names/geo-tag.ts";
 import type { ClusterState } from "../../src/state/cluster-state.ts";
 import type { ClusterWatch } from "./cluster-watch.ts";
 import { brokenStatus } from "./read-problems.ts";

@@ -8,7 +8,7 @@ import {
   type ChallengeWriter,
   type HostOwners,
 } from "../decide/acme-challenge.ts";
-import { zoneOf } from "../decide/dns-name.ts";
+import { zoneOf } from "../names/dns-name.ts";
 import { canonicalOwner, canonicalType } from "../publish/canonical-text.ts";
 import { reservedSubtree } from "../publish/reserved-names.ts";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";

@@ -2,7 +2,7 @@ import { EventEmitter } from "node:events";
 import type { RecordSet } from "@meridian/dns";
 import { deepEqual, parseObjectKey } from "@meridian/kube";
 import type { Challenge, ExplainedChallenge } from "../decide/acme-challenge.ts";
-import { zoneOf } from "../decide/dns-name.ts";
+import { zoneOf } from "../names/dns-name.ts";
 import type { IndexedEndpoint } from "../publish/indexed-endpoint.ts";
 import type { RecordIndex, RecordSource } from "../publish/record-index.ts";
 import { reservedSubtree } from "../publish/reserved-names.ts";

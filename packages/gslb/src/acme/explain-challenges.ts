@@ -1,6 +1,6 @@
 import { challengePrefix, validatedName, type ExplainedChallenge } from "../decide/acme-challenge.ts";
-import { canonicalName } from "../decide/dns-name.ts";
 import type { Explanation } from "../decide/explanation.ts";
+import { canonicalName } from "../names/dns-name.ts";
 
 /** Adds the challenges of a host, or those at a challenge name, to its explanation. */
 export function withChallenges(explanation: Explanation, all: readonly ExplainedChallenge[]): Explanation {

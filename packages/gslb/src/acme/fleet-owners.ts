@@ -1,6 +1,6 @@
 import { parseObjectKey } from "@meridian/kube";
 import type { HostOwners } from "../decide/acme-challenge.ts";
-import { zoneOf } from "../decide/dns-name.ts";
+import { zoneOf } from "../names/dns-name.ts";
 import type { Peers } from "../peers/peers.ts";
 import { publishedNamespace } from "../protocol/published-host.ts";
 import type { HostClaims } from "../reconcile/host-claims.ts";

@@ -5,7 +5,7 @@ import {
   type Challenge,
   type ChallengeSnapshot,
 } from "../decide/acme-challenge.ts";
-import { nameLengthMax } from "../decide/dns-name.ts";
+import { nameLengthMax } from "../names/dns-name.ts";
 import { metadataName } from "../protocol/published-host.ts";
 import type { RecordIndex } from "../publish/record-index.ts";
 import { challengeLabel, challengeText } from "./challenge-metadata.ts";

@@ -1,5 +1,5 @@
 import type { Difference } from "../decide/difference.ts";
-import { isSameTag } from "../decide/geo-tag.ts";
+import { isSameTag } from "../names/geo-tag.ts";
 import type { ClusterIdentity } from "./digest-records.ts";
 
 /** What the DNS server at a cluster's address says about itself. */

@@ -1,7 +1,7 @@
 import { EventEmitter } from "node:events";
 import { deepEqual } from "@meridian/kube";
 import type { Difference, PeerDifference } from "../decide/difference.ts";
-import { canonicalName } from "../decide/dns-name.ts";
+import { canonicalName } from "../names/dns-name.ts";
 
 /** The lasting differences in one zone. */
 export interface ZoneDifferences {

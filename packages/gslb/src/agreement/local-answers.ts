@@ -1,8 +1,8 @@
 import type { Clock } from "@meridian/runtime";
 import type { ClusterCache } from "../cache/cluster-cache.ts";
 import { decisionOf } from "../decide/decision-record.ts";
-import { canonicalName, zoneOf } from "../decide/dns-name.ts";
 import type { ServedZones } from "../delegation/served-zones.ts";
+import { canonicalName, zoneOf } from "../names/dns-name.ts";
 import { readIndexedEndpoint } from "../publish/indexed-endpoint.ts";
 import type { GslbController } from "../reconcile/gslb-controller.ts";
 import type { PeerOnlyHosts } from "../reconcile/peer-only-hosts.ts";

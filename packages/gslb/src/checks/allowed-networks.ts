@@ -1,6 +1,6 @@
 import { isInNetwork, networkFromText, type GeoNetwork } from "@meridian/dns";
 import { ipFromText, ipToText, unmapIpv4 } from "@meridian/runtime/internal";
-import { isUnconnectable } from "../decide/address-family.ts";
+import { isUnconnectable } from "../names/address-family.ts";
 
 /** The networks that the administrator allows to be probed. Tenants choose the addresses, so none is trusted. */
 export class AllowedNetworks {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { nameServerName } from "../decide/zone-names.ts";
+import { nameServerName } from "../names/zone-names.ts";
 import { withStoredSpelling } from "./dns-zones.ts";
 import { parseOperatorConfig } from "./operator-config.ts";
 

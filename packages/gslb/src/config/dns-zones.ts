@@ -1,6 +1,6 @@
 import { splitList } from "@meridian/runtime";
-import { canonicalName } from "../decide/dns-name.ts";
-import { zonePairProblem } from "../decide/zone-names.ts";
+import { canonicalName } from "../names/dns-name.ts";
+import { zonePairProblem } from "../names/zone-names.ts";
 import type { EnvironmentReader } from "./environment-reader.ts";
 
 /** A zone for which the operator creates a ZoneDelegation at startup. */

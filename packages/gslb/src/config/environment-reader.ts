@@ -1,4 +1,4 @@
-import { canonicalName, hostNameProblem } from "../decide/dns-name.ts";
+import { canonicalName, hostNameProblem } from "../names/dns-name.ts";
 import { isIpv4, isIpv6 } from "@meridian/kube";
 import {
   hideUserInfo,

@@ -1,4 +1,4 @@
-import { canonicalName } from "../decide/dns-name.ts";
+import { canonicalName } from "../names/dns-name.ts";
 import { parseServerAddress, type EnvironmentReader } from "./environment-reader.ts";
 
 /** How to reach an Infoblox grid. Holds a password: never log it. */

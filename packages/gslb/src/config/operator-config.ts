@@ -1,9 +1,9 @@
 import { isIpv4, isIpv6, validateDns1123Label } from "@meridian/kube";
 import { parseChoice, type Endpoint } from "@meridian/runtime";
-import { familyOf } from "../decide/address-family.ts";
 import type { AnswerModes } from "../decide/answer-modes.ts";
 import { ttlSecondsMax } from "../decide/gslb-policy.ts";
-import { defaultNameServerPrefix } from "../decide/zone-names.ts";
+import { familyOf } from "../names/address-family.ts";
+import { defaultNameServerPrefix } from "../names/zone-names.ts";
 import { parseDnsServerConfig, type DnsServerConfig } from "./dns-server-config.ts";
 import { parseDnsZones, type ConfiguredZone } from "./dns-zones.ts";
 import {

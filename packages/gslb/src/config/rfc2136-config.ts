@@ -1,4 +1,4 @@
-import { canonicalName, hostNameProblem } from "../decide/dns-name.ts";
+import { canonicalName, hostNameProblem } from "../names/dns-name.ts";
 import { parseServerAddress, type EnvironmentReader, type ServerAddress } from "./environment-reader.ts";
 
 /** The servers and TSIG keys for writing the delegation to parent zones by dynamic update (RFC 2136). */

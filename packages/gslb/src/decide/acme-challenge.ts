@@ -1,4 +1,4 @@
-import { hostNameProblem, isInZone } from "./dns-name.ts";
+import { hostNameProblem, isInZone } from "../names/dns-name.ts";
 
 /** ACME servers query TXT at this prefix plus the name that they validate (RFC 8555 §8.4). */
 export const challengePrefix = "_acme-challenge.";

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Simulation } from "@meridian/runtime/sim";
+import { noTargets } from "../names/address-family.ts";
 import type { PublishedPolicy } from "../policy/published-policy.ts";
 import type { Strategy } from "../policy/strategy-type.ts";
 import { parsePublishedPolicy, publishedPolicyText } from "../protocol/policy-text.ts";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import { host, now, view } from "../testdata/gslb-plans.ts";
-import { noTargets } from "./address-family.ts";
 import { decideHost, type HostStanding } from "./decide-host.ts";
 import type { GslbPolicy } from "./gslb-policy.ts";
 import { decidedRecords } from "./host-records.ts";

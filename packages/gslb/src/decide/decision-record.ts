@@ -1,6 +1,6 @@
+import { noTargets, type FamilyTargets } from "../names/address-family.ts";
 import type { PublishedPolicy } from "../policy/published-policy.ts";
 import type { ServiceHealthPolicy } from "../resources/gslb.ts";
-import { noTargets, type FamilyTargets } from "./address-family.ts";
 import { withoutFailing, type HostCheck } from "./health/health-check-plan.ts";
 import type { BackendHealth, HostHealth } from "./health/health.ts";
 import type { PeerView } from "./peer-view.ts";

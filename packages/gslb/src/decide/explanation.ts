@@ -1,8 +1,8 @@
+import type { FamilyTargets } from "../names/address-family.ts";
 import type { PolicySettings } from "../policy/policy-table.ts";
 import type { WhenAllDown } from "../policy/when-all-down.ts";
 import type { ServiceHealthPolicy } from "../resources/gslb.ts";
 import type { ExplainedChallenge } from "./acme-challenge.ts";
-import type { FamilyTargets } from "./address-family.ts";
 import type { HostCheck } from "./health/health-check-plan.ts";
 import type { HostHealth, BackendHealth } from "./health/health.ts";
 import type { PeerState } from "./peer-view.ts";

@@ -1,3 +1,4 @@
+import { isSameTag } from "../names/geo-tag.ts";
 import { AnnotationReader } from "../policy/annotation-reader.ts";
 import { failoverOrderAnnotation } from "../policy/failover-order.ts";
 import type { SpecSettings } from "../policy/policy-setting.ts";
@@ -6,7 +7,6 @@ import { policyFrom, type PublishedPolicy, type SharedFields } from "../policy/p
 import { strategyTable } from "../policy/strategy-table.ts";
 import { weightMax, weightsAnnotation, weightsFrom } from "../policy/weights.ts";
 import type { Gslb, ServiceHealthPolicy } from "../resources/gslb.ts";
-import { isSameTag } from "./geo-tag.ts";
 import { readHealthCheck, type HealthCheck } from "./health/health-check-settings.ts";
 import type { MinReady } from "./health/health.ts";
 import { readMinReady } from "./health/min-ready.ts";

@@ -1,12 +1,12 @@
+import type { AddressFamily, FamilyTargets } from "../names/address-family.ts";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import type { Gslb, GslbProxy } from "../resources/gslb.ts";
-import type { AddressFamily, FamilyTargets } from "./address-family.ts";
 import type { Difference } from "./difference.ts";
 import type { CheckVerdicts } from "./health/health-check-plan.ts";
 import type { BackendHealth } from "./health/health.ts";
 import type { PeerView } from "./peer-view.ts";
-import type { TrafficState } from "./traffic/traffic-state.ts";
 import type { HostState } from "./traffic/standing.ts";
+import type { TrafficState } from "./traffic/traffic-state.ts";
 
 /** A reference to a Service. */
 export interface ServiceRef {

@@ -1,4 +1,4 @@
-import type { FamilyTargets } from "./address-family.ts";
+import type { FamilyTargets } from "../names/address-family.ts";
 import type { HostStanding } from "./decide-host.ts";
 import type { BackendState, ServiceRef } from "./gslb-snapshot.ts";
 import type { HostCheck } from "./health/health-check-plan.ts";

@@ -1,7 +1,7 @@
+import { hasTargets, type AddressFamily, type FamilyTargets } from "../names/address-family.ts";
+import { canonicalName } from "../names/dns-name.ts";
 import { localTargetsName } from "../protocol/local-targets-name.ts";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
-import { hasTargets, type AddressFamily, type FamilyTargets } from "./address-family.ts";
-import { canonicalName } from "./dns-name.ts";
 import type { GslbPolicy } from "./gslb-policy.ts";
 import type { PeerView } from "./peer-view.ts";
 import { answeredClusters, answeredTargets, type Decision } from "./strategy.ts";

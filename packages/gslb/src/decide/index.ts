@@ -4,10 +4,19 @@ export type { DecisionRecord, LocalRecord } from "./decision-record.ts";
 export type { Drain, FleetState, TrafficState } from "./traffic/traffic-state.ts";
 export type { TrafficSettings } from "./gslb-policy.ts";
 export type { WhenAllDown } from "../policy/when-all-down.ts";
-export type { DecideInput, Decision, Deferral, DeferralRule, Fallback, LocalTargets, Reason, ReasonRule } from "./strategy.ts";
+export type {
+  DecideInput,
+  Decision,
+  Deferral,
+  DeferralRule,
+  Fallback,
+  LocalTargets,
+  Reason,
+  ReasonRule,
+} from "./strategy.ts";
 export type { Strategy } from "../policy/strategy-type.ts";
-export { addressFamilies, familyOf, hasTargets, noTargets, splitFamilies } from "./address-family.ts";
-export type { AddressFamily, FamilyTargets } from "./address-family.ts";
+export { addressFamilies, familyOf, hasTargets, noTargets, splitFamilies } from "../names/address-family.ts";
+export type { AddressFamily, FamilyTargets } from "../names/address-family.ts";
 export {
   afterAnswer,
   expiresAt,
@@ -33,8 +42,8 @@ export type { HealthCheck } from "./health/health-check-settings.ts";
 export type { CheckFailure, CheckVerdict } from "./health/health-check-state.ts";
 export type { ExplainedPeer, ExplainedService, Explanation } from "./explanation.ts";
 export type { ExplainedChallenge } from "./acme-challenge.ts";
-export { canonicalName, hostNameProblem, isInZone, zoneOf } from "./dns-name.ts";
-export { isGeoTag, isSameTag } from "./geo-tag.ts";
+export { canonicalName, hostNameProblem, isInZone, zoneOf } from "../names/dns-name.ts";
+export { isGeoTag, isSameTag } from "../names/geo-tag.ts";
 export { balancedHostProblem, isLocalTargetsName, localTargetsName } from "../protocol/local-targets-name.ts";
 export { publishedName } from "../protocol/published-host.ts";
 export {
@@ -45,8 +54,8 @@ export {
   nameServerProblem,
   zoneObjectName,
   zoneOfLocalTargetsZone,
-} from "./zone-names.ts";
-export type { ZonePair } from "./zone-names.ts";
+} from "../names/zone-names.ts";
+export type { ZonePair } from "../names/zone-names.ts";
 export { parseGslbPolicy, policyWarnings } from "./gslb-policy.ts";
 export type { GslbPolicy, ParsedPolicy, PolicyProblem } from "./gslb-policy.ts";
 export { weightGroups, weightLabels } from "./weight-labels.ts";

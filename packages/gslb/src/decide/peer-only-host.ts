@@ -1,6 +1,6 @@
+import { noTargets } from "../names/address-family.ts";
 import type { PublishedPolicy } from "../policy/published-policy.ts";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
-import { noTargets } from "./address-family.ts";
 import { decideHost, type HostStanding } from "./decide-host.ts";
 import { withoutGslb, type DecisionRecord } from "./decision-record.ts";
 import { decidedRecords, haveTargets, heldRecords, storedHosts } from "./host-records.ts";

@@ -1,5 +1,5 @@
+import type { AddressFamily } from "../names/address-family.ts";
 import { omitUndefined } from "../resources/omit-undefined.ts";
-import type { AddressFamily } from "./address-family.ts";
 
 /**
  * The state of a peer's targets for one host and address family.

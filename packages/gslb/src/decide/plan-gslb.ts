@@ -1,14 +1,14 @@
 import type { Condition } from "@meridian/kube";
+import { splitFamilies, type FamilyTargets } from "../names/address-family.ts";
+import { canonicalName, zoneOf } from "../names/dns-name.ts";
 import { AnnotationReader } from "../policy/annotation-reader.ts";
 import { balancedHostProblem, isLocalTargetsName } from "../protocol/local-targets-name.ts";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import type { GslbStatus } from "../resources/gslb.ts";
-import { splitFamilies, type FamilyTargets } from "./address-family.ts";
 import { withAliases, withConditions } from "./conditions/condition-types.ts";
 import { diverted } from "./conditions/diverted.ts";
 import { gslbConditions, missingGslbGraceEnd } from "./conditions/gslb-conditions.ts";
 import { policyDifference, type PolicyDifference } from "./conditions/policies-agree.ts";
-import { canonicalName, zoneOf } from "./dns-name.ts";
 import { parseGslbPolicy, type ParsedPolicy } from "./gslb-policy.ts";
 import type { BackendState, ExposedOutcome, GslbSnapshot, Server } from "./gslb-snapshot.ts";
 import { storedFailures } from "./health/health-check-plan.ts";

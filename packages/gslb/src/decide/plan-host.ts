@@ -1,8 +1,7 @@
+import { hasTargets, noTargets, type FamilyTargets } from "../names/address-family.ts";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import { minReadyAnnotation } from "../resources/gslb-annotations.ts";
-import { hasTargets, noTargets, type FamilyTargets } from "./address-family.ts";
 import { decideHost } from "./decide-host.ts";
-import { steadyTraffic } from "./traffic/traffic-state.ts";
 import type { GslbPolicy } from "./gslb-policy.ts";
 import type { BackendState, GslbSnapshot, Server } from "./gslb-snapshot.ts";
 import { planCheck, withFailureLabels, withoutFailing } from "./health/health-check-plan.ts";
@@ -25,6 +24,7 @@ import {
   type StoredHost,
 } from "./host-records.ts";
 import { expiresAt, viewAt } from "./peer-view.ts";
+import { steadyTraffic } from "./traffic/traffic-state.ts";
 
 export interface HostContext {
   readonly snapshot: GslbSnapshot;

@@ -1,7 +1,7 @@
+import { canonicalName } from "../names/dns-name.ts";
 import { localTargetsName } from "../protocol/local-targets-name.ts";
 import { omitUndefined } from "../resources/omit-undefined.ts";
 import type { DecisionRecord } from "./decision-record.ts";
-import { canonicalName } from "./dns-name.ts";
 import type { ExposedOutcome } from "./gslb-snapshot.ts";
 import type { HostPlan } from "./host-plan.ts";
 import type { GslbPlan } from "./plan-gslb.ts";

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
+import { noTargets, type FamilyTargets } from "../names/address-family.ts";
 import type { Strategy } from "../policy/strategy-type.ts";
-import { noTargets, type FamilyTargets } from "./address-family.ts";
 import type { PeerState, PeerView } from "./peer-view.ts";
 import { answeredTargets, decide, type DecideInput, type Deferral } from "./strategy.ts";
 

@@ -1,13 +1,13 @@
 import { formatTime } from "@meridian/kube";
-import type { Strategy } from "../policy/strategy-type.ts";
-import { fallbackNames } from "../policy/when-all-down.ts";
 import {
   addressFamilies,
   hasTargets,
   noTargets,
   type AddressFamily,
   type FamilyTargets,
-} from "./address-family.ts";
+} from "../names/address-family.ts";
+import type { Strategy } from "../policy/strategy-type.ts";
+import { fallbackNames } from "../policy/when-all-down.ts";
 import { usableTargets, viewAt, type PeerView } from "./peer-view.ts";
 
 /** From mild to severe. If every healthy cluster is deferred, those with the mildest reason are used. */

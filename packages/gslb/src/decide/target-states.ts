@@ -1,4 +1,4 @@
-import { addressFamilies, type AddressFamily } from "./address-family.ts";
+import { addressFamilies, type AddressFamily } from "../names/address-family.ts";
 import { idleRole, type ClusterRole } from "./cluster-role.ts";
 import { withoutFailing } from "./health/health-check-plan.ts";
 import type { HostPlan } from "./host-plan.ts";

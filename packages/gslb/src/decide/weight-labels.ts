@@ -1,4 +1,4 @@
-import type { FamilyTargets } from "./address-family.ts";
+import type { FamilyTargets } from "../names/address-family.ts";
 
 /** Caps the weights read from labels at what the DNS server can handle. A Gslb's weights are far lower. */
 const weightMax = 1_000_000;

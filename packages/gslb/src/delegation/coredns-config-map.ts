@@ -1,8 +1,8 @@
 import { createOrUpdate, Informer, type CollectionClient, type KubeClient } from "@meridian/controller";
 import { configMapType, deepEqual, type ConfigMap } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
-import { canonicalName } from "../decide/dns-name.ts";
-import { hashedZoneObjectName, zoneObjectName } from "../decide/zone-names.ts";
+import { canonicalName } from "../names/dns-name.ts";
+import { hashedZoneObjectName, zoneObjectName } from "../names/zone-names.ts";
 import { RetryingWriter } from "../tasks/retrying-writer.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 

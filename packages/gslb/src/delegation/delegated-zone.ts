@@ -1,11 +1,11 @@
 import type { OperatorConfig } from "../config/operator-config.ts";
-import { splitFamilies } from "../decide/address-family.ts";
-import { canonicalName } from "../decide/dns-name.ts";
-import { geoTagsOfNameServers, nameServerName, type ZonePair } from "../decide/zone-names.ts";
-import type { DelegatedZone } from "./providers/delegation-provider.ts";
+import { splitFamilies } from "../names/address-family.ts";
+import { canonicalName } from "../names/dns-name.ts";
+import { geoTagsOfNameServers, nameServerName, type ZonePair } from "../names/zone-names.ts";
+import type { DnsServerEntry } from "../resources/zone-delegation.ts";
 import { addressesOf, type ServerLookup } from "./discovery/dns-server-entries.ts";
 import type { OwnAddresses } from "./discovery/own-dns-addresses.ts";
-import type { DnsServerEntry } from "../resources/zone-delegation.ts";
+import type { DelegatedZone } from "./providers/delegation-provider.ts";
 
 /** The result of looking up the DNS servers of a zone's clusters. */
 export interface FoundFleet {

@@ -1,5 +1,5 @@
-import { canonicalName } from "../decide/dns-name.ts";
-import { zonePairProblem, type ZonePair } from "../decide/zone-names.ts";
+import { canonicalName } from "../names/dns-name.ts";
+import { zonePairProblem, type ZonePair } from "../names/zone-names.ts";
 import type { ZoneDelegation } from "../resources/zone-delegation.ts";
 
 /**

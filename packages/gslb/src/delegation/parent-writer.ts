@@ -1,16 +1,16 @@
 import type { Clock } from "@meridian/runtime";
 import type { OperatorConfig } from "../config/operator-config.ts";
 import type { DelegationOutcome } from "../decide/conditions/zone-conditions.ts";
-import type { ZonePair } from "../decide/zone-names.ts";
+import type { ZonePair } from "../names/zone-names.ts";
+import type { ZoneDelegation } from "../resources/zone-delegation.ts";
+import { delegatedZone, type FoundFleet } from "./delegated-zone.ts";
 import { delegatedPairs, samePair } from "./delegated-zones-annotation.ts";
-import type { DelegatedZone, DelegationProvider } from "./providers/delegation-provider.ts";
 import { dnsServerEntries } from "./discovery/dns-server-entries.ts";
 import type { FleetLookup } from "./discovery/fleet-lookup.ts";
 import type { ZoneMembers } from "./discovery/zone-members.ts";
-import { ZoneWithdrawal, type WithdrawalStep } from "./zone-withdrawal.ts";
-import type { ZoneDelegation } from "../resources/zone-delegation.ts";
-import { delegatedZone, type FoundFleet } from "./delegated-zone.ts";
+import type { DelegatedZone, DelegationProvider } from "./providers/delegation-provider.ts";
 import type { ServedZones } from "./served-zones.ts";
+import { ZoneWithdrawal, type WithdrawalStep } from "./zone-withdrawal.ts";
 
 export interface ParentWriterOptions {
   /** `undefined` if delegations are managed manually. */

@@ -1,12 +1,12 @@
 import { EventEmitter } from "node:events";
 import type { OperatorConfig } from "../config/operator-config.ts";
-import { canonicalName } from "../decide/dns-name.ts";
-import { geoTagsOfNameServers, nameServerName, type ZonePair } from "../decide/zone-names.ts";
+import { canonicalName } from "../names/dns-name.ts";
+import { geoTagsOfNameServers, nameServerName, type ZonePair } from "../names/zone-names.ts";
+import type { Peers } from "../peers/peers.ts";
+import type { ServedZone } from "../publish/zone-publisher.ts";
+import type { DnsServerEntry, ZoneDelegationSpec } from "../resources/zone-delegation.ts";
 import { samePair } from "./delegated-zones-annotation.ts";
 import type { ZoneMembers } from "./discovery/zone-members.ts";
-import type { Peers } from "../peers/peers.ts";
-import type { DnsServerEntry, ZoneDelegationSpec } from "../resources/zone-delegation.ts";
-import type { ServedZone } from "../publish/zone-publisher.ts";
 
 export interface ServedZonesOptions {
   readonly peers: Pick<Peers, "addZone" | "removeZone" | "setPeers">;

@@ -7,26 +7,26 @@ import {
 } from "@meridian/controller";
 import { objectKey } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
+import { CacheLag } from "../cache/cache-lag.ts";
 import type { OperatorConfig } from "../config/operator-config.ts";
 import {
   rejectedZoneConditions,
   zoneConditions,
   type DelegationOutcome,
 } from "../decide/conditions/zone-conditions.ts";
-import { zonePairProblem, type ZonePair } from "../decide/zone-names.ts";
-import { delegatedPairs, samePair } from "./delegated-zones-annotation.ts";
-import type { DelegationProvider } from "./providers/delegation-provider.ts";
+import { zonePairProblem, type ZonePair } from "../names/zone-names.ts";
 import {
   zoneDelegationFinalizer,
   type ZoneDelegation,
   type ZoneDelegationSpec,
 } from "../resources/zone-delegation.ts";
-import { CacheLag } from "../cache/cache-lag.ts";
-import type { FoundFleet } from "./delegated-zone.ts";
-import { ParentWriter, settleMs } from "./parent-writer.ts";
-import type { ServedZones } from "./served-zones.ts";
 import { zoneWarning } from "./configured-zones.ts";
+import type { FoundFleet } from "./delegated-zone.ts";
+import { delegatedPairs, samePair } from "./delegated-zones-annotation.ts";
 import { PeerDiscovery, type PeerDiscoveryOptions } from "./discovery/peer-discovery.ts";
+import { ParentWriter, settleMs } from "./parent-writer.ts";
+import type { DelegationProvider } from "./providers/delegation-provider.ts";
+import type { ServedZones } from "./served-zones.ts";
 import { ZoneDelegationWriter } from "./zone-delegation-writer.ts";
 
 export interface ZoneDelegationControllerOptions extends PeerDiscoveryOptions {

@@ -2,10 +2,7 @@ import type { EventRecorder, KubeClient } from "@meridian/controller";
 import { deepEqual } from "@meridian/kube";
 import type { Clock } from "@meridian/runtime";
 import { withConditions, type ConditionOutcome } from "../decide/conditions/condition-types.ts";
-import type { ZonePair } from "../decide/zone-names.ts";
-import { isStaleWrite } from "../status/api-errors.ts";
-import { delegatedAnnotation, delegatedText } from "./delegated-zones-annotation.ts";
-import { sameEntries } from "./discovery/dns-server-entries.ts";
+import type { ZonePair } from "../names/zone-names.ts";
 import { zoneDelegationType } from "../resources/resource-types.ts";
 import {
   zoneDelegationFinalizer,
@@ -13,8 +10,11 @@ import {
   type ZoneDelegation,
   type ZoneDelegationStatus,
 } from "../resources/zone-delegation.ts";
+import { isStaleWrite } from "../status/api-errors.ts";
 import { conditionEvents } from "../status/gslb-events.ts";
 import { WrittenStatuses } from "../status/written-statuses.ts";
+import { delegatedAnnotation, delegatedText } from "./delegated-zones-annotation.ts";
+import { sameEntries } from "./discovery/dns-server-entries.ts";
 
 export interface ZoneDelegationWriterOptions {
   readonly client: Pick<KubeClient, "update" | "updateStatus">;

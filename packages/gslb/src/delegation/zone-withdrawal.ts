@@ -1,9 +1,9 @@
 import type { Clock } from "@meridian/runtime";
-import type { ZonePair } from "../decide/zone-names.ts";
+import type { ZonePair } from "../names/zone-names.ts";
 import { pairKey } from "./delegated-zones-annotation.ts";
-import type { DelegatedZone, DelegationProvider } from "./providers/delegation-provider.ts";
 import type { FleetLookup } from "./discovery/fleet-lookup.ts";
 import type { ParentDelegation } from "./discovery/parent-delegation.ts";
+import type { DelegatedZone, DelegationProvider } from "./providers/delegation-provider.ts";
 
 export type WithdrawalStep =
   | { readonly state: "done" }

@@ -1,12 +1,12 @@
 import type { EventRecorder } from "@meridian/controller";
 import { formatTime, objectKey, type ConfigMap } from "@meridian/kube";
 import type { Logger } from "@meridian/runtime";
-import { zoneOf } from "../decide/dns-name.ts";
 import type { Drain } from "../decide/traffic/traffic-state.ts";
+import { zoneOf } from "../names/dns-name.ts";
 import type { LocalFailback } from "../reports/failback-object.ts";
 import { truncatedList } from "../text/phrases.ts";
-import type { TrafficTracker } from "./traffic-tracker.ts";
 import type { LocalDrain } from "./local-drains.ts";
+import type { TrafficTracker } from "./traffic-tracker.ts";
 
 export interface DrainEventsOptions {
   readonly fleet: Pick<TrafficTracker, "local" | "failbacks" | "zones" | "peersWithoutDrains">;

@@ -1,5 +1,5 @@
-import { zoneOf } from "../decide/dns-name.ts";
 import type { ServedZones } from "../delegation/served-zones.ts";
+import { zoneOf } from "../names/dns-name.ts";
 import type { Peers } from "../peers/peers.ts";
 import { reportLabel, reportRecords } from "../protocol/cluster-report.ts";
 import { hostReportLabel } from "../protocol/host-report.ts";

@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto";
-import { isUnconnectable, splitFamilies, type FamilyTargets } from "../decide/address-family.ts";
-import { canonicalName } from "../decide/dns-name.ts";
 import { limited } from "../decide/traffic/standing-facts.ts";
+import { isUnconnectable, splitFamilies, type FamilyTargets } from "../names/address-family.ts";
+import { canonicalName } from "../names/dns-name.ts";
 import { reportedHost } from "../protocol/host-report.ts";
 import { stringsOf, txtData } from "../protocol/txt-data.ts";
 

@@ -1,7 +1,7 @@
 import { forEachParallel, type Clock } from "@meridian/runtime";
-import { canonicalName } from "../decide/dns-name.ts";
 import type { PeerView } from "../decide/peer-view.ts";
 import type { ServedZones } from "../delegation/served-zones.ts";
+import { canonicalName } from "../names/dns-name.ts";
 import type { PeerSession } from "../peers/peer-session.ts";
 import type { PeerViews } from "../peers/peer-views.ts";
 import type { Peers } from "../peers/peers.ts";

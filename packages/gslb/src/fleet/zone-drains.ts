@@ -1,6 +1,6 @@
 import { parseChoice } from "@meridian/runtime";
-import { isInZone } from "../decide/dns-name.ts";
 import type { Drain } from "../decide/traffic/traffic-state.ts";
+import { isInZone } from "../names/dns-name.ts";
 import { drainBytes, drainBytesMax, type ReportedDrain } from "../protocol/cluster-report.ts";
 import type { PeerReport } from "../reports/peer-reports.ts";
 

@@ -8,7 +8,7 @@ import {
 } from "@meridian/dns";
 import type { Secret } from "@meridian/kube";
 import { decodeText } from "@meridian/runtime";
-import { canonicalName } from "../decide/dns-name.ts";
+import { canonicalName } from "../names/dns-name.ts";
 
 /** The label of Secrets in the operator's namespace that hold DNS keys. Its value is the kind of key. */
 export const dnsKeysLabel = "meridian/dns-keys";

@@ -3,7 +3,7 @@ import { dnskeyOf, type ForeignKey, type KeyTimes, type SigningKey, type Signing
 import { secretType, type Secret } from "@meridian/kube";
 import type { Logger } from "@meridian/runtime";
 import * as v from "valibot";
-import { canonicalName } from "../decide/dns-name.ts";
+import { canonicalName } from "../names/dns-name.ts";
 import { parseJson, recordOf } from "../resources/stored-json.ts";
 import type { StoredState } from "../snapshot/stored-state.ts";
 

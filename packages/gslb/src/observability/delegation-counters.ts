@@ -1,6 +1,6 @@
 import type { Logger } from "@meridian/runtime";
-import { canonicalName } from "../decide/dns-name.ts";
 import type { DelegationProvider } from "../delegation/providers/delegation-provider.ts";
+import { canonicalName } from "../names/dns-name.ts";
 
 export interface DelegationCounts {
   readonly zone: string;

@@ -1,14 +1,14 @@
 import type { Zone } from "@meridian/dns";
 import { findCondition, parseObjectKey } from "@meridian/kube";
 import { formatEndpoint } from "@meridian/runtime";
-import { addressFamilies } from "../decide/address-family.ts";
 import type { DecisionRecord } from "../decide/decision-record.ts";
-import { canonicalName } from "../decide/dns-name.ts";
 import { explainHost } from "../decide/explain-host.ts";
 import { peerOnlyText, type Explanation, type ExplainedPeer } from "../decide/explanation.ts";
 import type { HostPlan } from "../decide/host-plan.ts";
 import { viewAt, type PeerView } from "../decide/peer-view.ts";
 import { recordDecisions, type LatestPlan } from "../decide/record-decisions.ts";
+import { addressFamilies } from "../names/address-family.ts";
+import { canonicalName } from "../names/dns-name.ts";
 import type { PeerSession } from "../peers/peer-session.ts";
 import { addressObject } from "../references/reference-target.ts";
 import type { Gslb } from "../resources/gslb.ts";

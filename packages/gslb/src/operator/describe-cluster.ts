@@ -1,8 +1,8 @@
 import type { DnsClient } from "@meridian/dns";
 import { formatEndpoint } from "@meridian/runtime";
-import { canonicalName } from "../decide/dns-name.ts";
-import { nameServerName } from "../decide/zone-names.ts";
 import { addressesOf } from "../delegation/discovery/dns-server-entries.ts";
+import { canonicalName } from "../names/dns-name.ts";
+import { nameServerName } from "../names/zone-names.ts";
 import type { PeerSession } from "../peers/peer-session.ts";
 import { omitUndefined } from "../resources/omit-undefined.ts";
 import type { ClusterState, PeerLinkState, ZoneState } from "../state/cluster-state.ts";

@@ -1,10 +1,10 @@
 import type { DnsClient, TsigKey, Verdict } from "@meridian/dns";
 import { forEachParallel, type Clock, type Endpoint } from "@meridian/runtime";
 import type { PeerTimeouts } from "../config/peer-timeouts.ts";
-import { addressFamilies, type AddressFamily } from "../decide/address-family.ts";
-import { nameLengthMax } from "../decide/dns-name.ts";
 import type { PeerAnswer } from "../decide/peer-view.ts";
 import { textHash } from "../decide/text-hash.ts";
+import { addressFamilies, type AddressFamily } from "../names/address-family.ts";
+import { nameLengthMax } from "../names/dns-name.ts";
 import { hostReportLabel, reportedHost } from "../protocol/host-report.ts";
 import { localTargetsName } from "../protocol/local-targets-name.ts";
 import { liveName } from "../protocol/published-host.ts";

@@ -1,7 +1,7 @@
 import type { Verdict } from "@meridian/dns";
 import { formatEndpoint } from "@meridian/runtime";
-import { isUnconnectable, type AddressFamily } from "../decide/address-family.ts";
 import { recordCountText, type PeerAnswer } from "../decide/peer-view.ts";
+import { isUnconnectable, type AddressFamily } from "../names/address-family.ts";
 
 /**
  * Converts a query result into the peer's targets. NXDOMAIN and NODATA mean that it has none. An error rcode, a

@@ -1,6 +1,6 @@
 import type { DnsClient, DnsQueryOptions, Verdict } from "@meridian/dns";
 import type { Clock } from "@meridian/runtime";
-import { localTargetsZone } from "../decide/zone-names.ts";
+import { localTargetsZone } from "../names/zone-names.ts";
 import { HeartbeatSender } from "./heartbeat-sender.ts";
 import { maxSilenceMs } from "./liveness.ts";
 import { NotifyThrottle } from "./notify-throttle.ts";

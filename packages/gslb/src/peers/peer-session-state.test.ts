@@ -1,9 +1,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { AddressFamily } from "../decide/address-family.ts";
 import type { PeerAnswer } from "../decide/peer-view.ts";
-import { initialPeerSessionState, orderedServers, peerSessionStep } from "./peer-session-state.ts";
-import type { PeerSessionEffect, PeerSessionInput, PeerSessionStep } from "./peer-session-state.ts";
+import type { AddressFamily } from "../names/address-family.ts";
+import {
+  initialPeerSessionState,
+  orderedServers,
+  peerSessionStep,
+  type PeerSessionEffect,
+  type PeerSessionInput,
+  type PeerSessionStep,
+} from "./peer-session-state.ts";
 import type { ViewCheck } from "./view-transfer-client.ts";
 
 const first = { address: "10.0.0.1", port: 53 };

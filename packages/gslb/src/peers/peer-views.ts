@@ -1,7 +1,5 @@
 import { EventEmitter } from "node:events";
 import type { Clock } from "@meridian/runtime";
-import { addressFamilies, type AddressFamily } from "../decide/address-family.ts";
-import { canonicalName } from "../decide/dns-name.ts";
 import {
   afterAnswer,
   rememberedView,
@@ -10,6 +8,8 @@ import {
   type PeerAnswer,
   type PeerView,
 } from "../decide/peer-view.ts";
+import { addressFamilies, type AddressFamily } from "../names/address-family.ts";
+import { canonicalName } from "../names/dns-name.ts";
 import type { PeerViewStore, ViewKey } from "./peer-view-store.ts";
 
 interface HostViews {

@@ -1,9 +1,9 @@
 import { EventEmitter } from "node:events";
 import { foldNameText, type TsigKey } from "@meridian/dns";
 import type { Endpoint, Runtime } from "@meridian/runtime";
-import { canonicalName, zoneOf } from "../decide/dns-name.ts";
-import { geoTagOfNameServer, zoneOfLocalTargetsZone, type ZonePair } from "../decide/zone-names.ts";
 import { peerKey, peerKeyName } from "../keys/peer-key.ts";
+import { canonicalName, zoneOf } from "../names/dns-name.ts";
+import { geoTagOfNameServer, zoneOfLocalTargetsZone, type ZonePair } from "../names/zone-names.ts";
 import type { SharedSessionOptions } from "./peer-session-options.ts";
 import { PeerSession } from "./peer-session.ts";
 

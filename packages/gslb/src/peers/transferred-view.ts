@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util";
 import type { RecordSet, ZoneTransfer } from "@meridian/dns";
-import type { AddressFamily } from "../decide/address-family.ts";
-import { canonicalName } from "../decide/dns-name.ts";
+import type { AddressFamily } from "../names/address-family.ts";
+import { canonicalName } from "../names/dns-name.ts";
 import type { PublishedPolicy } from "../policy/published-policy.ts";
 import { isHostReportLabel, reportedHost } from "../protocol/host-report.ts";
 import { parsePublishedPolicy } from "../protocol/policy-text.ts";

@@ -1,6 +1,6 @@
 import { Wakeup } from "@meridian/runtime";
-import { addressFamilies, type FamilyTargets } from "../decide/address-family.ts";
 import { recordCountText } from "../decide/peer-view.ts";
+import { addressFamilies, type FamilyTargets } from "../names/address-family.ts";
 import { ChildAbort } from "../tasks/child-abort.ts";
 import { HostPoller } from "./host-poller.ts";
 import { NotifyThrottle } from "./notify-throttle.ts";

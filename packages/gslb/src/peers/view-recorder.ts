@@ -1,6 +1,6 @@
-import { addressFamilies } from "../decide/address-family.ts";
-import type { HostAnswer } from "./host-poller.ts";
 import { recordCountText } from "../decide/peer-view.ts";
+import { addressFamilies } from "../names/address-family.ts";
+import type { HostAnswer } from "./host-poller.ts";
 import type { PeerSessionOptions } from "./peer-session-options.ts";
 import type { TransferredView } from "./transferred-view.ts";
 

@@ -1,5 +1,5 @@
 import { foldNameText, foldTypeText } from "@meridian/dns";
-import { canonicalName } from "../decide/dns-name.ts";
+import { canonicalName } from "../names/dns-name.ts";
 
 /** Names without escapes, which can vary only in case and the final dot. Nearly all names match. */
 const plainName = /^(?:[\w*-]+\.)*[\w*-]+\.?$/;

@@ -1,5 +1,5 @@
 import { Zone, type Authority } from "@meridian/dns";
-import { nameLengthMax } from "../decide/dns-name.ts";
+import { nameLengthMax } from "../names/dns-name.ts";
 import { liveName } from "../protocol/published-host.ts";
 
 /**

@@ -1,6 +1,6 @@
 import { Zone, type Authority, type DnsClient, type RecordSet, type TsigKey } from "@meridian/dns";
 import type { Endpoint, Runtime } from "@meridian/runtime";
-import { localTargetsZone } from "../decide/zone-names.ts";
+import { localTargetsZone } from "../names/zone-names.ts";
 import { NotifyThrottle } from "../peers/notify-throttle.ts";
 import { reservedNames } from "../protocol/local-targets-name.ts";
 import { RetryingWriter } from "../tasks/retrying-writer.ts";

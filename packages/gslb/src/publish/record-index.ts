@@ -1,7 +1,7 @@
 import type { RecordSet } from "@meridian/dns";
 import { deepEqual } from "@meridian/kube";
 import { defaultAnswerModes, type AnswerModes } from "../decide/answer-modes.ts";
-import { isInZone } from "../decide/dns-name.ts";
+import { isInZone } from "../names/dns-name.ts";
 import { isLocalTargetsName } from "../protocol/local-targets-name.ts";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import { canonicalOwner, canonicalType } from "./canonical-text.ts";

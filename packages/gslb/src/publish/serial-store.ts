@@ -3,7 +3,7 @@ import { createOrUpdate, type KubeClient } from "@meridian/controller";
 import { isNewerSerial, nextSerial } from "@meridian/dns";
 import { configMapType, type ConfigMap } from "@meridian/kube";
 import * as v from "valibot";
-import { canonicalName } from "../decide/dns-name.ts";
+import { canonicalName } from "../names/dns-name.ts";
 import { objectOf, parseJson } from "../resources/stored-json.ts";
 
 /** A view's serial and the digest of its content. Equal serials mean equal content. */

@@ -4,10 +4,10 @@ import { Zone, type Authority, type DnsClient, type RecordProblem, type RecordSe
 import type { Runtime } from "@meridian/runtime";
 import type { ExplainedChallenge } from "../decide/acme-challenge.ts";
 import type { AnswerModes } from "../decide/answer-modes.ts";
-import { canonicalName, isInZone, nameLengthMax, zoneOf } from "../decide/dns-name.ts";
 import { ttlSecondsMax } from "../decide/gslb-policy.ts";
-import { nameServerName, type ZonePair } from "../decide/zone-names.ts";
 import type { SignedZones } from "../keys/signed-zones.ts";
+import { canonicalName, isInZone, nameLengthMax, zoneOf } from "../names/dns-name.ts";
+import { nameServerName, type ZonePair } from "../names/zone-names.ts";
 import type { PeerSession } from "../peers/peer-session.ts";
 import type { Peers } from "../peers/peers.ts";
 import {

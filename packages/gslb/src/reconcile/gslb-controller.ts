@@ -2,7 +2,6 @@ import { EventEmitter } from "node:events";
 import { Controller, type ControllerMeter, type Lister } from "@meridian/controller";
 import { deepEqual, objectKey } from "@meridian/kube";
 import { silentTracer, tracedNow, type Runtime, type Span, type Tracer } from "@meridian/runtime";
-import { canonicalName, zoneOf } from "../decide/dns-name.ts";
 import { parseGslbPolicy } from "../decide/gslb-policy.ts";
 import type { GslbSnapshot } from "../decide/gslb-snapshot.ts";
 import type { HostPlan } from "../decide/host-plan.ts";
@@ -13,6 +12,7 @@ import {
   EmbeddedIngressController,
   type EmbeddedIngressOptions,
 } from "../ingresses/embedded-ingress-controller.ts";
+import { canonicalName, zoneOf } from "../names/dns-name.ts";
 import type { Peers } from "../peers/peers.ts";
 import { balancedHostProblem } from "../protocol/local-targets-name.ts";
 import { gslbRecordSource, type IndexedEndpoint } from "../publish/indexed-endpoint.ts";

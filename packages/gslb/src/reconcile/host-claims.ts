@@ -1,4 +1,4 @@
-import { canonicalName } from "../decide/dns-name.ts";
+import { canonicalName } from "../names/dns-name.ts";
 
 export interface HostClaim {
   /** The Gslb's creation time: RFC 3339 in UTC with whole seconds, so it sorts chronologically as text. */

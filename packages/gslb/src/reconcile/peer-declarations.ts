@@ -1,7 +1,7 @@
 import type { EventRecorder } from "@meridian/controller";
 import type { Logger } from "@meridian/runtime";
-import { canonicalName, zoneOf } from "../decide/dns-name.ts";
 import { peerOnlyText } from "../decide/explanation.ts";
+import { canonicalName, zoneOf } from "../names/dns-name.ts";
 import type { Peers } from "../peers/peers.ts";
 import type { PublishedPolicy } from "../policy/published-policy.ts";
 import { balancedHostProblem } from "../protocol/local-targets-name.ts";

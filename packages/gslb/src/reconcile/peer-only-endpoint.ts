@@ -1,4 +1,4 @@
-import { canonicalName } from "../decide/dns-name.ts";
+import { canonicalName } from "../names/dns-name.ts";
 import type { PublishedPolicy } from "../policy/published-policy.ts";
 import { parsePublishedPolicy, publishedPolicyText } from "../protocol/policy-text.ts";
 import { localDnsTypeLabels, type DnsEndpoint, type DnsEndpointRecord } from "../resources/dns-endpoint.ts";

@@ -1,5 +1,5 @@
-import { canonicalName } from "../decide/dns-name.ts";
 import type { ReferenceProblem, Server } from "../decide/gslb-snapshot.ts";
+import { canonicalName } from "../names/dns-name.ts";
 import {
   assumeHealthyAnnotation,
   ignoreDataPlaneAnnotation,

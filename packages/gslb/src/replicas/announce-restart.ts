@@ -1,7 +1,7 @@
 import type { Authority } from "@meridian/dns";
 import type { Clock, Endpoint } from "@meridian/runtime";
 import type { OperatorConfig } from "../config/operator-config.ts";
-import { localTargetsZone } from "../decide/zone-names.ts";
+import { localTargetsZone } from "../names/zone-names.ts";
 import type { Peers } from "../peers/peers.ts";
 import { restartTimers } from "../peers/restart-announcement.ts";
 import type { ZonePublisher } from "../publish/zone-publisher.ts";

@@ -1,6 +1,6 @@
 import type { Authority } from "@meridian/dns";
 import { formatEndpoint, type Endpoint, type Runtime } from "@meridian/runtime";
-import { localTargetsZone } from "../decide/zone-names.ts";
+import { localTargetsZone } from "../names/zone-names.ts";
 import type { SerialStore } from "../publish/serial-store.ts";
 import type { ZonePublisher } from "../publish/zone-publisher.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";

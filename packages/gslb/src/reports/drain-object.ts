@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
 import { formatTime, parseTime, type ConfigMap } from "@meridian/kube";
-import { isGeoTag } from "../decide/geo-tag.ts";
+import { isGeoTag } from "../names/geo-tag.ts";
 import { omitUndefined } from "../resources/omit-undefined.ts";
 import { distinctHosts, hasRequestLabel, readFields, readHosts, shown } from "./request-fields.ts";
 

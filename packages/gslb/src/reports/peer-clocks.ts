@@ -1,6 +1,6 @@
 import { EventEmitter } from "node:events";
 import type { Clock } from "@meridian/runtime";
-import { isSameTag } from "../decide/geo-tag.ts";
+import { isSameTag } from "../names/geo-tag.ts";
 import type { PeerSession } from "../peers/peer-session.ts";
 import type { Peers } from "../peers/peers.ts";
 import { liveName } from "../protocol/published-host.ts";

@@ -1,7 +1,7 @@
 import { EventEmitter } from "node:events";
 import { deepEqual } from "@meridian/kube";
 import { Wakeup, type Clock } from "@meridian/runtime";
-import { isSameTag } from "../decide/geo-tag.ts";
+import { isSameTag } from "../names/geo-tag.ts";
 import type { PeerSession } from "../peers/peer-session.ts";
 import type { Peers } from "../peers/peers.ts";
 import {

@@ -1,6 +1,6 @@
 import type { ConfigMap } from "@meridian/kube";
 import { parseBoolean } from "@meridian/runtime";
-import { canonicalName } from "../decide/dns-name.ts";
+import { canonicalName } from "../names/dns-name.ts";
 import { balancedHostProblem } from "../protocol/local-targets-name.ts";
 
 /** The kinds of ConfigMap with which people steer traffic, and how messages name one and its effect on all hosts. */

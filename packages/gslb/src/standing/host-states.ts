@@ -1,8 +1,8 @@
 import { EventEmitter } from "node:events";
 import type { Clock } from "@meridian/runtime";
 import type { HostStanding } from "../decide/decide-host.ts";
-import { canonicalName } from "../decide/dns-name.ts";
 import { whileDeleted, type HostState } from "../decide/traffic/standing.ts";
+import { canonicalName } from "../names/dns-name.ts";
 import type { PublishedPolicy } from "../policy/published-policy.ts";
 import { hostReportText } from "../protocol/host-report.ts";
 import type { StandingStore } from "./standing-store.ts";

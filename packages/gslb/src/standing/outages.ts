@@ -1,4 +1,4 @@
-import { isSameTag } from "../decide/geo-tag.ts";
+import { isSameTag } from "../names/geo-tag.ts";
 import { afterOutage, afterRecovery, noFlaps, type FlapState } from "../peers/flap-damping.ts";
 import type { ClusterReport, ReportedOutage } from "../protocol/cluster-report.ts";
 

@@ -1,5 +1,5 @@
 import type { Endpoint } from "@meridian/runtime";
-import { isSameTag } from "../decide/geo-tag.ts";
+import { isSameTag } from "../names/geo-tag.ts";
 import type { QueryReplica } from "../replicas/query-replica.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 

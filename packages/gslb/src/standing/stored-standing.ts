@@ -1,7 +1,7 @@
 import * as v from "valibot";
-import { targetsSchema } from "../decide/address-family.ts";
 import type { HostState, PeerStanding } from "../decide/traffic/standing.ts";
 import type { ClusterEvent } from "../decide/traffic/traffic-state.ts";
+import { targetsSchema } from "../names/address-family.ts";
 import type { FlapState } from "../peers/flap-damping.ts";
 import { phases } from "../protocol/host-report.ts";
 import { finite, objectOf, recordOf, strings, time, type Schema } from "../resources/stored-json.ts";

@@ -1,5 +1,5 @@
-import { isSameTag } from "../decide/geo-tag.ts";
 import type { ClusterEvent } from "../decide/traffic/traffic-state.ts";
+import { isSameTag } from "../names/geo-tag.ts";
 import { afterOutage, afterRecovery, flappingUntil, noFlaps, type FlapState } from "../peers/flap-damping.ts";
 import type { ClusterReport, FailbackRequest, ReportedOutage } from "../protocol/cluster-report.ts";
 import { idTolerance, isSignificant, type FleetObservation, type Outage, type Outages } from "./outages.ts";

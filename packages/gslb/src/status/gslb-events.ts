@@ -2,8 +2,8 @@ import type { EventNote } from "@meridian/controller";
 import { controllerOf, findCondition, type Condition, type KubeObject } from "@meridian/kube";
 import { clusterChanges } from "../decide/cluster-change.ts";
 import { isAlias } from "../decide/conditions/condition-types.ts";
-import { canonicalName } from "../decide/dns-name.ts";
 import type { GslbPlan } from "../decide/plan-gslb.ts";
+import { canonicalName } from "../names/dns-name.ts";
 
 /** Reasons that only follow from another condition, and so get no event of their own. */
 const consequences: readonly string[] = ["NothingToPublish", "NotAccepted", "NoPrimary"];

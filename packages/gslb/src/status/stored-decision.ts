@@ -1,5 +1,4 @@
 import * as v from "valibot";
-import { addressFamilies, targetsSchema } from "../decide/address-family.ts";
 import type { DecisionRecord, LocalRecord } from "../decide/decision-record.ts";
 import type { CheckedAddress, HostCheck } from "../decide/health/health-check-plan.ts";
 import type { HealthCheck } from "../decide/health/health-check-settings.ts";
@@ -13,6 +12,7 @@ import {
   type PeerView,
 } from "../decide/peer-view.ts";
 import { deferralRules, type Deferral, type Fallback } from "../decide/strategy.ts";
+import { addressFamilies, targetsSchema } from "../names/address-family.ts";
 import { policySchema, publishedPart } from "../policy/published-policy.ts";
 import { omitUndefined } from "../resources/omit-undefined.ts";
 import { finite, objectOf, recordOf, strings, time, type Schema } from "../resources/stored-json.ts";

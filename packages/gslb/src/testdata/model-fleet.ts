@@ -1,9 +1,9 @@
-import { noTargets } from "../decide/address-family.ts";
 import { decideHost, type HostStanding } from "../decide/decide-host.ts";
 import { withoutGslb } from "../decide/decision-record.ts";
 import { decidedRecords } from "../decide/host-records.ts";
 import { afterAnswer, unknownView, viewAt, type PeerView } from "../decide/peer-view.ts";
 import { answeredTargets } from "../decide/strategy.ts";
+import { noTargets } from "../names/address-family.ts";
 import type { PublishedPolicy } from "../policy/published-policy.ts";
 import {
   parseReport,

@@ -13,7 +13,7 @@ import {
 } from "@meridian/dns";
 import { silentLogger, type Endpoint } from "@meridian/runtime";
 import { Simulation, type LinkConditions, type SimNode } from "@meridian/runtime/sim";
-import { localTargetsZone } from "../decide/zone-names.ts";
+import { localTargetsZone } from "../names/zone-names.ts";
 import { PeerSession } from "../peers/peer-session.ts";
 import { PeerViews } from "../peers/peer-views.ts";
 import { restartTimers } from "../peers/restart-announcement.ts";

@@ -1,6 +1,6 @@
 import { DnsClient, ZoneTransferClient, type RecordSet } from "@meridian/dns";
 import { Simulation, type SimulationOptions } from "@meridian/runtime/sim";
-import { localTargetsZone } from "../decide/zone-names.ts";
+import { localTargetsZone } from "../names/zone-names.ts";
 import type { PeerSession } from "../peers/peer-session.ts";
 import { PeerViews } from "../peers/peer-views.ts";
 import { Peers } from "../peers/peers.ts";

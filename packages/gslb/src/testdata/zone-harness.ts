@@ -4,13 +4,13 @@ import { conflict } from "@meridian/kube";
 import type { Endpoint } from "@meridian/runtime";
 import { Simulation } from "@meridian/runtime/sim";
 import { parseOperatorConfig } from "../config/operator-config.ts";
-import { ServedZones } from "../delegation/served-zones.ts";
-import { ZoneDelegationController } from "../delegation/zone-delegation-controller.ts";
-import type { ZonePair } from "../decide/zone-names.ts";
-import type { DelegatedZone, DelegationProvider } from "../delegation/providers/delegation-provider.ts";
 import { FleetLookup } from "../delegation/discovery/fleet-lookup.ts";
 import type { OwnAddresses } from "../delegation/discovery/own-dns-addresses.ts";
 import { ZoneMembers } from "../delegation/discovery/zone-members.ts";
+import type { DelegatedZone, DelegationProvider } from "../delegation/providers/delegation-provider.ts";
+import { ServedZones } from "../delegation/served-zones.ts";
+import { ZoneDelegationController } from "../delegation/zone-delegation-controller.ts";
+import type { ZonePair } from "../names/zone-names.ts";
 import { zoneDelegationType } from "../resources/resource-types.ts";
 import type { ZoneDelegation, ZoneDelegationStatus } from "../resources/zone-delegation.ts";
 

@@ -1,8 +1,8 @@
 import { findCondition, objectKey } from "@meridian/kube";
+import { hasTargets } from "../../names/address-family.ts";
 import { unknownAnnotations } from "../../policy/known-annotations.ts";
 import type { DnsEndpointRecord } from "../../resources/dns-endpoint.ts";
 import { assumeHealthyAnnotation, minReadyAnnotation } from "../../resources/gslb-annotations.ts";
-import { hasTargets } from "../address-family.ts";
 import {
   ineffectiveStrategy,
   overriddenPrimaryWarnings,

@@ -1,5 +1,5 @@
+import type { ZonePair } from "../../names/zone-names.ts";
 import type { ConditionOutcome } from "./condition-types.ts";
-import type { ZonePair } from "../zone-names.ts";
 
 export type DelegationOutcome =
   /** `isUnsettled`: another cluster may still overwrite the delegation. */

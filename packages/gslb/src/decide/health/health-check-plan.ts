@@ -1,6 +1,6 @@
+import type { FamilyTargets } from "../../names/address-family.ts";
+import { canonicalName } from "../../names/dns-name.ts";
 import type { DnsEndpointRecord } from "../../resources/dns-endpoint.ts";
-import type { FamilyTargets } from "../address-family.ts";
-import { canonicalName } from "../dns-name.ts";
 import { checkOfHost, type HealthCheck } from "./health-check-settings.ts";
 import { checkFailures, type CheckVerdict } from "./health-check-state.ts";
 

@@ -1,7 +1,7 @@
 import { parseBoolean, parseChoice, parseNumber, splitList } from "@meridian/runtime";
+import { canonicalName, hostNameProblem } from "../../names/dns-name.ts";
 import { parseSeconds, type AnnotationReader } from "../../policy/annotation-reader.ts";
 import { healthCheckAnnotations as names } from "../../resources/gslb-annotations.ts";
-import { canonicalName, hostNameProblem } from "../dns-name.ts";
 
 const protocols = ["http", "https", "tcp"] as const;
 

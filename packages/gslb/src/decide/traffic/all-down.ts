@@ -1,5 +1,5 @@
+import { addressFamilies, hasTargets, noTargets, type FamilyTargets } from "../../names/address-family.ts";
 import type { PublishedPolicy } from "../../policy/published-policy.ts";
-import { addressFamilies, hasTargets, noTargets, type FamilyTargets } from "../address-family.ts";
 import type { PeerView } from "../peer-view.ts";
 import { answeredTargets, decide, type Deferral, type Fallback } from "../strategy.ts";
 import type { Member } from "./members.ts";

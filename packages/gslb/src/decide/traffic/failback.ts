@@ -1,10 +1,10 @@
+import { canonicalName } from "../../names/dns-name.ts";
+import { isSameTag } from "../../names/geo-tag.ts";
 import type { PublishedPolicy } from "../../policy/published-policy.ts";
-import { canonicalName } from "../dns-name.ts";
-import { isSameTag } from "../geo-tag.ts";
 import type { Deferral } from "../strategy.ts";
-import { activeDrains, drainDeferral, type TrafficState } from "./traffic-state.ts";
 import { mayServeUnseen, selfIn, type Member } from "./members.ts";
 import { isWaiting, withPhase, type Standing } from "./standing.ts";
+import { activeDrains, drainDeferral, type TrafficState } from "./traffic-state.ts";
 
 /** What the rules of the failback delay read. */
 export interface FailbackFacts {

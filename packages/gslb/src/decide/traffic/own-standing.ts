@@ -1,5 +1,5 @@
+import type { FamilyTargets } from "../../names/address-family.ts";
 import { needsAddresses } from "../../protocol/host-report.ts";
-import type { FamilyTargets } from "../address-family.ts";
 import { standbyServed } from "./all-down.ts";
 import { afterEvents, afterRecreation, delayMsOf, reportedWait } from "./failback.ts";
 import { selfIn, type Member } from "./members.ts";

@@ -1,13 +1,13 @@
-import { needsAddresses, type HostReport } from "../../protocol/host-report.ts";
 import {
   addressFamilies,
   hasTargets,
   noTargets,
   splitFamilies,
   type FamilyTargets,
-} from "../address-family.ts";
-import { peerHasGslb } from "../peer-view.ts";
+} from "../../names/address-family.ts";
+import { needsAddresses, type HostReport } from "../../protocol/host-report.ts";
 import { allDownModeOf } from "../host-records.ts";
+import { peerHasGslb } from "../peer-view.ts";
 import { standbyServed } from "./all-down.ts";
 import { afterEvents, delayMsOf } from "./failback.ts";
 import type { Member } from "./members.ts";

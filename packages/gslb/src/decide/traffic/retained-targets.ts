@@ -1,4 +1,4 @@
-import { isSameTag } from "../geo-tag.ts";
+import { isSameTag } from "../../names/geo-tag.ts";
 import type { PeerView } from "../peer-view.ts";
 import type { Member } from "./members.ts";
 

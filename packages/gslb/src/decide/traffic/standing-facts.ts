@@ -1,7 +1,7 @@
+import type { FamilyTargets } from "../../names/address-family.ts";
 import type { DnsEndpointRecord } from "../../resources/dns-endpoint.ts";
-import { peerHasGslb } from "../peer-view.ts";
-import type { FamilyTargets } from "../address-family.ts";
 import { allDownModeOf } from "../host-records.ts";
+import { peerHasGslb } from "../peer-view.ts";
 import type { LocalTargets } from "../strategy.ts";
 import { labelledStanding, type FailbackLabels } from "./failback-labels.ts";
 import type { FailbackFacts } from "./failback.ts";

@@ -1,5 +1,5 @@
 import { formatTime } from "@meridian/kube";
-import { canonicalName } from "../dns-name.ts";
+import { canonicalName } from "../../names/dns-name.ts";
 import type { Deferral } from "../strategy.ts";
 
 /** A request to move traffic away from a cluster. */

@@ -1,5 +1,5 @@
-import { isAddressUnconfirmed, type AddressFamily } from "../../decide/address-family.ts";
-import { canonicalName } from "../../decide/dns-name.ts";
+import { isAddressUnconfirmed, type AddressFamily } from "../../names/address-family.ts";
+import { canonicalName } from "../../names/dns-name.ts";
 import type { DnsServerEntry } from "../../resources/zone-delegation.ts";
 
 export type ServerLookup =

@@ -1,6 +1,6 @@
 import type { Endpoint, Runtime } from "@meridian/runtime";
 import type { ServerAddress } from "../../config/environment-reader.ts";
-import { familyOf } from "../../decide/address-family.ts";
+import { familyOf } from "../../names/address-family.ts";
 
 /** Resolves a host name to its addresses with the system resolver. */
 export type ResolveHost = (name: string, signal: AbortSignal) => Promise<readonly string[]>;

@@ -1,8 +1,8 @@
 import type { DnsClient, Verdict } from "@meridian/dns";
 import type { Endpoint } from "@meridian/runtime";
 import type { OperatorConfig } from "../../config/operator-config.ts";
-import { canonicalName } from "../../decide/dns-name.ts";
-import { nameServerName, type ZonePair } from "../../decide/zone-names.ts";
+import { canonicalName } from "../../names/dns-name.ts";
+import { nameServerName, type ZonePair } from "../../names/zone-names.ts";
 import { peerServers } from "../../peers/peer-servers.ts";
 import { lookUpAddresses } from "../../references/addresses/address-cache.ts";
 import { knownAddresses } from "../../references/addresses/exposed-addresses.ts";

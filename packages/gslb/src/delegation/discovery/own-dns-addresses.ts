@@ -1,6 +1,6 @@
 import { objectKey, type Ingress, type LoadBalancerIngress, type Service } from "@meridian/kube";
 import type { OperatorConfig } from "../../config/operator-config.ts";
-import { splitFamilies, type AddressFamily } from "../../decide/address-family.ts";
+import { splitFamilies, type AddressFamily } from "../../names/address-family.ts";
 import { knownAddresses, type AddressLookupState } from "../../references/addresses/exposed-addresses.ts";
 
 /** The `AddressCache` key for this cluster's DNS server. It has no slash, so it cannot collide with a Gslb's key. */

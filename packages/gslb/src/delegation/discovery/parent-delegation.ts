@@ -1,8 +1,8 @@
 import type { Verdict } from "@meridian/dns";
 import type { Endpoint } from "@meridian/runtime";
-import { splitFamilies, type FamilyTargets } from "../../decide/address-family.ts";
-import { canonicalName } from "../../decide/dns-name.ts";
-import type { ZonePair } from "../../decide/zone-names.ts";
+import { splitFamilies, type FamilyTargets } from "../../names/address-family.ts";
+import { canonicalName } from "../../names/dns-name.ts";
+import type { ZonePair } from "../../names/zone-names.ts";
 import { lookUpAddresses } from "../../references/addresses/address-cache.ts";
 import type { AddressLookupOptions } from "../../references/addresses/address-lookup.ts";
 

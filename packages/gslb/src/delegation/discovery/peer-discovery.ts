@@ -1,14 +1,14 @@
 import type { Endpoint } from "@meridian/runtime";
 import type { OperatorConfig } from "../../config/operator-config.ts";
 import type { ZoneFacts } from "../../decide/conditions/zone-conditions.ts";
-import { geoTagsOfNameServers, type ZonePair } from "../../decide/zone-names.ts";
+import { geoTagsOfNameServers, type ZonePair } from "../../names/zone-names.ts";
+import type { Peers } from "../../peers/peers.ts";
+import type { DnsServerEntry } from "../../resources/zone-delegation.ts";
+import { geoTagsWithAddress, type FoundFleet } from "../delegated-zone.ts";
 import { addressesOf, dnsServerEntries, type ServerLookup } from "./dns-server-entries.ts";
 import type { FleetLookup, PeerReport } from "./fleet-lookup.ts";
 import type { OwnAddresses } from "./own-dns-addresses.ts";
 import type { ZoneMembers } from "./zone-members.ts";
-import type { Peers } from "../../peers/peers.ts";
-import type { DnsServerEntry } from "../../resources/zone-delegation.ts";
-import { geoTagsWithAddress, type FoundFleet } from "../delegated-zone.ts";
 
 export interface PeerDiscoveryOptions {
   readonly config: Pick<OperatorConfig, "geoTag" | "nameServerPrefix">;

@@ -1,6 +1,6 @@
 import type { Clock } from "@meridian/runtime";
-import { canonicalName } from "../../decide/dns-name.ts";
-import type { ZonePair } from "../../decide/zone-names.ts";
+import { canonicalName } from "../../names/dns-name.ts";
+import type { ZonePair } from "../../names/zone-names.ts";
 import { NotifyThrottle } from "../../peers/notify-throttle.ts";
 import type { ZoneMembers } from "./zone-members.ts";
 

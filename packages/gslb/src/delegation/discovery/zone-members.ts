@@ -1,6 +1,6 @@
 import { EventEmitter } from "node:events";
-import { canonicalName } from "../../decide/dns-name.ts";
-import { geoTagsOfNameServers, type ZonePair } from "../../decide/zone-names.ts";
+import { canonicalName } from "../../names/dns-name.ts";
+import { geoTagsOfNameServers, type ZonePair } from "../../names/zone-names.ts";
 
 export interface ZoneMembersOptions {
   readonly geoTag: string;

@@ -1,5 +1,5 @@
-import type { AddressFamily, FamilyTargets } from "../../decide/address-family.ts";
-import type { ZonePair } from "../../decide/zone-names.ts";
+import type { AddressFamily, FamilyTargets } from "../../names/address-family.ts";
+import type { ZonePair } from "../../names/zone-names.ts";
 
 /** The delegation that this cluster wants in the parent zone. All names are canonical, without a trailing dot. */
 export interface DelegatedZone extends ZonePair {

@@ -4,7 +4,7 @@ import { Challenges } from "../../acme/challenges.ts";
 import { FleetOwners } from "../../acme/fleet-owners.ts";
 import { PeerChallenges } from "../../acme/peer-challenges.ts";
 import type { OperatorConfig } from "../../config/operator-config.ts";
-import { canonicalName } from "../../decide/dns-name.ts";
+import { canonicalName } from "../../names/dns-name.ts";
 import type { TaskScope } from "../../tasks/task-scope.ts";
 import type { Sources } from "../sources.ts";
 import type { Reconcilers } from "./reconcile.ts";

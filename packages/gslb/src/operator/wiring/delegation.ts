@@ -1,8 +1,6 @@
 import { deepEqual, findCondition } from "@meridian/kube";
 import type { Endpoint, Runtime } from "@meridian/runtime";
 import type { ClusterCache } from "../../cache/cluster-cache.ts";
-import { canonicalName } from "../../decide/dns-name.ts";
-import { localTargetsZone, nameServerName, type ZonePair } from "../../decide/zone-names.ts";
 import { CoreDnsConfigMap } from "../../delegation/coredns-config-map.ts";
 import { FleetLookup } from "../../delegation/discovery/fleet-lookup.ts";
 import {
@@ -16,6 +14,8 @@ import { delegationLabels } from "../../delegation/providers/external-dns/delega
 import { FormerDelegations } from "../../delegation/providers/external-dns/former-delegations.ts";
 import { UpdateKeys } from "../../delegation/providers/rfc2136/update-keys.ts";
 import { ZoneDelegationController } from "../../delegation/zone-delegation-controller.ts";
+import { canonicalName } from "../../names/dns-name.ts";
+import { localTargetsZone, nameServerName, type ZonePair } from "../../names/zone-names.ts";
 import type { Instrumentation } from "../../observability/instrumentation.ts";
 import { lookUpAddresses } from "../../references/addresses/address-cache.ts";
 import { dnsTypeLabel, type DnsEndpoint } from "../../resources/dns-endpoint.ts";

@@ -1,8 +1,8 @@
 import type { EventRecorder } from "@meridian/controller";
 import type { Runtime } from "@meridian/runtime";
-import { canonicalName } from "../../decide/dns-name.ts";
 import type { TrafficState } from "../../decide/traffic/traffic-state.ts";
 import { ownAddressKey } from "../../delegation/discovery/own-dns-addresses.ts";
+import { canonicalName } from "../../names/dns-name.ts";
 import type { Instrumentation } from "../../observability/instrumentation.ts";
 import { strategyKind } from "../../policy/strategy-table.ts";
 import { GslbController } from "../../reconcile/gslb-controller.ts";

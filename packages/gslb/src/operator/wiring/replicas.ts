@@ -1,7 +1,7 @@
 import type { Runtime } from "@meridian/runtime";
 import type { AnswerMonitor } from "../../agreement/answer-monitor.ts";
-import { canonicalName } from "../../decide/dns-name.ts";
 import { textHash } from "../../decide/text-hash.ts";
+import { canonicalName } from "../../names/dns-name.ts";
 import type { ZonePublisher } from "../../publish/zone-publisher.ts";
 import { ApiContact } from "../../replicas/api-contact.ts";
 import { dnsReplicasIn, expectedReplicasIn, otherReplicas } from "../../replicas/dns-replicas.ts";

@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
 import type { Message, RecordSet, Verdict } from "@meridian/dns";
-import { canonicalName } from "../../decide/dns-name.ts";
+import { canonicalName } from "../../names/dns-name.ts";
 import { stringsOf } from "../../protocol/txt-data.ts";
 import type { ViewTransferContent } from "../transferred-view.ts";
 

@@ -1,5 +1,5 @@
 import { isNewerSerial, Zone, type RecordSet } from "@meridian/dns";
-import { addressFamilies } from "../../decide/address-family.ts";
+import { addressFamilies } from "../../names/address-family.ts";
 import { hostReportLabel } from "../../protocol/host-report.ts";
 import { metadataName, publishedName } from "../../protocol/published-host.ts";
 import type { HostRecords, TransferredView } from "../transferred-view.ts";

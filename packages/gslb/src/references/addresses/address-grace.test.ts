@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Condition } from "@meridian/kube";
-import { noTargets } from "../../decide/address-family.ts";
 import type { ExposedOutcome, KeptAddresses } from "../../decide/gslb-snapshot.ts";
+import { noTargets } from "../../names/address-family.ts";
 import { keepAddresses } from "./address-grace.ts";
 import { objectSource } from "./exposed-addresses.ts";
 

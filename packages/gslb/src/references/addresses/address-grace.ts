@@ -1,7 +1,7 @@
 import { deepEqual, findCondition, formatTime } from "@meridian/kube";
 import type { Clock } from "@meridian/runtime";
-import { hasTargets, splitFamilies } from "../../decide/address-family.ts";
 import type { ExposedOutcome, KeptAddresses } from "../../decide/gslb-snapshot.ts";
+import { hasTargets, splitFamilies } from "../../names/address-family.ts";
 import type { GslbStatus } from "../../resources/gslb.ts";
 import { objectSource } from "./exposed-addresses.ts";
 

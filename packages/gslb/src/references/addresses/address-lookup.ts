@@ -1,7 +1,7 @@
 import type { DnsClient } from "@meridian/dns";
 import type { Endpoint } from "@meridian/runtime";
-import type { AddressFamily } from "../../decide/address-family.ts";
-import { hostNameProblem } from "../../decide/dns-name.ts";
+import type { AddressFamily } from "../../names/address-family.ts";
+import { hostNameProblem } from "../../names/dns-name.ts";
 
 export interface AddressLookupOptions {
   readonly dnsClient: Pick<DnsClient, "query">;

@@ -1,4 +1,5 @@
 import { splitList } from "@meridian/runtime";
+import type { ExposedOutcome } from "../../decide/gslb-snapshot.ts";
 import {
   familyOf,
   hasTargets,
@@ -7,9 +8,8 @@ import {
   splitFamilies,
   type AddressFamily,
   type FamilyTargets,
-} from "../../decide/address-family.ts";
-import { hostNameProblem } from "../../decide/dns-name.ts";
-import type { ExposedOutcome } from "../../decide/gslb-snapshot.ts";
+} from "../../names/address-family.ts";
+import { hostNameProblem } from "../../names/dns-name.ts";
 import { exposedAddressesAnnotation, exposedHostnamesAnnotation } from "../../resources/gslb-annotations.ts";
 import type { Gslb } from "../../resources/gslb.ts";
 import { omitUndefined } from "../../resources/omit-undefined.ts";

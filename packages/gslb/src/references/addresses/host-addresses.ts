@@ -1,9 +1,9 @@
-import { noTargets } from "../../decide/address-family.ts";
 import type { ExposedOutcome, Server } from "../../decide/gslb-snapshot.ts";
+import { noTargets } from "../../names/address-family.ts";
 import type { Gslb } from "../../resources/gslb.ts";
+import type { ResolvedReference } from "../resolve-reference.ts";
 import { keepAddresses, type AddressGrace } from "./address-grace.ts";
 import { exposedAddresses, hasConfiguredAddresses, type ExposedSources } from "./exposed-addresses.ts";
-import type { ResolvedReference } from "../resolve-reference.ts";
 
 export interface HostAddressSources
   extends Omit<ExposedSources, "objectAddresses">, Pick<AddressGrace, "before" | "graceMs" | "clock"> {

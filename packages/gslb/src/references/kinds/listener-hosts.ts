@@ -1,4 +1,4 @@
-import { canonicalName } from "../../decide/dns-name.ts";
+import { canonicalName } from "../../names/dns-name.ts";
 
 /**
  * Intersects the host names of a listener and a route, as the Gateway API does. If they match, the more specific one is

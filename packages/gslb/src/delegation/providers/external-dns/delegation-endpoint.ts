@@ -1,6 +1,6 @@
 import { deepEqual } from "@meridian/kube";
-import { addressFamilies } from "../../../decide/address-family.ts";
-import { canonicalName } from "../../../decide/dns-name.ts";
+import { addressFamilies } from "../../../names/address-family.ts";
+import { canonicalName } from "../../../names/dns-name.ts";
 import {
   dnsTypeLabel,
   legacyDnsTypeLabel,

@@ -1,9 +1,10 @@
 import { absentIfNotFound, createOrUpdate, type KubeClient, type Lister } from "@meridian/controller";
 import { deepEqual } from "@meridian/kube";
-import { canonicalName } from "../../../decide/dns-name.ts";
-import { hashedZoneObjectName, zoneObjectName } from "../../../decide/zone-names.ts";
+import { canonicalName } from "../../../names/dns-name.ts";
+import { hashedZoneObjectName, zoneObjectName } from "../../../names/zone-names.ts";
 import type { DnsEndpoint } from "../../../resources/dns-endpoint.ts";
 import { dnsEndpointType } from "../../../resources/resource-types.ts";
+import type { DelegatedZone, DelegationProvider } from "../delegation-provider.ts";
 import {
   delegatedZoneOf,
   delegationLabels,
@@ -11,7 +12,6 @@ import {
   withDelegation,
   withoutNameServer,
 } from "./delegation-endpoint.ts";
-import type { DelegatedZone, DelegationProvider } from "../delegation-provider.ts";
 
 export interface ExternalDnsProviderOptions {
   readonly client: Pick<KubeClient, "get" | "create" | "update" | "delete">;

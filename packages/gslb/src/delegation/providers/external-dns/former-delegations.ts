@@ -1,7 +1,7 @@
 import type { KubeClient } from "@meridian/controller";
 import { deepEqual } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
-import { canonicalName } from "../../../decide/dns-name.ts";
+import { canonicalName } from "../../../names/dns-name.ts";
 import type { AddressLookupState } from "../../../references/addresses/exposed-addresses.ts";
 import type { DnsEndpoint } from "../../../resources/dns-endpoint.ts";
 import { dnsEndpointType } from "../../../resources/resource-types.ts";

@@ -1,8 +1,8 @@
 import { deepEqual } from "@meridian/kube";
 import type { Logger } from "@meridian/runtime";
-import { isAddressUnconfirmed } from "../../../decide/address-family.ts";
-import { canonicalName } from "../../../decide/dns-name.ts";
-import { defaultNameServerPrefix, geoTagsOfNameServers, type ZonePair } from "../../../decide/zone-names.ts";
+import { isAddressUnconfirmed } from "../../../names/address-family.ts";
+import { canonicalName } from "../../../names/dns-name.ts";
+import { defaultNameServerPrefix, geoTagsOfNameServers, type ZonePair } from "../../../names/zone-names.ts";
 import type { DelegatedZone, DelegationProvider } from "../delegation-provider.ts";
 import { WapiError, type WapiClient, type WapiRequest, type WapiSession } from "./wapi-client.ts";
 

@@ -1,7 +1,7 @@
 import type { ResourceRecord, TsigKey } from "@meridian/dns";
-import { splitFamilies } from "../../../decide/address-family.ts";
-import { canonicalName, isInZone } from "../../../decide/dns-name.ts";
-import type { ZonePair } from "../../../decide/zone-names.ts";
+import { splitFamilies } from "../../../names/address-family.ts";
+import { canonicalName, isInZone } from "../../../names/dns-name.ts";
+import type { ZonePair } from "../../../names/zone-names.ts";
 import type { AddressLookupOptions } from "../../../references/addresses/address-lookup.ts";
 import type { ParentRecords, ParentSet } from "./parent-update.ts";
 

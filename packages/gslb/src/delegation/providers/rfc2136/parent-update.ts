@@ -1,5 +1,5 @@
 import type { UpdateChange, UpdatePrerequisite } from "@meridian/dns";
-import { addressFamilies, splitFamilies, type AddressFamily } from "../../../decide/address-family.ts";
+import { addressFamilies, splitFamilies, type AddressFamily } from "../../../names/address-family.ts";
 import type { DelegatedZone } from "../delegation-provider.ts";
 
 /** A record set in the parent zone. Names in `data` are canonical. */

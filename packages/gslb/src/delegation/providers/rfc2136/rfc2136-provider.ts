@@ -1,9 +1,9 @@
 import { findPrimary, updateZone, type DnsClient, type TsigKey, type UpdateVerdict } from "@meridian/dns";
 import type { Endpoint } from "@meridian/runtime";
 import type { ServerAddress } from "../../../config/environment-reader.ts";
-import { familyOf, hasTargets } from "../../../decide/address-family.ts";
-import { canonicalName } from "../../../decide/dns-name.ts";
-import type { ZonePair } from "../../../decide/zone-names.ts";
+import { familyOf, hasTargets } from "../../../names/address-family.ts";
+import { canonicalName } from "../../../names/dns-name.ts";
+import type { ZonePair } from "../../../names/zone-names.ts";
 import { lookUpAddresses } from "../../../references/addresses/address-cache.ts";
 import type { DelegatedZone, DelegationProvider } from "../delegation-provider.ts";
 import { delegationSet, parentRecords, type ParentQuery } from "./parent-records.ts";

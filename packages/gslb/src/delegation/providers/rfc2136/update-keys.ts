@@ -1,7 +1,7 @@
 import { DnsError, parseTsigKeyFile, type TsigKey, type WatchedFile } from "@meridian/dns";
 import type { Runtime } from "@meridian/runtime";
 import type { Rfc2136Config } from "../../../config/rfc2136-config.ts";
-import { canonicalName } from "../../../decide/dns-name.ts";
+import { canonicalName } from "../../../names/dns-name.ts";
 
 export interface UpdateKeysOptions {
   readonly config: Pick<Rfc2136Config, "keyFile" | "keyNames" | "unsigned">;

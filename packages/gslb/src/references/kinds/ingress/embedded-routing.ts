@@ -1,5 +1,5 @@
 import { objectKey, type Ingress } from "@meridian/kube";
-import { canonicalName } from "../../../decide/dns-name.ts";
+import { canonicalName } from "../../../names/dns-name.ts";
 import { embeddedIngress, hasEmbeddedSpec, isEmbeddedBy } from "../../../resources/embedded-ingress.ts";
 import type { Gslb } from "../../../resources/gslb.ts";
 import type { RecordedReads } from "../../reference-source.ts";

@@ -1,17 +1,11 @@
 import type { Ingress, IngressBackend } from "@meridian/kube";
-import { canonicalName } from "../../../decide/dns-name.ts";
 import type { ReferenceProblem } from "../../../decide/gslb-snapshot.ts";
+import { canonicalName } from "../../../names/dns-name.ts";
 import type { Gslb } from "../../../resources/gslb.ts";
 import { ingressObjects } from "../../../resources/object-kind.ts";
 import { failure, isAcmeChallenge, redirect, type Backend } from "../../backend.ts";
 import { proxyState } from "../../exposed-services.ts";
-import {
-  albActionBackends,
-  albActionPort,
-  isCanary,
-  isIdleCanary,
-  redirectsEverything,
-} from "./ingress-annotations.ts";
+import type { RecordedReads } from "../../reference-source.ts";
 import {
   addressesFrom,
   teardownOf,
@@ -19,7 +13,13 @@ import {
   type ReferenceKind,
   type RoutedHosts,
 } from "../reference-kind.ts";
-import type { RecordedReads } from "../../reference-source.ts";
+import {
+  albActionBackends,
+  albActionPort,
+  isCanary,
+  isIdleCanary,
+  redirectsEverything,
+} from "./ingress-annotations.ts";
 
 /** An Ingress: its rules name the hosts and their backends. */
 export const ingressKind: ReferenceKind = {

@@ -1,4 +1,4 @@
-import { canonicalName } from "../../../decide/dns-name.ts";
+import { canonicalName } from "../../../names/dns-name.ts";
 import type { IstioMatch, IstioRoute, IstioServer, VirtualService } from "../../../resources/istio.ts";
 import {
   backendOfHost,
@@ -8,8 +8,8 @@ import {
   redirect,
   type Backend,
 } from "../../backend.ts";
-import { containsLabels, gatewayKeys } from "./istio-gateways.ts";
 import { commonIstioHost } from "../listener-hosts.ts";
+import { containsLabels, gatewayKeys } from "./istio-gateways.ts";
 
 /** The requests for one host that arrive at one server of a Gateway. */
 export interface Traffic {

@@ -1,1 +1,0 @@
-export * from "../names/address-family.ts";

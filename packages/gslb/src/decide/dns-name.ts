@@ -1,1 +1,0 @@
-export * from "../names/dns-name.ts";
