@@ -94,7 +94,8 @@ groups:
           description: The existing records in the parent zone are unchanged. The ZoneDelegation's Programmed condition has the error.
           runbook_url: "docs/runbook.md#meridiandelegationfails"
       - alert: MeridianOperatorDead
-        expr: meridian_operator_responsive == 0
+        # Pods of 0.2.0 and earlier have only the deprecated name.
+        expr: (meridian_operator_responsive or meridian_operator_vouching) == 0
         labels: { severity: critical }
         annotations:
           summary: The Meridian operator has stalled
