@@ -5,7 +5,7 @@ import { clusterSources } from "../clusters/cluster-sources.ts";
 import type { OpenedClusters } from "../clusters/open-clusters.ts";
 import { dnsServerOf } from "../clusters/query-cluster.ts";
 import type { FleetFile } from "../playground/fleet-file.ts";
-import { liveDetails, playgroundTimeoutMs, withLiveDetails } from "./live-details.ts";
+import { liveDetails, withLiveDetails } from "./live-details.ts";
 import { stateWithRemedy } from "./status-text.ts";
 
 /** A DNS server's live answer for a host. */
@@ -74,7 +74,7 @@ export async function readHostReport(
   const { host } = request;
   const { playground } = opened;
   const [view, live] = await Promise.all([
-    readFleet(runtime, clusterSources(opened), playground && { timeoutMs: playgroundTimeoutMs }),
+    readFleet(runtime, clusterSources(opened)),
     Promise.all(
       (playground?.clusters ?? []).map(
         async (each) => [each.name, await liveDetails(runtime, each, host)] as const,
@@ -83,11 +83,16 @@ export async function readHostReport(
   ]);
   const detail = await view.host(host);
   const published = await publishedClusters(view.fleet(), detail, { ...request, playground });
-  const clusters = published.map((cluster) => withOperator(cluster, live.get(cluster.name)));
+  const playgroundOrder = [...live.keys()];
+  const clusters = published
+    .map((cluster) => withOperator(cluster, live.get(cluster.name)))
+    .sort((a, b) => playgroundOrder.indexOf(a.name) - playgroundOrder.indexOf(b.name));
   const isRead = clusters.some(({ unreachable }) => unreachable === undefined);
   const knownHosts = playground === undefined ? detail.knownHosts : knownHostsOf(clusters);
   // An operator also knows the names of ACME challenges and plain DNSEndpoints.
-  const isOtherName = isRead && detail.row === undefined && knownHosts === undefined;
+  const hasGslb =
+    detail.row !== undefined || clusters.some(({ explanation }) => explanation?.gslb !== undefined);
+  const isOtherName = isRead && !hasGslb && knownHosts === undefined;
   const problems = detail.problems.filter(
     ({ reason }) => reason === "AnswersDiffer" || reason === "DuplicateGeoTag",
   );
@@ -105,9 +110,9 @@ export async function readHostReport(
 /** @param live the result of `liveDetails`. Absent for a real cluster. */
 function withOperator(cluster: ClusterSection, live: Explanation | string | undefined): ClusterSection {
   if (live === undefined) return cluster;
-  const { explanation, failed: _failed, ...rest } = cluster;
+  const { explanation, failed: _failed, unreachable: _unreachable, ...rest } = cluster;
   if (typeof live === "string") return { ...rest, unreachable: live };
-  return { ...cluster, explanation: explanation === undefined ? live : withLiveDetails(explanation, live) };
+  return { ...rest, explanation: explanation === undefined ? live : withLiveDetails(explanation, live) };
 }
 
 /** The hosts that the reachable operators list instead, if none of them knows the host. */

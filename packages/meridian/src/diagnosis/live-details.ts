@@ -6,10 +6,10 @@ import type { PublishedExplanation } from "@meridian/gslb/diagnosis";
 import { decodeText, messageOf, type Runtime } from "@meridian/runtime";
 import type { FleetFileCluster } from "../playground/fleet-file.ts";
 
-/** How long `explain` waits for each server of a playground. */
-export const playgroundTimeoutMs = 3_000;
+/** How long `explain` waits for a playground operator. */
+const playgroundTimeoutMs = 3_000;
 
-/** Requests a playground operator's `/explain`. Returns why if that fails. */
+/** Requests a playground operator's `/explain`. Returns an error message on failure. */
 export async function liveDetails(
   runtime: Runtime,
   { kubeconfig, operator }: FleetFileCluster,
@@ -38,12 +38,14 @@ export async function liveDetails(
   }
 }
 
-/** Adds what API objects do not hold: the peers' times, serials and heartbeats, required endpoints and ACME challenges. */
+/** Adds what API objects do not hold: the served records, the peers' times, serials and heartbeats, required endpoints and ACME challenges. */
 export function withLiveDetails(published: PublishedExplanation, live: Explanation): PublishedExplanation {
-  const { host, wildcard, peers, health, challenges } = live;
+  const { host, wildcard, dns, decision, peers, health, challenges } = live;
   return {
+    ...(decision && { decision }),
     ...published,
     host,
+    dns,
     ...(wildcard !== undefined && { wildcard }),
     ...(published.health && health && { health: { ...published.health, services: health.services } }),
     peers,
