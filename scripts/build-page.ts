@@ -10,7 +10,7 @@ import { fileURLToPath } from "node:url";
 const root = path.resolve(path.dirname(fileURLToPath(import.meta.url)), "../..");
 const pages = ["packages/lab/src/page/index.html", "packages/console/src/page/console.html"];
 /** The folders whose code the pages can import. */
-const sources = ["console/src", "lab/src", "web/src", "gslb/diagnosis"];
+const sources = ["console/src", "lab/src", "web/src", "gslb/diagnosis", "gslb/src"];
 const site = path.join(root, "packages/console/dist/site");
 /** Records the digests of the inputs and the output of the last build. */
 const stampFile = path.join(root, "packages/console/dist/site.sha256");

@@ -1,4 +1,4 @@
-import { idleRole } from "../src/decide/cluster-role.ts";
+import { idleRole } from "../src/decide/answer-role.ts";
 import { nxdomainClusters } from "../src/decide/difference.ts";
 import type { Reason } from "../src/decide/strategy.ts";
 import { hasTargets, noTargets } from "../src/names/address-family.ts";

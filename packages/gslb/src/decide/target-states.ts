@@ -1,12 +1,12 @@
 import { addressFamilies, type AddressFamily } from "../names/address-family.ts";
-import { idleRole, type ClusterRole } from "./cluster-role.ts";
+import { idleRole, type AnswerRole } from "./answer-role.ts";
 import { withoutFailing } from "./health/health-check-plan.ts";
 import type { HostPlan } from "./host-plan.ts";
 import { usableTargets } from "./peer-view.ts";
 import { preferredClusters, type Reason } from "./strategy.ts";
 
 /** The metric label for a role. `drained` includes weight 0 while another cluster has a positive weight. */
-export type TargetState = Exclude<ClusterRole, "delayed"> | "recovering";
+export type TargetState = Exclude<AnswerRole, "delayed"> | "recovering";
 
 export interface ClusterTargets {
   readonly geoTag: string;

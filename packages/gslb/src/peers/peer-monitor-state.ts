@@ -81,7 +81,7 @@ export function heartbeatReport(state: MonitorState): HeartbeatReport {
   return { status: restartWindow === undefined ? status : "restarting", roundTripMs, suspicions, verdicts };
 }
 
-/** `undefined` unless the peer is silent or answers heartbeats with errors. */
+/** `undefined` unless the peer is unresponsive or answers heartbeats with errors. */
 export function absenceOf(state: MonitorState, atMs: number): Absence | undefined {
   const isFailing = state.last?.serial === undefined && state.last?.lacksView === false;
   if (!needsRelay(state) && !isFailing) return undefined;

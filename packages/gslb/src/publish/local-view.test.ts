@@ -212,7 +212,7 @@ test("another order of the addresses does not use up the serial of the next chan
   await fixture.publish("192.0.2.2", "192.0.2.1");
   assert.equal(fixture.view.serial, serial);
   await fixture.publish("192.0.2.3");
-  assert.deepEqual([fixture.view.serial! > serial, contentOf(fixture)], [true, ["192.0.2.3"]]);
+  assert.deepEqual([fixture.view.serial > serial, contentOf(fixture)], [true, ["192.0.2.3"]]);
 });
 
 test("a replacement operator continues with the stored serial", async () => {

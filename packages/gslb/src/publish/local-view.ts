@@ -157,7 +157,8 @@ export class LocalView {
     } finally {
       if (serial === undefined) this.#pending = new Map([...changes, ...this.#pending]);
     }
-    if (serial === undefined) return;
+    // This replica lags, but its content is unchanged, so a view that a slow write withdrew can be served again.
+    if (serial === undefined) return this.#zone?.setReady(!this.#isWithheld);
     const before = this.#zone?.serial;
     const zone = (this.#zone ??= this.#newZone(serial));
     if (before === undefined) {

@@ -43,7 +43,7 @@ export function gslbConditions(facts: ConditionFacts): readonly ConditionOutcome
     healthy(facts),
     healthChecksPassing(facts.hosts),
     peersReachable(facts),
-    peersCarry(facts),
+    peersHaveGslb(facts),
     geoReady(facts),
     strategyEffective(facts),
     facts.policy.policy && policiesAgree(facts.policyDifference, facts.hosts, facts.snapshot),
@@ -224,7 +224,7 @@ export function missingGslbGraceEnd(
 }
 
 /** A peer without the Gslb answers with other clusters' targets. That may be intended, but is reported. */
-function peersCarry({ snapshot, hosts }: ConditionFacts): ConditionOutcome | undefined {
+function peersHaveGslb({ snapshot, hosts }: ConditionFacts): ConditionOutcome | undefined {
   const reported = hosts.flatMap(({ host, views }) =>
     views.flatMap((view) => {
       const hasGslb = peerHasGslb(view);

@@ -12,10 +12,10 @@ import type { ReasonRule } from "./strategy.ts";
  * - `unreachable`: it does not answer queries.
  * - `unknown`: it has not been queried yet.
  */
-export type ClusterRole =
+export type AnswerRole =
   "serving" | "standby" | "drained" | "delayed" | "flapping" | "unhealthy" | "unreachable" | "unknown";
 
-const roles: Readonly<Record<ReasonRule, ClusterRole>> = {
+const roles: Readonly<Record<ReasonRule, AnswerRole>> = {
   LocalHealthy: "standby",
   PeerFresh: "standby",
   PeerHeld: "standby",
@@ -33,6 +33,6 @@ const roles: Readonly<Record<ReasonRule, ClusterRole>> = {
 };
 
 /** The role of a cluster that is not in the answer. */
-export function idleRole(rule: ReasonRule): ClusterRole {
+export function idleRole(rule: ReasonRule): AnswerRole {
   return roles[rule];
 }
