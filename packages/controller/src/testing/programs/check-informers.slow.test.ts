@@ -113,7 +113,7 @@ test("a failure is reported as a shrunk program that reproduces it", async () =>
     () => assert.fail("it passed"),
     (error: unknown) => error as Error,
   );
-  assert.match(failure.message, /^program \d+ with seed 3 failed: no d, please\nplayProgram\(/);
+  assert.match(failure.message, /^program \d+ with seed 3 failed: no d, please\nrunProgram\(/);
   const text = /runProgram\((.*)\)$/.exec(failure.message)?.[1] ?? "";
   const program = JSON.parse(text) as Parameters<typeof runProgram>[0];
   assert.deepEqual(

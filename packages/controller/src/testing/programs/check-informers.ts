@@ -47,7 +47,7 @@ export async function checkInformers<T extends KubeObject = KubeObject>(
     const short = await shrunk(program, options);
     const error = (await failureOf(short, options)) ?? failure;
     throw new Error(
-      `program ${run} with seed ${seed} failed: ${error.message}\nplayProgram(${JSON.stringify(short)})`,
+      `program ${run} with seed ${seed} failed: ${error.message}\nrunProgram(${JSON.stringify(short)})`,
       { cause: error },
     );
   }
