@@ -23,7 +23,7 @@ Runs the test files of a suite whose source path contains any FILTER, or all of 
   --jobs N             Processes to run in parallel (default 2)
   --timeout MINUTES    Kill a test process after this long (default 20)
   --seed N             Repeat with fuzz seeds N, N+1, ... until a test fails
-  --totals FILE        Append "PASSED FAILED" to FILE`;
+  --totals FILE        Append "PASSED FAILED" to FILE, and the start of each failure to FILE.failures`;
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
 const reporter = new URL("./reporter.js", import.meta.url).href;
@@ -105,7 +105,16 @@ async function runGroup(group: TestGroup): Promise<Counts> {
   if (counts.failed > 0 || counts.skipped > 0 || process.env["TEST_VERBOSE"] !== undefined)
     console.log(withSourceLocations(output.trimEnd()));
   else for (const line of output.match(/^.*MEASURED.*$/gm) ?? []) console.log(line);
+  if (counts.failed > 0 && options.totals !== undefined)
+    await appendFile(`${options.totals}.failures`, failureSummary(group.name, output));
   return counts;
+}
+
+/** Each failed test with the first lines of its error, without stack frames. */
+function failureSummary(name: string, output: string): string {
+  const text = output.replaceAll(/^ +at .*\n|^\n/gm, "");
+  const failures = text.match(/^FAILED .*\n(?:(?!FAILED ).*\n){0,6}/gm);
+  return withSourceLocations(failures?.join("") ?? `FAILED  ${name}\n`);
 }
 
 /** The group's only file, or a module written into `folder` that imports all of its files. */
