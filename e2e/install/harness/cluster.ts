@@ -32,7 +32,7 @@ export interface Cluster {
   sh(script: string, stdin?: string): Promise<string>;
   /** Waits until the namespace k8gb has exactly this many Pods, all ready, and the load balancer uses the right nodes. */
   settle(pods: number): Promise<void>;
-  /** Kills kube-apiserver, runs `during`, and starts it again. */
+  /** Kills kube-apiserver, stops the controller manager and the scheduler, runs `during`, and starts them again. */
   withoutApiServer(during: () => Promise<void>): Promise<void>;
   /** Cuts a node and its Pods from the API server, and from nothing else, until the result is disposed. */
   cutFromApiServer(node: string): Promise<AsyncDisposable>;
@@ -107,8 +107,11 @@ async function startCluster(index: number, imageStore: Promise<string>, own: Own
     // With the default of 50 s, it would depend on watch backoffs whether an API server outage marks every Pod unready.
     "--node-monitor-grace-period=10m",
   ];
-  own(LoggedProcess.start(manager, `${folder}/kube-controller-manager.log`));
-  own(LoggedProcess.start(["kube-scheduler", ...flags], `${folder}/kube-scheduler.log`));
+  const startControllers = (): LoggedProcess[] => [
+    own(LoggedProcess.start(manager, `${folder}/kube-controller-manager.log`)),
+    own(LoggedProcess.start(["kube-scheduler", ...flags], `${folder}/kube-scheduler.log`)),
+  ];
+  let controllers = startControllers();
   const shared = {
     network,
     kubeconfig,
@@ -165,6 +168,9 @@ async function startCluster(index: number, imageStore: Promise<string>, own: Own
       ),
     async withoutApiServer(during) {
       await plane.stop("killed");
+      // If they kept running, their watches would resume at different times, and the EndpointSlice controller could then
+      // back off for minutes.
+      for (const controller of controllers) await controller[Symbol.asyncDispose]();
       try {
         await during();
       } finally {
@@ -174,6 +180,7 @@ async function startCluster(index: number, imageStore: Promise<string>, own: Own
           network.nodes.map(({ address }) => address),
         );
         await plane.start();
+        controllers = startControllers();
       }
     },
     cutFromApiServer: (node) => blockPort(port, [network.nodes.find(({ name }) => name === node)!.address]),
