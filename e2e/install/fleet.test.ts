@@ -325,9 +325,10 @@ if (await enterSandbox())
       await fleet.untilResolved(euApp);
     });
 
-    test("the loss of a node causes no failover, and status names its replica", async () => {
+    test("the loss of a node causes no failover, status names its replica, and the replica catches up afterwards", async () => {
       const application = eu.podHistory.findLast(({ namespace }) => namespace === "demo")!;
       const lost = eu.pods.find(({ node }) => node !== application.node)!;
+      const kept = eu.pods.find(({ name }) => name !== lost.name)!;
       await eu.settle(2);
       await fleet.withoutFailoverAtPeer(async () => {
         await using _ = await eu.disconnect(lost.node);
@@ -341,7 +342,14 @@ if (await enterSandbox())
           );
         await underLoad(fleet.steadyState(), () => fleet.until("status names the replica", isNamed, 3_000));
       });
+      // Its watches stay stalled for up to a minute, which only a change shows.
+      await setHealthy(eu, false);
+      await fleet.untilResolved(usApp);
+      await setHealthy(eu, true);
       await fleet.untilResolved(euApp);
+      await fleet.until("every informer of the replica is connected", async () =>
+        assert.equal(await metric(lost, /^informer_connected/), await metric(kept, /^informer_connected/)),
+      );
     });
 
     test("a cluster keeps answering and failing over while its API server restarts, and the console marks it stale", () =>
