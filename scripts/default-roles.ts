@@ -50,6 +50,14 @@ function aggregationTargets(labels: object): readonly string[] {
   return Object.keys(labels).flatMap((label) => /\/aggregate-to-(.+)/.exec(label)?.[1] ?? []);
 }
 
+function bindingRow({ metadata, roleRef, subjects = [] }: Item): readonly string[] {
+  const row = [roleRef.name, ...subjects.map((subject) => `${subject.kind} ${keyOf(subject)}`)];
+  const controller = /^system:controller:(.+)/.exec(keyOf(metadata))?.[1];
+  const isUsual =
+    controller !== undefined && row.join() === `${metadata.name},ServiceAccount kube-system/${controller}`;
+  return isUsual ? [] : row;
+}
+
 const roles = read("cluster-roles", "controller-roles", "namespace-roles");
 const bindings = read("cluster-role-bindings", "controller-role-bindings", "namespace-role-bindings");
 const table = (items: readonly Item[], row: (item: Item) => unknown): string =>
@@ -65,9 +73,12 @@ export const roleTable: Readonly<Record<string, readonly string[]>> =
 export const aggregationTable: Readonly<Record<string, string>> =
   ${table(roles, ({ metadata }) => aggregationTargets(metadata.labels)[0])};
 
-/** The role and then the subjects, by \`[NAMESPACE/]NAME\` of the binding. A subject is \`KIND [NAMESPACE/]NAME\`. */
+/**
+ * The role and then the subjects, by \`[NAMESPACE/]NAME\` of the binding. A subject is \`KIND [NAMESPACE/]NAME\`.
+ * An empty row binds the role \`system:controller:NAME\` to the ServiceAccount \`kube-system/NAME\`.
+ */
 export const bindingTable: Readonly<Record<string, readonly string[]>> =
-  ${table(bindings, ({ roleRef, subjects = [] }) => [roleRef.name, ...subjects.map((subject) => `${subject.kind} ${keyOf(subject)}`)])};
+  ${table(bindings, bindingRow)};
 `;
 
 const target = new URL("../../packages/apiserver/src/auth/rbac/default-roles.generated.ts", import.meta.url);

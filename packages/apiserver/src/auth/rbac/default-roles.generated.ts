@@ -469,7 +469,10 @@ export const aggregationTable: Readonly<Record<string, string>> = {
   view: "edit",
 };
 
-/** The role and then the subjects, by `[NAMESPACE/]NAME` of the binding. A subject is `KIND [NAMESPACE/]NAME`. */
+/**
+ * The role and then the subjects, by `[NAMESPACE/]NAME` of the binding. A subject is `KIND [NAMESPACE/]NAME`.
+ * An empty row binds the role `system:controller:NAME` to the ServiceAccount `kube-system/NAME`.
+ */
 export const bindingTable: Readonly<Record<string, readonly string[]>> = {
   "cluster-admin": ["cluster-admin", "Group system:masters"],
   "system:basic-user": ["system:basic-user", "Group system:authenticated"],
@@ -490,158 +493,44 @@ export const bindingTable: Readonly<Record<string, readonly string[]>> = {
     "Group system:serviceaccounts",
   ],
   "system:volume-scheduler": ["system:volume-scheduler", "User system:kube-scheduler"],
-  "system:controller:attachdetach-controller": [
-    "system:controller:attachdetach-controller",
-    "ServiceAccount kube-system/attachdetach-controller",
-  ],
-  "system:controller:certificate-controller": [
-    "system:controller:certificate-controller",
-    "ServiceAccount kube-system/certificate-controller",
-  ],
-  "system:controller:clusterrole-aggregation-controller": [
-    "system:controller:clusterrole-aggregation-controller",
-    "ServiceAccount kube-system/clusterrole-aggregation-controller",
-  ],
-  "system:controller:cronjob-controller": [
-    "system:controller:cronjob-controller",
-    "ServiceAccount kube-system/cronjob-controller",
-  ],
-  "system:controller:daemon-set-controller": [
-    "system:controller:daemon-set-controller",
-    "ServiceAccount kube-system/daemon-set-controller",
-  ],
-  "system:controller:deployment-controller": [
-    "system:controller:deployment-controller",
-    "ServiceAccount kube-system/deployment-controller",
-  ],
-  "system:controller:device-taint-eviction-controller": [
-    "system:controller:device-taint-eviction-controller",
-    "ServiceAccount kube-system/device-taint-eviction-controller",
-  ],
-  "system:controller:disruption-controller": [
-    "system:controller:disruption-controller",
-    "ServiceAccount kube-system/disruption-controller",
-  ],
-  "system:controller:endpoint-controller": [
-    "system:controller:endpoint-controller",
-    "ServiceAccount kube-system/endpoint-controller",
-  ],
-  "system:controller:endpointslice-controller": [
-    "system:controller:endpointslice-controller",
-    "ServiceAccount kube-system/endpointslice-controller",
-  ],
-  "system:controller:endpointslicemirroring-controller": [
-    "system:controller:endpointslicemirroring-controller",
-    "ServiceAccount kube-system/endpointslicemirroring-controller",
-  ],
-  "system:controller:ephemeral-volume-controller": [
-    "system:controller:ephemeral-volume-controller",
-    "ServiceAccount kube-system/ephemeral-volume-controller",
-  ],
-  "system:controller:expand-controller": [
-    "system:controller:expand-controller",
-    "ServiceAccount kube-system/expand-controller",
-  ],
-  "system:controller:generic-garbage-collector": [
-    "system:controller:generic-garbage-collector",
-    "ServiceAccount kube-system/generic-garbage-collector",
-  ],
-  "system:controller:horizontal-pod-autoscaler": [
-    "system:controller:horizontal-pod-autoscaler",
-    "ServiceAccount kube-system/horizontal-pod-autoscaler",
-  ],
-  "system:controller:job-controller": [
-    "system:controller:job-controller",
-    "ServiceAccount kube-system/job-controller",
-  ],
-  "system:controller:legacy-service-account-token-cleaner": [
-    "system:controller:legacy-service-account-token-cleaner",
-    "ServiceAccount kube-system/legacy-service-account-token-cleaner",
-  ],
-  "system:controller:namespace-controller": [
-    "system:controller:namespace-controller",
-    "ServiceAccount kube-system/namespace-controller",
-  ],
-  "system:controller:node-controller": [
-    "system:controller:node-controller",
-    "ServiceAccount kube-system/node-controller",
-  ],
-  "system:controller:persistent-volume-binder": [
-    "system:controller:persistent-volume-binder",
-    "ServiceAccount kube-system/persistent-volume-binder",
-  ],
-  "system:controller:pod-garbage-collector": [
-    "system:controller:pod-garbage-collector",
-    "ServiceAccount kube-system/pod-garbage-collector",
-  ],
-  "system:controller:pv-protection-controller": [
-    "system:controller:pv-protection-controller",
-    "ServiceAccount kube-system/pv-protection-controller",
-  ],
-  "system:controller:pvc-protection-controller": [
-    "system:controller:pvc-protection-controller",
-    "ServiceAccount kube-system/pvc-protection-controller",
-  ],
-  "system:controller:replicaset-controller": [
-    "system:controller:replicaset-controller",
-    "ServiceAccount kube-system/replicaset-controller",
-  ],
-  "system:controller:replication-controller": [
-    "system:controller:replication-controller",
-    "ServiceAccount kube-system/replication-controller",
-  ],
-  "system:controller:resource-claim-controller": [
-    "system:controller:resource-claim-controller",
-    "ServiceAccount kube-system/resource-claim-controller",
-  ],
-  "system:controller:resourcequota-controller": [
-    "system:controller:resourcequota-controller",
-    "ServiceAccount kube-system/resourcequota-controller",
-  ],
-  "system:controller:root-ca-cert-publisher": [
-    "system:controller:root-ca-cert-publisher",
-    "ServiceAccount kube-system/root-ca-cert-publisher",
-  ],
-  "system:controller:route-controller": [
-    "system:controller:route-controller",
-    "ServiceAccount kube-system/route-controller",
-  ],
-  "system:controller:selinux-warning-controller": [
-    "system:controller:selinux-warning-controller",
-    "ServiceAccount kube-system/selinux-warning-controller",
-  ],
-  "system:controller:service-account-controller": [
-    "system:controller:service-account-controller",
-    "ServiceAccount kube-system/service-account-controller",
-  ],
-  "system:controller:service-cidrs-controller": [
-    "system:controller:service-cidrs-controller",
-    "ServiceAccount kube-system/service-cidrs-controller",
-  ],
-  "system:controller:service-controller": [
-    "system:controller:service-controller",
-    "ServiceAccount kube-system/service-controller",
-  ],
-  "system:controller:statefulset-controller": [
-    "system:controller:statefulset-controller",
-    "ServiceAccount kube-system/statefulset-controller",
-  ],
-  "system:controller:ttl-after-finished-controller": [
-    "system:controller:ttl-after-finished-controller",
-    "ServiceAccount kube-system/ttl-after-finished-controller",
-  ],
-  "system:controller:ttl-controller": [
-    "system:controller:ttl-controller",
-    "ServiceAccount kube-system/ttl-controller",
-  ],
-  "system:controller:validatingadmissionpolicy-status-controller": [
-    "system:controller:validatingadmissionpolicy-status-controller",
-    "ServiceAccount kube-system/validatingadmissionpolicy-status-controller",
-  ],
-  "system:controller:volumeattributesclass-protection-controller": [
-    "system:controller:volumeattributesclass-protection-controller",
-    "ServiceAccount kube-system/volumeattributesclass-protection-controller",
-  ],
+  "system:controller:attachdetach-controller": [],
+  "system:controller:certificate-controller": [],
+  "system:controller:clusterrole-aggregation-controller": [],
+  "system:controller:cronjob-controller": [],
+  "system:controller:daemon-set-controller": [],
+  "system:controller:deployment-controller": [],
+  "system:controller:device-taint-eviction-controller": [],
+  "system:controller:disruption-controller": [],
+  "system:controller:endpoint-controller": [],
+  "system:controller:endpointslice-controller": [],
+  "system:controller:endpointslicemirroring-controller": [],
+  "system:controller:ephemeral-volume-controller": [],
+  "system:controller:expand-controller": [],
+  "system:controller:generic-garbage-collector": [],
+  "system:controller:horizontal-pod-autoscaler": [],
+  "system:controller:job-controller": [],
+  "system:controller:legacy-service-account-token-cleaner": [],
+  "system:controller:namespace-controller": [],
+  "system:controller:node-controller": [],
+  "system:controller:persistent-volume-binder": [],
+  "system:controller:pod-garbage-collector": [],
+  "system:controller:pv-protection-controller": [],
+  "system:controller:pvc-protection-controller": [],
+  "system:controller:replicaset-controller": [],
+  "system:controller:replication-controller": [],
+  "system:controller:resource-claim-controller": [],
+  "system:controller:resourcequota-controller": [],
+  "system:controller:root-ca-cert-publisher": [],
+  "system:controller:route-controller": [],
+  "system:controller:selinux-warning-controller": [],
+  "system:controller:service-account-controller": [],
+  "system:controller:service-cidrs-controller": [],
+  "system:controller:service-controller": [],
+  "system:controller:statefulset-controller": [],
+  "system:controller:ttl-after-finished-controller": [],
+  "system:controller:ttl-controller": [],
+  "system:controller:validatingadmissionpolicy-status-controller": [],
+  "system:controller:volumeattributesclass-protection-controller": [],
   "kube-public/system:controller:bootstrap-signer": [
     "system:controller:bootstrap-signer",
     "ServiceAccount kube-system/bootstrap-signer",

@@ -53,7 +53,9 @@ function ruleOf(text: string): PolicyRule {
   return { verbs, apiGroups, resources, ...(resourceNames !== undefined && { resourceNames }) };
 }
 
-function bindingOf(key: string, [role = "", ...subjects]: readonly string[]): Binding {
+function bindingOf(key: string, row: readonly string[]): Binding {
+  const controllerAccount = key.replace("system:controller:", "ServiceAccount kube-system/");
+  const [role = "", ...subjects] = row.length > 0 ? row : [key, controllerAccount];
   const object = objectOf("RoleBinding", key, {});
   return {
     ...object,
