@@ -1,7 +1,6 @@
 /** The DefaultStorageClass and DefaultIngressClass plugins. */
 import { type AdmissionPlugin, isFor } from "../context/admission-plugin.ts";
 import type { ApiContext } from "../context/api-context.ts";
-import { collectionPrefix } from "../objects/object-store.ts";
 import type { ApiObject } from "../resource/definition.ts";
 import { ingressClassAnnotation } from "../resource/rules/ingress.ts";
 
@@ -40,9 +39,7 @@ export function classDefaults({ objects, registry }: ApiContext): AdmissionPlugi
         const spec = object["spec"] as Readonly<Record<string, unknown>>;
         if ((spec[row.field] ?? object.metadata.annotations?.[row.legacyAnnotation]) !== undefined)
           return object;
-        const found = await objects.list(classes, { prefix: collectionPrefix(classes.definition) });
-        const [chosen] = found.objects
-          .map((stored) => stored.object)
+        const [chosen] = (await objects.all(classes))
           .filter(({ metadata }) => row.markers.some((marker) => metadata.annotations?.[marker] === "true"))
           .sort((a, b) => createdAt(b).localeCompare(createdAt(a)));
         return chosen === undefined

@@ -2,7 +2,6 @@
 import { deepEqual, forbidden, isJsonArray, type Json, type JsonObject } from "@meridian/kube";
 import { type AdmissionPlugin, isFor } from "../context/admission-plugin.ts";
 import type { ApiContext } from "../context/api-context.ts";
-import { collectionPrefix } from "../objects/object-store.ts";
 import { type ApiObject, asJson } from "../resource/definition.ts";
 import { textsOf } from "../resource/rules/checks.ts";
 import { type Field, fieldOf } from "../resource/rules/field.ts";
@@ -10,13 +9,8 @@ import { specOf, withSpec } from "../resource/rules/workloads/object-spec.ts";
 
 /** Resolves a Pod's PriorityClass, and allows only one class to be the default. */
 export function priority(context: ApiContext): AdmissionPlugin {
-  const classes = async (): Promise<readonly ApiObject[]> => {
-    const resource = context.registry.builtIn("scheduling.k8s.io", "priorityclasses");
-    const { objects } = await context.objects.list(resource, {
-      prefix: collectionPrefix(resource.definition),
-    });
-    return objects.map(({ object }) => object);
-  };
+  const classes = (): Promise<readonly ApiObject[]> =>
+    context.objects.all(context.registry.builtIn("scheduling.k8s.io", "priorityclasses"));
   return (request) => {
     if (request.operation === "DELETE") return undefined;
     if (isFor(request, "scheduling.k8s.io", "priorityclasses")) {

@@ -1,6 +1,5 @@
 import type { KubeObject } from "@meridian/kube";
 import type { ApiContext } from "../context/api-context.ts";
-import { collectionPrefix } from "../objects/object-store.ts";
 import type { ApiObject } from "../resource/definition.ts";
 
 /** Reads a built-in object of the core group. The cast to `T` is unchecked. */
@@ -18,7 +17,5 @@ export async function listInNamespace<T extends KubeObject>(
   { group = "", plural }: { readonly group?: string; readonly plural: string },
   namespace: string,
 ): Promise<T[]> {
-  const resource = registry.builtIn(group, plural);
-  const list = await objects.list(resource, { prefix: collectionPrefix(resource.definition, namespace) });
-  return list.objects.map(({ object }) => object as unknown as T);
+  return (await objects.all(registry.builtIn(group, plural), namespace)) as unknown as T[];
 }

@@ -3,9 +3,9 @@ import type { ApiContext } from "../context/api-context.ts";
 import { objectKeyOf, refOf } from "../objects/object-store.ts";
 import type { ApiObject, ServedResource } from "../resource/definition.ts";
 import { serviceAllocation } from "../service-allocation/service-allocation.ts";
+import { ignoreNotFound } from "../verbs/concurrent-writes.ts";
 import { createObject } from "../verbs/create.ts";
 import { updateObject } from "../verbs/update-object.ts";
-import { ignoreNotFound } from "./ignore-not-found.ts";
 
 /** An object that the server provides. */
 export interface ProvidedObject {

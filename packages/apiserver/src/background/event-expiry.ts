@@ -1,7 +1,8 @@
-import { isConflict, isNotFound, parseTime } from "@meridian/kube";
+import { parseTime } from "@meridian/kube";
 import type { ApiContext } from "../context/api-context.ts";
 import { collectionPrefix, refOf } from "../objects/object-store.ts";
 import { lastSeenOf } from "../resource/builtin/events.ts";
+import { ignoreOutdated } from "../verbs/concurrent-writes.ts";
 import { defaultDeleteOptions } from "../verbs/delete-options.ts";
 import { deleteObject } from "../verbs/delete.ts";
 
@@ -28,8 +29,7 @@ export async function runEventExpiry(context: ApiContext): Promise<void> {
 }
 
 async function deleteOldEvents(context: ApiContext, olderThan: number): Promise<void> {
-  const events = context.registry.served({ group: "", version: "v1", plural: "events" });
-  if (events === undefined) return;
+  const events = context.registry.builtIn("", "events");
   const prefix = collectionPrefix(events.definition);
   let after: string | undefined;
   do {
@@ -39,10 +39,8 @@ async function deleteOldEvents(context: ApiContext, olderThan: number): Promise<
       if (lastSeen === undefined || lastSeen >= olderThan) continue;
       const { resourceVersion = "" } = object.metadata;
       const options = { ...defaultDeleteOptions, preconditions: { resourceVersion } };
-      await deleteObject(context, events, { ref: refOf(object), options }).catch((error: unknown) => {
-        // The event was already deleted, or has just recurred.
-        if (!isNotFound(error) && !isConflict(error)) throw error;
-      });
+      // The event may already be deleted, or may have just recurred.
+      await deleteObject(context, events, { ref: refOf(object), options }).catch(ignoreOutdated);
     }
     after = page.remaining > 0 ? page.records.at(-1)?.key : undefined;
   } while (after !== undefined);

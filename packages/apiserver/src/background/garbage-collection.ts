@@ -5,10 +5,9 @@ import { listAndWatch, type StoreStep } from "../context/list-and-watch.ts";
 import { storedMetadata } from "../objects/object-codec.ts";
 import { type ObjectRef, rootKey } from "../objects/object-store.ts";
 import type { ApiObject, ServedResource } from "../resource/definition.ts";
+import { ignoreNotFound, updateByUid } from "../verbs/concurrent-writes.ts";
 import type { PropagationPolicy } from "../verbs/delete-options.ts";
 import { deleteObject, foregroundFinalizer, orphanFinalizer } from "../verbs/delete.ts";
-import { updateObject } from "../verbs/update-object.ts";
-import { ignoreNotFound } from "./ignore-not-found.ts";
 import { type GraphNode, nodeOf, ObjectGraph } from "./object-graph.ts";
 
 const retryMs = 1_000;
@@ -266,14 +265,7 @@ class Collector {
     node: GraphNode,
     change: (object: ApiObject) => ApiObject,
   ): Promise<void> {
-    await ignoreNotFound(
-      updateObject(this.#context, resource, {
-        ref: refOf(node),
-        target: "object",
-        // Leave the object alone if it was recreated under the same name.
-        change: (current) => (current.metadata.uid === node.uid ? change(current) : current),
-      }),
-    );
+    await updateByUid(this.#context, resource, { ref: refOf(node), uid: node.uid, target: "object", change });
   }
 
   #resourceOf(folder: string): ServedResource | undefined {

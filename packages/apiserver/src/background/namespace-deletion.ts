@@ -4,18 +4,16 @@ import { listAndWatch } from "../context/list-and-watch.ts";
 import { collectionPrefix, refOf } from "../objects/object-store.ts";
 import { type ApiObject, asObject, type ServedResource, storedResource } from "../resource/definition.ts";
 import { finalizersOf, namespaceFinalizer, withFinalizers } from "../resource/rules/namespace.ts";
+import { ignoreNotFound, updateByUid } from "../verbs/concurrent-writes.ts";
 import { deleteObject } from "../verbs/delete.ts";
-import { updateObject } from "../verbs/update-object.ts";
-import { ignoreNotFound } from "./ignore-not-found.ts";
+import { retryUntilDone } from "./retrying.ts";
 
 /** The polling interval while a namespace's contents are waiting for their finalizers. */
 const retryMs = 250;
-const failureRetryMs = 1_000;
 
 /** Deletes the contents of terminating namespaces, then finalizes them. Runs until the server closes. */
 export async function runNamespaceDeletion(context: ApiContext): Promise<void> {
-  const namespaces = context.registry.served({ group: "", version: "v1", plural: "namespaces" });
-  if (namespaces === undefined) return;
+  const namespaces = context.registry.builtIn("", "namespaces");
   const emptying = new Map<string, Promise<void>>();
   for await (const step of listAndWatch(context, collectionPrefix(namespaces.definition))) {
     const records =
@@ -26,31 +24,13 @@ export async function runNamespaceDeletion(context: ApiContext): Promise<void> {
       const { metadata } = context.objects.decode(namespaces, record);
       const { deletionTimestamp, name = "" } = metadata;
       if (deletionTimestamp === undefined || emptying.has(name)) continue;
-      const task = deleteContentsWithRetry(context, namespaces, name).finally(() => emptying.delete(name));
+      const subject = { action: "delete namespace contents", namespace: name };
+      const empty = (): Promise<void> => emptyNamespace(context, namespaces, name);
+      const task = retryUntilDone(context, subject, empty).finally(() => emptying.delete(name));
       emptying.set(name, task);
     }
   }
   await Promise.all(emptying.values());
-}
-
-/**
- * Retries until done and never rejects, so that a transient storage error cannot leave a namespace stuck terminating.
- */
-async function deleteContentsWithRetry(
-  context: ApiContext,
-  namespaces: ServedResource,
-  name: string,
-): Promise<void> {
-  const { closing, runtime } = context;
-  while (!closing.aborted) {
-    try {
-      return await emptyNamespace(context, namespaces, name);
-    } catch (error) {
-      if (closing.aborted) return;
-      runtime.log.warn("failed to delete namespace contents; retrying", { namespace: name, error });
-      await runtime.clock.sleep(failureRetryMs, closing).catch(() => {});
-    }
-  }
 }
 
 /**
@@ -67,13 +47,7 @@ async function emptyNamespace(context: ApiContext, namespaces: ServedResource, n
     // The last sweep finds creates that were admitted before the deletion began. The garbage collector finds later ones.
     if (finalized) return;
     const update = (target: "status" | "finalize", change: (current: ApiObject) => ApiObject) =>
-      ignoreNotFound(
-        updateObject(context, namespaces, {
-          ref: { name },
-          target,
-          change: (current) => (current.metadata.uid === namespace?.metadata.uid ? change(current) : current),
-        }),
-      );
+      updateByUid(context, namespaces, { ref: { name }, uid: namespace?.metadata.uid, target, change });
     const conditions = conditionsOf(left);
     // kube-controller-manager writes other values, so restoring ours on every poll would be a write loop.
     if (!deepEqual(conditions, reported))
@@ -129,12 +103,9 @@ async function contentOf(
   resources: readonly ServedResource[],
 ): Promise<Content[]> {
   const lists = await Promise.all(
-    resources.map(async (resource) => {
-      const { objects } = await context.objects.list(resource, {
-        prefix: collectionPrefix(resource.definition, namespace),
-      });
-      return objects.map(({ object }) => ({ resource, object }));
-    }),
+    resources.map(async (resource) =>
+      (await context.objects.all(resource, namespace)).map((object) => ({ resource, object })),
+    ),
   );
   return lists.flat();
 }

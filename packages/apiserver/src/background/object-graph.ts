@@ -32,10 +32,6 @@ export class ObjectGraph {
     return this.#byKey.keys();
   }
 
-  nodes(): IterableIterator<GraphNode> {
-    return this.#byKey.values();
-  }
-
   /** Returns the objects that have an owner reference to `uid`. */
   dependentsOf(uid: string): readonly GraphNode[] {
     return [...(this.#dependents.get(uid) ?? [])].flatMap((key) => this.#byKey.get(key) ?? []);

@@ -1,4 +1,5 @@
 import { isConflict, isNotFound, StatusError } from "@meridian/kube";
+import type { LogFields } from "@meridian/runtime";
 import type { ApiContext } from "../context/api-context.ts";
 
 const retryMs = 1_000;
@@ -23,6 +24,23 @@ export async function retrying(
       log.warn(`failed to reconcile an object${rejected ? "" : "; retrying"}`, { key, error });
       if (rejected) return;
       await clock.sleep(retryMs, context.closing);
+    }
+  }
+}
+
+/** Repeats `work` until it succeeds or the server closes. Never rejects, so a storage error cannot stall a deletion. */
+export async function retryUntilDone(
+  { closing, runtime }: ApiContext,
+  { action, ...subject }: { readonly action: string } & LogFields,
+  work: () => Promise<void>,
+): Promise<void> {
+  while (!closing.aborted) {
+    try {
+      return await work();
+    } catch (error) {
+      if (closing.aborted) return;
+      runtime.log.warn(`failed to ${action}; retrying`, { ...subject, error });
+      await runtime.clock.sleep(retryMs, closing).catch(() => {});
     }
   }
 }

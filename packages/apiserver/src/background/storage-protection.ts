@@ -4,9 +4,8 @@ import type { Reconciler } from "../context/reconciler.ts";
 import { collectionPrefix } from "../objects/object-store.ts";
 import type { ApiObject } from "../resource/definition.ts";
 import { protectionFinalizers } from "../resource/rules/volumes.ts";
-import { updateObject } from "../verbs/update-object.ts";
+import { updateByUid } from "../verbs/concurrent-writes.ts";
 import { resourceOf } from "./ensure-object.ts";
-import { ignoreNotFound } from "./ignore-not-found.ts";
 
 /**
  * Removes the protection finalizers of deleted volumes, claims and VolumeAttributesClasses that are no longer in use, so that they can be deleted
@@ -36,13 +35,9 @@ export function storageProtection(context: ApiContext): Reconciler {
       if (await isInUse(context, object)) return "retry";
       const change = (current: ApiObject): ApiObject => {
         const left = (current.metadata.finalizers ?? []).filter((finalizer) => finalizer !== kind.finalizer);
-        return current.metadata.uid === uid
-          ? { ...current, metadata: { ...current.metadata, finalizers: left } }
-          : current;
+        return { ...current, metadata: { ...current.metadata, finalizers: left } };
       };
-      await ignoreNotFound(
-        updateObject(context, kind.resource, { ref: { name, namespace }, target: "object", change }),
-      );
+      await updateByUid(context, kind.resource, { ref: { name, namespace }, uid, target: "object", change });
       return "done";
     },
   };
@@ -59,13 +54,8 @@ interface PodSpec {
 
 async function isInUse(context: ApiContext, object: ApiObject): Promise<boolean> {
   const { name, namespace } = object.metadata;
-  const list = async (kind: string, namespace?: string): Promise<readonly ApiObject[]> => {
-    const resource = resourceOf(context, { apiVersion: "v1", kind });
-    const found = await context.objects.list(resource, {
-      prefix: collectionPrefix(resource.definition, namespace),
-    });
-    return found.objects.map((stored) => stored.object);
-  };
+  const list = (kind: string, namespace?: string): Promise<readonly ApiObject[]> =>
+    context.objects.all(resourceOf(context, { apiVersion: "v1", kind }), namespace);
   const specOf = (each: ApiObject): JsonObject => each["spec"] as JsonObject;
   if (object.kind === "PersistentVolumeClaim") {
     return (await list("Pod", namespace)).some((pod) => mountedClaims(pod).includes(name));

@@ -1,42 +1,33 @@
 import {
   deepEqual,
   isConditionTrue,
-  isConflict,
-  isNotFound,
   setCondition,
   type Condition,
   type CustomResourceDefinition,
 } from "@meridian/kube";
 import { WebhookClient } from "../admission/webhook-client.ts";
-import { ignoreNotFound } from "../background/ignore-not-found.ts";
+import { retryUntilDone } from "../background/retrying.ts";
 import type { ApiContext } from "../context/api-context.ts";
 import { listAndWatch, type StoreStep } from "../context/list-and-watch.ts";
 import { collectionPrefix, refOf } from "../objects/object-store.ts";
 import { asDefinition, cleanupFinalizer } from "../resource/builtin/custom-resource-definitions.ts";
 import { type ApiObject, asObject, type ServedResource, storedResource } from "../resource/definition.ts";
+import { ignoreNotFound, ignoreOutdated, updateByUid } from "../verbs/concurrent-writes.ts";
 import { defaultDeleteOptions } from "../verbs/delete-options.ts";
 import { deleteObject } from "../verbs/delete.ts";
-import { updateObject } from "../verbs/update-object.ts";
 import { decideNames, heldNames, type TakenNames } from "./accepted-names.ts";
 import { webhookConversion } from "./conversion-webhook.ts";
 import { definitionOfCrd } from "./definition-of-crd.ts";
 
 /** The polling interval while the custom resources of a terminating CRD are being deleted. */
 const retryMs = 250;
-/** The delay before a retry after an error. */
-const failureRetryMs = 1_000;
 
 /** Starts the CRD controller, which registers stored CRDs for serving, updates their status and finalizes them. */
 export function startCrdController(context: ApiContext): {
   readonly ready: Promise<void>;
   readonly stopped: Promise<void>;
 } {
-  const crds = context.registry.served({
-    group: "apiextensions.k8s.io",
-    version: "v1",
-    plural: "customresourcedefinitions",
-  });
-  if (crds === undefined) return { ready: Promise.resolve(), stopped: Promise.resolve() };
+  const crds = context.registry.builtIn("apiextensions.k8s.io", "customresourcedefinitions");
   const loop = new CrdController(context, crds);
   let loaded: () => void = () => {};
   let failed: (error: unknown) => void = () => {};
@@ -94,10 +85,11 @@ class CrdController {
       return;
     }
     for (const event of step.events) {
-      const { current, previous } = this.#context.objects.change(this.#crds, event);
-      const name = (current ?? previous)?.metadata.name ?? "";
-      if (current === undefined) this.#cacheDelete(name);
-      else this.#cachePut(name, current);
+      const record = event.type === "put" ? event.record : event.previous;
+      const object = this.#context.objects.decode(this.#crds, record);
+      const { name = "" } = object.metadata;
+      if (event.type === "put") this.#cachePut(name, object);
+      else this.#cacheDelete(name);
     }
   }
 
@@ -190,13 +182,8 @@ class CrdController {
     change: (current: ApiObject) => ApiObject,
   ): Promise<void> {
     const { name = "", uid } = crd.metadata;
-    await updateObject(this.#context, this.#crds, {
-      ref: { name },
-      target,
-      change: (current) => (current.metadata.uid === uid ? change(current) : current),
-    }).catch((error: unknown) => {
-      if (!isNotFound(error) && !isConflict(error)) throw error;
-    });
+    const step = { ref: { name }, uid, target, change };
+    await updateByUid(this.#context, this.#crds, step).catch(ignoreOutdated);
   }
 
   #finalize(name: string, crd: CustomResourceDefinition): void {
@@ -210,19 +197,7 @@ class CrdController {
 
   /** Retries until done and never rejects, so that a transient storage error cannot leave a CRD stuck. */
   async #retry(name: string, action: string, step: () => Promise<void>): Promise<void> {
-    const { closing, runtime } = this.#context;
-    const run = async (): Promise<void> => {
-      while (!closing.aborted) {
-        try {
-          return await step();
-        } catch (error) {
-          if (closing.aborted) return;
-          runtime.log.warn(`failed to ${action}; retrying`, { definition: name, error });
-          await runtime.clock.sleep(failureRetryMs, closing).catch(() => {});
-        }
-      }
-    };
-    const task = run();
+    const task = retryUntilDone(this.#context, { action, definition: name }, step);
     this.#tasks.add(task);
     await task;
     this.#tasks.delete(task);
@@ -246,14 +221,12 @@ class CrdController {
       const definition = this.#context.registry.get({ group, plural: names.plural });
       if (definition === undefined || !definition.custom) break;
       const resource = storedResource(definition);
-      const { objects } = await this.#context.objects.list(resource, {
-        prefix: collectionPrefix(definition),
-      });
+      const objects = await this.#context.objects.all(resource);
       // Another server may have finished this deletion, and the objects may belong to a new CRD of the same name.
       const stored = await this.#context.objects.read(this.#crds, { name });
       if (stored?.object.metadata.uid !== crd.metadata.uid) return;
       if (objects.length === 0) break;
-      for (const { object } of objects) {
+      for (const object of objects) {
         if (object.metadata.deletionTimestamp !== undefined) continue;
         const options = { ...defaultDeleteOptions, preconditions: { uid: object.metadata.uid ?? "" } };
         await ignoreNotFound(deleteObject(this.#context, resource, { ref: refOf(object), options }));

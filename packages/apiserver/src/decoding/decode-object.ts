@@ -116,8 +116,7 @@ export function decodeErrorPrefix(resource: ServedResource): string {
   return custom ? "" : `${kind} in version "${resource.version.name}" cannot be handled as a ${kind}: `;
 }
 
-type MetadataField =
-  "string" | "time" | "number" | "strings" | "string map" | "objects" | "managed fields" | "any";
+type MetadataField = "string" | "time" | "number" | "strings" | "string map" | "objects" | "managed fields";
 
 const metadataFields = new Map<string, MetadataField>([
   ["name", "string"],
@@ -182,7 +181,6 @@ const expectedTexts: Readonly<Record<MetadataField, string>> = {
   "string map": "a map of strings",
   objects: "an array of objects",
   "managed fields": "an array of objects",
-  any: "any value",
 };
 
 function isOfType(value: unknown, type: MetadataField): boolean {
@@ -200,7 +198,5 @@ function isOfType(value: unknown, type: MetadataField): boolean {
     case "objects":
     case "managed fields":
       return Array.isArray(value) && value.every((item) => isJsonObject(item));
-    case "any":
-      return true;
   }
 }

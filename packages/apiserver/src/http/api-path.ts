@@ -65,26 +65,14 @@ function parseResource(
     second !== undefined &&
     third !== undefined &&
     !(groupVersion.group === "" && more.length === 0 && (third === "status" || third === "finalize"));
-  if (!inNamespace) {
-    if (more.length > 0) return undefined;
-    return {
-      kind: "resource",
-      ...groupVersion,
-      watchPrefix,
-      plural: first,
-      ...(second !== undefined && { name: second }),
-      ...(third !== undefined && { subresource: third }),
-    };
-  }
-
-  const [name, subresource, ...tooMuch] = more;
+  const [plural = "", name, subresource, ...tooMuch] = inNamespace ? rest.slice(2) : rest;
   if (tooMuch.length > 0) return undefined;
   return {
     kind: "resource",
     ...groupVersion,
     watchPrefix,
-    namespace: second,
-    plural: third,
+    ...(inNamespace && { namespace: second }),
+    plural,
     ...(name !== undefined && { name }),
     ...(subresource !== undefined && { subresource }),
   };

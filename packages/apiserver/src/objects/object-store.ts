@@ -10,9 +10,7 @@ import type {
   ListResult,
   Revision,
   Storage,
-  StorageEvent,
   StoredRecord,
-  WatchBatch,
   WriteResult,
 } from "../storage/storage.ts";
 import { convertForWrite, convertObject, convertRecords } from "./conversion.ts";
@@ -29,15 +27,6 @@ export interface ObjectRef {
 export interface StoredObject {
   readonly object: ApiObject;
   readonly record: StoredRecord;
-}
-
-/** A change to an object, decoded in one API version. */
-export interface ObjectChange {
-  /** `undefined` if the object was deleted. */
-  readonly current: ApiObject | undefined;
-  /** The previous state, with its old `resourceVersion`. */
-  readonly previous: ApiObject | undefined;
-  readonly revision: Revision;
 }
 
 /** Called with the revision of each successful write. */
@@ -164,27 +153,18 @@ export class ObjectStore {
     return extended(result, { objects });
   }
 
+  /** Returns all objects of a resource, or those in one namespace, in key order. */
+  async all(resource: ServedResource, namespace?: string): Promise<ApiObject[]> {
+    const prefix = collectionPrefix(resource.definition, namespace);
+    const { records } = await this.listRecords(resource, { prefix });
+    return records.map((record) => this.decode(resource, record));
+  }
+
   /** Returns the records, converted if the resource has a conversion webhook. */
   async listRecords(resource: ServedResource, options: ListOptions): Promise<ListResult> {
     const result = await this.storage.list(options);
     if (resource.definition.convert === undefined) return result;
     return { ...result, records: await convertRecords(resource, result.records) };
-  }
-
-  watch(options: {
-    readonly prefix: string;
-    readonly after: Revision;
-    readonly signal: AbortSignal;
-  }): AsyncIterable<WatchBatch> {
-    return this.storage.watch(options);
-  }
-
-  change(resource: ServedResource, event: StorageEvent): ObjectChange {
-    return {
-      current: event.type === "put" ? this.decode(resource, event.record) : undefined,
-      previous: event.previous === undefined ? undefined : this.decode(resource, event.previous),
-      revision: event.revision,
-    };
   }
 }
 

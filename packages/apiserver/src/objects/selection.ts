@@ -10,7 +10,7 @@ import {
 import { textAt } from "../resource/builtin/cells.ts";
 import type { ApiObject, ServedResource } from "../resource/definition.ts";
 import type { StoredRecord } from "../storage/storage.ts";
-import type { ObjectStore } from "./object-store.ts";
+import { collectionPrefix, objectKeyOf, type ObjectStore } from "./object-store.ts";
 
 export interface Selection {
   readonly labels: LabelSelector;
@@ -36,6 +36,17 @@ export function parseSelection(resource: ServedResource, query: URLSearchParams)
       labels.requirements.length === 0 && labels.nothing !== true && fields.requirements.length === 0,
     name: name === "" ? undefined : name,
   };
+}
+
+/** Returns the key prefix to list or watch. If the selector specifies a name, it is that object's key. */
+export function selectionPrefix(
+  { definition }: ServedResource,
+  { name }: Selection,
+  namespace: string | undefined,
+): string {
+  if (name !== undefined && !/[/%]/.test(name) && (!definition.namespaced || namespace !== undefined))
+    return objectKeyOf(definition, { name, namespace });
+  return collectionPrefix(definition, definition.namespaced ? namespace : undefined);
 }
 
 /** Returns a function that tests stored objects. It decodes them only if there is a selector. */

@@ -9,7 +9,7 @@ import {
   tooManyRequests,
 } from "@meridian/kube";
 import type { ApiContext } from "../context/api-context.ts";
-import { collectionPrefix, refOf } from "../objects/object-store.ts";
+import { refOf } from "../objects/object-store.ts";
 import type { ApiObject } from "../resource/definition.ts";
 import { specOf } from "../resource/rules/workloads/object-spec.ts";
 import { selects } from "../resource/rules/workloads/pod-selector.ts";
@@ -85,12 +85,8 @@ async function evict(context: ApiContext, request: ApiObject, dryRunRequested: b
 
 async function budgetOf(context: ApiContext, pod: Pod): Promise<Budget | undefined> {
   const budgets = context.registry.builtIn("policy", "poddisruptionbudgets");
-  const { objects } = await context.objects.list(budgets, {
-    prefix: collectionPrefix(budgets.definition, pod.metadata.namespace),
-  });
-  const matching = objects
-    .map(({ object }) => object)
-    .filter((budget) => selects(specOf(budget).at("selector"), pod.metadata.labels ?? {}));
+  const all = await context.objects.all(budgets, pod.metadata.namespace);
+  const matching = all.filter((budget) => selects(specOf(budget).at("selector"), pod.metadata.labels ?? {}));
   if (matching.length > 1 && isRunning(pod)) {
     const names = matching.map(({ metadata }) => metadata.name).join(", ");
     throw internalError(

@@ -1,4 +1,4 @@
-import type { CompiledSchema, JsonObject, KubeObject, StatusCause } from "@meridian/kube";
+import type { CompiledSchema, GroupResource, JsonObject, KubeObject, StatusCause } from "@meridian/kube";
 import type { SubresourceDescription } from "@meridian/kube/built-in";
 
 /** An API object of any kind. Objects are shared between requests and must not be mutated. */
@@ -184,9 +184,6 @@ export function storedResource(definition: ResourceDefinition): ServedResource {
   return resource;
 }
 
-export function groupResourceOf(definition: ResourceDefinition): {
-  readonly group: string;
-  readonly plural: string;
-} {
+export function groupResourceOf(definition: ResourceDefinition): GroupResource {
   return { group: definition.group, plural: definition.plural };
 }

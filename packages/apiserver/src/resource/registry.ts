@@ -1,4 +1,4 @@
-import { compareKubeVersions } from "@meridian/kube";
+import { compareKubeVersions, type GroupResource, type GroupVersionResource } from "@meridian/kube";
 import { type ResourceDefinition, type ServedResource, storedResource } from "./definition.ts";
 
 /**
@@ -24,20 +24,16 @@ export class ResourceRegistry {
     this.#changed();
   }
 
-  delete(of: { readonly group: string; readonly plural: string }): void {
+  delete(of: GroupResource): void {
     if (this.#byKey.delete(registryKey(of))) this.#changed();
   }
 
-  get(of: { readonly group: string; readonly plural: string }): ResourceDefinition | undefined {
+  get(of: GroupResource): ResourceDefinition | undefined {
     return this.#byKey.get(registryKey(of));
   }
 
   /** Looks up a resource in a served version. */
-  served(of: {
-    readonly group: string;
-    readonly version: string;
-    readonly plural: string;
-  }): ServedResource | undefined {
+  served(of: GroupVersionResource): ServedResource | undefined {
     const definition = this.get(of);
     const version = definition?.versions.find(({ name, served }) => served && name === of.version);
     return definition !== undefined && version !== undefined ? { definition, version } : undefined;
@@ -128,6 +124,6 @@ export interface ApiGroup {
   readonly versions: readonly { readonly name: string; readonly resources: readonly ServedResource[] }[];
 }
 
-function registryKey(of: { readonly group: string; readonly plural: string }): string {
+function registryKey(of: GroupResource): string {
   return `${of.group}/${of.plural}`;
 }

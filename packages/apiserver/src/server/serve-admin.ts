@@ -71,7 +71,8 @@ async function eventsOf(
   const events: StorageEvent[] = [];
   if (range.after >= range.newest) return events;
   const stopping = new AbortController();
-  const watch = context.objects.watch({ prefix: rootKey, after: range.after, signal: stopping.signal });
+  const { storage } = context.objects;
+  const watch = storage.watch({ prefix: rootKey, after: range.after, signal: stopping.signal });
   for await (const batch of watch) {
     for (const event of batch.events) if (event.revision <= range.newest) events.push(event);
     if (batch.progress >= range.newest) break;

@@ -5,7 +5,7 @@
  */
 import { formatTime, type ObjectMeta, parseTime } from "@meridian/kube";
 import type { ApiContext } from "../context/api-context.ts";
-import { collectionPrefix, type ObjectRef, refOf, rootKey } from "../objects/object-store.ts";
+import { type ObjectRef, refOf, rootKey } from "../objects/object-store.ts";
 import type { ServedResource } from "../resource/definition.ts";
 import { familyOf } from "../resource/rules/addresses.ts";
 import type { Revision, StoredRecord } from "../storage/storage.ts";
@@ -83,11 +83,9 @@ export class Claims {
     const { objects } = this.#context;
     const { storage } = objects;
     await storage.sync?.();
-    const services = await objects.list(this.#services, {
-      prefix: collectionPrefix(this.#services.definition),
-    });
+    const services = await objects.all(this.#services);
     const unclaimed = new Map<string, readonly [Allocation, ObjectRef]>();
-    for (const { object } of services.objects) {
+    for (const object of services) {
       for (const value of allocationsOf(object)) unclaimed.set(keyOf(value), [value, refOf(object)]);
     }
     for (const prefix of [ipPrefix, portPrefix]) {

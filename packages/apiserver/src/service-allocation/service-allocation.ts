@@ -10,7 +10,7 @@ import { type AdmissionPlugin, type AdmissionRequest, isFor } from "../context/a
 import type { ApiContext } from "../context/api-context.ts";
 import { candidates, familiesOf, ipRange, portRange, type Range } from "../context/service-ranges.ts";
 import { defaultObject, validateObject } from "../decoding/prepare-object.ts";
-import { collectionPrefix, type ObjectRef, refOf } from "../objects/object-store.ts";
+import { type ObjectRef, refOf } from "../objects/object-store.ts";
 import type { ApiObject } from "../resource/definition.ts";
 import { familyOf } from "../resource/rules/addresses.ts";
 import { Claims } from "./claims.ts";
@@ -167,13 +167,11 @@ class Allocator {
   /** The configured CIDRs, then those of the ServiceCIDR objects that extend them. */
   async #cidrs(): Promise<readonly string[]> {
     const { objects, registry, serviceRanges } = this.#context;
-    const resource = registry.served({ group: "networking.k8s.io", version: "v1", plural: "servicecidrs" });
-    const stored =
-      resource && (await objects.list(resource, { prefix: collectionPrefix(resource.definition) }));
+    const resource = registry.builtIn("networking.k8s.io", "servicecidrs");
     // One that was stored as a custom resource, before the kind was built in, can be invalid.
-    const added = (stored?.objects ?? []).flatMap(({ object }) =>
+    const added = (await objects.all(resource)).flatMap((object) =>
       object.metadata.deletionTimestamp === undefined &&
-      resource?.definition.rules.validate?.(object, undefined).length === 0
+      resource.definition.rules.validate?.(object, undefined).length === 0
         ? (object["spec"] as { readonly cidrs: string[] }).cidrs
         : [],
     );

@@ -9,11 +9,12 @@ import {
   type ListResult,
   type Revision,
   type Storage,
+  StorageError,
   type StorageEvent,
   type StoredRecord,
   type WatchBatch,
+  type WatchOptions,
   type WriteResult,
-  StorageError,
 } from "./storage.ts";
 import { progressEveryMs, WatchCache } from "./watch-cache.ts";
 
@@ -113,11 +114,7 @@ export class RevisionStore implements Storage {
     return this.#write({ type: "delete", revision: (this.#pendingRevision + 1) as Revision, key, previous });
   }
 
-  watch(options: {
-    readonly prefix: string;
-    readonly after: Revision;
-    readonly signal: AbortSignal;
-  }): AsyncIterable<WatchBatch> {
+  watch(options: WatchOptions): AsyncIterable<WatchBatch> {
     this.#checkOpen();
     return this.#cache.hub.watch(options);
   }

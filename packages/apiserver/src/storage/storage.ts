@@ -46,6 +46,12 @@ export interface ListOptions {
   readonly revision?: Revision | undefined;
 }
 
+export interface WatchOptions {
+  readonly prefix: string;
+  readonly after: Revision;
+  readonly signal: AbortSignal;
+}
+
 export interface ListResult {
   readonly records: readonly StoredRecord[];
   /** The revision that was read. */
@@ -123,11 +129,7 @@ export interface Storage extends AsyncDisposable {
    * @throws StorageError `Compacted` or `Closed`. `next` rejects with `Compacted` if a compaction overtakes a consumer
    * that is still catching up, or if the cache of etcd had to be reloaded.
    */
-  watch(options: {
-    readonly prefix: string;
-    readonly after: Revision;
-    readonly signal: AbortSignal;
-  }): AsyncIterable<WatchBatch>;
+  watch(options: WatchOptions): AsyncIterable<WatchBatch>;
   /**
    * Discards the events up to and including `revision`. Lists at older revisions, including paginated lists in
    * progress, and watches from older revisions then fail. As in etcd, the state at `revision` itself stays readable.

@@ -1,5 +1,5 @@
 import type { History } from "./history.ts";
-import type { Revision, StorageEvent, WatchBatch } from "./storage.ts";
+import type { Revision, StorageEvent, WatchBatch, WatchOptions } from "./storage.ts";
 import { type WatchSource, watchCompactedError, keyOf, Watcher } from "./watcher.ts";
 
 /** The watchers of one prefix, which all receive the same events. */
@@ -32,11 +32,7 @@ export class WatchHub implements WatchSource {
   }
 
   /** @throws StorageError `Compacted`. */
-  watch(options: {
-    prefix: string;
-    after: Revision;
-    signal: AbortSignal;
-  }): AsyncIterableIterator<WatchBatch> {
+  watch(options: WatchOptions): AsyncIterableIterator<WatchBatch> {
     if (options.after < this.history.compacted)
       throw watchCompactedError(options.after, this.history.compacted);
     const watcher = new Watcher(this, options);

@@ -14,6 +14,7 @@ import {
 } from "@meridian/kube";
 import type { HttpResponse } from "@meridian/runtime";
 import { type Admission, admit } from "../admission/admit.ts";
+import { readCore } from "../admission/stored-objects.ts";
 import { recordUpdate } from "../apply/record-update.ts";
 import type { ApiContext } from "../context/api-context.ts";
 import { checkFields, objectOfBody } from "../decoding/decode-object.ts";
@@ -174,11 +175,9 @@ async function checkNamespace(
   const { definition } = resource;
   if (!definition.namespaced) return;
   const { namespace = "", name = "" } = object.metadata;
-  const namespaces = context.registry.served({ group: "", version: "v1", plural: "namespaces" });
-  if (namespaces === undefined) return;
-  const found = namespace === "" ? undefined : await context.objects.read(namespaces, { name: namespace });
+  const found = namespace === "" ? undefined : await readCore(context, "namespaces", { name: namespace });
   if (found === undefined) throw notFound({ group: "", plural: "namespaces" }, namespace);
-  if (found.object.metadata.deletionTimestamp !== undefined) {
+  if (found.metadata.deletionTimestamp !== undefined) {
     throw namespaceTerminating(groupResourceOf(definition), name, namespace);
   }
 }

@@ -53,7 +53,7 @@ function validated(given: GivenOptions, orphansByDefault?: boolean): DeleteOptio
       forbiddenField("propagationPolicy", "orphanDependents and deletionPropagation cannot be both set"),
     );
   }
-  if (propagationPolicy !== undefined && !isPolicy(propagationPolicy)) {
+  if (propagationPolicy !== undefined && !policies.includes(propagationPolicy)) {
     causes.push(notSupported("propagationPolicy", propagationPolicy, [...policies, "nil"]));
   }
   if (causes.length > 0) throw invalid({ group: "meta.k8s.io", kind: "DeleteOptions" }, "", causes);
@@ -70,10 +70,6 @@ function validated(given: GivenOptions, orphansByDefault?: boolean): DeleteOptio
 }
 
 const policies: readonly string[] = ["Foreground", "Background", "Orphan"];
-
-function isPolicy(text: string): text is PropagationPolicy {
-  return policies.includes(text);
-}
 
 interface GivenOptions {
   readonly dryRun: readonly string[];

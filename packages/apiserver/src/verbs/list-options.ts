@@ -48,7 +48,7 @@ export function parseListQuery(query: URLSearchParams): ListQuery {
   if (match !== "") causes.push(...matchProblems({ resourceVersion, match, continueToken }));
   if (causes.length > 0) throw invalidListOptions(causes);
 
-  const requested = parseLimit(query.get("limit"));
+  const requested = positiveInteger(query, "limit", /^-?\d{1,19}$/);
   const revision = resourceVersion === "" ? undefined : parseResourceVersion(resourceVersion);
   if (resourceVersion !== "" && revision === undefined) {
     throw badRequest(`invalid resource version: ${JSON.stringify(resourceVersion)}`);
@@ -100,7 +100,7 @@ export function parseWatchQuery(query: URLSearchParams): WatchQuery {
   }
   if (causes.length > 0 || revision === undefined) throw invalidListOptions(causes);
 
-  const timeoutSeconds = parseTimeout(query.get("timeoutSeconds"));
+  const timeoutSeconds = positiveInteger(query, "timeoutSeconds", /^\d{1,10}$/);
   return {
     start: watchStart(revision, initial),
     bookmarks: isTrue(query.get("allowWatchBookmarks")),
@@ -151,20 +151,11 @@ function listVersion(
   return { kind: "not older", than: revision };
 }
 
-function parseLimit(text: string | null): number | undefined {
-  if (text === null || text === "") return undefined;
-  if (!/^-?\d{1,19}$/.test(text))
-    throw badRequest(`invalid limit ${JSON.stringify(text)}: must be an integer`);
-  const limit = Number(text);
-  return limit > 0 ? limit : undefined;
-}
-
-function parseTimeout(text: string | null): number | undefined {
-  if (text === null || text === "") return undefined;
-  if (!/^\d{1,10}$/.test(text))
-    throw badRequest(`invalid timeoutSeconds ${JSON.stringify(text)}: must be an integer`);
-  const seconds = Number(text);
-  return seconds > 0 ? seconds : undefined;
+/** Reads an integer parameter. One that is not positive counts as unset. */
+function positiveInteger(query: URLSearchParams, name: string, syntax: RegExp): number | undefined {
+  const text = query.get(name) || "0";
+  if (!syntax.test(text)) throw badRequest(`invalid ${name} ${JSON.stringify(text)}: must be an integer`);
+  return Number(text) > 0 ? Number(text) : undefined;
 }
 
 function invalidListOptions(causes: readonly StatusCause[]): Error {

@@ -2,9 +2,9 @@ import { expired, serviceUnavailable, tooLargeResourceVersion } from "@meridian/
 import type { HttpResponse } from "@meridian/runtime";
 import type { ApiContext } from "../context/api-context.ts";
 import type { ApiRequest } from "../http/api-request.ts";
-import { collectionPrefix, objectKeyOf } from "../objects/object-store.ts";
+import { collectionPrefix } from "../objects/object-store.ts";
 import { resourceVersionOf } from "../objects/resource-version.ts";
-import { parseSelection, recordFilter, type Selection } from "../objects/selection.ts";
+import { parseSelection, recordFilter, type Selection, selectionPrefix } from "../objects/selection.ts";
 import type { ServedResource } from "../resource/definition.ts";
 import { type Revision, StorageError, type StoredRecord } from "../storage/storage.ts";
 import { type ContinuePoint, formatContinue, parseContinue } from "./continue-token.ts";
@@ -56,7 +56,7 @@ export async function listPage(
   try {
     return await readPage(context, resource, {
       collection,
-      prefix: narrowedPrefix(resource, list) ?? collection,
+      prefix: selectionPrefix(resource, selection, list.namespace),
       point: { after: point?.after ?? "", revision, startedAt },
       selection,
       limit: query.limit,
@@ -147,15 +147,6 @@ function pageOf(
       ...(remaining > 0 && exact && { remainingItemCount: remaining }),
     },
   };
-}
-
-/** If the selector specifies a name, narrows the scan to that object's key. */
-function narrowedPrefix(resource: ServedResource, list: ListRequest): string | undefined {
-  const { name } = list.selection;
-  if (name === undefined || (resource.definition.namespaced && list.namespace === undefined))
-    return undefined;
-  if (/[/%]/.test(name)) return undefined;
-  return objectKeyOf(resource.definition, { name, namespace: list.namespace });
 }
 
 /** Returns the revision to read at, or `undefined` for the latest. */

@@ -19,6 +19,7 @@ import { parseWriteOptions } from "../decoding/write-options.ts";
 import type { ApiRequest } from "../http/api-request.ts";
 import { decodeBody } from "../http/body.ts";
 import { respond } from "../http/respond.ts";
+import { at, numberAt } from "../resource/builtin/cells.ts";
 import {
   type ApiObject,
   asJson,
@@ -53,7 +54,7 @@ export async function serveScale(
   const applyTo = (object: ApiObject, scale: ApiObject): ApiObject => {
     const scaled = withScale(object, scale, paths);
     if (!isApply) return scaled;
-    const replicas = numberAt(scaled, paths.specReplicas);
+    const replicas = numberAt(scaled, ...paths.specReplicas);
     const applied = applyConfiguration(resource, object, {
       configuration: asObject(withValueAt({ metadata: {} }, paths.specReplicas, replicas)),
       manager: options.fieldManager,
@@ -95,8 +96,7 @@ export async function serveScale(
 
 function scaleOf(object: ApiObject, paths: ScalePaths): JsonObject {
   const { creationTimestamp, name, namespace, resourceVersion, uid } = object.metadata;
-  const selector =
-    paths.labelSelector === undefined ? undefined : valueAt(asJson(object), paths.labelSelector);
+  const selector = paths.labelSelector === undefined ? undefined : at(object, ...paths.labelSelector);
   return {
     kind: "Scale",
     apiVersion: "autoscaling/v1",
@@ -107,9 +107,9 @@ function scaleOf(object: ApiObject, paths: ScalePaths): JsonObject {
       ...(resourceVersion !== undefined && { resourceVersion }),
       ...(creationTimestamp !== undefined && { creationTimestamp }),
     },
-    spec: { replicas: numberAt(object, paths.specReplicas) },
+    spec: { replicas: numberAt(object, ...paths.specReplicas) },
     status: {
-      replicas: numberAt(object, paths.statusReplicas),
+      replicas: numberAt(object, ...paths.statusReplicas),
       ...(selector !== undefined && { selector: selectorText(selector) }),
     },
   };
@@ -145,20 +145,6 @@ function withScale(current: ApiObject, scale: ApiObject, paths: ScalePaths): Api
       ...(uid && { uid }),
     },
   };
-}
-
-function numberAt(object: ApiObject, path: readonly string[]): number {
-  const value = valueAt(asJson(object), path);
-  return typeof value === "number" ? value : 0;
-}
-
-function valueAt(value: Json, path: readonly string[]): Json | undefined {
-  let at: Json | undefined = value;
-  for (const field of path) {
-    if (!isJsonObject(at)) return undefined;
-    at = ownField(at, field);
-  }
-  return at;
 }
 
 function withValueAt(value: Json | undefined, path: readonly string[], content: Json): Json {

@@ -1,5 +1,6 @@
 import { badRequest, conflict, formatTime, isAlreadyExists, isNotFound, type Json } from "@meridian/kube";
 import type { HttpResponse } from "@meridian/runtime";
+import { readCore } from "../admission/stored-objects.ts";
 import { applyConfiguration, type ApplyRequest } from "../apply/apply-configuration.ts";
 import type { ApiContext } from "../context/api-context.ts";
 import { duplicateProblems, objectOfBody } from "../decoding/decode-object.ts";
@@ -117,8 +118,6 @@ function checkDuplicates(request: ApiRequest, decoded: DecodedJson, { fieldValid
 }
 
 async function isNamespaceMissing(context: ApiContext, request: ApiRequest): Promise<boolean> {
-  const namespaces = context.registry.served({ group: "", version: "v1", plural: "namespaces" });
-  const { namespace } = request.path;
-  if (namespaces === undefined || namespace === undefined) return false;
-  return (await context.objects.read(namespaces, { name: namespace })) === undefined;
+  const { namespace: name } = request.path;
+  return name !== undefined && (await readCore(context, "namespaces", { name })) === undefined;
 }

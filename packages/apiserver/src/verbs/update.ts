@@ -20,15 +20,11 @@ export async function serveUpdate(context: ApiContext, request: ApiRequest): Pro
   const { resource } = request;
   const target = writeTargetOf(request);
   const ref = refOfPath(request);
+  const write = { dryRun: options.dryRun, fieldManager: options.fieldManager, warnings: request.warnings };
   if (target === "object" && resource.definition.rules.allowsCreateOnUpdate) {
     if ((await context.objects.read(resource, ref)) === undefined && !object.metadata.resourceVersion) {
       request.requireVerb("create");
-      const created = await createObject(context, resource, {
-        object,
-        dryRun: options.dryRun,
-        fieldManager: options.fieldManager,
-        warnings: request.warnings,
-      });
+      const created = await createObject(context, resource, { ...write, object });
       return respondObject(context, request, { status: 201, object: created });
     }
   }
@@ -37,9 +33,7 @@ export async function serveUpdate(context: ApiContext, request: ApiRequest): Pro
     target,
     change: () => object,
     needsVersion: true,
-    dryRun: options.dryRun,
-    fieldManager: options.fieldManager,
-    warnings: request.warnings,
+    ...write,
   });
   return respondObject(context, request, { status: 200, object: updated });
 }

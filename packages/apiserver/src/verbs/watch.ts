@@ -4,11 +4,10 @@ import type { ApiContext } from "../context/api-context.ts";
 import type { ApiRequest } from "../http/api-request.ts";
 import { respondBody } from "../http/respond.ts";
 import { convertEvents } from "../objects/conversion.ts";
-import { collectionPrefix, objectKeyOf } from "../objects/object-store.ts";
 import { resourceVersionOf } from "../objects/resource-version.ts";
-import { parseSelection, type Selection } from "../objects/selection.ts";
+import { parseSelection, type Selection, selectionPrefix } from "../objects/selection.ts";
 import type { ServedResource } from "../resource/definition.ts";
-import { type Revision, StorageError, type WatchBatch } from "../storage/storage.ts";
+import { type Revision, StorageError, type WatchBatch, type WatchOptions } from "../storage/storage.ts";
 import { parseWatchQuery, type WatchQuery } from "./list-options.ts";
 import { waitForRevision } from "./list.ts";
 import { WatchEncoder } from "./watch-encoder.ts";
@@ -82,7 +81,7 @@ async function* streamEvents(
 ): AsyncGenerator<Uint8Array> {
   const { resource } = request;
   const { start } = watch.query;
-  const prefix = watchPrefix(resource, { namespace: request.path.namespace, selection: watch.selection });
+  const prefix = selectionPrefix(resource, watch.selection, request.path.namespace);
   let after: Revision;
   switch (start.kind) {
     case "after":
@@ -104,11 +103,7 @@ async function* streamEvents(
   yield* followChanges(context, resource, { ...watch, prefix, after });
 }
 
-interface Following extends Watch {
-  readonly prefix: string;
-  readonly after: Revision;
-  readonly signal: AbortSignal;
-}
+type Following = Watch & WatchOptions;
 
 async function* followChanges(
   context: ApiContext,
@@ -190,7 +185,7 @@ async function* followChanges(
 /** A watch from a compacted revision fails with Expired, which makes the client relist. */
 function openSource(context: ApiContext, watch: Following): AsyncIterable<WatchBatch> {
   try {
-    return context.objects.watch({ prefix: watch.prefix, after: watch.after, signal: watch.signal });
+    return context.objects.storage.watch({ prefix: watch.prefix, after: watch.after, signal: watch.signal });
   } catch (error) {
     throw toStatusError(error, watch, context.objects.storage.compactedRevision());
   }
@@ -215,17 +210,4 @@ const lastBookmarkMs = 2_000;
 /** Randomized, so that clients that connected together do not all reconnect at once. */
 function defaultTimeoutSeconds(context: ApiContext): number {
   return 1_800 * (1 + context.runtime.random.float());
-}
-
-function watchPrefix(
-  resource: ServedResource,
-  of: { readonly namespace: string | undefined; readonly selection: Selection },
-): string {
-  const { definition } = resource;
-  const { namespace } = of;
-  const { name } = of.selection;
-  if (name !== undefined && !/[/%]/.test(name) && (!definition.namespaced || namespace !== undefined)) {
-    return objectKeyOf(definition, { name, namespace });
-  }
-  return collectionPrefix(definition, definition.namespaced ? namespace : undefined);
 }

@@ -13,7 +13,6 @@ import {
 import { messageOf } from "@meridian/runtime";
 import { mergeFields } from "../../apply/field-ownership.ts";
 import { withObjectMeta } from "../../apply/typed-value.ts";
-import { collectionPrefix } from "../../objects/object-store.ts";
 import { type ApiObject, groupResourceOf, type ServedResource } from "../../resource/definition.ts";
 import type { Mutation, Policy, PolicyBinding, Validation } from "./configuration.ts";
 import { Evaluation } from "./evaluation.ts";
@@ -222,11 +221,10 @@ async function paramsOf(
   const selector = labelSelectorFromSpec(paramRef.selector ?? {});
   const candidates =
     name === undefined
-      ? (await context.objects.list(resource, { prefix: collectionPrefix(resource.definition, namespace) }))
-          .objects
-      : [await context.objects.read(resource, { namespace, name })];
+      ? await context.objects.all(resource, namespace)
+      : [(await context.objects.read(resource, { namespace, name }))?.object];
   const params = candidates
-    .flatMap((stored) => stored?.object ?? [])
+    .filter((object) => object !== undefined)
     .filter(({ metadata }) => matchesLabels(selector, metadata.labels));
   if (params.length === 0 && paramRef.parameterNotFoundAction === "Deny")
     throw misconfigured("no params found for policy binding with `Deny` parameterNotFoundAction");

@@ -1,14 +1,9 @@
-import {
-  isConflict,
-  isNotFound,
-  type LabelSelector,
-  labelSelectorFromSpec,
-  matchesLabels,
-} from "@meridian/kube";
+import { type LabelSelector, labelSelectorFromSpec, matchesLabels } from "@meridian/kube";
 import type { ApiContext } from "../../context/api-context.ts";
 import type { Reconciler } from "../../context/reconciler.ts";
 import { collectionPrefix } from "../../objects/object-store.ts";
 import { type PolicyRule, rbacResource, type Role, ruleKey } from "../../resource/rbac-objects.ts";
+import { ignoreOutdated } from "../../verbs/concurrent-writes.ts";
 import { updateObject } from "../../verbs/update-object.ts";
 
 /**
@@ -22,15 +17,13 @@ export function clusterRoleAggregation(context: ApiContext): Reconciler {
   async function aggregate(role: Role, roles: readonly Role[]): Promise<void> {
     const rules = aggregatedRules(role, roles);
     if (rules === undefined || sameRules(rules, role.rules ?? [])) return;
+    // A concurrent write triggers another reconcile.
     await updateObject(context, resource, {
       ref: { name: role.metadata.name ?? "" },
       target: "object",
       change: () => ({ ...role, rules }),
       fieldManager: "clusterrole-aggregation-controller",
-    }).catch((error: unknown) => {
-      // The concurrent write triggers another reconcile.
-      if (!isConflict(error) && !isNotFound(error)) throw error;
-    });
+    }).catch(ignoreOutdated);
   }
 
   // Any ClusterRole can affect any other, so they form a single item.
@@ -40,7 +33,7 @@ export function clusterRoleAggregation(context: ApiContext): Reconciler {
     allItems: async () => [prefix],
     async reconcile(_, atStart) {
       if (atStart) return "done";
-      const roles = (await context.objects.list(resource, { prefix })).objects.map(({ object }) => object);
+      const roles = await context.objects.all(resource);
       await Promise.all(roles.map((role) => aggregate(role, roles)));
       return "done";
     },

@@ -1,10 +1,10 @@
-import { isConflict, isNotFound } from "@meridian/kube";
 import { readCore } from "../../admission/stored-objects.ts";
 import type { ApiContext } from "../../context/api-context.ts";
 import type { Reconciler } from "../../context/reconciler.ts";
 import { collectionPrefix, refOf } from "../../objects/object-store.ts";
 import type { ApiObject } from "../../resource/definition.ts";
 import type { StoredRecord } from "../../storage/storage.ts";
+import { ignoreOutdated } from "../../verbs/concurrent-writes.ts";
 import { defaultDeleteOptions } from "../../verbs/delete-options.ts";
 import { deleteObject } from "../../verbs/delete.ts";
 import { updateObject } from "../../verbs/update-object.ts";
@@ -43,10 +43,8 @@ export function tokenSecrets(context: ApiContext): Reconciler {
       // Generating the key or calling a webhook must not delay start-up.
       if (atStart) return "done";
       for (const record of await recordsOf(item)) {
-        await reconcileSecret(context, context.objects.decode(secrets, record)).catch((error: unknown) => {
-          // The concurrent write triggers another reconcile.
-          if (!isConflict(error) && !isNotFound(error)) throw error;
-        });
+        // A concurrent write triggers another reconcile.
+        await reconcileSecret(context, context.objects.decode(secrets, record)).catch(ignoreOutdated);
       }
       return "done";
     },
