@@ -1,5 +1,6 @@
+import { typeDname } from "../message/type-numbers.ts";
 import { skipName } from "../message/wire-name.ts";
-import type { Name } from "../name/name.ts";
+import { isAtOrBelow, type Name } from "../name/name.ts";
 import { writeFoldedName } from "./canonical-rdata.ts";
 
 /** An RRset in a message: consecutive records with the same owner and type. */
@@ -62,4 +63,11 @@ function isSameOwner(message: Uint8Array, at: number, { ownerAt, owner }: SetInM
     return true;
   const other = readFoldedName(message, at);
   return other.length === owner.length && other.every((octet, index) => octet === owner[index]);
+}
+
+/** Whether a CNAME was synthesized from a DNAME. No other record can exist below a DNAME. */
+export function isSynthesised({ owner: name }: SetInMessage, sets: readonly SetInMessage[]): boolean {
+  return sets.some(
+    ({ type, owner }) => type === typeDname && name.length > owner.length && isAtOrBelow(name, owner),
+  );
 }

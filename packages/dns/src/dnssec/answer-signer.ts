@@ -2,7 +2,6 @@ import type { Clock } from "@meridian/runtime";
 import { headerOctets, rcode } from "../message/header.ts";
 import {
   typeCname,
-  typeDname,
   typeDs,
   typeNs,
   typeNsec,
@@ -12,10 +11,16 @@ import {
   typeSoa,
 } from "../message/type-numbers.ts";
 import { skipName } from "../message/wire-name.ts";
-import { equalNames, isAtOrBelow, parentName, type Name } from "../name/name.ts";
+import { equalNames, parentName, type Name } from "../name/name.ts";
 import { wallSeconds } from "../wall-seconds.ts";
 import type { SigningContext, UnsignedAnswer } from "../zone/zone-signer.ts";
-import { readFoldedName, readSection, type SectionInMessage, type SetInMessage } from "./answer-records.ts";
+import {
+  isSynthesised,
+  readFoldedName,
+  readSection,
+  type SectionInMessage,
+  type SetInMessage,
+} from "./answer-records.ts";
 import { CanonicalSet } from "./canonical-set.ts";
 import { composeNsec } from "./denial.ts";
 import { SignBudget } from "./sign-budget.ts";
@@ -332,11 +337,4 @@ function wildcardTypes({ typesAt }: OnlineSigner, name: Name): readonly number[]
   let encloser = parentName(name);
   while (encloser !== undefined && typesAt?.(encloser) === undefined) encloser = parentName(encloser);
   return (encloser === undefined ? undefined : typesAt?.(Uint8Array.of(1, 0x2a, ...encloser))) ?? [];
-}
-
-/** Whether a CNAME was synthesized from a DNAME. No other record can exist below a DNAME. */
-function isSynthesised({ owner: name }: SetInMessage, sets: readonly SetInMessage[]): boolean {
-  return sets.some(
-    ({ type, owner }) => type === typeDname && name.length > owner.length && isAtOrBelow(name, owner),
-  );
 }

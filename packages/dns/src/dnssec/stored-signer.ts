@@ -1,18 +1,16 @@
 import { headerOctets } from "../message/header.ts";
-import {
-  typeCname,
-  typeDname,
-  typeDs,
-  typeNs,
-  typeOpt,
-  typeRrsig,
-  typeSoa,
-} from "../message/type-numbers.ts";
+import { typeCname, typeDs, typeNs, typeOpt, typeRrsig, typeSoa } from "../message/type-numbers.ts";
 import { skipName } from "../message/wire-name.ts";
 import { equalNames, isAtOrBelow, type Name } from "../name/name.ts";
 import { node as nodeWord } from "../zone/zone-layout.ts";
 import type { SigningContext, UnsignedAnswer } from "../zone/zone-signer.ts";
-import { readFoldedName, readSection, type SectionInMessage, type SetInMessage } from "./answer-records.ts";
+import {
+  isSynthesised,
+  readFoldedName,
+  readSection,
+  type SectionInMessage,
+  type SetInMessage,
+} from "./answer-records.ts";
 import { PresignedSigner } from "./presigned-signer.ts";
 import { SignedMessage } from "./signed-message.ts";
 
@@ -189,11 +187,4 @@ function zoneOf(owner: Name, type: number, context: SigningContext): PresignedSi
 function signaturesOf({ view }: PresignedSigner, node: number, type: number): readonly Uint8Array[] {
   const found = node === 0 ? undefined : view.recordsOf(node, typeRrsig);
   return found?.rdatas.filter((rdata) => ((rdata[0]! << 8) | rdata[1]!) === type) ?? [];
-}
-
-/** Whether a CNAME was synthesized from a DNAME. No other record can exist below a DNAME. */
-function isSynthesised({ owner: name }: SetInMessage, sets: readonly SetInMessage[]): boolean {
-  return sets.some(
-    ({ type, owner }) => type === typeDname && name.length > owner.length && isAtOrBelow(name, owner),
-  );
 }

@@ -1,4 +1,5 @@
-import type { HttpClientRequest, HttpClientResponse } from "../network.ts";
+import type { IncomingHttpHeaders } from "node:http";
+import type { HttpClientRequest, HttpClientResponse, HttpHeaders } from "../network.ts";
 
 /** An HTTP/2 connection or an HTTP/1.1 connection pool to one origin. */
 export interface HttpTransport {
@@ -16,4 +17,14 @@ export interface HttpTransport {
 /** Whether the method is safe, so that the request may be retried. */
 export function isSafeMethod(method: string): boolean {
   return method === "GET" || method === "HEAD" || method === "OPTIONS";
+}
+
+/** Joins repeated headers, and drops the pseudo-headers of HTTP/2. */
+export function responseHeaders(received: IncomingHttpHeaders): HttpHeaders {
+  const headers: Record<string, string> = {};
+  for (const [name, value] of Object.entries(received)) {
+    if (value === undefined || name.startsWith(":")) continue;
+    headers[name] = Array.isArray(value) ? value.join(", ") : value;
+  }
+  return headers;
 }

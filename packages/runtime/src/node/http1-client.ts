@@ -4,11 +4,11 @@ import { Agent as TlsAgent, request as requestTls } from "node:https";
 import type { Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
 
-import type { HttpClientOptions, HttpClientRequest, HttpClientResponse, HttpHeaders } from "../network.ts";
+import type { HttpClientOptions, HttpClientRequest, HttpClientResponse } from "../network.ts";
 import { NetworkError } from "../network.ts";
 import { networkFailure } from "./network-failure.ts";
 import { plainBytes } from "./bytes.ts";
-import { isSafeMethod, type HttpTransport } from "./http-transport.ts";
+import { type HttpTransport, isSafeMethod, responseHeaders } from "./http-transport.ts";
 import { connectTls, connectTunnel, hostAndPort, tlsOptions } from "./tls-dialing.ts";
 
 const connectTimeoutMs = 10_000;
@@ -64,7 +64,7 @@ export class Http1Connections implements HttpTransport {
       const incoming = await head(outgoing);
       return {
         status: incoming.statusCode ?? 0,
-        headers: headersOf(incoming),
+        headers: responseHeaders(incoming.headers),
         body: {
           [Symbol.asyncIterator]: () => this.#read(incoming, signal),
           drain: (take) => this.#drain(incoming, take, signal),
@@ -161,14 +161,6 @@ function head(outgoing: ClientRequest): Promise<IncomingMessage> {
     // After an unsolicited `101 Switching Protocols`, Node closes the request without an error.
     outgoing.once("close", () => reject(new Error("the server closed the connection without a response")));
   });
-}
-
-function headersOf(incoming: IncomingMessage): HttpHeaders {
-  const headers: Record<string, string> = {};
-  for (const [name, value] of Object.entries(incoming.headers)) {
-    if (value !== undefined) headers[name] = Array.isArray(value) ? value.join(", ") : value;
-  }
-  return headers;
 }
 
 function isReset(error: unknown): boolean {

@@ -7,11 +7,11 @@ import type {
 import { connect, constants } from "node:http2";
 import type { TLSSocket } from "node:tls";
 
-import type { HttpClientRequest, HttpClientResponse, HttpHeaders } from "../network.ts";
+import type { HttpClientRequest, HttpClientResponse } from "../network.ts";
 import { NetworkError } from "../network.ts";
 import { networkFailure } from "./network-failure.ts";
 import { plainBytes } from "./bytes.ts";
-import { isSafeMethod, type HttpTransport } from "./http-transport.ts";
+import { type HttpTransport, isSafeMethod, responseHeaders } from "./http-transport.ts";
 import { watchSession, type PingTimes } from "./session-ping.ts";
 
 /** Flow control windows, per stream and per connection. */
@@ -102,7 +102,7 @@ export class Http2Connection implements HttpTransport {
     this.#noteActivity();
     return {
       status: headers[":status"] ?? 0,
-      headers: headersOf(headers),
+      headers: responseHeaders(headers),
       body: {
         [Symbol.asyncIterator]: () => this.#read(stream, signal),
         drain: (take) => this.#drain(stream, take, signal),
@@ -261,12 +261,3 @@ function cancel(stream: ClientHttp2Stream): void {
 }
 
 type HeadFields = IncomingHttpHeaders & IncomingHttpStatusHeader;
-
-function headersOf(fields: HeadFields): HttpHeaders {
-  const headers: Record<string, string> = {};
-  for (const [name, value] of Object.entries(fields)) {
-    if (value === undefined || name.startsWith(":")) continue;
-    headers[name] = Array.isArray(value) ? value.join(", ") : String(value);
-  }
-  return headers;
-}

@@ -58,7 +58,7 @@ export class SimDiskDevice {
 
   read(path: string): Uint8Array | undefined {
     const file = this.#files.get(path);
-    return file === undefined ? undefined : concatenate([...file.durable, ...file.unsynced]);
+    return file && new Uint8Array(Buffer.concat([...file.durable, ...file.unsynced]));
   }
 
   sizeBytes(path: string): number {
@@ -147,14 +147,4 @@ export type Platter = SimDiskDevice;
 
 function sizeOf(chunks: readonly Uint8Array[]): number {
   return chunks.reduce((sum, chunk) => sum + chunk.length, 0);
-}
-
-function concatenate(chunks: readonly Uint8Array[]): Uint8Array {
-  const whole = new Uint8Array(sizeOf(chunks));
-  let offset = 0;
-  for (const chunk of chunks) {
-    whole.set(chunk, offset);
-    offset += chunk.length;
-  }
-  return whole;
 }

@@ -1,4 +1,4 @@
-import type { LabEvent, Writer } from "../../lab-state.ts";
+import type { HistoryRecord, LabEvent, Writer } from "../../lab-state.ts";
 import { fromTo } from "./from-to.ts";
 
 /** One line of the log, in English. */
@@ -106,11 +106,7 @@ function stale({ behind, copy }: { readonly behind: number; readonly copy: strin
   return behind === 0 ? "" : ` ${copy} was ${count(behind, "version")} behind.`;
 }
 
-function eventText(event: {
-  readonly name: string;
-  readonly change: string;
-  readonly version: number;
-}): string {
+function eventText(event: Omit<HistoryRecord, "by">): string {
   return `the event “${event.name} ${event.change === "changed" ? "updated" : event.change}” (version ${event.version})`;
 }
 

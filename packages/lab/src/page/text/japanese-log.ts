@@ -1,4 +1,4 @@
-import type { LabEvent, Writer } from "../../lab-state.ts";
+import type { HistoryRecord, LabEvent, Writer } from "../../lab-state.ts";
 import { fromTo } from "./from-to.ts";
 
 /** One line of the log, in Japanese. */
@@ -118,11 +118,7 @@ function stale({ behind, copy }: { readonly behind: number; readonly copy: strin
   return behind === 0 ? "" : `${copy} は ${behind} 版遅れていました。`;
 }
 
-function eventText(event: {
-  readonly name: string;
-  readonly change: keyof typeof changes;
-  readonly version: number;
-}): string {
+function eventText(event: Omit<HistoryRecord, "by">): string {
   return `知らせ「${event.name} の${changes[event.change]}」（版 ${event.version}）`;
 }
 

@@ -1,4 +1,5 @@
 import type { LabLogEntry } from "../../lab-state.ts";
+import type { Messages } from "../text/messages.ts";
 
 /** The maximum number of entries per announcement. The rest are only in the log. */
 const sentencesMax = 2;
@@ -6,10 +7,7 @@ const sentencesMax = 2;
 /** The screen reader announcement for new log entries: the last few, preceded by the number omitted. */
 export function announcement(
   entries: readonly LabLogEntry[],
-  text: {
-    readonly sentence: (event: LabLogEntry["event"]) => string;
-    readonly more: (sentences: number) => string;
-  },
+  text: Pick<Messages, "sentence" | "more">,
 ): string {
   const announced = entries.slice(-sentencesMax).map(({ event }) => text.sentence(event));
   const left = entries.length - announced.length;

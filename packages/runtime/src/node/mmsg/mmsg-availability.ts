@@ -1,5 +1,6 @@
 import { arch, endianness, platform } from "node:os";
 
+import { messageOf } from "../../error-text.ts";
 import type { AnswerDatagram } from "../../network.ts";
 import { loadLibc } from "./libc.ts";
 import { MmsgBatch } from "./mmsg-batch.ts";
@@ -85,5 +86,5 @@ function unavailable(reason: string): MmsgAvailability {
 }
 
 function firstLineOf(error: unknown): string {
-  return (error instanceof Error ? error.message : String(error)).split("\n")[0]!;
+  return messageOf(error).split("\n")[0]!;
 }
