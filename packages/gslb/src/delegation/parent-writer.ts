@@ -1,4 +1,4 @@
-import type { Clock } from "@meridian/runtime";
+import { messageOf, type Clock } from "@meridian/runtime";
 import type { OperatorConfig } from "../config/operator-config.ts";
 import type { DelegationOutcome } from "../decide/conditions/zone-conditions.ts";
 import type { ZonePair } from "../names/zone-names.ts";
@@ -87,7 +87,7 @@ export class ParentWriter {
       };
     } catch (error) {
       signal.throwIfAborted();
-      return { kind: "failed", message: `${provider.name}: ${textOf(error)}` };
+      return { kind: "failed", message: `${provider.name}: ${messageOf(error)}` };
     }
   }
 
@@ -130,7 +130,7 @@ export class ParentWriter {
         : { state: "done" };
     } catch (error) {
       signal.throwIfAborted();
-      return waiting(`${provider?.name}: ${textOf(error)}`);
+      return waiting(`${provider?.name}: ${messageOf(error)}`);
     }
   }
 
@@ -158,8 +158,4 @@ export class ParentWriter {
 
 function waiting(message: string): WithdrawalStep {
   return { state: "waiting", afterMs: retryMs, message };
-}
-
-function textOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }

@@ -1,178 +1,176 @@
-import { Counter, Gauge, Histogram, type Registry } from "prom-client";
 import type { HeartbeatReport } from "../peers/peer-monitor-state.ts";
 import type { BalancerReadings, PeerReading } from "./metric-sources.ts";
+import type { ScrapedMetric, ScrapedMetrics } from "./scraped-metric.ts";
 
-const convergenceBuckets = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60];
 const syncModes: Readonly<Record<PeerReading["mode"], string>> = {
   copy: "transfer",
   questions: "polling",
   nothing: "none",
 };
-const extraLabels: Readonly<Record<string, readonly string[]>> = {
-  sync_mode: ["mode"],
-  mode: ["mode"],
-  state: ["state"],
-};
 const states: readonly HeartbeatReport["status"][] = ["alive", "suspect", "dead", "restarting", "unknown"];
 
-/** Registers fleet metrics that k8gb lacks, such as peer state and convergence time. */
-export function registerFleetMetrics(registry: Registry, readings: BalancerReadings): void {
-  const registers = [registry];
-  const convergence = new Histogram({
-    name: "meridian_gslb_convergence_seconds",
-    help: "Time from observing a change to serving the new answer, by cause: endpoints (in this cluster) or peer.",
-    labelNames: ["cause"],
-    buckets: convergenceBuckets,
-    registers,
-  });
-  for (const cause of ["endpoints", "peer"]) convergence.zero({ cause });
-  readings.onConverged((cause, seconds) => convergence.observe({ cause }, seconds));
-  registerPeers(registry, readings);
-  registerHeartbeatCounters(registry, readings);
-  registerDelegations(registry, readings);
-  const flag = (name: string, help: string, read: () => boolean): void => {
-    new Gauge({
-      name,
-      help,
-      registers,
-      collect() {
-        this.set(read() ? 1 : 0);
-      },
-    });
-  };
-  flag(
-    "meridian_operator_responsive",
-    "1 while the operator renews its lease on the DNS server; 0 once the lease has expired and this cluster's targets are withheld from peers.",
-    () => readings.isVouching,
-  );
-  flag(
-    "meridian_operator_vouching",
-    "Deprecated: use meridian_operator_responsive.",
-    () => readings.isVouching,
-  );
-  flag(
-    "meridian_operator_leading",
-    "1 if this replica is the leader, which writes Gslb statuses and DNSEndpoints.",
-    () => readings.isLeading,
-  );
-  flag(
-    "meridian_operator_api_server_lost",
-    "1 while this replica cannot reach the API server and uses the last known state. Always 0 without leader election.",
-    () => readings.hasLostApiServer === true,
-  );
-  flag(
-    "meridian_operator_muted",
-    "1 while this replica drops all DNS queries, because it has loaded no state yet or another replica has newer data.",
-    () => readings.isMuted === true,
-  );
-  new Gauge({
-    name: "meridian_operator_replica_faults",
-    help: "The lasting faults of this cluster's replicas, such as missing ones or all on one node. Only the leader reports them.",
-    labelNames: ["reason"],
-    registers,
-    collect() {
-      this.reset();
-      for (const { reason } of readings.replicaFaults ?? []) this.inc({ reason });
-    },
-  });
-}
-
-function registerPeers(registry: Registry, readings: BalancerReadings): void {
-  const gauge = (
-    name: string,
-    help: string,
-    read: (
-      peer: PeerReading,
-    ) => readonly (readonly [labels: Readonly<Record<string, string>>, value: number])[],
-  ): void => {
-    new Gauge({
-      name: `meridian_peer_${name}`,
-      help,
-      labelNames: ["zone", "geotag", ...(extraLabels[name] ?? [])],
-      registers: [registry],
-      collect() {
-        this.reset();
-        for (const peer of readings.peers)
-          for (const [labels, value] of read(peer))
-            this.set({ zone: peer.zone, geotag: peer.geoTag, ...labels }, value);
-      },
-    });
-  };
-  gauge("up", "1 if the peer is reachable for the zone, directly or through another cluster.", ({ isUp }) => [
-    [{}, isUp ? 1 : 0],
-  ]);
-  gauge(
-    "age_seconds",
+/** The metrics that k8gb lacks, except those of each Gslb. */
+export const fleetMetrics: ScrapedMetrics = {
+  meridian_peer_up: perPeer(
+    "1 if the peer is reachable for the zone, directly or through another cluster.",
+    ({ isUp }) => isUp,
+  ),
+  meridian_peer_age_seconds: perPeer(
     "Time since the peer last answered for the zone. Absent if it has not answered since start-up.",
-    ({ ageSeconds }) => (ageSeconds === undefined ? [] : [[{}, ageSeconds]]),
-  );
-  gauge(
-    "relayed",
+    ({ ageSeconds }) => ageSeconds,
+  ),
+  meridian_peer_relayed: perPeer(
     "1 while the peer does not answer directly, and its view arrives through another cluster.",
-    ({ via }) => [[{}, via === undefined ? 0 : 1]],
-  );
-  gauge(
-    "view_serial",
+    ({ via }) => via !== undefined,
+  ),
+  meridian_peer_view_serial: perPeer(
     "Serial of the last zone transfer from the peer. Absent if there has been none.",
-    ({ serial }) => (serial === undefined ? [] : [[{}, serial]]),
-  );
-  gauge(
-    "sync_mode",
+    ({ serial }) => serial,
+  ),
+  meridian_peer_sync_mode: peerState(
     "1 for the way the peer's targets are read: transfer (zone transfers), polling (a query per host) or none (neither works).",
-    (peer) => Object.values(syncModes).map((mode) => [{ mode }, syncModes[peer.mode] === mode ? 1 : 0]),
-  );
-  gauge(
-    "mode",
+    { label: "mode", values: Object.values(syncModes), read: ({ mode }) => syncModes[mode] },
+  ),
+  meridian_peer_mode: peerState(
     "Deprecated: use meridian_peer_sync_mode. The modes are copy, questions and nothing.",
-    (peer) => Object.keys(syncModes).map((mode) => [{ mode }, peer.mode === mode ? 1 : 0]),
-  );
-  gauge(
-    "state",
+    { label: "mode", values: Object.keys(syncModes), read: ({ mode }) => mode },
+  ),
+  meridian_peer_state: peerState(
     "1 for the peer's heartbeat state: alive, suspect, dead, restarting or unknown (left to polling). Absent if heartbeats are disabled.",
-    ({ heartbeat }) =>
-      heartbeat === undefined ? [] : states.map((state) => [{ state }, heartbeat.status === state ? 1 : 0]),
-  );
-  gauge(
-    "round_trip_seconds",
+    { label: "state", values: states, read: ({ heartbeat }) => heartbeat?.status },
+  ),
+  meridian_peer_round_trip_seconds: perPeer(
     "Smoothed round-trip time of heartbeats. Absent until one is answered.",
-    ({ heartbeat }) => (heartbeat?.roundTripMs === undefined ? [] : [[{}, heartbeat.roundTripMs / 1000]]),
-  );
-  gauge(
-    "flapping",
+    ({ heartbeat }) => (heartbeat?.roundTripMs === undefined ? undefined : heartbeat.roundTripMs / 1000),
+  ),
+  meridian_peer_flapping: perPeer(
     "1 while the peer is used only as a last resort because it failed repeatedly.",
-    ({ isFlapping }) => [[{}, isFlapping === true ? 1 : 0]],
-  );
-}
-
-function registerHeartbeatCounters(registry: Registry, readings: BalancerReadings): void {
-  const counter = (name: "suspicions" | "verdicts", help: string): void => {
-    new Counter({
-      name: `meridian_peer_${name}_total`,
-      help,
-      labelNames: ["zone", "geotag"],
-      registers: [registry],
-      collect() {
-        this.reset();
-        for (const { zone, geoTag, heartbeat } of readings.peers)
-          if (heartbeat !== undefined) this.inc({ zone, geotag: geoTag }, heartbeat[name]);
-      },
-    });
-  };
-  counter("suspicions", "Heartbeats that the peer did not answer in time, and that were therefore retried.");
-  counter("verdicts", "Times that the peer was declared dead because it answered no heartbeats.");
-}
-
-function registerDelegations(registry: Registry, readings: BalancerReadings): void {
-  new Counter({
-    name: "meridian_delegation_passes_total",
+    ({ isFlapping }) => isFlapping === true,
+  ),
+  meridian_peer_suspicions_total: perPeer(
+    "Heartbeats that the peer did not answer in time, and that were therefore retried.",
+    ({ heartbeat }) => heartbeat?.suspicions,
+  ),
+  meridian_peer_verdicts_total: perPeer(
+    "Times that the peer was declared dead because it answered no heartbeats.",
+    ({ heartbeat }) => heartbeat?.verdicts,
+  ),
+  meridian_delegation_passes_total: {
     help: "Reconciles of a zone's delegation in the parent zone, by outcome: ensured, failed or withdrawn.",
     labelNames: ["zone", "provider", "outcome"],
-    registers: [registry],
-    collect() {
-      this.reset();
-      for (const { zone, provider, ensured, failed, withdrawn } of readings.delegations)
+    collect({ delegations }, add) {
+      for (const { zone, provider, ensured, failed, withdrawn } of delegations)
         for (const [outcome, count] of Object.entries({ ensured, failed, withdrawn }))
-          this.inc({ zone, provider, outcome }, count);
+          add({ zone, provider, outcome }, count);
     },
-  });
+  },
+  meridian_operator_responsive: flag(
+    "1 while the operator renews its lease on the DNS server; 0 once the lease has expired and this cluster's targets are withheld from peers.",
+    "isVouching",
+  ),
+  meridian_operator_vouching: flag("Deprecated: use meridian_operator_responsive.", "isVouching"),
+  meridian_operator_leading: flag(
+    "1 if this replica is the leader, which writes Gslb statuses and DNSEndpoints.",
+    "isLeading",
+  ),
+  meridian_operator_api_server_lost: flag(
+    "1 while this replica cannot reach the API server and uses the last known state. Always 0 without leader election.",
+    "hasLostApiServer",
+  ),
+  meridian_operator_muted: flag(
+    "1 while this replica drops all DNS queries, because it has loaded no state yet or another replica has newer data.",
+    "isMuted",
+  ),
+  meridian_operator_replica_faults: {
+    help: "The lasting faults of this cluster's replicas, such as missing ones or all on one node. Only the leader reports them.",
+    labelNames: ["reason"],
+    collect: ({ replicaFaults }, add) => replicaFaults?.forEach(({ reason }) => add({ reason }, 1)),
+  },
+  meridian_acme_challenges: {
+    help: "ACME DNS-01 challenge records, by the cluster in which they were written and by state: served or refused.",
+    labelNames: ["zone", "geotag", "state"],
+    collect({ challenges }, add) {
+      for (const { zone, geoTag, refusal } of challenges ?? [])
+        add({ zone, geotag: geoTag, state: refusal === undefined ? "served" : "refused" }, 1);
+    },
+  },
+  meridian_drain_expiry_timestamp_seconds: {
+    help: "Unix time at which a cluster's active drains end, or +Inf if one has no expiry. The host label is empty for a drain of all hosts.",
+    labelNames: ["zone", "geotag", "host"],
+    collect(readings, add) {
+      for (const [zone, drains] of readings.drains ?? []) {
+        const expiries = drains.map(({ until = Infinity, ...drain }) => ({ ...drain, until }));
+        const series = expiries
+          .sort((a, b) => (a.until < b.until ? -1 : 1))
+          .flatMap(({ geoTag, hosts = [""], until }) => hosts.map((host) => ({ geoTag, host, until })));
+        // Where drains overlap, the latest expiry comes last and replaces the others.
+        const latest = new Map(series.map((each) => [`${each.geoTag} ${each.host}`, each]));
+        for (const { geoTag, host, until } of latest.values())
+          add({ zone, geotag: geoTag, host }, until / 1000);
+      }
+    },
+  },
+  meridian_peer_differing_hosts: {
+    help: "Hosts that this cluster and a peer have answered differently for more than 10 s, by cause. Absent while they agree.",
+    labelNames: ["zone", "geotag", "cause"],
+    collect(readings, add) {
+      for (const [zone, differences] of readings.differences ?? [])
+        for (const { peer, cause, hostCount } of differences) add({ zone, geotag: peer, cause }, hostCount);
+    },
+  },
+  // These cover all probes together. The verdicts are among the metrics of each Gslb.
+  meridian_health_check_probes_total: {
+    help: "Finished health check probes, by outcome: responded (with any status code), failed, or discarded (the operator was stalled or out of sockets).",
+    labelNames: ["outcome"],
+    collect({ probes }, add) {
+      for (const [outcome, count] of Object.entries(probes?.finished ?? {})) add({ outcome }, count);
+    },
+  },
+  meridian_health_check_pending_probes: {
+    help: "Health check probes that are due, by state: running, or waiting for a slot of MERIDIAN_HEALTH_CHECK_CONCURRENCY.",
+    labelNames: ["state"],
+    collect({ probes }, add) {
+      for (const state of ["running", "waiting"] as const) add({ state }, probes?.[state] ?? 0);
+    },
+  },
+};
+
+function flag(help: string, field: keyof BalancerReadings): ScrapedMetric {
+  return { help, labelNames: [], collect: (readings, add) => add({}, Number(readings[field] === true)) };
+}
+
+/** One series for each zone and peer, unless `read` returns `undefined`. */
+function perPeer(help: string, read: (peer: PeerReading) => number | boolean | undefined): ScrapedMetric {
+  return {
+    help,
+    labelNames: ["zone", "geotag"],
+    collect({ peers }, add) {
+      for (const peer of peers) {
+        const value = read(peer);
+        if (value !== undefined) add({ zone: peer.zone, geotag: peer.geoTag }, Number(value));
+      }
+    },
+  };
+}
+
+/** Like `perPeer`, with a series for each of `values`: 1 for the current value, and 0 for the others. */
+function peerState(
+  help: string,
+  {
+    label,
+    values,
+    read,
+  }: { label: string; values: readonly string[]; read: (peer: PeerReading) => string | undefined },
+): ScrapedMetric {
+  return {
+    help,
+    labelNames: ["zone", "geotag", label],
+    collect({ peers }, add) {
+      for (const peer of peers) {
+        const current = read(peer);
+        for (const value of current === undefined ? [] : values)
+          add({ zone: peer.zone, geotag: peer.geoTag, [label]: value }, Number(value === current));
+      }
+    },
+  };
 }

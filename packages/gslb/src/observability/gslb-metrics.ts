@@ -1,11 +1,8 @@
-import { Counter, Gauge, Histogram, type Registry } from "prom-client";
-import { registerChallengeMetrics } from "../acme/challenge-metrics.ts";
-import { registerProbeMetrics } from "../checks/probe-metrics.ts";
-import { registerDifferenceMetrics } from "./difference-metrics.ts";
-import { registerDrainMetrics } from "./drain-metrics.ts";
-import { registerFleetMetrics } from "./fleet-metrics.ts";
+import { Gauge, Histogram, type Registry } from "prom-client";
+import { fleetMetrics } from "./fleet-metrics.ts";
 import type { BalancerReadings } from "./metric-sources.ts";
 import { registerPerGslbMetrics } from "./per-gslb-metrics.ts";
+import { registerScraped, type ScrapedMetric, type ScrapedMetrics } from "./scraped-metric.ts";
 
 /** Build information for `k8gb_runtime_info`. */
 export interface ProgramVersion {
@@ -19,6 +16,27 @@ export interface ProgramVersion {
 }
 
 const wapiBuckets = [0.2, 0.8, 3.2, 12.8, 51.2];
+const convergenceBuckets = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60];
+
+/** k8gb registers these counters but never increments them. Meridian does. */
+const infobloxCounters: ScrapedMetrics = {
+  k8gb_infoblox_zone_updates_total: infobloxCounter(
+    "Successful reconciles of a delegation in Infoblox. The name label holds the zone.",
+    "ensured",
+  ),
+  k8gb_infoblox_zone_update_errors_total: infobloxCounter(
+    "Failed reconciles of a delegation in Infoblox. The name label holds the zone.",
+    "failed",
+  ),
+  k8gb_infoblox_heartbeats_total: infobloxCounter(
+    "Same as k8gb_infoblox_zone_updates_total; no heartbeat record is written.",
+    "ensured",
+  ),
+  k8gb_infoblox_heartbeat_errors_total: infobloxCounter(
+    "Same as k8gb_infoblox_zone_update_errors_total.",
+    "failed",
+  ),
+};
 
 /**
  * Registers the operator's metrics: k8gb's, with the same names, labels and meaning, and additional ones named
@@ -59,46 +77,27 @@ export function registerGslbMetrics(
   readings.onWapiCall(({ request, success, seconds }) =>
     calls.observe({ request, success: String(success) }, seconds),
   );
-  registerInfobloxCounters(registry, readings);
-  registerFleetMetrics(registry, readings);
-  registerChallengeMetrics(registry, () => readings.challenges ?? []);
-  registerDrainMetrics(registry, readings);
-  registerDifferenceMetrics(registry, readings);
-  registerProbeMetrics(registry, () => readings.probes);
+  registerScraped(registry, readings, infobloxCounters);
+  const convergence = new Histogram({
+    name: "meridian_gslb_convergence_seconds",
+    help: "Time from observing a change to serving the new answer, by cause: endpoints (in this cluster) or peer.",
+    labelNames: ["cause"],
+    buckets: convergenceBuckets,
+    registers,
+  });
+  for (const cause of ["endpoints", "peer"]) convergence.zero({ cause });
+  readings.onConverged((cause, seconds) => convergence.observe({ cause }, seconds));
+  registerScraped(registry, readings, fleetMetrics);
 }
 
-/** k8gb registers these counters but never increments them. Meridian does. */
-function registerInfobloxCounters(registry: Registry, readings: BalancerReadings): void {
-  const rows = [
-    [
-      "zone_updates_total",
-      "Successful reconciles of a delegation in Infoblox. The name label holds the zone.",
-      "ensured",
-    ],
-    [
-      "zone_update_errors_total",
-      "Failed reconciles of a delegation in Infoblox. The name label holds the zone.",
-      "failed",
-    ],
-    [
-      "heartbeats_total",
-      "Same as k8gb_infoblox_zone_updates_total; no heartbeat record is written.",
-      "ensured",
-    ],
-    ["heartbeat_errors_total", "Same as k8gb_infoblox_zone_update_errors_total.", "failed"],
-  ] as const;
-  for (const [name, help, count] of rows)
-    new Counter({
-      name: `k8gb_infoblox_${name}`,
-      help,
-      labelNames: ["namespace", "name"],
-      registers: [registry],
-      collect() {
-        this.reset();
-        this.inc({ namespace: readings.namespace, name: "init" }, 0);
-        for (const counts of readings.delegations)
-          if (counts.provider === "Infoblox")
-            this.inc({ namespace: readings.namespace, name: counts.zone }, counts[count]);
-      },
-    });
+function infobloxCounter(help: string, count: "ensured" | "failed"): ScrapedMetric {
+  return {
+    help,
+    labelNames: ["namespace", "name"],
+    collect({ namespace, delegations }, add) {
+      add({ namespace, name: "init" }, 0);
+      for (const counts of delegations)
+        if (counts.provider === "Infoblox") add({ namespace, name: counts.zone }, counts[count]);
+    },
+  };
 }

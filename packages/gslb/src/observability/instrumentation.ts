@@ -87,21 +87,8 @@ export class Instrumentation implements GslbObserver {
     });
   }
 
-  readings({
-    apiContact,
-    replicaSurvey,
-    authority,
-    config,
-    gslbs,
-    checks,
-    peers,
-    fleet,
-    differences,
-    zones,
-    watchdog,
-    publisher,
-    leadership,
-  }: ObservedParts): BalancerReadings {
+  readings(parts: ObservedParts): BalancerReadings {
+    const { config, peers, fleet, zones } = parts;
     const { clock } = this.#runtime;
     const counters = this.#counters;
     const { delegations, convergence } = this;
@@ -109,7 +96,7 @@ export class Instrumentation implements GslbObserver {
       geoTag: config.geoTag,
       namespace: config.podNamespace,
       get plans() {
-        return gslbs.plans;
+        return parts.gslbs.plans;
       },
       get counts() {
         return counters.counts;
@@ -127,31 +114,31 @@ export class Instrumentation implements GslbObserver {
         );
       },
       get probes() {
-        return checks.counts;
+        return parts.checks.counts;
       },
       get drains() {
         return [...fleet.zones].map(([zone, { active }]) => [zone, active] as const);
       },
       get differences() {
-        return [...differences.zones].map(([zone, { summary }]) => [zone, summary] as const);
+        return [...parts.differences.zones].map(([zone, { summary }]) => [zone, summary] as const);
       },
       get challenges() {
-        return publisher.challenges;
+        return parts.publisher.challenges;
       },
       get isVouching() {
-        return !watchdog.isWithheld;
+        return !parts.watchdog.isWithheld;
       },
       get hasLostApiServer() {
-        return (apiContact?.state.lostSeconds ?? 0) > 0;
+        return (parts.apiContact?.state.lostSeconds ?? 0) > 0;
       },
       get replicaFaults() {
-        return replicaSurvey?.faults ?? [];
+        return parts.replicaSurvey?.faults ?? [];
       },
       get isMuted() {
-        return authority?.isMuted === true;
+        return parts.authority?.isMuted === true;
       },
       get isLeading() {
-        return leadership.isLeading;
+        return parts.leadership.isLeading;
       },
       pause: () => clock.sleep(0),
       onConverged: (listener) => (convergence.listener = listener),

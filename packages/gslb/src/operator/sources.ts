@@ -2,7 +2,7 @@ import { EventRecorder } from "@meridian/controller";
 import type { Endpoint, Runtime } from "@meridian/runtime";
 import { LastingDifferences } from "../agreement/lasting-differences.ts";
 import { ClusterCache } from "../cache/cluster-cache.ts";
-import { ConfigMapWatcher } from "../cache/config-map-watcher.ts";
+import { ConfigMapWatcher, type ConfigMapWatcherOptions } from "../cache/config-map-watcher.ts";
 import { HealthChecks } from "../checks/health-checks.ts";
 import { pollingIntervalMs } from "../config/operator-config.ts";
 import { EdgeServers } from "../delegation/discovery/edge-servers.ts";
@@ -76,6 +76,8 @@ export function createSources(runtime: Runtime, options: OperatorOptions, tasks:
 
   // This cluster.
   const cache = new ClusterCache(runtime, { client, tasks });
+  const watchConfigMaps = (selector: ConfigMapWatcherOptions["selector"]): ConfigMapWatcher =>
+    new ConfigMapWatcher(runtime, { client, namespace, selector });
   const events = new EventRecorder(runtime, { client, component: "gslb-controller" });
   const election = config.leaderElection
     ? { client, namespace, candidate: leaseCandidate(geoTag, options.hostname) }
@@ -120,16 +122,8 @@ export function createSources(runtime: Runtime, options: OperatorOptions, tasks:
   const servedZones = new ServedZones({ peers, members, config });
 
   // The fleet as a whole.
-  const drains = new ConfigMapWatcher(runtime, {
-    client,
-    namespace,
-    selector: { labelSelector: drainLabel },
-  });
-  const failbackWatcher = new ConfigMapWatcher(runtime, {
-    client,
-    namespace,
-    selector: { labelSelector: failbackLabel },
-  });
+  const drains = watchConfigMaps({ labelSelector: drainLabel });
+  const failbackWatcher = watchConfigMaps({ labelSelector: failbackLabel });
   const query = (session: PeerSession, name: string) =>
     queryText(session, { dnsClient, name, deadlineMs, signal: tasks.signal });
   const clocks = new PeerClocks(runtime.clock, { geoTag, peers, query });
@@ -205,11 +199,7 @@ export function createSources(runtime: Runtime, options: OperatorOptions, tasks:
     servedZones,
     recordProblems: new RecordProblems(),
     serials: new SerialStore(client, namespace),
-    serialWatcher: new ConfigMapWatcher(runtime, {
-      client,
-      namespace,
-      selector: { fieldSelector: `metadata.name=${serialsName}` },
-    }),
+    serialWatcher: watchConfigMaps({ fieldSelector: `metadata.name=${serialsName}` }),
     differences: new LastingDifferences(),
   };
 }

@@ -1,4 +1,4 @@
-import { utf8Length } from "@meridian/kube";
+import { isJsonObject, utf8Length } from "@meridian/kube";
 import * as v from "valibot";
 
 /** Validates parsed JSON. It must not transform, because `parseJson` returns its input. */
@@ -19,13 +19,13 @@ export function unchecked<T>(): Schema<T> {
 
 /** Unlike `v.object`, it refuses arrays. Further fields are allowed, so that a later version can add some. */
 export function objectOf<T>(fields: FieldSchemas<T>): Schema<T> {
-  const schema: v.GenericSchema = v.pipe(v.custom(isObject), v.object(fields as v.ObjectEntries));
+  const schema: v.GenericSchema = v.pipe(v.custom(isJsonObject), v.object(fields as v.ObjectEntries));
   return schema as Schema<T>;
 }
 
 /** `v.record` would skip the keys `__proto__`, `constructor` and `prototype`. The last two are valid geo tags. */
 export function recordOf<T>(schema: Schema<T>): Schema<Readonly<Record<string, T>>> {
-  return v.custom((value) => isObject(value) && Object.values(value).every((each) => v.is(schema, each)));
+  return v.custom((value) => isJsonObject(value) && Object.values(value).every((each) => v.is(schema, each)));
 }
 
 /** Returns the value as it was stored, including unknown fields, or `undefined` if it is invalid. Never throws. */
@@ -58,8 +58,4 @@ export function parseDocument<T extends object>(
   const value = parseJson(text, versioned);
   if (value !== undefined && value.format > format) return "newer";
   return value?.format === format && v.is(schema, value) ? value : "malformed";
-}
-
-function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
-  return typeof value === "object" && value !== null && !Array.isArray(value);
 }

@@ -1,4 +1,4 @@
-import { ControllerMetrics, registerInformerMetrics, type KubeClient } from "@meridian/controller";
+import { ControllerMetrics, registerInformerMetrics } from "@meridian/controller";
 import {
   AnswerSigner,
   Authority,
@@ -9,7 +9,6 @@ import {
   serveDns,
   TsigKeyring,
   ZoneTransferClient,
-  type WatchedFile,
   type ZoneSigning,
 } from "@meridian/dns";
 import type { UdpWorkers } from "@meridian/dns/workers";
@@ -20,8 +19,8 @@ import {
   viewTransferServer,
   type Operator,
   type OperatorConfig,
+  type OperatorOptions,
   type OperatorReplica,
-  type ResolveHost,
 } from "@meridian/gslb";
 import {
   metricsHandler,
@@ -30,14 +29,14 @@ import {
   type Endpoint,
   type HttpHandler,
   type Runtime,
-  type Tracer,
 } from "@meridian/runtime";
 import type { Registry } from "prom-client";
 import { programVersion } from "../cli/program-version.ts";
 
-export interface BalancerOptions {
-  readonly client: KubeClient;
-  readonly config: OperatorConfig;
+export interface BalancerOptions extends Pick<
+  OperatorOptions,
+  "client" | "config" | "renewsLease" | "hostname" | "tracer" | "resolveHost" | "openFile" | "proxyFor"
+> {
   readonly dns: readonly Endpoint[];
   /** The source address of queries to peers and edge DNS servers. Default: chosen by the kernel. */
   readonly from?: string;
@@ -47,23 +46,12 @@ export interface BalancerOptions {
   readonly metrics?: Endpoint | readonly Endpoint[] | undefined;
   /** The RBAC permissions that `client` is denied. They are published, and `/readyz` lists them without failing. */
   readonly missingPermissions?: () => readonly string[];
-  /** See `OperatorOptions.renewsLease`. */
-  readonly renewsLease?: boolean;
   /**
    * Drops queries until the operator is ready. A peer fails over at once on REFUSED, but retries a timeout from another
    * source port, which may reach another replica.
    */
   readonly startsMuted?: boolean;
-  /** See `OperatorOptions.hostname`. */
-  readonly hostname?: string;
   readonly registry: Registry;
-  readonly tracer?: Tracer | undefined;
-  /** Resolves edge DNS servers that are configured by name. Absent in the simulator. */
-  readonly resolveHost?: ResolveHost;
-  /** Opens files that the configuration refers to. Absent in the simulator. */
-  readonly openFile?: (path: string) => WatchedFile;
-  /** Selects the proxy for the Infoblox grid, for example with `environmentProxy`. Default: no proxy. */
-  readonly proxyFor?: (origin: string) => string | undefined;
   /**
    * Creates the UDP worker threads. Without any, the main thread serves UDP. Threads that start paused are resumed when
    * the operator is ready.

@@ -2,21 +2,17 @@ import type { Datapath } from "@meridian/dns/service/node";
 import type { Endpoint } from "@meridian/runtime";
 import type { StorageKind } from "../apiserver/open-storage.ts";
 import type { MeridianErrorCode } from "../meridian-error.ts";
+import type { ClusterPlace } from "./fleet-layout.ts";
 
 /** The configuration of a child process. It is sent over IPC, so that it does not appear in the process list. */
 export type ChildRole = (ClusterRole | ParentRole) & { readonly logLevel: "info" | "debug" };
 
-export interface ClusterRole {
+export interface ClusterRole extends Omit<ClusterPlace, "metrics"> {
   readonly kind: "cluster";
-  readonly name: string;
-  readonly geoTag: string;
   readonly peerGeoTags: readonly string[];
   /** The cluster's folder, with its certificate, token and data. */
   readonly folder: string;
   readonly storage: StorageKind;
-  readonly apiServer: Endpoint;
-  readonly operator: Endpoint;
-  readonly dns: Endpoint;
   /** Where metrics and health checks are served over plain HTTP. Default: not served. */
   readonly metrics?: Endpoint;
   readonly parentDns: Endpoint;
