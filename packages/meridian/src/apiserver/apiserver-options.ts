@@ -48,19 +48,10 @@ export function parseApiserverOptions(invocation: Invocation): ApiserverOptions 
   const address = lastText(invocation, "address") ?? "127.0.0.1";
   if (isIP(address) === 0)
     reader.problem(`--address ${address}: must be an IP address, for example 127.0.0.1`);
-  const port = reader.integer(lastText(invocation, "port"), {
-    option: "--port",
-    min: 0,
-    max: 65_535,
-    fallback: 6443,
-  });
+  const port = reader.integer(invocation, "port", { min: 0, max: 65_535 }) ?? 6443;
   const tokenFile = lastText(invocation, "token-file");
-  const disabledControllers = (invocation.text.get("disable-controller") ?? []).map((text) =>
-    reader.oneOf<BackgroundController>(text, {
-      option: "--disable-controller",
-      values: backgroundControllers,
-      fallback: "garbage-collection",
-    }),
+  const disabledControllers = (invocation.text.get("disable-controller") ?? []).flatMap(
+    (text) => reader.oneOf(text, "disable-controller", backgroundControllers) ?? [],
   );
   const network = parseNetworkOptions(invocation, reader);
   reader.finish();

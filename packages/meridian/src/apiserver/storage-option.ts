@@ -16,7 +16,7 @@ export function parseStorageKind(invocation: Invocation, reader: OptionReader): 
   const text = lastText(invocation, storageOption.name);
   if (text === "etcd")
     reader.problem("to store objects in etcd, specify --etcd-servers instead of --storage");
-  const kind = reader.oneOf(text, { option: "--storage", values: ["lmdb", "memory"], fallback: "lmdb" });
+  const kind = reader.oneOf(text, "storage", ["lmdb", "memory"]) ?? "lmdb";
   if (!invocation.switches.has("ephemeral")) return kind;
   if (text === "lmdb") reader.problem("--ephemeral cannot be combined with --storage lmdb");
   return "ephemeral";

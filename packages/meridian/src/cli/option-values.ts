@@ -1,32 +1,27 @@
 import { parseChoice, parseNumber } from "@meridian/runtime";
 import { MeridianError } from "../meridian-error.ts";
+import { lastText, type Invocation } from "./command.ts";
 
 /** Collects all errors in a command line, so that the user can fix them in one go. */
 export class OptionReader {
   readonly #problems: string[] = [];
 
-  /** Parses an integer in a range. Returns `fallback` if the option is absent or invalid. */
-  integer(
-    text: string | undefined,
-    rule: { readonly option: string; readonly min: number; readonly max: number; readonly fallback: number },
-  ): number {
-    if (text === undefined) return rule.fallback;
-    const value = parseNumber(text, rule);
-    if (value !== undefined) return value;
-    this.problem(`${rule.option} ${text}: must be a whole number from ${rule.min} to ${rule.max}`);
-    return rule.fallback;
+  /** Reads an integer option. Returns `undefined` if it is absent or invalid. */
+  integer(invocation: Invocation, name: string, range: { min: number; max: number }): number | undefined {
+    const text = lastText(invocation, name);
+    if (text === undefined) return undefined;
+    const value = parseNumber(text, range);
+    if (value === undefined)
+      this.problem(`--${name} ${text}: must be a whole number from ${range.min} to ${range.max}`);
+    return value;
   }
 
-  /** Parses one of `values`. Returns `fallback` if the option is absent or invalid. */
-  oneOf<T extends string>(
-    text: string | undefined,
-    rule: { readonly option: string; readonly values: readonly T[]; readonly fallback: T },
-  ): T {
-    if (text === undefined) return rule.fallback;
-    const value = parseChoice(text, rule.values);
-    if (value !== undefined) return value;
-    this.problem(`${rule.option} ${text}: must be one of ${rule.values.join(", ")}`);
-    return rule.fallback;
+  /** Parses a value of the option `name`. Returns `undefined` if it is absent or not one of `values`. */
+  oneOf<const T extends string>(text: string | undefined, name: string, values: readonly T[]): T | undefined {
+    if (text === undefined) return undefined;
+    const value = parseChoice(text, values);
+    if (value === undefined) this.problem(`--${name} ${text}: must be one of ${values.join(", ")}`);
+    return value;
   }
 
   problem(text: string): void {

@@ -10,9 +10,5 @@ export const outputOption: OptionDefinition = {
 };
 
 export function readOutput(invocation: Invocation, reader: OptionReader): "text" | "json" {
-  return reader.oneOf(lastText(invocation, outputOption.name), {
-    option: "--output",
-    values: ["text", "json"],
-    fallback: "text",
-  });
+  return reader.oneOf(lastText(invocation, outputOption.name), "output", ["text", "json"]) ?? "text";
 }

@@ -65,11 +65,7 @@ export const explainCommand: Command = {
   async run(invocation, terminal) {
     const reader = new OptionReader();
     const output = readOutput(invocation, reader);
-    const type = reader.oneOf<"both" | ServedAnswer["type"]>(lastText(invocation, "type"), {
-      option: "--type",
-      values: ["both", "A", "AAAA"],
-      fallback: "both",
-    });
+    const type = reader.oneOf(lastText(invocation, "type"), "type", ["both", "A", "AAAA"]) ?? "both";
     const client = lastText(invocation, "client");
     if (client !== undefined && isIP(client) === 0)
       reader.problem(`--client ${client}: must be an IP address, for example 192.0.2.77`);

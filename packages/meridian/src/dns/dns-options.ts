@@ -126,37 +126,19 @@ function parseServing(
   reader: OptionReader,
 ): Partial<Pick<DnsSettings, "listen" | "workers" | "datapath" | "metrics" | "queryLog" | "rateLimit">> {
   const listen = invocation.text.get("listen");
-  const workers = lastText(invocation, "workers");
-  const datapath = lastText(invocation, "datapath");
   const metrics = lastText(invocation, "metrics");
   const metricsAt =
     metrics === undefined
       ? undefined
       : parseEndpoint(metrics, reader, { option: "--metrics", wildcard: true });
   const queryLog = lastText(invocation, "query-log");
+  const endpoints = listen?.flatMap((text) => parseEndpoint(text, reader, { wildcard: true }) ?? []);
+  const workers = reader.integer(invocation, "workers", { min: 1, max: workersMaxFor(listen?.length ?? 1) });
+  const datapath = reader.oneOf(lastText(invocation, "datapath"), "datapath", ["auto", "mmsg", "dgram"]);
   return {
-    ...(listen === undefined
-      ? {}
-      : { listen: listen.flatMap((text) => parseEndpoint(text, reader, { wildcard: true }) ?? []) }),
-    ...(workers === undefined
-      ? {}
-      : {
-          workers: reader.integer(workers, {
-            option: "--workers",
-            min: 1,
-            max: workersMaxFor(listen?.length ?? 1),
-            fallback: 1,
-          }),
-        }),
-    ...(datapath === undefined
-      ? {}
-      : {
-          datapath: reader.oneOf(datapath, {
-            option: "--datapath",
-            values: ["auto", "mmsg", "dgram"],
-            fallback: "auto",
-          }),
-        }),
+    ...(endpoints === undefined ? {} : { listen: endpoints }),
+    ...(workers === undefined ? {} : { workers }),
+    ...(datapath === undefined ? {} : { datapath }),
     ...(metricsAt === undefined ? {} : { metrics: metricsAt }),
     ...(queryLog === undefined ? {} : { queryLog: { path: queryLog === "-" ? "-" : resolve(queryLog) } }),
     ...(invocation.switches.has("no-rate-limit") ? { rateLimit: "off" } : {}),

@@ -62,11 +62,8 @@ export const dnsKeygenCommand: Command = {
     const tsig = lastText(invocation, "tsig");
     if ((zone === undefined) === (tsig === undefined))
       reader.problem("specify exactly one of --zone NAME and --tsig NAME");
-    const algorithm = reader.oneOf<TsigKeyAlgorithm>(lastText(invocation, "algorithm"), {
-      option: "--algorithm",
-      values: algorithms,
-      fallback: "hmac-sha256",
-    });
+    const algorithm =
+      reader.oneOf(lastText(invocation, "algorithm"), "algorithm", algorithms) ?? "hmac-sha256";
     reader.finish();
     if (tsig !== undefined)
       printDocument(terminal, tsigKeyText(dnsRuntime(terminal).random, { name: tsig, algorithm }));

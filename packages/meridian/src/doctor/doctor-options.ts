@@ -1,6 +1,6 @@
 import { parseServerAddress, type ServerAddress } from "@meridian/gslb";
 import { canonicalName, familyOf, hostNameProblem } from "@meridian/gslb/decide";
-import { lastText, type Invocation, type OptionDefinition } from "../cli/command.ts";
+import type { Invocation, OptionDefinition } from "../cli/command.ts";
 import { OptionReader } from "../cli/option-values.ts";
 import { outputOption, readOutput } from "../cli/output-option.ts";
 import { destinationOptions, readDestination, type Destination } from "../clusters/destination.ts";
@@ -69,8 +69,6 @@ export function parseDoctorOptions(invocation: Invocation): DoctorOptions {
     }
     return [...new Set(texts(option).map(canonicalName))];
   };
-  const integer = (name: string, rule: { min: number; max: number; fallback: number }): number =>
-    reader.integer(lastText(invocation, name), { option: `--${name}`, ...rule });
 
   const zones = names("zone");
   const hasDestination = destinationOptions.some(({ name }) => invocation.text.has(name));
@@ -88,10 +86,10 @@ export function parseDoctorOptions(invocation: Invocation): DoctorOptions {
     destination: zones.length > 0 && !hasDestination ? undefined : readDestination(invocation, reader),
     zones,
     servers,
-    port: integer("port", { min: 1, max: 65_535, fallback: 0 }) || undefined,
+    port: reader.integer(invocation, "port", { min: 1, max: 65_535 }),
     hosts: names("host"),
-    timeoutMs: 1000 * integer("timeout", { min: 1, max: 60, fallback: 3 }),
-    waitMs: 1000 * integer("wait", { min: 1, max: 600, fallback: 3 }),
+    timeoutMs: 1000 * (reader.integer(invocation, "timeout", { min: 1, max: 60 }) ?? 3),
+    waitMs: 1000 * (reader.integer(invocation, "wait", { min: 1, max: 600 }) ?? 3),
     output: readOutput(invocation, reader),
   };
   reader.finish();

@@ -84,17 +84,8 @@ export function parseOperatorOptions(invocation: Invocation): OperatorOptions {
     kubeconfig: lastText(invocation, "kubeconfig"),
     context: lastText(invocation, "context"),
     dns: listen.flatMap((text) => parseEndpoint(text, reader, { wildcard: true }) ?? []),
-    datapath: reader.oneOf<Datapath>(lastText(invocation, "datapath"), {
-      option: "--datapath",
-      values: ["auto", "mmsg", "dgram"],
-      fallback: "auto",
-    }),
-    workers: reader.integer(lastText(invocation, "workers"), {
-      option: "--workers",
-      min: 1,
-      max: 64,
-      fallback: 1,
-    }),
+    datapath: reader.oneOf(lastText(invocation, "datapath"), "datapath", ["auto", "mmsg", "dgram"]) ?? "auto",
+    workers: reader.integer(invocation, "workers", { min: 1, max: 64 }) ?? 1,
     flags: new Map(
       settingDefinitions.flatMap(({ flag }) => {
         const text = lastText(invocation, flag);

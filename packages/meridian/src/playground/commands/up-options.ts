@@ -25,29 +25,19 @@ export interface UpOptions {
 export function parseUpOptions(invocation: Invocation): UpOptions {
   const reader = new OptionReader();
   const storage = parseStorageKind(invocation, reader);
-  const portText = lastText(invocation, "port");
-  const port = reader.integer(portText, { option: "--port", min: 1, max: 65_000, fallback: 0 });
+  const dnsPort = reader.integer(invocation, "port", { min: 1, max: 65_000 });
   const options: UpOptions = {
-    clusterCount: reader.integer(lastText(invocation, "clusters"), {
-      option: "--clusters",
-      min: 1,
-      max: clusterNames.length,
-      fallback: 3,
-    }),
+    clusterCount: reader.integer(invocation, "clusters", { min: 1, max: clusterNames.length }) ?? 3,
     folder: dataFolder(invocation),
     storage,
-    datapaths: (lastText(invocation, "datapath") ?? "dgram").split(",").map((text) =>
-      reader.oneOf<Datapath>(text, {
-        option: "--datapath",
-        values: ["auto", "mmsg", "dgram"],
-        fallback: "dgram",
-      }),
-    ),
+    datapaths: (lastText(invocation, "datapath") ?? "dgram")
+      .split(",")
+      .map((text) => reader.oneOf(text, "datapath", ["auto", "mmsg", "dgram"]) ?? "dgram"),
     singleAddress: invocation.switches.has("single-address"),
     examples: !invocation.switches.has("no-examples"),
     restart: !invocation.switches.has("no-restart"),
     lab: parseLab(invocation, reader),
-    dnsPort: portText === undefined ? undefined : port,
+    dnsPort,
   };
   reader.finish();
   return options;
