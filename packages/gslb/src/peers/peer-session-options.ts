@@ -21,23 +21,26 @@ export interface SharedSessionOptions extends PeerTimeouts {
   readonly tasks: TaskScope;
 }
 
+export type SessionEvent =
+  /** The peer's declared hosts or their policies have changed, have become known, or turn out to be unavailable. */
+  | "declaredHostsChange"
+  /** The metadata records in the peer's transferred view have changed. A dropped view is a `declaredHostsChange`. */
+  | "metadataChange"
+  /** The hosts of a peer whose view cannot be transferred are about to be queried, at a poll or after a NOTIFY. */
+  | "hostPoll"
+  /** The peer has started to authenticate with TSIG. It may not know yet that this cluster has the key too. */
+  | "authenticated"
+  /** Zone transfers from the peer have started to fail, or work again. */
+  | "transferChange"
+  /** `contact.isUp` has changed. */
+  | "reachabilityChange"
+  /** `contact.via` has changed. */
+  | "relayChange";
+
 export interface PeerSessionOptions extends SharedSessionOptions {
   readonly zone: string;
   readonly geoTag: string;
-  /** Called when the peer's declared hosts or their policies change, first become known, or turn out to be unavailable. */
-  readonly onDeclaredHostsChange?: () => void;
-  /** Called when the metadata records in the peer's transferred view change. */
-  readonly onMetadataChange?: () => void;
-  /** Called before the hosts of a peer whose view cannot be transferred are queried, at a poll or after a NOTIFY. */
-  readonly onHostPoll?: () => void;
-  /** Called when the peer starts to authenticate with TSIG. It may not know yet that this cluster has the key too. */
-  readonly onAuthenticated?: () => void;
-  /** Called when zone transfers from the peer start to fail or work again. */
-  readonly onTransferChange?: () => void;
-  /** Called when `contact.isUp` changes. */
-  readonly onReachabilityChange?: () => void;
+  readonly onEvent?: (event: SessionEvent) => void;
   /** The peers of the zone that can be consulted while this one does not answer. Without it, none is. */
   readonly relays?: () => readonly Relay[];
-  /** Called when `contact.via` changes. */
-  readonly onRelayChange?: () => void;
 }

@@ -248,10 +248,10 @@ export class PeerSession {
     this.#log.logReachability(state, input);
     for (const effect of effects) this.#perform(effect);
     if (isReachable(state.reachability) !== isReachable(previous.reachability))
-      this.#options.onReachabilityChange?.();
+      this.#options.onEvent?.("reachabilityChange");
     if (relayOf(state) !== relayOf(previous)) {
       this.#log.logRelayChange(previous, state);
-      this.#options.onRelayChange?.();
+      this.#options.onEvent?.("relayChange");
     }
   }
 
@@ -275,15 +275,15 @@ export class PeerSession {
         this.#lastFailure = effect.reason;
         return recorder.recordFailure(recorder.allHosts(), effect.reason, effect.order);
       case "report declared hosts":
-        return this.#options.onDeclaredHostsChange?.();
+        return this.#options.onEvent?.("declaredHostsChange");
       case "report metadata":
-        return this.#options.onMetadataChange?.();
+        return this.#options.onEvent?.("metadataChange");
     }
   }
 
   #onTransferChange(failure: string | undefined): void {
     this.#log.logTransferChange(failure);
     if (failure === undefined) this.#fetcher.checkSoon();
-    this.#options.onTransferChange?.();
+    this.#options.onEvent?.("transferChange");
   }
 }

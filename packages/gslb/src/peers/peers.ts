@@ -4,7 +4,7 @@ import type { Endpoint, Runtime } from "@meridian/runtime";
 import { peerKey, peerKeyName } from "../keys/peer-key.ts";
 import { canonicalName, zoneOf } from "../names/dns-name.ts";
 import { geoTagOfNameServer, zoneOfLocalTargetsZone, type ZonePair } from "../names/zone-names.ts";
-import type { SharedSessionOptions } from "./peer-session-options.ts";
+import type { SessionEvent, SharedSessionOptions } from "./peer-session-options.ts";
 import { PeerSession } from "./peer-session.ts";
 
 export interface PeersOptions extends SharedSessionOptions {
@@ -14,23 +14,11 @@ export interface PeersOptions extends SharedSessionOptions {
   readonly nameServerPrefix: string;
 }
 
-interface PeersEvents {
+interface PeersEvents extends Record<Exclude<SessionEvent, "declaredHostsChange">, [session: PeerSession]> {
   /** A NOTIFY named a server that is not a peer. It may be a joining cluster, or forged. */
   unknownPeer: [zone: string, nameServer: string];
   /** A peer has left the zone, or changed its Gslb hosts or their strategies. */
   declaredHostsChange: [zone: string];
-  /** The metadata records in a peer's transferred view have changed. A dropped view emits `declaredHostsChange`. */
-  metadataChange: [session: PeerSession];
-  /** The hosts of a peer whose view cannot be transferred are about to be queried. */
-  hostPoll: [session: PeerSession];
-  /** `session.contact.isUp` has changed. */
-  reachabilityChange: [session: PeerSession];
-  /** `session.contact.via` has changed. */
-  relayChange: [session: PeerSession];
-  /** A peer has started to authenticate with TSIG. It may not know yet that this cluster has the key too. */
-  authenticated: [session: PeerSession];
-  /** Zone transfers from a peer have started to fail, or work again. */
-  transferChange: [];
 }
 
 export class Peers extends EventEmitter<PeersEvents> {
@@ -83,14 +71,9 @@ export class Peers extends EventEmitter<PeersEvents> {
       ...shared,
       zone,
       geoTag,
-      onDeclaredHostsChange: () => this.emit("declaredHostsChange", zone),
-      onMetadataChange: () => this.emit("metadataChange", session),
-      onHostPoll: () => this.emit("hostPoll", session),
-      onAuthenticated: () => this.emit("authenticated", session),
-      onTransferChange: () => this.emit("transferChange"),
-      onReachabilityChange: () => this.emit("reachabilityChange", session),
+      onEvent: (event) =>
+        event === "declaredHostsChange" ? this.emit(event, zone) : this.emit(event, session),
       relays: () => this.sessions(zone).flatMap((other) => (other === session ? [] : (other.asRelay ?? []))),
-      onRelayChange: () => this.emit("relayChange", session),
     });
     session.setKey(this.#key);
     return session;

@@ -78,7 +78,7 @@ export class SerialChecker {
     }
     const atMs = runtime.clock.monotonicMs();
     dispatch({ seen: "serial check", check, canTransfer: this.canTransfer, isViewDropped, order, atMs });
-    if (transfer.isAuthenticated && !wasAuthenticated) options.onAuthenticated?.();
+    if (transfer.isAuthenticated && !wasAuthenticated) options.onEvent?.("authenticated");
     return check;
   }
 

@@ -107,7 +107,7 @@ export class ViewFetcher {
     if (this.#checker.isKeyed || !state().wasPolled) return dispatch({ seen: "refresh needed" });
     // A poll would first try the key, which takes a whole timeout with a peer that lacks it.
     dispatch({ seen: "transfer unavailable" });
-    options.onHostPoll?.();
+    options.onEvent?.("hostPoll");
     tasks.start("peer queries", async () => void (await this.#queryAllHosts()));
     this.pollNow();
   }
@@ -155,7 +155,7 @@ export class ViewFetcher {
     // With no hosts to query, only a serial check can show whether the peer is reachable.
     if (!isReconfigured && !checker.canTransfer && hosts.length === 0) checker.checkInBackground();
     if (checker.isAwaitingAuthentication) return;
-    options.onHostPoll?.();
+    options.onEvent?.("hostPoll");
     await Promise.all([
       isReconfigured || !wasPolling ? this.#queryAllHosts() : undefined,
       this.#poller.runRound(hosts, startMs, transfer.sharedKey),
@@ -176,13 +176,13 @@ export class ViewFetcher {
     if (check.serial === undefined) {
       // A peer that cannot store a serial still reports its changes. Only a signed NOTIFY may cost a query per host.
       if (!hasSignedNotify || !check.isAuthenticated || fetch.mode !== "polling") return;
-      options.onHostPoll?.();
+      options.onEvent?.("hostPoll");
       return void (await this.#queryAllHosts());
     }
     // The peer was still starting when the key was last tried. Try again, without delaying the host queries.
     if (checker.canTransfer && !state().servesView) checker.checkInBackground();
     if (check.serial === state().polledSerial && isReachable(reachability)) return;
-    options.onHostPoll?.();
+    options.onEvent?.("hostPoll");
     if (await this.#queryAllHosts()) dispatch({ seen: "all hosts polled", serial: check.serial });
   }
 

@@ -141,9 +141,9 @@ export interface PeerHarness {
   readonly changed: string[];
   /** Every datagram and TCP message since the test last cleared this list. */
   readonly packets: string[];
-  /** The value of `areDeclaredHostsKnown` at each `onDeclaredHostsChange` call. */
+  /** The value of `areDeclaredHostsKnown` at each `declaredHostsChange` event. */
   readonly declaredHostsChanges: boolean[];
-  /** The number of `onAuthenticated` calls. */
+  /** The number of `authenticated` events. */
   readonly authentications: { count: number };
   /** `state targets` of a host's A view. */
   readonly seen: (host: string) => string;
@@ -198,8 +198,10 @@ export function openPeerHarness(
     followsSerial: options.followsSerial,
     restartWindowSeconds: 30,
     requiresAuthentication: options.requiresAuthentication ?? false,
-    onDeclaredHostsChange: () => declaredHostsChanges.push(session.areDeclaredHostsKnown),
-    onAuthenticated: () => (authentications.count += 1),
+    onEvent(event) {
+      if (event === "declaredHostsChange") declaredHostsChanges.push(session.areDeclaredHostsKnown);
+      if (event === "authenticated") authentications.count += 1;
+    },
   });
   session.setKey(options.key);
   const seen = (host: string): string => {
