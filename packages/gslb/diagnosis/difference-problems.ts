@@ -10,6 +10,7 @@ import { groupBy } from "../src/text/group-by.ts";
 import { counted } from "../src/text/phrases.ts";
 import type { ClusterFacts } from "./cluster-facts.ts";
 import type { HostRow, Problem } from "./fleet-model.ts";
+import { sumOf } from "./shares.ts";
 
 /** A difference with its hosts, as an operator reports it or as the rows show it. */
 interface Observed extends Omit<PeerDifference, "peer"> {
@@ -42,12 +43,12 @@ export function differenceProblems(
       groupBy(ofPeer, causeKey).map((group) =>
         merge(
           group.map((each) => ({ ...each, isLasting: true })),
-          sum,
+          sumOf,
         ),
       ),
     );
   });
-  const shown = groupBy(seen, causeKey).map((group) => merge(group, sum));
+  const shown = groupBy(seen, causeKey).map((group) => merge(group, sumOf));
   return groupBy([...reported, ...shown], causeKey).map((group) => {
     const { hosts, hostCount, isLasting, ...difference } = merge(group, (counts) => Math.max(...counts));
     const subject = hostCount === 1 && hosts.length === 1 ? hosts[0]! : counted(hostCount, "host");
@@ -89,10 +90,6 @@ export function geoTagProblems(
 
 function causeKey({ cause, geoTag, about }: Difference): string {
   return JSON.stringify([cause, geoTag, about]);
-}
-
-function sum(counts: readonly number[]): number {
-  return counts.reduce((total, count) => total + count, 0);
 }
 
 function merge(group: readonly Observed[], total: (counts: readonly number[]) => number): Observed {

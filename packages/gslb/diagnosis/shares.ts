@@ -82,6 +82,6 @@ function fractions(picks: Picks, weights: Weights | undefined): readonly Share[]
   return all.map(([name], index) => [name, parts[index]! / total]);
 }
 
-function sumOf(values: readonly number[]): number {
+export function sumOf(values: readonly number[]): number {
   return values.reduce((sum, value) => sum + value, 0);
 }

@@ -1,3 +1,5 @@
+import { messageOf } from "@meridian/runtime";
+import { isConditionTrue } from "./conditions.ts";
 import { deepEqual } from "./deep-equal.ts";
 import { forbiddenField, invalidValue, notSupported, required } from "./field-error.ts";
 import { type Json, isJsonObject } from "./json.ts";
@@ -191,13 +193,7 @@ function validateColumns(version: CustomResourceVersion, path: string): StatusCa
     try {
       compileJsonPath(column.jsonPath);
     } catch (error) {
-      causes.push(
-        invalidValue(
-          `${at}.jsonPath`,
-          column.jsonPath,
-          error instanceof Error ? error.message : String(error),
-        ),
-      );
+      causes.push(invalidValue(`${at}.jsonPath`, column.jsonPath, messageOf(error)));
     }
     return causes;
   });
@@ -224,10 +220,7 @@ function validateUpdate(definition: CustomResourceDefinition, old: CustomResourc
   const keep = (field: string, [now, before]: readonly [string, string]): void => {
     if (now !== before) causes.push(invalidValue(field, now, "field is immutable"));
   };
-  const established = old.status?.conditions?.some(
-    ({ type, status }) => type === "Established" && status === "True",
-  );
-  if (established === true) {
+  if (isConditionTrue(old.status?.conditions, "Established")) {
     keep("spec.scope", [spec.scope, old.spec.scope]);
     keep("spec.names.kind", [spec.names.kind, old.spec.names.kind]);
   }

@@ -1,6 +1,7 @@
-import { forbiddenField, invalidValue, notSupported, required } from "./field-error.ts";
+import { childPath, forbiddenField, invalidValue, notSupported, required } from "./field-error.ts";
 import { validateLabelValue, validateQualifiedName } from "./names.ts";
 import { type LabelRequirement, parseLabelRequirements } from "./label-selector-parser.ts";
+import { validateLabels } from "./object-meta-validation.ts";
 import type { StatusCause } from "./status.ts";
 import { badRequest, causesText } from "./status-errors.ts";
 
@@ -58,14 +59,9 @@ export function labelSelectorFromSpec(spec: LabelSelectorSpec | undefined): Labe
 
 /** Validates `matchLabels` and `matchExpressions`. `path` is the selector's field path, used in the errors. */
 export function validateLabelSelectorSpec(spec: LabelSelectorSpec, path: string): StatusCause[] {
-  const causes: StatusCause[] = [];
-  const at = (field: string): string => (path === "" ? field : `${path}.${field}`);
-  for (const [key, value] of Object.entries(spec.matchLabels ?? {})) {
-    for (const rule of validateQualifiedName(key)) causes.push(invalidValue(at("matchLabels"), key, rule));
-    for (const rule of validateLabelValue(value)) causes.push(invalidValue(at("matchLabels"), value, rule));
-  }
+  const causes = validateLabels(spec.matchLabels ?? {}, childPath(path, "matchLabels"));
   (spec.matchExpressions ?? []).forEach((expression, index) => {
-    const item = at(`matchExpressions[${index}]`);
+    const item = childPath(path, `matchExpressions[${index}]`);
     const operator = specOperators.get(expression.operator);
     if (operator === undefined) {
       causes.push(notSupported(`${item}.operator`, expression.operator, [...specOperators.keys()]));

@@ -1,3 +1,5 @@
+import { encodeUtf8 } from "./utf8.ts";
+
 /**
  * Name validation. Each validator returns error messages in kube-apiserver's wording, or an empty array if the name is
  * valid. Lengths are in bytes.
@@ -158,19 +160,5 @@ function tooLongRule(text: string, bytesMax: number): string[] {
 
 /** Returns the length of a string in UTF-8 bytes. */
 export function utf8Length(text: string): number {
-  if (!/[\u0080-\uffff]/.test(text)) return text.length;
-  let bytes = 0;
-  for (let at = 0; at < text.length; at++) {
-    const unit = text.charCodeAt(at);
-    if (unit < 0x80) bytes += 1;
-    else if (unit < 0x800) bytes += 2;
-    // A surrogate pair takes four bytes. A lone surrogate is encoded as U+FFFD, which takes three.
-    else if (unit >= 0xd800 && unit < 0xdc00 && isLowSurrogate(text.charCodeAt(at + 1))) {
-      bytes += 4;
-      at++;
-    } else bytes += 3;
-  }
-  return bytes;
+  return /[\u0080-\uffff]/.test(text) ? encodeUtf8(text).length : text.length;
 }
-
-const isLowSurrogate = (unit: number): boolean => unit >= 0xdc00 && unit < 0xe000;

@@ -1,17 +1,11 @@
 import { humanDuration } from "./human-duration.ts";
 import { type JsonPath, compileJsonPath } from "./json-path.ts";
 import { type Json, jsonText } from "./json.ts";
+import type { PrinterColumn } from "./kinds/custom-resource-definition.ts";
 import { parseTime } from "./timestamp.ts";
 
 /** A table column. `jsonPath` selects its value from an object. */
-export interface TableColumn {
-  readonly name: string;
-  readonly type: string;
-  readonly format?: string;
-  readonly description?: string;
-  readonly priority?: number;
-  readonly jsonPath: string;
-}
+export interface TableColumn extends PrinterColumn {}
 
 /** Computes a column's cell for an object. Ages are relative to `now`, in milliseconds since the epoch. */
 export type TableCell = (object: Json, now: number) => Json;

@@ -1,4 +1,6 @@
 // For Meridian's other packages. These exports can change in any release.
 
+export { getOrInsert } from "./get-or-insert.ts";
 export { hasHostBits, ipFromText, ipToText, sharesPrefix, unmapIpv4 } from "./ip-address.ts";
 export { printable } from "./printable.ts";
+export { tryParseJson } from "./try-parse-json.ts";

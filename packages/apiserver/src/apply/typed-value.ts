@@ -7,6 +7,7 @@ import {
   type StructuralSchema,
   jsonText,
 } from "@meridian/kube";
+import { getOrInsert } from "@meridian/runtime/internal";
 import type { PathElement } from "./field-set.ts";
 
 /** The granularity at which managers own a value. */
@@ -145,10 +146,8 @@ const schemasWithMetadata = new WeakMap<StructuralSchema, StructuralSchema>();
 
 /** Adds the common `metadata` schema to a kind's schema. */
 export function withObjectMeta(schema: StructuralSchema): StructuralSchema {
-  let complete = schemasWithMetadata.get(schema);
-  if (complete === undefined) {
-    complete = { ...schema, properties: { ...schema.properties, metadata: objectMetaSchema } };
-    schemasWithMetadata.set(schema, complete);
-  }
-  return complete;
+  return getOrInsert(schemasWithMetadata, schema, () => ({
+    ...schema,
+    properties: { ...schema.properties, metadata: objectMetaSchema },
+  }));
 }

@@ -1,3 +1,4 @@
+import { getOrInsert } from "@meridian/runtime/internal";
 import { serverVersion } from "../discovery/health.ts";
 import { hashed, type HashedDocument } from "../http/etag.ts";
 import { encodeJson } from "../json/json-text.ts";
@@ -39,12 +40,7 @@ export class OpenApiDocuments {
   }
 
   #build(key: string, build: () => OpenApiNode): HashedDocument {
-    let document = this.#built.get(key);
-    if (document === undefined) {
-      document = hashed(encodeJson(build()));
-      this.#built.set(key, document);
-    }
-    return document;
+    return getOrInsert(this.#built, key, () => hashed(encodeJson(build())));
   }
 
   #refresh(): void {

@@ -9,7 +9,7 @@ import { fieldManagerOf } from "../decoding/write-options.ts";
 import { ownHandler } from "../discovery/own-handlers.ts";
 import { serveDiscovery } from "../discovery/serve-discovery.ts";
 import { extended } from "../extended.ts";
-import { type ApiPath, parseApiPath } from "../http/api-path.ts";
+import { parseApiPath } from "../http/api-path.ts";
 import type { ApiRequest } from "../http/api-request.ts";
 import { attributesOf, verbOf } from "../http/attributes.ts";
 import { negotiate } from "../http/negotiation.ts";
@@ -67,17 +67,10 @@ async function dispatchOther(
   return response;
 }
 
-interface ResourceRequest {
-  readonly user: UserInfo;
-  readonly path: Extract<ApiPath, { kind: "resource" }>;
-  readonly query: URLSearchParams;
-  readonly warnings: Warnings;
-}
-
 async function dispatchResource(
   context: ApiContext,
   http: HttpRequest,
-  request: ResourceRequest,
+  request: Pick<ApiRequest, "user" | "path" | "query" | "warnings">,
 ): Promise<HttpResponse | undefined> {
   const { query, user, warnings } = request;
   const path = request.path.watchPrefix ? withoutWatchPrefix(request.path, query) : request.path;

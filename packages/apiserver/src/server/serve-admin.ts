@@ -1,5 +1,6 @@
-import { badRequest, isJsonObject, type Json, methodNotAllowedHere } from "@meridian/kube";
+import { badRequest, isJsonObject, methodNotAllowedHere } from "@meridian/kube";
 import type { HttpRequest, HttpResponse } from "@meridian/runtime";
+import { tryParseJson } from "@meridian/runtime/internal";
 import type { ApiContext } from "../context/api-context.ts";
 import { bodyText } from "../http/body.ts";
 import { respond } from "../http/respond.ts";
@@ -123,12 +124,8 @@ async function serveCompact(context: ApiContext, http: HttpRequest): Promise<Htt
 
 function compactionTarget(text: string, newest: Revision): Revision {
   if (text.trim() === "") return newest;
-  let body: Json;
-  try {
-    body = JSON.parse(text) as Json;
-  } catch {
-    throw badRequest("the request body is not valid JSON");
-  }
+  const body = tryParseJson(text);
+  if (body === undefined) throw badRequest("the request body is not valid JSON");
   if (!isJsonObject(body)) throw badRequest("the request body must be a JSON object");
   const { keep, resourceVersion, ...unknown } = body;
   const unknownField = Object.keys(unknown)[0];

@@ -1,4 +1,5 @@
 import { badRequest, isJsonObject } from "@meridian/kube";
+import { tryParseJson } from "@meridian/runtime/internal";
 import type { Revision } from "../storage/storage.ts";
 
 /** Where the next page of a list begins. */
@@ -49,11 +50,9 @@ export function parseContinue(token: string): ContinuePoint {
 function decodeToken(token: string): unknown {
   if (token.length > tokenCharactersMax || !/^[A-Za-z0-9_-]+$/.test(token))
     throw notValid("not base64url, or too long");
-  try {
-    return JSON.parse(Buffer.from(token, "base64url").toString());
-  } catch {
-    throw notValid("not valid JSON");
-  }
+  const value = tryParseJson(Buffer.from(token, "base64url").toString());
+  if (value === undefined) throw notValid("not valid JSON");
+  return value;
 }
 
 const tokenCharactersMax = 4_096;

@@ -46,17 +46,11 @@ export interface KubeClientOptions {
   readonly onResponse?: ((subject: RequestSubject, error?: ApiError) => void) | undefined;
 }
 
-export interface ClientTransport {
-  readonly origin: string;
-  readonly transport: Transport;
-  readonly connections: ApiConnections;
-}
-
 /** @throws ControllerError `InvalidKubeconfig` if `origin` is not a valid URL */
 export function clientTransport(
   runtime: Pick<Runtime, "clock" | "network">,
   options: KubeClientOptions,
-): ClientTransport {
+): { readonly origin: string; readonly transport: Transport; readonly connections: ApiConnections } {
   const { origin, basePath } = splitOrigin(options.origin);
   const { tls, token, proxyUrl, rateLimit } = options;
   const connections = new ApiConnections(runtime.network, {

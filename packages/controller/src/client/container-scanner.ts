@@ -1,13 +1,8 @@
 import { ControllerError } from "../controller-error.ts";
+import type { JsonSpan } from "./object-reading.ts";
 
 /** A JSON object found in a stream. Its bytes are valid only until the callback returns. */
-export interface ContainerSpan {
-  readonly octets: Buffer;
-  readonly start: number;
-  /** One past its closing brace. */
-  readonly end: number;
-  /** Whether all its bytes are ASCII. */
-  readonly ascii: boolean;
+export interface ContainerSpan extends JsonSpan {
   /** The number of objects and arrays directly inside it, and the position of the last one. */
   readonly innerCount: number;
   readonly innerStart: number;

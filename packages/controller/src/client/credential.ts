@@ -34,11 +34,3 @@ export function fixedCredential(credential: Credential): CredentialSource {
 export function bearerToken(token: string): CredentialSource {
   return fixedCredential({ authorization: `Bearer ${token}` });
 }
-
-export function sameCredential(one: Credential, other: Credential): boolean {
-  return (
-    one.authorization === other.authorization &&
-    one.certificatePem === other.certificatePem &&
-    one.privateKeyPem === other.privateKeyPem
-  );
-}

@@ -1,4 +1,5 @@
 import { parseApiVersion, type ResourceType } from "@meridian/kube";
+import { absentIfNotFound } from "./absent-if-not-found.ts";
 import { isApiError, type ApiError } from "./api-error.ts";
 import type { KubeClient } from "./kube-client.ts";
 import type { RequestOptions } from "./requests.ts";
@@ -41,7 +42,8 @@ const accept = [aggregated("v2"), aggregated("v2beta1"), "application/json"].joi
  */
 export async function discover(client: KubeClient, options: RequestOptions = {}): Promise<ApiDiscovery> {
   const get = (path: string): Promise<unknown> => client.getRaw(path, { ...options, accept });
-  const [core, groups] = await Promise.all([get("/api").catch(absentIfMissing), get("/apis")]);
+  // An API server need not serve the core group.
+  const [core, groups] = await Promise.all([absentIfNotFound(get("/api")), get("/apis")]);
   if (isAggregated(core) && isAggregated(groups)) {
     return joined([...core.items, ...groups.items].flatMap((group) => fromAggregatedGroup(group)));
   }
@@ -181,10 +183,4 @@ function joined(parts: readonly ApiDiscovery[]): ApiDiscovery {
     resources: parts.flatMap(({ resources }) => resources),
     failures: parts.flatMap(({ failures }) => failures),
   };
-}
-
-/** An API server need not serve the core group. */
-function absentIfMissing(error: unknown): undefined {
-  if (isApiError(error) && error.code === 404) return undefined;
-  throw error;
 }

@@ -10,6 +10,7 @@ import {
   type Status,
 } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
+import { tryParseJson } from "@meridian/runtime/internal";
 import { deadlineSignal } from "../deadline-signal.ts";
 import type { ApiConnections } from "./api-connections.ts";
 import { ApiError } from "./api-error.ts";
@@ -257,11 +258,8 @@ export class KubeClient implements AsyncDisposable {
     const subject = { verb: "get", resource: path };
     const { accept } = options;
     const text = await this.#text({ method: "GET", target: path, subject, accept }, options);
-    try {
-      return JSON.parse(text);
-    } catch {
-      return text;
-    }
+    const value = tryParseJson(text);
+    return value === undefined ? text : value;
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -1,5 +1,6 @@
 import { endOfPlainText, isText, noKey, skipToKey, skipToValue, skipValue, unsure } from "./json-scan.ts";
 import { parseDocument } from "./json-stream.ts";
+import { keyAt, versionAt } from "./metadata-bytes.ts";
 import { jsonFormat, readingOf } from "./object-reading.ts";
 import type { CompactVersion, JsonSpan, ObjectFormat, ObjectReading } from "./object-reading.ts";
 
@@ -15,8 +16,6 @@ const uidName: Uint8Array = bytesOf('uid"');
 const versionName: Uint8Array = bytesOf('resourceVersion"');
 
 const nothing: Buffer = Buffer.alloc(0);
-/** Size of the reusable key buffer, ample for `namespace/name`. Longer keys allocate. */
-const keyBytesMax = 512;
 
 /**
  * Extracts the name, namespace, UID and resource version from an object's JSON without parsing the rest.
@@ -36,16 +35,11 @@ export class ObjectReader implements ObjectReading {
   version: CompactVersion = "";
   uidStart = 0;
   uidEnd = 0;
-  #nameStart = 0;
-  #nameEnd = 0;
-  #namespaceStart = 0;
-  #namespaceEnd = 0;
+  readonly #key = { nameStart: 0, nameEnd: 0, namespaceStart: 0, namespaceEnd: 0 };
   readonly #namespaced: boolean;
   readonly #kind: string | undefined;
   /** Includes the closing quote. */
   readonly #kindBytes: Uint8Array;
-  /** Scratch buffer, so that the key is one flat string and not a concatenation. */
-  readonly #keyBuffer: Buffer = Buffer.allocUnsafe(keyBytesMax);
 
   /** Objects of another `kind` are skipped. Omit it for lists, whose items need not have a kind. */
   constructor(options: { readonly namespaced: boolean; readonly kind?: string }) {
@@ -67,11 +61,11 @@ export class ObjectReader implements ObjectReading {
     this.format = jsonFormat(span.ascii);
     this.version = "";
     this.uidStart = this.uidEnd = 0;
-    this.#nameStart = this.#nameEnd = this.#namespaceStart = this.#namespaceEnd = 0;
+    this.#key.nameStart = this.#key.nameEnd = this.#key.namespaceStart = this.#key.namespaceEnd = 0;
     const found = this.#readMembers();
     if (found === "other kind") return undefined;
-    if (found === "metadata" && this.#nameEnd > this.#nameStart) {
-      this.key = this.#readKey();
+    if (found === "metadata" && this.#key.nameEnd > this.#key.nameStart) {
+      this.key = keyAt(bytes, this.#key);
       return this;
     }
     const value = parseDocument(bytes.subarray(start, end));
@@ -136,12 +130,12 @@ export class ObjectReader implements ObjectReading {
   #keep(field: MetadataField, start: number, end: number): void {
     switch (field) {
       case "name":
-        this.#nameStart = start;
-        this.#nameEnd = end;
+        this.#key.nameStart = start;
+        this.#key.nameEnd = end;
         break;
       case "namespace":
-        this.#namespaceStart = start;
-        this.#namespaceEnd = end;
+        this.#key.namespaceStart = start;
+        this.#key.namespaceEnd = end;
         break;
       case "uid":
         this.uidStart = start;
@@ -150,19 +144,6 @@ export class ObjectReader implements ObjectReading {
       case "version":
         this.version = versionAt(this.octets, start, end);
     }
-  }
-
-  #readKey(): string {
-    const bytes = this.octets;
-    const namespace = this.#namespaceEnd - this.#namespaceStart;
-    if (namespace === 0) return bytes.toString("latin1", this.#nameStart, this.#nameEnd);
-    const length = namespace + 1 + this.#nameEnd - this.#nameStart;
-    const key = length <= keyBytesMax ? this.#keyBuffer : Buffer.allocUnsafe(length);
-    let to = 0;
-    for (let at = this.#namespaceStart; at < this.#namespaceEnd; at++) key[to++] = bytes[at] as number;
-    key[to++] = 0x2f;
-    for (let at = this.#nameStart; at < this.#nameEnd; at++) key[to++] = bytes[at] as number;
-    return key.toString("latin1", 0, length);
   }
 }
 
@@ -181,16 +162,4 @@ function metadataField(bytes: Uint8Array, from: number, end: number): MetadataFi
     default:
       return undefined;
   }
-}
-
-/** Returns a number if the version is a safe decimal integer, and otherwise the string. */
-function versionAt(bytes: Buffer, start: number, end: number): CompactVersion {
-  let version = 0;
-  for (let at = start; at < end; at++) {
-    const digit = (bytes[at] as number) - 0x30;
-    if (digit < 0 || digit > 9 || (digit === 0 && at === start)) return bytes.toString("latin1", start, end);
-    version = version * 10 + digit;
-  }
-  const exact = end > start && end - start <= 16 && version <= Number.MAX_SAFE_INTEGER;
-  return exact ? version : bytes.toString("latin1", start, end);
 }

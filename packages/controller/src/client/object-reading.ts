@@ -9,6 +9,7 @@ export interface ObjectSpan {
   /** The buffer that holds the bytes. */
   readonly octets: Buffer;
   readonly start: number;
+  /** One past the last byte. */
   readonly end: number;
 }
 

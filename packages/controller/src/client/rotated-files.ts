@@ -1,3 +1,4 @@
+import { deepEqual } from "@meridian/kube";
 import { decodeText, type Clock, type LocalSystem } from "@meridian/runtime";
 
 export interface RotatedFilesOptions {
@@ -79,14 +80,14 @@ export class RotatedFiles {
     let texts = await this.#read();
     // Accept the first read at once: there is no fallback, and newly created files are not being rotated.
     if (this.#texts === undefined && this.#isValid(texts)) return texts;
-    for (let reads = 1; !isSame(texts, this.#texts); reads++) {
+    for (let reads = 1; !deepEqual(texts, this.#texts); reads++) {
       if (reads === readsMax)
         throw new Error(
           `${this.#paths.join(", ")}: files are empty, partially written, mismatched or still changing`,
         );
       await this.#clock.sleep(settleMs);
       const again = await this.#read();
-      if (isSame(texts, again) && this.#isValid(again)) return again;
+      if (deepEqual(texts, again) && this.#isValid(again)) return again;
       texts = again;
     }
     return this.#texts ?? texts;
@@ -96,8 +97,4 @@ export class RotatedFiles {
     const bytes = await Promise.all(this.#paths.map((path) => this.#system.readFile(path)));
     return bytes.map((content) => decodeText(content, { lossy: true }));
   }
-}
-
-function isSame(one: readonly string[], other: readonly string[] | undefined): boolean {
-  return other !== undefined && one.every((text, index) => text === other[index]);
 }

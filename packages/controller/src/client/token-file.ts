@@ -1,6 +1,7 @@
+import { deepEqual } from "@meridian/kube";
 import type { Clock, LocalSystem } from "@meridian/runtime";
 import { ControllerError } from "../controller-error.ts";
-import { sameCredential, type Credential, type CredentialSource } from "./credential.ts";
+import type { Credential, CredentialSource } from "./credential.ts";
 import { RotatedFiles } from "./rotated-files.ts";
 
 /** A bearer token in a file that is rotated, such as a projected service account token. */
@@ -22,8 +23,8 @@ export class TokenFile implements CredentialSource {
   }
 
   async renew(refused: Credential): Promise<boolean> {
-    if (!sameCredential(await this.current(), refused)) return true;
-    return !sameCredential(await this.#credential(this.#files.reload()), refused);
+    if (!deepEqual(await this.current(), refused)) return true;
+    return !deepEqual(await this.#credential(this.#files.reload()), refused);
   }
 
   async #credential(reading: Promise<readonly string[]>): Promise<Credential> {

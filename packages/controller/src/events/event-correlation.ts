@@ -238,14 +238,9 @@ export function referenceTo(object: KubeObject): ObjectReference {
 function cut(text: string): string {
   if (utf8Length(text) <= messageBytesMax) return text;
   const ellipsis = "…";
-  let bytes = utf8Length(ellipsis);
-  let kept = "";
-  for (const character of text) {
-    bytes += utf8Length(character);
-    if (bytes > messageBytesMax) break;
-    kept += character;
-  }
-  return kept + ellipsis;
+  // `encodeInto` writes only whole characters.
+  const { read } = new TextEncoder().encodeInto(text, new Uint8Array(messageBytesMax - utf8Length(ellipsis)));
+  return text.slice(0, read) + ellipsis;
 }
 
 /** Inserts an entry into an LRU map, and evicts the oldest one if the map is full. */

@@ -1,6 +1,7 @@
 import { isAlreadyExists, isConflict, isNotFound, leaseType, type Lease } from "@meridian/kube";
 import type { Clock, Logger, Random } from "@meridian/runtime";
 import { absentIfNotFound } from "../client/absent-if-not-found.ts";
+import type { RequestOptions } from "../client/requests.ts";
 import { ControllerError } from "../controller-error.ts";
 import { electionTimes, retryJitter } from "./election-options.ts";
 import type { ElectionTimes, LeaderElectionOptions } from "./election-options.ts";
@@ -169,7 +170,8 @@ export class LeaderElector {
     this.#recordEvent("became leader");
     const workEnded = new AbortController();
     const renewing = this.#renewWhileLeading(term, workEnded.signal);
-    const work = await settled(async () => (term.signal.aborted ? undefined : lead(term)));
+    const work = async (): Promise<void> => (term.signal.aborted ? undefined : lead(term));
+    const [outcome] = await Promise.allSettled([work()]);
     workEnded.abort();
     await renewing;
     term.close();
@@ -179,7 +181,8 @@ export class LeaderElector {
     this.#recordEvent("stopped leading");
     if (lost !== undefined) throw lost;
     // Rejecting with the abort reason is a normal shutdown.
-    if (work.failed && !(signal.aborted && work.error === signal.reason)) throw work.error;
+    if (outcome.status === "rejected" && !(signal.aborted && outcome.reason === signal.reason))
+      throw outcome.reason;
   }
 
   /** Renews the Lease until the work ends or the term is lost. */
@@ -204,16 +207,13 @@ export class LeaderElector {
   }
 
   /** Acquires or renews the Lease if possible. Otherwise only observes its holder. */
-  async #tryAcquireOrRenew(request: {
-    readonly signal: AbortSignal;
-    readonly deadlineMs: number;
-  }): Promise<void> {
+  async #tryAcquireOrRenew(request: RequestOptions): Promise<void> {
     // Fast path: the holder already has the latest version and can skip the read.
     if (this.#view.lease !== undefined && this.#view.record?.holderIdentity === this.identity) {
       try {
         return await this.#write(request);
       } catch (error) {
-        if (request.signal.aborted) throw error;
+        if (request.signal?.aborted === true) throw error;
         this.#slowPaths++;
         // A read would fail in the same way, so leave it to the next attempt.
         if (!isConflict(error) && !isNotFound(error)) throw error;
@@ -223,12 +223,12 @@ export class LeaderElector {
     await this.#write(request);
   }
 
-  async #read(request: { readonly signal: AbortSignal; readonly deadlineMs: number }): Promise<void> {
+  async #read(request: RequestOptions): Promise<void> {
     const { client, namespace, name } = this.#options;
     this.#observe(await absentIfNotFound(client.get<Lease>(leaseType, { namespace, name }, request)));
   }
 
-  async #write(request: { readonly signal: AbortSignal; readonly deadlineMs: number }): Promise<void> {
+  async #write(request: RequestOptions): Promise<void> {
     // Take the time before sending: other candidates may observe the write at any point after that.
     const sent = this.#moment();
     const step = nextStep(this.#view, this.#candidate, sent);
@@ -294,13 +294,4 @@ export class LeaderElector {
   async #sleep(ms: number, signal: AbortSignal): Promise<void> {
     await this.#clock.sleep(ms, signal).catch(() => {});
   }
-}
-
-type Settled = { readonly failed: false } | { readonly failed: true; readonly error: unknown };
-
-function settled(work: () => Promise<void>): Promise<Settled> {
-  return work().then(
-    () => ({ failed: false }),
-    (error: unknown) => ({ failed: true, error }),
-  );
 }

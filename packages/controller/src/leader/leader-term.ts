@@ -21,33 +21,28 @@ export interface LeaderTerm {
 /** Interval between expiry checks while leading. */
 const checkMs = 1_000;
 
+interface TermOptions {
+  readonly lease: string;
+  readonly renewDeadlineMs: number;
+  readonly renewed: Moment;
+  /** Called at most once, even if the term was already stopped and its work is still shutting down. */
+  readonly onLost: (lost: ControllerError) => void;
+}
+
 /** The elector's side of a term, which expires `renewDeadlineMs` after the last renewal. */
 export class RenewableTerm implements LeaderTerm {
   readonly #clock: Pick<Clock, "monotonicMs" | "now" | "after">;
-  readonly #renewDeadlineMs: number;
-  readonly #lease: string;
+  readonly #options: TermOptions;
   readonly #ending = new AbortController();
-  readonly #onLost: (lost: ControllerError) => void;
   #renewed: Moment;
   #lost: ControllerError | undefined;
   #cancelCheck: () => void = () => {};
 
   /** `renewed` is when the request that acquired the Lease was sent. */
-  constructor(
-    clock: Pick<Clock, "monotonicMs" | "now" | "after">,
-    options: {
-      readonly lease: string;
-      readonly renewDeadlineMs: number;
-      readonly renewed: Moment;
-      /** Called at most once, even if the term was already stopped and its work is still shutting down. */
-      readonly onLost: (lost: ControllerError) => void;
-    },
-  ) {
+  constructor(clock: Pick<Clock, "monotonicMs" | "now" | "after">, options: TermOptions) {
     this.#clock = clock;
-    this.#lease = options.lease;
-    this.#renewDeadlineMs = options.renewDeadlineMs;
+    this.#options = options;
     this.#renewed = options.renewed;
-    this.#onLost = options.onLost;
     this.#check();
   }
 
@@ -72,7 +67,7 @@ export class RenewableTerm implements LeaderTerm {
 
   /** Time until the renew deadline. */
   get remainingMs(): number {
-    return this.#renewDeadlineMs - sinceMs(this.#clock, this.#renewed);
+    return this.#options.renewDeadlineMs - sinceMs(this.#clock, this.#renewed);
   }
 
   renew(renewed: Moment): void {
@@ -82,10 +77,10 @@ export class RenewableTerm implements LeaderTerm {
   /** Ends the term because the Lease was lost. */
   lose(why: string): void {
     if (this.#lost !== undefined) return;
-    this.#lost = new ControllerError("LeadershipLost", `lost leader lease ${this.#lease}: ${why}`);
+    this.#lost = new ControllerError("LeadershipLost", `lost leader lease ${this.#options.lease}: ${why}`);
     this.#ending.abort(this.#lost);
     this.close();
-    this.#onLost(this.#lost);
+    this.#options.onLost(this.#lost);
   }
 
   /** Ends the term while the Lease is still held, so that the work can finish before another leader starts. */
@@ -101,7 +96,7 @@ export class RenewableTerm implements LeaderTerm {
   #isHeld(): boolean {
     if (this.#lost !== undefined) return false;
     if (this.remainingMs > 0) return true;
-    this.lose(`not renewed within ${this.#renewDeadlineMs} ms`);
+    this.lose(`not renewed within ${this.#options.renewDeadlineMs} ms`);
     return false;
   }
 

@@ -104,14 +104,10 @@ async function listen(
   });
 }
 
-interface Running {
-  stop(): Promise<void>;
-}
-
 function start(
   parts: readonly ((signal: AbortSignal) => Promise<void>)[],
   fail: (error: unknown) => void,
-): Running {
+): { stop(): Promise<void> } {
   const ending = new AbortController();
   setMaxListeners(0, ending.signal);
   const ended = allEnded(

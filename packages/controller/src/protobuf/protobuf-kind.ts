@@ -1,6 +1,6 @@
 import { apiVersionOf, type KubeObject, type ListMeta, type ResourceType, type Status } from "@meridian/kube";
 import { builtInKinds, MessageDecoder, type MessageDescription } from "@meridian/kube/built-in";
-import type { ObjectFormat, ObjectReading } from "../client/object-reading.ts";
+import type { ObjectFormat, ObjectReading, ObjectSpan } from "../client/object-reading.ts";
 import { unknownFields } from "../client/unknown-fields.ts";
 import type { RawWatchEvent, WireFormatOfKind, WireReader } from "../client/wire-format.ts";
 import { ControllerError } from "../controller-error.ts";
@@ -38,7 +38,8 @@ export class ProtobufKind implements WireFormatOfKind {
       kind: `${this.#type.kind}List`,
       reading: this.#reading(),
       onItem,
-      readListMeta: (bytes, start, end) => this.#read("meta/v1.ListMeta", { bytes, start, end }) as ListMeta,
+      readListMeta: (bytes, start, end) =>
+        this.#read("meta/v1.ListMeta", { octets: bytes, start, end }) as ListMeta,
     });
   }
 
@@ -49,7 +50,7 @@ export class ProtobufKind implements WireFormatOfKind {
       reading: this.#reading(),
       onEvent,
       readObject: (bytes, start, end) => this.#object(bytes, start, end),
-      readStatus: (bytes, start, end) => this.#status({ bytes, start, end }),
+      readStatus: (bytes, start, end) => this.#status({ octets: bytes, start, end }),
     });
   }
 
@@ -61,7 +62,7 @@ export class ProtobufKind implements WireFormatOfKind {
     envelope.open(cursor);
     if (!envelope.isOfKind) throw new ControllerError("MalformedResponse", "the response is not a Status");
     const { start, end } = envelope;
-    return this.#status({ bytes, start, end });
+    return this.#status({ octets: bytes, start, end });
   }
 
   #reading(): ProtobufReading {
@@ -77,14 +78,11 @@ export class ProtobufKind implements WireFormatOfKind {
     return decoded.value as unknown as KubeObject;
   }
 
-  #status(place: { readonly bytes: Buffer; readonly start: number; readonly end: number }): Status {
-    return { kind: "Status", apiVersion: "v1", ...(this.#read("meta/v1.Status", place) as object) } as Status;
+  #status(span: ObjectSpan): Status {
+    return { kind: "Status", apiVersion: "v1", ...(this.#read("meta/v1.Status", span) as object) } as Status;
   }
 
-  #read(
-    message: string,
-    { bytes, start, end }: { readonly bytes: Buffer; readonly start: number; readonly end: number },
-  ): unknown {
+  #read(message: string, { octets: bytes, start, end }: ObjectSpan): unknown {
     this.#cursor.reset(bytes, start, end);
     return this.#decoder.decode(builtInKinds.message(message), this.#cursor).value;
   }

@@ -1,5 +1,5 @@
+import { keyAt, versionAt } from "../client/metadata-bytes.ts";
 import { ControllerError } from "../controller-error.ts";
-import { compactVersion } from "../client/object-reading.ts";
 import type { CompactVersion, ObjectFormat, ObjectReading } from "../client/object-reading.ts";
 import { ResponseCursor } from "./response-cursor.ts";
 
@@ -9,12 +9,6 @@ const nameTag = 0x0a;
 const namespaceTag = 0x1a;
 const uidTag = 0x2a;
 const versionTag = 0x32;
-
-const slash = 0x2f;
-/** Size of the reusable key buffer, ample for `namespace/name`. Longer keys allocate. */
-const keyBytesMax = 512;
-/** Any integer with this many digits is a safe integer. */
-const versionDigitsMax = 15;
 
 /**
  * Extracts the name, namespace, UID and resource version from a protobuf object without decoding the rest. It stops
@@ -33,7 +27,6 @@ export class ProtobufReading implements ObjectReading {
   uidEnd = 0;
   readonly #namespaced: boolean;
   readonly #cursor = new ResponseCursor();
-  readonly #keyBuffer: Buffer = Buffer.allocUnsafe(keyBytesMax);
 
   constructor(format: ObjectFormat, options: { readonly namespaced: boolean }) {
     this.format = format;
@@ -82,7 +75,7 @@ export class ProtobufReading implements ObjectReading {
       } else if (tag === uidTag) {
         this.uidStart = start;
         this.uidEnd = end;
-      } else if (tag === versionTag) this.version = versionOf(cursor.bytes, start, end);
+      } else if (tag === versionTag) this.version = versionAt(cursor.bytes, start, end);
       else if (this.#namespaced) {
         namespaceStart = start;
         namespaceEnd = end;
@@ -90,41 +83,8 @@ export class ProtobufReading implements ObjectReading {
       missing--;
     }
     if (nameEnd === nameStart) throw noName();
-    this.key = this.#keyOf({ nameStart, nameEnd, namespaceStart, namespaceEnd });
+    this.key = keyAt(this.octets, { nameStart, nameEnd, namespaceStart, namespaceEnd });
   }
-
-  /** Builds the key as one flat string, not a concatenation. */
-  #keyOf(at: {
-    readonly nameStart: number;
-    readonly nameEnd: number;
-    readonly namespaceStart: number;
-    readonly namespaceEnd: number;
-  }): string {
-    const { octets: bytes } = this;
-    const namespaceLength = at.namespaceEnd - at.namespaceStart;
-    if (namespaceLength === 0) return bytes.toString("utf8", at.nameStart, at.nameEnd);
-    const length = namespaceLength + 1 + at.nameEnd - at.nameStart;
-    const key = length <= keyBytesMax ? this.#keyBuffer : Buffer.allocUnsafe(length);
-    let filled = 0;
-    let seen = 0;
-    for (let from = at.namespaceStart; from < at.namespaceEnd; from++)
-      seen |= key[filled++] = bytes[from] as number;
-    key[filled++] = slash;
-    for (let from = at.nameStart; from < at.nameEnd; from++) seen |= key[filled++] = bytes[from] as number;
-    return key.toString(seen < 0x80 ? "latin1" : "utf8", 0, length);
-  }
-}
-
-/** Parses a resource version, usually without allocating a string. */
-function versionOf(bytes: Buffer, start: number, end: number): CompactVersion {
-  let value = 0;
-  let at = start;
-  for (; at < end && at - start < versionDigitsMax; at++) {
-    const digit = (bytes[at] as number) - 0x30;
-    if (digit < 0 || digit > 9 || (digit === 0 && at === start)) break;
-    value = value * 10 + digit;
-  }
-  return at === end && value > 0 ? value : compactVersion(bytes.toString("utf8", start, end));
 }
 
 const noName = (): ControllerError =>

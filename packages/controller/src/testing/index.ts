@@ -26,20 +26,7 @@ export type {
   /** @deprecated Use `RecordedWrite`. */
   RecordedWrite as TruthChange,
 } from "./fake-api/fake-history.ts";
-export { FaultyHttp } from "./faults/faulty-http.ts";
-export type {
-  FaultTarget,
-  /** @deprecated Use `FaultTarget`. */
-  FaultTarget as FaultAim,
-} from "./faults/faulty-http.ts";
-export type {
-  FaultedEvent,
-  /** @deprecated Use `FaultedEvent`. */
-  FaultedEvent as BefallenEvent,
-  FaultObserver,
-} from "./faults/fault-observer.ts";
-export { refusals } from "./faults/fault.ts";
-export type { CutKind, EventFault, Refusal, RequestFault } from "./faults/fault.ts";
+export * from "./faults/index.ts";
 export { httpTo } from "./faults/http-to.ts";
 export {
   checkInformers,

@@ -6,6 +6,7 @@ import {
   type ObjectMeta,
   type ResourceType,
 } from "@meridian/kube";
+import { getOrInsert } from "@meridian/runtime/internal";
 
 /** The desired and the stored state of an object after a write. */
 interface CachedWrite {
@@ -26,11 +27,7 @@ export class WriteCache {
 
   /** Returns the client's cache, which lives as long as the client. */
   static of(client: object): WriteCache {
-    const known = byClient.get(client);
-    if (known !== undefined) return known;
-    const writes = new WriteCache();
-    byClient.set(client, writes);
-    return writes;
+    return getOrInsert(byClient, client, () => new WriteCache());
   }
 
   /** Whether writing `wanted` over `current` would change nothing. */

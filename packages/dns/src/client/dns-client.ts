@@ -5,7 +5,7 @@ import { foldNameText, nameFromText } from "../name/name.ts";
 import type { TsigKey } from "../tsig/tsig-key.ts";
 import type { ZoneSoa } from "../zone/zone-apex.ts";
 import type { ClientParts } from "./client-parts.ts";
-import { exchange } from "./exchange.ts";
+import { Exchange } from "./exchange.ts";
 import { probe, type DnsProbe } from "./probe.ts";
 import { Query, type DnsQueryOptions } from "./query.ts";
 import { ServerCache } from "./server-cache.ts";
@@ -129,14 +129,14 @@ export class DnsClient implements AsyncDisposable {
 
   async #notifyOne(server: Endpoint, { zone, soa, key, signal }: NotifyOptions): Promise<NotifyResult> {
     const { message, questionLength } = composeNotify(zone, soa);
-    const result = await exchange(this.parts, message, {
+    const result = await new Exchange(this.parts, message, {
       server,
       key,
       questionLength,
       waitsMs: notifyWaitsMs,
       streamMs: 0,
       signal,
-    });
+    }).run();
     if (result.kind !== "replied") return { server, acknowledged: false };
     return { server, acknowledged: true, rcode: rcodeToText(result.message[3]! & 15) };
   }

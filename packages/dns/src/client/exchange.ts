@@ -30,15 +30,7 @@ export type ExchangeResult =
   | { readonly kind: "timeout" };
 
 /** Sends a request, retrying until it gets a response or runs out of attempts. Rejects only with `signal.reason`. */
-export async function exchange(
-  parts: ClientParts,
-  message: Uint8Array,
-  options: ExchangeOptions,
-): Promise<ExchangeResult> {
-  return new Exchange(parts, message, options).run();
-}
-
-class Exchange {
+export class Exchange {
   readonly #parts: ClientParts;
   readonly #message: Uint8Array;
   readonly #options: ExchangeOptions;

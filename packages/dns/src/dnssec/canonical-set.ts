@@ -1,3 +1,4 @@
+import { readUint16, writeUint16 } from "../message/octets.ts";
 import { nameOctetsMax, type Name } from "../name/name.ts";
 import { nameLayoutOf, writeCanonicalRdata, type NameLayout } from "./canonical-rdata.ts";
 
@@ -128,13 +129,4 @@ function grown(octets: Uint8Array, needed: number, kept = 0): Uint8Array {
   const larger = new Uint8Array(Math.max(needed, 2 * octets.length));
   larger.set(octets.subarray(0, kept));
   return larger;
-}
-
-function readUint16(octets: Uint8Array, at: number): number {
-  return (octets[at]! << 8) | octets[at + 1]!;
-}
-
-function writeUint16(octets: Uint8Array, at: number, value: number): void {
-  octets[at] = value >>> 8;
-  octets[at + 1] = value;
 }

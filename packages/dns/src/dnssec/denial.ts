@@ -1,3 +1,4 @@
+import { composeTypeBitmap } from "../message/rdata-field.ts";
 import { nameOctetsMax, type Name } from "../name/name.ts";
 
 const labelOctetsMax = 63;
@@ -37,21 +38,4 @@ function incrementLabel(name: Name): Name {
 /** Builds NSEC RDATA (RFC 4034 §4.1) that lists the types at `owner` and covers no other name. */
 export function composeNsec(owner: Name, types: Iterable<number>): Uint8Array {
   return Uint8Array.of(...successorName(owner), ...composeTypeBitmap(types));
-}
-
-/** Encodes the Type Bit Maps field (RFC 4034 §4.1.2). */
-function composeTypeBitmap(types: Iterable<number>): number[] {
-  const sorted = [...new Set(types)].sort((left, right) => left - right);
-  const octets: number[] = [];
-  for (let at = 0; at < sorted.length;) {
-    const window = sorted[at]! >>> 8;
-    const bits: number[] = [];
-    for (; at < sorted.length && sorted[at]! >>> 8 === window; at++) {
-      const low = sorted[at]! & 0xff;
-      while (bits.length <= low >>> 3) bits.push(0);
-      bits[low >>> 3]! |= 0x80 >>> (low & 7);
-    }
-    octets.push(window, bits.length, ...bits);
-  }
-  return octets;
 }

@@ -1,5 +1,6 @@
 import { hash } from "node:crypto";
 import { octetsToBase32Hex } from "../message/nsec3-fields.ts";
+import { equalOctets } from "../message/octets.ts";
 import type { Name } from "../name/name.ts";
 
 export interface Nsec3Parameters {
@@ -18,11 +19,7 @@ export function readNsec3Parameters(rdata: Uint8Array): Nsec3Parameters | undefi
 
 export function isOfChain(rdata: Uint8Array, { iterations, salt }: Nsec3Parameters): boolean {
   const found = readNsec3Parameters(rdata);
-  return (
-    found?.iterations === iterations &&
-    found.salt.length === salt.length &&
-    found.salt.every((octet, index) => octet === salt[index])
-  );
+  return found?.iterations === iterations && equalOctets(found.salt, salt);
 }
 
 /** Returns the hashed owner name for `name`, which must be in lower case (RFC 5155 §5). */

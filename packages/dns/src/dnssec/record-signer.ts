@@ -1,4 +1,5 @@
 import { createPrivateKey, sign, type KeyObject } from "node:crypto";
+import { getOrInsert } from "@meridian/runtime/internal";
 import { typeCdnskey, typeCds, typeDnskey } from "../message/type-numbers.ts";
 import { foldName, type Name } from "../name/name.ts";
 import type { CanonicalSet } from "./canonical-set.ts";
@@ -117,14 +118,9 @@ export class RecordSigner {
   }
 
   #load(keys: readonly SigningKey[]): LoadedKey[] {
-    return keys.map((key) => {
-      let loaded = this.#loaded.get(key);
-      if (loaded === undefined) {
-        loaded = { tag: keyTagOf(dnskeyOf(key)), key: privateKeyOf(key) };
-        this.#loaded.set(key, loaded);
-      }
-      return loaded;
-    });
+    return keys.map((key) =>
+      getOrInsert(this.#loaded, key, () => ({ tag: keyTagOf(dnskeyOf(key)), key: privateKeyOf(key) })),
+    );
   }
 }
 

@@ -1,3 +1,4 @@
+import type { WireRecord } from "../zone/wire-record.ts";
 import type { RecordInMessage, SetInMessage } from "./answer-records.ts";
 import { headerOctets } from "../message/header.ts";
 import { equalNames, isAtOrBelow, type Name } from "../name/name.ts";
@@ -92,19 +93,13 @@ export class SignedMessage {
   }
 
   /** Writes a record whose owner is the name at `ownerAt` in the source. */
-  writeRecord(
-    ownerAt: number,
-    { type, ttl, rdata }: { readonly type: number; readonly ttl: number; readonly rdata: Uint8Array },
-  ): void {
+  writeRecord(ownerAt: number, { type, ttl, rdata }: Omit<WireRecord, "owner">): void {
     this.#writeOwner(ownerAt);
     this.#writeFields({ type, ttl, rdata });
   }
 
   /** Writes a record whose owner may not occur in the source. Retains `owner` until the next `begin`. */
-  writeOwned(
-    owner: Name,
-    record: { readonly type: number; readonly ttl: number; readonly rdata: Uint8Array },
-  ): void {
+  writeOwned(owner: Name, record: Omit<WireRecord, "owner">): void {
     const known = this.#owners.find(({ name }) => equalNames(name, owner));
     if (known === undefined) {
       if (this.at < 0x4000) this.#owners.push({ name: owner, at: this.at });
@@ -136,15 +131,7 @@ export class SignedMessage {
     }
   }
 
-  #writeFields({
-    type,
-    ttl,
-    rdata,
-  }: {
-    readonly type: number;
-    readonly ttl: number;
-    readonly rdata: Uint8Array;
-  }): void {
+  #writeFields({ type, ttl, rdata }: Omit<WireRecord, "owner">): void {
     const octets = this.#octets;
     const octetsAt = this.at;
     octets[octetsAt] = type >>> 8;

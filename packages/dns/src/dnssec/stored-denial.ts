@@ -49,8 +49,7 @@ export class StoredDenial {
     }
     if (enclosure === undefined) return [];
     return this.#owners(
-      this.#matching(enclosure.encloser, chain),
-      this.#hashCovering(enclosure.closer, chain),
+      ...this.#closestEncloserProof(enclosure, chain),
       this.#matching(wildcardOf(enclosure), chain),
     );
   }
@@ -66,8 +65,7 @@ export class StoredDenial {
     const enclosure = this.#provable(name, chain);
     if (enclosure === undefined) return [];
     return this.#owners(
-      this.#matching(enclosure.encloser, chain),
-      this.#hashCovering(enclosure.closer, chain),
+      ...this.#closestEncloserProof(enclosure, chain),
       this.#hashCovering(wildcardOf(enclosure), chain),
     );
   }
@@ -95,10 +93,12 @@ export class StoredDenial {
   #optedOut(name: Name, chain: Nsec3Parameters): readonly number[] {
     const enclosure = this.#provable(name, chain);
     if (enclosure === undefined) return [];
-    return this.#owners(
-      this.#matching(enclosure.encloser, chain),
-      this.#hashCovering(enclosure.closer, chain),
-    );
+    return this.#owners(...this.#closestEncloserProof(enclosure, chain));
+  }
+
+  /** The NSEC3 records that match the closest encloser and cover the next closer name (RFC 5155 §7.2.1). */
+  #closestEncloserProof({ encloser, closer }: Enclosure, chain: Nsec3Parameters): readonly number[] {
+    return [this.#matching(encloser, chain), this.#hashCovering(closer, chain)];
   }
 
   /** Like `enclosureOf`, but for the closest provable encloser, which has an NSEC3 record (RFC 5155 §1.3). */

@@ -1,3 +1,4 @@
+import { getOrInsert } from "@meridian/runtime/internal";
 import type { GeoMap } from "./geo-map.ts";
 import type { GeoNetwork } from "./geo-network.ts";
 import type { GeoState } from "./geo-state.ts";
@@ -167,13 +168,11 @@ class PlaceTable {
   /** Merges two places. `upper` wins, and `lower` fills in its missing values. */
   readonly join = (lower: number, upper: number): number => {
     const key = `${lower} ${upper}`;
-    const known = this.#joined.get(key);
-    if (known !== undefined) return known;
-    const below = this.at(lower);
-    const { values, tags } = this.at(upper);
-    const joined = this.add({ values: values.map((value, index) => value ?? below.values[index]), tags });
-    this.#joined.set(key, joined);
-    return joined;
+    return getOrInsert(this.#joined, key, () => {
+      const below = this.at(lower);
+      const { values, tags } = this.at(upper);
+      return this.add({ values: values.map((value, index) => value ?? below.values[index]), tags });
+    });
   };
 }
 

@@ -131,3 +131,14 @@ export function equalOctets(left: Uint8Array, right: Uint8Array): boolean {
   for (let index = 0; index < left.length; index++) if (left[index] !== right[index]) return false;
   return true;
 }
+
+export function readUint16(octets: Uint8Array, at: number): number {
+  return (octets[at]! << 8) | octets[at + 1]!;
+}
+
+/** Returns the offset after the value. */
+export function writeUint16(octets: Uint8Array, at: number, value: number): number {
+  octets[at] = value >>> 8;
+  octets[at + 1] = value;
+  return at + 2;
+}

@@ -144,20 +144,8 @@ export const timestamp: RdataField = {
 /** The type bitmap of NSEC (RFC 4034 §4.1.2). */
 export const typeBitmap: RdataField = {
   fromText(words, writer) {
-    const types = [...new Set(words.rest().map((token) => typeFromText(token.text)))].sort((a, b) => a - b);
-    for (let at = 0; at < types.length;) {
-      const window = types[at]! >>> 8;
-      const bits = new Uint8Array(32);
-      let length = 0;
-      for (; at < types.length && types[at]! >>> 8 === window; at++) {
-        const low = types[at]! & 0xff;
-        bits[low >>> 3]! |= 0x80 >>> (low & 7);
-        length = (low >>> 3) + 1;
-      }
-      writer.uint8(window);
-      writer.uint8(length);
-      writer.octets(bits.subarray(0, length));
-    }
+    const types = words.rest().map((token) => typeFromText(token.text));
+    for (const octet of composeTypeBitmap(types)) writer.uint8(octet);
   },
   toText(reader) {
     const types: string[] = [];
@@ -253,4 +241,21 @@ export function badField(text: string, problem: string): DnsError {
     "BadRecord",
     `${JSON.stringify(text.length > 80 ? `${text.slice(0, 80)}...` : text)} ${problem}`,
   );
+}
+
+/** Encodes the Type Bit Maps field (RFC 4034 §4.1.2). */
+export function composeTypeBitmap(types: Iterable<number>): number[] {
+  const sorted = [...new Set(types)].sort((left, right) => left - right);
+  const octets: number[] = [];
+  for (let at = 0; at < sorted.length;) {
+    const window = sorted[at]! >>> 8;
+    const bits: number[] = [];
+    for (; at < sorted.length && sorted[at]! >>> 8 === window; at++) {
+      const low = sorted[at]! & 0xff;
+      while (bits.length <= low >>> 3) bits.push(0);
+      bits[low >>> 3]! |= 0x80 >>> (low & 7);
+    }
+    octets.push(window, bits.length, ...bits);
+  }
+  return octets;
 }

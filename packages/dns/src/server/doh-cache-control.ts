@@ -1,4 +1,5 @@
 import { headerOctets, rcode } from "../message/header.ts";
+import { readUint16 } from "../message/octets.ts";
 import { typeOpt, typeSoa } from "../message/type-numbers.ts";
 import { skipName } from "../message/wire-name.ts";
 
@@ -9,10 +10,10 @@ import { skipName } from "../message/wire-name.ts";
 export function cacheControlOf(message: Uint8Array): string {
   const code = message[3]! & 15;
   if (code !== rcode.noError && code !== rcode.nxDomain) return "no-store";
-  const answers = readCount(message, 6);
-  const authority = readCount(message, 8);
+  const answers = readUint16(message, 6);
+  const authority = readUint16(message, 8);
   let at = headerOctets;
-  for (let index = readCount(message, 4); index > 0; index--) at = skipName(message, at) + 4;
+  for (let index = readUint16(message, 4); index > 0; index--) at = skipName(message, at) + 4;
   let least = Infinity;
   for (let index = 0; index < answers + authority; index++) {
     at = skipName(message, at);
@@ -20,17 +21,13 @@ export function cacheControlOf(message: Uint8Array): string {
     const type = (message[at]! << 8) | message[at + 1]!;
     const counts = index < answers ? type !== typeOpt : answers === 0 && type === typeSoa;
     if (counts) least = Math.min(least, readTtl(message, at + 4));
-    at += 10 + readCount(message, at + 8);
+    at += 10 + readUint16(message, at + 8);
   }
   return least === Infinity ? "no-store" : `max-age=${least}`;
 }
 
-function readCount(message: Uint8Array, at: number): number {
-  return (message[at]! << 8) | message[at + 1]!;
-}
-
 /** A TTL with its sign bit set is 0 (RFC 2181 §8). */
 function readTtl(message: Uint8Array, at: number): number {
-  const ttl = (readCount(message, at) * 0x10000 + readCount(message, at + 2)) >>> 0;
+  const ttl = (readUint16(message, at) * 0x10000 + readUint16(message, at + 2)) >>> 0;
   return ttl > 0x7fffffff ? 0 : ttl;
 }

@@ -43,8 +43,11 @@ interface Counted<Outcome extends string> {
 export interface ThreadCounters {
   readonly received: number;
   readonly answered: number;
+  /** Responses that the kernel did not accept. */
   readonly unsendable: number;
+  /** Messages handed to the main thread. */
   readonly deferred: number;
+  /** Messages dropped because the main thread's queue was full. */
   readonly deferredLost: number;
 }
 
@@ -278,35 +281,32 @@ class ScrapedMetrics {
   }
 
   counter(name: string, help: string, values: Values): void {
-    const counter = new Counter({
-      name,
-      help,
-      labelNames: labelsOf(values),
-      registers: [this.#registry],
-      collect: () => {
-        // A prom-client counter can only be incremented, so clear the value of the last scrape first.
-        counter.reset();
-        for (const [labels, value] of seriesOf(values)) counter.inc(labels, value);
-      },
-    });
+    this.#register(Counter, { name, help }, values);
   }
 
   gauge(name: string, help: string, values: Values): void {
-    const gauge = new Gauge({
-      name,
-      help,
-      labelNames: labelsOf(values),
+    this.#register(Gauge, { name, help }, values);
+  }
+
+  #register(
+    kind: typeof Counter | typeof Gauge,
+    about: { name: string; help: string },
+    values: Values,
+  ): void {
+    const metric = new kind({
+      ...about,
+      labelNames: typeof values === "function" ? [] : [values.label],
       registers: [this.#registry],
       collect: () => {
-        gauge.reset();
-        for (const [labels, value] of seriesOf(values)) gauge.set(labels, value);
+        // A prom-client counter can only be incremented, so clear the value of the last scrape first.
+        metric.reset();
+        for (const [labels, value] of seriesOf(values)) {
+          if (metric instanceof Counter) metric.inc(labels, value);
+          else metric.set(labels, value);
+        }
       },
     });
   }
-}
-
-function labelsOf(values: Values): string[] {
-  return typeof values === "function" ? [] : [values.label];
 }
 
 function seriesOf(values: Values): (readonly [Record<string, string>, number])[] {

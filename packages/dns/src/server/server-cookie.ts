@@ -1,7 +1,7 @@
 import type { Clock, DatagramClient } from "@meridian/runtime";
 import { wallSeconds } from "../wall-seconds.ts";
 import type { CookieSecrets } from "./cookie-secrets.ts";
-import { SipHash } from "./sip-hash.ts";
+import { readHalf, SipHash } from "./sip-hash.ts";
 
 const clientOctets = 8;
 /** The maximum age and clock skew of a server cookie, and the age at which it is renewed (RFC 9018 §4.3). */
@@ -157,10 +157,6 @@ export class ServerCookie {
 
 function readUint32(octets: Uint8Array, at: number): number {
   return ((octets[at]! << 24) | (octets[at + 1]! << 16) | (octets[at + 2]! << 8) | octets[at + 3]!) >>> 0;
-}
-
-function readHalf(octets: Uint8Array, at: number): number {
-  return octets[at]! | (octets[at + 1]! << 8) | (octets[at + 2]! << 16) | (octets[at + 3]! << 24);
 }
 
 function writeUint32(octets: Uint8Array, at: number, value: number): void {

@@ -93,6 +93,6 @@ function carry(sum: number, part: number): 0 | 1 {
   return sum >>> 0 < part >>> 0 ? 1 : 0;
 }
 
-function readHalf(octets: Uint8Array, at: number): number {
+export function readHalf(octets: Uint8Array, at: number): number {
   return octets[at]! | (octets[at + 1]! << 8) | (octets[at + 2]! << 16) | (octets[at + 3]! << 24);
 }

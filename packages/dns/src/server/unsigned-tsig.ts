@@ -1,4 +1,4 @@
-import { OctetReader } from "../message/octets.ts";
+import { OctetReader, writeUint16 } from "../message/octets.ts";
 import { readName } from "../message/wire-name.ts";
 import type { Query } from "./query.ts";
 import type { Response } from "./response.ts";
@@ -37,10 +37,4 @@ export function writeUnknownKey(query: Query, response: Response): void {
   } catch {
     // A malformed TSIG has no key to name.
   }
-}
-
-function writeUint16(output: Uint8Array, at: number, value: number): number {
-  output[at] = value >>> 8;
-  output[at + 1] = value;
-  return at + 2;
 }

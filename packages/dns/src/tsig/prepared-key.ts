@@ -1,4 +1,5 @@
 import { createSecretKey, type KeyObject } from "node:crypto";
+import { getOrInsert } from "@meridian/runtime/internal";
 import { nameFromText, type Name } from "../name/name.ts";
 import type { TsigKey } from "./tsig-key.ts";
 
@@ -15,14 +16,10 @@ const preparedKeys = new WeakMap<TsigKey, PreparedKey>();
 
 /** Converts a key and caches the result for its lifetime, which halves the time to sign a small message. */
 export function preparedKey(key: TsigKey): PreparedKey {
-  const known = preparedKeys.get(key);
-  if (known !== undefined) return known;
-  const prepared = {
+  return getOrInsert(preparedKeys, key, () => ({
     hash: key.algorithm.slice("hmac-".length),
     secret: createSecretKey(key.secret),
     name: nameFromText(key.name),
     algorithm: nameFromText(key.algorithm),
-  };
-  preparedKeys.set(key, prepared);
-  return prepared;
+  }));
 }

@@ -29,9 +29,7 @@ const macOctetsByAlgorithm: Readonly<Record<TsigAlgorithm, number>> = {
   "hmac-sha384": 48,
   "hmac-sha512": 64,
 };
-const algorithmsByName: ReadonlyMap<string, TsigAlgorithm> = new Map(
-  (Object.keys(macOctetsByAlgorithm) as TsigAlgorithm[]).map((algorithm) => [algorithm, algorithm]),
-);
+const algorithms = Object.keys(macOctetsByAlgorithm) as TsigAlgorithm[];
 /** Shorter secrets can be guessed. */
 const secretOctetsMin = 8;
 
@@ -69,13 +67,13 @@ export function macOctets(algorithm: TsigAlgorithm): number {
 
 function readAlgorithm(text: string, key: string): Pick<TsigKey, "algorithm" | "macOctetsMin"> {
   const [, base = "", bits] = /^(.*?)(?:-(\d+))?\.?$/.exec(text.toLowerCase()) ?? [];
-  const algorithm = algorithmsByName.get(base);
+  const algorithm = algorithms.find((known) => known === base);
   if (algorithm === undefined) {
     // Quote the text only if it looks like an algorithm name. It may be a secret in the wrong field.
     const shown = /^(hmac|gss|md5|sha)[\w.-]{0,24}$/i.test(text) ? `algorithm "${text}"` : "the algorithm";
     throw new DnsError(
       "BadKey",
-      `${shown} of key ${key} is not supported; use one of ${[...algorithmsByName.keys()].join(", ")}`,
+      `${shown} of key ${key} is not supported; use one of ${algorithms.join(", ")}`,
     );
   }
   if (bits === undefined) return { algorithm };

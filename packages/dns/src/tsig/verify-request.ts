@@ -78,10 +78,7 @@ function unsignedFailure(record: TsigRecord, error: "BADKEY" | "BADSIG"): Reques
     key: nameToText(foldName(record.keyName)),
     seal: (answer) =>
       appendTsig(answer, {
-        keyName: record.keyName,
-        algorithm: record.algorithm,
-        timeSigned: record.timeSigned,
-        fudge: record.fudge,
+        ...record,
         mac: noOctets,
         originalId: (answer[0]! << 8) | answer[1]!,
         error: error === "BADKEY" ? tsigError.badKey : tsigError.badSig,

@@ -6,7 +6,7 @@ import type { WorkSlices } from "../zone/work-slices.ts";
 import type { Zone } from "../zone/zone.ts";
 import { encodeEntry, type ChangeEntry, type JournalEntry, type JournalHead } from "./journal-entry.ts";
 import { JournalRecords } from "./journal-record.ts";
-import { replayJournal, type ReplayOptions } from "./journal-replay.ts";
+import { replayJournal, type JournalContent, type ReplayOptions } from "./journal-replay.ts";
 import type { UpdateOutcome } from "./replay-cache.ts";
 import type { ZoneChange } from "./zone-draft.ts";
 
@@ -14,6 +14,12 @@ const compactBytesMin = 1024 * 1024;
 /** Owners per record of a compacted journal. Encoding one record takes about a millisecond. */
 const ownersPerRecord = 100;
 const durable = { durableAppends: true } as const;
+
+interface JournalFile {
+  readonly disk: Disk;
+  readonly path: string;
+  readonly head: JournalHead;
+}
 
 /**
  * An append-only log of a zone's acknowledged updates. The zone file is never modified; the journal is replayed over it
@@ -23,9 +29,7 @@ const durable = { durableAppends: true } as const;
  * compaction writes each owner once.
  */
 export class UpdateJournal implements AsyncDisposable {
-  readonly #disk: Disk;
-  readonly #path: string;
-  readonly #head: JournalHead;
+  readonly #file: JournalFile;
   readonly #touched: Set<string>;
   #log: DiskLog;
   /** Total size of the intact, durable records. */
@@ -34,23 +38,13 @@ export class UpdateJournal implements AsyncDisposable {
   #hasChanges: boolean;
   #broken = false;
 
-  private constructor(options: {
-    readonly disk: Disk;
-    readonly path: string;
-    readonly head: JournalHead;
-    readonly log: DiskLog;
-    readonly octets: number;
-    readonly touched: ReadonlySet<string>;
-    readonly hasChanges: boolean;
-  }) {
-    this.#disk = options.disk;
-    this.#path = options.path;
-    this.#head = options.head;
-    this.#log = options.log;
-    this.#bytes = options.octets;
-    this.#touched = new Set(options.touched);
-    this.#hasChanges = options.hasChanges;
-    this.#compactAt = Math.max(compactBytesMin, 2 * options.octets);
+  private constructor(file: JournalFile, log: DiskLog, replayed: JournalContent) {
+    this.#file = file;
+    this.#log = log;
+    this.#bytes = log.sizeBytes;
+    this.#touched = new Set(replayed.owners);
+    this.#hasChanges = replayed.hasChanges;
+    this.#compactAt = Math.max(compactBytesMin, 2 * log.sizeBytes);
   }
 
   /**
@@ -69,13 +63,8 @@ export class UpdateJournal implements AsyncDisposable {
       origin: zone.origin,
       baseSerial: zone.serial,
     } as const;
-    const {
-      tornOctets,
-      wholeOctets,
-      owners: touched,
-      seen,
-      hasChanges,
-    } = await replayJournal(runtime, reading);
+    const replayed = await replayJournal(runtime, reading);
+    const { tornOctets, wholeOctets, seen, hasChanges } = replayed;
     if (tornOctets > 0) {
       runtime.log.warn("removed an incomplete, unacknowledged record from the end of the update journal", {
         path,
@@ -92,8 +81,7 @@ export class UpdateJournal implements AsyncDisposable {
     }
     const log = await disk.openLog(path, durable);
     if (hasChanges && wholeOctets < log.sizeBytes) await log.truncate(wholeOctets);
-    const journal = new UpdateJournal({ disk, path, head, log, octets: log.sizeBytes, touched, hasChanges });
-    return { journal, seen };
+    return { journal: new UpdateJournal({ disk, path, head }, log, replayed), seen };
   }
 
   /**
@@ -127,7 +115,7 @@ export class UpdateJournal implements AsyncDisposable {
     { slices, seen }: { readonly slices: WorkSlices; readonly seen: Iterable<UpdateOutcome> },
   ): Promise<void> {
     if (this.#bytes < this.#compactAt || this.#broken) return;
-    const records = [encodeEntry(this.#head), encodeEntry({ seen: [...seen] })];
+    const records = [encodeEntry(this.#file.head), encodeEntry({ seen: [...seen] })];
     for (const entry of this.#hasChanges ? compactedEntries(zone, [...this.#touched]) : []) {
       records.push(encodeEntry(entry));
       const pause = slices.pause();
@@ -138,10 +126,10 @@ export class UpdateJournal implements AsyncDisposable {
     // The log is closed, so the next append must reopen it even if the rest fails.
     this.#broken = true;
     try {
-      await this.#disk.replace(this.#path, content);
+      await this.#file.disk.replace(this.#file.path, content);
     } catch (error) {
       // The replacement is atomic, so either the old or the new file is intact.
-      this.#bytes = intactBytesOf((await this.#disk.read(this.#path)) ?? new Uint8Array());
+      this.#bytes = intactBytesOf((await this.#file.disk.read(this.#file.path)) ?? new Uint8Array());
       throw error;
     }
     this.#bytes = content.length;
@@ -168,7 +156,7 @@ export class UpdateJournal implements AsyncDisposable {
   async #repair(): Promise<void> {
     if (!this.#broken) return;
     await this.#log.close().catch(() => {});
-    this.#log = await this.#disk.openLog(this.#path, durable);
+    this.#log = await this.#file.disk.openLog(this.#file.path, durable);
     await this.#log.truncate(this.#bytes);
     this.#broken = false;
   }

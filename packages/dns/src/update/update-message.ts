@@ -5,15 +5,12 @@ import { readRecordFields } from "../message/record-fields.ts";
 import { typeSoa } from "../message/type-numbers.ts";
 import { readName } from "../message/wire-name.ts";
 import type { Name } from "../name/name.ts";
+import type { WireRecord } from "../zone/wire-record.ts";
 
-/** A record in an UPDATE. Its class encodes the operation (RFC 2136 §2.4 and §2.5). */
-export interface UpdateRecord {
-  readonly owner: Name;
-  readonly type: number;
+/** A record in an UPDATE, with the names in `rdata` decompressed. */
+export interface UpdateRecord extends WireRecord {
+  /** Encodes the operation (RFC 2136 §2.4 and §2.5). */
   readonly class: number;
-  readonly ttl: number;
-  /** With names decompressed. */
-  readonly rdata: Uint8Array;
 }
 
 /** The sections of an UPDATE (RFC 2136 §2). */

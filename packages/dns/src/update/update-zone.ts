@@ -1,5 +1,5 @@
 import type { Endpoint } from "@meridian/runtime";
-import { exchange, type ExchangeResult } from "../client/exchange.ts";
+import { Exchange, type ExchangeResult } from "../client/exchange.ts";
 import type { DnsClient } from "../client/dns-client.ts";
 import { rcodeToText } from "../message/codes.ts";
 import { nameFromText } from "../name/name.ts";
@@ -91,14 +91,14 @@ export async function updateZone(client: DnsClient, options: UpdateZoneOptions):
     if (leftMs <= 0) break;
     const waitsMs = octets > datagramOctetsMax ? [] : udpWaitsMs.filter((waitMs) => waitMs < leftMs / 3);
     const spentMs = waitsMs.reduce((sum, waitMs) => sum + waitMs, 0);
-    const result = await exchange(client.parts, message, {
+    const result = await new Exchange(client.parts, message, {
       server,
       key,
       questionLength: nameFromText(zone).length + 4,
       waitsMs,
       streamMs: leftMs - spentMs,
       signal,
-    });
+    }).run();
     verdict = toVerdict(result, server);
     if (verdict.state === "applied" || verdict.state === "unmet") return verdict;
   }

@@ -1,18 +1,12 @@
+import type { ThreadCounters } from "../server/metrics.ts";
+
 /** Shutdown modes of a worker: keep running, exit now, or exit after answering all queued datagrams. */
 export const stopMode = { none: 0, now: 1, drained: 2 } as const;
 
 /** Cumulative datagram counters of worker threads. */
-export interface WorkerCounters {
-  readonly received: number;
-  readonly answered: number;
-  /** Responses that the kernel did not accept. */
-  readonly unsendable: number;
+export interface WorkerCounters extends ThreadCounters {
   /** Datagrams from port 0. */
   readonly unanswerable: number;
-  /** Messages handed to the main thread. */
-  readonly deferred: number;
-  /** Messages dropped because the main thread's queue was full. */
-  readonly deferredLost: number;
 }
 
 type BatchCounters = Pick<WorkerCounters, "received" | "answered" | "unsendable" | "unanswerable">;

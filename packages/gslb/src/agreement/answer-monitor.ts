@@ -1,5 +1,6 @@
 import { deepEqual, findCondition } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
+import { getOrInsert } from "@meridian/runtime/internal";
 import { pollingIntervalMs } from "../config/operator-config.ts";
 import { describeDifference } from "../decide/describe-difference.ts";
 import type { Difference } from "../decide/difference.ts";
@@ -107,18 +108,16 @@ export class AnswerMonitor {
   }
 
   #monitored(zone: string): MonitoredZone {
-    const known = this.#zones.get(zone);
-    if (known !== undefined) return known;
-    const agreement = new ZoneAgreement({
-      zone,
-      geoTag: this.#options.config.geoTag,
-      tree: this.#answers.tree(zone),
-      fetch: (geoTag, path) => this.#client.fetch(zone, geoTag, path),
-      lagMs: (peer, difference) => this.#lagMs(zone, peer, difference),
+    return getOrInsert(this.#zones, zone, () => {
+      const agreement = new ZoneAgreement({
+        zone,
+        geoTag: this.#options.config.geoTag,
+        tree: this.#answers.tree(zone),
+        fetch: (geoTag, path) => this.#client.fetch(zone, geoTag, path),
+        lagMs: (peer, difference) => this.#lagMs(zone, peer, difference),
+      });
+      return { agreement, startedAtMs: this.#runtime.clock.monotonicMs() };
     });
-    const monitored = { agreement, startedAtMs: this.#runtime.clock.monotonicMs() };
-    this.#zones.set(zone, monitored);
-    return monitored;
   }
 
   /** Without NOTIFY, any change can take a polling interval to arrive. A polled peer's health can also if one is lost. */

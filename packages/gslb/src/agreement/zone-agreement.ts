@@ -1,4 +1,5 @@
 import { formatEndpoint, type Endpoint } from "@meridian/runtime";
+import { getOrInsert } from "@meridian/runtime/internal";
 import { namedHostsMax, type Difference, type PeerDifference } from "../decide/difference.ts";
 import { groupBy } from "../text/group-by.ts";
 import type { AnswerTree } from "./answer-tree.ts";
@@ -124,20 +125,18 @@ export class ZoneAgreement {
 
   #member(peer: string): Member {
     const { zone, geoTag: self, tree, fetch, lagMs } = this.#options;
-    let member = this.#members.get(peer);
-    if (member !== undefined) return member;
-    const comparison = new PeerComparison({
-      zone,
-      tree,
-      self,
-      peer,
-      fetch: (path) =>
-        fetch(peer, path).then((found) => (typeof found === "object" ? found.node : undefined)),
-      graceMs: (difference) => graceMs + lagMs(peer, difference),
+    return getOrInsert(this.#members, peer, () => {
+      const comparison = new PeerComparison({
+        zone,
+        tree,
+        self,
+        peer,
+        fetch: (path) =>
+          fetch(peer, path).then((found) => (typeof found === "object" ? found.node : undefined)),
+        graceMs: (difference) => graceMs + lagMs(peer, difference),
+      });
+      return { comparison, isBusy: false, misses: 0, nextAtMs: -Infinity };
     });
-    member = { comparison, isBusy: false, misses: 0, nextAtMs: -Infinity };
-    this.#members.set(peer, member);
-    return member;
   }
 }
 

@@ -1,6 +1,7 @@
 import { EventEmitter } from "node:events";
 import { deepEqual } from "@meridian/kube";
 import { Wakeup, type Clock } from "@meridian/runtime";
+import { getOrInsert } from "@meridian/runtime/internal";
 import { isSameTag } from "../names/geo-tag.ts";
 import type { PeerSession } from "../peers/peer-session.ts";
 import type { Peers } from "../peers/peers.ts";
@@ -188,18 +189,15 @@ export class PeerReports extends EventEmitter<{ change: [] }> {
   }
 
   #stateOf(session: PeerSession): ReportState {
-    let state = this.#states.get(session);
-    if (state === undefined) {
+    return getOrInsert(this.#states, session, () => {
       const persisted = this.#persisted.get(session.zone)?.get(session.geoTag);
-      state = {
+      return {
         persisted,
         report: undefined,
         isMissing: false,
         query: oneAtATime(() => this.#query(session)),
       };
-      this.#states.set(session, state);
-    }
-    return state;
+    });
   }
 }
 

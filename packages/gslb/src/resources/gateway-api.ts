@@ -14,12 +14,7 @@ export interface ParentReference {
 }
 
 /** A route's backend. `weight` defaults to 1, and a backend with weight 0 gets no traffic. */
-export interface BackendReference {
-  readonly group?: string;
-  readonly kind?: string;
-  readonly namespace?: string;
-  readonly name: string;
-  readonly port?: number;
+export interface BackendReference extends Omit<ParentReference, "sectionName"> {
   readonly weight?: number;
 }
 

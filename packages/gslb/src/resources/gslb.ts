@@ -1,4 +1,4 @@
-import type { Condition, KubeObject } from "@meridian/kube";
+import type { Condition, KubeObject, LabelSelectorSpec } from "@meridian/kube";
 
 /** Balances hosts across clusters (`gslbs.k8gb.io`). This is the stored object, before the operator validates it. */
 export interface Gslb extends KubeObject {
@@ -25,7 +25,7 @@ export interface GslbStrategy {
 }
 
 /** An object reference and a label selector in one. A name wins over a selector. */
-export interface ResourceReference {
+export interface ResourceReference extends LabelSelectorSpec {
   readonly apiVersion?: string;
   readonly kind?: string;
   readonly name?: string;
@@ -33,12 +33,6 @@ export interface ResourceReference {
   readonly fieldPath?: string;
   readonly resourceVersion?: string;
   readonly uid?: string;
-  readonly matchLabels?: Readonly<Record<string, string>>;
-  readonly matchExpressions?: readonly {
-    readonly key: string;
-    readonly operator: string;
-    readonly values?: readonly string[];
-  }[];
 }
 
 /** An Ingress spec, except that the default backend is called `backend` and each rule requires `http`. */

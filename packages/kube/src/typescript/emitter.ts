@@ -1,3 +1,4 @@
+import type { ResourceType } from "../group-version.ts";
 import type { Json } from "../json.ts";
 
 // Builds TypeScript source text, for the built-in kinds and for CRDs. The build compiles this file before the types of
@@ -12,13 +13,7 @@ export interface Property {
 }
 
 /** The members of a `ResourceType`. */
-export interface ResourceNames {
-  readonly group: string;
-  readonly version: string;
-  readonly plural: string;
-  readonly kind: string;
-  readonly namespaced: boolean;
-}
+export type ResourceNames = Omit<ResourceType, "~objects">;
 
 /** An object type. If `others` is given, any other property is allowed and has that type. */
 export function objectType(properties: readonly Property[], others?: string): string {

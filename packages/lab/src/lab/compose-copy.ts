@@ -1,5 +1,5 @@
 import type { Pod } from "@meridian/kube";
-import type { CopiedPodRow, PodRow } from "../lab-state.ts";
+import type { CopiedPodRow, CopyState, PodRow } from "../lab-state.ts";
 import { valueOf } from "./lab-pods.ts";
 import type { VersionLine } from "./version-line.ts";
 
@@ -15,13 +15,7 @@ export function podRows(pods: readonly Pod[], line: VersionLine): readonly PodRo
 }
 
 /** How a copy differs from the truth. */
-export interface Comparison {
-  readonly pods: readonly CopiedPodRow[];
-  readonly missing: readonly string[];
-  /** Writes to Pods that the copy has not seen. */
-  readonly behind: number;
-  readonly stale: boolean;
-}
+export type Comparison = Pick<CopyState, "pods" | "missing" | "behind" | "stale">;
 
 /**
  * Compares a copy with the truth. A copy can be stale without being behind: after an event is dropped from its stream,

@@ -15,17 +15,21 @@ import { setupManager, controllerUser, pageUser } from "./lab-users.ts";
 import type { TruthChange, TruthReading } from "./truth.ts";
 import type { VersionLine } from "./version-line.ts";
 
-export interface StateParts {
+/** The part of the lab's state that does not come from the API server. */
+export interface LabScene {
+  readonly copies: readonly LabCopy[];
+  readonly controller: SmallControllerState;
+  readonly historyMax: number;
+}
+
+export interface StateParts extends LabScene {
   readonly instance: string;
   readonly line: VersionLine;
   readonly reading: TruthReading;
   /** Versions of writes to Pods that a copy may not have seen. */
   readonly writes: readonly number[];
-  readonly historyMax: number;
   /** The API server's total counters for all copies when the lab started. */
   readonly countedBefore: ServerCounters;
-  readonly copies: readonly LabCopy[];
-  readonly controller: SmallControllerState;
   readonly log: readonly LabLogEntry[];
 }
 

@@ -1,8 +1,7 @@
 import { podType } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
-import type { LabEvent, LabState, ServerCounters, SmallControllerState } from "../lab-state.ts";
-import { composeState, historyRecord, noCounters } from "./compose-state.ts";
-import type { LabCopy } from "./lab-copy.ts";
+import type { LabEvent, LabState, ServerCounters } from "../lab-state.ts";
+import { composeState, historyRecord, noCounters, type LabScene } from "./compose-state.ts";
 import { LabLog } from "./lab-log.ts";
 import { PendingEvents } from "./pending-events.ts";
 import type { Truth, TruthReading } from "./truth.ts";
@@ -21,20 +20,18 @@ const writesMax = 1_000;
 /** The limit on reads per refresh. The truth is read again if a copy has already seen a newer write. */
 const readingsMax = 5;
 
-/** The part of the lab's state that does not come from the API server. */
-export interface LabScene {
-  readonly copies: readonly LabCopy[];
-  readonly controller: SmallControllerState;
-  readonly historyMax: number;
+interface LabViewOptions {
+  readonly truth: Truth;
+  readonly scene: () => LabScene;
+  /** Runs `work` exclusively of commands and other refreshes. */
+  readonly serialize: <T>(work: () => Promise<T>) => Promise<T>;
+  readonly signal: AbortSignal;
 }
 
 /** Reads the truth and the copies, logs their changes, and publishes snapshots. */
 export class LabView {
   readonly #runtime: Runtime;
-  readonly #truth: Truth;
-  readonly #scene: () => LabScene;
-  readonly #serialize: <T>(work: () => Promise<T>) => Promise<T>;
-  readonly #signal: AbortSignal;
+  readonly #options: LabViewOptions;
   readonly #instance: string;
   readonly #log: LabLog;
   readonly #listeners = new Set<(state: LabState) => void>();
@@ -48,21 +45,9 @@ export class LabView {
   #stateText = "";
   #state: LabState | undefined;
 
-  constructor(
-    runtime: Runtime,
-    options: {
-      readonly truth: Truth;
-      readonly scene: () => LabScene;
-      /** Runs `work` exclusively of commands and other refreshes. */
-      readonly serialize: <T>(work: () => Promise<T>) => Promise<T>;
-      readonly signal: AbortSignal;
-    },
-  ) {
+  constructor(runtime: Runtime, options: LabViewOptions) {
     this.#runtime = runtime;
-    this.#truth = options.truth;
-    this.#scene = options.scene;
-    this.#serialize = options.serialize;
-    this.#signal = options.signal;
+    this.#options = options;
     this.#instance = runtime.random.uuid();
     this.#log = new LabLog(runtime.clock);
   }
@@ -120,15 +105,15 @@ export class LabView {
 
   /** Schedules a refresh. Calls made before it starts are coalesced. */
   scheduleRefresh(): void {
-    if (this.#isRefreshScheduled || this.#signal.aborted) return;
+    if (this.#isRefreshScheduled || this.#options.signal.aborted) return;
     this.#isRefreshScheduled = true;
     this.#runtime.clock.after(settleMs, () => {
-      void this.#serialize(async () => {
+      void this.#options.serialize(async () => {
         this.#isRefreshScheduled = false;
         try {
           await this.refresh();
         } catch (error) {
-          if (!this.#signal.aborted)
+          if (!this.#options.signal.aborted)
             this.#runtime.log.warn("failed to read lab state from the API server", { error });
         }
       });
@@ -147,19 +132,19 @@ export class LabView {
       cancel = this.#runtime.clock.after(tickMs, tick);
     };
     tick();
-    this.#signal.addEventListener("abort", () => cancel(), { once: true });
+    this.#options.signal.addEventListener("abort", () => cancel(), { once: true });
   }
 
   /** Reads the truth, compacts the history to its limit, and publishes a snapshot. */
   async refresh(): Promise<void> {
-    const signal = this.#signal;
+    const signal = this.#options.signal;
     for (let readings = 1; !signal.aborted; readings++) {
-      let reading = await this.#truth.read();
+      let reading = await this.#options.truth.read();
       this.#noteWrites(reading);
-      const keep = this.#scene().historyMax;
+      const keep = this.#options.scene().historyMax;
       if (reading.changes.length > keep) {
-        await this.#truth.compact({ keep });
-        reading = await this.#truth.read();
+        await this.#options.truth.compact({ keep });
+        reading = await this.#options.truth.read();
         this.#noteWrites(reading);
       }
       this.#reading = reading;
@@ -171,7 +156,9 @@ export class LabView {
 
   #isAhead(reading: TruthReading): boolean {
     const version = this.#line.versionOf(reading.resourceVersion);
-    return this.#scene().copies.some(({ informer }) => this.#line.versionOf(informer.version) > version);
+    return this.#options
+      .scene()
+      .copies.some(({ informer }) => this.#line.versionOf(informer.version) > version);
   }
 
   /** Logs the new writes in the history, each together with its pending events. */
@@ -192,9 +179,9 @@ export class LabView {
   }
 
   #publish(reading: TruthReading): void {
-    const { controller, copies, historyMax } = this.#scene();
+    const scene = this.#options.scene();
     const oldestResumable = this.#line.versionOf(reading.compactedResourceVersion);
-    for (const copy of copies) {
+    for (const copy of scene.copies) {
       const behind = this.behind(copy.informer.version);
       const about = { line: this.#line, writes: this.#writes, behind, oldestResumable };
       for (const event of copy.newEvents(about)) this.#log.add(event);
@@ -204,10 +191,8 @@ export class LabView {
       line: this.#line,
       reading,
       writes: this.#writes,
-      historyMax,
+      ...scene,
       countedBefore: this.#countedBefore,
-      copies,
-      controller,
       log: this.#log.entries,
     });
     const text = JSON.stringify(state);

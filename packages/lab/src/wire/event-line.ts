@@ -1,3 +1,5 @@
+import { tryParseJson } from "@meridian/runtime/internal";
+
 /** An object event in a watch stream. */
 export interface EventLine {
   readonly change: "created" | "changed" | "deleted";
@@ -7,12 +9,7 @@ export interface EventLine {
 
 /** Parses one line of a watch stream. Returns `undefined` for bookmarks, errors and malformed lines. */
 export function parseEventLine(line: Uint8Array): EventLine | undefined {
-  let event: unknown;
-  try {
-    event = JSON.parse(decoder.decode(line));
-  } catch {
-    return undefined;
-  }
+  const event = tryParseJson(decoder.decode(line));
   if (typeof event !== "object" || event === null) return undefined;
   const { type, object } = event as { readonly type?: unknown; readonly object?: unknown };
   const change = typeof type === "string" ? changes.get(type) : undefined;

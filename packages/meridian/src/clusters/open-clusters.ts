@@ -1,8 +1,9 @@
 import { clientFromEnvironment, loadKubeconfig, type KubeClient } from "@meridian/controller";
 import { defaultOperatorNamespace } from "@meridian/gslb";
-import { ClosingStack, type Runtime } from "@meridian/runtime";
+import type { Runtime } from "@meridian/runtime";
 import { nodeLocalSystem } from "@meridian/runtime/node";
 import type { Terminal } from "../cli/terminal.ts";
+import { closeOnFailure } from "../close-on-failure.ts";
 import { MeridianError } from "../meridian-error.ts";
 import type { FleetFile } from "../playground/fleet-file.ts";
 import { clusterClient, openFleet } from "../playground/open-fleet.ts";
@@ -81,19 +82,15 @@ async function openEach<T>(
   sources: readonly T[],
   open: (source: T) => Promise<OpenedCluster>,
 ): Promise<OpenedClusters> {
-  const closing = new ClosingStack();
-  const clusters: OpenedCluster[] = [];
-  try {
+  return closeOnFailure(async (closing) => {
+    const clusters: OpenedCluster[] = [];
     for (const source of sources) {
       const cluster = await open(source);
       closing.use(cluster.client);
       clusters.push(cluster);
     }
-  } catch (error) {
-    await closing.close();
-    throw error;
-  }
-  return { clusters, [Symbol.asyncDispose]: () => closing.close() };
+    return { clusters, [Symbol.asyncDispose]: () => closing.close() };
+  });
 }
 
 function suggestRealClusters(error: unknown): never {

@@ -6,7 +6,8 @@ import {
 } from "@meridian/console";
 import { DnsClient } from "@meridian/dns";
 import { FleetReader } from "@meridian/gslb";
-import { ClosingStack, formatEndpoint, type Endpoint, type Runtime } from "@meridian/runtime";
+import { formatEndpoint, type Endpoint, type Runtime } from "@meridian/runtime";
+import { closeOnFailure } from "../close-on-failure.ts";
 import { clusterSources } from "../clusters/cluster-sources.ts";
 import type { OpenedClusters } from "../clusters/open-clusters.ts";
 import { readPage } from "../lab/read-page.ts";
@@ -31,8 +32,7 @@ export interface RunningConsole extends AsyncDisposable {
 /** @throws NetworkError if the address cannot be bound */
 export async function serveConsole(runtime: Runtime, options: ConsoleOptions): Promise<RunningConsole> {
   const { listen, opened, token, faults } = options;
-  const closing = new ClosingStack();
-  try {
+  return closeOnFailure(async (closing) => {
     const page = await readPage();
     const view = new FleetReader(runtime, clusterSources(opened));
     const dnsClient = closing.use(new DnsClient(runtime));
@@ -68,8 +68,5 @@ export async function serveConsole(runtime: Runtime, options: ConsoleOptions): P
       startWatching: () => void (watching ??= view.run(stopping.signal)),
       [Symbol.asyncDispose]: () => closing.close(),
     };
-  } catch (error) {
-    await closing.close();
-    throw error;
-  }
+  });
 }

@@ -1,5 +1,6 @@
 import type { ConsoleFaults } from "@meridian/console";
-import { ClosingStack, messageOf, type Endpoint, type Runtime } from "@meridian/runtime";
+import { messageOf, type Endpoint, type Runtime } from "@meridian/runtime";
+import { closeOnFailure } from "../close-on-failure.ts";
 import { openPlayground } from "../clusters/open-clusters.ts";
 import { labEndpoint, type LabListen } from "../lab/lab-listen.ts";
 import { readPage } from "../lab/read-page.ts";
@@ -41,8 +42,7 @@ export async function startPlaygroundConsole(
 }
 
 async function serve(runtime: Runtime, fleet: Fleet, listen: Endpoint): Promise<PlaygroundConsole> {
-  const closing = new ClosingStack();
-  try {
+  return closeOnFailure(async (closing) => {
     const opened = closing.use(await openPlayground(runtime, fleet.describe()));
     // During start-up, a cluster that is not up yet is not a fault, and stopping one would fail the start.
     let isReady = false;
@@ -65,10 +65,7 @@ async function serve(runtime: Runtime, fleet: Fleet, listen: Endpoint): Promise<
       },
       [Symbol.asyncDispose]: () => closing.close(),
     };
-  } catch (error) {
-    await closing.close();
-    throw error;
-  }
+  });
 }
 
 /** The playground's console has no authentication and can change the clusters, so other machines get only the lab. */

@@ -2,6 +2,7 @@ import { randomUUID } from "node:crypto";
 import { link, rename, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { systemCodeOf } from "@meridian/runtime";
+import { tryParseJson } from "@meridian/runtime/internal";
 import { MeridianError } from "../meridian-error.ts";
 import { makePrivateFolder } from "./make-folder.ts";
 import { readTextIfPresent } from "./private-file.ts";
@@ -37,10 +38,16 @@ export class FolderLock implements AsyncDisposable {
     const content = `${JSON.stringify(holder)}\n`;
     // Use a random name, not the process ID: rewriting a draft that is already linked would briefly empty the lock.
     const draft = `${path}.${randomUUID()}`;
-    await usingFolder(folder, async () => {
+    try {
       await makePrivateFolder(folder);
       await writeFile(draft, content, { mode: 0o600 });
-    });
+    } catch (error) {
+      throw new MeridianError(
+        "FolderUnusable",
+        `cannot write to the data folder ${folder} (${systemCodeOf(error)}); make it writable, or use another folder with --data`,
+        { cause: error },
+      );
+    }
     try {
       for (let attempt = 1; attempt <= attemptsMax; attempt++) {
         // Linking is atomic, so no process ever reads a partially written lock.
@@ -118,27 +125,9 @@ async function processStat(
 }
 
 function parseHolder(text: string): LockHolder | undefined {
-  try {
-    const value: unknown = JSON.parse(text);
-    if (typeof value === "object" && value !== null && "pid" in value && Number.isInteger(value.pid)) {
-      return value as LockHolder;
-    }
-  } catch {
-    // Treat a foreign or corrupt lock file as stale.
-  }
-  return undefined;
-}
-
-async function usingFolder(folder: string, work: () => Promise<void>): Promise<void> {
-  try {
-    await work();
-  } catch (error) {
-    throw new MeridianError(
-      "FolderUnusable",
-      `cannot write to the data folder ${folder} (${systemCodeOf(error)}); make it writable, or use another folder with --data`,
-      { cause: error },
-    );
-  }
+  // Treat a foreign or corrupt lock file as stale.
+  const holder = tryParseJson(text) as LockHolder | null | undefined;
+  return holder && Number.isInteger(holder.pid) ? holder : undefined;
 }
 
 async function succeeds(work: Promise<void>, exceptFor: string): Promise<boolean> {

@@ -1,11 +1,8 @@
 import { createPrivateKey, X509Certificate } from "node:crypto";
-import type { Runtime } from "@meridian/runtime";
+import type { Runtime, TlsServerIdentity } from "@meridian/runtime";
 
 /** A certificate and its private key, in PEM format. */
-export interface Identity {
-  readonly certificatePem: string;
-  readonly privateKeyPem: string;
-}
+export type Identity = Pick<TlsServerIdentity, "certificatePem" | "privateKeyPem">;
 
 /** A certificate that expires within this time is replaced at the next start. */
 const renewMs = 30 * 24 * 60 * 60 * 1000;

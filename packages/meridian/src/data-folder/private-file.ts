@@ -1,4 +1,4 @@
-import { open, readFile, rename, rm } from "node:fs/promises";
+import { open, readFile, rename } from "node:fs/promises";
 import { dirname } from "node:path";
 import { decodeText, systemCodeOf } from "@meridian/runtime";
 import { MeridianError } from "../meridian-error.ts";
@@ -55,8 +55,4 @@ async function replace(path: string, text: string | Uint8Array): Promise<void> {
   } finally {
     await folder.close();
   }
-}
-
-export async function removeFile(path: string): Promise<void> {
-  await rm(path, { force: true });
 }

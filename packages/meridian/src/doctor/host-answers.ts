@@ -1,5 +1,6 @@
 import type { Verdict } from "@meridian/dns";
 import { addressFamilies, type AddressFamily } from "@meridian/gslb/decide";
+import { dataOf } from "../playground/probe.ts";
 import type { ServingServer } from "./name-server.ts";
 
 /** The responses to the A and AAAA queries for one name. */
@@ -77,9 +78,4 @@ export function splitServers(responses: readonly HostResponses[]): readonly Host
       [each.answer, ...(each.otherAnswers ?? [])].map((answer) => ({ ...each, answer, declaration })),
     ),
   );
-}
-
-function dataOf(verdict: Verdict, type: string): readonly string[] {
-  if (verdict.state !== "answered") return [];
-  return verdict.records.filter((record) => record.type === type).map(({ data }) => data);
 }

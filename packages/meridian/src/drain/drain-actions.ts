@@ -1,3 +1,4 @@
+import type { DrainScope } from "@meridian/console";
 import { absentIfNotFound, createOrUpdate } from "@meridian/controller";
 import {
   dnsEndpointType,
@@ -13,7 +14,6 @@ import { configMapType, type ConfigMap } from "@meridian/kube";
 import { parseChoice } from "@meridian/runtime";
 import type { Terminal } from "../cli/terminal.ts";
 import { MeridianError } from "../meridian-error.ts";
-import type { DrainScope } from "./drain-options.ts";
 import {
   drainsElsewhere,
   isActive,

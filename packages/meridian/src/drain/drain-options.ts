@@ -1,19 +1,14 @@
+import type { DrainScope } from "@meridian/console";
 import { balancedHostProblem, canonicalName, isGeoTag } from "@meridian/gslb/decide";
 import { parseGoDuration } from "@meridian/kube";
 import { splitList } from "@meridian/runtime";
 import { lastText, type Invocation } from "../cli/command.ts";
 import type { OptionReader } from "../cli/option-values.ts";
 
-/** The cluster and hosts that a command applies to. */
-export interface DrainScope {
-  readonly cluster: string;
-  /** In canonical form. Default: all hosts. */
-  readonly hosts?: readonly string[] | undefined;
-}
-
 const dayMs = 86_400_000;
 const daysMax = 365;
 
+/** The cluster and hosts that a command applies to, with the hosts in canonical form. */
 export function readScope(invocation: Invocation, reader: OptionReader): DrainScope {
   const cluster = invocation.positionals[0]?.trim() ?? "";
   if (!isGeoTag(cluster))

@@ -1,6 +1,7 @@
 import { createApiServer, openMemoryStorage, requestBodyBytesMax } from "@meridian/apiserver";
 import { labBodyBytesMax, startLabServer, type LabServer, type PageFiles } from "@meridian/console";
-import { ClosingStack, formatEndpoint, type Endpoint, type Runtime } from "@meridian/runtime";
+import { formatEndpoint, type Endpoint, type Runtime } from "@meridian/runtime";
+import { closeOnFailure } from "../close-on-failure.ts";
 import { labIdentities, labAuthorizer } from "./lab-authorizer.ts";
 
 export interface LabOptions {
@@ -19,8 +20,7 @@ export interface RunningLab extends AsyncDisposable {
 
 /** Starts the informer lab and serves its page. @throws NetworkError if the address cannot be bound */
 export async function startLab(runtime: Runtime, place: LabOptions): Promise<RunningLab> {
-  const closing = new ClosingStack();
-  try {
+  return closeOnFailure(async (closing) => {
     const { handler } = closing.use(await openLab(runtime, place));
     const http = closing.use(
       await runtime.network.serveHttp({
@@ -31,16 +31,12 @@ export async function startLab(runtime: Runtime, place: LabOptions): Promise<Run
       }),
     );
     return { url: `http://${formatEndpoint(http.local)}/`, [Symbol.asyncDispose]: () => closing.close() };
-  } catch (error) {
-    await closing.close();
-    throw error;
-  }
+  });
 }
 
 /** Starts an in-memory API server without background controllers, and the lab, which connects to it over loopback. */
 export async function openLab(runtime: Runtime, place: Omit<LabOptions, "listen">): Promise<LabServer> {
-  const closing = new ClosingStack();
-  try {
+  return closeOnFailure(async (closing) => {
     const storage = closing.use(await openMemoryStorage(runtime, { persistent: false }));
     const identities = labIdentities(runtime.random);
     const apiServer = closing.use(
@@ -81,8 +77,5 @@ export async function openLab(runtime: Runtime, place: Omit<LabOptions, "listen"
       }),
     );
     return { handler: lab.handler, [Symbol.asyncDispose]: () => closing.close() };
-  } catch (error) {
-    await closing.close();
-    throw error;
-  }
+  });
 }

@@ -214,27 +214,24 @@ function watchFile(clock: Clock, path: string, onChange: () => void): AsyncDispo
   };
 }
 
+interface ReloadOptions {
+  readonly balancer: Balancer;
+  readonly config: OperatorConfig;
+  readonly read: () => Promise<OperatorSettings>;
+}
+
 /** Applies configuration changes one at a time. An invalid configuration is logged and ignored. */
 class ConfigReloader {
   idle: Promise<void> = Promise.resolve();
   readonly #log: Logger;
-  readonly #balancer: Balancer;
-  readonly #read: () => Promise<OperatorSettings>;
+  readonly #options: ReloadOptions;
   #config: OperatorConfig;
   #isEnded = false;
 
-  constructor(
-    log: Logger,
-    of: {
-      readonly balancer: Balancer;
-      readonly config: OperatorConfig;
-      readonly read: () => Promise<OperatorSettings>;
-    },
-  ) {
+  constructor(log: Logger, options: ReloadOptions) {
     this.#log = log;
-    this.#balancer = of.balancer;
-    this.#config = of.config;
-    this.#read = of.read;
+    this.#options = options;
+    this.#config = options.config;
   }
 
   now(): Promise<void> {
@@ -249,7 +246,7 @@ class ConfigReloader {
   async #reload(): Promise<void> {
     if (this.#isEnded) return;
     try {
-      const given = await this.#read();
+      const given = await this.#options.read();
       if (given.config === undefined) {
         for (const problem of given.problems)
           this.#log.error("invalid configuration; keeping the previous configuration", { problem });
@@ -260,7 +257,7 @@ class ConfigReloader {
       const settings = settingsNeedingRestart(this.#config, config);
       if (settings.length > 0) this.#log.warn("some changed settings require a restart", { settings });
       if (isSame(this.#config, config)) return;
-      const { ready } = await this.#balancer.reconfigure(config);
+      const { ready } = await this.#options.balancer.reconfigure(config);
       this.#config = config;
       this.#log.info("applying the new configuration");
       // Not awaited: the operator may never become ready, and the next reload must be able to fix that.

@@ -1,3 +1,4 @@
+import { deepEqual } from "@meridian/kube";
 import {
   formatEndpoint,
   NetworkError,
@@ -60,7 +61,7 @@ export async function chooseLayout(network: Network, request: LayoutRequest): Pr
       taken = outcome;
       takenByFleet = outcome.at === layout.claim;
     }
-    if (sameAddressing(addressing, request.previous))
+    if (deepEqual(addressing, request.previous))
       notes.push(`${describe(outcome)} is in use; the addresses differ from the previous run`);
   }
   throw portTaken(taken, request);
@@ -76,10 +77,6 @@ function* candidates(request: LayoutRequest): Generator<Addressing> {
     return;
   }
   for (let network = networkMin; network <= networkMax; network++) yield { kind: "own-addresses", network };
-}
-
-function sameAddressing(one: Addressing, other: Addressing | undefined): boolean {
-  return JSON.stringify(one) === JSON.stringify(other);
 }
 
 interface Occupied {

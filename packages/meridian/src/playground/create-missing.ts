@@ -1,5 +1,5 @@
-import type { KubeClient } from "@meridian/controller";
-import { parseApiVersion, type KubeObject, type ResourceType } from "@meridian/kube";
+import { absentIfNotFound, type KubeClient } from "@meridian/controller";
+import { isStatusError, parseApiVersion, type KubeObject, type ResourceType } from "@meridian/kube";
 import { MeridianError } from "../meridian-error.ts";
 import { describeManifest, type Manifest } from "./manifests.ts";
 
@@ -30,7 +30,8 @@ export async function createMissing(
     const place = namespace === undefined ? { name } : { name, namespace };
 
     // Create before reading, because the operator may create the same ZoneDelegation between a read and a create.
-    const created = (await ignoreStatus(409, client.create(type, asApplied(object), options))) !== undefined;
+    const created =
+      (await client.create(type, asApplied(object), options).catch(ignoreConflict)) !== undefined;
     const existing = created ? undefined : await client.get<Manifest>(type, place, options);
     outcomes.push(created ? "created" : "kept");
     if (status !== undefined && !hasStatus(existing)) {
@@ -57,7 +58,7 @@ interface ServedResource {
 
 async function servedResources(client: KubeClient, apiVersion: string): Promise<readonly ServedResource[]> {
   const path = apiVersion.includes("/") ? `/apis/${apiVersion}` : `/api/${apiVersion}`;
-  const found = (await ignoreStatus(404, client.getRaw(path))) as
+  const found = (await absentIfNotFound(client.getRaw(path))) as
     { resources?: readonly ServedResource[] } | undefined;
   return found?.resources ?? [];
 }
@@ -82,11 +83,7 @@ function hasStatus(existing: Manifest | undefined): boolean {
 }
 
 /** Resolves to `undefined` if the request fails with the HTTP status `code`. */
-async function ignoreStatus<T>(code: number, answer: Promise<T>): Promise<T | undefined> {
-  try {
-    return await answer;
-  } catch (error) {
-    if (error instanceof Error && "code" in error && error.code === code) return undefined;
-    throw error;
-  }
+function ignoreConflict(error: unknown): undefined {
+  if (isStatusError(error) && error.code === 409) return undefined;
+  throw error;
 }

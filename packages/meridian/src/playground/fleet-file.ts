@@ -1,4 +1,4 @@
-import { decodeText, type Endpoint } from "@meridian/runtime";
+import type { Endpoint } from "@meridian/runtime";
 import { MeridianError } from "../meridian-error.ts";
 import type { Addressing } from "./fleet-layout.ts";
 
@@ -30,14 +30,10 @@ export interface FleetFile {
 
 export const fleetFileName = "fleet.json";
 
-export function encodeFleetFile(fleet: FleetFile): Uint8Array {
-  return new TextEncoder().encode(`${JSON.stringify(fleet, undefined, 2)}\n`);
-}
-
 /** @throws MeridianError `BadFile` */
-export function decodeFleetFile(content: Uint8Array, path: string): FleetFile {
+export function decodeFleetFile(text: string, path: string): FleetFile {
   try {
-    const value: unknown = JSON.parse(decodeText(content));
+    const value: unknown = JSON.parse(text);
     if (typeof value === "object" && value !== null && "clusters" in value && "parent" in value) {
       return value as FleetFile; // Meridian writes this file atomically
     }

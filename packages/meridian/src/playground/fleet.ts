@@ -1,3 +1,4 @@
+import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import type { Datapath } from "@meridian/dns/service/node";
 import { formatEndpoint, messageOf, parseChoice, type Runtime } from "@meridian/runtime";
@@ -5,10 +6,10 @@ import type { StorageKind } from "../apiserver/open-storage.ts";
 import { prepareAuthority, prepareClusterFolder } from "../data-folder/cluster-folder.ts";
 import { makePrivateFolder } from "../data-folder/make-folder.ts";
 import { preparePeerKey } from "../data-folder/peer-key.ts";
-import { removeFile, replacePrivateFile } from "../data-folder/private-file.ts";
+import { replacePrivateFile } from "../data-folder/private-file.ts";
 import type { ChildRole } from "./child-protocol.ts";
 import { operatorSettings } from "./cluster/operator-environment.ts";
-import { encodeFleetFile, fleetFileName, type FleetFile } from "./fleet-file.ts";
+import { fleetFileName, type FleetFile } from "./fleet-file.ts";
 import { playgroundZone, type ClusterPlace, type FleetLayout } from "./fleet-layout.ts";
 import { parentZoneText } from "./parent-zone.ts";
 import { SupervisedChild, type ChildChange } from "./supervised-child.ts";
@@ -101,7 +102,7 @@ export class Fleet {
   async stop(forced: AbortSignal): Promise<void> {
     this.#published = false;
     await this.#writing;
-    await removeFile(join(this.#options.folder, fleetFileName));
+    await rm(join(this.#options.folder, fleetFileName), { force: true });
     await Promise.all([...this.#children.values()].map((child) => child.stop(forced)));
   }
 
@@ -189,7 +190,7 @@ export class Fleet {
     const path = join(this.#options.folder, fleetFileName);
     this.#writing = this.#writing.then(async () => {
       try {
-        await replacePrivateFile(path, encodeFleetFile(this.describe()));
+        await replacePrivateFile(path, `${JSON.stringify(this.describe(), undefined, 2)}\n`);
       } catch (error) {
         this.#options.printError(messageOf(error));
       }

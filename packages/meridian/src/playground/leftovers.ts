@@ -1,7 +1,8 @@
+import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import type { Clock } from "@meridian/runtime";
 import { isAlive } from "../data-folder/folder-lock.ts";
-import { readTextIfPresent, removeFile } from "../data-folder/private-file.ts";
+import { readTextIfPresent } from "../data-folder/private-file.ts";
 import { decodeFleetFile, fleetFileName } from "./fleet-file.ts";
 
 const timeoutMs = 10_000;
@@ -20,12 +21,12 @@ export async function clearLeftovers(clock: Clock, folder: string): Promise<void
     // The deadline limits the wait if the ID has been reused by another process.
     while ((await isAlive({ pid })) && clock.monotonicMs() < deadline) await clock.sleep(pollMs);
   }
-  await removeFile(path);
+  await rm(path, { force: true });
 }
 
 function pidsIn(text: string, path: string): readonly number[] {
   try {
-    const fleet = decodeFleetFile(new TextEncoder().encode(text), path);
+    const fleet = decodeFleetFile(text, path);
     return [fleet.parent.pid, ...fleet.clusters.map((cluster) => cluster.pid)].filter((pid) => pid > 0);
   } catch {
     return [];

@@ -11,7 +11,7 @@ import { decodeFleetFile, fleetFileName, type FleetFile, type FleetFileCluster }
 export async function openFleet(folder: string): Promise<FleetFile> {
   const path = join(resolve(folder), fleetFileName);
   const text = await readTextIfPresent(path);
-  if (text !== undefined) return decodeFleetFile(new TextEncoder().encode(text), path);
+  if (text !== undefined) return decodeFleetFile(text, path);
   const holder = await lockHolder(resolve(folder));
   throw new MeridianError(
     "NotRunning",

@@ -56,14 +56,7 @@ export async function queryAddresses(
     deadlineMs: query.deadlineMs ?? deadlineMs,
     clientAddress,
   });
-  const records = verdict.state === "answered" ? verdict.records : [];
-  return {
-    addresses: records
-      .filter((record) => record.type === type)
-      .map(({ data }) => data)
-      .sort(),
-    verdict,
-  };
+  return { addresses: dataOf(verdict, type).toSorted(), verdict };
 }
 
 export const noSuchName = "no such name";
@@ -78,4 +71,10 @@ export function describeVerdict(verdict: Verdict): string {
     case "unreachable":
       return `no answer (${verdict.reason})`;
   }
+}
+
+/** The data of the answer's records of one type. */
+export function dataOf(verdict: Verdict, type: string): readonly string[] {
+  if (verdict.state !== "answered") return [];
+  return verdict.records.filter((record) => record.type === type).map(({ data }) => data);
 }

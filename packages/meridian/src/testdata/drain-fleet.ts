@@ -1,8 +1,8 @@
+import type { DrainScope } from "@meridian/console";
 import { gslbType } from "@meridian/gslb";
 import { seriesEventType } from "@meridian/kube";
 import type { AnswerDatagram } from "@meridian/runtime";
 import { drain, undrain, type DrainSession } from "../drain/drain-actions.ts";
-import type { DrainScope } from "../drain/drain-options.ts";
 import { realFleet } from "../drain/open-drain-fleet.ts";
 import { createBackend, createGslb, createIngress, setBackendReady } from "./demo-objects.ts";
 import { peerSettings, zone } from "./simulated-cluster.ts";

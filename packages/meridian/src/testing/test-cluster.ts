@@ -9,8 +9,9 @@ import {
 } from "@meridian/controller";
 import type { Controller, KubeClient } from "@meridian/controller";
 import { jsonText, type KubeObject, type ObjectLike, type ResourceType } from "@meridian/kube";
-import { ClosingStack, type Runtime } from "@meridian/runtime";
+import type { Runtime } from "@meridian/runtime";
 import { consoleLogger, nodeLocalSystem, nodeRuntime } from "@meridian/runtime/node";
+import { closeOnFailure } from "../close-on-failure.ts";
 import { distinctCrds, readCrds, type CrdSource } from "../crds/read-crds.ts";
 import { installCrds } from "./install-crds.ts";
 import { startTestServer } from "./test-server.ts";
@@ -88,8 +89,7 @@ const warningsShown = 3;
 export async function startTestCluster(options: TestClusterOptions = {}): Promise<TestCluster> {
   const { verbose = false } = options;
   const crds = distinctCrds(await readCrds([options.crds ?? []].flat()));
-  const closing = new ClosingStack();
-  try {
+  return closeOnFailure(async (closing) => {
     const folder = await startTestServer(verbose, closing);
     const kubeconfig = join(folder, "kubeconfig");
     const warnings: string[] = [];
@@ -111,10 +111,7 @@ export async function startTestCluster(options: TestClusterOptions = {}): Promis
       waitFor: (type, wanted) => waitForObject({ runtime, client, warnings }, type, wanted),
       ...stoppable(() => closing.close()),
     };
-  } catch (error) {
-    await closing.close();
-    throw error;
-  }
+  });
 }
 
 function startControllers(

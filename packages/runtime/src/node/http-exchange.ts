@@ -5,6 +5,7 @@ import type { Logger } from "../logger.ts";
 import type { Endpoint } from "../endpoint.ts";
 import type { HttpHandler, HttpHeaders, HttpRequest, HttpResponse } from "../network.ts";
 import { NetworkError } from "../network.ts";
+import { plainText } from "../plain-text.ts";
 import { readRequestBody, type NodeRequest } from "./request-body.ts";
 
 export type NodeResponse = ServerResponse | Http2ServerResponse;
@@ -214,8 +215,4 @@ function headersOf(request: NodeRequest): HttpHeaders {
 
 function lengthHeader(status: number, body: Uint8Array): OutgoingHttpHeaders {
   return status === 204 || status === 304 ? {} : { "content-length": body.length };
-}
-
-function plainText(status: number, text: string): HttpResponse {
-  return { status, headers: { "content-type": "text/plain; charset=utf-8" }, body: Buffer.from(text) };
 }

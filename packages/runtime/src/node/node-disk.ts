@@ -2,6 +2,7 @@ import { constants } from "node:fs";
 import { type FileHandle, mkdir, open, readFile, readdir, rename, rm, stat } from "node:fs/promises";
 import { dirname, join } from "node:path";
 
+import { checkPath, PathQueue } from "../disk-paths.ts";
 import type { Disk, DiskLog, DiskLogOptions, DiskReplaceOptions } from "../disk.ts";
 import { copyBytes, plainBytes } from "./bytes.ts";
 
@@ -15,7 +16,7 @@ const durableFlag = process.platform === "linux" ? constants.O_DSYNC : undefined
 /** A folder of the local file system. */
 export class NodeDisk implements Disk {
   readonly #root: string;
-  readonly #lastByPath = new Map<string, Promise<void>>();
+  readonly #queue = new PathQueue();
 
   constructor(root: string) {
     this.#root = root;
@@ -92,25 +93,11 @@ export class NodeDisk implements Disk {
   /** Serializes the operations on one file. */
   #inOrder<T>(path: string, work: (file: string) => Promise<T>): Promise<T> {
     const file = this.#locate(path);
-    const earlier = this.#lastByPath.get(file) ?? Promise.resolve();
-    const result = earlier.then(() => work(file));
-    const settled = result.then(
-      () => {},
-      () => {},
-    );
-    this.#lastByPath.set(file, settled);
-    void settled.then(() => {
-      if (this.#lastByPath.get(file) === settled) this.#lastByPath.delete(file);
-    });
-    return result;
+    return this.#queue.run(file, () => work(file));
   }
 
   #locate(path: string): string {
-    if (path.startsWith("/") || path.split("/").includes("..")) {
-      throw new Error(
-        `invalid path ${JSON.stringify(path)}: it must be relative to the data folder and must not contain ..`,
-      );
-    }
+    checkPath(path);
     return join(this.#root, path);
   }
 }
@@ -124,8 +111,7 @@ interface LogOptions {
 class NodeDiskLog implements DiskLog {
   readonly #path: string;
   readonly #handle: FileHandle;
-  readonly #inOrder: LogOptions["inOrder"];
-  readonly #durableAppends: boolean;
+  readonly #options: LogOptions;
   #sizeBytes: number;
   /** The file's size on disk, including preallocated space. Only used with durable appends. */
   #reservedToBytes: number;
@@ -138,8 +124,7 @@ class NodeDiskLog implements DiskLog {
     this.#path = path;
     this.#handle = handle;
     this.#sizeBytes = options.sizeBytes;
-    this.#inOrder = options.inOrder;
-    this.#durableAppends = options.durableAppends;
+    this.#options = options;
     this.#reservedToBytes = options.sizeBytes;
   }
 
@@ -154,7 +139,7 @@ class NodeDiskLog implements DiskLog {
     this.#sizeBytes += copy.length;
     this.#waitingSync = undefined;
     return this.#write(() =>
-      this.#durableAppends ? this.#writeDurably(copy, atBytes) : this.#handle.appendFile(copy),
+      this.#options.durableAppends ? this.#writeDurably(copy, atBytes) : this.#handle.appendFile(copy),
     );
   }
 
@@ -182,7 +167,7 @@ class NodeDiskLog implements DiskLog {
   async close(): Promise<void> {
     if (this.#closed) return;
     this.#closed = true;
-    return this.#inOrder(() => this.#handle.close());
+    return this.#options.inOrder(() => this.#handle.close());
   }
 
   /** Writes into the preallocated space, and extends it if it is too small. */
@@ -203,7 +188,7 @@ class NodeDiskLog implements DiskLog {
    * success for the next one, so the content is unknown until the file is read again.
    */
   #write(work: () => Promise<void>): Promise<void> {
-    return this.#inOrder(async () => {
+    return this.#options.inOrder(async () => {
       if (this.#failure !== undefined) {
         throw new Error(`cannot write to ${this.#path}: an earlier write failed; reopen the log`, {
           cause: this.#failure,

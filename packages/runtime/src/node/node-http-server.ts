@@ -1,7 +1,7 @@
 import { createServer, type ServerOptions } from "node:http";
 import { createSecureServer, type ServerHttp2Session } from "node:http2";
 import type { Server, Socket } from "node:net";
-import { type SecureContextOptions, Server as TlsServer, TLSSocket } from "node:tls";
+import { Server as TlsServer, TLSSocket } from "node:tls";
 
 import type { Logger } from "../logger.ts";
 import type { TlsServerIdentity } from "../tls-options.ts";
@@ -9,7 +9,7 @@ import { NetworkError, type HttpServer, type HttpServerOptions } from "../networ
 import { clientCertificateOf } from "./client-certificate.ts";
 import { HttpExchange, type NodeResponse, type Peer } from "./http-exchange.ts";
 import { HttpConnections, remoteOf } from "./http-connections.ts";
-import { listenOn } from "./listening.ts";
+import { listenOn, secureContextOf } from "./listening.ts";
 import { networkFailure } from "./network-failure.ts";
 import type { NodeRequest } from "./request-body.ts";
 import { watchSession } from "./session-ping.ts";
@@ -195,15 +195,6 @@ class NodeHttpServer {
       this.server.closeIdleConnections();
     }
   }
-}
-
-function secureContextOf(tls: TlsServerIdentity): SecureContextOptions {
-  return {
-    cert: tls.certificatePem,
-    key: tls.privateKeyPem,
-    minVersion: "TLSv1.2",
-    ca: tls.clientCaPem,
-  };
 }
 
 function closingError(): NetworkError {

@@ -25,8 +25,8 @@ export function nodeRuntime(options: { readonly dataFolder: string; readonly log
 function nodeNetwork(log: Logger): Network {
   return {
     serveUdp: (options) => serveNodeUdp(options, log),
-    bindUdp: (options) => bindNodeUdp({ ...options, log }),
-    listenTcp: (options) => listenNodeTcp({ ...options, log }),
+    bindUdp: (options) => bindNodeUdp(options, log),
+    listenTcp: (options) => listenNodeTcp(options, log),
     serveStreams: (options) => serveNodeStreams(options, log),
     connectTcp: (options) => connectNodeTcp(options),
     connectTls: (options) => connectNodeTcp(options),

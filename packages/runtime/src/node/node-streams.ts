@@ -11,11 +11,10 @@ import type {
   StreamSink,
   StreamTls,
 } from "../stream-server.ts";
-import { listenOn } from "./listening.ts";
+import { listenOn, secureContextOf, tcpOptions } from "./listening.ts";
 import { networkFailure } from "./network-failure.ts";
 import { copyBytes, plainBytes } from "./bytes.ts";
 
-const keepAliveMs = 30_000;
 /** A connection is congested once this many bytes are unsent. */
 const unsentBytes = 64 * 1024;
 
@@ -23,13 +22,7 @@ const unsentBytes = 64 * 1024;
 export async function serveNodeStreams(options: StreamServerOptions, log: Logger): Promise<StreamServer> {
   let handshake = options.tls === undefined ? undefined : handshakeOf(options.tls);
   const open = new Set<NodeStreamConnection>();
-  const server = createServer({
-    allowHalfOpen: true,
-    noDelay: true,
-    keepAlive: true,
-    keepAliveInitialDelay: keepAliveMs,
-    highWaterMark: unsentBytes,
-  });
+  const server = createServer({ ...tcpOptions, highWaterMark: unsentBytes });
   server.on("connection", (socket) => {
     const connection = new NodeStreamConnection(socket, {
       handshake,
@@ -62,12 +55,7 @@ interface Handshake {
 
 function handshakeOf(tls: StreamTls): Handshake {
   try {
-    const secureContext = createSecureContext({
-      cert: tls.certificatePem,
-      key: tls.privateKeyPem,
-      minVersion: "TLSv1.2",
-      ca: tls.clientCaPem,
-    });
+    const secureContext = createSecureContext(secureContextOf(tls));
     return { secureContext, ALPNProtocols: [...tls.protocols] };
   } catch (error) {
     throw networkFailure("cannot load the TLS certificate and key", error);

@@ -4,31 +4,21 @@ import { connect as connectTls, TLSSocket, type ConnectionOptions } from "node:t
 import type { Logger } from "../logger.ts";
 import { formatEndpoint, type Endpoint } from "../endpoint.ts";
 import type { TlsClientOptions } from "../tls-options.ts";
-import { NetworkError, type TcpConnection, type TcpListener } from "../network.ts";
-import { listenOn } from "./listening.ts";
+import { NetworkError, type Network, type TcpConnection, type TcpListener } from "../network.ts";
+import { listenOn, tcpOptions } from "./listening.ts";
 import { networkFailure } from "./network-failure.ts";
 import { copyBytes, plainBytes } from "./bytes.ts";
 import { tlsClientOptions } from "./tls-client-options.ts";
 
-const keepAliveMs = 30_000;
 /** Limit on the bytes buffered ahead of the reader. */
 const readAheadBytes = 64 * 1024;
 
-export async function listenNodeTcp(options: {
-  readonly address: string;
-  readonly port: number;
-  readonly onConnection: (connection: TcpConnection) => void;
-  readonly log: Logger;
-}): Promise<TcpListener> {
-  const { address, port, onConnection, log } = options;
+export async function listenNodeTcp(
+  { address, port, onConnection }: Parameters<Network["listenTcp"]>[0],
+  log: Logger,
+): Promise<TcpListener> {
   const open = new Set<Socket>();
-  const server = createServer({
-    allowHalfOpen: true,
-    noDelay: true,
-    keepAlive: true,
-    keepAliveInitialDelay: keepAliveMs,
-    highWaterMark: readAheadBytes,
-  });
+  const server = createServer({ ...tcpOptions, highWaterMark: readAheadBytes });
   server.on("connection", (socket) => {
     open.add(socket);
     socket.once("close", () => open.delete(socket));
@@ -45,23 +35,12 @@ export async function listenNodeTcp(options: {
   };
 }
 
-export async function connectNodeTcp(options: {
-  readonly to: Endpoint;
-  readonly from?: string | undefined;
-  readonly tls?: TlsClientOptions;
-  readonly signal?: AbortSignal | undefined;
-}): Promise<TcpConnection> {
+export async function connectNodeTcp(
+  options: Parameters<Network["connectTcp"]>[0] & { readonly tls?: TlsClientOptions },
+): Promise<TcpConnection> {
   const { to, from, tls, signal } = options;
   signal?.throwIfAborted();
-  const tcp = {
-    host: to.address,
-    port: to.port,
-    allowHalfOpen: true,
-    noDelay: true,
-    keepAlive: true,
-    keepAliveInitialDelay: keepAliveMs,
-    localAddress: from,
-  };
+  const tcp = { ...tcpOptions, host: to.address, port: to.port, localAddress: from };
   const socket: Socket = tls === undefined ? connect(tcp) : connectTls({ ...tcp, ...tlsOptions(to, tls) });
   return new Promise((resolve, reject) => {
     const onAbort = (): void => {

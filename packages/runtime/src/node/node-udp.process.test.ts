@@ -35,12 +35,14 @@ test("responses over the send queue limit are dropped and counted", async (conte
     },
     silentLogger,
   );
-  await using client = await bindNodeUdp({
-    address,
-    port: 0,
-    log: silentLogger,
-    onDatagram: ([first = -1]) => onReply(first),
-  });
+  await using client = await bindNodeUdp(
+    {
+      address,
+      port: 0,
+      onDatagram: ([first = -1]) => onReply(first),
+    },
+    silentLogger,
+  );
   const send = (first: number): void => {
     // The client's own queue is empty.
     const before = waiting;

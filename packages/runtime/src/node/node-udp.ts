@@ -3,7 +3,7 @@ import { isIP, isIPv6 } from "node:net";
 
 import type { Logger } from "../logger.ts";
 import { formatEndpoint, type Endpoint } from "../endpoint.ts";
-import { deferred, type UdpServer, type UdpServerOptions, type UdpSocket } from "../network.ts";
+import { deferred, type Network, type UdpServer, type UdpServerOptions, type UdpSocket } from "../network.ts";
 import { ReusedClient } from "../reused-client.ts";
 import { networkFailure } from "./network-failure.ts";
 import { copyBytes, plainBytes } from "./bytes.ts";
@@ -59,13 +59,11 @@ export async function serveNodeUdp(options: UdpServerOptions, log: Logger): Prom
   };
 }
 
-export async function bindNodeUdp(options: {
-  readonly address: string;
-  readonly port: number;
-  readonly onDatagram: (datagram: Uint8Array, from: Endpoint) => void;
-  readonly log: Logger;
-}): Promise<UdpSocket> {
-  const { onDatagram, log } = options;
+export async function bindNodeUdp(
+  options: Parameters<Network["bindUdp"]>[0],
+  log: Logger,
+): Promise<UdpSocket> {
+  const { onDatagram } = options;
   const socket = await bindSocket(options, log);
   let open = true;
   socket.on("message", (datagram, from) =>

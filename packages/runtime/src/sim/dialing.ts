@@ -1,15 +1,12 @@
 import { formatEndpoint, type Endpoint } from "../endpoint.ts";
 import { NetworkError } from "../network.ts";
-import { never, type Boot } from "./boot.ts";
-import type { Fabric } from "./fabric.ts";
+import { never } from "./boot.ts";
+import type { NodeContext } from "./fabric.ts";
 import { isLoopback, type Host } from "./host.ts";
 import { drawDelayMs } from "./links.ts";
 import { WireEnd } from "./wire.ts";
 
-export interface DialOptions {
-  readonly fabric: Fabric;
-  readonly host: Host;
-  readonly boot: Boot;
+export interface DialOptions extends NodeContext {
   readonly to: Endpoint;
   readonly from?: string | undefined;
   readonly signal?: AbortSignal | undefined;

@@ -1,4 +1,5 @@
 import { formatEndpoint, type Endpoint } from "../endpoint.ts";
+import type { Boot } from "./boot.ts";
 import { isLoopback, type Host } from "./host.ts";
 import { drawDelayMs, type Links } from "./links.ts";
 import type { World } from "./world.ts";
@@ -108,4 +109,11 @@ export class Fabric {
     for (const end of a.wireEnds) if (end.peerIs(b)) end.suspectPeer();
     for (const end of b.wireEnds) if (end.peerIs(a)) end.suspectPeer();
   }
+}
+
+/** A running node's place in the network. */
+export interface NodeContext {
+  readonly fabric: Fabric;
+  readonly host: Host;
+  readonly boot: Boot;
 }

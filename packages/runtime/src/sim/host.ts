@@ -92,7 +92,7 @@ class PortTable<T extends { readonly local: Endpoint }> {
           "bind one of these or give the address to the node",
       );
     }
-    const port = requested.port === 0 ? this.#freePort(address) : requested.port;
+    const port = requested.port === 0 ? this.ephemeralPort(address) : requested.port;
     if (this.#taken(address, port)) {
       throw new NetworkError(
         "AddressInUse",
@@ -126,7 +126,10 @@ class PortTable<T extends { readonly local: Endpoint }> {
 
   /** Picks a free source port for an outgoing connection, without binding it. */
   ephemeralPort(address: string): number {
-    return this.#freePort(address);
+    for (;;) {
+      const port = 32_768 + this.#random.below(28_232);
+      if (!this.#taken(address, port)) return port;
+    }
   }
 
   #taken(address: string, port: number): boolean {
@@ -135,13 +138,6 @@ class PortTable<T extends { readonly local: Endpoint }> {
       if (isV6(local.address) !== isV6(address)) return false;
       return local.address === address || isWildcard(local.address) || isWildcard(address);
     });
-  }
-
-  #freePort(address: string): number {
-    for (;;) {
-      const port = 32_768 + this.#random.below(28_232);
-      if (!this.#taken(address, port)) return port;
-    }
   }
 }
 

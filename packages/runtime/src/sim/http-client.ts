@@ -2,8 +2,8 @@ import type { HttpClient, HttpClientOptions, HttpClientRequest, HttpClientRespon
 import { NetworkError } from "../network.ts";
 import { never, type Boot } from "./boot.ts";
 import { dial } from "./dialing.ts";
-import type { Fabric } from "./fabric.ts";
-import type { ConnectionEnd, Host } from "./host.ts";
+import type { NodeContext } from "./fabric.ts";
+import type { ConnectionEnd } from "./host.ts";
 import { lowerCased, type ClientFrame, type ServerFrame } from "./http-frames.ts";
 import { ClientStream } from "./http-client-stream.ts";
 
@@ -12,22 +12,16 @@ const triesMax = 3;
 /** Safe methods, whose requests may be retried. */
 const safeMethods: ReadonlySet<string> = new Set(["GET", "HEAD", "OPTIONS"]);
 
-interface ClientContext {
-  readonly fabric: Fabric;
-  readonly host: Host;
-  readonly boot: Boot;
-}
-
 /** An HTTP client for one origin. It uses one connection at a time, with the same PING timing as the Node client. */
 export class SimHttpClient implements HttpClient {
-  readonly #context: ClientContext;
+  readonly #context: NodeContext;
   readonly #address: string;
   readonly #port: number;
   readonly #proxied: boolean;
   #session: Promise<ClientSession> | undefined;
   #closed = false;
 
-  constructor(context: ClientContext, options: HttpClientOptions) {
+  constructor(context: NodeContext, options: HttpClientOptions) {
     this.#context = context;
     this.#proxied = options.proxyUrl !== undefined;
     const url = new URL(options.origin);
@@ -65,10 +59,9 @@ export class SimHttpClient implements HttpClient {
       if (session?.usable === true) return session;
       if (this.#session !== current) return this.#openSession();
     }
-    const { fabric, host, boot } = this.#context;
     const to = { address: this.#address, port: this.#port };
-    const opened = dial({ fabric, host, boot, to, timeoutMs: connectTimeoutMs }).then(
-      (end) => new ClientSession(boot, end),
+    const opened = dial({ ...this.#context, to, timeoutMs: connectTimeoutMs }).then(
+      (end) => new ClientSession(this.#context.boot, end),
     );
     this.#session = opened;
     return opened;

@@ -1,25 +1,20 @@
 import type { HttpHandler, HttpRequest, HttpResponse, HttpServer, HttpServerOptions } from "../network.ts";
 import { NetworkError } from "../network.ts";
 import type { Logger } from "../logger.ts";
-import { never, type Boot } from "./boot.ts";
-import type { ConnectionEnd, ConnectionSink, Host } from "./host.ts";
+import { plainText } from "../plain-text.ts";
+import { never } from "./boot.ts";
+import type { NodeContext } from "./fabric.ts";
+import type { ConnectionEnd, ConnectionSink } from "./host.ts";
 import { formatEndpoint } from "../endpoint.ts";
 import { lowerCased, streamWindowBytes, type ClientFrame, type ServerFrame } from "./http-frames.ts";
-import { scheduleAfter, type World } from "./world.ts";
+import { scheduleAfter } from "./world.ts";
 
 /** Grace period for open exchanges during shutdown. */
 const closeGraceMs = 2_000;
 
-export interface SimHttpServerContext {
-  readonly world: World;
-  readonly host: Host;
-  readonly boot: Boot;
-  readonly log: Logger;
-}
-
 /** Serves HTTP by passing messages. TLS options are ignored. */
-export function serveSimHttp(context: SimHttpServerContext, options: HttpServerOptions): HttpServer {
-  const { world, host, boot } = context;
+export function serveSimHttp(context: NodeContext, options: HttpServerOptions, log: Logger): HttpServer {
+  const { fabric, host, boot } = context;
   const connections = new Set<ServerConnection>();
   const sink: ConnectionSink = host.connectionPorts.bind(options, (local) => ({
     local,
@@ -27,7 +22,7 @@ export function serveSimHttp(context: SimHttpServerContext, options: HttpServerO
       const connection = new ServerConnection(end, {
         handler: options.handler,
         bodyBytesMax: options.bodyBytesMax,
-        log: context.log,
+        log,
         onClosed: () => connections.delete(connection),
       });
       connections.add(connection);
@@ -44,7 +39,7 @@ export function serveSimHttp(context: SimHttpServerContext, options: HttpServerO
         for (const connection of connections) connection.destroy();
         resolve();
       };
-      const cancel = scheduleAfter(world, closeGraceMs, { callback: finish, owner: boot });
+      const cancel = scheduleAfter(fabric.world, closeGraceMs, { callback: finish, owner: boot });
       for (const connection of connections) {
         connection.whenClosed(() => {
           if (connections.size === 0) finish();
@@ -248,12 +243,4 @@ class ServerStream {
   #send(frame: ServerFrame): void {
     this.#end.send(frame);
   }
-}
-
-function plainText(status: number, text: string): HttpResponse {
-  return {
-    status,
-    headers: { "content-type": "text/plain; charset=utf-8" },
-    body: new TextEncoder().encode(text),
-  };
 }

@@ -1,3 +1,4 @@
+import { checkPath, PathQueue } from "../disk-paths.ts";
 import type { Disk, DiskLog, DiskLogOptions } from "../disk.ts";
 import { never, type Boot } from "./boot.ts";
 import type { SimDiskDevice } from "./sim-disk-device.ts";
@@ -8,7 +9,7 @@ export class SimDisk implements Disk {
   readonly #world: World;
   readonly #boot: Boot;
   readonly #device: SimDiskDevice;
-  readonly #lastByPath = new Map<string, Promise<void>>();
+  readonly #queue = new PathQueue();
 
   constructor(world: World, boot: Boot, device: SimDiskDevice) {
     this.#world = world;
@@ -37,7 +38,37 @@ export class SimDisk implements Disk {
     await this.#inOrder(path, () => this.#device.create(path));
     const device = this.#device;
     const inOrder = (effect: () => void): Promise<void> => this.#inOrder(path, effect);
-    return new SimDiskLog(path, { device, inOrder, durableAppends });
+    let size = device.sizeBytes(path);
+    let closed = false;
+    const checkOpen = (): void => {
+      if (closed) throw new Error(`cannot write to ${path}: the log is closed; reopen it`);
+    };
+    const log: DiskLog = {
+      get sizeBytes() {
+        return size;
+      },
+      async append(bytes: Uint8Array): Promise<void> {
+        checkOpen();
+        const copy = new Uint8Array(bytes);
+        size += copy.length;
+        const appended = inOrder(() => device.append(path, copy));
+        // Append and sync are separate effects, so that a crash between them can tear the write, as on a real disk.
+        await (durableAppends ? Promise.all([appended, log.sync()]) : appended);
+      },
+      async sync(): Promise<void> {
+        checkOpen();
+        return inOrder(() => device.sync(path));
+      },
+      async truncate(sizeBytes: number): Promise<void> {
+        checkOpen();
+        size = Math.min(size, sizeBytes);
+        return inOrder(() => device.truncate(path, sizeBytes));
+      },
+      async close(): Promise<void> {
+        closed = true;
+      },
+    };
+    return log;
   }
 
   /**
@@ -47,17 +78,7 @@ export class SimDisk implements Disk {
   #inOrder<T>(path: string, effect: () => T): Promise<T> {
     if (!this.#boot.alive) return never();
     checkPath(path);
-    const earlier = this.#lastByPath.get(path) ?? Promise.resolve();
-    const result = earlier.then(() => this.#afterLatency(effect));
-    const settled = result.then(
-      () => {},
-      () => {},
-    );
-    this.#lastByPath.set(path, settled);
-    void settled.then(() => {
-      if (this.#lastByPath.get(path) === settled) this.#lastByPath.delete(path);
-    });
-    return result;
+    return this.#queue.run(path, () => this.#afterLatency(effect));
   }
 
   #afterLatency<T>(effect: () => T): Promise<T> {
@@ -75,71 +96,5 @@ export class SimDisk implements Disk {
       };
       scheduleAfter(this.#world, this.#device.latencyMs(), { callback, owner: this.#boot });
     });
-  }
-}
-
-class SimDiskLog implements DiskLog {
-  readonly #path: string;
-  readonly #device: SimDiskDevice;
-  readonly #inOrder: (effect: () => void) => Promise<void>;
-  readonly #durableAppends: boolean;
-  #sizeBytes: number;
-  #closed = false;
-
-  constructor(
-    path: string,
-    options: {
-      readonly device: SimDiskDevice;
-      readonly inOrder: (effect: () => void) => Promise<void>;
-      readonly durableAppends: boolean;
-    },
-  ) {
-    const { device } = options;
-    this.#path = path;
-    this.#device = device;
-    this.#inOrder = options.inOrder;
-    this.#durableAppends = options.durableAppends;
-    this.#sizeBytes = device.sizeBytes(path);
-  }
-
-  get sizeBytes(): number {
-    return this.#sizeBytes;
-  }
-
-  async append(bytes: Uint8Array): Promise<void> {
-    this.#checkOpen();
-    const copy = new Uint8Array(bytes);
-    this.#sizeBytes += copy.length;
-    const appended = this.#inOrder(() => this.#device.append(this.#path, copy));
-    // Append and sync are separate effects, so that a crash between them can tear the write, as on a real disk.
-    await (this.#durableAppends ? Promise.all([appended, this.sync()]) : appended);
-  }
-
-  async sync(): Promise<void> {
-    this.#checkOpen();
-    return this.#inOrder(() => this.#device.sync(this.#path));
-  }
-
-  async truncate(sizeBytes: number): Promise<void> {
-    this.#checkOpen();
-    this.#sizeBytes = Math.min(this.#sizeBytes, sizeBytes);
-    return this.#inOrder(() => this.#device.truncate(this.#path, sizeBytes));
-  }
-
-  async close(): Promise<void> {
-    this.#closed = true;
-  }
-
-  #checkOpen(): void {
-    if (this.#closed) throw new Error(`cannot write to ${this.#path}: the log is closed; reopen it`);
-  }
-}
-
-function checkPath(path: string): void {
-  const parts = path.split("/");
-  if (path.startsWith("/") || parts.includes("..")) {
-    throw new Error(
-      `invalid path ${JSON.stringify(path)}: it must be relative to the data folder and must not contain ..`,
-    );
   }
 }

@@ -11,10 +11,9 @@ import type {
   UdpSocket,
 } from "../network.ts";
 import type { StreamServer, StreamServerOptions } from "../stream-server.ts";
-import { never, type Boot } from "./boot.ts";
+import { never } from "./boot.ts";
 import { dial } from "./dialing.ts";
-import type { Fabric } from "./fabric.ts";
-import type { Host } from "./host.ts";
+import type { NodeContext } from "./fabric.ts";
 import { SimHttpClient } from "./http-client.ts";
 import { serveSimHttp } from "./http-server.ts";
 import { serveSimStreams } from "./streams.ts";
@@ -22,40 +21,36 @@ import { SimTcpConnection, listenSimTcp } from "./tcp.ts";
 import { bindSimUdp, serveSimUdp } from "./udp.ts";
 
 export class SimNetwork implements Network {
-  readonly #fabric: Fabric;
-  readonly #host: Host;
-  readonly #boot: Boot;
+  readonly #context: NodeContext;
   readonly #log: Logger;
 
-  constructor(fabric: Fabric, host: Host, options: { boot: Boot; log: Logger }) {
-    this.#fabric = fabric;
-    this.#host = host;
-    this.#boot = options.boot;
-    this.#log = options.log;
+  constructor(context: NodeContext, log: Logger) {
+    this.#context = context;
+    this.#log = log;
   }
 
   async serveUdp(options: Parameters<Network["serveUdp"]>[0]): Promise<UdpServer> {
-    if (!this.#boot.alive) return never();
+    if (!this.#context.boot.alive) return never();
     return serveSimUdp(this.#context, options);
   }
 
   async bindUdp(options: Parameters<Network["bindUdp"]>[0]): Promise<UdpSocket> {
-    if (!this.#boot.alive) return never();
+    if (!this.#context.boot.alive) return never();
     return bindSimUdp(this.#context, options, options.onDatagram);
   }
 
   async listenTcp(options: Parameters<Network["listenTcp"]>[0]): Promise<TcpListener> {
-    if (!this.#boot.alive) return never();
-    return listenSimTcp(this.#host, options, options.onConnection);
+    if (!this.#context.boot.alive) return never();
+    return listenSimTcp(this.#context.host, options, options.onConnection);
   }
 
   async serveStreams(options: StreamServerOptions): Promise<StreamServer> {
-    if (!this.#boot.alive) return never();
-    return serveSimStreams(this.#host, options);
+    if (!this.#context.boot.alive) return never();
+    return serveSimStreams(this.#context.host, options);
   }
 
   async connectTcp(options: Parameters<Network["connectTcp"]>[0]): Promise<TcpConnection> {
-    const timeoutMs = this.#fabric.tcp.connectTimeoutMs;
+    const timeoutMs = this.#context.fabric.tcp.connectTimeoutMs;
     return new SimTcpConnection(await dial({ ...this.#context, ...options, timeoutMs }));
   }
 
@@ -65,15 +60,11 @@ export class SimNetwork implements Network {
   }
 
   async serveHttp(options: HttpServerOptions): Promise<HttpServer> {
-    if (!this.#boot.alive) return never();
-    return serveSimHttp({ ...this.#context, world: this.#fabric.world, log: this.#log }, options);
+    if (!this.#context.boot.alive) return never();
+    return serveSimHttp(this.#context, options, this.#log);
   }
 
   httpClient(options: HttpClientOptions): HttpClient {
     return new SimHttpClient(this.#context, options);
-  }
-
-  get #context(): { readonly fabric: Fabric; readonly host: Host; readonly boot: Boot } {
-    return { fabric: this.#fabric, host: this.#host, boot: this.#boot };
   }
 }

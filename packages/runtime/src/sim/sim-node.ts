@@ -32,21 +32,17 @@ export interface SimNodeOptions {
 export class SimNode {
   readonly #fabric: Fabric;
   readonly #host: Host;
-  readonly #device: SimDiskDevice;
-  readonly #log: Logger;
+  readonly #options: SimNodeOptions;
   #runtime: Runtime | undefined;
   #boot: Boot | undefined;
   #boots = 0;
   #skewMs = 0;
   #pause: { readonly kind: PauseKind; readonly sinceMs: number } | undefined;
-  readonly #clockRate: number;
 
   constructor(fabric: Fabric, host: Host, options: SimNodeOptions) {
     this.#fabric = fabric;
     this.#host = host;
-    this.#device = options.device;
-    this.#log = options.log;
-    this.#clockRate = options.clockRate;
+    this.#options = options;
     this.restart();
   }
 
@@ -70,7 +66,7 @@ export class SimNode {
 
   /** The node's disk, for fault injection through `conditions` and `fail`. It persists across crashes. */
   get disk(): SimDiskDevice {
-    return this.#device;
+    return this.#options.device;
   }
 
   /** How far the node's wall clock is ahead of the simulation's. Setting it makes the clock jump. */
@@ -126,8 +122,8 @@ export class SimNode {
     for (const end of [...this.#host.wireEnds]) {
       end.die(kind === "process" ? "the peer's process exited" : undefined);
     }
-    if (kind === "process") this.#device.loseProcess();
-    else this.#device.losePower();
+    if (kind === "process") this.#options.device.loseProcess();
+    else this.#options.device.losePower();
     for (const host of this.#fabric.hosts) this.#fabric.suspectBetween(host, this.#host);
   }
 
@@ -146,12 +142,12 @@ export class SimNode {
       clock: new SimClock(world, boot, {
         skewMs: () => this.#skewMs,
         monotonicStartMs: start,
-        rate: this.#clockRate,
+        rate: this.#options.clockRate,
       }),
       random: world.random(`node/${this.name}/${this.#boots}`),
-      network: new SimNetwork(this.#fabric, this.#host, { boot, log: this.#log }),
-      disk: new SimDisk(world, boot, this.#device),
-      log: this.#log,
+      network: new SimNetwork({ fabric: this.#fabric, host: this.#host, boot }, this.#options.log),
+      disk: new SimDisk(world, boot, this.#options.device),
+      log: this.#options.log,
     };
     return this.#runtime;
   }

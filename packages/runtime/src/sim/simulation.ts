@@ -1,4 +1,5 @@
 import type { Endpoint } from "../endpoint.ts";
+import { getOrInsert } from "../get-or-insert.ts";
 import type { LogFields, Logger } from "../logger.ts";
 import type { Random } from "../random.ts";
 import { Fabric, defaultTcpConditions, type TcpConditions } from "./fabric.ts";
@@ -268,12 +269,7 @@ class VirtualWorld implements World {
   }
 
   random(purpose: string): Prng {
-    let source = this.#sources.get(purpose);
-    if (source === undefined) {
-      source = new Prng(this.#seed, purpose);
-      this.#sources.set(purpose, source);
-    }
-    return source;
+    return getOrInsert(this.#sources, purpose, () => new Prng(this.#seed, purpose));
   }
 }
 

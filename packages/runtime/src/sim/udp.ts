@@ -1,18 +1,11 @@
 import type { Endpoint } from "../endpoint.ts";
 import { deferred, type UdpServer, type UdpServerOptions, type UdpSocket } from "../network.ts";
 import { ReusedClient } from "../reused-client.ts";
-import type { Boot } from "./boot.ts";
-import type { Fabric } from "./fabric.ts";
-import { isWildcard, type DatagramSink, type Host } from "./host.ts";
-
-interface UdpContext {
-  readonly fabric: Fabric;
-  readonly host: Host;
-  readonly boot: Boot;
-}
+import type { NodeContext } from "./fabric.ts";
+import { isWildcard, type DatagramSink } from "./host.ts";
 
 /** Answers each datagram like `runtime/node` does, and overwrites the buffers after each call. */
-export function serveSimUdp(context: UdpContext, options: UdpServerOptions): UdpServer {
+export function serveSimUdp(context: NodeContext, options: UdpServerOptions): UdpServer {
   const { fabric, host, boot } = context;
   const { answer, defer } = options;
   const random = fabric.world.random(`datagram offsets/${host.name}`);
@@ -53,7 +46,7 @@ export function serveSimUdp(context: UdpContext, options: UdpServerOptions): Udp
 
 /** Binds a client socket. Each received buffer is overwritten after the callback returns. */
 export function bindSimUdp(
-  context: UdpContext,
+  context: NodeContext,
   requested: Endpoint,
   onDatagram: (datagram: Uint8Array, from: Endpoint) => void,
 ): UdpSocket {

@@ -1,4 +1,5 @@
 import { isJsonObject, type Json, type JsonObject } from "@meridian/kube";
+import { tryParseJson } from "@meridian/runtime/internal";
 import { type ApiObject, asObject, type StoredView } from "../definition.ts";
 import { at, objectsAt, textAt, textOf } from "./cells.ts";
 import { decodeMessage } from "./json-decoder.ts";
@@ -124,11 +125,7 @@ function convertMetric(metric: JsonObject, part: Part, to: "v1" | "v2"): JsonObj
 
 /** An annotation that is not JSON is ignored. */
 function parsed(text: string | undefined): Json | undefined {
-  try {
-    return text === undefined ? undefined : (JSON.parse(text) as Json);
-  } catch {
-    return undefined;
-  }
+  return tryParseJson(text ?? "") as Json | undefined;
 }
 
 /** The behavior annotation has Go's field names, such as `ScaleUp`. */

@@ -8,6 +8,7 @@ import {
   type StatusCause,
 } from "@meridian/kube";
 import type { FieldDescription, MessageDescription } from "@meridian/kube/built-in";
+import { getOrInsert } from "@meridian/runtime/internal";
 import { scalars } from "./scalars.ts";
 
 /** The result of `decodeMessage`. */
@@ -148,17 +149,14 @@ const unsetValues = new Map<MessageDescription, readonly (readonly [string, Json
 
 /** The fields that JSON has even if they are unset, with their values. Objects share these values. */
 function unsetValuesOf(message: MessageDescription): readonly (readonly [string, Json])[] {
-  let values = unsetValues.get(message);
-  if (values === undefined) {
-    values = [...message.properties].flatMap(([name, field]): (readonly [string, Json])[] => {
+  return getOrInsert(unsetValues, message, () =>
+    [...message.properties].flatMap(([name, field]): (readonly [string, Json])[] => {
       if (field.default !== undefined && (field.default || field.presence === "*"))
         return [[name, field.default]];
       if (field.presence === "=") return [[name, field.shape === "one" ? zeroOf(field.type) : null]];
       return field.presence === "!" ? [[name, null]] : [];
-    });
-    unsetValues.set(message, values);
-  }
-  return values;
+    }),
+  );
 }
 
 function zeroOf(type: FieldDescription["type"]): Json {

@@ -7,6 +7,7 @@ import {
   utf8Length,
   validateConfigMapKey,
 } from "@meridian/kube";
+import { tryParseJson } from "@meridian/runtime/internal";
 import type { ApiObject, ResourceRules } from "../definition.ts";
 import { defaulter } from "./defaults.ts";
 import { type Field, validator } from "./field.ts";
@@ -93,11 +94,7 @@ function checkSecretType(secret: Field): void {
 
 function checkJson(entry: Field): void {
   if (!entry.isSet) return entry.required();
-  try {
-    const value: unknown = JSON.parse(Buffer.from(entry.text, "base64").toString());
-    if (value === null || isJsonObject(value)) return;
-  } catch {
-    // The parser's message quotes the text.
-  }
+  const value = tryParseJson(Buffer.from(entry.text, "base64").toString());
+  if (value === null || isJsonObject(value)) return;
   entry.report(invalidValue(entry.path, omitted, "must be a JSON object"));
 }

@@ -1,3 +1,4 @@
+import { tryParseJson } from "@meridian/runtime/internal";
 import { type Revision, StorageError, type StoredRecord } from "../storage.ts";
 import type { EtcdClient } from "./etcd-client.ts";
 import type { KeyRange, KeyValue } from "./messages.ts";
@@ -87,12 +88,8 @@ export function encodeMarker(marker: Omit<Marker, "format">): Uint8Array {
 }
 
 function parseMarker({ key, value }: KeyValue): Marker {
-  try {
-    const marker = JSON.parse(Buffer.from(value).toString()) as Marker;
-    if (marker.format === format && Number.isSafeInteger(marker.revisionOffset)) return marker;
-  } catch {
-    // Reported below.
-  }
+  const marker = tryParseJson(Buffer.from(value).toString()) as Marker | null | undefined;
+  if (marker?.format === format && Number.isSafeInteger(marker.revisionOffset)) return marker;
   throw new StorageError(
     "Corrupt",
     `the etcd key ${key} does not have the format "${format}"; use the version that wrote it, or another --etcd-prefix`,

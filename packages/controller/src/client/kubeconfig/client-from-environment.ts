@@ -1,6 +1,10 @@
 import type { LocalSystem, Runtime } from "@meridian/runtime";
 import { KubeClient } from "../kube-client.ts";
-import { clientFromKubeconfig, type KubeconfigOptions } from "./connection-from-kubeconfig.ts";
+import {
+  clientFromKubeconfig,
+  clientSettings,
+  type KubeconfigOptions,
+} from "./connection-from-kubeconfig.ts";
 import { inClusterConnection, isInCluster } from "./in-cluster.ts";
 import { loadKubeconfig } from "./load-kubeconfig.ts";
 
@@ -31,15 +35,8 @@ export async function clientFromEnvironment(
     (system.environment["KUBECONFIG"]?.trim() ?? "") !== "" ||
     options.context !== undefined;
   if (!named && isInCluster(system)) {
-    const { userAgent, deadlineMs, rateLimit, onWarning, onResponse } = options;
-    return new KubeClient(runtime, {
-      ...(await inClusterConnection(runtime, system)),
-      userAgent,
-      deadlineMs,
-      rateLimit,
-      onWarning,
-      onResponse,
-    });
+    const connection = await inClusterConnection(runtime, system);
+    return new KubeClient(runtime, { ...connection, ...clientSettings(options) });
   }
   return clientFromKubeconfig(runtime, await loadKubeconfig(system, { path }), options);
 }

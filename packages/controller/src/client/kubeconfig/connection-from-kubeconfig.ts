@@ -65,7 +65,7 @@ export function connectionFromKubeconfig(
   const proxyUrl = proxyOf(cluster, { origin, system: options.system });
   const credentials = user === undefined ? {} : credentialsOf(runtime, { user, cluster, options });
   const impersonate = user === undefined ? undefined : impersonationOf(user);
-  const { userAgent, deadlineMs, rateLimit, onWarning, onResponse } = options;
+
   return {
     origin,
     namespace: context.text("namespace") ?? "default",
@@ -73,11 +73,7 @@ export function connectionFromKubeconfig(
     ...credentials,
     ...(proxyUrl === undefined ? {} : { proxyUrl }),
     ...(impersonate === undefined ? {} : { impersonate }),
-    ...(userAgent === undefined ? {} : { userAgent }),
-    ...(deadlineMs === undefined ? {} : { deadlineMs }),
-    ...(rateLimit === undefined ? {} : { rateLimit }),
-    ...(onWarning === undefined ? {} : { onWarning }),
-    ...(onResponse === undefined ? {} : { onResponse }),
+    ...clientSettings(options),
   };
 }
 
@@ -250,4 +246,11 @@ function impersonationOf(user: KubeconfigEntry): Impersonation | undefined {
 function systemFor(system: LocalSystem | undefined, what: string): LocalSystem {
   if (system !== undefined) return system;
   throw invalidKubeconfig(`${what} requires the "system" option, for example nodeLocalSystem()`);
+}
+
+/** The options that do not depend on where the connection settings come from. */
+export function clientSettings(options: KubeconfigOptions): Partial<KubeClientOptions> {
+  const { userAgent, deadlineMs, rateLimit, onWarning, onResponse } = options;
+  const settings = Object.entries({ userAgent, deadlineMs, rateLimit, onWarning, onResponse });
+  return Object.fromEntries(settings.filter(([, value]) => value !== undefined));
 }

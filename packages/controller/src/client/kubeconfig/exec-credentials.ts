@@ -1,6 +1,8 @@
+import { deepEqual } from "@meridian/kube";
 import { messageOf, whileWaiting, type Clock, type CommandResult, type LocalSystem } from "@meridian/runtime";
+import { tryParseJson } from "@meridian/runtime/internal";
 import { ControllerError } from "../../controller-error.ts";
-import { sameCredential, type Credential, type CredentialSource } from "../credential.ts";
+import type { Credential, CredentialSource } from "../credential.ts";
 
 export interface ExecPlugin {
   /** `user "admin"`, for messages. */
@@ -93,12 +95,12 @@ export class ExecCredentials implements CredentialSource {
   }
 
   async renew(refused: Credential, signal: AbortSignal): Promise<boolean> {
-    if (this.#cached !== undefined && !sameCredential(this.#cached.credential, refused)) return true;
+    if (this.#cached !== undefined && !deepEqual(this.#cached.credential, refused)) return true;
     const nowMs = this.#clock.monotonicMs();
     if (this.#running === undefined && nowMs - this.#renewedAtMs < pauseMs) return false;
     this.#renewedAtMs = nowMs;
     const { credential } = await whileWaiting(this.#start(), signal);
-    return !sameCredential(credential, refused);
+    return !deepEqual(credential, refused);
   }
 
   [Symbol.dispose](): void {
@@ -167,13 +169,9 @@ export class ExecCredentials implements CredentialSource {
   }
 
   #parse(stdout: string): CachedCredential {
-    let output: unknown;
-    try {
-      output = JSON.parse(stdout);
-    } catch {
-      // Omit the parser's error, which quotes the output and could leak a token.
-      throw this.#failed("output is not valid JSON");
-    }
+    // Omit the parser's error, which quotes the output and could leak a token.
+    const output = tryParseJson(stdout);
+    if (output === undefined) throw this.#failed("output is not valid JSON");
     const { kind, apiVersion, status } = (output ?? {}) as ExecCredentialOutput;
     if (kind !== "ExecCredential") throw this.#failed("output is not an ExecCredential");
     if (apiVersion !== this.#plugin.apiVersion) {

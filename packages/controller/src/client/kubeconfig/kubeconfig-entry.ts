@@ -1,3 +1,4 @@
+import { isJsonObject } from "@meridian/kube";
 import { decodeText, parseBoolean, trimPassword } from "@meridian/runtime";
 import { invalidKubeconfig } from "./invalid-kubeconfig.ts";
 import { resolvePath } from "./kubeconfig-path.ts";
@@ -18,10 +19,8 @@ export class KubeconfigEntry {
 
   /** @throws ControllerError `InvalidKubeconfig` if `fields` is not a mapping */
   constructor(fields: unknown, place: EntryPlace) {
-    if (typeof fields !== "object" || fields === null || Array.isArray(fields)) {
-      throw invalidKubeconfig(`${place.label} must be a mapping`, place);
-    }
-    this.#fields = fields as Readonly<Record<string, unknown>>;
+    if (!isJsonObject(fields)) throw invalidKubeconfig(`${place.label} must be a mapping`, place);
+    this.#fields = fields;
     this.place = place;
   }
 

@@ -1,3 +1,4 @@
+import { isJsonObject } from "@meridian/kube";
 import { readYaml, YamlError, yamlToJson } from "@meridian/runtime/yaml";
 import { invalidKubeconfig } from "./invalid-kubeconfig.ts";
 import { folderOf } from "./kubeconfig-path.ts";
@@ -32,18 +33,15 @@ export function parseKubeconfig(text: string, source: KubeconfigSource = {}): Ku
   } catch (error) {
     throw error instanceof YamlError ? invalidKubeconfig(error.message, source) : error;
   }
-  if (typeof config !== "object" || config === null || Array.isArray(config)) {
-    throw invalidKubeconfig("the document must be a YAML mapping", source);
-  }
-  const fields = config as Readonly<Record<string, unknown>>;
-  const current = fields["current-context"] ?? "";
+  if (!isJsonObject(config)) throw invalidKubeconfig("the document must be a YAML mapping", source);
+  const current = config["current-context"] ?? "";
   if (typeof current !== "string")
     throw invalidKubeconfig("current-context must be a string; put it in quotes", source);
   return {
     currentContext: current === "" ? undefined : current,
-    contexts: entries(fields, "context", source),
-    clusters: entries(fields, "cluster", source),
-    users: entries(fields, "user", source),
+    contexts: entries(config, "context", source),
+    clusters: entries(config, "cluster", source),
+    users: entries(config, "user", source),
   };
 }
 

@@ -1,7 +1,8 @@
+import { deepEqual } from "@meridian/kube";
 import { messageOf, whileWaiting, decodeText, type LocalSystem, type Runtime } from "@meridian/runtime";
 import { readYaml, updateYaml, yamlToJson } from "@meridian/runtime/yaml";
 import { ControllerError } from "../../controller-error.ts";
-import { sameCredential, type Credential, type CredentialSource } from "../credential.ts";
+import type { Credential, CredentialSource } from "../credential.ts";
 import { environmentProxy } from "./environment-proxy.ts";
 import { invalidKubeconfig } from "./invalid-kubeconfig.ts";
 import type { KubeconfigEntry } from "./kubeconfig-entry.ts";
@@ -86,8 +87,8 @@ class OidcCredentials implements CredentialSource {
   }
 
   async renew(refused: Credential, signal: AbortSignal): Promise<boolean> {
-    if (!sameCredential(credentialOf(this.#tokens), refused)) return true;
-    return !sameCredential(credentialOf(await whileWaiting(this.#renewOnce(), signal)), refused);
+    if (!deepEqual(credentialOf(this.#tokens), refused)) return true;
+    return !deepEqual(credentialOf(await whileWaiting(this.#renewOnce(), signal)), refused);
   }
 
   [Symbol.dispose](): void {

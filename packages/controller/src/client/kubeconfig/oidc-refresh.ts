@@ -1,4 +1,5 @@
 import type { HttpClientRequest, Runtime } from "@meridian/runtime";
+import { tryParseJson } from "@meridian/runtime/internal";
 import { deadlineSignal } from "../../deadline-signal.ts";
 
 export interface OidcTokens {
@@ -82,12 +83,7 @@ async function requestJson(
     if (text.length > responseBytesMax)
       throw new Error(`the response from ${origin}${pathname} is too large`);
   }
-  let body: unknown;
-  try {
-    body = JSON.parse(text);
-  } catch {
-    body = undefined;
-  }
+  const body = tryParseJson(text);
   if (typeof body !== "object" || body === null) {
     throw new Error(`${origin}${pathname} returned HTTP ${response.status} without a JSON object`);
   }

@@ -59,18 +59,14 @@ export interface RequestCounts {
  * Pass `handler` to `network.serveHttp`, or use `httpTo(apiServer.handler)` to skip the network.
  */
 export class FakeApiServer {
-  readonly #types: readonly ResourceType[];
-  readonly #onUnserved: ((message: string) => void) | undefined;
-  readonly #clock: Pick<Clock, "now" | "after">;
+  readonly #options: FakeApiServerOptions;
   readonly #history: FakeHistory;
   readonly #watches = new Set<OpenWatch>();
   readonly #counts = { get: 0, list: 0, watch: 0, write: 0 };
   #uids = 0;
 
   constructor(options: FakeApiServerOptions) {
-    this.#types = options.types;
-    this.#onUnserved = options.onUnserved;
-    this.#clock = options.clock;
+    this.#options = options;
     this.#history = new FakeHistory(options.firstVersion ?? 10);
   }
 
@@ -93,7 +89,7 @@ export class FakeApiServer {
     const object = given as T & KubeObject;
     const type = this.#typeOf(object);
     const before = this.#history.get(type, objectKey(object.metadata));
-    const nowMs = this.#clock.now();
+    const nowMs = this.#options.clock.now();
     const uid = before?.metadata.uid ?? object.metadata.uid ?? this.#nextUid();
     const creationTimestamp = before?.metadata.creationTimestamp ?? formatTime(nowMs);
     return this.#history.put(type, { ...object, metadata: { ...object.metadata, uid, creationTimestamp } });
@@ -152,10 +148,10 @@ export class FakeApiServer {
 
   readonly handler: HttpHandler = async (request) => {
     try {
-      const parsed = parseFakeRequest(request, this.#types);
+      const parsed = parseFakeRequest(request, this.#options.types);
       if (!("unserved" in parsed)) return this.#answer(parsed);
       const message = `the fake API server does not serve ${parsed.unserved}; add its type to "types"`;
-      this.#onUnserved?.(message);
+      this.#options.onUnserved?.(message);
       return json(404, { ...unknownPath().status, message });
     } catch (error) {
       const { status } = isStatusError(error) ? error : internalError(String(error), { cause: error });
@@ -173,7 +169,7 @@ export class FakeApiServer {
       this.#counts.watch++;
       return watchResponse(request, {
         history: this.#history,
-        clock: this.#clock,
+        clock: this.#options.clock,
         selects: selection(request),
         onOpen: (watch) => this.#watches.add(watch),
         onEnd: (watch) => this.#watches.delete(watch),
@@ -187,7 +183,7 @@ export class FakeApiServer {
     this.#counts.write++;
     const key = objectKey(refOf(request));
     const before = this.#history.get(type, key);
-    const creation = { uid: this.#nextUid(), nowMs: this.#clock.now() };
+    const creation = { uid: this.#nextUid(), nowMs: this.#options.clock.now() };
     if (method === "POST" && name === undefined) {
       const present = (at: { readonly name: string }): KubeObject | undefined =>
         this.#history.get(type, objectKey(refOf({ name: at.name, namespace })));
@@ -228,7 +224,7 @@ export class FakeApiServer {
       return json(200, successStatus());
     }
     if (metadata.deletionTimestamp !== undefined) return json(200, before);
-    const deletionTimestamp = formatTime(this.#clock.now());
+    const deletionTimestamp = formatTime(this.#options.clock.now());
     return json(200, this.#history.put(type, { ...before, metadata: { ...metadata, deletionTimestamp } }));
   }
 
@@ -266,7 +262,7 @@ export class FakeApiServer {
   }
 
   #typeOf({ apiVersion, kind }: KubeObject): ResourceType {
-    const found = this.#types.find((type) => type.kind === kind && apiVersionOf(type) === apiVersion);
+    const found = this.#options.types.find((type) => type.kind === kind && apiVersionOf(type) === apiVersion);
     if (found === undefined)
       throw new Error(`the fake API server does not serve ${apiVersion} ${kind}; add it to "types"`);
     return found;

@@ -1,4 +1,5 @@
 import { objectKey, type KubeObject, type ResourceType } from "@meridian/kube";
+import { resourceName } from "../../client/request-subject.ts";
 
 /** One write to the fake API server. */
 export interface RecordedWrite {
@@ -40,7 +41,7 @@ export class FakeHistory {
 
   /** Discards all changes after a version, like a restore from backup. Later versions are then reused. */
   restore(version: number): void {
-    const types = new Map(this.#changes.map(({ type }) => [collectionOf(type), type]));
+    const types = new Map(this.#changes.map(({ type }) => [resourceName(type), type]));
     for (const [collection, type] of types) this.#now.set(collection, new Map(this.stateAt(type, version)));
     this.#changes = this.#changes.filter((change) => change.version <= version);
     this.#version = version;
@@ -64,18 +65,18 @@ export class FakeHistory {
   }
 
   get(type: ResourceType, key: string): KubeObject | undefined {
-    return this.#now.get(collectionOf(type))?.get(key);
+    return this.#now.get(resourceName(type))?.get(key);
   }
 
   /** The collection at a version, sorted by key. Works for compacted versions too. */
   stateAt(type: ResourceType, version: number): ReadonlyMap<string, KubeObject> {
-    const collection = collectionOf(type);
+    const collection = resourceName(type);
     const state =
       version >= this.#version ? new Map(this.#now.get(collection)) : new Map<string, KubeObject>();
     if (version < this.#version) {
       for (const change of this.#changes) {
         if (change.version > version) break;
-        if (collectionOf(change.type) !== collection) continue;
+        if (resourceName(change.type) !== collection) continue;
         if (change.object === undefined) state.delete(change.key);
         else state.set(change.key, change.object);
       }
@@ -85,12 +86,12 @@ export class FakeHistory {
 
   /** The changes of a collection after a version, in order. */
   changesAfter(type: ResourceType, version: number): readonly RecordedWrite[] {
-    const collection = collectionOf(type);
+    const collection = resourceName(type);
     const found: RecordedWrite[] = [];
     for (let at = this.#changes.length - 1; at >= 0; at--) {
       const change = this.#changes[at] as RecordedWrite;
       if (change.version <= version) break;
-      if (collectionOf(change.type) === collection) found.push(change);
+      if (resourceName(change.type) === collection) found.push(change);
     }
     return found.reverse();
   }
@@ -102,7 +103,7 @@ export class FakeHistory {
   }
 
   #commit(type: ResourceType, key: string, object: KubeObject | undefined): void {
-    const collection = collectionOf(type);
+    const collection = resourceName(type);
     let objects = this.#now.get(collection);
     if (objects === undefined) this.#now.set(collection, (objects = new Map()));
     const before = objects.get(key);
@@ -116,11 +117,7 @@ export class FakeHistory {
 
 /** Compares group and plural only, since all API versions of a resource share the same objects. */
 export function isSameCollection(one: ResourceType, other: ResourceType): boolean {
-  return collectionOf(one) === collectionOf(other);
-}
-
-function collectionOf({ group, plural }: ResourceType): string {
-  return `${plural}.${group}`;
+  return resourceName(one) === resourceName(other);
 }
 
 export function withVersion<T extends KubeObject>(object: T, version: number): T {

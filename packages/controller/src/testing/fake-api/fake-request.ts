@@ -1,5 +1,6 @@
 import { badRequest, unknownPath, type ResourceType } from "@meridian/kube";
 import type { HttpRequest } from "@meridian/runtime";
+import { tryParseJson } from "@meridian/runtime/internal";
 
 export interface FakeRequest {
   readonly method: string;
@@ -55,19 +56,13 @@ const namespaceSubresources: ReadonlySet<string> = new Set(["status", "finalize"
 /** Describes the requested resource, adding the kind from the body if there is one. */
 function kindText({ body, method }: HttpRequest, collection: string): string {
   if (method !== "POST" && method !== "PUT") return collection;
-  try {
-    const { kind } = JSON.parse(new TextDecoder().decode(body)) as { readonly kind?: unknown };
-    return typeof kind === "string" ? `${kind} (${collection})` : collection;
-  } catch {
-    return collection;
-  }
+  const { kind } = (tryParseJson(new TextDecoder().decode(body)) ?? {}) as { readonly kind?: unknown };
+  return typeof kind === "string" ? `${kind} (${collection})` : collection;
 }
 
 /** @throws StatusError 400 */
 export function jsonBody(request: FakeRequest): unknown {
-  try {
-    return JSON.parse(new TextDecoder().decode(request.body)) as unknown;
-  } catch {
-    throw badRequest("the request body is not valid JSON");
-  }
+  const value = tryParseJson(new TextDecoder().decode(request.body));
+  if (value === undefined) throw badRequest("the request body is not valid JSON");
+  return value;
 }

@@ -1,4 +1,5 @@
 import type { HttpClientRequest } from "@meridian/runtime";
+import { getOrInsert } from "@meridian/runtime/internal";
 
 /** Delivered watch events, oldest first. Watches with the same path and selectors share one history. */
 export class WatchHistory {
@@ -9,8 +10,6 @@ export class WatchHistory {
     const [path = "", search] = target.split("?");
     const query = new URLSearchParams(search);
     const objects = `${path}?${query.get("labelSelector") ?? ""}&${query.get("fieldSelector") ?? ""}`;
-    let lines = this.#lines.get(objects);
-    if (lines === undefined) this.#lines.set(objects, (lines = []));
-    return lines;
+    return getOrInsert(this.#lines, objects, () => []);
   }
 }

@@ -1,6 +1,7 @@
 import type { ExposedOutcome, Server } from "../../decide/gslb-snapshot.ts";
 import { noTargets } from "../../names/address-family.ts";
 import type { Gslb } from "../../resources/gslb.ts";
+import { groupBy } from "../../text/group-by.ts";
 import type { ResolvedReference } from "../resolve-reference.ts";
 import { keepAddresses, type AddressGrace } from "./address-grace.ts";
 import { exposedAddresses, hasConfiguredAddresses, type ExposedSources } from "./exposed-addresses.ts";
@@ -33,17 +34,13 @@ export function hostAddresses(
     return keepAddresses(exposed, { ...sources, before, last, status: gslb.status });
   };
 
-  const groups = new Map<string, Server[]>();
-  for (const server of outcome.servers) {
-    const key = JSON.stringify([isConfigured || server.gateways, server.outage, server.unready]);
-    const group = groups.get(key) ?? [];
-    group.push(server);
-    groups.set(key, group);
-  }
-  if (groups.size <= 1) return addressesOf(outcome.servers[0]);
+  const groups = groupBy(outcome.servers, ({ gateways, outage, unready }) =>
+    JSON.stringify([isConfigured || gateways, outage, unready]),
+  );
+  if (groups.length <= 1) return addressesOf(outcome.servers[0]);
 
   const hosts = new Map<string, ExposedOutcome>();
-  for (const group of groups.values()) {
+  for (const group of groups) {
     const exposed = addressesOf(group[0], [...new Set(group.flatMap(({ host }) => sources.published(host)))]);
     for (const { host } of group) hosts.set(host, exposed);
   }

@@ -1,6 +1,5 @@
 import { createContext, useCallback, useContext, useMemo, useState, type ReactNode } from "react";
-import type { LabCommand, LabRefusal } from "../../lab-commands.ts";
-import { sendCommand } from "./send-command.ts";
+import type { LabCommand, LabCommandAnswer, LabRefusal } from "../../lab-commands.ts";
 
 /** Why the last command failed. */
 export type CommandError =
@@ -41,7 +40,12 @@ export function CommandSenderProvider({ children }: { readonly children: ReactNo
 
 async function trySend(command: LabCommand): Promise<CommandError | undefined> {
   try {
-    const answer = await sendCommand(command);
+    const response = await fetch("lab/commands", {
+      method: "POST",
+      headers: { "content-type": "application/json" },
+      body: JSON.stringify(command),
+    });
+    const answer = (await response.json()) as LabCommandAnswer;
     return "refusal" in answer ? { kind: "refused", refusal: answer.refusal } : undefined;
   } catch {
     return { kind: "away" };

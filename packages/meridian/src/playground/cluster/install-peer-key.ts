@@ -10,27 +10,23 @@ export async function installPeerKey(
   client: Pick<KubeClient, "create">,
   { namespace, keyFile }: { readonly namespace: string; readonly keyFile: string },
 ): Promise<void> {
-  await ignoreAlreadyExists(
-    client.create<Namespace>(namespaceType, {
+  await client
+    .create<Namespace>(namespaceType, {
       apiVersion: "v1",
       kind: "Namespace",
       metadata: { name: namespace },
-    }),
-  );
-  await ignoreAlreadyExists(
-    client.create<Secret>(secretType, {
+    })
+    .catch(ignoreAlreadyExists);
+  await client
+    .create<Secret>(secretType, {
       apiVersion: "v1",
       kind: "Secret",
       metadata: { name: peerKeyName, namespace, labels: { [dnsKeysLabel]: "tsig" } },
       stringData: { "peers.key": keyFile },
-    }),
-  );
+    })
+    .catch(ignoreAlreadyExists);
 }
 
-async function ignoreAlreadyExists(created: Promise<unknown>): Promise<void> {
-  try {
-    await created;
-  } catch (error) {
-    if (!isAlreadyExists(error)) throw error;
-  }
+function ignoreAlreadyExists(error: unknown): void {
+  if (!isAlreadyExists(error)) throw error;
 }

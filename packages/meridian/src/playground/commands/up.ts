@@ -1,5 +1,6 @@
 import { join } from "node:path";
 import { ClosingStack, untilAborted, type Runtime } from "@meridian/runtime";
+import { tryParseJson } from "@meridian/runtime/internal";
 import { nodeRuntime } from "@meridian/runtime/node";
 import { storageOption } from "../../apiserver/storage-option.ts";
 import { commandGroups, type Command, type Invocation } from "../../cli/command.ts";
@@ -187,13 +188,9 @@ async function findLayout(
 
 /** Ignores a corrupt file, which only means that the previous addresses are not reused. */
 function parseAddressing(text: string | undefined): Addressing | undefined {
-  try {
-    const value = JSON.parse(text ?? "null") as Addressing | null;
-    if (value?.kind === "own-addresses" && Number.isInteger(value.network)) return value;
-    if (value?.kind === "single-address" && Number.isInteger(value.offset)) return value;
-  } catch {
-    // Treat it as missing.
-  }
+  const value = tryParseJson(text ?? "") as Addressing | null | undefined;
+  if (value?.kind === "own-addresses" && Number.isInteger(value.network)) return value;
+  if (value?.kind === "single-address" && Number.isInteger(value.offset)) return value;
   return undefined;
 }
 

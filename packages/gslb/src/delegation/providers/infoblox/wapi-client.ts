@@ -6,6 +6,7 @@ import {
   type HttpClientRequest,
   type Network,
 } from "@meridian/runtime";
+import { tryParseJson } from "@meridian/runtime/internal";
 import type { InfobloxConfig } from "../../../config/infoblox-config.ts";
 import { omitUndefined } from "../../../resources/omit-undefined.ts";
 import { ChildAbort } from "../../../tasks/child-abort.ts";
@@ -177,14 +178,10 @@ function contentOf(subject: string, text: string): unknown {
 }
 
 function refusalText(subject: string, status: number, body: string): string {
-  let text = "";
-  try {
-    const parsed = JSON.parse(body) as { readonly text?: unknown; readonly Error?: unknown };
-    const detail = parsed.text ?? parsed.Error;
-    if (typeof detail === "string") text = detail;
-  } catch {
-    // The body is empty or a proxy's error page, so report only the status.
-  }
+  // If the body is empty or a proxy's error page, report only the status.
+  const parsed = (tryParseJson(body) ?? {}) as { readonly text?: unknown; readonly Error?: unknown };
+  const detail = parsed.text ?? parsed.Error;
+  const text = typeof detail === "string" ? detail : "";
   const hint = status === 401 ? "; check INFOBLOX_WAPI_USERNAME and INFOBLOX_WAPI_PASSWORD" : "";
   return `${subject} failed with HTTP ${status}${text === "" ? "" : ` (${text})`}${hint}`;
 }
