@@ -82,7 +82,7 @@ function hasStatus(existing: Manifest | undefined): boolean {
   return (status?.loadBalancer?.ingress?.length ?? 0) > 0;
 }
 
-/** Resolves to `undefined` if the request fails with the HTTP status `code`. */
+/** Returns `undefined` for a 409 error, and rethrows any other. */
 function ignoreConflict(error: unknown): undefined {
   if (isStatusError(error) && error.code === 409) return undefined;
   throw error;
