@@ -141,7 +141,7 @@ async function registerZonesAndHosts(
   parts: OperatorParts,
   { client, config, authority }: OperatorOptions,
 ): Promise<void> {
-  const { tasks, cache, viewStore, gslbs, peerOnlyHosts, notifyForwarder } = parts;
+  const { tasks, cache, viewStore, gslbs, peerOnlyHosts } = parts;
   const { zones } = parts.delegation;
   const { signal } = tasks;
   await parts.edgeServers.open(signal);
@@ -152,7 +152,7 @@ async function registerZonesAndHosts(
   // Until the cache has the new ZoneDelegations, their hosts would appear to be outside every zone.
   await pollUntil(runtime, { signal, timeoutMs: stepTimeoutMs }, () => configuredZonesExist(cache, config));
   // Listen before any peer is queried, because a peer sends a NOTIFY only once for each later change.
-  if (config.notify) authority.onNotify = (notify) => notifyForwarder.handle(notify);
+  authority.onNotify = parts.handleNotify;
   for (const zone of cache.zones.lister.list()) zones.observe(zone);
   viewStore.retainPeers((zone) => parts.members.of(zone));
   const registered = registerInitialClaims(cache, gslbs);

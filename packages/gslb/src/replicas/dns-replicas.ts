@@ -1,4 +1,4 @@
-import { objectKey, type EndpointSlice } from "@meridian/kube";
+import { objectKey, type EndpointSlice, type Service } from "@meridian/kube";
 import type { Endpoint } from "@meridian/runtime";
 import type { ClusterCache } from "../cache/cluster-cache.ts";
 import { isDnsService } from "../delegation/discovery/own-dns-addresses.ts";
@@ -73,10 +73,14 @@ export function readySiblings(
   return siblings.map(({ server }) => server);
 }
 
+export function dnsServiceIn(cache: Pick<ClusterCache, "services">, namespace: string): Service | undefined {
+  return cache.services.lister.list(namespace).find(isDnsService);
+}
+
 export function expectedReplicasIn(
   cache: Pick<ClusterCache, "services">,
   namespace: string,
 ): number | undefined {
-  const text = cache.services.lister.list(namespace).find(isDnsService)?.metadata.labels?.[replicasLabel];
+  const text = dnsServiceIn(cache, namespace)?.metadata.labels?.[replicasLabel];
   return /^\d{1,4}$/.test(text ?? "") ? Number(text) : undefined;
 }

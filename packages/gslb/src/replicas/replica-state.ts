@@ -5,7 +5,7 @@ import { stringsOf, txtData, valuesOf } from "../protocol/txt-data.ts";
 export interface ReplicaState {
   /** How long it has been without the API server, in seconds. 0 while it has contact. */
   readonly lostSeconds: number;
-  /** Whether it regained contact so recently that its watches may still be reconnecting. */
+  /** Whether it regained contact or missed a change so recently that its watches may still be reconnecting. */
   readonly isCatchingUp: boolean;
   /** Whether it has started from its snapshot, and not reached the API server since. */
   readonly isRestored: boolean;

@@ -59,6 +59,15 @@ export function comparisonStep(before: SiblingComparison, input: ComparisonInput
   };
 }
 
+/** Compares a change of this replica's data with the sibling's last response. It can find a difference, but never ends one. */
+export function afterOwnChange(
+  before: SiblingComparison,
+  { own, sibling, atMs }: Pick<ComparisonInput, "own" | "sibling" | "atMs">,
+): SiblingComparison {
+  if (sibling === undefined || outdatedPart(own, sibling) !== "view") return before;
+  return { ...before, difference: { sinceMs: atMs, hasLasted: false, ...before.difference, part: "view" } };
+}
+
 /** Whether this replica must stop answering. One that has started from its snapshot does so at the first difference. */
 export function isOutdated(
   { missed, difference }: SiblingComparison,

@@ -7,32 +7,39 @@ import type { TaskScope } from "../tasks/task-scope.ts";
 import type { ApiContact } from "./api-contact.ts";
 import type { QueryReplica } from "./query-replica.ts";
 import { replicaLabel, replicaText, type ReplicaState } from "./replica-state.ts";
-import { comparisonStep, isOutdated, type SiblingComparison } from "./sibling-comparison.ts";
+import { afterOwnChange, comparisonStep, isOutdated, type SiblingComparison } from "./sibling-comparison.ts";
+import type { SiblingIntroductions } from "./sibling-introductions.ts";
 
 export interface SiblingMonitorOptions {
-  readonly contact: Pick<ApiContact, "state" | "answeredProbeSentAtMs" | "probeNow">;
+  readonly contact: Pick<ApiContact, "state" | "answeredProbeSentAtMs" | "probeNow" | "startCatchingUp">;
   readonly authority: Pick<Authority, "isMuted" | "zone">;
   readonly serials: Pick<SerialStore, "newest" | "on" | "off">;
   readonly tasks: Pick<TaskScope, "start">;
   readonly queryReplica: QueryReplica;
-  readonly publisher: Pick<ZonePublisher, "setLive">;
+  readonly publisher: Pick<ZonePublisher, "setLive" | "on" | "off">;
   /** The served zones, in canonical form. */
   readonly zones: () => readonly string[];
   readonly contentOf: (zone: string) => Pick<ReplicaState, "view" | "hosts" | "answers" | "contacts">;
   /** The DNS endpoints of the other replicas, and of this one if no endpoint names its Pod. */
   readonly siblings: () => readonly Endpoint[];
+  readonly introduceTo: SiblingIntroductions["introduceTo"];
 }
 
 interface SiblingZone {
   readonly zone: string;
   readonly server: Endpoint;
   comparison: SiblingComparison;
+  /** Its response to the last query, if that was a state. */
+  state?: ReplicaState | undefined;
+  isIntroducing?: boolean;
 }
 
 /** Three responses confirm a missed change, which must take less than a second. */
 const intervalMs = 250;
 /** A replica that starts from its snapshot answers only after its first queries have had this long. */
 const firstComparisonMs = 500;
+/** Introductions are repeated, because a replica that restarts forgets them. */
+const introductionMs = 1_000;
 
 /**
  * Mutes a replica while a sibling has newer data from the API server. A node that is cut off keeps passing the
@@ -56,8 +63,10 @@ export class SiblingMonitor {
     const { clock } = this.#runtime;
     const { zones, publisher, serials, siblings, contact, authority } = this.#options;
     serials.on("change", this.#publish);
+    publisher.on("change", this.#checkOwnChange);
     signal.addEventListener("abort", () => {
       serials.off("change", this.#publish);
+      publisher.off("change", this.#checkOwnChange);
       // After a reload, the record would claim contact for as long as the next operator waits for the API server.
       for (const zone of zones()) publisher.setLive(zone, replicaLabel, []);
     });
@@ -80,6 +89,18 @@ export class SiblingMonitor {
   readonly #publish = (): void => {
     const { zones, publisher } = this.#options;
     for (const zone of zones()) publisher.setLive(zone, replicaLabel, [replicaText(this.stateOf(zone))]);
+  };
+
+  /** Watches that reconnect replay old changes, which must not be served even until the next comparison. */
+  readonly #checkOwnChange = (): void => {
+    const { lostSeconds, isCatchingUp } = this.#options.contact.state;
+    if (this.#status === "starting" || (lostSeconds === 0 && !isCatchingUp)) return;
+    const atMs = this.#runtime.clock.monotonicMs();
+    for (const siblingZone of this.#siblingZones.values()) {
+      const { comparison, zone, state: sibling } = siblingZone;
+      siblingZone.comparison = afterOwnChange(comparison, { own: this.stateOf(zone), sibling, atMs });
+    }
+    this.#apply();
   };
 
   /** Each sibling and zone has its own loop, so that an unresponsive sibling delays no other. */
@@ -107,15 +128,31 @@ export class SiblingMonitor {
     const { queryReplica, authority, contact } = this.#options;
     const { zone, server } = siblingZone;
     const response = await queryReplica(zone, server, signal);
+    siblingZone.state = typeof response === "string" ? undefined : response;
     siblingZone.comparison = comparisonStep(siblingZone.comparison, {
       own: this.stateOf(zone),
-      sibling: typeof response === "string" ? undefined : response,
+      sibling: siblingZone.state,
       servedSerial: authority.zone(localTargetsZone(zone))?.serial,
       contactAtMs: contact.answeredProbeSentAtMs,
       atMs: this.#runtime.clock.monotonicMs(),
     });
     if (siblingZone.comparison.missed?.responses === 1) contact.probeNow();
+    if (siblingZone.comparison.missed?.isConfirmed === true) contact.startCatchingUp();
     if (this.#status !== "starting") this.#apply();
+    this.#introduceIfCutOff(siblingZone);
+  }
+
+  #introduceIfCutOff(siblingZone: SiblingZone): void {
+    const { contact, tasks, introduceTo } = this.#options;
+    const { zone, server, state, isIntroducing = false } = siblingZone;
+    if (isIntroducing || state === undefined || state.lostSeconds === 0 || contact.state.lostSeconds > 0)
+      return;
+    siblingZone.isIntroducing = true;
+    tasks.start("introduce this replica", async (signal) => {
+      await introduceTo(server, zone, signal);
+      await this.#runtime.clock.sleep(introductionMs, signal);
+      siblingZone.isIntroducing = false;
+    });
   }
 
   #apply(): void {

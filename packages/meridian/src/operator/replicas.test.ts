@@ -204,8 +204,13 @@ test("a new leader continues the serial, and peers keep receiving its changes", 
   assert.equal(answered(us.authority), "192.0.2.1 198.51.100.1");
 });
 
+const endpointOf = (address: string) => ({ addresses: [address], conditions: { ready: true } });
+
 /** Creates the Service and EndpointSlice through which the replicas in eu discover each other. */
-async function prepareDnsService({ client }: Cluster): Promise<void> {
+async function prepareDnsService(
+  { client }: Cluster,
+  replicas: readonly string[] = [addresses.eu, addresses.second],
+): Promise<void> {
   const labels = { "app.kubernetes.io/name": "coredns" };
   const ports = [{ name: "udp-53", port: 53, protocol: "UDP" as const }];
   await client.create(serviceType, {
@@ -223,10 +228,7 @@ async function prepareDnsService({ client }: Cluster): Promise<void> {
       name: "k8gb-coredns-1",
       labels: { "kubernetes.io/service-name": "k8gb-coredns" },
     },
-    endpoints: [addresses.eu, addresses.second].map((address) => ({
-      addresses: [address],
-      conditions: { ready: true },
-    })),
+    endpoints: replicas.map(endpointOf),
     ports: [...ports, { name: "tcp-53", port: 53, protocol: "TCP" }],
   });
 }
@@ -339,5 +341,47 @@ test("a replica stops answering within a second of a change, before it notices t
   assert.equal(await responseAt(fleet, addresses.eu), "198.51.100.1");
   simulation.heal();
   await pass(10_000);
+  assert.equal(await responseAt(fleet, addresses.second), "198.51.100.1");
+});
+
+for (const cutSeconds of [3, 5, 10])
+  test(`a replica serves no outage that its watches replay after ${cutSeconds} s without the API server`, async () => {
+    const { simulation, eu, second, complete, pass } = await open();
+    await complete(prepareDnsService(eu));
+    await pass(30_000);
+    simulation.partition("uplink", "eu");
+    await complete(setReady(eu, false));
+    await pass(1_500);
+    await complete(setReady(eu, true));
+    await pass(cutSeconds * 1000 - 1_500);
+
+    // Samples after every change of the zone, because a replay can take less than a millisecond.
+    const seen = new Set([answered(second.authority)]);
+    const served = second.authority.zone(zone)!;
+    const replace = served.replace.bind(served);
+    served.replace = (...args) => {
+      queueMicrotask(() => second.authority.isMuted || seen.add(answered(second.authority)));
+      return replace(...args);
+    };
+    simulation.heal();
+    await pass(60_000);
+    assert.deepEqual([...seen], ["192.0.2.1 198.51.100.1"]);
+    assert.equal(second.authority.isMuted, false);
+  });
+
+test("a replica without the API server follows a sibling that it does not know", async () => {
+  const fleet = await open();
+  const { simulation, eu, complete, pass } = fleet;
+  // The second replica knows only a sibling that no longer runs.
+  await complete(prepareDnsService(eu, ["10.0.0.99", addresses.second]));
+  await pass(30_000);
+  simulation.partition("uplink", "eu");
+  await pass(20_000);
+  assert.equal(await responseAt(fleet, addresses.second), "192.0.2.1 198.51.100.1");
+  await complete(setReady(eu, false));
+  await pass(1_000);
+  assert.equal(await responseAt(fleet, addresses.second), "no response");
+  simulation.heal();
+  await pass(60_000);
   assert.equal(await responseAt(fleet, addresses.second), "198.51.100.1");
 });

@@ -1,12 +1,19 @@
+import type { NotifyHandler } from "@meridian/dns";
 import type { Runtime } from "@meridian/runtime";
 import type { AnswerMonitor } from "../../agreement/answer-monitor.ts";
 import { textHash } from "../../decide/text-hash.ts";
 import { canonicalName } from "../../names/dns-name.ts";
 import type { ZonePublisher } from "../../publish/zone-publisher.ts";
 import { ApiContact } from "../../replicas/api-contact.ts";
-import { dnsReplicasIn, expectedReplicasIn, otherReplicas } from "../../replicas/dns-replicas.ts";
+import {
+  dnsReplicasIn,
+  dnsServiceIn,
+  expectedReplicasIn,
+  otherReplicas,
+} from "../../replicas/dns-replicas.ts";
 import { NotifyForwarder } from "../../replicas/notify-forwarder.ts";
 import { ReplicaSurvey } from "../../replicas/replica-survey.ts";
+import { SiblingIntroductions } from "../../replicas/sibling-introductions.ts";
 import { SiblingMonitor } from "../../replicas/sibling-monitor.ts";
 import type { LocalSnapshot } from "../../snapshot/local-snapshot.ts";
 import type { TaskScope } from "../../tasks/task-scope.ts";
@@ -15,7 +22,7 @@ import type { Sources } from "../sources.ts";
 
 /** The parts that deal with the other replicas of this cluster. */
 export interface Replicas {
-  readonly notifyForwarder: NotifyForwarder;
+  readonly handleNotify: NotifyHandler;
   readonly apiContact: ApiContact;
   readonly replicaSurvey: ReplicaSurvey;
   /** Starts to answer, and to compare this replica with the others. Call it once the zones are served. */
@@ -58,6 +65,13 @@ export function assembleReplicas(
     namespace,
     snapshotAgeSeconds: () => snapshot.ageSeconds,
   });
+  const introductions = new SiblingIntroductions({
+    dnsClient,
+    contact,
+    token: () => dnsServiceIn(cache, namespace)?.metadata.uid,
+    cached: () => otherReplicas(replicas(), hostname),
+  });
+  const forwarder = new NotifyForwarder(runtime, { peers, dnsClient, tasks, replicas: servers });
   const monitor = new SiblingMonitor(runtime, {
     contact,
     authority,
@@ -66,7 +80,8 @@ export function assembleReplicas(
     zones,
     serials,
     tasks,
-    siblings: () => otherReplicas(replicas(), hostname),
+    siblings: () => introductions.siblings(),
+    introduceTo: (server, zone, signal) => introductions.introduceTo(server, zone, signal),
     contentOf(zone) {
       const { view, hosts } = publisher.viewDigests(zone);
       return {
@@ -87,7 +102,9 @@ export function assembleReplicas(
     expected,
   });
   return {
-    notifyForwarder: new NotifyForwarder(runtime, { peers, dnsClient, tasks, replicas: servers }),
+    handleNotify(notify) {
+      if (!introductions.handle(notify) && config.notify) forwarder.handle(notify);
+    },
     apiContact: contact,
     replicaSurvey: survey,
     watchSiblings() {
