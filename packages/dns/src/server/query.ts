@@ -83,6 +83,11 @@ export class Query {
     this.payloadSize = 0;
     this.dnssecOk = false;
     this.compactOk = false;
+    this.signatureAt = -1;
+    this.#clearOptions();
+  }
+
+  #clearOptions(): void {
     this.hasOptions = false;
     this.wantsServerId = false;
     this.wantsKeepalive = false;
@@ -91,7 +96,6 @@ export class Query {
     this.wantsZoneVersion = false;
     this.cookieAt = -1;
     this.subnetAt = -1;
-    this.signatureAt = -1;
   }
 
   /**
@@ -197,7 +201,12 @@ export class Query {
       if (type === typeOpt) {
         // RFC 6891 §6.1.1: one OPT, in the additional section, owned by the root.
         if (index < others || this.hasOpt || input[recordAt] !== 0) return "malformed";
-        if (!this.#readOpt(at, dataEnd)) return "malformed";
+        // RFC 6891 §7: FORMERR for a malformed option has an OPT record, or the client concludes that we lack EDNS.
+        this.#readOptFields(at);
+        if (!this.#readOptions(dataAt, dataEnd)) {
+          this.#clearOptions();
+          return "malformed";
+        }
       } else if (type === typeTsig) {
         // RFC 8945 §5.1: TSIG must be the last record of the additional section.
         if (index < others || index !== total - 1 || dataEnd !== end) return "malformed";
@@ -226,9 +235,9 @@ export class Query {
     return -1;
   }
 
-  #readOpt(fieldsAt: number, dataEnd: number): boolean {
+  #readOptions(dataAt: number, dataEnd: number): boolean {
     const { input } = this;
-    for (let at = fieldsAt + 10; at < dataEnd;) {
+    for (let at = dataAt; at < dataEnd;) {
       if (at + 4 > dataEnd) return false;
       const code = (input[at]! << 8) | input[at + 1]!;
       const length = (input[at + 2]! << 8) | input[at + 3]!;
@@ -237,8 +246,7 @@ export class Query {
       if (!this.#readOption(code, at, length)) return false;
       at += length;
     }
-    this.hasOptions = dataEnd > fieldsAt + 10;
-    this.#readOptFields(fieldsAt);
+    this.hasOptions = dataEnd > dataAt;
     return true;
   }
 

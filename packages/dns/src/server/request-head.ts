@@ -72,7 +72,9 @@ export function readRequestHead(message: Uint8Array): RequestHead {
       const data = reader.take(reader.uint16());
       if (type !== typeOpt) continue;
       if (index < others || name[0] !== 0 || head.edns !== undefined) head.malformed = true;
-      head.edns = { payloadSize: payload, version, dnssecOk, ...readOptions(data) };
+      // Two steps, so that FORMERR for a malformed option has an OPT record (RFC 6891 §7).
+      head.edns = { payloadSize: payload, version, dnssecOk, cookie: undefined, subnet: undefined };
+      head.edns = { ...head.edns, ...readOptions(data) };
     }
     if (reader.remaining > 0) head.malformed = true;
   } catch {

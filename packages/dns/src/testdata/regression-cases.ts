@@ -259,8 +259,8 @@ export const packetRegressions: readonly ResponseCase[] = [
     withEdns("A", [subnet("0001 17 00 c00002")]),
     `${answered} opt 8=00011700c00002`,
   ],
-  ["D15 a /20 with host bits set", withEdns("A", [subnet("0001 14 00 c0000f")]), "FORMERR"],
-  ["D15 a /23 with four octets", withEdns("A", [subnet("0001 17 00 c0000200")]), "FORMERR"],
+  ["D15 a /20 with host bits set", withEdns("A", [subnet("0001 14 00 c0000f")]), "FORMERR opt"],
+  ["D15 a /23 with four octets", withEdns("A", [subnet("0001 17 00 c0000200")]), "FORMERR opt"],
   [
     "D15 a /56 of IPv6 has seven octets",
     withEdns("A", [subnet("0002 38 00 20010db8000100")]),
@@ -276,8 +276,8 @@ export const packetRegressions: readonly ResponseCase[] = [
     withEdns("A", [{ code: 65_001, octets: new Uint8Array(9) }, subnet("0001 18 00 c00002")]),
     `${answered} opt 8=00011800c00002`,
   ],
-  ["D18 a subnet of 20 octets", withEdns("A", [subnet(`0002 80 00 ${"20".repeat(20)}`)]), "FORMERR"],
-  ["D18 a subnet of 160 bits", withEdns("A", [subnet(`0002 a0 00 ${"20".repeat(20)}`)]), "FORMERR"],
+  ["D18 a subnet of 20 octets", withEdns("A", [subnet(`0002 80 00 ${"20".repeat(20)}`)]), "FORMERR opt"],
+  ["D18 a subnet of 160 bits", withEdns("A", [subnet(`0002 a0 00 ${"20".repeat(20)}`)]), "FORMERR opt"],
   ...Array.from(
     { length: 12 },
     (_, length) => [`E1 ${length} octets`, new Uint8Array(length), "silence"] as const,
