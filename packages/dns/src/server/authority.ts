@@ -4,9 +4,17 @@ import type { GeoState } from "../geo/geo-state.ts";
 import { rcode } from "../message/header.ts";
 import { foldNameText } from "../name/name.ts";
 import { ReservedNameMatcher, type ReservedNames } from "../name/reserved-names.ts";
+import type { TsigFailure } from "../tsig/verify-request.ts";
 import type { Zone } from "../zone/zone.ts";
 import { AnswerCore } from "./answer-core.ts";
-import { createCounters, sumCounters, sumTag, type AuthorityCounters } from "./answer-counters.ts";
+import {
+  counter,
+  counterSlot,
+  createCounters,
+  sumCounters,
+  sumTag,
+  type AuthorityCounters,
+} from "./answer-counters.ts";
 import { CookieSecrets } from "./cookie-secrets.ts";
 import type { RequestInterceptor, RequestPipeline } from "./dns-request.ts";
 import { readNotifySoa } from "./notify-soa.ts";
@@ -114,6 +122,7 @@ export class Authority {
   readonly #core: AnswerCore;
   readonly #seed: number;
   readonly #counters: SharedArrayBuffer = createCounters();
+  readonly #tsigFailures = { BADKEY: 0, BADSIG: 0, BADTIME: 0, BADTRUNC: 0 };
   readonly #muted = new Uint8Array(new SharedArrayBuffer(1));
   readonly #zones = new Map<string, { readonly zone: Zone; readonly generation: number }>();
   readonly #hasCookies: boolean;
@@ -176,6 +185,19 @@ export class Authority {
   /** The counters of all threads that answer queries. */
   get counters(): AuthorityCounters {
     return sumCounters(this.#counters);
+  }
+
+  /** The requests that the request pipeline rejected, by TSIG error. */
+  get tsigFailures(): Readonly<Record<TsigFailure, number>> {
+    return this.#tsigFailures;
+  }
+
+  /** Called by the request pipeline. Such a request also counts as a query that was answered with NOTAUTH. */
+  countTsigFailure(error: TsigFailure): void {
+    this.#tsigFailures[error]++;
+    const counters = counterSlot(this.#counters, 0);
+    counters[counter.queries]!++;
+    counters[counter.rcodes + rcode.notAuth]!++;
   }
 
   /**

@@ -96,6 +96,14 @@ export function registerDnsMetrics(registry: Registry, sources: DnsMetricsSource
     },
   );
   metrics.counter(
+    "meridian_dns_tsig_failures_total",
+    "Requests whose TSIG signature was rejected, by error.",
+    {
+      label: "error",
+      values: () => Object.entries(authority.tsigFailures),
+    },
+  );
+  metrics.counter(
     "meridian_dns_dropped_total",
     "Messages dropped without a response: incomplete headers, responses, and source ports that could cause a loop.",
     () => authority.counters.dropped,

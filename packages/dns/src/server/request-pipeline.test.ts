@@ -260,3 +260,14 @@ test("unauthenticated UDP requests are rate limited, and signed ones are not", a
   assert.equal((await send(update, "tcp")).length, 1);
   assert.equal((await sendSigned(update)).rcode, 5);
 });
+
+test("a rejected signature is counted by its error, and as a NOTAUTH response", async () => {
+  const { authority, send } = createFixture();
+  const signed = (name: string) => {
+    const other = parseTsigKey({ name, algorithm: "hmac-sha256", secret: btoa("x".repeat(32)) });
+    return new SignedRequest(question("p.test", "SOA"), { key: other, clock: frozenClock }).message;
+  };
+  for (const name of ["k", "unknown", "unknown"]) assert.equal(rcodeOf(await send(signed(name))), 9);
+  assert.deepEqual(authority.tsigFailures, { BADKEY: 2, BADSIG: 1, BADTIME: 0, BADTRUNC: 0 });
+  assert.deepEqual([authority.counters.queries, authority.counters.rcodes[9]], [3, 3]);
+});

@@ -6,7 +6,7 @@ import { readName } from "../message/wire-name.ts";
 import { foldName, nameToText } from "../name/name.ts";
 import type { CookieSecrets } from "./cookie-secrets.ts";
 import type { TsigKeyring } from "../tsig/tsig-keyring.ts";
-import { verifyRequest } from "../tsig/verify-request.ts";
+import { verifyRequest, type TsigFailure } from "../tsig/verify-request.ts";
 import type {
   DnsRequest,
   RequestHandler,
@@ -39,6 +39,8 @@ export interface RequestPipelineOptions {
     readonly onSignedQuery?: RequestInterceptor | undefined;
     /** Enables cookies (RFC 9018) in the responses that the authority does not build. */
     readonly cookieSecrets?: CookieSecrets;
+    /** Called for each request whose TSIG signature is not accepted. */
+    countTsigFailure?(error: TsigFailure): void;
   };
   /** Handles UPDATE (RFC 2136). Without it, updates get REFUSED. */
   readonly update?: RequestHandler;
@@ -95,6 +97,7 @@ async function* answerRequest(
     case "failed": {
       const { error: reason, key } = verdict;
       logRefusal({ what: "signature", reason, key }, { request, head, options });
+      options.authority.countTsigFailure?.(reason);
       const answer = verdict.seal(composeEmptyAnswer(head, { rcode: rcode.notAuth }));
       yield* rateLimited([answer], { request, head, options });
       return;

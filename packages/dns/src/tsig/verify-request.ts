@@ -8,6 +8,9 @@ import { computeMac, isStartOfMac, withId } from "./tsig-mac.ts";
 import { appendTsig, findTsig, stripTsig, type TsigRecord } from "./tsig-record.ts";
 import { tsigError, TsigSigner } from "./tsig-signer.ts";
 
+/** The TSIG errors (RFC 8945 §5.2) with which a request is rejected. */
+export type TsigFailure = "BADKEY" | "BADSIG" | "BADTIME" | "BADTRUNC";
+
 export type RequestVerdict =
   | { readonly kind: "unsigned" }
   /** Respond with FORMERR. */
@@ -25,7 +28,7 @@ export type RequestVerdict =
   /** Respond with NOTAUTH. `seal` appends the TSIG record that carries the error (RFC 8945 §5.2). */
   | {
       readonly kind: "failed";
-      readonly error: "BADKEY" | "BADSIG" | "BADTIME" | "BADTRUNC";
+      readonly error: TsigFailure;
       /** The key name from the request, in lower case. It is unauthenticated for BADKEY and BADSIG. */
       readonly key: string;
       readonly seal: (answer: Uint8Array) => Uint8Array;
