@@ -89,6 +89,12 @@ test("geo tags match in any case", () => {
   assert.notEqual(geoTagId("EU"), geoTagId("us"));
 });
 
+test("a non-breaking space after a field's colon is an error, and not part of a tag", () => {
+  assert.deepEqual(parseGeoMap("networks:\n  10.0.0.0/8:\n    country:\u00a0DE\n").problems, [
+    { line: 2, message: "10.0.0.0/8 has a non-breaking space (U+00A0); replace it with a plain space" },
+  ]);
+});
+
 test("an empty text is an empty map", () => {
   assert.deepEqual(parseGeoMap("").problems, undefined);
   assert.deepEqual(parseGeoMap("networks:\n").problems, undefined);

@@ -58,6 +58,10 @@ export function parseGeoMap(text: string | Uint8Array): GeoMapResult {
   }
 }
 
+export function isEmptyGeoMap({ networks, countries, continents, unknown }: GeoMap): boolean {
+  return networks.length + countries.size + continents.size + unknown.length === 0;
+}
+
 /** Returns the distinct geo tags that a map assigns. */
 export function geoMapTags({ networks, countries, continents, unknown }: GeoMap): readonly string[] {
   const lists = [...networks.map(({ tags }) => tags), ...countries.values(), ...continents.values(), unknown];
@@ -137,8 +141,11 @@ class MapReader {
   #tags(entry: YamlEntry, field = entry.key): readonly string[] {
     const items = entry.value.kind === "list" ? entry.value.items : [entry.value];
     const tags = items.flatMap((item) => (item.kind === "scalar" ? splitList(item.text) : []));
-    if (tags.length > 0 && items.every(({ kind }) => kind === "scalar")) return tags;
-    this.#report(entry, `${field} must be a geo tag or a list of geo tags, such as [eu, us]`);
+    // After a colon, it makes YAML read a field and its value as one string.
+    if (tags.some((tag) => tag.includes("\u00a0")))
+      this.#report(entry, `${field} has a non-breaking space (U+00A0); replace it with a plain space`);
+    else if (tags.length > 0 && items.every(({ kind }) => kind === "scalar")) return tags;
+    else this.#report(entry, `${field} must be a geo tag or a list of geo tags, such as [eu, us]`);
     return [];
   }
 

@@ -163,6 +163,25 @@ test("the last valid version stays in use if a file is deleted, corrupt, incompl
   );
 });
 
+for (const text of ["", "\ufeff\r\n", "# exported today\n", "networks:\n"])
+  test(`the last valid map stays in use if its file is emptied to ${JSON.stringify(text)}`, async () => {
+    const fixture = open();
+    fixture.database.write(databaseOf("eu"));
+    fixture.map.write("networks: { 192.0.2.0/24: us }");
+    await fixture.source.refresh();
+    fixture.map.write(text);
+    await fixture.source.refresh();
+    assert.equal(fixture.chosen(), "us");
+    assert.match(
+      fixture.problems.at(-1)![0]!.message,
+      /geo\.yaml cannot be used: it is empty .* stays in use$/,
+    );
+    fixture.map.write("{}");
+    await fixture.source.refresh();
+    assert.equal(fixture.chosen(), "eu");
+    assert.deepEqual(fixture.problems.at(-1), []);
+  });
+
 test("a file that is written while it is read is read again", async () => {
   const fixture = open();
   fixture.map.write("");

@@ -1,7 +1,7 @@
 import { messageOf, type Clock } from "@meridian/runtime";
 import { dnsErrorText } from "../dns-error.ts";
 import { compileGeo } from "./compile-geo.ts";
-import { parseGeoMap, type GeoMap } from "./geo-map.ts";
+import { isEmptyGeoMap, parseGeoMap, type GeoMap } from "./geo-map.ts";
 import type { GeoNetwork } from "./geo-network.ts";
 import type { GeoState } from "./geo-state.ts";
 import { MmdbFile } from "./mmdb-file.ts";
@@ -144,6 +144,13 @@ export class GeoSource {
 
   #loadMap(bytes: Uint8Array): boolean {
     const { map, problems = [] } = parseGeoMap(bytes);
+    // A failed export leaves an empty file, or only its first lines.
+    const isEmptied =
+      map !== undefined && isEmptyGeoMap(map) && !new TextDecoder().decode(bytes).includes("{}");
+    if (isEmptied && this.#map !== undefined && !isEmptyGeoMap(this.#map)) {
+      this.#unusableMap = "it is empty (write {} to remove every entry)";
+      return false;
+    }
     const lines = problems
       .slice(0, 5)
       .map(({ line, message }) => (line === 0 ? message : `line ${line}: ${message}`));

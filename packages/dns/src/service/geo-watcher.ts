@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import { parseChoice, type Runtime } from "@meridian/runtime";
+import { isEmptyGeoMap } from "../geo/geo-map.ts";
 import {
   geoMapTags,
   GeoSource,
@@ -47,7 +48,7 @@ export class GeoWatcher implements AsyncDisposable {
   async configure({ geo: settings, zones }: Pick<DnsSettings, "geo" | "zones">): Promise<void> {
     this.#zones = zones;
     if (this.#source !== undefined && isDeepStrictEqual(settings, this.#settings)) {
-      this.#warnOfUnmatchedTags(this.#source, zones);
+      this.#warnOfMistakes(this.#source, zones);
       return this.#source.wake();
     }
     await this[Symbol.asyncDispose]();
@@ -59,7 +60,7 @@ export class GeoWatcher implements AsyncDisposable {
       ...options,
       onState: (state) => {
         this.#authority.setGeo(state);
-        this.#warnOfUnmatchedTags(source, this.#zones);
+        this.#warnOfMistakes(source, this.#zones);
       },
       onProblems: (found) => {
         for (const { reason, message } of found)
@@ -82,7 +83,7 @@ export class GeoWatcher implements AsyncDisposable {
       onProblems: () => {},
     });
     await source.refresh();
-    this.#warnOfUnmatchedTags(source, zones);
+    this.#warnOfMistakes(source, zones);
     return source.status.problems;
   }
 
@@ -92,8 +93,9 @@ export class GeoWatcher implements AsyncDisposable {
     this.#source = undefined;
   }
 
-  /** A tag that no group has is probably misspelled, and its clients get the addresses of every group. */
-  #warnOfUnmatchedTags({ lastGood: { map } }: GeoSource, zones: DnsSettings["zones"]): void {
+  /** An empty map, or a tag that no group has, is probably a mistake: the clients get the addresses of every group. */
+  #warnOfMistakes({ lastGood: { map } }: GeoSource, zones: DnsSettings["zones"]): void {
+    if (map !== undefined && isEmptyGeoMap(map)) this.#runtime.log.warn("the geo map has no entries");
     const policies = zones
       .flatMap((zone) => (zone.kind === "file" ? zone.choices : []))
       .flatMap(({ set: { policy } }) => (policy?.kind === "geo" ? policy : []));

@@ -77,7 +77,7 @@ test("a geo map in a ConfigMap and its changes take effect at once", async () =>
     harness.publisher.availability.problem.message,
     /ConfigMap k8gb\/meridian-geo-map cannot be used: line 1/,
   );
-  harness.server.send(configMap(4, ""));
+  harness.server.send(configMap(4, "{}"));
   await harness.simulation.run({ untilMs: 3000 });
   assert.deepEqual(harness.publisher.availability, { isEmpty: true });
   harness.stop();

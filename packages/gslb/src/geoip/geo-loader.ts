@@ -168,7 +168,7 @@ export class GeoLoader extends EventEmitter<GeoLoaderEvents> {
       read: async () => {
         const map = stored();
         // The ConfigMap is optional, so a missing one is an empty map.
-        const text = map === undefined ? "" : map.data?.[mapKey];
+        const text = map === undefined ? "{}" : map.data?.[mapKey];
         if (text === undefined) throw new Error(`key ${mapKey} not found`);
         return new TextEncoder().encode(text);
       },
