@@ -176,3 +176,9 @@ test("a quoted geo tag is reported once, and not as an error in DNS_ZONES", () =
     String.raw`CLUSTER_GEO_TAG is "\"eu\""; it must be this cluster's geo tag (letters, digits and hyphens, without quotes), for example eu`,
   ]);
 });
+
+test("a geo tag in full-width letters is reported at its own setting", () => {
+  assert.deepEqual(messagesOf({ CLUSTER_GEO_TAG: "ｅｕ", DNS_ZONES: "a.test:cloud.a.test:30" }), [
+    `CLUSTER_GEO_TAG is "ｅｕ"; it must be this cluster's geo tag (ASCII letters, digits and hyphens), for example eu`,
+  ]);
+});

@@ -224,12 +224,13 @@ function parsePeerAuth(reader: EnvironmentReader, deprecations: string[]): Opera
 }
 
 function isGeoTag(text: string): boolean {
-  return /^[\p{L}\p{N}-]+$/u.test(text);
+  return /^[a-z0-9-]+$/i.test(text);
 }
 
 /** `docker run --env-file` and `kubectl create configmap --from-env-file` keep the quotes around a value. */
 function geoTagRule(invalidTag: string): string {
-  return `letters, digits and hyphens${/["']/.test(invalidTag) ? ", without quotes" : ""}`;
+  const letters = /\P{ASCII}/u.test(invalidTag) ? "ASCII letters" : "letters";
+  return `${letters}, digits and hyphens${/["']/.test(invalidTag) ? ", without quotes" : ""}`;
 }
 
 function parseNamespace(reader: EnvironmentReader): string {
