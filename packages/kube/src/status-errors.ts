@@ -292,12 +292,17 @@ export function statusOf(error: unknown): Status {
   return internalError(error instanceof Error ? error.message : String(error)).status;
 }
 
-/** Formats field errors as kube-apiserver does: without duplicates, and in brackets if there are several. */
+/** A small request can have tens of thousands of errors. */
+const causesMax = 100;
+
+/** Formats field errors as kube-apiserver does: without duplicates, and in brackets if there are several. Lists 100 at most. */
 export function causesText(causes: readonly StatusCause[]): string {
   const texts = new Set(
-    causes.map((cause) => `${cause.field ?? "<nil>"}: ${cause.message ?? cause.reason ?? ""}`),
+    causes
+      .slice(0, causesMax)
+      .map((cause) => `${cause.field ?? "<nil>"}: ${cause.message ?? cause.reason ?? ""}`),
   );
-  const list = [...texts];
+  const list = causes.length > causesMax ? [...texts, `and ${causes.length - causesMax} more`] : [...texts];
   return list.length > 1 ? `[${list.join(", ")}]` : (list[0] ?? "");
 }
 

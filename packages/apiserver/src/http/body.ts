@@ -6,6 +6,8 @@ import { parseMediaType } from "./media-type.ts";
 import { decodeProtobufBody } from "./protobuf-body.ts";
 
 const bodyBytesMax = 3 * 1024 * 1024;
+/** Parsing blocks every other request, and this many tokens take about a second. */
+const yamlTokensMax = 150_000;
 
 /**
  * The body size limit to configure on the HTTP server. It exceeds the API's own limit, so that an oversized body is
@@ -73,7 +75,7 @@ export function decodeYamlText(text: string): DecodedJson {
     }
   }
   try {
-    const root = readYaml(text, { keepDuplicateKeys: true });
+    const root = readYaml(text, { keepDuplicateKeys: true, tokensMax: yamlTokensMax });
     // Round-trip through JSON to apply the same limits as for a JSON body.
     return { ...decodeJsonText(encodeJson(yamlToJson(root))), duplicateKeys: duplicateKeys(root) };
   } catch (error) {

@@ -2,6 +2,7 @@ import type { Status } from "@meridian/kube";
 import type { HttpResponse } from "@meridian/runtime";
 import { stringify } from "yaml";
 import { encodeJson } from "../json/json-text.ts";
+import { boundedStatus } from "./bounded-status.ts";
 import { type AcceptedForm, plainJson } from "./negotiation.ts";
 import type { Warnings } from "./warnings.ts";
 
@@ -46,7 +47,7 @@ export function respondBody(
 
 /** Builds an error response. `retryAfterSeconds` is copied to `Retry-After`, because clients read the header. */
 export function respondStatus(status: Status, warnings?: Warnings): HttpResponse {
-  const response = respond(status.code, status, { warnings });
+  const response = respond(status.code, boundedStatus(status), { warnings });
   const retryAfter = status.details?.retryAfterSeconds ?? 0;
   if (retryAfter === 0) return response;
   return { ...response, headers: { ...response.headers, "retry-after": String(retryAfter) } };

@@ -229,6 +229,28 @@ test("a body over the size limit is rejected", async () => {
   assert.equal(response.body["reason"], "RequestEntityTooLarge");
 });
 
+test("YAML with too many values is rejected before it is parsed, and the same object is accepted as JSON", async () => {
+  await using api = await TestApi.start();
+  const fields = `"metadata": {"name": "wide"}, "a": [${"1,".repeat(80_000)}1]`;
+  const post = (body: string) =>
+    api.request("POST", configMapsPath, { body, contentType: "application/yaml" });
+  const response = await post(`---\n{${fields}}`);
+  assert.equal(response.status, 400);
+  assert.match(String(response.body["message"]), /line 2: the YAML exceeds the limit of 150000 .* use JSON$/);
+  assert.equal((await post(`{${fields}}`)).status, 201);
+});
+
+test("an error response stays small, however many or long the invalid values are", async () => {
+  await using api = await TestApi.start();
+  const labels = Object.fromEntries(Array.from({ length: 5_000 }, (_, index) => [`-${index}`, ""]));
+  const many = await api.post(configMapsPath, { metadata: { name: "a", labels } });
+  assert.equal(many.status, 422);
+  assert.match(String(many.body["message"]), /, and 4900 more\]$/);
+  const long = await api.post(configMapsPath, { metadata: { name: "A".repeat(500_000) } });
+  assert.match(String(long.body["message"]), /^ConfigMap "A+\[\d+ characters omitted\]A+": .*RFC 1123/);
+  for (const { body } of [many, long]) assert.ok(JSON.stringify(body).length < 100_000);
+});
+
 test("a Secret's stringData is moved into data, and its values never appear in errors", async () => {
   await using api = await TestApi.start();
   const path = "/api/v1/namespaces/default/secrets";

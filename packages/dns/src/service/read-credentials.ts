@@ -1,7 +1,8 @@
 import { createPrivateKey, X509Certificate } from "node:crypto";
-import { readdir, readFile, stat } from "node:fs/promises";
+import { readdir, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { decodeText, messageOf, systemCodeOf, type Logger, type TlsServerIdentity } from "@meridian/runtime";
+import { readInputFile } from "@meridian/runtime/node";
 import {
   foldNameText,
   keyFromFiles,
@@ -79,7 +80,7 @@ export async function readCredentials(
 /** Reads a text file, or appends the error to `problems`. */
 async function readNamed(file: NamedFile, problems: string[]): Promise<string | undefined> {
   try {
-    return decodeText(await readFile(file.path), { lossy: true });
+    return decodeText(await readInputFile(file.path), { lossy: true });
   } catch (error) {
     problems.push(unreadable(file, error));
     return undefined;

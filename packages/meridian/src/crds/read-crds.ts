@@ -1,9 +1,10 @@
-import { readdir, readFile, stat } from "node:fs/promises";
+import { readdir, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { deepEqual, isJsonArray, isJsonObject, jsonText } from "@meridian/kube";
 import type { CustomResourceDefinition, Json } from "@meridian/kube";
 import { systemCodeOf } from "@meridian/runtime";
+import { readInputFile } from "@meridian/runtime/node";
 import { readYamlDocuments, YamlError, yamlToJson } from "@meridian/runtime/yaml";
 import { MeridianError } from "../meridian-error.ts";
 
@@ -65,7 +66,7 @@ async function readPath(path: string): Promise<FoundCrd[]> {
   if (path.includes("\n"))
     throw new MeridianError("BadFile", "expected the path of a CRD file, but got text with several lines");
   if (!(await reading(path, stat(path))).isDirectory())
-    return parseCrds(await reading(path, readFile(path)), path);
+    return parseCrds(await reading(path, readInputFile(path)), path);
 
   const entries = await reading(path, readdir(path, { withFileTypes: true }));
   // Hidden files include editors' lock files and macOS's binary `._name.yaml`.
@@ -73,7 +74,7 @@ async function readPath(path: string): Promise<FoundCrd[]> {
   const found: FoundCrd[] = [];
   const files = visible.filter((entry) => !entry.isDirectory() && /\.(ya?ml|json)$/i.test(entry.name));
   for (const file of files.map(({ name }) => join(path, name)).sort())
-    found.push(...parseFile(await reading(file, readFile(file)), file));
+    found.push(...parseFile(await reading(file, readInputFile(file)), file));
   const subfolders = visible.filter((entry) => entry.isDirectory()).map(({ name }) => join(path, name));
   const hint = `; subfolders are not read, so name the one that you need: ${subfolders.join(", ")}`;
   return atLeastOne(found, path, subfolders.length > 0 ? hint : "");

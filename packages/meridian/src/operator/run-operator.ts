@@ -1,5 +1,4 @@
 import { existsSync } from "node:fs";
-import { readFile } from "node:fs/promises";
 import { hostname } from "node:os";
 import { join } from "node:path";
 import {
@@ -22,7 +21,7 @@ import {
   type LocalSystem,
   type Logger,
 } from "@meridian/runtime";
-import { nodeLocalSystem, nodeRuntime } from "@meridian/runtime/node";
+import { nodeLocalSystem, nodeRuntime, readInputFile } from "@meridian/runtime/node";
 import { collectDefaultMetrics, Registry } from "prom-client";
 import { logFailure } from "../cli/log-failure.ts";
 import { programVersion } from "../cli/program-version.ts";
@@ -175,7 +174,7 @@ async function read(terminal: Terminal, { configPath, flags }: OperatorOptions):
   const given = { flags, environment: terminal.environment };
   if (configPath === undefined) return operatorSettings(given);
   try {
-    const text = await readFile(configPath);
+    const text = await readInputFile(configPath);
     return operatorSettings({ ...given, file: { path: configPath, text } });
   } catch (error) {
     return { problems: [`cannot read the configuration file ${configPath} (--config): ${messageOf(error)}`] };

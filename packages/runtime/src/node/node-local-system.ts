@@ -1,10 +1,11 @@
 import { spawn } from "node:child_process";
-import { open, readFile, realpath, rename, rm, stat, writeFile } from "node:fs/promises";
+import { open, realpath, rename, rm, stat, writeFile } from "node:fs/promises";
 import { homedir } from "node:os";
 import { delimiter } from "node:path";
 import { isatty } from "node:tty";
 
 import type { Command, CommandResult, LocalSystem } from "../local-system.ts";
+import { readInputFile } from "./read-input-file.ts";
 
 const outputBytesMax = 1024 * 1024;
 /** How long to wait for more output after a command exits, if one of its child processes keeps the pipes open. */
@@ -17,7 +18,7 @@ export function nodeLocalSystem(environment: LocalSystem["environment"] = { ...p
     homeFolder: environment["HOME"] ?? homedir(),
     pathListSeparator: delimiter,
     hasTerminal: isatty(0),
-    readFile: async (path) => new Uint8Array(await readFile(path)),
+    readFile: readInputFile,
     replaceFile,
     createFile,
     removeFile: (path) => rm(path, { force: true }),

@@ -94,3 +94,23 @@ test("an update through a merge key keeps the merged values", () => {
     user: { a: { b: "new", c: "kept" } },
   });
 });
+
+const wide = {
+  "a flow list": `a: [${"1,".repeat(600)}1]`,
+  "a block list": "-\n".repeat(1_100),
+  "empty documents": "---\n".repeat(1_100),
+  "syntax errors": `[${",".repeat(1_100)}]`,
+  "invalid escapes": `a: "${"\\q".repeat(1_100)}"`,
+  "the lines of a scalar": `a: |\n${" x\n".repeat(4_100)}`,
+  "a long scalar": "x".repeat(130_000),
+};
+for (const [name, text] of Object.entries(wide))
+  test(`the token limit counts ${name}`, () => {
+    assert.throws(() => readYaml(text, { tokensMax: 1_000 }), /exceeds the limit of 1000 keys, values and/);
+  });
+
+test("comments, indentation and escaped JSON count little", () => {
+  const quoted = JSON.stringify(JSON.stringify(Array(1_000).fill("a"), undefined, 1));
+  const text = `${"# a, b, c\n".repeat(1_000)}a:\n${"        - 1\n".repeat(200)}b: ${quoted}`;
+  assert.equal(readYaml(text, { tokensMax: 1_000 }).kind, "map");
+});

@@ -4,11 +4,14 @@ import { NodeResolver } from "./node-resolver.ts";
 import { depthMax, findYamlDeeperThan } from "./yaml-depth.ts";
 import { nonBreakingSpaceError, syntaxError, YamlError } from "./yaml-error.ts";
 import { isYamlNull, yamlToJson, type YamlNode } from "./yaml-node.ts";
+import { findYamlLargerThan, tokensThatFit } from "./yaml-size.ts";
 
 /** Options of {@link readYaml}. */
 export interface ReadYamlOptions {
   /** Return duplicate keys as separate entries instead of throwing, for callers with their own rule. */
   readonly keepDuplicateKeys?: boolean;
+  /** A limit on keys, values and punctuation marks. The limit that the process's memory sets always applies. */
+  readonly tokensMax?: number;
 }
 
 interface ParsedDocument {
@@ -57,6 +60,7 @@ function parseSingle(input: string | Uint8Array, options: ReadYamlOptions): Pars
 
 function parse(input: string | Uint8Array, options: ReadYamlOptions): readonly ParsedDocument[] {
   const { text, encodingError } = decode(typeof input === "string" ? new TextEncoder().encode(input) : input);
+  checkSize(text, options.tokensMax ?? Infinity);
   const tooDeep = findYamlDeeperThan(text, depthMax);
   if (tooDeep !== undefined)
     throw new YamlError(tooDeep, `collections are nested deeper than ${depthMax} levels`);
@@ -81,6 +85,18 @@ function parse(input: string | Uint8Array, options: ReadYamlOptions): readonly P
   return documents
     .map((document) => ({ document, root: resolver.resolveDocument(document) }))
     .filter(({ root }) => !isYamlNull(root));
+}
+
+function checkSize(text: string, tokensMax: number): void {
+  const limit = Math.min(tokensMax, tokensThatFit());
+  const line = findYamlLargerThan(text, limit);
+  if (line === undefined) return;
+  const remedy =
+    limit === tokensMax ? "make it smaller, or use JSON" : "make it smaller, or raise the memory limit";
+  throw new YamlError(
+    line,
+    `the YAML exceeds the limit of ${limit} keys, values and punctuation marks; ${remedy}`,
+  );
 }
 
 /** Invalid UTF-8 is harmless in a comment, so its error is only raised for a key or value that contains it. */

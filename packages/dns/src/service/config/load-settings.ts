@@ -1,7 +1,7 @@
-import { readFile } from "node:fs/promises";
 import { availableParallelism } from "node:os";
 import { dirname, resolve } from "node:path";
 import { systemCodeOf, type Network } from "@meridian/runtime";
+import { readInputFile } from "@meridian/runtime/node";
 import { expandWildcards } from "../node/listen-endpoint.ts";
 import { DnsServiceError } from "../service-error.ts";
 import type { DnsSettings } from "./dns-settings.ts";
@@ -11,7 +11,7 @@ import { readDnsConfig, threadsMax, type DnsConfig } from "./read-dns-config.ts"
 export async function readDnsConfigFile(path: string): Promise<DnsConfig> {
   let text: Uint8Array;
   try {
-    text = await readFile(path);
+    text = await readInputFile(path);
   } catch (error) {
     throw new DnsServiceError("BadFile", `cannot read ${path} (${systemCodeOf(error)}); check --config`, {
       cause: error,

@@ -1,5 +1,6 @@
 import { readFile, stat } from "node:fs/promises";
 import { systemCodeOf } from "@meridian/runtime";
+import { readInputFile } from "@meridian/runtime/node";
 import type { WatchedFile } from "../../index.ts";
 
 /**
@@ -18,6 +19,7 @@ export function watchedFile(path: string): WatchedFile {
         throw error;
       }
     },
-    read: () => readFile(path),
+    // A GeoIP database may exceed the limit for input files, but a device may never end.
+    read: async () => ((await stat(path)).isFile() ? readFile(path) : readInputFile(path)),
   };
 }
