@@ -119,9 +119,11 @@ export type {
   /** @deprecated Use `ZoneTransferRequest`. */
   ZoneTransferRequest as ZoneTransferQuestion,
 } from "./transfer/zone-transfer-client.ts";
-export type { Primary, TransferOutcome } from "./transfer/transfer-exchange.ts";
+export type { Primary, StartMeter, TransferOutcome } from "./transfer/transfer-exchange.ts";
 export { SecondaryZone } from "./transfer/secondary-zone.ts";
 export type { NotifySender, SecondaryState, SecondaryZoneOptions } from "./transfer/secondary-zone.ts";
+export { TransferMemory } from "./transfer/transfer-memory.ts";
+export type { TransferMemoryOptions, ZoneMemory } from "./transfer/transfer-memory.ts";
 export type { RefreshBounds } from "./transfer/refresh-times.ts";
 export { ZoneNotifier } from "./transfer/zone-notifier.ts";
 export type { NotifiedZone, NotifierCounters, NotifyTarget } from "./transfer/zone-notifier.ts";

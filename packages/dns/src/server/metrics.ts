@@ -19,6 +19,14 @@ export interface DnsMetricsSources {
   /** Returns the `WeightedGroup` tags for which weighted responses are exported. */
   readonly geoTags?: () => Iterable<string>;
   readonly parts?: PartCounters;
+  /** A `TransferMemory`, and the `SecondaryZone`s that share it. */
+  readonly secondaries?: {
+    readonly memory: { readonly limitBytes: number; readonly usedBytes: number };
+    readonly secondaries: readonly {
+      readonly zone: { readonly origin: string };
+      readonly isOversized: boolean;
+    }[];
+  };
 }
 
 /** Optional components, each with counters by outcome. */
@@ -176,6 +184,7 @@ export function registerDnsMetrics(registry: Registry, sources: DnsMetricsSource
   if (geo !== undefined) registerGeo(metrics, geo);
   if (geoTags !== undefined) registerDrawn(metrics, authority, geoTags);
   if (parts !== undefined) registerParts(metrics, parts);
+  if (sources.secondaries !== undefined) registerSecondaries(metrics, sources.secondaries);
   if (queryLog !== undefined) {
     metrics.counter("meridian_dns_query_log_lines_total", "Query log lines, by outcome.", {
       label: "outcome",
@@ -229,6 +238,30 @@ function registerParts(metrics: ScrapedMetrics, parts: PartCounters): void {
     ],
     signer,
     ["made", "reused", "refused"],
+  );
+}
+
+function registerSecondaries(
+  metrics: ScrapedMetrics,
+  source: NonNullable<DnsMetricsSources["secondaries"]>,
+): void {
+  metrics.gauge(
+    "meridian_dns_secondary_memory_bytes",
+    "Estimated memory of the secondary zones and their transfers in progress.",
+    () => source.memory.usedBytes,
+  );
+  metrics.gauge(
+    "meridian_dns_secondary_memory_limit_bytes",
+    "Memory limit for all secondary zones (transfersIn.memoryMiB).",
+    () => source.memory.limitBytes,
+  );
+  metrics.gauge(
+    "meridian_dns_secondary_oversized",
+    "1 if a secondary zone is not refreshed because it exceeds a limit.",
+    {
+      label: "zone",
+      values: () => source.secondaries.map(({ zone, isOversized }) => [zone.origin, Number(isOversized)]),
+    },
   );
 }
 

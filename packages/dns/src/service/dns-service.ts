@@ -32,6 +32,7 @@ import { QueryLogFile } from "./query-log-file.ts";
 import { readCredentials, type DnsCredentials } from "./read-credentials.ts";
 import { DnsServiceError } from "./service-error.ts";
 import type { PreparedZone } from "./zones/prepared-zones.ts";
+import { secondaryMemory } from "./zones/secondary-memory.ts";
 import { ServedZones } from "./zones/served-zones.ts";
 
 /** Settings that are fixed when the listeners are created. Changing one requires a restart. */
@@ -42,6 +43,7 @@ const fixedSettings = [
   "answers",
   "proxies",
   "tcp",
+  "transfersIn",
   "rateLimit",
   "https",
   "metrics",
@@ -222,7 +224,7 @@ export class DnsService implements AsyncDisposable {
     const notifier = this.#closing.use(new ZoneNotifier(runtime, { client }));
     const updates = await UpdateServer.open(runtime, { authority, zones: [] });
     const transfers = new TransferServer({ clock, zones: authority, policy: new TransferPolicy([]) });
-    const transferClient = new ZoneTransferClient(runtime);
+    const transferClient = new ZoneTransferClient(runtime, this.#settings.transfersIn);
     const answers = new AnswerSigner({ clock });
     this.#parts = {
       updates,
@@ -241,6 +243,7 @@ export class DnsService implements AsyncDisposable {
         notifier,
         answers,
         transferClient,
+        memory: secondaryMemory(clock, this.#settings, () => this.#zones.fileZoneBytes),
         onSigning: (zone, signing) => {
           if (signing !== undefined) workers?.sign(signing);
           else workers?.unsign(zone.tree.origin);
@@ -313,6 +316,7 @@ export class DnsService implements AsyncDisposable {
       server: this.#server,
       geo: () => this.#geo.status,
       parts: this.#parts,
+      secondaries: this.#zones,
       rateLimit: authority.rateLimit,
       queryLog,
       threads: workers && (() => workers.counters),

@@ -2,7 +2,7 @@ import { DnsError } from "../dns-error.ts";
 import { equalNames, foldName, nameToText, type Name } from "../name/name.ts";
 import type { FileRecord } from "../zone/file-record.ts";
 import type { WireRecord } from "../zone/wire-record.ts";
-import { ZoneLoader, type LoadProblem } from "../zone/zone-loader.ts";
+import { bufferedBytes, ZoneLoader, type LoadProblem } from "../zone/zone-loader.ts";
 import type { Zone } from "../zone/zone.ts";
 import type { TakeRecord } from "./transfer-reader.ts";
 
@@ -15,6 +15,9 @@ export class RecordLoader {
   /** The previous record's owner, in its original case. */
   #owner: Name | undefined;
   #problem: LoadProblem | undefined;
+  /** The memory of the current owner's records, including the buffers that they are views of. */
+  #ownerBytes = 0;
+  #buffer: ArrayBufferLike | undefined;
 
   /** @param options `hashSeed` is the seed of the authority that will serve the zone */
   constructor(options: { readonly origin: Name; readonly hashSeed: number }) {
@@ -27,6 +30,11 @@ export class RecordLoader {
       report: (problem) => void (this.#problem ??= problem),
     });
     this.take = (record) => this.#take(record);
+  }
+
+  /** Estimates the memory that the records so far take. */
+  get usedBytes(): number {
+    return this.#loader.usedBytes + this.#ownerBytes;
   }
 
   /**
@@ -50,7 +58,12 @@ export class RecordLoader {
     if (this.#problem !== undefined) return;
     const record = (this.#record ??= { line: 0, owner: foldName(owner), type, ttl, rdata });
     // Records with the same owner are consecutive, and the loader compares owners by object identity.
-    if (this.#owner !== owner && !equalNames(record.owner, owner)) record.owner = foldName(owner);
+    if (this.#owner !== owner && !equalNames(record.owner, owner)) {
+      record.owner = foldName(owner);
+      this.#ownerBytes = 0;
+    }
+    this.#ownerBytes += bufferedBytes(rdata) + (rdata.buffer === this.#buffer ? 0 : rdata.buffer.byteLength);
+    this.#buffer = rdata.buffer;
     this.#owner = owner;
     record.type = type;
     record.ttl = ttl;

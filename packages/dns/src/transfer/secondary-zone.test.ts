@@ -16,6 +16,7 @@ import { parseZoneFile } from "../zone/zone-file.ts";
 import type { Zone } from "../zone/zone.ts";
 import { SecondaryZone, type SecondaryZoneOptions } from "./secondary-zone.ts";
 import type { Primary } from "./transfer-exchange.ts";
+import { TransferMemory } from "./transfer-memory.ts";
 import { TransferPolicy } from "./transfer-policy.ts";
 import { TransferServer } from "./transfer-server.ts";
 import { ZoneTransferClient } from "./zone-transfer-client.ts";
@@ -474,4 +475,59 @@ test("setting the clock back does not extend the life of a saved copy beyond one
   assert.equal(second.state.at, "current");
   await sim.run({ untilMs: sim.nowMs + 310_000 });
   assert.equal(second.state.at, "expired");
+});
+
+const memoryOf = (mebibytes: number): TransferMemory =>
+  new TransferMemory({ limitBytes: () => mebibytes * 2 ** 20, remedy: "raise it" });
+/** A name with 100 empty non-terminals, which take about 16 KiB in a zone. */
+const deepName = (index: number): string => `${"a.".repeat(100)}h${index}.p.test`;
+
+test("a zone over the memory limit is refused with backoff, and accepted once it fits", async () => {
+  const { sim, node, open } = setup();
+  const zone = makeZone();
+  await primaryNode(sim, 2, zone);
+  const memory = memoryOf(1);
+  const transfers = new ZoneTransferClient(node.runtime);
+  const secondary = await open([at(2)], { memory, transfers });
+  await sim.run({ until: () => secondary.zone.ready, untilMs: 5_000 });
+  const good = lines(secondary.zone);
+  for (let index = 0; index < 100; index++) put(zone, deepName(index), ["192.0.2.9"]);
+  for (let second = 0; second < 60; second++) {
+    secondary.takeNotify({ from: at(2) });
+    await sim.run({ untilMs: sim.nowMs + 1_000 });
+  }
+  assert.ok(transfers.counters.failed <= 5, `${transfers.counters.failed} downloads`);
+  assert.match(secondary.state.problem!, /needs more than the 0\.9 MiB available to it.*; raise it$/);
+  assert.deepEqual([secondary.isOversized, secondary.zone.ready, lines(secondary.zone)], [true, true, good]);
+
+  for (let index = 1; index < 100; index++) zone.replace(new Map([[deepName(index), []]]));
+  await sim.run({ until: () => !secondary.isOversized, untilMs: sim.nowMs + 300_000 });
+  assert.deepEqual(lines(secondary.zone), lines(zone));
+  await sim.complete(secondary[Symbol.asyncDispose]());
+  assert.equal(memory.usedBytes, 0);
+});
+
+test("small IXFRs cannot grow a zone past the memory limit", async () => {
+  const { sim, open } = setup();
+  const zone = makeZone();
+  await primaryNode(sim, 2, zone);
+  const memory = memoryOf(1);
+  const secondary = await open([at(2)], { memory });
+  for (let index = 0; index < 100; index++) {
+    put(zone, deepName(index), ["192.0.2.9"]);
+    secondary.takeNotify({ from: at(2) });
+    await sim.run({ untilMs: sim.nowMs + 1_100 });
+  }
+  assert.ok(secondary.state.transfers > 30 && secondary.isOversized);
+  assert.ok(memory.usedBytes < memory.limitBytes);
+});
+
+test("zones share the memory limit, and each leaves some of it to the others", () => {
+  const memory = memoryOf(8);
+  const [first, second] = [memory.open(() => 0), memory.open(() => 0)];
+  first.hold(7 * 2 ** 20);
+  second.hold(2 ** 19);
+  assert.throws(() => second.hold(2 ** 20), { code: "TooLarge" });
+  first.release();
+  second.hold(2 ** 20);
 });

@@ -8,9 +8,11 @@ import { WorkSlices } from "../zone/work-slices.ts";
 import { Zone } from "../zone/zone.ts";
 import { ZoneTree } from "../zone/zone-tree.ts";
 import { ZoneSaver } from "./zone-saver.ts";
+import { convertedBytes, reopenedBytes, storedBytes } from "./delta-cost.ts";
 import { RecordLoader } from "./record-loader.ts";
 import { jittered, refreshTimes, type RefreshBounds } from "./refresh-times.ts";
 import { soaFromRecord } from "./soa-record.ts";
+import type { TransferMemory, ZoneMemory } from "./transfer-memory.ts";
 import { sameAddress } from "./transfer-policy.ts";
 import type { Primary } from "./transfer-exchange.ts";
 import { applyDeltas } from "./transferred-sets.ts";
@@ -29,6 +31,8 @@ export interface SecondaryZoneOptions {
   readonly copyFolder?: string | undefined;
   /** The hash seed of the authority that will serve the zone. Passing it avoids rehashing a large zone. */
   readonly hashSeed?: number | undefined;
+  /** The memory limit for the zone and its transfers, which other zones may share. Default: no limit. */
+  readonly memory?: TransferMemory | undefined;
 }
 
 /** The sender of a NOTIFY. */
@@ -58,6 +62,15 @@ const notifyIntervalMs = 1_000;
 /** Retry backoff before the first transfer, while there is no SOA retry time. */
 const firstRetryMs = 1_000;
 const firstRetryMaxMs = 60_000;
+/** Backoff for a primary whose zone was too large. Each attempt downloads as much as fits. */
+const oversizedRetryMs = 5_000;
+const oversizedRetryMaxMs = 300_000;
+
+interface Oversized {
+  readonly problem: string;
+  readonly attempts: number;
+  readonly retryAtMs: number;
+}
 
 /**
  * Keeps a zone in sync with its primaries, by IXFR where possible and otherwise by AXFR. Each transfer is applied
@@ -79,6 +92,8 @@ export class SecondaryZone implements AsyncDisposable {
   readonly #options: SecondaryZoneOptions;
   readonly #log: Logger;
   readonly #copy: ZoneSaver | undefined;
+  readonly #memory: ZoneMemory | undefined;
+  readonly #oversized = new Map<Primary, Oversized>();
   readonly #stop = new AbortController();
   readonly #notified = new Set<Primary>();
   /** When a NOTIFY from each primary last triggered a refresh, in monotonic milliseconds. */
@@ -101,10 +116,6 @@ export class SecondaryZone implements AsyncDisposable {
     this.#options = options;
     this.#log = runtime.log.child({ zone: origin });
     this.#dueMs = runtime.clock.monotonicMs();
-    this.#copy =
-      options.copyFolder === undefined
-        ? undefined
-        : new ZoneSaver(runtime, { folder: options.copyFolder, origin, log: this.#log });
     const tree = new ZoneTree(nameFromText(origin), options.hashSeed);
     this.zone = new Zone(
       {
@@ -126,6 +137,16 @@ export class SecondaryZone implements AsyncDisposable {
       },
       tree,
     );
+    this.#memory = options.memory?.open(() => this.zone.tree.usedOctets);
+    this.#copy =
+      options.copyFolder === undefined
+        ? undefined
+        : new ZoneSaver(runtime, {
+            folder: options.copyFolder,
+            origin,
+            log: this.#log,
+            memory: this.#memory,
+          });
   }
 
   /**
@@ -152,6 +173,11 @@ export class SecondaryZone implements AsyncDisposable {
     };
   }
 
+  /** Whether the last refresh failed because a primary's zone exceeds a limit. */
+  get isOversized(): boolean {
+    return this.#problem !== undefined && this.#oversized.size > 0;
+  }
+
   /**
    * Handles a NOTIFY. Returns false if its key or address matches no primary. NOTIFY messages are coalesced into at
    * most one refresh per primary and second.
@@ -169,6 +195,8 @@ export class SecondaryZone implements AsyncDisposable {
 
   /** Triggers a refresh immediately, regardless of the SOA timers. */
   refresh(): void {
+    for (const [primary, oversized] of this.#oversized)
+      this.#oversized.set(primary, { ...oversized, retryAtMs: 0 });
     this.#dueMs = this.#runtime.clock.monotonicMs();
     this.#wake?.();
   }
@@ -180,6 +208,7 @@ export class SecondaryZone implements AsyncDisposable {
     await this.#running;
     this.#cancelExpire?.();
     await this.#copy?.store(this.zone, this.#checkedAtMs);
+    this.#memory?.[Symbol.dispose]();
   }
 
   async #run(): Promise<void> {
@@ -237,7 +266,7 @@ export class SecondaryZone implements AsyncDisposable {
     for (const primary of primaries) {
       const result = await this.#checkSerial(primary);
       if (result === "same") return this.#succeed();
-      const problem = result === "newer" ? await this.#transfer(primary) : result.problem;
+      const problem = result === "newer" ? await this.#transferIfDue(primary) : result.problem;
       if (problem === undefined) return this.#succeed();
       problems.push(`${formatEndpoint(primary)}: ${problem}`);
     }
@@ -271,26 +300,62 @@ export class SecondaryZone implements AsyncDisposable {
       : { problem: `the primary's serial ${serial} is older than the local serial ${this.zone.serial}` };
   }
 
-  /** Fetches and applies a transfer. Returns an error message on failure. */
-  async #transfer(primary: Primary): Promise<string | undefined> {
+  /** Transfers the zone, unless it was too large a short time ago. Returns an error message on failure. */
+  async #transferIfDue(primary: Primary): Promise<string | undefined> {
+    const { clock, random } = this.#runtime;
+    const before = this.#oversized.get(primary);
+    if (before !== undefined && clock.monotonicMs() < before.retryAtMs) return before.problem;
+    const failure = await this.#transfer(primary).finally(() => this.#memory?.release());
+    if (failure?.isTooLarge !== true) {
+      this.#oversized.delete(primary);
+      return failure?.reason;
+    }
+    const problem = failure.reason;
+    const attempts = before?.attempts ?? 0;
+    const retryMs = jittered(Math.min(oversizedRetryMaxMs, oversizedRetryMs * 2 ** attempts), random);
+    this.#oversized.set(primary, {
+      problem,
+      attempts: attempts + 1,
+      retryAtMs: clock.monotonicMs() + retryMs,
+    });
+    if (before === undefined)
+      this.#log.error("refused a zone transfer that is too large", {
+        primary: formatEndpoint(primary),
+        problem,
+      });
+    return problem;
+  }
+
+  /** Fetches and applies a transfer. Returns `undefined` on success. */
+  async #transfer(
+    primary: Primary,
+  ): Promise<{ readonly reason: string; readonly isTooLarge?: true } | undefined> {
     const { signal } = this.#stop;
     const origin = this.zone.origin;
     const haveSerial = this.#at === "current" ? this.zone.serial : undefined;
     for (let serial = haveSerial; ; serial = undefined) {
       let loader: RecordLoader | undefined;
+      let deltaBytes = 0;
       const outcome = await this.#options.transfers.fetchRecords({
         zone: origin,
         primary,
         haveSerial: serial,
         signal,
         startWhole: () => (loader = this.#startLoader()).take,
+        startMeter: () => {
+          [loader, deltaBytes] = [undefined, 0];
+          return (records) => {
+            if (loader === undefined) for (const record of records) deltaBytes += convertedBytes(record);
+            this.#memory?.hold(loader?.usedBytes ?? deltaBytes);
+          };
+        },
       });
       switch (outcome.kind) {
         case "refused":
-          return `the transfer request returned ${outcome.rcode}`;
+          return { reason: `the transfer request returned ${outcome.rcode}` };
         case "unreachable":
         case "broken":
-          return outcome.reason;
+          return outcome;
         case "current":
           return undefined;
         case "whole":
@@ -298,13 +363,15 @@ export class SecondaryZone implements AsyncDisposable {
           break;
       }
       try {
-        if (outcome.kind === "deltas") this.#applyDeltas(outcome.soa, outcome.deltas);
-        else if (loader !== undefined) await this.#adopt(loader);
+        if (outcome.kind === "deltas") {
+          this.#admitDeltas(outcome.deltas, deltaBytes);
+          this.#applyDeltas(outcome.soa, outcome.deltas);
+        } else if (loader !== undefined) await this.#adopt(loader);
       } catch (error) {
         if (!(error instanceof DnsError)) throw error;
-        // The IXFR does not apply to the local zone. Fall back to AXFR.
+        // The IXFR does not apply to the local zone, or does not fit. Fall back to AXFR.
         if (outcome.kind === "deltas") continue;
-        return error.message;
+        return { reason: error.message };
       }
       this.#transfers++;
       this.#copy?.mark("content");
@@ -321,6 +388,17 @@ export class SecondaryZone implements AsyncDisposable {
 
   async #adopt(loader: RecordLoader): Promise<void> {
     await this.zone.adopt(loader.end(), new WorkSlices(this.#runtime.clock));
+  }
+
+  /** @throws DnsError `TooLarge` if applying the deltas, or the resulting zone, would take too much memory */
+  #admitDeltas(deltas: readonly ZoneDelta[], deltaBytes: number): void {
+    const memory = this.#memory;
+    if (memory === undefined) return;
+    const { tree } = this.zone;
+    const { added, removed } = storedBytes(tree.origin, deltas);
+    if (added > removed) memory.checkGrowth(added);
+    let bytes = deltaBytes + added;
+    for (const more of reopenedBytes(tree, deltas)) memory.hold((bytes += more));
   }
 
   #applyDeltas(soaRecord: WireRecord, deltas: readonly ZoneDelta[]): void {
@@ -349,6 +427,7 @@ export class SecondaryZone implements AsyncDisposable {
     this.#checkedAtMs = clock.now();
     this.zone.setReady();
     this.#problem = undefined;
+    this.#oversized.clear();
     this.#failures = 0;
     this.#copy?.mark("time");
     const { refreshMs, expireMs } = refreshTimes(this.zone.soa, this.#options.bounds);
@@ -381,7 +460,9 @@ export class SecondaryZone implements AsyncDisposable {
     if (this.#copy === undefined) return;
     try {
       const loader = this.#startLoader();
-      const checkedAtMs = await this.#copy.read(loader.take);
+      const checkedAtMs = await this.#copy.read(loader.take, (fileBytes) =>
+        this.#memory?.hold(fileBytes + loader.usedBytes),
+      );
       if (checkedAtMs === undefined) return;
       await this.#adopt(loader);
       this.#checkedAtMs = checkedAtMs;
@@ -395,6 +476,8 @@ export class SecondaryZone implements AsyncDisposable {
       }
     } catch (error) {
       this.#log.warn("failed to load the secondary zone from disk", { error });
+    } finally {
+      this.#memory?.release();
     }
   }
 }

@@ -1,6 +1,6 @@
 import { messageOf, type Clock, type Endpoint, type Runtime, type TcpConnection } from "@meridian/runtime";
 import { connectStream, type DnsTlsOptions } from "../client/stream-exchanges.ts";
-import { dnsErrorText } from "../dns-error.ts";
+import { DnsError, dnsErrorText } from "../dns-error.ts";
 import { rcodeToText } from "../message/codes.ts";
 import { FrameReader, toFrame } from "../message/frame-reader.ts";
 import { composeMessage } from "../message/message.ts";
@@ -8,6 +8,7 @@ import { nameFromText } from "../name/name.ts";
 import { SignedRequest } from "../tsig/signed-request.ts";
 import type { TsigKey } from "../tsig/tsig-key.ts";
 import { wallSeconds } from "../wall-seconds.ts";
+import type { WireRecord } from "../zone/wire-record.ts";
 import { WorkSlices } from "../zone/work-slices.ts";
 import { BytePool } from "./byte-pool.ts";
 import { readTransferMessage } from "./record-reader.ts";
@@ -26,6 +27,12 @@ export interface Primary extends Endpoint {
   readonly tls?: DnsTlsOptions | undefined;
 }
 
+/**
+ * Called for each attempt of a transfer. The function that it returns is called with the records of each message, and
+ * ends the transfer by throwing a `DnsError` with the code `TooLarge`.
+ */
+export type StartMeter = () => (records: readonly WireRecord[]) => void;
+
 export interface TransferOptions {
   readonly zone: string;
   readonly primary: Primary;
@@ -42,6 +49,7 @@ export interface TransferOptions {
    * absent, the records are returned in the outcome.
    */
   readonly startWhole?: (() => TakeRecord) | undefined;
+  readonly startMeter?: StartMeter | undefined;
   readonly onStart?: (() => void) | undefined;
 }
 
@@ -52,8 +60,11 @@ export type TransferOutcome =
   | { readonly kind: "refused"; readonly rcode: string }
   /** The connection failed or timed out. */
   | { readonly kind: "unreachable"; readonly reason: string }
-  /** The transfer was incomplete, invalid or failed TSIG verification. Discard any records received. */
-  | { readonly kind: "broken"; readonly reason: string };
+  /**
+   * The transfer was incomplete, invalid or failed TSIG verification. Discard any records received. `isTooLarge`: the
+   * whole zone exceeds a limit, so another attempt would fail too.
+   */
+  | { readonly kind: "broken"; readonly reason: string; readonly isTooLarge?: true };
 
 /**
  * Transfers a zone from one primary over a dedicated connection. Network failures are returned as outcomes. Rejects
@@ -138,6 +149,7 @@ async function receive(
     limits: transfer.limits,
     startWhole: transfer.startWhole,
   });
+  const meter = transfer.startMeter?.();
   let { onStart } = transfer;
   try {
     for await (const chunk of connection.received) {
@@ -158,6 +170,7 @@ async function receive(
         onStart?.();
         onStart = undefined;
         const content = reader.read(records, frame.length);
+        meter?.(records);
         const pause = slices.pause();
         if (pause !== undefined) await pause;
         if (content === undefined) continue;
@@ -167,6 +180,9 @@ async function receive(
     }
   } catch (error) {
     if (watchdog.signal.aborted) throw error;
+    const isTooLarge = reader.isOverLimit || (error instanceof DnsError && error.code === "TooLarge");
+    // If only an IXFR is too large, the zone itself may fit.
+    if (isTooLarge && reader.isWhole) return { kind: "broken", reason: dnsErrorText(error), isTooLarge };
     return broken(
       error instanceof Error && error.name === "NetworkError" ? error.message : dnsErrorText(error),
     );

@@ -47,6 +47,7 @@ export class TransferReader {
   #deltas: ZoneDelta[] = [];
   #removed: WireRecord[] = [];
   #added: WireRecord[] = [];
+  #isWhole = false;
   #seen = 0;
   #octets = 0;
 
@@ -64,6 +65,15 @@ export class TransferReader {
     this.#limits = options.limits;
   }
 
+  /** Whether the transfer has turned out to be a full one. */
+  get isWhole(): boolean {
+    return this.#isWhole;
+  }
+
+  get isOverLimit(): boolean {
+    return this.#seen > this.#limits.recordsMax || this.#octets > this.#limits.octetsMax;
+  }
+
   /**
    * Processes the records of the next message. Returns the content once the transfer is complete.
    *
@@ -72,7 +82,7 @@ export class TransferReader {
   read(records: readonly WireRecord[], octets: number): TransferContent | undefined {
     this.#seen += records.length;
     this.#octets += octets;
-    if (this.#seen > this.#limits.recordsMax || this.#octets > this.#limits.octetsMax) {
+    if (this.isOverLimit) {
       throw bad(
         `it exceeds the limit of ${this.#limits.recordsMax} records or ${this.#limits.octetsMax} bytes; raise the limit`,
       );
@@ -139,6 +149,7 @@ export class TransferReader {
     this.#takeWhole(this.#soa!);
     this.#takeWhole(record);
     this.#state = "whole";
+    this.#isWhole = true;
   }
 
   #endWhole(record: WireRecord): void {

@@ -1,5 +1,6 @@
 import { createHash } from "node:crypto";
 import type { Clock, Disk } from "@meridian/runtime";
+import { DnsError } from "../dns-error.ts";
 import { FrameReader, toFrame } from "../message/frame-reader.ts";
 import { concatenate } from "../message/octets.ts";
 import { nameFromText } from "../name/name.ts";
@@ -40,9 +41,10 @@ export class ZoneCopy {
    * Streams the zone's records to `take`, SOA first, yielding to the event loop. Returns the time of the last refresh
    * in milliseconds since the epoch. If it returns `undefined`, discard the records.
    *
-   * @throws if the disk cannot be read
+   * @param onMessage called after each message with the size of the file, which is in memory
+   * @throws if the disk cannot be read, or `onMessage` throws
    */
-  async read(take: TakeRecord): Promise<number | undefined> {
+  async read(take: TakeRecord, onMessage?: (fileBytes: number) => void): Promise<number | undefined> {
     const octets = await this.#disk.read(`${this.#path}.axfr`);
     if (octets === undefined) return undefined;
     const time = await this.#disk.read(`${this.#path}.checked`);
@@ -59,31 +61,41 @@ export class ZoneCopy {
       for (const frame of new FrameReader().read(octets)) {
         if (typeof frame === "string") return undefined;
         const content = reader.read(readTransferMessage(frame, pool).records, frame.length);
+        onMessage?.(octets.length);
         const pause = slices.pause();
         if (pause !== undefined) await pause;
         if (content?.kind !== "whole") continue;
         // A missing time counts as expired. A future time means that the clock was set back, and counts as now.
         return Number.isNaN(checkedAtMs) ? 0 : Math.min(checkedAtMs, this.#clock.now());
       }
-    } catch {
+    } catch (error) {
+      if (error instanceof DnsError && error.code === "TooLarge") throw error;
       return undefined;
     }
     return undefined;
   }
 
-  /** Saves a zone and the wall-clock time of its last refresh. Yields to the event loop between messages. */
-  async write(snapshot: ZoneSnapshot, checkedAtMs: number): Promise<void> {
+  /**
+   * Saves a zone and the wall-clock time of its last refresh. Yields to the event loop between messages.
+   *
+   * @param hold called with the memory that saving takes so far; it may throw
+   */
+  async write(snapshot: ZoneSnapshot, checkedAtMs: number, hold?: (bytes: number) => void): Promise<void> {
     const writer = new TransferWriter({
       id: 0,
       question: Uint8Array.from([...nameFromText(this.#origin), ...axfr]),
       octetsMax: 65_535,
     });
     const frames: Uint8Array[] = [];
+    let fileBytes = 0;
     const slices = new WorkSlices(this.#clock);
     for (const record of wholeZone(snapshot)) {
       const message = writer.add(record);
       if (message === undefined) continue;
       frames.push(toFrame(message));
+      fileBytes += message.length;
+      // The frames are concatenated at the end.
+      hold?.(2 * fileBytes);
       const pause = slices.pause();
       if (pause !== undefined) await pause;
     }

@@ -1,5 +1,6 @@
 import type { Logger, Runtime } from "@meridian/runtime";
 import type { Zone } from "../zone/zone.ts";
+import type { ZoneMemory } from "./transfer-memory.ts";
 import type { TakeRecord } from "./transfer-reader.ts";
 import { ZoneCopy } from "./zone-copy.ts";
 
@@ -11,21 +12,28 @@ export class ZoneSaver {
   readonly #clock: Runtime["clock"];
   readonly #log: Logger;
   readonly #copy: ZoneCopy;
+  readonly #memory: ZoneMemory | undefined;
   #dirty: "no" | "time" | "content" = "no";
   #storedMs: number = Number.NEGATIVE_INFINITY;
 
   constructor(
     { disk, clock }: Pick<Runtime, "disk" | "clock">,
-    options: { readonly folder: string; readonly origin: string; readonly log: Logger },
+    options: {
+      readonly folder: string;
+      readonly origin: string;
+      readonly log: Logger;
+      readonly memory?: ZoneMemory | undefined;
+    },
   ) {
     const { folder, origin, log } = options;
     this.#clock = clock;
     this.#log = log;
+    this.#memory = options.memory;
     this.#copy = new ZoneCopy({ disk, clock, folder, origin });
   }
 
-  read(take: TakeRecord): Promise<number | undefined> {
-    return this.#copy.read(take);
+  read(take: TakeRecord, onMessage?: (fileBytes: number) => void): Promise<number | undefined> {
+    return this.#copy.read(take, onMessage);
   }
 
   mark(what: "time" | "content"): void {
@@ -51,10 +59,12 @@ export class ZoneSaver {
     try {
       if (dirty === "time") return await this.#copy.markChecked(checkedAtMs);
       using snapshot = zone.snapshot();
-      await this.#copy.write(snapshot, checkedAtMs);
+      await this.#copy.write(snapshot, checkedAtMs, (bytes) => this.#memory?.hold(bytes));
     } catch (error) {
       this.mark(dirty);
       this.#log.warn("failed to save the secondary zone to disk", { error });
+    } finally {
+      this.#memory?.release();
     }
   }
 }

@@ -6,6 +6,7 @@ import { soaFromRecord } from "./soa-record.ts";
 import {
   exchangeTransfer,
   type Primary,
+  type StartMeter,
   type TransferOptions,
   type TransferOutcome,
 } from "./transfer-exchange.ts";
@@ -37,6 +38,8 @@ export interface ZoneTransferRequest {
   readonly signal?: AbortSignal | undefined;
   /** Called when the first valid message of a transfer has arrived. */
   readonly onStart?: (() => void) | undefined;
+  /** Limits the transfer while it arrives. Without it, only `recordsMax` and `octetsMax` limit the buffered records. */
+  readonly startMeter?: StartMeter | undefined;
 }
 
 /** The result of a zone transfer, as record sets without the SOA. */
@@ -59,8 +62,8 @@ export type ZoneTransfer =
     }
   /** No primary transferred the zone, and the last one returned this response code. */
   | { readonly kind: "refused"; readonly rcode: string }
-  /** No primary delivered a complete, valid transfer. Do not treat this as an empty zone. */
-  | { readonly kind: "unreachable"; readonly reason: string };
+  /** No primary delivered a complete, valid transfer. Do not treat this as an empty zone. `isTooLarge`: it exceeds a limit. */
+  | { readonly kind: "unreachable"; readonly reason: string; readonly isTooLarge?: true };
 
 /** Cumulative counters of incoming transfers. */
 export interface ZoneTransferCounters {
@@ -101,11 +104,11 @@ export class ZoneTransferClient {
    * @throws DnsError `BadName` if the zone name is invalid
    */
   async fetchZone(question: ZoneTransferRequest): Promise<ZoneTransfer> {
-    const { zone, primaries, haveSerial, signal, onStart } = question;
+    const { zone, primaries, haveSerial, signal, onStart, startMeter } = question;
     let failure: ZoneTransfer = { kind: "unreachable", reason: "no primaries configured" };
     for (const primary of primaries) {
       const server = { address: primary.address, port: primary.port };
-      const outcome = await this.fetchRecords({ zone, primary, haveSerial, signal, onStart });
+      const outcome = await this.fetchRecords({ zone, primary, haveSerial, signal, onStart, startMeter });
       try {
         switch (outcome.kind) {
           case "current":
@@ -133,7 +136,7 @@ export class ZoneTransferClient {
             break;
           case "unreachable":
           case "broken":
-            failure = { kind: "unreachable", reason: outcome.reason };
+            failure = { ...outcome, kind: "unreachable" };
             break;
         }
       } catch (error) {
@@ -154,6 +157,7 @@ export class ZoneTransferClient {
     readonly haveSerial: number | undefined;
     readonly signal: AbortSignal | undefined;
     readonly startWhole?: (() => TakeRecord) | undefined;
+    readonly startMeter?: StartMeter | undefined;
     readonly onStart?: (() => void) | undefined;
   }): Promise<TransferOutcome> {
     const transfer = { ...options, from: this.#from, limits: this.#limits };
@@ -172,7 +176,7 @@ export class ZoneTransferClient {
 /** Whether an IXFR failed in a way that an AXFR from the same server may not. */
 function shouldFallBackToAxfr(outcome: TransferOutcome): boolean {
   if (outcome.kind === "refused") return outcome.rcode !== "REFUSED" && outcome.rcode !== "NOTAUTH";
-  return outcome.kind === "broken";
+  return outcome.kind === "broken" && outcome.isTooLarge !== true;
 }
 
 function counterOf(outcome: TransferOutcome): keyof ZoneTransferCounters {

@@ -9,6 +9,7 @@ import { AnswerCore } from "../server/answer-core.ts";
 import { answerProxied } from "../server/proxy-datagrams.ts";
 import { ProxySources } from "../server/proxy-sources.ts";
 import { QueryLogRing } from "../server/query-log-ring.ts";
+import { GarbageCollector } from "./garbage-collector.ts";
 import { WarmUp } from "./warm-up.ts";
 import { stopMode, WorkerControl } from "./worker-control.ts";
 import type { FromWorker, ToWorker, WorkerStart } from "./worker-messages.ts";
@@ -43,6 +44,8 @@ while (start.replaces && !isWarm()) stepWarmUp();
 const core = new AnswerCore(start.shared, { random: runtime.random, clock, slot: start.slot });
 const pages = new ZoneHugePages();
 pages.add(start.shared);
+const collector = new GarbageCollector();
+let sharedZones = start.shared.zones;
 const signer = new AnswerSigner(runtime);
 for (const signing of start.signings) sign(signing);
 answerUntilEnd();
@@ -85,6 +88,7 @@ function answerUntilEnd(): void {
     else if (count === 0) pages.step();
     control.setCounters(batch, deferred, deferredLost);
     readMessages();
+    collector.collectIfDue();
     if (mode === stopMode.drained && count === 0) return;
   }
 }
@@ -114,6 +118,7 @@ function readMessages(): void {
       case "share":
         core.update(message.shared);
         pages.add(message.shared);
+        releaseReplaced(message.shared.zones);
         break;
       case "sign":
         sign(message.signing);
@@ -122,6 +127,13 @@ function readMessages(): void {
         core.setSigner(nameToText(message.origin), undefined);
     }
   }
+}
+
+function releaseReplaced(zones: typeof sharedZones): void {
+  const kept = new Set(zones.map(({ generation }) => generation));
+  for (const { generation, memory } of sharedZones)
+    if (!kept.has(generation)) collector.release(memory.byteLength);
+  sharedZones = zones;
 }
 
 function sign(signing: ZoneSigning): void {

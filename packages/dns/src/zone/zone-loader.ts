@@ -59,6 +59,11 @@ type Warn = (kind: WarningKind, problem: ZoneFileProblem) => void;
 /** An owner with more content, in words, is rebuilt once at the end. Rebuilding it each time it recurs is quadratic. */
 const rebuiltWordsMax = 128;
 
+/** Estimates the peak memory of a record that waits for the rest of its RRset, and is then checked for duplicates. */
+export function bufferedBytes(rdata: Uint8Array): number {
+  return 512 + 4 * rdata.length;
+}
+
 /**
  * Builds a zone from a stream of records. An owner's records are usually consecutive and are inserted together. If an
  * owner recurs, its existing RRsets are read back and merged.
@@ -88,6 +93,8 @@ export class ZoneLoader implements FileRecordSink {
   readonly #allowsPartialSigning: boolean;
   /** Line of the first RRSIG, NSEC, NSEC3 or NSEC3PARAM record, or -1. */
   #signatureLine = -1;
+  /** The memory of `#apexSets` and `#deferred`. */
+  #retainedBytes = 0;
 
   constructor(options: {
     readonly origin: Name | undefined;
@@ -104,6 +111,11 @@ export class ZoneLoader implements FileRecordSink {
     this.#seed = options.hashSeed ?? 0;
     this.#report = options.report;
     this.#warn = options.warn;
+  }
+
+  /** The memory of the zone so far, without the records of the current owner. */
+  get usedBytes(): number {
+    return (this.#tree?.usedOctets ?? 0) + this.#retainedBytes + 16 * this.#aliasLines.length;
   }
 
   record(record: FileRecord): void {
@@ -215,8 +227,14 @@ export class ZoneLoader implements FileRecordSink {
           line,
           message: `${cause} and is ignored; correct the name, or remove its records`,
         });
-    } else if (equalNames(owner, tree.origin)) this.#apexSets.push(...sets);
+    } else if (equalNames(owner, tree.origin)) this.#apexSets.push(...this.#retain(sets));
     else this.#put(owner, sets);
+  }
+
+  /** Copies RRsets that are kept until the end, because each RDATA may be a view that keeps a large buffer alive. */
+  #retain(sets: readonly FileSet[]): readonly FileSet[] {
+    for (const { rdatas } of sets) for (const rdata of rdatas) this.#retainedBytes += bufferedBytes(rdata);
+    return sets.map((set) => ({ ...set, rdatas: set.rdatas.map((rdata) => new Uint8Array(rdata)) }));
   }
 
   #put(owner: Name, sets: readonly FileSet[]): void {
@@ -242,7 +260,7 @@ export class ZoneLoader implements FileRecordSink {
       return;
     }
     const deferred = this.#deferred.get(present) ?? { owner, sets: [] };
-    deferred.sets.push(...sets);
+    deferred.sets.push(...this.#retain(sets));
     this.#deferred.set(present, deferred);
   }
 

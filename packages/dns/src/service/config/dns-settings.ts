@@ -28,6 +28,7 @@ export interface DnsSettings {
   >;
   readonly proxies: readonly string[];
   readonly tcp: TcpLimits;
+  readonly transfersIn?: TransfersInSettings | undefined;
   readonly rateLimit: RateLimitOptions | "off";
   readonly cookieSecrets?: NamedFile | undefined;
   readonly tls?: TlsSettings | undefined;
@@ -37,6 +38,16 @@ export interface DnsSettings {
   readonly geo?: GeoSettings | undefined;
   readonly keys: readonly KeySettings[];
   readonly zones: readonly ZoneSettings[];
+}
+
+/** Limits for secondary zones. */
+export interface TransfersInSettings {
+  /** The memory for all secondary zones and their transfers. Default: what the process's memory limit leaves. */
+  readonly memoryMiB?: number;
+  /** Records per transfer. Default 10,000,000. */
+  readonly recordsMax?: number;
+  /** Bytes per transfer. Default 1 GiB. */
+  readonly octetsMax?: number;
 }
 
 export interface TlsSettings {

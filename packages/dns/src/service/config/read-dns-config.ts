@@ -29,6 +29,7 @@ const rootKeys = [
   "ednsSubnet",
   "proxies",
   "tcp",
+  "transfersIn",
   "rateLimit",
   "cookies",
   "tls",
@@ -40,6 +41,11 @@ const rootKeys = [
   "zones",
 ];
 export const threadsMax = 64;
+const transfersInRanges = {
+  memoryMiB: { min: 1, max: 2 ** 24 },
+  recordsMax: { min: 3, max: Number.MAX_SAFE_INTEGER },
+  octetsMax: { min: 512, max: Number.MAX_SAFE_INTEGER },
+};
 
 /** Parses a configuration file. Relative paths in it are resolved against `folder`. */
 export function readDnsConfig(
@@ -76,6 +82,7 @@ function readRoot(root: ConfigValue): DnsConfig {
     }),
     proxies: read("proxies", (value) => value.items().flatMap((item) => item.network() ?? [])),
     tcp: read("tcp", readTcp),
+    transfersIn: read("transfersIn", (value) => readOptions(value, transfersInRanges)),
     rateLimit: read("rateLimit", readRateLimit),
     cookieSecrets: cookies?.secrets,
     tls,

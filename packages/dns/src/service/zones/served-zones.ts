@@ -13,6 +13,7 @@ import {
   type DnsClient,
   type RecordSet,
   type SigningKeys,
+  type TransferMemory,
   type TransferServer,
   type Zone,
   type ZoneNotifier,
@@ -42,6 +43,7 @@ export interface ServedZonesOptions {
   readonly client: DnsClient;
   readonly notifier: ZoneNotifier;
   readonly transferClient: ZoneTransferClient;
+  readonly memory: TransferMemory;
   readonly answers: AnswerSigner;
   /** Passes a zone's signing state to the worker threads; `undefined` if the zone is no longer signed. */
   readonly onSigning: (zone: Zone, signing: ZoneSigning | undefined) => void;
@@ -67,6 +69,23 @@ export class ServedZones implements AsyncDisposable {
     this.#options = options;
     options.authority.onNotify = (notify) =>
       this.#served.get(notify.zone)?.secondary?.takeNotify(notify) === true ? undefined : "refuse";
+  }
+
+  /** The memory of the secondary zones. */
+  get memory(): TransferMemory {
+    return this.#options.memory;
+  }
+
+  get secondaries(): readonly SecondaryZone[] {
+    return [...this.#served.values()].flatMap(({ secondary }) => secondary ?? []);
+  }
+
+  /** The memory of the zones that are loaded from files. */
+  get fileZoneBytes(): number {
+    let bytes = 0;
+    for (const { zone, secondary } of this.#served.values())
+      if (secondary === undefined) bytes += zone.tree.usedOctets;
+    return bytes;
   }
 
   /**
@@ -324,6 +343,7 @@ export class ServedZones implements AsyncDisposable {
       primaries,
       client,
       transfers,
+      memory: this.memory,
       hashSeed: authority.hashSeed,
       copyFolder: copyFolder === undefined ? undefined : diskPath(copyFolder),
     });

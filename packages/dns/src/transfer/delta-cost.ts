@@ -1,0 +1,43 @@
+import { countLabels, foldName, type Name } from "../name/name.ts";
+import { wireSetsOf } from "../zone/tree-sets.ts";
+import type { WireRecord, ZoneDelta } from "../zone/wire-record.ts";
+import { octetsKey } from "../zone/wire-set.ts";
+import type { ZoneTree } from "../zone/zone-tree.ts";
+
+/** WKS, NXT, NSEC, NSEC3 and CSYNC, in which each bit of a bitmap becomes a word of text. */
+const bitmapTypes: ReadonlySet<number> = new Set([11, 30, 47, 50, 62]);
+
+/** Estimates the peak memory of a record that is buffered, converted to text, and built into a zone again. */
+export function convertedBytes({ owner, type, rdata }: Omit<WireRecord, "ttl">): number {
+  return 2_048 + 8 * owner.length + (bitmapTypes.has(type) ? 100 : 12) * rdata.length;
+}
+
+/** Yields the memory that applying the deltas takes for the records that each changed owner already has. */
+export function* reopenedBytes(tree: ZoneTree, deltas: readonly ZoneDelta[]): Generator<number> {
+  const seen = new Set<string>();
+  for (const record of deltas.flatMap(({ removed, added }) => removed.concat(added))) {
+    const owner = foldName(record.owner);
+    if (seen.size === seen.add(octetsKey(owner)).size) continue;
+    let bytes = 0;
+    for (const { type, rdatas } of wireSetsOf(tree, owner))
+      for (const rdata of rdatas) bytes += convertedBytes({ owner, type, rdata });
+    yield bytes;
+  }
+}
+
+/** Estimates how much the deltas add to a zone, and how much they remove, in bytes. */
+export function storedBytes(
+  origin: Name,
+  deltas: readonly ZoneDelta[],
+): { readonly added: number; readonly removed: number } {
+  const originLabels = countLabels(origin);
+  const total = { added: 0, removed: 0 };
+  for (const delta of deltas)
+    for (const side of ["added", "removed"] as const)
+      for (const { owner, rdata } of delta[side]) {
+        // Every label may be a new empty non-terminal, which stores its whole name.
+        const nodes = countLabels(owner) - originLabels;
+        total[side] += 64 + 1.25 * rdata.length + nodes * (64 + owner.length);
+      }
+  return total;
+}

@@ -1,0 +1,91 @@
+import { DnsError } from "../dns-error.ts";
+
+/** Options for {@link TransferMemory}. */
+export interface TransferMemoryOptions {
+  /** Returns the memory that all secondary zones and their transfers may take together, in bytes. */
+  readonly limitBytes: () => number;
+  /** Ends the message of a refusal, for example with the name of the setting to raise. */
+  readonly remedy: string;
+  /** Called with the size of memory that is no longer used. The garbage collector does not see the size of a zone. */
+  readonly onRelease?: (bytes: number) => void;
+}
+
+/** The memory of one secondary zone. Disposing of it returns the memory to the other zones. */
+export interface ZoneMemory extends Disposable {
+  /**
+   * Sets what the zone's transfer, or the reading or writing of its file, takes besides the served zone.
+   *
+   * @throws DnsError `TooLarge` if that does not fit
+   */
+  hold(bytes: number): void;
+  /** @throws DnsError `TooLarge` if the served zone may not grow by this much */
+  checkGrowth(bytes: number): void;
+  /** Ends the work that `hold` was called for. */
+  release(): void;
+}
+
+interface Account {
+  readonly servedBytes: () => number;
+  heldBytes: number;
+}
+
+/** A zone gets at most this part of the free memory, so that the other zones can still change, and it can be replaced. */
+const freeShare = 7 / 8;
+
+/** A memory limit that several secondary zones share. It covers the served zones and the transfers in progress. */
+export class TransferMemory {
+  readonly #options: TransferMemoryOptions;
+  readonly #accounts = new Set<Account>();
+
+  constructor(options: TransferMemoryOptions) {
+    this.#options = options;
+  }
+
+  get limitBytes(): number {
+    return this.#options.limitBytes();
+  }
+
+  get usedBytes(): number {
+    let bytes = 0;
+    for (const { servedBytes, heldBytes } of this.#accounts) bytes += servedBytes() + heldBytes;
+    return bytes;
+  }
+
+  /** Adds a zone, given a function that returns its current size. */
+  open(servedBytes: () => number): ZoneMemory {
+    const account: Account = { servedBytes, heldBytes: 0 };
+    let startBytes = servedBytes();
+    this.#accounts.add(account);
+    return {
+      hold: (bytes) => {
+        const otherBytes = this.usedBytes - account.heldBytes;
+        account.heldBytes = bytes;
+        this.#check(bytes, otherBytes);
+      },
+      checkGrowth: (bytes) =>
+        this.#check(servedBytes() + bytes, this.usedBytes - account.heldBytes - servedBytes()),
+      release: () => {
+        this.#options.onRelease?.(Math.max(0, startBytes + account.heldBytes - servedBytes()));
+        account.heldBytes = 0;
+        startBytes = servedBytes();
+      },
+      [Symbol.dispose]: () => {
+        if (this.#accounts.delete(account)) this.#options.onRelease?.(servedBytes());
+      },
+    };
+  }
+
+  #check(bytes: number, otherBytes: number): void {
+    const { limitBytes } = this;
+    const availableBytes = Math.max(0, limitBytes - otherBytes) * freeShare;
+    if (bytes <= availableBytes) return;
+    throw new DnsError(
+      "TooLarge",
+      `the zone needs more than the ${mebibytes(availableBytes)} MiB available to it, of the ${mebibytes(limitBytes)} MiB for all secondary zones; ${this.#options.remedy}`,
+    );
+  }
+}
+
+function mebibytes(bytes: number): number {
+  return Number((bytes / 2 ** 20).toFixed(1));
+}
