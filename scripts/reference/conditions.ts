@@ -521,6 +521,12 @@ const zoneConditions: readonly Condition[] = [
         "Check the network path to the peer's DNS port.",
       ],
       [
+        "PeerTooLarge",
+        "False",
+        "A peer's zone exceeds the memory limit per peer. Known hosts still fail over, but hosts that only this peer has are not discovered, and its policies and ACME challenges are not read.",
+        "Raise the operator's memory limit or `MERIDIAN_BUDGET_PEER_MIB`, or remove hosts from the peer.",
+      ],
+      [
         "TransferFailed",
         "False",
         "Zone transfers from a peer fail. Failover still works over UDP, but hosts without a Gslb in this cluster are not discovered.",

@@ -1,5 +1,6 @@
 import type { PeerLinkState } from "../src/state/cluster-state.ts";
 import { groupBy } from "../src/text/group-by.ts";
+import { oversizedPeerEffect, oversizedPeerRemedy } from "../src/text/oversized-peer.ts";
 import { listed } from "../src/text/phrases.ts";
 import type { ClusterFacts } from "./cluster-facts.ts";
 import type { Problem } from "./fleet-model.ts";
@@ -45,6 +46,12 @@ function linkFault(peer: PeerLinkState): PeerFault | undefined {
     return warning("PeerRelayed", `can reach ${geoTag} only through ${via}`, networkRemedy);
   if (transferFailure === undefined) return undefined;
   const text = `cannot transfer zones from ${geoTag}: ${transferFailure}`;
+  if (peer.oversized === true)
+    return warning(
+      "PeerTooLarge",
+      `${text}; ${oversizedPeerEffect}`,
+      `To restore transfers, ${oversizedPeerRemedy}.`,
+    );
   return warning("TransferFailed", text, "Expose its DNS port over TCP.");
 }
 

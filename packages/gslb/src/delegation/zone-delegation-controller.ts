@@ -173,7 +173,7 @@ export class ZoneDelegationController {
     ]);
     if (delegation === undefined) return reports.hasNewPeers ? { requeueAfterMs: newPeerDelayMs } : undefined;
     const left = await this.#withdrawFormer(zone, found, signal);
-    const { unknown, unreachable, failedTransfers, relayed, hasNewPeers, isListedByAll } = reports;
+    const { unknown, unreachable, failedTransfers, oversized, relayed, hasNewPeers, isListedByAll } = reports;
     const peerCount = this.#options.members.of(spec.loadBalancedZone).length;
     const warning = zoneWarning(zone, this.#options.config.zones);
     const conditions = zoneConditions({
@@ -181,6 +181,7 @@ export class ZoneDelegationController {
       unknown,
       unreachable,
       failedTransfers,
+      oversized,
       relayed,
       peerCount,
       warning,

@@ -27,6 +27,14 @@ export const fleetMetrics: ScrapedMetrics = {
     "Serial of the last zone transfer from the peer. Absent if there has been none.",
     ({ serial }) => serial,
   ),
+  meridian_peer_view_bytes: perPeer(
+    "Estimated memory of the peer's transferred zone. MERIDIAN_BUDGET_PEER_MIB limits the sum over a peer's zones.",
+    ({ viewBytes }) => viewBytes,
+  ),
+  meridian_peer_oversized: perPeer(
+    "1 while the peer's zone is too large to transfer, so that it is queried per host.",
+    ({ isOversized }) => isOversized,
+  ),
   meridian_peer_sync_mode: peerState(
     "1 for the way the peer's targets are read: transfer (zone transfers), polling (a query per host) or none (neither works).",
     { label: "mode", values: Object.values(syncModes), read: ({ mode }) => syncModes[mode] },

@@ -154,6 +154,8 @@ function readingOf(session: ReturnType<Peers["sessions"]>[number], nowMs: number
     geoTag: session.geoTag,
     ...contact,
     serial: session.transferredView.serial,
+    viewBytes: session.transferredView.bytes,
+    isOversized: session.isOversized,
     heartbeat: session.heartbeat,
     ageSeconds: lastResponseAtMs === undefined ? undefined : (nowMs - lastResponseAtMs) / 1000,
   };

@@ -22,6 +22,9 @@ export interface PeerReading extends Omit<PeerContact, "lastResponseAtMs"> {
   /** Absent if heartbeats are disabled. */
   readonly heartbeat?: HeartbeatReport | undefined;
   readonly isFlapping?: boolean;
+  readonly isOversized?: boolean;
+  /** The estimated memory of the transferred view. */
+  readonly viewBytes?: number;
 }
 
 /** The live state of a running operator, for metrics. */

@@ -101,5 +101,9 @@ function describeLink(
   const clockSkewSeconds = servers
     .map((server) => 60 * Math.round(dnsClient.clockOffsetSeconds(server) / 60))
     .find((skew) => skew !== 0);
-  return { ...described, ...omitUndefined({ via: contact.via, mode, clockSkewSeconds, transferFailure }) };
+  const oversized = session.isOversized || undefined;
+  return {
+    ...described,
+    ...omitUndefined({ via: contact.via, mode, clockSkewSeconds, transferFailure, oversized }),
+  };
 }

@@ -1,4 +1,5 @@
 import { formatEndpoint, type Runtime } from "@meridian/runtime";
+import { oversizedPeerEffect, oversizedPeerRemedy } from "../text/oversized-peer.ts";
 import type { PeerSessionOptions } from "./peer-session-options.ts";
 import { relayOf, type PeerSessionInput, type PeerSessionState } from "./peer-session-state.ts";
 import { isReachable, isUnreachable, lastResponseMs } from "./reachability.ts";
@@ -47,9 +48,16 @@ export class PeerSessionLog {
       log.info("peer is no longer followed through a relay", this.#fields);
   }
 
-  logTransferChange(failure: string | undefined): void {
+  logTransferChange(failure: string | undefined, isOversized: boolean): void {
     const { log } = this.#runtime;
     if (failure === undefined) return log.info("zone transfers from a peer recovered", this.#fields);
+    if (isOversized)
+      return log.warn("a peer's zone is too large to transfer", {
+        ...this.#fields,
+        reason: failure,
+        effect: oversizedPeerEffect,
+        remedy: oversizedPeerRemedy,
+      });
     log.warn("zone transfer from a peer failed; querying each host over UDP instead", {
       ...this.#fields,
       reason: failure,

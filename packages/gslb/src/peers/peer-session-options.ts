@@ -1,6 +1,7 @@
 import type { DnsClient, ZoneTransferClient } from "@meridian/dns";
 import type { PeerTimeouts } from "../config/peer-timeouts.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
+import type { PeerMemory } from "./peer-memory.ts";
 import type { PeerViews } from "./peer-views.ts";
 import type { Relay } from "./relay/relay-client.ts";
 
@@ -9,6 +10,8 @@ export interface SharedSessionOptions extends PeerTimeouts {
   readonly dnsClient: Pick<DnsClient, "query"> & Partial<Pick<DnsClient, "probe">>;
   /** Transfers the view of a peer that shares the TSIG key. Without it, the peer is polled per host. */
   readonly transfers?: Pick<ZoneTransferClient, "fetchZone"> | undefined;
+  /** Limits the transferred views. A peer that exceeds the limit is polled per host. */
+  readonly memory?: PeerMemory | undefined;
   /** If a TSIG key is set, treat a peer that does not authenticate as unreachable instead of polling it per host. */
   readonly requiresAuthentication?: boolean | undefined;
   /** The interval between heartbeats. If 0 or absent, the peer is only polled. */

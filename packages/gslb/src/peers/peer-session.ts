@@ -66,7 +66,7 @@ export class PeerSession {
   #state = initialPeerSessionState;
 
   constructor(runtime: Pick<Runtime, "clock" | "random" | "log">, options: PeerSessionOptions) {
-    const { zone, geoTag, transfers, deadlineMs, periodMs } = options;
+    const { zone, geoTag, transfers, memory, deadlineMs, periodMs } = options;
     const tasks = options.tasks.child();
     const dnsClient: Pick<DnsClient, "query"> = {
       query: (question) => (this.#monitor ?? options.dnsClient).query(question),
@@ -86,6 +86,7 @@ export class PeerSession {
       periodMs,
       tasks,
       clock: runtime.clock,
+      openMemory: memory && ((view) => memory.open(geoTag, view)),
       onFailureChange: (failure) => this.#onTransferChange(failure),
     });
     const context: SessionContext = {
@@ -187,6 +188,11 @@ export class PeerSession {
     return this.#transfer.failure;
   }
 
+  /** Whether `transferFailure` is that the peer's view exceeds the memory limit. */
+  get isOversized(): boolean {
+    return this.#transfer.isOversized;
+  }
+
   /**
    * Whether the peer's declared hosts have been transferred, or the peer serves its zone but cannot report them. A peer
    * that is starting is polled too, and will declare its hosts soon.
@@ -237,6 +243,7 @@ export class PeerSession {
 
   close(): void {
     this.#fetcher.close();
+    this.#transfer.close();
     this.#resolveSynced();
     this.#tasks.abort(new Error("the peer session was closed"));
   }
@@ -282,7 +289,7 @@ export class PeerSession {
   }
 
   #onTransferChange(failure: string | undefined): void {
-    this.#log.logTransferChange(failure);
+    this.#log.logTransferChange(failure, this.isOversized);
     if (failure === undefined) this.#fetcher.checkSoon();
     this.#options.onEvent?.("transferChange");
   }

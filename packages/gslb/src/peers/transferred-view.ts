@@ -6,6 +6,7 @@ import type { PublishedPolicy } from "../policy/published-policy.ts";
 import { isHostReportLabel, reportedHost } from "../protocol/host-report.ts";
 import { parsePublishedPolicy } from "../protocol/policy-text.ts";
 import { metadataLabel, publishedHost, publishedName } from "../protocol/published-host.ts";
+import { hostRecordsBytes, textBytes } from "./view-cost.ts";
 
 /** Immutable: a transfer that changes a host replaces its object. */
 export interface HostRecords {
@@ -23,8 +24,16 @@ export interface ViewChange {
   readonly metadataChanged: boolean;
 }
 
+/** The estimated memory of a view, and the hosts that it declares. */
+export interface ViewSize {
+  readonly bytes: number;
+  hosts(): Iterable<string>;
+}
+
 /** An AXFR or IXFR that returned records. */
 export type ViewTransferContent = Extract<ZoneTransfer, { readonly kind: "whole" | "changes" }>;
+
+type Report = readonly [host: string, text: string];
 
 const noRecords: HostRecords = { A: [], AAAA: [] };
 
@@ -38,6 +47,7 @@ export class TransferredView {
   /** The hosts' reports by host. They are kept apart from the other metadata, because there may be thousands. */
   readonly #reports = new Map<string, string>();
   #serial: number | undefined;
+  #bytes = { hosts: 0, reports: 0, metadata: 0 };
 
   constructor(zone: string) {
     this.#zone = zone;
@@ -46,6 +56,11 @@ export class TransferredView {
   /** `undefined` before the first transfer. */
   get serial(): number | undefined {
     return this.#serial;
+  }
+
+  /** The estimated memory of the view and of what is built from it. */
+  get bytes(): number {
+    return this.#bytes.hosts + this.#bytes.reports + this.#bytes.metadata;
   }
 
   /** The TXT records that do not describe a host, by the label of their name. See `metadataName`. */
@@ -95,10 +110,11 @@ export class TransferredView {
   /**
    * Applies a transfer.
    *
-   * @returns the changes, or `undefined` if an IXFR does not match this view. The view is then unchanged and needs an
-   *   AXFR.
+   * @param admits decides whether the view may have the resulting size, which is an upper bound for an IXFR
+   * @returns the changes, or `undefined` if the size is refused or an IXFR does not match this view. The view is then
+   *   unchanged and needs an AXFR.
    */
-  apply(transfer: ViewTransferContent): ViewChange | undefined {
+  apply(transfer: ViewTransferContent, admits?: (size: ViewSize) => boolean): ViewChange | undefined {
     const added = transfer.kind === "whole" ? transfer.sets : transfer.added;
     const longHosts = this.#longHostsIn(added);
     // Most hosts share a few policies, so intern the policy strings within a transfer.
@@ -116,6 +132,23 @@ export class TransferredView {
       for (const set of transfer.removed) if (draftOf(set.name)?.remove(set) === false) return undefined;
     for (const set of added) if (draftOf(set.name)?.add(set) === false) return undefined;
 
+    const finished = new Map([...drafts].map(([host, each]) => [host, each.finish(texts)]));
+    const metadata = this.#metadataAfter(transfer);
+    const addedReports = this.#reportsIn(added);
+    const kept = transfer.kind === "whole" ? undefined : before;
+    const bytes =
+      kept === undefined ? { hosts: 0, reports: 0, metadata: 0 } : { ...this.#bytes, metadata: 0 };
+    for (const [host, records] of finished)
+      bytes.hosts += hostRecordsBytes(host, records) - hostRecordsBytes(host, kept?.get(host));
+    for (const [, text] of addedReports) bytes.reports += textBytes(text);
+    for (const data of metadata.values()) for (const text of data) bytes.metadata += textBytes(text);
+    const size: ViewSize = {
+      bytes: bytes.hosts + bytes.reports + bytes.metadata,
+      hosts: () =>
+        [...new Map([...(kept ?? []), ...finished])].flatMap(([host, records]) => (records ? host : [])),
+    };
+    if (admits?.(size) === false) return undefined;
+
     // Apply an IXFR in place, so that its cost depends on the size of the change and not of the view.
     const after = transfer.kind === "whole" ? new Map<string, HostRecords>() : before;
     const removed = transfer.kind === "whole" ? [...before.keys()].filter((host) => !drafts.has(host)) : [];
@@ -123,9 +156,8 @@ export class TransferredView {
     for (const host of removed) this.#longHosts.delete(publishedName(host, this.#zone));
     for (const [name, host] of longHosts) this.#longHosts.set(name, host);
     let declaredHostsChanged = removed.length > 0;
-    for (const [host, each] of drafts) {
+    for (const [host, records] of finished) {
       const previous = before.get(host);
-      const records = each.finish(texts);
       if (!isSame(previous, records)) hosts.add(host);
       if (!isSameDeclaration(previous, records)) declaredHostsChanged = true;
       if (records !== undefined) after.set(host, records);
@@ -134,29 +166,36 @@ export class TransferredView {
         this.#longHosts.delete(publishedName(host, this.#zone));
       }
     }
-    for (const host of this.#applyReports(transfer)) hosts.add(host);
+    for (const host of this.#applyReports(transfer, addedReports)) hosts.add(host);
+    this.#bytes = { ...bytes, reports: this.#bytes.reports };
     this.#hosts = after;
     this.#serial = transfer.soa.serial;
-    const metadata = this.#metadataAfter(transfer);
     const metadataChanged = !isDeepStrictEqual(metadata, this.#metadata);
     this.#metadata = metadata;
     return { hosts, declaredHostsChanged, metadataChanged };
   }
 
   /** @returns the hosts whose report may have changed */
-  #applyReports(transfer: ViewTransferContent): readonly string[] {
-    const reportsIn = (sets: readonly RecordSet[]): (readonly [host: string, text: string])[] =>
-      sets.flatMap(({ name, type, data: [text = ""] }) => {
-        const host = type === "TXT" ? reportedHost(text) : undefined;
-        return host !== undefined && isHostReportLabel(metadataLabel(name, this.#zone) ?? "")
-          ? [[host, text]]
-          : [];
-      });
-    const removed = transfer.kind === "whole" ? [...this.#reports] : reportsIn(transfer.removed);
-    const added = reportsIn(transfer.kind === "whole" ? transfer.sets : transfer.added);
-    for (const [host] of removed) this.#reports.delete(host);
-    for (const [host, text] of added) this.#reports.set(host, text);
+  #applyReports(transfer: ViewTransferContent, added: readonly Report[]): readonly string[] {
+    const removed = transfer.kind === "whole" ? [...this.#reports] : this.#reportsIn(transfer.removed);
+    for (const [host] of removed) {
+      this.#bytes.reports -= textBytes(this.#reports.get(host));
+      this.#reports.delete(host);
+    }
+    for (const [host, text] of added) {
+      this.#bytes.reports += textBytes(text) - textBytes(this.#reports.get(host));
+      this.#reports.set(host, text);
+    }
     return [...removed, ...added].map(([host]) => host);
+  }
+
+  #reportsIn(sets: readonly RecordSet[]): readonly Report[] {
+    return sets.flatMap(({ name, type, data: [text = ""] }): Report[] => {
+      const host = type === "TXT" ? reportedHost(text) : undefined;
+      return host !== undefined && isHostReportLabel(metadataLabel(name, this.#zone) ?? "")
+        ? [[host, text]]
+        : [];
+    });
   }
 
   #metadataAfter(transfer: ViewTransferContent): ReadonlyMap<string, readonly string[]> {

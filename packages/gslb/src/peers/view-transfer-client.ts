@@ -15,9 +15,10 @@ import type { PeerAuthentication } from "../state/cluster-state.ts";
 import { ChildAbort } from "../tasks/child-abort.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 import { hedgedTransfer, maxAttempts, type TransferAttempt } from "./hedged-transfer.ts";
+import type { ViewMemory } from "./peer-memory.ts";
 import { withOrigin } from "./relay/relay-protocol.ts";
 import { serialIn } from "./soa-response.ts";
-import { TransferredView, type ViewChange } from "./transferred-view.ts";
+import { TransferredView, type ViewChange, type ViewTransferContent } from "./transferred-view.ts";
 
 export interface ViewTransferOptions extends PeerTimeouts {
   readonly zone: string;
@@ -25,6 +26,8 @@ export interface ViewTransferOptions extends PeerTimeouts {
   /** Without it, only the serial is checked. */
   readonly transfers?: Pick<ZoneTransferClient, "fetchZone"> | undefined;
   readonly clock: Pick<Clock, "monotonicMs" | "after">;
+  /** Opens the view's account with a `PeerMemory`. Without it, the view may have any size. */
+  readonly openMemory?: ((view: () => TransferredView) => ViewMemory) | undefined;
   /** Owns the transfers that are retried in the background. */
   readonly tasks: Pick<TaskScope, "start">;
   /** Called with the reason when transfers start to fail, and with `undefined` when they work again. */
@@ -65,6 +68,18 @@ export interface SerialQuery {
 const maxOlderSerialChecks = 3;
 /** The time that a server gets to start a transfer, besides the round trips. */
 const transferStartMs = 100;
+/** Backoff for a view that was too large. Each attempt downloads as much as fits. */
+const oversizedRetryMs = 5_000;
+const oversizedRetryMaxMs = 300_000;
+/** With the same serial, the view can only fit if other views have shrunk. */
+const unchangedRetryMs = 600_000;
+
+/** The last attempt to transfer a view that is too large. */
+interface Oversized {
+  readonly serial: number;
+  readonly atMs: number;
+  readonly attempts: number;
+}
 
 /**
  * Keeps a peer's view of a zone up to date with a signed SOA query, followed by a zone transfer if the serial is newer.
@@ -83,6 +98,10 @@ export class ViewTransfer {
   #authentication: PeerAuthentication | undefined;
   #olderSerial: { readonly sinceMs: number; checks: number } | undefined;
   #failure: string | undefined;
+  readonly #memory: ViewMemory | undefined;
+  #oversized: Oversized | undefined;
+  /** Only delays relayed transfers. */
+  #relayedOversized: Oversized | undefined;
   #isRetrying = false;
   #notifiedSerial: number | undefined;
   /** Transfers are not repeated until then, because the last repeats all reached an outdated replica. */
@@ -93,6 +112,11 @@ export class ViewTransfer {
     this.#options = options;
     this.#name = localTargetsZone(options.zone);
     this.view = new TransferredView(options.zone);
+    this.#memory = options.openMemory?.(() => this.view);
+  }
+
+  close(): void {
+    this.#memory?.[Symbol.dispose]();
   }
 
   /** The TSIG key for queries and transfers. Without it, nothing is transferred. */
@@ -126,6 +150,11 @@ export class ViewTransfer {
   /** Why the view of an authenticated peer cannot be transferred; `undefined` unless the last transfer failed. */
   get failure(): string | undefined {
     return this.#isAuthenticated ? this.#failure : undefined;
+  }
+
+  /** Whether `failure` is that the view exceeds the memory limit. */
+  get isOversized(): boolean {
+    return this.failure !== undefined && this.#oversized !== undefined;
   }
 
   /** Takes the serial of a signed NOTIFY. The next check fetches it, even if its SOA query reaches an outdated replica. */
@@ -202,7 +231,11 @@ export class ViewTransfer {
   async syncRelayed({ serial, ...source }: RelayedSource, signal: AbortSignal): Promise<TransferResult> {
     const request = this.#requestFor(serial);
     if (request === undefined) return { change: undefined, isBehind: false };
-    return this.#transferFrom({ ...source, ...request }, signal);
+    if (!this.#isDue(this.#relayedOversized, serial)) return { failure: undefined };
+    const result = await this.#transferFrom({ ...source, ...request }, signal);
+    this.#relayedOversized =
+      "isTooLarge" in result ? this.#attempted(this.#relayedOversized, serial) : undefined;
+    return result;
   }
 
   /**
@@ -220,7 +253,7 @@ export class ViewTransfer {
     { server, hedgeMs }: Pick<TransferSource, "server" | "hedgeMs">,
     { signal }: SerialQuery,
   ): Promise<ViewCheck> {
-    if (this.#failure !== undefined) this.#retryInBackground(server);
+    if (this.#failure !== undefined) this.#retryInBackground(server, reported);
     const notified = this.#notifiedSerial ?? reported;
     this.#notifiedSerial = undefined;
     const serial = isNewerSerial(notified, reported) ? notified : reported;
@@ -238,6 +271,7 @@ export class ViewTransfer {
         if (isPartial) this.expectSerial(serial);
         return { ...transferred, ...result, isBehind: result.isBehind || isPartial };
       }
+      if (result.isTooLarge === true) this.#oversized = this.#attempted(undefined, serial);
       if (result.failure !== undefined) this.#setFailure(result.failure);
     }
     return { kind: "not transferable", serial, isAuthenticated: true, server };
@@ -289,6 +323,8 @@ export class ViewTransfer {
       const { view } = this;
       const { serial } = view;
       const transfer = await this.#fetchWithTimeout({ zone: origin, primaries, signal, haveSerial }, hedgeMs);
+      if (transfer.kind === "unreachable" && transfer.isTooLarge === true)
+        return { failure: transfer.reason, isTooLarge: true };
       if (transfer.kind === "refused" || transfer.kind === "unreachable") {
         const reason = transfer.kind === "refused" ? transfer.rcode : transfer.reason;
         return { failure: `TCP ${formatEndpoint(server)}: ${reason}` };
@@ -297,8 +333,12 @@ export class ViewTransfer {
       if (this.view !== view) break;
       // A direct and a relayed transfer can overlap. The slower one must not undo the faster.
       if (transfer.kind === "current" || view.serial !== serial) return { change: undefined, isBehind: true };
-      const change = view.apply(origin === this.#name ? transfer : withOrigin(transfer, this.#name));
-      // The IXFR does not apply to this view, so retry with AXFR.
+      const { change, problem } = this.#apply(
+        view,
+        origin === this.#name ? transfer : withOrigin(transfer, this.#name),
+      );
+      if (problem !== undefined && transfer.kind === "whole") return { failure: problem, isTooLarge: true };
+      // The IXFR does not apply to this view, or may be too large, so retry with AXFR.
       if (change === undefined) continue;
       this.#olderSerial = undefined;
       return { change, isBehind: false };
@@ -306,22 +346,59 @@ export class ViewTransfer {
     return { failure: undefined };
   }
 
+  /** Applies a transfer, unless the view would be too large. */
+  #apply(
+    view: TransferredView,
+    transfer: ViewTransferContent,
+  ): { readonly change: ViewChange | undefined; readonly problem: string | undefined } {
+    let problem: string | undefined;
+    const change = view.apply(transfer, (size) => (problem = this.#memory?.problemWith(size)) === undefined);
+    return { change, problem };
+  }
+
+  #attempted(before: Oversized | undefined, serial: number): Oversized {
+    return { serial, atMs: this.#options.clock.monotonicMs(), attempts: (before?.attempts ?? 0) + 1 };
+  }
+
+  /** Whether a view that was too large may be transferred again. */
+  #isDue(last: Oversized | undefined, serial: number): boolean {
+    if (last === undefined) return true;
+    const backoffMs = Math.min(oversizedRetryMaxMs, oversizedRetryMs * 2 ** (last.attempts - 1));
+    const delayMs = serial === last.serial ? unchangedRetryMs : backoffMs;
+    return this.#options.clock.monotonicMs() >= last.atMs + delayMs;
+  }
+
   /**
    * Tests whether transfers work again while the caller falls back to per-host queries. Where TCP is blocked, waiting for
    * the transfer would delay every change by its timeout. The result is discarded: only `check` updates the view.
    */
-  #retryInBackground(server: Endpoint): void {
-    if (this.#isRetrying) return;
+  #retryInBackground(server: Endpoint, serial: number): void {
+    if (this.#isRetrying || !this.#isDue(this.#oversized, serial)) return;
     this.#isRetrying = true;
     this.#options.tasks.start("peer transfer retry", async (signal) => {
       try {
         const primaries = [{ ...server, key: this.#key }];
-        const { kind } = await this.#fetchWithTimeout({ zone: this.#name, primaries, signal });
-        if (kind !== "refused" && kind !== "unreachable") this.#setFailure(undefined);
+        const transfer = await this.#fetchWithTimeout({ zone: this.#name, primaries, signal });
+        const before = this.#oversized;
+        const problem = this.#sizeProblem(transfer);
+        if (problem !== undefined) {
+          this.#oversized = this.#attempted(before, serial);
+          if (before === undefined) this.#setFailure(problem);
+        } else if (transfer.kind !== "refused" && transfer.kind !== "unreachable") {
+          this.#oversized = undefined;
+          this.#setFailure(undefined);
+        }
       } finally {
         this.#isRetrying = false;
       }
     });
+  }
+
+  /** Why a full transfer is too large, if it is. The view is unchanged. */
+  #sizeProblem(transfer: ZoneTransfer): string | undefined {
+    if (transfer.kind === "unreachable") return transfer.isTooLarge === true ? transfer.reason : undefined;
+    if (transfer.kind !== "whole" || this.#memory === undefined) return undefined;
+    return this.#apply(new TransferredView(this.#options.zone), transfer).problem;
   }
 
   #setFailure(failure: string | undefined): void {
@@ -337,7 +414,9 @@ export class ViewTransfer {
     const { clock, periodMs, transfers } = this.#options;
     using abort = new ChildAbort(request.signal);
     const cancel = clock.after(periodMs, () => abort.end());
-    const attempt: TransferAttempt = (hooks) => transfers!.fetchZone({ ...request, ...hooks });
+    using received = this.#memory?.receive();
+    const attempt: TransferAttempt = (hooks) =>
+      transfers!.fetchZone({ ...request, ...hooks, startMeter: received?.startMeter });
     try {
       if (hedgeMs === undefined) return await attempt({ signal: abort.signal });
       return await hedgedTransfer(attempt, { clock, delayMs: hedgeMs, signal: abort.signal });
@@ -369,7 +448,7 @@ export interface RelayedSource extends Pick<TransferSource, "origin" | "server">
 export type TransferResult =
   | { readonly change: ViewChange | undefined; readonly isBehind: boolean }
   /** `undefined` if the transfer arrived but could not be applied. */
-  | { readonly failure: string | undefined };
+  | { readonly failure: string | undefined; readonly isTooLarge?: true };
 
 /** The outcomes of the signed and the unsigned SOA query, whichever were sent. */
 interface SerialResponses {

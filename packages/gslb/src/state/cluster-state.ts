@@ -86,6 +86,8 @@ export interface PeerLinkState {
   readonly clockSkewSeconds?: number;
   /** Why zone transfers over TCP fail although it authenticates. */
   readonly transferFailure?: string;
+  /** True if the reason is that its zone exceeds the memory limit. */
+  readonly oversized?: boolean;
 }
 
 const stateSchema = objectOf<ClusterState>({
@@ -123,6 +125,7 @@ const stateSchema = objectOf<ClusterState>({
           authentication: v.picklist(authentications),
           clockSkewSeconds: v.optional(finite),
           transferFailure: v.optional(v.string()),
+          oversized: v.optional(v.boolean()),
         }),
       ),
       differences: v.optional(

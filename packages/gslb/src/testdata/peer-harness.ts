@@ -14,6 +14,7 @@ import {
 import { silentLogger, type Endpoint } from "@meridian/runtime";
 import { Simulation, type LinkConditions, type SimNode } from "@meridian/runtime/sim";
 import { localTargetsZone } from "../names/zone-names.ts";
+import type { PeerMemory } from "../peers/peer-memory.ts";
 import { PeerSession } from "../peers/peer-session.ts";
 import { PeerViews } from "../peers/peer-views.ts";
 import { restartTimers } from "../peers/restart-announcement.ts";
@@ -161,6 +162,7 @@ export function openPeerHarness(
     readonly periodMs?: number;
     readonly heartbeatMs?: number;
     readonly followsSerial?: boolean;
+    readonly memory?: PeerMemory;
     readonly seed?: number;
     /** False for a long run, in which `packets` would take too much memory. */
     readonly recordsPackets?: boolean;
@@ -194,6 +196,7 @@ export function openPeerHarness(
     dnsClient: new DnsClient(runtime, { from }),
     transfers: new ZoneTransferClient(runtime, { from, idleMs: deadlineMs }),
     tasks: new TaskScope(silentLogger),
+    memory: options.memory,
     heartbeatMs: options.heartbeatMs,
     followsSerial: options.followsSerial,
     restartWindowSeconds: 30,

@@ -32,6 +32,7 @@ const rules = new Map<string, Rule>([
   ["PeerRelayed", { check: "peers", causedBy: linkFaults }],
   ["ServersUnknown", { check: "peers", causedBy: ["delegation", "glue"] }],
   ["PeerFlapping", { check: "peers" }],
+  ["PeerTooLarge", { check: "peers" }],
   ["TransferFailed", { check: "peers", causedBy: [...linkFaults, "tcp"] }],
   ["NoHealthyCluster", { check: "hosts" }],
   ["HostOutsideZones", { check: "hosts", status: "error" }],

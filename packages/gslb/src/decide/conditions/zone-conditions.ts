@@ -1,3 +1,4 @@
+import { oversizedPeerEffect, oversizedPeerRemedy } from "../../text/oversized-peer.ts";
 import type { ZonePair } from "../../names/zone-names.ts";
 import type { ConditionOutcome } from "./condition-types.ts";
 
@@ -21,6 +22,8 @@ export interface ZoneFacts {
   readonly unreachable: readonly string[];
   /** Peers whose zone transfers fail, each as `geotag (reason)`. */
   readonly failedTransfers?: readonly string[];
+  /** The peers whose views exceed the memory limit, each with the reason. */
+  readonly oversized?: readonly string[];
   /** Peers that do not answer directly, each with the cluster that relays its view. */
   readonly relayed?: readonly { readonly geoTag: string; readonly via: string }[];
   readonly peerCount: number;
@@ -71,7 +74,7 @@ function programmed(delegation: DelegationOutcome): ConditionOutcome {
 }
 
 function peersReachable(facts: ZoneFacts): ConditionOutcome {
-  const { unknown, failedTransfers = [], relayed = [], peerCount } = facts;
+  const { unknown, failedTransfers = [], oversized = [], relayed = [], peerCount } = facts;
   const unreachable = facts.unreachable.filter((tag) => !relayed.some(({ geoTag }) => geoTag === tag));
   const type = "PeersReachable";
   if (unknown.length + unreachable.length === 0) {
@@ -79,6 +82,10 @@ function peersReachable(facts: ZoneFacts): ConditionOutcome {
       const routes = relayed.map(({ geoTag, via }) => `${geoTag} is reachable only through ${via}`);
       const message = `${routes.join("; ")}; answers are not affected; check the direct network path to the peer's DNS server`;
       return { type, status: "False", reason: "PeerRelayed", message };
+    }
+    if (oversized.length > 0) {
+      const message = `the zone of ${oversized.join(", ")} is too large to transfer; ${oversizedPeerEffect}; ${oversizedPeerRemedy}`;
+      return { type, status: "False", reason: "PeerTooLarge", message };
     }
     if (failedTransfers.length > 0) {
       const message = `zone transfers fail from ${failedTransfers.join(", ")}; failover still works over UDP, but hosts without a Gslb in this cluster are not discovered; expose the peer's DNS port over TCP`;

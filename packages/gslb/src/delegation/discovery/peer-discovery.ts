@@ -21,7 +21,7 @@ export interface PeerDiscoveryOptions {
 }
 
 export interface PeerReports extends Required<
-  Pick<ZoneFacts, "unknown" | "unreachable" | "failedTransfers" | "relayed">
+  Pick<ZoneFacts, "unknown" | "unreachable" | "failedTransfers" | "oversized" | "relayed">
 > {
   /** A peer listed a previously unknown cluster. */
   readonly hasNewPeers: boolean;
@@ -96,8 +96,13 @@ export class PeerDiscovery {
       unreachable: reports.filter(({ isReachable }) => !isReachable).map(({ geoTag }) => geoTag),
       failedTransfers: peers
         .sessions(zone.loadBalancedZone)
-        .flatMap(({ geoTag, transferFailure }) =>
-          transferFailure === undefined ? [] : `${geoTag} (${transferFailure})`,
+        .flatMap(({ geoTag, transferFailure, isOversized }) =>
+          transferFailure === undefined || isOversized ? [] : `${geoTag} (${transferFailure})`,
+        ),
+      oversized: peers
+        .sessions(zone.loadBalancedZone)
+        .flatMap(({ geoTag, transferFailure, isOversized }) =>
+          isOversized ? `${geoTag} (${transferFailure})` : [],
         ),
       relayed: peers
         .sessions(zone.loadBalancedZone)

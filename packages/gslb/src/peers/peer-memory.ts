@@ -1,0 +1,108 @@
+import { DnsError, type StartMeter } from "@meridian/dns";
+import { hostBytes, receivedBytes } from "./view-cost.ts";
+import type { TransferredView, ViewSize } from "./transferred-view.ts";
+
+/** One session's part of the memory. Disposing of it returns the memory to the other sessions. */
+export interface ViewMemory extends Disposable {
+  /** Limits a transfer while it arrives. Dispose of the result when the transfer has ended. */
+  receive(): Disposable & { readonly startMeter: StartMeter };
+  /** Why the session's view may not have this size, or `undefined` if it may. */
+  problemWith(size: ViewSize): string | undefined;
+}
+
+interface Account {
+  readonly geoTag: string;
+  readonly view: () => TransferredView;
+  /** The size at which the view was last checked against the limit for all peers. */
+  checkedBytes: number;
+}
+
+/** All peers together may take this many times the limit of one. */
+const allPeersFactor = 1.5;
+/** A peer below this part of the limit is never refused because of the others. */
+const guaranteedShare = 1 / 8;
+/** What a host costs for each further peer that declares it, relative to the first. */
+const repeatedHostShare = 1 / 8;
+/** Summing over all peers' hosts is slow, so it is repeated only after a view has grown by this part of the limit. */
+const uncheckedShare = 1 / 64;
+/** Transfers are converted one at a time, and until then take less than a fifth of their estimate. */
+const concurrentFactor = 3;
+
+/** Limits the memory that each peer's views take over all zones, including what is built for the hosts in them. */
+export class PeerMemory {
+  readonly #limitBytes: number;
+  readonly #accounts = new Set<Account>();
+  readonly #transfers = new Set<{ bytes: number }>();
+
+  constructor(limitBytes: number) {
+    this.#limitBytes = limitBytes;
+  }
+
+  open(geoTag: string, view: () => TransferredView): ViewMemory {
+    const account: Account = { geoTag, view, checkedBytes: 0 };
+    this.#accounts.add(account);
+    return {
+      receive: () => this.#receive(account),
+      problemWith: (size) => this.#peerProblem(account, size.bytes) ?? this.#fleetProblem(account, size),
+      [Symbol.dispose]: () => void this.#accounts.delete(account),
+    };
+  }
+
+  #receive(account: Account): ReturnType<ViewMemory["receive"]> {
+    const transfer = { bytes: 0 };
+    this.#transfers.add(transfer);
+    const startMeter: StartMeter = () => {
+      let bytes = 0;
+      return (records) => {
+        transfer.bytes = bytes += receivedBytes(records);
+        const problem = this.#peerProblem(account, bytes);
+        if (problem !== undefined) throw new DnsError("TooLarge", problem);
+        const allBytes = [...this.#transfers].reduce((sum, each) => sum + each.bytes, 0);
+        if (allBytes > concurrentFactor * this.#limitBytes && bytes * this.#transfers.size >= allBytes)
+          throw new DnsError("BadTransfer", "too many large transfers are in progress");
+      };
+    };
+    return { startMeter, [Symbol.dispose]: () => void this.#transfers.delete(transfer) };
+  }
+
+  #peerProblem(account: Account, bytes: number): string | undefined {
+    return this.#peerBytes(account, bytes) > this.#limitBytes
+      ? `its data exceeds the limit of ${mebibytes(this.#limitBytes)} MiB per peer`
+      : undefined;
+  }
+
+  #fleetProblem(account: Account, size: ViewSize): string | undefined {
+    const limitBytes = allPeersFactor * this.#limitBytes;
+    account.checkedBytes = Math.min(account.checkedBytes, size.bytes);
+    if (size.bytes - account.checkedBytes <= uncheckedShare * this.#limitBytes) return undefined;
+    const isGuaranteed = this.#peerBytes(account, size.bytes) <= guaranteedShare * this.#limitBytes;
+    const sizes = [...this.#accounts].map((each) => (each === account ? size : each.view()));
+    if (!isGuaranteed && exceeds(sizes, limitBytes))
+      return `the data of all peers exceeds ${mebibytes(limitBytes)} MiB, ${allPeersFactor} times the limit per peer`;
+    account.checkedBytes = size.bytes;
+    return undefined;
+  }
+
+  /** The size of the peer's views in all zones, if the account's had `bytes`. */
+  #peerBytes(account: Account, bytes: number): number {
+    let sum = bytes;
+    for (const each of this.#accounts)
+      if (each !== account && each.geoTag === account.geoTag) sum += each.view().bytes;
+    return sum;
+  }
+}
+
+function exceeds(sizes: readonly ViewSize[], limitBytes: number): boolean {
+  let bytes = sizes.reduce((sum, size) => sum + size.bytes, 0);
+  const seen = new Set<string>();
+  for (const size of sizes) {
+    if (bytes <= limitBytes) return false;
+    for (const host of size.hosts())
+      if (seen.size === seen.add(host).size) bytes -= (1 - repeatedHostShare) * hostBytes(host);
+  }
+  return bytes > limitBytes;
+}
+
+function mebibytes(bytes: number): number {
+  return Number((bytes / 2 ** 20).toFixed(1));
+}

@@ -1,0 +1,6 @@
+/** What is missing while a peer's view is too large to transfer. */
+export const oversizedPeerEffect =
+  "known hosts are queried one by one and still fail over, but hosts that only this peer has are not discovered, and its policies and ACME challenges are not read";
+
+export const oversizedPeerRemedy =
+  "raise the operator's memory limit or MERIDIAN_BUDGET_PEER_MIB, or remove hosts from the peer";
