@@ -9,6 +9,7 @@ import { sectionNames } from "./dns/section-names.ts";
 import type { SectionName } from "./dns/section-names.ts";
 import type { FailoverSettings } from "./failover/failover-fleet.ts";
 import type { FootprintSettings } from "./footprint/footprint-bench.ts";
+import type { ScaleSettings } from "./footprint/scale-bench.ts";
 import type { FleetCase, GslbSettings } from "./gslb/measure-fleet.ts";
 
 export interface BenchOptions {
@@ -18,6 +19,8 @@ export interface BenchOptions {
   readonly failoverSettings: FailoverSettings | undefined;
   /** If unset, the footprint benchmark is skipped. */
   readonly footprintSettings: FootprintSettings | undefined;
+  /** If unset, the scale benchmark is skipped. */
+  readonly scaleSettings: ScaleSettings | undefined;
   /** If unset, the API server benchmark is skipped. */
   readonly apiserverSettings: ApiserverSettings | undefined;
   readonly dnsSections: readonly SectionName[];
@@ -47,7 +50,7 @@ export const benchUsage: string = `Usage: npm run bench -- [options]
 Compares Meridian with other implementations and writes the results to bench/results/.
 
 Options:
-  --only NAME      Run only this benchmark; repeatable: gslb, failover, footprint, dns, controller, apiserver,
+  --only NAME      Run only this benchmark; repeatable: gslb, failover, footprint, scale, dns, controller, apiserver,
                    or one section: ${sectionNames.join(", ")},
                    ${controllerSectionNames.join(", ")}
   --smoke          Check quickly that the benchmarks run; writes only to .cache/bench-smoke
@@ -57,7 +60,9 @@ Options:
                    apiserver: objects (default 10000)
                    failover: Gslbs (default 10,1000)
                    footprint: Gslbs (default 10,100,1000)
+                   scale: Gslbs (default 10,1000,10000)
   --memory MIB     footprint: container memory limit (default 128)
+                   scale: the same (default 128, or 512 above 1,000 Gslbs)
   --servers A,B    dns: servers to measure (Meridian, "Meridian (dgram)", gdnsd, NSD, Knot, BIND, CoreDNS)
                    apiserver: the same (Meridian, "Meridian + etcd", "kube-apiserver + etcd")
   --clients "A;B"  controller: clients to measure (Meridian, "client-go, JSON", "client-node 2.0.1", …)
@@ -69,14 +74,14 @@ Options:
   --help           Show this help
 
 Run it on an idle machine. It needs the Debian packages bind9, nsd, knot, gdnsd and dnsperf, and Go to build
-CoreDNS, kube-apiserver, etcd and client-go. Other clients are installed from npm. The footprint benchmark needs
-root, buildah and runc. A missing dependency is reported and skipped; with CI=true it fails the run.`;
+CoreDNS, kube-apiserver, etcd and client-go. Other clients are installed from npm. The footprint and scale benchmarks
+need root, buildah and runc. A missing dependency is reported and skipped; with CI=true it fails the run.`;
 
 /** @throws BenchUsageError */
 export function parseBenchOptions(args: readonly string[]): BenchOptions | "help" {
   const values = parsed(args);
   if (values.help) return "help";
-  const benchmarks = ["gslb", "failover", "footprint", "dns", "controller", "apiserver"];
+  const benchmarks = ["gslb", "failover", "footprint", "scale", "dns", "controller", "apiserver"];
   const known = [...benchmarks, ...sectionNames, ...controllerSectionNames];
   const only = (values.only ?? benchmarks).flatMap((names) => names.split(","));
   for (const name of only) {
@@ -88,6 +93,9 @@ export function parseBenchOptions(args: readonly string[]): BenchOptions | "help
     gslbSettings: only.includes("gslb") ? gslbSettings(values) : undefined,
     failoverSettings: only.includes("failover") ? failoverSettings(values) : undefined,
     footprintSettings: only.includes("footprint") ? footprintSettings(values) : undefined,
+    // It shares most of its code with the footprint benchmark, so a smoke run includes it only on request.
+    scaleSettings:
+      only.includes("scale") && (!smoke || values.only !== undefined) ? scaleSettings(values) : undefined,
     apiserverSettings: only.includes("apiserver") ? apiserverSettings(values) : undefined,
     dnsSections: sectionNames.filter((name) => only.includes("dns") || only.includes(name)),
     dnsSettings: {
@@ -126,6 +134,15 @@ function footprintSettings({ smoke, sizes, rounds, memory }: Values): FootprintS
     rounds: numbers("rounds", rounds)?.[0] ?? (smoke ? 1 : 3),
     memoryLimitMiB: numbers("memory", memory)?.[0] ?? 128,
     settleMs: smoke ? 0 : 3_000,
+    idleMs: smoke ? 200 : 30_000,
+  };
+}
+
+function scaleSettings({ smoke, sizes, rounds, memory }: Values): ScaleSettings {
+  return {
+    sizes: numbers("sizes", sizes) ?? (smoke ? [10] : [10, 1_000, 10_000]),
+    rounds: numbers("rounds", rounds)?.[0] ?? (smoke ? 1 : 3),
+    memoryLimitMiB: numbers("memory", memory)?.[0],
     idleMs: smoke ? 200 : 30_000,
   };
 }

@@ -8,6 +8,7 @@ import { runControllerBench } from "./controller/controller-bench.ts";
 import { runDnsBench } from "./dns/dns-bench.ts";
 import { runFailoverBench } from "./failover/failover-bench.ts";
 import { runFootprintBench } from "./footprint/footprint-bench.ts";
+import { runScaleBench } from "./footprint/scale-bench.ts";
 import { runGslbBench } from "./gslb/gslb-bench.ts";
 
 const root = path.resolve(path.dirname(fileURLToPath(import.meta.url)), "../..");
@@ -81,6 +82,11 @@ async function main(args: readonly string[]): Promise<number> {
     });
     failures.push(...found);
     console.error(`results: ${path.join(resultFolder, "footprint.md")}`);
+  }
+  if (options.scaleSettings !== undefined) {
+    const settings = options.scaleSettings;
+    failures.push(...(await runScaleBench({ ...shared, settings, journalFile: journalFile("scale") })));
+    console.error(`results: ${path.join(resultFolder, "scale.md")}`);
   }
   if (options.dnsSections.length > 0) {
     const found = await runDnsBench({

@@ -1,10 +1,9 @@
 import { output } from "../../test/support/command.ts";
-import { buildImage, imageAbsence, type Image } from "../../test/support/image.ts";
-import { realControlPlaneAbsence, startRealControlPlane } from "../../test/support/real-control-plane.ts";
+import { startRealControlPlane } from "../../test/support/real-control-plane.ts";
 import type { BenchRunOptions } from "../report/bench-run-options.ts";
-import { SampleJournal } from "../report/sample-journal.ts";
-import { writeSingleSection, type SingleSection } from "../report/single-section.ts";
+import type { SingleSection } from "../report/single-section.ts";
 import { FootprintFleet } from "./footprint-fleet.ts";
+import { runImageBench, type SizeRun } from "./image-bench.ts";
 import { measureBareNode, measureStart, startFigures as figures } from "./measure-start.ts";
 
 export interface FootprintSettings {
@@ -16,9 +15,8 @@ export interface FootprintSettings {
   readonly idleMs: number;
 }
 
-const section = "footprint";
 const results: SingleSection = {
-  name: section,
+  name: "footprint",
   anchor: "operator-footprint",
   frame: {
     title: "Operator footprint benchmark",
@@ -38,67 +36,29 @@ const results: SingleSection = {
 };
 
 /** Measures the operator's start, memory and idle CPU in its image. Returns what failed, an OOM kill included. */
-export async function runFootprintBench(
-  options: BenchRunOptions<FootprintSettings>,
-): Promise<readonly string[]> {
-  const skipReason = (await imageAbsence()) ?? (await realControlPlaneAbsence());
-  if (skipReason !== undefined) {
-    console.error(`footprint is skipped: ${skipReason}`);
-    return process.env["CI"] === "true" ? [skipReason] : [];
-  }
-  const { settings, resume } = options;
-  const image = await buildImage();
-  const journal = await SampleJournal.open(options.journalFile, {
-    settings: JSON.stringify(settings),
-    resume,
+export function runFootprintBench(options: BenchRunOptions<FootprintSettings>): Promise<readonly string[]> {
+  const { settings } = options;
+  return runImageBench(options, {
+    results,
+    limits: `memory limit ${settings.memoryLimitMiB} MiB`,
+    measureSize: (run) => measureSize(run, settings),
   });
-  const failures: string[] = [];
-  for (const gslbs of settings.sizes) {
-    const name = `${gslbs.toLocaleString("en-US")} Gslbs`;
-    if (journal.samples.some((sample) => sample.case === name)) continue;
-    try {
-      for (const [server, values] of await measureSize(image, gslbs, settings))
-        await journal.add({ section, case: name, server, round: 0, values });
-    } catch (error) {
-      failures.push(`${name}: ${String(error)}`);
-    }
-  }
-  const node = (await output(`${image.rootfs}/bin/node`, ["--version"])).trim();
-  await writeSingleSection(options, results, {
-    conditions: `Node ${node} in the image, memory limit ${settings.memoryLimitMiB} MiB`,
-    versions: { node },
-    remarks: failures,
-    samples: journal.samples,
-  });
-  return failures;
 }
 
-type Run = readonly [name: string, values: Record<string, number>];
-
 async function measureSize(
-  image: Image,
-  gslbs: number,
+  { image, gslbs, record }: SizeRun,
   { rounds, memoryLimitMiB, settleMs, idleMs }: FootprintSettings,
-): Promise<Run[]> {
+): Promise<void> {
   await using plane = await startRealControlPlane();
   await using fleet = new FootprintFleet(plane, gslbs);
   const container = { ...(await fleet.prepare()), memoryLimitBytes: memoryLimitMiB * 2 ** 20 };
   const plan = { image, container, settleMs };
-  const runs: Run[] = [];
-  const record = (...run: Run): void => {
-    console.error(`${gslbs} Gslbs, ${run[0]}: ${JSON.stringify(run[1])}`);
-    runs.push(run);
-  };
   const restarts = async (name: string): Promise<void> => {
     for (let round = 1; round <= rounds; round++) {
       record(name, await measureStart(fleet, round === rounds ? { ...plan, idleMs } : plan));
       record("bare Node", await measureBareNode(fleet, image));
     }
   };
-  const node = `if=${image.rootfs}/bin/node`;
-  // Cached pages are charged to the cgroup that reads them first. Read them here, as the container runtime does in an
-  // image pull.
-  await output("dd", [node, "of=/dev/null", "bs=1M"]);
   record("first start, no peer key", await measureStart(fleet, plan));
   await restarts("restart, no peer key");
   await fleet.shareKey();
@@ -108,7 +68,6 @@ async function measureSize(
     await measureStart(fleet, { ...plan, container: { ...container, cpuLimit: 0.5 } }),
   );
   // Once evicted from the page cache, Node's executable counts against the container's limit.
-  await output("dd", [node, "iflag=nocache", "count=0"]);
+  await output("dd", [`if=${image.rootfs}/bin/node`, "iflag=nocache", "count=0"]);
   record("restart, cold page cache", await measureStart(fleet, plan));
-  return runs;
 }

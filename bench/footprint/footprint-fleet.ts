@@ -1,8 +1,8 @@
 import { chmod } from "node:fs/promises";
 import { connectionFromKubeconfig, KubeClient } from "@meridian/controller";
 import { customResourceDefinitions, dnsEndpointType, dnsKeysLabel } from "@meridian/gslb";
-import { customResourceDefinitionType } from "@meridian/kube";
-import { silentLogger } from "@meridian/runtime";
+import { customResourceDefinitionType, type Service } from "@meridian/kube";
+import { forEachParallel, silentLogger } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
 import type { ContainerOptions } from "../../test/support/container.ts";
 import { eventually } from "../../test/support/eventually.ts";
@@ -31,8 +31,9 @@ import {
 
 /** The peer is the primary of every host. */
 export const peerTag = "c1";
-const ownTag = "c2";
+export const ownTag = "c2";
 const operatorNamespace = "k8gb";
+const writeConcurrency = 8;
 
 /** The measured operator's environment: its control plane with the Gslbs, and one peer cluster. */
 export class FootprintFleet implements AsyncDisposable {
@@ -40,7 +41,7 @@ export class FootprintFleet implements AsyncDisposable {
   /** The operator's listen address. */
   readonly address: string = endpointsOf(this.#network, ownTag).dns.address;
   readonly gslbs: number;
-  readonly #peer = new ClusterProcess(peerTag, "meridian-cluster");
+  readonly peer: ClusterProcess = new ClusterProcess(peerTag, "meridian-cluster");
   readonly #plane: RealControlPlane;
   readonly #client: KubeClient;
 
@@ -57,7 +58,7 @@ export class FootprintFleet implements AsyncDisposable {
     const [client, network, tags] = [this.#client, this.#network, [peerTag, ownTag]];
     for (const definition of customResourceDefinitions)
       await client.create(customResourceDefinitionType, definition);
-    await this.#peer.call("prepare", {
+    await this.peer.call("prepare", {
       tag: peerTag,
       tags,
       network,
@@ -65,19 +66,19 @@ export class FootprintFleet implements AsyncDisposable {
       gslbs,
       periodSeconds: 30,
     });
-    await this.#peer.call("start");
+    await this.peer.call("start");
     for (const name of [namespaceName, operatorNamespace])
       await client.create(types.namespace, { apiVersion: "v1", kind: "Namespace", metadata: { name } });
     await eventually("the CRDs are served", () => client.list(types.gslb));
-    for (let index = 0; index < gslbs; index++) {
+    await forEachParallel(Array(gslbs).keys(), writeConcurrency, async (index) => {
       const name = appName(index);
       await Promise.all([
-        client.create(types.service, service(name)),
+        client.create(types.service, serviceWithAddress(index)),
         client.create(types.slice, slice(name, true)),
         client.create(types.ingress, ingress(name, hostName(index))),
         client.create(types.gslb, gslb(name, { type: "failover", primaryGeoTag: peerTag, dnsTtlSeconds: 5 })),
       ]);
-    }
+    });
     const kubeconfig = await this.#plane.kubeconfigFile();
     await chmod(kubeconfig, 0o644);
     return {
@@ -121,11 +122,17 @@ export class FootprintFleet implements AsyncDisposable {
   }
 
   async peerQueries(): Promise<number> {
-    return (await this.#peer.call("counts")).dnsMessages;
+    return (await this.peer.call("counts")).dnsMessages;
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await this.#peer.kill();
+    await this.peer.kill();
     await this.#client[Symbol.asyncDispose]();
   }
+}
+
+/** kube-apiserver takes minutes to find free addresses for 10,000 Services. */
+function serviceWithAddress(index: number): Service {
+  const { spec, ...rest } = service(appName(index));
+  return { ...rest, spec: { ...spec, clusterIP: `10.96.${1 + (index >> 8)}.${index & 255}` } };
 }

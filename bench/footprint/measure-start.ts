@@ -42,19 +42,32 @@ export async function measureStart(fleet: FootprintFleet, plan: StartPlan): Prom
       if (!container.running || machineMs() > deadline) throw new Error("some Gslbs got no status");
     await fleet.scrape();
     await untilSettled(fleet, plan.settleMs);
-    if (plan.idleMs !== undefined) {
-      const before = await cpuSeconds(container);
-      await fleet.scrape();
-      await sleep(plan.idleMs);
-      values["idleMillicores"] = (((await cpuSeconds(container)) - before) * 1e6) / plan.idleMs;
-    }
+    if (plan.idleMs !== undefined)
+      values["idleMillicores"] = await millicoresDuring(container, async () => {
+        await fleet.scrape();
+        await sleep(plan.idleMs);
+      });
     return { ...values, ...(await memoryFigures(container)) };
   } catch (error) {
-    const reason = (await container.memory()).oomKills > 0 ? "OOM-killed at the memory limit" : String(error);
-    throw new Error(`${reason}\n${container.log().slice(-1_000)}`, { cause: error });
+    throw await containerFailure(container, error);
   } finally {
     await container.stop();
   }
+}
+
+/** Adds the container's log to an error, and names an OOM kill as the cause if there was one. */
+export async function containerFailure(container: Container, error: unknown): Promise<Error> {
+  const reason = (await container.memory()).oomKills > 0 ? "OOM-killed at the memory limit" : String(error);
+  return new Error(`${reason}\n${container.log().slice(-1_000)}`, { cause: error });
+}
+
+export async function millicoresDuring(
+  container: Container,
+  period: () => Promise<unknown>,
+): Promise<number> {
+  const [before, startMs] = [await cpuSeconds(container), machineMs()];
+  await period();
+  return (((await cpuSeconds(container)) - before) * 1e6) / (machineMs() - startMs);
 }
 
 /** The floor for any Node program in this image: one socket that returns a fixed answer. */
@@ -67,7 +80,10 @@ export async function measureBareNode(fleet: FootprintFleet, image: Image): Prom
   return { ...(await firstAnswer(fleet, container)), ...(await memoryFigures(container)) };
 }
 
-async function firstAnswer(fleet: FootprintFleet, container: Container): Promise<Record<string, number>> {
+export async function firstAnswer(
+  fleet: FootprintFleet,
+  container: Container,
+): Promise<Record<string, number>> {
   const startedMs = machineMs();
   const [answeredMs] = await untilAnswered(fleet, [fleet.gslbs - 1]);
   return { answerMs: answeredMs! - startedMs, startCpuSeconds: await cpuSeconds(container) };
@@ -83,12 +99,14 @@ async function untilSettled(fleet: FootprintFleet, settleMs: number): Promise<vo
   throw new Error("the operator keeps writing");
 }
 
-async function untilAnswered(
+/** Waits until the hosts are answered with one cluster's address, and returns when each first was. */
+export async function untilAnswered(
   { address }: FootprintFleet,
   hosts: readonly number[],
+  tag: string = peerTag,
 ): Promise<readonly number[]> {
   using probe = new AnswerProbe();
-  const wanted = hosts.map((index) => ({ address, index, target: targetOf(peerTag), isReady: true }));
+  const wanted = hosts.map((index) => ({ address, index, target: targetOf(tag), isReady: true }));
   return await probe.until(wanted, { intervalMs: 10, timeoutMs: timeoutMs / 2 });
 }
 
@@ -98,7 +116,7 @@ async function cpuSeconds({ pid }: Container): Promise<number> {
   return (Number(fields[11]) + Number(fields[12])) / 100;
 }
 
-async function memoryFigures(container: Container): Promise<Record<string, number>> {
+export async function memoryFigures(container: Container): Promise<Record<string, number>> {
   const { peakBytes, anonymousBytes } = await container.memory();
   const status = await readFile(`/proc/${container.pid}/status`, "utf8");
   return {

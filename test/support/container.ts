@@ -13,8 +13,12 @@ export interface ContainerOptions {
   /** Replaces the image's CMD. */
   readonly args?: readonly string[];
   readonly env?: Readonly<Record<string, string>>;
-  /** Read-only bind mounts. The container's user must be able to read the sources. */
-  readonly mounts?: readonly { readonly source: string; readonly destination: string }[];
+  /** Bind mounts, read-only by default. The container's user must be able to read the sources. */
+  readonly mounts?: readonly {
+    readonly source: string;
+    readonly destination: string;
+    readonly isWritable?: boolean;
+  }[];
   /** Default: the image's user and group. */
   readonly uid?: number;
   readonly gid?: number;
@@ -141,7 +145,11 @@ function runtimeSpec(image: Image, options: ContainerOptions): object {
       { destination: "/dev", type: "tmpfs", source: "tmpfs", options: ["nosuid", "mode=755"] },
       // Node reads its limits here.
       { destination: "/sys/fs/cgroup", type: "cgroup", source: "cgroup", options: ["ro"] },
-      ...(options.mounts ?? []).map((mount) => ({ ...mount, type: "bind", options: ["rbind", "ro"] })),
+      ...(options.mounts ?? []).map(({ isWritable = false, ...mount }) => ({
+        ...mount,
+        type: "bind",
+        options: ["rbind", isWritable ? "rw" : "ro"],
+      })),
     ],
     linux: {
       namespaces: [
