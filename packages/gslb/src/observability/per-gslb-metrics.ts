@@ -10,7 +10,7 @@ import type { BalancerReadings } from "./metric-sources.ts";
 
 type Labels = readonly (readonly [name: string, value: string])[];
 
-/** One sample of a metric family. The labels are already part of `metricName`, so prom-client only has to print it. */
+/** The text of one or more samples, split before the last value. prom-client only has to join the two parts again. */
 interface Line {
   readonly metricName: string;
   readonly labels: Readonly<Record<string, string>>;
@@ -22,6 +22,7 @@ const zeroCauses: readonly ChangeCause[] = ["failover", "emptied"];
 
 /** How many Gslbs a scrape processes before it yields, so that it does not block the DNS server. */
 const gslbsPerBatch = 100;
+const linesPerChunk = 200;
 
 /** Every family also has the labels `namespace` and `name`. */
 type Family = readonly [type: "gauge" | "counter", labels: readonly string[], help: string];
@@ -106,30 +107,50 @@ export function registerPerGslbMetrics(registry: Registry, readings: BalancerRea
   const lines = (): Promise<Lines> =>
     (collecting ??= collect(readings).finally(() => (collecting = undefined)));
   for (const [name, [type, labels, help]] of Object.entries(families)) {
+    const valuesOf = (texts: readonly string[]): object => ({
+      name,
+      help,
+      type,
+      aggregator: "sum",
+      values: texts.map(lineOf),
+    });
     const family = {
       name,
       help,
       type,
       aggregator: "sum",
       labelNames: ["namespace", "name", ...labels],
-      get: async () => ({ name, help, type, aggregator: "sum", values: (await lines()).of(name) }),
+      get: async () => valuesOf((await lines()).of(name).flatMap((chunk) => chunk.split("\n"))),
+      // A scrape calls this instead of `get`.
+      getForPromString: async () => valuesOf((await lines()).of(name)),
       reset() {},
     };
     registry.registerMetric(family as unknown as Gauge);
   }
 }
 
+/** Collects samples as chunks of text, because an object per sample would take several times the memory. */
 class Lines {
-  readonly #byFamily = new Map<string, Line[]>(Object.keys(families).map((name) => [name, []]));
+  readonly #byFamily = new Map<string, { readonly chunks: string[]; readonly open: string[] }>(
+    Object.keys(families).map((name) => [name, { chunks: [], open: [] }]),
+  );
 
-  of(family: string): readonly Line[] {
-    return this.#byFamily.get(family) ?? [];
+  of(family: string): readonly string[] {
+    const { chunks, open } = this.#byFamily.get(family)!;
+    return [...chunks, ...open];
   }
 
   add(family: string, labels: Labels, value: number): void {
+    const { chunks, open } = this.#byFamily.get(family)!;
     const text = labels.map(([name, label]) => `${name}="${escaped(label)}"`).join(",");
-    this.#byFamily.get(family)!.push({ metricName: `${family}{${text}}`, labels: {}, value });
+    open.push(`${family}{${text}} ${value}`);
+    if (open.length === linesPerChunk) chunks.push(open.splice(0).join("\n"));
   }
+}
+
+function lineOf(text: string): Line {
+  const space = text.lastIndexOf(" ");
+  return { metricName: text.slice(0, space), labels: {}, value: Number(text.slice(space + 1)) };
 }
 
 function labelsOf(namespace: string, name: string): Labels {
