@@ -21,6 +21,8 @@ const forbiddenRetryMs = 15_000;
 const forbiddenGraceMs = 2_000;
 /** The delay before a deleted ZoneDelegation from the settings is recreated. Its zone is served meanwhile. */
 const restoreAfterMs = 1_000;
+/** How long the first reconciles wait for the peers, per 100 Gslbs. It is less than a second reconcile would take. */
+const peerHeadStartMs = 15;
 const pollIntervalMs = 20;
 const pruneIntervalMs = 3_600_000;
 
@@ -217,7 +219,12 @@ function startControllers(runtime: Runtime, parts: OperatorParts, options: Opera
   parts.migration.start();
   tasks.start(
     "gslbs",
-    parts.watchdog.vital("the Gslb controller", (signal) => gslbs.run(signal)),
+    parts.watchdog.vital("the Gslb controller", async (signal) => {
+      // A Gslb that is planned before the peers' targets arrive must be planned again.
+      const ms = Math.floor(cache.gslbs.lister.size / 100) * peerHeadStartMs;
+      if (ms > 0) await waitAtMost(runtime, { ms, signal }, parts.peers.synced());
+      await gslbs.run(signal);
+    }),
   );
   parts.provisioning.start("annotated ingresses", (signal) =>
     parts.annotatedIngresses.controller.run(signal),
