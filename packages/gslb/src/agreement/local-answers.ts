@@ -24,6 +24,8 @@ interface ZonedAnswer {
 
 /** How many hosts are read before yielding to the event loop. */
 const batchSize = 500;
+/** The pause between batches while a burst of answers is being updated, which must get the CPU first. */
+const burstPauseMs = 250;
 
 /**
  * Keeps an `AnswerTree` per zone up to date with the plans and the plain DNSEndpoints. A change is only noted when it
@@ -71,13 +73,13 @@ export class LocalAnswers {
       read += answers.length;
       if (read < batchSize) continue;
       read = 0;
-      await this.#clock.sleep(0, signal);
+      await this.#clock.sleep(this.#inputs.gslbs.isInBurst ? burstPauseMs : 0, signal);
     }
   }
 
   #read(key: string): readonly ZonedAnswer[] {
     const { gslbs, peerOnlyHosts } = this.#inputs;
-    const peerOnly = peerOnlyHosts.read(key);
+    const peerOnly = peerOnlyHosts.read(key, gslbs.hasRecords(key));
     if (typeof peerOnly === "object")
       return [...new Set(peerOnly.source.records.map(({ dnsName = "" }) => dnsName))].flatMap((name) => {
         const record = peerOnlyHosts.decision(name);

@@ -114,9 +114,7 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
       retryMsMax: 30_000,
       meter,
       reconcile: (key) =>
-        this.#outdated.size < burstSizeMin
-          ? this.#schedule(key)
-          : this.#answerBurst().then(() => this.#schedule(key)),
+        this.isInBurst ? this.#answerBurst().then(() => this.#schedule(key)) : this.#schedule(key),
     });
   }
 
@@ -161,16 +159,28 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
     return this.controller.counts.queued > 0 && this.#activeGslb(key) !== undefined;
   }
 
+  /** Whether many answers are outdated after a change in the fleet. */
+  get isInBurst(): boolean {
+    return this.#outdated.size >= burstSizeMin;
+  }
+
+  hasRecords(key: string): boolean {
+    return this.#plans.get(key)?.records !== undefined;
+  }
+
   /** The planned records of a Gslb. `undefined` if there are none, in which case the stored DNSEndpoint is served. */
   read(key: string): IndexedEndpoint | undefined {
     const latest = this.#plans.get(key);
     if (latest === undefined) return undefined;
     const { gslb, plan, records } = latest;
-    const stored = this.#options.cache.endpoints.lister.get(key);
     if (records === undefined) return undefined;
+    const { lister } = this.#options.cache.endpoints;
     return {
       source: gslbRecordSource(gslb, records, plan.policy.policy),
-      object: stored ?? desiredEndpoint(gslb, records),
+      // Only events need it, and decoding it costs more than deciding the answer.
+      get object() {
+        return lister.get(key) ?? desiredEndpoint(gslb, records);
+      },
     };
   }
 

@@ -195,8 +195,8 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
   }
 
   /** See `PeerOnlyShards.read`. */
-  read(key: string): IndexedEndpoint | "none" | undefined {
-    return this.#shards.read(key);
+  read(key: string, isOfGslb = false): IndexedEndpoint | "none" | undefined {
+    return this.#shards.read(key, isOfGslb);
   }
 
   #syncZone(zone: string): void {

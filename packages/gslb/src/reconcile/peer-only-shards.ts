@@ -80,8 +80,13 @@ export class PeerOnlyShards {
     return `${prefix}${index}`;
   }
 
-  /** The planned records of a peer-only DNSEndpoint, stored or not: `none` if empty, `undefined` for other objects. */
-  read(key: string): IndexedEndpoint | "none" | undefined {
+  /**
+   * The planned records of a peer-only DNSEndpoint, stored or not: `none` if empty, `undefined` for other objects.
+   *
+   * @param isOfGslb whether a Gslb has records under this key, which saves decoding its DNSEndpoint
+   */
+  read(key: string, isOfGslb: boolean): IndexedEndpoint | "none" | undefined {
+    if (isOfGslb && !this.#shards.has(key)) return undefined;
     const stored = this.#options.endpoints.get(key);
     if (!isPeerOnlyEndpoint(stored) && !this.#shards.has(key)) return undefined;
     const records = this.#recordsOf(key);

@@ -26,7 +26,7 @@ export function assemblePublisher(
   const { cache, peers, servedZones, gslbs, peerOnlyHosts } = inputs;
   // Planned records take precedence over the stored DNSEndpoint, which is written later.
   const read = (key: string): IndexedEndpoint | undefined => {
-    const peerOnly = peerOnlyHosts.read(key);
+    const peerOnly = peerOnlyHosts.read(key, gslbs.hasRecords(key));
     return peerOnly === "none" ? undefined : (peerOnly ?? gslbs.read(key) ?? readIndexedEndpoint(key, cache));
   };
   const challenges = assembleChallenges(runtime, config, inputs);
