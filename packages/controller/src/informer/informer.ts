@@ -32,7 +32,7 @@ export interface InformerRuntime {
 }
 
 /** What an `InformerObserver` can use of an informer. */
-export type ObservedInformer = Pick<Informer, "id" | "status" | "encoded" | "restore">;
+export type ObservedInformer = Pick<Informer, "id" | "status" | "encoded" | "restore" | "relist">;
 
 /** Tracks a program's running informers, for example to save their caches and restore them after a restart. */
 export interface InformerObserver {
@@ -320,6 +320,16 @@ export class Informer<T extends ObjectLike = KubeObject> {
       if (partitions.some((partition) => partition.covers(reading.key))) this.#cache.restore(reading);
     }
     for (const partition of partitions) partition.complete();
+  }
+
+  /**
+   * Drops the watch and lists again after the backoff. Handlers then get only the differences, and not the changes in
+   * between.
+   *
+   * @param reason logged, and reported as `lastFailure`
+   */
+  relist(reason: string): void {
+    for (const reflector of this.#reflectors) reflector.relist(new Error(reason));
   }
 
   /**

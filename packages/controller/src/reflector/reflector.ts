@@ -38,6 +38,9 @@ export class Reflector {
   #connected = false;
   #lastFailure: LastFailure | undefined;
   #version = "";
+  /** Why the cache must be listed again, until that is counted as a failure. */
+  #relistCause: Error | undefined;
+  #abortWatch: ((reason: unknown) => void) | undefined;
   #lastActivityMs = Number.NEGATIVE_INFINITY;
   #counts = { replaces: 0, watches: 0, expired: 0, events: 0, bookmarks: 0, skipped: 0, failures: 0 };
 
@@ -82,6 +85,12 @@ export class Reflector {
     return this.#clock.monotonicMs() - this.#lastActivityMs;
   }
 
+  /** Fails the current or next watch with `cause`, so that a relist follows after the backoff. */
+  relist(cause: Error): void {
+    this.#relistCause ??= cause;
+    this.#abortWatch?.(cause);
+  }
+
   /** Runs until the signal aborts. @throws the error for which `onFailure` returned `stop` */
   async run(signal: AbortSignal): Promise<void> {
     try {
@@ -89,6 +98,8 @@ export class Reflector {
         if (this.#state.pause !== undefined) await this.#pause(this.#state.pause, signal);
         else if (this.#state.place.at === "empty" || this.#state.place.at === "listing") {
           await this.#list(this.#state.place, signal);
+        } else if (this.#relistCause !== undefined && this.#state.place.at === "watching") {
+          this.#failToRelist(this.#relistCause);
         } else await this.#watch(this.#state.place, signal);
       }
     } catch (error) {
@@ -164,11 +175,17 @@ export class Reflector {
     const eventsBefore = this.#counts.events + this.#counts.bookmarks;
     let ending: unknown;
     try {
+      if (place.at === "watching" && this.#relistCause !== undefined) return;
+      this.#abortWatch = (reason) => {
+        if (this.#state.place.at === "watching") deadline.abort(reason);
+      };
       if ((await this.#follow(stream, (reason) => deadline.abort(reason))) === "left") return;
     } catch (error) {
       if (signal.aborted) throw error;
+      if (this.#relistCause !== undefined && this.#state.place.at === "watching") return;
       ending = error;
     } finally {
+      this.#abortWatch = undefined;
       this.#connected = false;
       stream.close();
     }
@@ -282,6 +299,11 @@ export class Reflector {
       this.#version = state.place.version;
     }
     return effect;
+  }
+
+  #failToRelist(cause: Error): void {
+    this.#relistCause = undefined;
+    this.#requestFailed("cached object is malformed", cause);
   }
 
   #requestFailed(message: string, error: unknown): void {

@@ -73,8 +73,6 @@ export interface ServedZone extends ZonePair {
 interface ZonePublisherEvents {
   /** The DNS server now answers with this object's current records. */
   served: [key: string];
-  /** Records have changed. Emitted before the DNS server answers another query. */
-  change: [];
 }
 
 /**
@@ -169,9 +167,7 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
     this.#dirtyObjects.clear();
     for (const name of challenges?.update(this.#index, names) ?? []) names.add(name);
     this.#build(names);
-    if (names.size === 0) return;
-    this.emit("change");
-    for (const key of touched) this.emit("served", key);
+    if (names.size > 0) for (const key of touched) this.emit("served", key);
   }
 
   /** Starts answering. Call it once all stored records are loaded and local targets known to be down are removed. */

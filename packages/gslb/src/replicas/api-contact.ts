@@ -25,7 +25,7 @@ export class ApiContact {
   #answeredProbeSentAtMs = -Infinity;
   #startedAtMs = 0;
   #reachedAtMs: number | undefined;
-  #catchingUpSinceMs = -Infinity;
+  #regainedAtMs = -Infinity;
   #hasFailed = false;
 
   constructor(clock: Pick<Clock, "monotonicMs" | "after">, options: ApiContactOptions) {
@@ -40,18 +40,14 @@ export class ApiContact {
     const nowMs = this.#clock.monotonicMs();
     const ageMs = nowMs - (this.#reachedAtMs ?? this.#startedAtMs);
     // Without a failed request, the gap was a pause of this process.
-    const lostSeconds = this.#hasFailed && ageMs >= lostMs ? Math.floor(ageMs / 1000) : 0;
-    return { lostSeconds, isCatchingUp: nowMs < this.#catchingUpSinceMs + catchUpMs, isRestored: false };
+    if (this.#hasFailed && ageMs >= lostMs)
+      return { lostSeconds: Math.floor(ageMs / 1000), isCatchingUp: false, isRestored: false };
+    return { lostSeconds: 0, isCatchingUp: nowMs < this.#regainedAtMs + catchUpMs, isRestored: false };
   }
 
   /** When the last successful request was sent, in monotonic milliseconds. */
   get answeredProbeSentAtMs(): number {
     return this.#answeredProbeSentAtMs;
-  }
-
-  /** Call it when the watches have missed changes, which they may still replay. */
-  startCatchingUp(): void {
-    this.#catchingUpSinceMs = this.#clock.monotonicMs();
   }
 
   /** Sends the next request without waiting for the interval. */
@@ -67,7 +63,7 @@ export class ApiContact {
       try {
         const name = operatorLeaseName;
         await absentIfNotFound(client.get(leaseType, { namespace, name }, { signal, deadlineMs: probeMs }));
-        if (this.state.lostSeconds > 0) this.startCatchingUp();
+        if (this.state.lostSeconds > 0) this.#regainedAtMs = this.#clock.monotonicMs();
         this.#reachedAtMs = this.#clock.monotonicMs();
         this.#answeredProbeSentAtMs = sentAtMs;
         this.#hasFailed = false;

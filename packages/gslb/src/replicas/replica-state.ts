@@ -5,7 +5,7 @@ import { stringsOf, txtData, valuesOf } from "../protocol/txt-data.ts";
 export interface ReplicaState {
   /** How long it has been without the API server, in seconds. 0 while it has contact. */
   readonly lostSeconds: number;
-  /** Whether it regained contact or missed a change so recently that its watches may still be reconnecting. */
+  /** Whether it regained contact so recently that its watches may still be reconnecting. */
   readonly isCatchingUp: boolean;
   /** Whether it has started from its snapshot, and not reached the API server since. */
   readonly isRestored: boolean;
@@ -50,7 +50,8 @@ export function hasNewerSerial(one: ReplicaState, other: ReplicaState): boolean 
   return isNewerSerial(one.serial, other.serial) && !hasLostEarlier(one, other);
 }
 
-function hasLostEarlier(one: ReplicaState, other: ReplicaState): boolean {
+/** Whether `one` has clearly been without the API server for longer than `other`. */
+export function hasLostEarlier(one: ReplicaState, other: ReplicaState): boolean {
   return one.lostSeconds > Math.max(other.lostSeconds, unnoticedSeconds) + marginSeconds;
 }
 

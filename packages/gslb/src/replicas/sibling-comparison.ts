@@ -1,5 +1,5 @@
 import { isNewerSerial } from "@meridian/dns";
-import { hasNewerSerial, outdatedPart, type ReplicaState } from "./replica-state.ts";
+import { hasLostEarlier, hasNewerSerial, outdatedPart, type ReplicaState } from "./replica-state.ts";
 
 /**
  * The evidence that one sibling has newer data for one zone. Times are monotonic milliseconds.
@@ -59,15 +59,6 @@ export function comparisonStep(before: SiblingComparison, input: ComparisonInput
   };
 }
 
-/** Compares a change of this replica's data with the sibling's last response. It can find a difference, but never ends one. */
-export function afterOwnChange(
-  before: SiblingComparison,
-  { own, sibling, atMs }: Pick<ComparisonInput, "own" | "sibling" | "atMs">,
-): SiblingComparison {
-  if (sibling === undefined || outdatedPart(own, sibling) !== "view") return before;
-  return { ...before, difference: { sinceMs: atMs, hasLasted: false, ...before.difference, part: "view" } };
-}
-
 /** Whether this replica must stop answering. One that has started from its snapshot does so at the first difference. */
 export function isOutdated(
   { missed, difference }: SiblingComparison,
@@ -75,6 +66,16 @@ export function isOutdated(
 ): boolean {
   if (missed !== undefined && missed.isConfirmed) return true;
   return difference !== undefined && (difference.part === "view" || difference.hasLasted || isRestored);
+}
+
+/** Whether this replica's watches are interrupted while the sibling's work. */
+export function isCutOffAlone(
+  { missed }: SiblingComparison,
+  { own, sibling, contactAtMs }: ComparisonInput,
+): boolean {
+  if (own.isRestored) return false;
+  if (missed?.isConfirmed === true && contactAtMs < missed.sinceMs) return true;
+  return sibling?.lostSeconds === 0 && hasLostEarlier(own, sibling);
 }
 
 function nextMissedSerial(

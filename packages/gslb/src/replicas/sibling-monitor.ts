@@ -7,21 +7,29 @@ import type { TaskScope } from "../tasks/task-scope.ts";
 import type { ApiContact } from "./api-contact.ts";
 import type { QueryReplica } from "./query-replica.ts";
 import { replicaLabel, replicaText, type ReplicaState } from "./replica-state.ts";
-import { afterOwnChange, comparisonStep, isOutdated, type SiblingComparison } from "./sibling-comparison.ts";
+import {
+  comparisonStep,
+  isCutOffAlone,
+  isOutdated,
+  type ComparisonInput,
+  type SiblingComparison,
+} from "./sibling-comparison.ts";
 import type { SiblingIntroductions } from "./sibling-introductions.ts";
 
 export interface SiblingMonitorOptions {
-  readonly contact: Pick<ApiContact, "state" | "answeredProbeSentAtMs" | "probeNow" | "startCatchingUp">;
+  readonly contact: Pick<ApiContact, "state" | "answeredProbeSentAtMs" | "probeNow">;
   readonly authority: Pick<Authority, "isMuted" | "zone">;
   readonly serials: Pick<SerialStore, "newest" | "on" | "off">;
   readonly tasks: Pick<TaskScope, "start">;
   readonly queryReplica: QueryReplica;
-  readonly publisher: Pick<ZonePublisher, "setLive" | "on" | "off">;
+  readonly publisher: Pick<ZonePublisher, "setLive">;
   /** The served zones, in canonical form. */
   readonly zones: () => readonly string[];
   readonly contentOf: (zone: string) => Pick<ReplicaState, "view" | "hosts" | "answers" | "contacts">;
   /** The DNS endpoints of the other replicas, and of this one if no endpoint names its Pod. */
   readonly siblings: () => readonly Endpoint[];
+  /** Makes every informer drop its watch and list again. */
+  readonly relist: () => void;
   readonly introduceTo: SiblingIntroductions["introduceTo"];
 }
 
@@ -29,8 +37,6 @@ interface SiblingZone {
   readonly zone: string;
   readonly server: Endpoint;
   comparison: SiblingComparison;
-  /** Its response to the last query, if that was a state. */
-  state?: ReplicaState | undefined;
   isIntroducing?: boolean;
 }
 
@@ -51,6 +57,7 @@ export class SiblingMonitor {
   readonly #options: SiblingMonitorOptions;
   readonly #siblingZones = new Map<string, SiblingZone>();
   #isLost = false;
+  #relistedAfterContactAtMs: number | undefined;
   #status: "starting" | "answering" | "outdated" = "starting";
 
   constructor(runtime: Pick<Runtime, "clock" | "log">, options: SiblingMonitorOptions) {
@@ -63,10 +70,8 @@ export class SiblingMonitor {
     const { clock } = this.#runtime;
     const { zones, publisher, serials, siblings, contact, authority } = this.#options;
     serials.on("change", this.#publish);
-    publisher.on("change", this.#checkOwnChange);
     signal.addEventListener("abort", () => {
       serials.off("change", this.#publish);
-      publisher.off("change", this.#checkOwnChange);
       // After a reload, the record would claim contact for as long as the next operator waits for the API server.
       for (const zone of zones()) publisher.setLive(zone, replicaLabel, []);
     });
@@ -89,18 +94,6 @@ export class SiblingMonitor {
   readonly #publish = (): void => {
     const { zones, publisher } = this.#options;
     for (const zone of zones()) publisher.setLive(zone, replicaLabel, [replicaText(this.stateOf(zone))]);
-  };
-
-  /** Watches that reconnect replay old changes, which must not be served even until the next comparison. */
-  readonly #checkOwnChange = (): void => {
-    const { lostSeconds, isCatchingUp } = this.#options.contact.state;
-    if (this.#status === "starting" || (lostSeconds === 0 && !isCatchingUp)) return;
-    const atMs = this.#runtime.clock.monotonicMs();
-    for (const siblingZone of this.#siblingZones.values()) {
-      const { comparison, zone, state: sibling } = siblingZone;
-      siblingZone.comparison = afterOwnChange(comparison, { own: this.stateOf(zone), sibling, atMs });
-    }
-    this.#apply();
   };
 
   /** Each sibling and zone has its own loop, so that an unresponsive sibling delays no other. */
@@ -128,25 +121,31 @@ export class SiblingMonitor {
     const { queryReplica, authority, contact } = this.#options;
     const { zone, server } = siblingZone;
     const response = await queryReplica(zone, server, signal);
-    siblingZone.state = typeof response === "string" ? undefined : response;
-    siblingZone.comparison = comparisonStep(siblingZone.comparison, {
+    const input: ComparisonInput = {
       own: this.stateOf(zone),
-      sibling: siblingZone.state,
+      sibling: typeof response === "string" ? undefined : response,
       servedSerial: authority.zone(localTargetsZone(zone))?.serial,
       contactAtMs: contact.answeredProbeSentAtMs,
       atMs: this.#runtime.clock.monotonicMs(),
-    });
+    };
+    siblingZone.comparison = comparisonStep(siblingZone.comparison, input);
     if (siblingZone.comparison.missed?.responses === 1) contact.probeNow();
-    if (siblingZone.comparison.missed?.isConfirmed === true) contact.startCatchingUp();
+    if (isCutOffAlone(siblingZone.comparison, input)) this.#relistOnce(input.contactAtMs);
     if (this.#status !== "starting") this.#apply();
-    this.#introduceIfCutOff(siblingZone);
+    if (input.own.lostSeconds === 0 && (input.sibling?.lostSeconds ?? 0) > 0) this.#introduce(siblingZone);
   }
 
-  #introduceIfCutOff(siblingZone: SiblingZone): void {
-    const { contact, tasks, introduceTo } = this.#options;
-    const { zone, server, state, isIntroducing = false } = siblingZone;
-    if (isIntroducing || state === undefined || state.lostSeconds === 0 || contact.state.lostSeconds > 0)
-      return;
+  /** A watch that resumed would replay the missed changes, and an outage that is long over would be served again. */
+  #relistOnce(contactAtMs: number): void {
+    if (this.#relistedAfterContactAtMs === contactAtMs) return;
+    this.#relistedAfterContactAtMs = contactAtMs;
+    this.#options.relist();
+  }
+
+  #introduce(siblingZone: SiblingZone): void {
+    const { tasks, introduceTo } = this.#options;
+    const { zone, server, isIntroducing = false } = siblingZone;
+    if (isIntroducing) return;
     siblingZone.isIntroducing = true;
     tasks.start("introduce this replica", async (signal) => {
       await introduceTo(server, zone, signal);

@@ -62,6 +62,11 @@ export class LocalSnapshot implements InformerObserver {
     return Math.max(0, Math.round((this.#runtime.clock.now() - this.#confirmedAt) / 1000));
   }
 
+  /** All running informers of the operator. */
+  get informers(): ReadonlySet<ObservedInformer> {
+    return this.#informers;
+  }
+
   onRun(informer: ObservedInformer): void {
     this.#informers.add(informer);
     this.#restore(informer);

@@ -33,7 +33,7 @@ interface Inputs extends Pick<
   Sources,
   "cache" | "peers" | "servedZones" | "leadership" | "standings" | "queryReplica" | "serials"
 > {
-  readonly snapshot: Pick<LocalSnapshot, "ageSeconds">;
+  readonly snapshot: Pick<LocalSnapshot, "ageSeconds" | "informers">;
   readonly tasks: TaskScope;
   readonly publisher: ZonePublisher;
   readonly answerMonitor: Pick<AnswerMonitor, "digest">;
@@ -81,6 +81,9 @@ export function assembleReplicas(
     serials,
     tasks,
     siblings: () => introductions.siblings(),
+    relist() {
+      for (const informer of snapshot.informers) informer.relist("this replica has lost the API server");
+    },
     introduceTo: (server, zone, signal) => introductions.introduceTo(server, zone, signal),
     contentOf(zone) {
       const { view, hosts } = publisher.viewDigests(zone);
