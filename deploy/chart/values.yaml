@@ -96,6 +96,15 @@ meridian:
   restartWindowSeconds: 30
   # Maximum age of the snapshot from which a container restarts during an API server outage. 0 keeps no snapshot.
   snapshotMaxAgeSeconds: 3600
+  budget:
+    # Memory for the records of all Gslbs and DNSEndpoints, in MiB. 0 follows the container's memory limit.
+    totalMiB: 0
+    # The share of one namespace, in MiB. 0 means 90% of the total.
+    namespaceMiB: 0
+    # The share of one Gslb or DNSEndpoint, in MiB. 0 means that of a namespace.
+    objectMiB: 0
+    # Memory for the zones that are transferred from one peer, in MiB. 0 follows the container's memory limit.
+    peerMiB: 0
   # Interval between heartbeats to each peer, in milliseconds. 0 leaves failure detection to polling.
   heartbeatMs: 500
   # How long a new Pod must be ready before a rollout removes an old one.

@@ -42,6 +42,12 @@ MERIDIAN_SHUTDOWN_DELAY_SECONDS: {{ int .shutdownDelaySeconds | quote }}
 MERIDIAN_HEARTBEAT_MS: {{ kindIs "invalid" .heartbeatMs | ternary "" (int .heartbeatMs) | quote }}
 MERIDIAN_RESTART_WINDOW_SECONDS: {{ kindIs "invalid" .restartWindowSeconds | ternary "" (int .restartWindowSeconds) | quote }}
 MERIDIAN_SNAPSHOT_MAX_AGE_SECONDS: {{ kindIs "invalid" .snapshotMaxAgeSeconds | ternary "" (int .snapshotMaxAgeSeconds) | quote }}
+{{- $budget := .budget | default dict }}
+{{- range $key, $variable := dict "totalMiB" "MIB" "namespaceMiB" "NAMESPACE_MIB" "objectMiB" "OBJECT_MIB" "peerMiB" "PEER_MIB" }}
+{{- with get $budget $key }}
+MERIDIAN_BUDGET_{{ $variable }}: {{ int . | quote }}
+{{- end }}
+{{- end }}
 {{- if (.healthChecks).networks }}
 MERIDIAN_HEALTH_CHECK_NETWORKS: {{ join "," .healthChecks.networks | quote }}
 MERIDIAN_HEALTH_CHECK_CONCURRENCY: {{ int .healthChecks.concurrency | default "" | quote }}

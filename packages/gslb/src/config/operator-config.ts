@@ -4,6 +4,7 @@ import type { AnswerModes } from "../decide/answer-modes.ts";
 import { ttlSecondsMax } from "../decide/gslb-policy.ts";
 import { familyOf } from "../names/address-family.ts";
 import { defaultNameServerPrefix } from "../names/zone-names.ts";
+import { parseBudgetConfig, type BudgetConfig } from "./budget-config.ts";
 import { parseDnsServerConfig, type DnsServerConfig } from "./dns-server-config.ts";
 import { parseDnsZones, type ConfiguredZone } from "./dns-zones.ts";
 import {
@@ -82,6 +83,8 @@ export interface OperatorConfig {
   readonly leaseSeconds: number;
   /** The variables that start with `MERIDIAN_SNAPSHOT_`. If absent, no snapshot is kept. */
   readonly snapshot?: SnapshotConfig;
+  /** The variables that start with `MERIDIAN_BUDGET_`. If absent, memory is not limited. */
+  readonly budget?: BudgetConfig;
   /** `MERIDIAN_WEIGHTS`, `MERIDIAN_TXT_TARGETS` and `MERIDIAN_RECORD_TTL` */
   readonly answerModes: AnswerModes;
   /** The variables that start with `MERIDIAN_GEOIP_`. */
@@ -115,10 +118,12 @@ export type ParsedOperatorConfig =
  * Reads the operator's configuration from environment variables under k8gb's names, or reports every problem at once.
  *
  * @param origins the flag or file location of values that did not come from the environment, for error messages
+ * @param memoryBytes the memory limit that the default budget follows. Default: none.
  */
 export function parseOperatorConfig(
   environment: Readonly<Record<string, string | undefined>>,
   origins?: SettingOrigins,
+  memoryBytes: number = Infinity,
 ): ParsedOperatorConfig {
   const reader = new EnvironmentReader(environment, origins);
   const deprecations: string[] = [];
@@ -141,6 +146,7 @@ export function parseOperatorConfig(
   const prefix = environment["GLUEA_PREFIX"]?.trim() ?? defaultNameServerPrefix;
   const provider = parseProvider(reader);
   const snapshot = parseSnapshotConfig(reader);
+  const budget = parseBudgetConfig(reader, memoryBytes);
 
   const config: OperatorConfig = {
     geoTag,
@@ -191,6 +197,7 @@ export function parseOperatorConfig(
     leaderElection: reader.flag("MERIDIAN_LEADER_ELECTION", false),
     leaseSeconds: reader.integer("MERIDIAN_LEASE_SECONDS", { fallback: 30, min: 1, max: 3_600 }),
     ...(snapshot && { snapshot }),
+    ...(Object.values(budget).some(Number.isFinite) && { budget }),
     answerModes: {
       weights: reader.choice("MERIDIAN_WEIGHTS", ["choice", "order"], "choice"),
       txtTargets: reader.choice("MERIDIAN_TXT_TARGETS", ["records", "strings"], "records"),

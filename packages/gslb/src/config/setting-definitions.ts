@@ -84,6 +84,32 @@ const groups: Readonly<Record<string, readonly Row[]>> = {
       "3600",
     ],
   ],
+  "Memory budget": [
+    [
+      "MERIDIAN_BUDGET_MIB",
+      "budget-mib",
+      "MIB",
+      "Memory for the records of all Gslbs and DNSEndpoints; by default it follows the memory limit",
+    ],
+    [
+      "MERIDIAN_BUDGET_NAMESPACE_MIB",
+      "budget-namespace-mib",
+      "MIB",
+      "Share of one namespace; by default 90% of the budget",
+    ],
+    [
+      "MERIDIAN_BUDGET_OBJECT_MIB",
+      "budget-object-mib",
+      "MIB",
+      "Share of one Gslb or DNSEndpoint; by default that of a namespace",
+    ],
+    [
+      "MERIDIAN_BUDGET_PEER_MIB",
+      "budget-peer-mib",
+      "MIB",
+      "Memory for the zones transferred from one peer; by default it follows the memory limit",
+    ],
+  ],
   Peers: [
     [
       "EXT_GSLB_CLUSTERS_GEO_TAGS",

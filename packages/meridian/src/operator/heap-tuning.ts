@@ -1,4 +1,4 @@
-import { setFlagsFromString } from "node:v8";
+import { getHeapStatistics, setFlagsFromString } from "node:v8";
 
 /** Node derives V8's heap limit from the container's memory limit, but never sets it below this. */
 const smallestHeapLimitBytes = 256 * 2 ** 20;
@@ -10,4 +10,9 @@ const smallestHeapLimitBytes = 256 * 2 ** 20;
 export function fitHeapToContainer(): void {
   const limitBytes = process.constrainedMemory();
   if (limitBytes > 0 && limitBytes < smallestHeapLimitBytes) setFlagsFromString("--optimize-for-size");
+}
+
+/** The container's memory limit. V8 gives its heap half of that at most, so a smaller heap lowers it. */
+export function memoryLimitBytes(): number {
+  return Math.min(process.constrainedMemory() || Infinity, 2 * getHeapStatistics().heap_size_limit);
 }

@@ -1,5 +1,6 @@
 import { parseOperatorConfig, settingDefinitions, settingKey, type OperatorConfig } from "@meridian/gslb";
 import { hideUserInfo } from "@meridian/runtime";
+import { memoryLimitBytes } from "./heap-tuning.ts";
 import { readSettings, type GivenSettings } from "./read-settings.ts";
 
 /** The operator's merged configuration, or all errors in it. */
@@ -18,7 +19,7 @@ export function operatorSettings(given: GivenSettings): OperatorSettings {
   const { values, origins, problems, warnings, isUnreadable } = readSettings(given);
   // Skip validation, which would report the unreadable file's settings as missing.
   if (isUnreadable) return { problems };
-  const parsed = parseOperatorConfig(values, origins);
+  const parsed = parseOperatorConfig(values, origins, memoryLimitBytes());
   const all = [...problems, ...(parsed.problems ?? []).map(({ message }) => message)];
   if (parsed.config === undefined || all.length > 0) return { problems: all };
   const shown = settingDefinitions.flatMap((definition) => {
