@@ -25,6 +25,8 @@ type Fault =
   | "a dead operator"
   | "a lost API server"
   | "an outdated replica"
+  | "a nearly used budget"
+  | "an object over the budget"
   | "replicas on one node"
   | "slow answers";
 
@@ -44,6 +46,8 @@ const cases: readonly (readonly [fault: Fault, alert: string, minutes: readonly 
   ["a dead operator", "MeridianOperatorDead", [21, 59]],
   ["a lost API server", "MeridianApiServerLost", [22, 59]],
   ["an outdated replica", "MeridianReplicaMuted", [22, 59]],
+  ["a nearly used budget", "MeridianBudgetNearlyUsed", [26, 59]],
+  ["an object over the budget", "MeridianOverBudget", [26, 59]],
   ["replicas on one node", "MeridianReplicaFault", [26, 59]],
   ["slow answers", "MeridianSlowConvergence", [40, 59]],
 ];
@@ -118,6 +122,14 @@ async function scrapesOf(fault: Fault): Promise<readonly string[]> {
     },
     get isMuted() {
       return present === "an outdated replica";
+    },
+    get budget() {
+      const object = { kind: "Gslb", ...metadata, limit: "object", grantedBytes: 0, message: "" } as const;
+      return {
+        limitBytes: 100,
+        usedBytes: present === "a nearly used budget" ? 81 : 80,
+        refused: present === "an object over the budget" ? [object] : [],
+      };
     },
     get replicaFaults() {
       return present === "replicas on one node" ? [{ reason: "ReplicasOnOneNode" }] : [];

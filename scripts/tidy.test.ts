@@ -124,6 +124,7 @@ const layers = {
     "checks",
     "peers",
     "publish",
+    "budget",
     "status",
     "delegation",
     "ingresses",

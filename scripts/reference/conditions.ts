@@ -52,6 +52,12 @@ const gslbConditions: readonly Condition[] = [
         "Remove the host from one of them.",
       ],
       [
+        "OverBudget",
+        "False",
+        "The Gslb exceeds the [memory budget](../budget.md). It keeps the hosts in its status, and gets no new ones.",
+        "Remove hosts or addresses, or raise the operator's memory limit.",
+      ],
+      [
         "TooManyRecords",
         "False",
         "The Gslb's hosts times this cluster's addresses exceed 50,000. The remaining hosts are rejected.",

@@ -117,6 +117,22 @@ groups:
           summary: A Meridian replica drops all DNS queries
           description: It has no data, or older data than another replica. /readyz says which. Restore its access to the API server, or take its node out of the load balancer.
           runbook_url: "docs/runbook.md#meridianreplicamuted"
+      - alert: MeridianBudgetNearlyUsed
+        expr: meridian_budget_used_bytes / meridian_budget_limit_bytes > 0.8
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: Meridian has used over 80% of its memory budget
+          description: New hosts and records will soon be refused. Raise the container's memory limit.
+          runbook_url: "docs/runbook.md#meridianbudgetnearlyused"
+      - alert: MeridianOverBudget
+        expr: meridian_budget_refused == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.kind }} {{ $labels.name }} exceeds Meridian's memory budget"
+          description: Some of its names are not served. Its Accepted condition or its events give the limit and the remedy.
+          runbook_url: "docs/runbook.md#meridianoverbudget"
       - alert: MeridianReplicaFault
         expr: meridian_operator_replica_faults > 0
         for: 5m

@@ -166,6 +166,8 @@ export interface GslbSnapshot {
   readonly endpointProblem?: EndpointProblem | undefined;
   /** The API server's error if it rejected the DNSEndpoint. The records are still served. */
   readonly endpointRefusal?: string | undefined;
+  /** Why some hosts or addresses have been left out of `reference` and `exposed`. */
+  readonly overBudget?: string | undefined;
   readonly recordRefusals?: readonly RecordRefusal[] | undefined;
   /** Returns the lasting differences from peers' answers for a host, or `undefined` if they have not been compared yet. */
   readonly differences?: ((host: string, zone: string) => readonly Difference[] | undefined) | undefined;

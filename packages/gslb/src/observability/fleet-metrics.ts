@@ -94,6 +94,24 @@ export const fleetMetrics: ScrapedMetrics = {
     labelNames: ["reason"],
     collect: ({ replicaFaults }, add) => replicaFaults?.forEach(({ reason }) => add({ reason }, 1)),
   },
+  meridian_budget_limit_bytes: {
+    help: "The memory budget for the records of all Gslbs and DNSEndpoints.",
+    labelNames: [],
+    collect: ({ budget }, add) => budget && add({}, budget.limitBytes),
+  },
+  meridian_budget_used_bytes: {
+    help: "The estimated memory of the records that the budget has admitted.",
+    labelNames: [],
+    collect: ({ budget }, add) => budget && add({}, budget.usedBytes),
+  },
+  meridian_budget_refused: {
+    help: "1 for each object that is not served in full, by the limit that it exceeds: object, namespace or total.",
+    labelNames: ["kind", "namespace", "name", "limit"],
+    collect({ budget }, add) {
+      for (const { kind, namespace, name, limit } of budget?.refused ?? [])
+        add({ kind, namespace, name, limit }, 1);
+    },
+  },
   meridian_acme_challenges: {
     help: "ACME DNS-01 challenge records, by the cluster in which they were written and by state: served or refused.",
     labelNames: ["zone", "geotag", "state"],

@@ -1,6 +1,7 @@
 import type { Authority } from "@meridian/dns";
 import { deepEqual } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
+import type { BudgetLedger } from "../budget/budget-ledger.ts";
 import type { LastingDifferences } from "../agreement/lasting-differences.ts";
 import { serviceKeyOf, type ClusterCache } from "../cache/cluster-cache.ts";
 import type { HealthChecks } from "../checks/health-checks.ts";
@@ -36,6 +37,7 @@ export interface ObservedParts {
   readonly leadership: Pick<Leadership, "isLeading">;
   readonly apiContact?: Pick<ApiContact, "state">;
   readonly replicaSurvey?: Pick<ReplicaSurvey, "faults">;
+  readonly budget?: Pick<BudgetLedger, "reading"> | undefined;
   readonly authority?: Pick<Authority, "isMuted">;
 }
 
@@ -133,6 +135,9 @@ export class Instrumentation implements GslbObserver {
       },
       get replicaFaults() {
         return parts.replicaSurvey?.faults ?? [];
+      },
+      get budget() {
+        return parts.budget?.reading;
       },
       get isMuted() {
         return parts.authority?.isMuted === true;

@@ -1,3 +1,4 @@
+import type { BudgetReading } from "../budget/budget-ledger.ts";
 import type { ProbeCounts } from "../checks/prober.ts";
 import type { ExplainedChallenge } from "../decide/acme-challenge.ts";
 import type { PeerDifference } from "../decide/difference.ts";
@@ -51,6 +52,8 @@ export interface BalancerReadings {
   readonly hasLostApiServer?: boolean;
   /** Whether this replica drops all queries, because it has no data or a sibling has newer data. */
   readonly isMuted?: boolean;
+  /** Absent if memory is not limited. */
+  readonly budget?: BudgetReading | undefined;
   /** Only the leader knows them. */
   readonly replicaFaults?: readonly ReplicaFault[];
   /** Yields to the event loop. Call it periodically during a long read. */

@@ -1,6 +1,7 @@
 import { EventRecorder } from "@meridian/controller";
 import type { Endpoint, Runtime } from "@meridian/runtime";
 import { LastingDifferences } from "../agreement/lasting-differences.ts";
+import { BudgetLedger } from "../budget/budget-ledger.ts";
 import { ClusterCache } from "../cache/cluster-cache.ts";
 import { ConfigMapWatcher, type ConfigMapWatcherOptions } from "../cache/config-map-watcher.ts";
 import { HealthChecks } from "../checks/health-checks.ts";
@@ -37,6 +38,8 @@ import type { OperatorOptions } from "./options.ts";
 /** The state that controllers read. A source emits an event when it changes, and knows nothing of its consumers. */
 export interface Sources {
   readonly cache: ClusterCache;
+  /** `undefined` if memory is not limited. */
+  readonly budget: BudgetLedger | undefined;
   readonly events: EventRecorder;
   readonly leadership: Leadership;
   /** The DNS endpoints of the other ready replicas. */
@@ -174,6 +177,7 @@ export function createSources(runtime: Runtime, options: OperatorOptions, tasks:
 
   return {
     cache,
+    budget: config.budget && new BudgetLedger(runtime, config.budget),
     events,
     leadership,
     siblings,

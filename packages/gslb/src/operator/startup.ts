@@ -1,11 +1,13 @@
 import type { KubeClient } from "@meridian/controller";
 import { isAlreadyExists, isForbidden, isNotFound, namespaceType, type Namespace } from "@meridian/kube";
 import { whileWaiting, type Runtime } from "@meridian/runtime";
+import { requestRecords } from "../budget/endpoint-admission.ts";
 import { withStoredSpelling } from "../config/dns-zones.ts";
 import type { OperatorConfig } from "../config/operator-config.ts";
 import { applyConfiguredZones, isDelegationOf } from "../delegation/configured-zones.ts";
 import { RestartSharing } from "../fleet/restart-sharing.ts";
 import { RelayServer } from "../peers/relay/relay-server.ts";
+import { readIndexedEndpoint } from "../publish/indexed-endpoint.ts";
 import { registerInitialClaims } from "../reconcile/initial-claims.ts";
 import { watchCluster } from "../reconcile/triggers.ts";
 import { renewLease } from "../replicas/renew-lease.ts";
@@ -157,6 +159,7 @@ async function registerZonesAndHosts(
   authority.onNotify = parts.handleNotify;
   for (const zone of cache.zones.lister.list()) zones.observe(zone);
   viewStore.retainPeers((zone) => parts.members.of(zone));
+  registerStoredRecords(parts);
   const registered = registerInitialClaims(cache, gslbs);
   await waitAtMost(runtime, { ms: stepTimeoutMs, signal }, registered);
   peerOnlyHosts.load();
@@ -171,6 +174,15 @@ async function registerZonesAndHosts(
       await runtime.clock.sleep(pruneIntervalMs, signal);
     }
   });
+}
+
+/** The budget must know all DNSEndpoints before it admits any, or the result would depend on their order. */
+function registerStoredRecords({ cache, budget }: OperatorParts): void {
+  if (budget === undefined) return;
+  for (const key of cache.endpoints.lister.keys()) {
+    const found = cache.canonicalGslbs.lister.has(key) ? undefined : readIndexedEndpoint(key, cache);
+    if (found?.source.isOwn === false) requestRecords(budget, found);
+  }
 }
 
 /** Answers clusters that cannot reach a peer themselves, until the operator stops. */

@@ -2,8 +2,9 @@ import { EventEmitter } from "node:events";
 import { Controller, type ControllerMeter, type Lister } from "@meridian/controller";
 import { deepEqual, objectKey } from "@meridian/kube";
 import { silentTracer, tracedNow, type Runtime, type Span, type Tracer } from "@meridian/runtime";
+import type { GslbAdmission, OverBudget } from "../budget/gslb-admission.ts";
 import { parseGslbPolicy } from "../decide/gslb-policy.ts";
-import type { GslbSnapshot } from "../decide/gslb-snapshot.ts";
+import type { ExposedOutcome, GslbSnapshot } from "../decide/gslb-snapshot.ts";
 import type { HostPlan } from "../decide/host-plan.ts";
 import { storedHosts } from "../decide/host-records.ts";
 import { planGslb, replanHosts, type GslbPlan } from "../decide/plan-gslb.ts";
@@ -39,6 +40,8 @@ export interface GslbControllerOptions {
   readonly snapshots: SnapshotBuilder;
   readonly peers: Pick<Peers, "addHost" | "removeHost">;
   readonly hostStates?: Pick<HostStates, "set">;
+  /** Default: there is no memory budget. */
+  readonly admission?: Pick<GslbAdmission, "check" | "forget"> | undefined;
   /** The load-balanced zones that are currently served. */
   readonly zones: () => readonly string[];
   /** Only the leader writes to the API server. Default: this replica is the leader. */
@@ -60,6 +63,12 @@ interface KnownPlan extends LatestPlan {
   readonly gslb: Gslb;
   /** What is served: the plan's records, or newer ones from a burst until the Gslb is reconciled. */
   records: GslbPlan["records"];
+}
+
+/** If the Gslb exceeds the budget, `gslb.status` and `resolved` have only the hosts that it may keep. */
+interface AdmittedGslb extends ResolvedGslb {
+  readonly requested: ResolvedGslb;
+  readonly overBudget: OverBudget | undefined;
 }
 
 interface GslbControllerEvents {
@@ -189,7 +198,7 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
    * registers every Gslb before the first reconcile, so that host ownership does not depend on reconcile order.
    */
   register(gslb: Gslb): void {
-    const resolvedGslb = { gslb, resolved: resolveReference(gslb, this.#options.cache) };
+    const resolvedGslb = this.#resolve(gslb);
     for (const affected of this.#claim(resolvedGslb)) this.controller.enqueue(affected);
     this.#trackHosts(resolvedGslb);
     this.#options.snapshots.warmUp(resolvedGslb);
@@ -245,12 +254,12 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
    * Resolves a Gslb and the Gslbs that gain or lose a host because of it. They are published in the same batch, so that
    * a host changes owner in a single zone update.
    */
-  #resolveGroup(first: string): readonly ResolvedGslb[] {
+  #resolveGroup(first: string): readonly AdmittedGslb[] {
     const keys = new Set([first]);
-    const group: ResolvedGslb[] = [];
+    const group: AdmittedGslb[] = [];
     for (const key of keys) {
       const gslb = this.#activeGslb(key);
-      const member = gslb && { gslb, resolved: resolveReference(gslb, this.#options.cache) };
+      const member = gslb && this.#resolve(gslb);
       for (const affected of member === undefined ? this.#forget(key) : this.#claim(member)) {
         if (keys.size < groupSizeMax && !this.#scheduler.isThrottled(affected)) keys.add(affected);
         else this.controller.enqueue(affected);
@@ -261,7 +270,20 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
     return group;
   }
 
-  #planAndPublish({ gslb, resolved }: ResolvedGslb, span: Span): void {
+  /** Checks the budget before any host is claimed, tracked or planned. */
+  #resolve(gslb: Gslb): AdmittedGslb {
+    const requested = { gslb, resolved: resolveReference(gslb, this.#options.cache) };
+    const overBudget = this.#checkBudget(requested);
+    return { ...(overBudget?.limit(requested) ?? requested), requested, overBudget };
+  }
+
+  #checkBudget(requested: ResolvedGslb, exposed?: ExposedOutcome): OverBudget | undefined {
+    const status = requested.gslb.status ?? this.#latest(requested.gslb)?.plan.status;
+    return this.#options.admission?.check({ ...requested, status, exposed });
+  }
+
+  #planAndPublish(admitted: AdmittedGslb, span: Span): void {
+    const { gslb, resolved } = admitted;
     const key = objectKey(gslb.metadata);
     this.#aboutToPlan = key;
     this.#trackHosts({ gslb, resolved });
@@ -270,7 +292,7 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
     this.#scheduler.throttle(key, serversOf(gslb, resolved).length);
     if (resolved.target.by === "embedded") this.#ingresses.controller.enqueue(key);
 
-    const snapshot = this.#snapshot({ gslb, resolved });
+    const snapshot = this.#snapshot(admitted);
     if (snapshot === undefined) return;
     const plan = tracedNow(span.child("gslbDNSEndpoint"), () => planGslb(snapshot, this.#latest(gslb)?.plan));
 
@@ -290,8 +312,8 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
       if (standing !== undefined) this.#options.hostStates?.set(host, standing, policy.policy);
   }
 
-  /** Returns `undefined` while the reference waits for an informer, which enqueues the Gslb once it has synced. */
-  #snapshot({ gslb, resolved }: ResolvedGslb): GslbSnapshot | undefined {
+  /** Returns `undefined` if the Gslb must be reconciled again first, as when its reference waits for an informer. */
+  #snapshot({ gslb, resolved, requested, overBudget }: AdmittedGslb): GslbSnapshot | undefined {
     const key = objectKey(gslb.metadata);
     const reference = this.#ingresses.rejection(key) ?? resolved.outcome;
     if (reference.kind === "pending") return undefined;
@@ -303,9 +325,17 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
       previousExposed: this.#plans.get(key)?.exposed,
       endpointRefusal: this.#writer.rejection(key),
     };
-    const snapshot = this.#options.snapshots.build({ gslb, resolved }, state);
+    const snapshot = this.#options.snapshots.build({ gslb, resolved: requested.resolved }, state);
     if (resolved.reads.size > readCount) this.#indexDependencies(gslb, resolved);
-    return snapshot;
+    // The addresses are known only now, and can change the verdict.
+    if (this.#checkBudget(requested, snapshot.exposed)?.message !== overBudget?.message)
+      return void this.controller.enqueue(key);
+    if (overBudget === undefined) return snapshot;
+    return {
+      ...snapshot,
+      overBudget: overBudget.message,
+      exposed: overBudget.limitAddresses(snapshot.exposed),
+    };
   }
 
   /** A terminating Gslb releases its hosts once its DNSEndpoint is garbage collected, even if finalizers remain. */
@@ -370,6 +400,7 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
     const affected = this.claims.remove(key);
     this.#trackedHosts.remove(key);
     this.index.remove(key);
+    this.#options.admission?.forget(key);
     this.#options.snapshots.forget(key);
     this.#plans.delete(key);
     this.#scheduler.forget(key);

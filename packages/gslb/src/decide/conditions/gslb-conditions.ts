@@ -58,6 +58,8 @@ function accepted({ snapshot, policy, refused, hostCount }: ConditionFacts): Con
     const message = policy.problems.map((problem) => problem.message).join("; ");
     return outcome("Accepted", "False", { reason: "InvalidSpec", message });
   }
+  if (snapshot.overBudget !== undefined)
+    return outcome("Accepted", "False", { reason: "OverBudget", message: snapshot.overBudget });
   if (refused.length > 0) {
     const message = [...(policy.ignored ?? []), ...refused.map((host) => host.message)].join("; ");
     return outcome("Accepted", "False", { reason: refused[0]!.reason, message });

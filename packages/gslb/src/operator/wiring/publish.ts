@@ -1,4 +1,5 @@
 import type { Runtime } from "@meridian/runtime";
+import { EndpointAdmission } from "../../budget/endpoint-admission.ts";
 import { readIndexedEndpoint, type IndexedEndpoint } from "../../publish/indexed-endpoint.ts";
 import { ZonePublisher } from "../../publish/zone-publisher.ts";
 import type { TaskScope } from "../../tasks/task-scope.ts";
@@ -10,7 +11,10 @@ import type { Reconcilers } from "./reconcile.ts";
 
 interface Inputs
   extends
-    Pick<Sources, "cache" | "events" | "peers" | "members" | "servedZones" | "recordProblems" | "serials">,
+    Pick<
+      Sources,
+      "cache" | "budget" | "events" | "peers" | "members" | "servedZones" | "recordProblems" | "serials"
+    >,
     Reconcilers {
   readonly tasks: TaskScope;
   readonly signing: Pick<Signing, "signedZones">;
@@ -24,10 +28,15 @@ export function assemblePublisher(
 ): ZonePublisher {
   const { config, authority, dnsClient } = options;
   const { cache, peers, servedZones, gslbs, peerOnlyHosts } = inputs;
+  const admission = inputs.budget && new EndpointAdmission(inputs.budget, inputs.events);
   // Planned records take precedence over the stored DNSEndpoint, which is written later.
   const read = (key: string): IndexedEndpoint | undefined => {
     const peerOnly = peerOnlyHosts.read(key, gslbs.hasRecords(key));
-    return peerOnly === "none" ? undefined : (peerOnly ?? gslbs.read(key) ?? readIndexedEndpoint(key, cache));
+    const planned = peerOnly === "none" ? undefined : (peerOnly ?? gslbs.read(key));
+    const stored =
+      peerOnly === undefined && planned === undefined ? readIndexedEndpoint(key, cache) : undefined;
+    const admitted = admission === undefined ? stored : admission.admit(key, stored);
+    return planned ?? admitted;
   };
   const challenges = assembleChallenges(runtime, config, inputs);
   const publisher = new ZonePublisher(runtime, {
@@ -53,6 +62,7 @@ export function assemblePublisher(
   servedZones.on("remove", (zone) => publisher.removeZone(zone));
   servedZones.on("nameServers", (zone, names) => publisher.setNameServers(zone, names));
   gslbs.on("records", (key) => publisher.touch(key));
+  inputs.budget?.on("change", (kind, key) => kind === "DNSEndpoint" && publisher.touch(key));
   peerOnlyHosts.on("records", (key) => publisher.touch(key));
   challenges.on("change", () => publisher.scheduleFlush());
   challenges.on("metadata", (zone, label, data) => publisher.setMetadata(zone, label, data));

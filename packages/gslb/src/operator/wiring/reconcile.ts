@@ -1,5 +1,6 @@
 import type { EventRecorder } from "@meridian/controller";
 import type { Runtime } from "@meridian/runtime";
+import { GslbAdmission } from "../../budget/gslb-admission.ts";
 import type { TrafficState } from "../../decide/traffic/traffic-state.ts";
 import { ownAddressKey } from "../../delegation/discovery/own-dns-addresses.ts";
 import { canonicalName } from "../../names/dns-name.ts";
@@ -75,6 +76,7 @@ export function assembleReconcilers(runtime: Runtime, options: Options, inputs: 
     events: inputs.gslbEvents,
     snapshots,
     peers: peerOnlyHosts,
+    admission: inputs.budget && new GslbAdmission(inputs.budget),
     hostStates,
     zones,
     isLeader,
@@ -115,6 +117,7 @@ function subscribe({ gslbs, peerOnlyHosts }: Reconcilers, inputs: Inputs): void 
   inputs.addresses.on("change", (key) => {
     if (key !== ownAddressKey) gslbs.controller.enqueue(key);
   });
+  inputs.budget?.on("change", (kind, key) => kind === "Gslb" && gslbs.controller.enqueue(key));
   inputs.checks.on("change", (key) => gslbs.controller.enqueue(key));
   gslbs.on("records", (key) => inputs.checks.set(key, gslbs.plans.get(key)?.plan.hosts ?? []));
   inputs.geo.on("change", () =>

@@ -1,0 +1,63 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { allocate, type Demand } from "./allocate.ts";
+
+const limits = { totalBytes: 100, namespaceBytes: 80, objectBytes: 60 };
+let created = 10;
+
+function demand(
+  kind: Demand["kind"],
+  key: string,
+  [bytes, heldBytes = 0]: readonly [number, number?],
+): Demand {
+  const [namespace, name] = key.split("/") as [string, string];
+  return { kind, namespace, name, since: String(created++), bytes, heldBytes };
+}
+
+const gslb = (key: string, bytes: number, heldBytes = 0) => demand("Gslb", key, [bytes, heldBytes]);
+const endpoint = (key: string, bytes: number) => demand("DNSEndpoint", key, [bytes]);
+
+/** Also checks that the order of the demands makes no difference. */
+function refused(...demands: Demand[]): string[] {
+  const [forwards, backwards] = [demands, demands.toReversed()].map((each) =>
+    [...allocate(each, limits)]
+      .map(
+        ([{ namespace, name }, { limit, grantedBytes }]) => `${namespace}/${name} ${limit} ${grantedBytes}`,
+      )
+      .sort(),
+  );
+  assert.deepEqual(forwards, backwards);
+  return forwards!;
+}
+
+test("demands that exactly fill each limit are granted", () => {
+  assert.deepEqual(refused(gslb("a/x", 60), endpoint("a/y", 20), gslb("b/x", 20)), []);
+});
+
+test("a Gslb gets all of its new hosts or none, and leaves the room to others", () => {
+  assert.deepEqual(refused(gslb("a/x", 61, 5), gslb("a/y", 60)), ["a/x objectBytes 5"]);
+});
+
+test("a DNSEndpoint gets what is left of its namespace's share, after the older ones", () => {
+  assert.deepEqual(refused(endpoint("a/z", 50), endpoint("a/y", 50), gslb("b/x", 20)), [
+    "a/y namespaceBytes 30",
+  ]);
+});
+
+test("the namespace that uses most is refused first, even if its objects are older", () => {
+  assert.deepEqual(refused(gslb("a/x", 40), gslb("a/y", 40), gslb("b/x", 30)), ["a/y totalBytes 0"]);
+});
+
+test("served hosts are kept before anything else, even above a share", () => {
+  assert.deepEqual(refused(endpoint("b/x", 30), gslb("b/y", 1), gslb("a/x", 90, 90)), [
+    "b/x totalBytes 10",
+    "b/y totalBytes 0",
+  ]);
+  assert.deepEqual(refused(gslb("a/x", 60, 60), gslb("b/x", 60, 60)), []);
+});
+
+test("served hosts far above the budget are dropped in the namespace that holds most", () => {
+  assert.deepEqual(refused(gslb("a/x", 50, 50), gslb("a/y", 50, 50), gslb("b/x", 40, 40)), [
+    "a/y namespaceBytes 0",
+  ]);
+});

@@ -1,0 +1,121 @@
+import type { BudgetConfig } from "../config/budget-config.ts";
+
+export type BudgetLimits = Pick<BudgetConfig, "totalBytes" | "namespaceBytes" | "objectBytes">;
+
+/** The memory that an object needs to be served in full. */
+export interface Demand {
+  readonly kind: "Gslb" | "DNSEndpoint";
+  readonly namespace: string;
+  readonly name: string;
+  /** The creation time: RFC 3339 in UTC, so it sorts chronologically as text. */
+  readonly since: string;
+  readonly bytes: number;
+  /** The part of `bytes` for the hosts in a Gslb's status, which are already served. */
+  readonly heldBytes: number;
+}
+
+/** What an object gets instead of its demand, and the limit that is the reason. */
+export interface Refusal {
+  readonly limit: keyof BudgetLimits;
+  readonly grantedBytes: number;
+}
+
+/** Served hosts may exceed the budget by this factor, as after it was lowered. Beyond it, the process would be killed. */
+export const heldCeiling = 1.2;
+
+interface Request {
+  readonly demand: Demand;
+  readonly heldBytes: number;
+  readonly refusal: Refusal | undefined;
+  /** What the namespace uses if this request and its earlier ones are granted. */
+  readonly level: number;
+}
+
+/**
+ * Divides the budget. The result does not depend on the order of the demands, so all replicas refuse the same objects.
+ *
+ * Hosts in a Gslb's status come first. DNSEndpoints follow, because they too may be served already, and then new hosts. Within
+ * a namespace, older objects come first. Between namespaces, the one that uses least does.
+ */
+export function allocate(demands: readonly Demand[], limits: BudgetLimits): ReadonlyMap<Demand, Refusal> {
+  const evicted = evictedHolders(demands, heldCeiling * limits.totalBytes);
+  const heldBytesOf = (demand: Demand): number => (evicted.has(demand) ? 0 : demand.heldBytes);
+  const used = sumByNamespace(demands, heldBytesOf);
+  let freeBytes = limits.totalBytes - [...used.values()].reduce((sum, bytes) => sum + bytes, 0);
+
+  const open = demands.filter((demand) => demand.bytes > heldBytesOf(demand));
+  const requests = open
+    .sort((a, b) => byKind(a, b) || byAge(a, b))
+    .map((demand): Request => {
+      const heldBytes = heldBytesOf(demand);
+      const before = used.get(demand.namespace)!;
+      const refusal = tighter(demand, heldBytes, [
+        ["objectBytes", limits.objectBytes - heldBytes],
+        ["namespaceBytes", limits.namespaceBytes - before],
+      ]);
+      const level = before + (refusal?.grantedBytes ?? demand.bytes) - heldBytes;
+      used.set(demand.namespace, level);
+      return { demand, heldBytes, refusal, level };
+    });
+
+  const refusals = new Map<Demand, Refusal>();
+  requests.sort((a, b) => byKind(a.demand, b.demand) || a.level - b.level);
+  for (const { demand, heldBytes, refusal: byShare } of requests) {
+    const wantedBytes = (byShare?.grantedBytes ?? demand.bytes) - heldBytes;
+    const fits = wantedBytes <= Math.max(0, freeBytes);
+    const refusal = fits ? byShare : tighter(demand, heldBytes, [["totalBytes", freeBytes]]);
+    freeBytes -= (refusal?.grantedBytes ?? demand.bytes) - heldBytes;
+    if (refusal !== undefined) refusals.set(demand, refusal);
+  }
+  return refusals;
+}
+
+/** A Gslb gets all of its new hosts or none, so that one that is far too large does not take what is left. */
+function tighter(
+  { kind, bytes }: Demand,
+  heldBytes: number,
+  rooms: readonly (readonly [limit: Refusal["limit"], freeBytes: number])[],
+): Refusal | undefined {
+  const [limit, freeBytes] = rooms.reduce((a, b) => (b[1] < a[1] ? b : a));
+  if (bytes - heldBytes <= freeBytes) return undefined;
+  return { limit, grantedBytes: kind === "Gslb" ? heldBytes : Math.max(0, freeBytes) };
+}
+
+/** The Gslbs that lose their precedence: the newest ones of the namespaces that hold most. */
+function evictedHolders(demands: readonly Demand[], ceilingBytes: number): ReadonlySet<Demand> {
+  let excessBytes = demands.reduce((sum, { heldBytes }) => sum + heldBytes, -ceilingBytes);
+  const evicted = new Set<Demand>();
+  if (excessBytes <= 0) return evicted;
+  const used = new Map<string, number>();
+  const holders = demands.toSorted(byAge).map((demand) => {
+    const level = (used.get(demand.namespace) ?? 0) + demand.heldBytes;
+    used.set(demand.namespace, level);
+    return { demand, level };
+  });
+  for (const { demand } of holders.sort((a, b) => a.level - b.level).reverse()) {
+    if (excessBytes <= 0) break;
+    evicted.add(demand);
+    excessBytes -= demand.heldBytes;
+  }
+  return evicted;
+}
+
+function sumByNamespace(
+  demands: readonly Demand[],
+  bytesOf: (demand: Demand) => number,
+): Map<string, number> {
+  const sums = new Map<string, number>();
+  for (const demand of demands)
+    sums.set(demand.namespace, (sums.get(demand.namespace) ?? 0) + bytesOf(demand));
+  return sums;
+}
+
+function byKind(a: Demand, b: Demand): number {
+  return Number(a.kind === "Gslb") - Number(b.kind === "Gslb");
+}
+
+function byAge(a: Demand, b: Demand): number {
+  const field = (["since", "namespace", "name"] as const).find((each) => a[each] !== b[each]);
+  if (field === undefined) return 0;
+  return a[field] < b[field] ? -1 : 1;
+}

@@ -1,0 +1,66 @@
+import type { EventRecorder } from "@meridian/controller";
+import type { IndexedEndpoint } from "../publish/indexed-endpoint.ts";
+import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
+import type { BudgetLedger, RefusedObject } from "./budget-ledger.ts";
+import { recordBytes } from "./record-cost.ts";
+
+/** A Gslb's stored records include its peers' addresses, and hosts that it has just lost. */
+const storedFactor = 2;
+
+/** Checks stored DNSEndpoints against the budget. One that exceeds it is served up to the first record that does not fit. */
+export class EndpointAdmission {
+  readonly #ledger: Pick<BudgetLedger, "request" | "release" | "grantedBytes">;
+  readonly #events: Pick<EventRecorder, "record">;
+  readonly #reported = new Map<string, string>();
+
+  constructor(
+    ledger: Pick<BudgetLedger, "request" | "release" | "grantedBytes">,
+    events: Pick<EventRecorder, "record">,
+  ) {
+    this.#ledger = ledger;
+    this.#events = events;
+  }
+
+  /** @param found `undefined` if no stored DNSEndpoint is served under this key */
+  admit(key: string, found: IndexedEndpoint | undefined): IndexedEndpoint | undefined {
+    if (found === undefined || found.source.isOwn) {
+      this.#ledger.release("DNSEndpoint", key);
+      this.#reported.delete(key);
+      // Anyone can write an owner reference, so it must not lift the limit.
+      return found && cutTo(found, storedFactor * this.#ledger.grantedBytes("Gslb", key));
+    }
+    const { records } = found.source;
+    const refused = requestRecords(this.#ledger, found);
+    if (refused === undefined) {
+      this.#reported.delete(key);
+      return found;
+    }
+    const admitted = cutTo(found, refused.grantedBytes);
+    const message = `only the first ${admitted.source.records.length} of ${records.length} entries of spec.endpoints are served: ${refused.message}`;
+    if (this.#reported.get(key) !== message)
+      this.#events.record(found.object, { type: "Warning", reason: "OverBudget", message });
+    this.#reported.set(key, message);
+    return admitted;
+  }
+}
+
+/** Records the demand of a DNSEndpoint that no Gslb controls. */
+export function requestRecords(
+  ledger: Pick<BudgetLedger, "request">,
+  { source: { since, records }, object }: IndexedEndpoint,
+): RefusedObject | undefined {
+  const { namespace = "", name = "" } = object.metadata;
+  const bytes = records.reduce((sum, record) => sum + recordBytes(record), 0);
+  return ledger.request({ kind: "DNSEndpoint", namespace, name, since, bytes, heldBytes: 0 });
+}
+
+function cutTo(found: IndexedEndpoint, bytes: number): IndexedEndpoint {
+  const records: DnsEndpointRecord[] = [];
+  let freeBytes = bytes;
+  for (const record of found.source.records) {
+    freeBytes -= recordBytes(record);
+    if (freeBytes < 0) return { object: found.object, source: { ...found.source, records } };
+    records.push(record);
+  }
+  return found;
+}

@@ -1,0 +1,34 @@
+/* Estimates of the peak memory that served records take, in bytes. They never depend on health, so a failover always fits. */
+
+import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
+import type { GslbServer } from "../resources/gslb.ts";
+
+/** The cost of a host includes this many addresses. */
+export const includedAddresses = 4;
+
+/** A Gslb's plan, status and cached objects, and its hosts with their `localtargets-` names. */
+export function gslbBytes(servers: readonly GslbServer[], addressCount: number): number {
+  if (servers.length === 0) return 0;
+  const addressBytes = 400 * Math.max(0, addressCount - includedAddresses);
+  let bytes = 20_480;
+  for (const { host = "", services = [] } of servers)
+    bytes += 13_000 + 3 * nameBytes(host) + 512 * services.length + addressBytes;
+  return bytes;
+}
+
+/** One entry of a DNSEndpoint's `spec.endpoints`. */
+export function recordBytes({
+  dnsName = "",
+  targets,
+  labels = {},
+  providerSpecific = [],
+}: DnsEndpointRecord): number {
+  let bytes = 1_400 + nameBytes(dnsName) + 128 * (Object.keys(labels).length + providerSpecific.length);
+  for (const target of targets ?? []) bytes += 128 + 4 * target.length;
+  return bytes;
+}
+
+/** Each label may be an empty non-terminal, which is stored under its full name. */
+function nameBytes(name: string): number {
+  return name.split(".").length * (16 + name.length);
+}

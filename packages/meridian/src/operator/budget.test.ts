@@ -1,0 +1,140 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { dnsEndpointType, gslbType, type DnsEndpoint, type Gslb } from "@meridian/gslb";
+import { findCondition, ingressType } from "@meridian/kube";
+import { createBackend, createGslb, createIngress, setBackendReady } from "../testdata/demo-objects.ts";
+import { SimulatedFleet } from "../testdata/simulated-fleet.ts";
+
+const zone = "cloud.example.com";
+const ref = (name: string) => ({ namespace: "demo", name });
+const times = <T>(length: number, item: (index: number) => T): T[] =>
+  Array.from({ length }, (_, index) => item(index));
+
+/** One cluster that serves `app`, with room for about 70 hosts. */
+async function open() {
+  const fleet = new SimulatedFleet({ seed: 1 });
+  const settings = {
+    CLUSTER_GEO_TAG: "eu",
+    DNS_ZONES: `example.com:${zone}:30`,
+    EDGE_DNS_SERVERS: "10.0.0.9",
+    MERIDIAN_DNS_ADDRESSES: "10.0.0.1",
+    MERIDIAN_BUDGET_MIB: "2",
+    MERIDIAN_BUDGET_NAMESPACE_MIB: "1",
+  };
+  fleet.add("eu", "10.0.0.1", { settings });
+  await fleet.start("eu");
+  const cluster = () => fleet.clusters.get("eu")!;
+  const settle = async (work: Promise<unknown>) => {
+    await fleet.complete(work);
+    await fleet.pass(15_000);
+  };
+  const createApp = async (name: string) => {
+    await createBackend(cluster().client, name);
+    await createIngress(cluster().client, name, { targets: ["192.0.2.1"] });
+    await createGslb(cluster().client, name, { strategy: { type: "roundRobin" } });
+  };
+  await settle(createApp("app"));
+  return {
+    fleet,
+    cluster,
+    settle,
+    createApp,
+    answer: (label: string) =>
+      cluster()
+        .authority.zone(zone)!
+        .recordSetsOf(`${label}.${zone}`)
+        .flatMap(({ data }) => data),
+    accepted: async (name: string) =>
+      findCondition(
+        (await fleet.complete(cluster().client.get<Gslb>(gslbType, ref(name)))).status!.conditions,
+        "Accepted",
+      )!,
+    refused: () =>
+      cluster().operator.readings.budget!.refused.map(({ kind, name, limit }) => `${kind} ${name} ${limit}`),
+    /** Gives the Ingress of `name` more hosts, `<name>0` and so on. */
+    setHosts(name: string, count: number) {
+      const rules = [name, ...times(count, (index) => `${name}${index}`)].map((label) => ({
+        host: `${label}.${zone}`,
+      }));
+      const defaultBackend = { service: { name, port: { number: 80 } } };
+      const body = { spec: { defaultBackend, rules } };
+      return settle(cluster().client.patch(ingressType, ref(name), { type: "merge", body }));
+    },
+    createRecords: (name: string, count: number) =>
+      settle(
+        cluster().client.create<DnsEndpoint>(dnsEndpointType, {
+          apiVersion: "externaldns.k8s.io/v1alpha1",
+          kind: "DNSEndpoint",
+          metadata: { ...ref(name), labels: { "k8gb.io/dnstype": "local" } },
+          spec: {
+            endpoints: times(count, (index) => ({
+              dnsName: `${name}${index}.${zone}`,
+              recordType: "A",
+              targets: ["192.0.2.9"],
+            })),
+          },
+        }),
+      ),
+  };
+}
+
+test("a Gslb that grows past the budget keeps its hosts and follows their health, also after a restart", async () => {
+  const { fleet, cluster, settle, answer, accepted, refused, setHosts } = await open();
+  await setHosts("app", 500);
+  for (const isRestarted of [false, true]) {
+    if (isRestarted) await fleet.complete((await fleet.restart("eu")).ready);
+    const { status, reason, message } = await accepted("app");
+    assert.deepEqual([status, reason], ["False", "OverBudget"]);
+    assert.match(
+      message!,
+      /^only 1 of 501 hosts are served: Gslb demo\/app needs .* 1 MiB \(MERIDIAN_BUDGET_OBJECT_MIB\); remove/,
+    );
+    assert.deepEqual([answer("app"), answer("app0"), refused()], [["192.0.2.1"], [], ["Gslb app object"]]);
+    await settle(setBackendReady(cluster().client, "app", false));
+    assert.deepEqual(answer("app"), []);
+    await settle(setBackendReady(cluster().client, "app", true));
+  }
+  await setHosts("app", 10);
+  assert.deepEqual([(await accepted("app")).status, answer("app9"), refused()], ["True", ["192.0.2.1"], []]);
+});
+
+test("a refused Gslb is admitted when another one makes room", async () => {
+  const { settle, createApp, answer, refused, setHosts } = await open();
+  await setHosts("app", 60);
+  await settle(createApp("late"));
+  await setHosts("late", 30);
+  assert.deepEqual(
+    [answer("app59"), answer("late0"), refused()],
+    [["192.0.2.1"], [], ["Gslb late namespace"]],
+  );
+  await setHosts("app", 0);
+  assert.deepEqual([answer("late29"), refused()], [["192.0.2.1"], []]);
+});
+
+test("more addresses cannot take served hosts past the budget", async () => {
+  const { cluster, settle, answer, accepted, setHosts } = await open();
+  await setHosts("app", 60);
+  const addresses = [...times(200, (index) => `10.1.0.${index}`), "192.0.2.1"];
+  const body = { metadata: { annotations: { "k8gb.io/exposed-ip-addresses": addresses.join() } } };
+  await settle(cluster().client.patch(gslbType, ref("app"), { type: "merge", body }));
+  assert.match(
+    (await accepted("app")).message!,
+    /^only 61 of 61 hosts are served, with 4 of 201 addresses: /,
+  );
+  assert.equal(answer("app59").length, 4);
+  assert.ok(answer("app59").includes("192.0.2.1"));
+});
+
+test("DNSEndpoints are served oldest first up to the budget, and the same ones after a restart", async () => {
+  const { fleet, cluster, settle, answer, refused, createRecords } = await open();
+  await createRecords("z", 400);
+  await createRecords("a", 400);
+  const servedCount = (name: string) => times(400, (index) => answer(`${name}${index}`)).flat().length;
+  const state = () => [answer("app"), servedCount("z"), servedCount("a"), refused()];
+  const expected = [["192.0.2.1"], 400, 191, ["DNSEndpoint a namespace"]];
+  assert.deepEqual(state(), expected);
+  await fleet.complete((await fleet.restart("eu")).ready);
+  assert.deepEqual(state(), expected);
+  await settle(cluster().client.delete(dnsEndpointType, ref("z")));
+  assert.deepEqual(state(), [["192.0.2.1"], 0, 400, []]);
+});
