@@ -49,7 +49,7 @@ export function allocate(demands: readonly Demand[], limits: BudgetLimits): Read
     .map((demand): Request => {
       const heldBytes = heldBytesOf(demand);
       const before = used.get(demand.namespace)!;
-      const refusal = tighter(demand, heldBytes, [
+      const refusal = refusalFor(demand, heldBytes, [
         ["objectBytes", limits.objectBytes - heldBytes],
         ["namespaceBytes", limits.namespaceBytes - before],
       ]);
@@ -63,7 +63,7 @@ export function allocate(demands: readonly Demand[], limits: BudgetLimits): Read
   for (const { demand, heldBytes, refusal: byShare } of requests) {
     const wantedBytes = (byShare?.grantedBytes ?? demand.bytes) - heldBytes;
     const fits = wantedBytes <= Math.max(0, freeBytes);
-    const refusal = fits ? byShare : tighter(demand, heldBytes, [["totalBytes", freeBytes]]);
+    const refusal = fits ? byShare : refusalFor(demand, heldBytes, [["totalBytes", freeBytes]]);
     freeBytes -= (refusal?.grantedBytes ?? demand.bytes) - heldBytes;
     if (refusal !== undefined) refusals.set(demand, refusal);
   }
@@ -71,7 +71,7 @@ export function allocate(demands: readonly Demand[], limits: BudgetLimits): Read
 }
 
 /** A Gslb gets all of its new hosts or none, so that one that is far too large does not take what is left. */
-function tighter(
+function refusalFor(
   { kind, bytes }: Demand,
   heldBytes: number,
   rooms: readonly (readonly [limit: Refusal["limit"], freeBytes: number])[],

@@ -55,10 +55,15 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
     return { limitBytes: this.#limits.totalBytes, usedBytes, refused: [...this.#refused.values()] };
   }
 
+  record(demand: Demand): void {
+    const id = idOf(demand);
+    if (!deepEqual(this.#demands.get(id), demand)) this.#replace(id, demand);
+  }
+
   /** Records an object's demand. @returns why it is not granted in full, if it is not */
   request(demand: Demand): RefusedObject | undefined {
     const id = idOf(demand);
-    if (!deepEqual(this.#demands.get(id), demand)) this.#replace(id, demand);
+    this.record(demand);
     // Served hosts need no allocation, which takes time in proportion to all objects.
     const isHeld =
       demand.bytes === demand.heldBytes && this.#heldBytes <= heldCeiling * this.#limits.totalBytes;
@@ -136,10 +141,10 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
     const limitText = `${Math.round(this.#limits[limit] / mebibyte)} MiB`;
     const [label, problem, setting] = (
       {
-        objectBytes: ["object", `the share of one object is ${limitText}`, "MERIDIAN_BUDGET_OBJECT_MIB"],
+        objectBytes: ["object", `the limit per object is ${limitText}`, "MERIDIAN_BUDGET_OBJECT_MIB"],
         namespaceBytes: [
           "namespace",
-          `namespace ${namespace} would exceed its share of ${limitText}`,
+          `namespace ${namespace} would exceed its limit of ${limitText}`,
           "MERIDIAN_BUDGET_NAMESPACE_MIB",
         ],
         totalBytes: ["total", `all objects would exceed the budget of ${limitText}`, "MERIDIAN_BUDGET_MIB"],

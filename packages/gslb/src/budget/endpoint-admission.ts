@@ -1,7 +1,8 @@
 import type { EventRecorder } from "@meridian/controller";
 import type { IndexedEndpoint } from "../publish/indexed-endpoint.ts";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
-import type { BudgetLedger, RefusedObject } from "./budget-ledger.ts";
+import type { Demand } from "./allocate.ts";
+import type { BudgetLedger } from "./budget-ledger.ts";
 import { recordBytes } from "./record-cost.ts";
 
 /** A Gslb's stored records include its peers' addresses, and hosts that it has just lost. */
@@ -23,14 +24,17 @@ export class EndpointAdmission {
 
   /** @param found `undefined` if no stored DNSEndpoint is served under this key */
   admit(key: string, found: IndexedEndpoint | undefined): IndexedEndpoint | undefined {
-    if (found === undefined || found.source.isOwn) {
+    const demand = found && demandOf(found);
+    // Anyone can write an owner reference, so the Gslb's grant covers only a DNSEndpoint of a plausible size.
+    const coveredBytes =
+      found?.source.isOwn === true ? storedFactor * this.#ledger.grantedBytes("Gslb", key) : 0;
+    if (found === undefined || demand === undefined || demand.bytes <= coveredBytes) {
       this.#ledger.release("DNSEndpoint", key);
       this.#reported.delete(key);
-      // Anyone can write an owner reference, so it must not lift the limit.
-      return found && cutTo(found, storedFactor * this.#ledger.grantedBytes("Gslb", key));
+      return found;
     }
     const { records } = found.source;
-    const refused = requestRecords(this.#ledger, found);
+    const refused = this.#ledger.request(demand);
     if (refused === undefined) {
       this.#reported.delete(key);
       return found;
@@ -44,14 +48,10 @@ export class EndpointAdmission {
   }
 }
 
-/** Records the demand of a DNSEndpoint that no Gslb controls. */
-export function requestRecords(
-  ledger: Pick<BudgetLedger, "request">,
-  { source: { since, records }, object }: IndexedEndpoint,
-): RefusedObject | undefined {
+export function demandOf({ source: { since, records }, object }: IndexedEndpoint): Demand {
   const { namespace = "", name = "" } = object.metadata;
   const bytes = records.reduce((sum, record) => sum + recordBytes(record), 0);
-  return ledger.request({ kind: "DNSEndpoint", namespace, name, since, bytes, heldBytes: 0 });
+  return { kind: "DNSEndpoint", namespace, name, since, bytes, heldBytes: 0 };
 }
 
 function cutTo(found: IndexedEndpoint, bytes: number): IndexedEndpoint {

@@ -3,6 +3,7 @@ import type { ExposedOutcome } from "../decide/gslb-snapshot.ts";
 import { canonicalName } from "../names/dns-name.ts";
 import type { ResolvedReference } from "../references/resolve-reference.ts";
 import type { Gslb, GslbServer, GslbStatus } from "../resources/gslb.ts";
+import type { Demand } from "./allocate.ts";
 import type { BudgetLedger } from "./budget-ledger.ts";
 import { gslbBytes, includedAddresses } from "./record-cost.ts";
 
@@ -28,30 +29,33 @@ interface GslbRequest extends Requested {
 
 /** Checks Gslbs against the budget. One that exceeds it keeps the hosts, and the number of addresses, in its status. */
 export class GslbAdmission {
-  readonly #ledger: Pick<BudgetLedger, "request" | "release">;
+  readonly #ledger: Pick<BudgetLedger, "record" | "request" | "release">;
   readonly #addressCounts = new Map<string, number>();
 
-  constructor(ledger: Pick<BudgetLedger, "request" | "release">) {
+  constructor(ledger: Pick<BudgetLedger, "record" | "request" | "release">) {
     this.#ledger = ledger;
+  }
+
+  /** Counts the hosts in a Gslb's status. At startup, call it for every Gslb before the first `check`. */
+  reserve(gslb: Gslb): void {
+    const { servers = [], loadBalancer } = gslb.status ?? {};
+    const bytes = gslbBytes(servers, loadBalancer?.exposedIps?.length ?? 0);
+    this.#ledger.record({ ...identityOf(gslb), bytes, heldBytes: bytes });
   }
 
   check({ gslb, resolved: { outcome }, status, exposed }: GslbRequest): OverBudget | undefined {
     const key = objectKey(gslb.metadata);
-    const { namespace = "", name = "", creationTimestamp: since = "" } = gslb.metadata;
     const servers: readonly GslbServer[] =
       outcome.kind === "resolved" ? outcome.servers : (status?.servers ?? []);
     const heldAddresses = status?.loadBalancer?.exposedIps ?? [];
     const addressesMax = Math.max(includedAddresses, heldAddresses.length);
     if (exposed?.targets !== undefined || exposed?.hosts !== undefined)
-      this.#addressCounts.set(key, addressesOf(exposed).length);
+      this.#addressCounts.set(key, addressCountOf(exposed));
     const addressCount = this.#addressCounts.get(key) ?? heldAddresses.length;
     const heldHosts = new Set(status?.servers?.map(({ host = "" }) => canonicalName(host)));
     const held = servers.filter(({ host = "" }) => heldHosts.has(canonicalName(host)));
     const refused = this.#ledger.request({
-      kind: "Gslb",
-      namespace,
-      name,
-      since,
+      ...identityOf(gslb),
       bytes: gslbBytes(servers, addressCount),
       heldBytes: gslbBytes(held, Math.min(addressCount, addressesMax)),
     });
@@ -62,14 +66,9 @@ export class GslbAdmission {
         ? `, with ${addressesMax} of ${addressCount} addresses`
         : "";
     return {
-      message: `only ${kept.length} of ${servers.length} hosts are served${addressesText}: ${refused.message}`,
+      message: `${kept.length} of ${servers.length} hosts are served${addressesText}: ${refused.message}`,
       limit: (requested) => withHosts(requested, kept.length > 0 ? heldHosts : new Set()),
-      limitAddresses(all) {
-        const current = addressesOf(all);
-        const known = new Set(current);
-        const ranked = new Set([...heldAddresses.filter((address) => known.has(address)), ...current]);
-        return withAddresses(all, new Set([...ranked].slice(0, addressesMax)));
-      },
+      limitAddresses: (all) => withAddresses(all, { preferred: heldAddresses, count: addressesMax }),
     };
   }
 
@@ -77,6 +76,11 @@ export class GslbAdmission {
     this.#addressCounts.delete(key);
     this.#ledger.release("Gslb", key);
   }
+}
+
+function identityOf({ metadata }: Gslb): Omit<Demand, "bytes" | "heldBytes"> {
+  const { namespace = "", name = "", creationTimestamp: since = "" } = metadata;
+  return { kind: "Gslb", namespace, name, since };
 }
 
 /** The status is limited too, because its hosts are served if the reference does not resolve. */
@@ -92,17 +96,26 @@ function withHosts({ gslb, resolved }: Requested, hosts: ReadonlySet<string>): R
   return { gslb: { ...gslb, ...(status && { status }) }, resolved };
 }
 
-function addressesOf(exposed: ExposedOutcome): readonly string[] {
-  const outcomes = [...new Set([exposed, ...(exposed.hosts?.values() ?? [])])];
-  return [...new Set(outcomes.flatMap(({ targets }) => (targets ? [...targets.A, ...targets.AAAA] : [])))];
+/** The most addresses that any host has. */
+function addressCountOf({ targets, hosts }: ExposedOutcome): number {
+  let count = targets === undefined ? 0 : targets.A.length + targets.AAAA.length;
+  for (const own of hosts?.values() ?? []) count = Math.max(count, addressCountOf(own));
+  return count;
 }
 
-function withAddresses(exposed: ExposedOutcome, kept: ReadonlySet<string>): ExposedOutcome {
+/** Leaves each host `count` addresses. */
+function withAddresses(
+  exposed: ExposedOutcome,
+  limit: { readonly preferred: readonly string[]; readonly count: number },
+): ExposedOutcome {
   const { targets, hosts } = exposed;
+  const current = new Set(targets && [...targets.A, ...targets.AAAA]);
+  const ranked = new Set([...limit.preferred.filter((address) => current.has(address)), ...current]);
+  const kept = new Set([...ranked].slice(0, limit.count));
   const isKept = (address: string): boolean => kept.has(address);
   return {
     ...exposed,
     ...(targets && { targets: { A: targets.A.filter(isKept), AAAA: targets.AAAA.filter(isKept) } }),
-    ...(hosts && { hosts: new Map([...hosts].map(([host, own]) => [host, withAddresses(own, kept)])) }),
+    ...(hosts && { hosts: new Map([...hosts].map(([host, own]) => [host, withAddresses(own, limit)])) }),
   };
 }

@@ -1,7 +1,7 @@
 import type { KubeClient } from "@meridian/controller";
 import { isAlreadyExists, isForbidden, isNotFound, namespaceType, type Namespace } from "@meridian/kube";
 import { whileWaiting, type Runtime } from "@meridian/runtime";
-import { requestRecords } from "../budget/endpoint-admission.ts";
+import { demandOf } from "../budget/endpoint-admission.ts";
 import { withStoredSpelling } from "../config/dns-zones.ts";
 import type { OperatorConfig } from "../config/operator-config.ts";
 import { applyConfiguredZones, isDelegationOf } from "../delegation/configured-zones.ts";
@@ -181,7 +181,7 @@ function registerStoredRecords({ cache, budget }: OperatorParts): void {
   if (budget === undefined) return;
   for (const key of cache.endpoints.lister.keys()) {
     const found = cache.canonicalGslbs.lister.has(key) ? undefined : readIndexedEndpoint(key, cache);
-    if (found?.source.isOwn === false) requestRecords(budget, found);
+    if (found?.source.isOwn === false) budget.record(demandOf(found));
   }
 }
 

@@ -41,7 +41,7 @@ export interface GslbControllerOptions {
   readonly peers: Pick<Peers, "addHost" | "removeHost">;
   readonly hostStates?: Pick<HostStates, "set">;
   /** Default: there is no memory budget. */
-  readonly admission?: Pick<GslbAdmission, "check" | "forget"> | undefined;
+  readonly admission?: Pick<GslbAdmission, "reserve" | "check" | "forget"> | undefined;
   /** The load-balanced zones that are currently served. */
   readonly zones: () => readonly string[];
   /** Only the leader writes to the API server. Default: this replica is the leader. */
@@ -191,6 +191,11 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
         return lister.get(key) ?? desiredEndpoint(gslb, records);
       },
     };
+  }
+
+  /** Counts a Gslb's served hosts in the memory budget. Startup does so for every Gslb before it registers any. */
+  reserve(gslb: Gslb): void {
+    this.#options.admission?.reserve(gslb);
   }
 
   /**

@@ -7,13 +7,15 @@ import type { GslbController } from "./gslb-controller.ts";
  */
 export async function registerInitialClaims(
   cache: Pick<ClusterCache, "gslbs" | "optional">,
-  gslbs: Pick<GslbController, "register">,
+  gslbs: Pick<GslbController, "reserve" | "register">,
 ): Promise<void> {
   // Wait for the legacy Gslb informer first.
   await cache.optional.settled();
-  for (;;) {
+  for (let isFirst = true; ; isFirst = false) {
     const { kindCount } = cache.optional;
-    for (const gslb of cache.gslbs.lister.list()) gslbs.register(gslb);
+    const all = cache.gslbs.lister.list();
+    if (isFirst) for (const gslb of all) gslbs.reserve(gslb);
+    for (const gslb of all) gslbs.register(gslb);
     await cache.optional.settled();
     if (cache.optional.kindCount === kindCount) return;
   }

@@ -87,7 +87,7 @@ test("a Gslb that grows past the budget keeps its hosts and follows their health
     assert.deepEqual([status, reason], ["False", "OverBudget"]);
     assert.match(
       message!,
-      /^only 1 of 501 hosts are served: Gslb demo\/app needs .* 1 MiB \(MERIDIAN_BUDGET_OBJECT_MIB\); remove/,
+      /^1 of 501 hosts are served: Gslb demo\/app needs .* 1 MiB \(MERIDIAN_BUDGET_OBJECT_MIB\); remove/,
     );
     assert.deepEqual([answer("app"), answer("app0"), refused()], [["192.0.2.1"], [], ["Gslb app object"]]);
     await settle(setBackendReady(cluster().client, "app", false));
@@ -117,10 +117,7 @@ test("more addresses cannot take served hosts past the budget", async () => {
   const addresses = [...times(200, (index) => `10.1.0.${index}`), "192.0.2.1"];
   const body = { metadata: { annotations: { "k8gb.io/exposed-ip-addresses": addresses.join() } } };
   await settle(cluster().client.patch(gslbType, ref("app"), { type: "merge", body }));
-  assert.match(
-    (await accepted("app")).message!,
-    /^only 61 of 61 hosts are served, with 4 of 201 addresses: /,
-  );
+  assert.match((await accepted("app")).message!, /^61 of 61 hosts are served, with 4 of 201 addresses: /);
   assert.equal(answer("app59").length, 4);
   assert.ok(answer("app59").includes("192.0.2.1"));
 });
