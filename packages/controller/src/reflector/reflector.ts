@@ -123,7 +123,10 @@ export class Reflector {
     signal: AbortSignal,
   ): Promise<void> {
     const { client, type, pageSize, target, wireFormat, compressed } = this.#options;
-    if (place.at === "empty") target.discard();
+    if (place.at === "empty") {
+      target.discard();
+      this.#relistCause = undefined;
+    }
     const query = {
       ...this.#selection,
       signal,
@@ -303,7 +306,7 @@ export class Reflector {
 
   #failToRelist(cause: Error): void {
     this.#relistCause = undefined;
-    this.#requestFailed("cached object is malformed", cause);
+    this.#requestFailed("relist requested", cause);
   }
 
   #requestFailed(message: string, error: unknown): void {

@@ -75,7 +75,8 @@ export function isCutOffAlone(
 ): boolean {
   if (own.isRestored) return false;
   if (missed?.isConfirmed === true && contactAtMs < missed.sinceMs) return true;
-  return sibling?.lostSeconds === 0 && hasLostEarlier(own, sibling);
+  // A sibling that is catching up was in the same outage, and has only noticed its end first.
+  return sibling?.lostSeconds === 0 && !sibling.isCatchingUp && hasLostEarlier(own, sibling);
 }
 
 function nextMissedSerial(
