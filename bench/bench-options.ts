@@ -68,7 +68,7 @@ Options:
   --clients "A;B"  controller: clients to measure (Meridian, "client-go, JSON", "client-node 2.0.1", …)
   --fleets CxN,…   gslb: C clusters with N Gslbs each
                    (default ${defaultFleets})
-  --rounds N       Number of rounds (default 5 for dns, 50 for failover, 3 for the others)
+  --rounds N       Number of rounds (default 5 for dns, 50 for failover, 1 for scale, 3 for the others)
   --seconds N      Duration of each dns load (default 2) or of the controller's live updates (default 60)
   --hours N        failover: simulated hours without an outage (default 24)
   --help           Show this help
@@ -141,7 +141,7 @@ function footprintSettings({ smoke, sizes, rounds, memory }: Values): FootprintS
 function scaleSettings({ smoke, sizes, rounds, memory }: Values): ScaleSettings {
   return {
     sizes: numbers("sizes", sizes) ?? (smoke ? [10] : [10, 1_000, 10_000]),
-    rounds: numbers("rounds", rounds)?.[0] ?? (smoke ? 1 : 3),
+    rounds: numbers("rounds", rounds)?.[0] ?? 1,
     memoryLimitMiB: numbers("memory", memory)?.[0],
     idleMs: smoke ? 200 : 30_000,
   };

@@ -73,7 +73,7 @@ export class FootprintFleet implements AsyncDisposable {
     await forEachParallel(Array(gslbs).keys(), writeConcurrency, async (index) => {
       const name = appName(index);
       await Promise.all([
-        client.create(types.service, serviceWithAddress(index)),
+        client.create(types.service, headlessService(name)),
         client.create(types.slice, slice(name, true)),
         client.create(types.ingress, ingress(name, hostName(index))),
         client.create(types.gslb, gslb(name, { type: "failover", primaryGeoTag: peerTag, dnsTtlSeconds: 5 })),
@@ -131,8 +131,8 @@ export class FootprintFleet implements AsyncDisposable {
   }
 }
 
-/** kube-apiserver takes minutes to find free addresses for 10,000 Services. */
-function serviceWithAddress(index: number): Service {
-  const { spec, ...rest } = service(appName(index));
-  return { ...rest, spec: { ...spec, clusterIP: `10.96.${1 + (index >> 8)}.${index & 255}` } };
+/** kube-apiserver takes minutes to allocate addresses for 10,000 Services, even if they are given. */
+function headlessService(name: string): Service {
+  const { spec, ...rest } = service(name);
+  return { ...rest, spec: { ...spec, clusterIP: "None" } };
 }
