@@ -30,5 +30,5 @@ export function recordBytes({
 
 /** Each label may be an empty non-terminal, which is stored under its full name. */
 function nameBytes(name: string): number {
-  return name.split(".").length * (16 + name.length);
+  return name.split(".").length * (34 + name.length);
 }

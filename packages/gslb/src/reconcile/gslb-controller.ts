@@ -301,6 +301,8 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
     if (snapshot === undefined) return;
     const plan = tracedNow(span.child("gslbDNSEndpoint"), () => planGslb(snapshot, this.#latest(gslb)?.plan));
 
+    // The planned hosts now count as served. Writing the status causes no reconcile that would record it.
+    this.#options.admission?.check({ ...admitted.requested, status: plan.status });
     this.#keepStandings(plan.hosts, plan);
     // The zone publisher reads the plan when the scheduler's batch ends.
     const before = this.#plans.get(key)?.plan;

@@ -128,10 +128,24 @@ test("DNSEndpoints are served oldest first up to the budget, and the same ones a
   await createRecords("a", 400);
   const servedCount = (name: string) => times(400, (index) => answer(`${name}${index}`)).flat().length;
   const state = () => [answer("app"), servedCount("z"), servedCount("a"), refused()];
-  const expected = [["192.0.2.1"], 400, 191, ["DNSEndpoint a namespace"]];
+  const expected = [["192.0.2.1"], 400, 167, ["DNSEndpoint a namespace"]];
   assert.deepEqual(state(), expected);
   await fleet.complete((await fleet.restart("eu")).ready);
   assert.deepEqual(state(), expected);
   await settle(cluster().client.delete(dnsEndpointType, ref("z")));
   assert.deepEqual(state(), [["192.0.2.1"], 0, 400, []]);
+});
+
+test("a DNSEndpoint is never granted the memory of hosts that were just admitted", async () => {
+  const { cluster, setHosts, createRecords } = await open();
+  await setHosts("app", 60);
+  const served = cluster().authority.zone(zone)!;
+  const replace = served.replace.bind(served);
+  const names = new Set<string>();
+  served.replace = (changes, ...rest) => {
+    for (const name of changes.keys()) names.add(name);
+    return replace(changes, ...rest);
+  };
+  await createRecords("z", 400);
+  assert.deepEqual([names.has(`z0.${zone}`), names.has(`z399.${zone}`)], [true, false]);
 });
