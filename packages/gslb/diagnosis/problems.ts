@@ -15,6 +15,7 @@ import { replicaProblems } from "./replica-problems.ts";
 /** By reason, or else by condition type. docs/reference/conditions.md has one for each reason. */
 const gslbRemedies = new Map([
   ["Accepted", "Correct the field, annotation or host that the message names."],
+  ["OverBudget", "Remove hosts or addresses, or raise the operator's memory limit."],
   ["ResolvedRefs", "Create or correct the object that the message names, or spec.resourceRef."],
   ["Programmed", "Delete or correct the conflicting DNSEndpoint."],
   ["WriteRefused", "Check the operator's RBAC permissions, admission policies and quotas."],

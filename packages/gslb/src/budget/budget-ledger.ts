@@ -138,7 +138,7 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
   }
 
   #describe({ kind, namespace, name, bytes }: Demand, { limit, grantedBytes }: Refusal): RefusedObject {
-    const limitText = `${Math.round(this.#limits[limit] / mebibyte)} MiB`;
+    const limitText = `${Number((this.#limits[limit] / mebibyte).toFixed(1))} MiB`;
     const [label, problem, setting] = (
       {
         objectBytes: ["object", `the limit per object is ${limitText}`, "MERIDIAN_BUDGET_OBJECT_MIB"],

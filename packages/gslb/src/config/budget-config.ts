@@ -26,13 +26,10 @@ export function parseBudgetConfig(reader: EnvironmentReader, memoryBytes: number
   const setting = (variable: string, fallbackBytes: number): number =>
     reader.isSet(variable)
       ? reader.integer(variable, { fallback: 100, min: 1 }) * mebibyte
-      : Math.floor(fallbackBytes / mebibyte) * mebibyte;
+      : Math.floor(fallbackBytes);
   const usableBytes = Math.max(memoryBytes - baseBytes, usableBytesMin);
   const totalBytes = setting("MERIDIAN_BUDGET_MIB", totalShare * usableBytes);
-  const namespaceBytes = setting(
-    "MERIDIAN_BUDGET_NAMESPACE_MIB",
-    Math.max(namespaceShare * totalBytes, mebibyte),
-  );
+  const namespaceBytes = setting("MERIDIAN_BUDGET_NAMESPACE_MIB", namespaceShare * totalBytes);
   return {
     totalBytes,
     namespaceBytes,
