@@ -173,6 +173,10 @@ export class Informer<T extends ObjectLike = KubeObject> {
       transform: options.transform,
       onTransformError: (error, about) => this.#report("transform failed", error, about),
       onIndexError: (error, about) => this.#report("index function failed", error, about),
+      onMalformed: (error, object) => {
+        if (this.#cache.get(object.key) !== object) return;
+        this.#reflectors[this.#partitions.findIndex((part) => part.covers(object.key))]?.relist(error);
+      },
     });
     this.lister = this.#cache.store;
     this.synced = new Promise((resolve) => (this.#resolveSynced = resolve));

@@ -10,13 +10,14 @@ import { compactVersion, readingOf, type ObjectReading } from "../client/object-
 import { JsonManagedFieldsRemover, dropManagedFields } from "./managed-fields.ts";
 import { ObjectStore, type OnIndexError } from "./object-store.ts";
 import { SlabArena } from "./slab-arena.ts";
-import type { CompleteObject, RawObject } from "./raw-object.ts";
+import type { CompleteObject, OnMalformed, RawObject } from "./raw-object.ts";
 
 export interface RawCacheOptions<T> {
   readonly type: ResourceType;
   readonly transform: ((object: T) => T) | undefined;
   readonly onTransformError: (error: unknown, about: { readonly key: string }) => void;
   readonly onIndexError: OnIndexError;
+  readonly onMalformed?: OnMalformed;
 }
 
 /** An informer's cache: the indexed store and the arena that holds the objects' bytes. */
@@ -30,7 +31,7 @@ export class RawCache<T extends ObjectLike> {
   constructor(options: RawCacheOptions<T>) {
     this.#options = options;
     this.#complete = completeObject(options.type);
-    this.#arena = new SlabArena<T>(this.#complete);
+    this.#arena = new SlabArena<T>(this.#complete, options.onMalformed);
     this.store = new ObjectStore<T>(options.onIndexError);
   }
 

@@ -1,4 +1,5 @@
 import { objectKey, type ObjectMeta } from "@meridian/kube";
+import { messageOf } from "@meridian/runtime";
 import { ControllerError } from "../controller-error.ts";
 import type { CompactVersion, ObjectFormat, ObjectReading } from "../client/object-reading.ts";
 
@@ -7,6 +8,7 @@ export interface Slab {
   readonly bytes: Buffer;
   readonly objects: RawObject<unknown>[];
   readonly complete: CompleteObject;
+  readonly onMalformed?: OnMalformed | undefined;
   /** Bytes written so far. */
   filled: number;
   /** Bytes of objects that are still referenced. */
@@ -15,6 +17,12 @@ export interface Slab {
 
 /** Fills in the `apiVersion` and `kind` that list items omit, and returns the object. */
 export type CompleteObject = (value: unknown) => unknown;
+
+/** Called when an object's bytes first turn out to be invalid JSON. Validating on arrival would cost as much as decoding. */
+export type OnMalformed = (error: ControllerError, object: RawObject<unknown>) => void;
+
+/** Objects whose bytes are invalid JSON. A set, because a field would enlarge every object. */
+const malformed = new WeakSet<RawObject<unknown>>();
 
 /**
  * One version of an object, stored as the bytes that the server sent, which take a fraction of the decoded size. It is
@@ -73,9 +81,7 @@ export class RawObject<T> {
   decodeOnce(): T {
     const known = this.#memo?.deref();
     if (known !== undefined) return known as T;
-    const { bytes, complete } = this.slab;
-    const decoded = this.#format.decode(bytes, this.at, this.at + this.length);
-    const value = complete(decoded) as { readonly metadata?: ObjectMeta | null };
+    const value = this.slab.complete(this.#parse()) as { readonly metadata?: ObjectMeta | null };
     // With duplicate fields, the scanner takes the first and JSON.parse the last. Never confuse two objects.
     const differing = this.#differingField(value.metadata ?? {});
     if (differing !== undefined) {
@@ -83,6 +89,21 @@ export class RawObject<T> {
       throw new ControllerError("MalformedResponse", message);
     }
     return freezeTree(value) as T;
+  }
+
+  #parse(): unknown {
+    try {
+      return this.#format.decode(this.slab.bytes, this.at, this.at + this.length);
+    } catch (cause) {
+      const message = `cannot decode ${this.key}: ${messageOf(cause)}`;
+      const error = new ControllerError("MalformedResponse", message, { cause });
+      // Only a syntax error is damage in transit. After any other, a relist would bring the same bytes.
+      if (cause instanceof Error && cause.cause instanceof SyntaxError && !malformed.has(this)) {
+        malformed.add(this);
+        this.slab.onMalformed?.(error, this);
+      }
+      throw error;
+    }
   }
 
   #differingField(metadata: ObjectMeta): "name" | "resourceVersion" | "uid" | undefined {
@@ -109,7 +130,7 @@ export class RawObject<T> {
     );
   }
 
-  /** Whether `reading` has the same UID and resource version. False if there is no version. */
+  /** Whether `reading` has the same UID and resource version. False if there is no version, or the bytes are malformed. */
   isStateOf(reading: ObjectReading): boolean {
     return (
       this.version === reading.version &&
@@ -117,7 +138,8 @@ export class RawObject<T> {
       sameBytes(
         { bytes: this.slab.bytes, start: this.at + this.#uidAt, length: this.#uidLength },
         { bytes: reading.octets, start: reading.uidStart, length: reading.uidEnd - reading.uidStart },
-      )
+      ) &&
+      !malformed.has(this)
     );
   }
 }

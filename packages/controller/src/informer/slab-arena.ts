@@ -1,5 +1,5 @@
 import type { ObjectReading } from "../client/object-reading.ts";
-import { RawObject, type CompleteObject, type Slab } from "./raw-object.ts";
+import { RawObject, type CompleteObject, type OnMalformed, type Slab } from "./raw-object.ts";
 
 const firstSlabBytes = 8 * 1024;
 const slabBytesMax = 256 * 1024;
@@ -15,6 +15,7 @@ const liveShareMin = 0.75;
  */
 export class SlabArena<T> {
   readonly #complete: CompleteObject;
+  readonly #onMalformed: OnMalformed | undefined;
   /** The slab that is being filled. */
   #open: Slab;
   #bytes = firstSlabBytes;
@@ -23,9 +24,10 @@ export class SlabArena<T> {
   /** Empty slab buffers kept for reuse. */
   readonly #spare: Buffer[] = [];
 
-  constructor(complete: CompleteObject) {
+  constructor(complete: CompleteObject, onMalformed?: OnMalformed) {
+    this.#onMalformed = onMalformed;
     this.#complete = complete;
-    this.#open = newSlab(Buffer.allocUnsafeSlow(firstSlabBytes), complete);
+    this.#open = newSlab(Buffer.allocUnsafeSlow(firstSlabBytes), complete, onMalformed);
   }
 
   /** Total bytes allocated, including spare slabs. */
@@ -95,16 +97,17 @@ export class SlabArena<T> {
     const bytes = Math.max(length, this.#usualSlabBytes());
     const spare = bytes === slabBytesMax ? this.#spare.pop() : undefined;
     if (spare === undefined) this.#bytes += bytes;
-    this.#open = newSlab(spare ?? Buffer.allocUnsafeSlow(bytes), this.#complete);
+    this.#open = newSlab(spare ?? Buffer.allocUnsafeSlow(bytes), this.#complete, this.#onMalformed);
     if (full.live < full.filled * liveShareMin || full.filled === 0) this.#compact(full);
     return this.#slabFor(length);
   }
 }
 
-const newSlab = (bytes: Buffer, complete: CompleteObject): Slab => ({
+const newSlab = (bytes: Buffer, complete: CompleteObject, onMalformed?: OnMalformed): Slab => ({
   bytes,
   objects: [],
   complete,
+  onMalformed,
   filled: 0,
   live: 0,
 });
