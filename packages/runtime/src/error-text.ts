@@ -5,5 +5,5 @@ export function messageOf(error: unknown): string {
 
 /** The system error code, such as `EACCES`, or the whole error as text if it has none. */
 export function systemCodeOf(error: unknown): string {
-  return error instanceof Error && "code" in error ? String(error.code) : String(error);
+  return error instanceof Error && "code" in error ? String(error.code) : messageOf(error);
 }

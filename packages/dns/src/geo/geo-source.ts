@@ -14,7 +14,8 @@ export interface WatchedFile {
    * Rejects if the file cannot be checked.
    */
   stamp(): Promise<string | undefined>;
-  read(): Promise<Uint8Array>;
+  /** `isText` asks for the size limit of input files, which a GeoIP database may exceed. */
+  read(options?: { readonly isText: boolean }): Promise<Uint8Array>;
 }
 
 /** The input files and callbacks of a {@link GeoSource}. */
@@ -131,8 +132,8 @@ export class GeoSource {
 
   /** Checks the files and reloads those that changed. Rejects only if a callback throws. */
   async refresh(): Promise<void> {
-    const mapBytes = await this.#mapFile?.changed();
-    const databaseBytes = await this.#databaseFile?.changed();
+    const mapBytes = await this.#mapFile?.changed({ isText: true });
+    const databaseBytes = await this.#databaseFile?.changed({ isText: false });
     const hasNewMap = mapBytes !== undefined && this.#loadMap(mapBytes);
     const hasNewDatabase = databaseBytes !== undefined && (await this.#loadDatabase(databaseBytes));
     if ((hasNewMap || this.#mustPublish) && !hasNewDatabase) await this.#compileWithLastGood();
@@ -248,13 +249,13 @@ class ChangingFile {
   }
 
   /** Returns the content if it has changed since the last call. */
-  async changed(): Promise<Uint8Array | undefined> {
+  async changed(options: { readonly isText: boolean }): Promise<Uint8Array | undefined> {
     try {
       const before = await this.#file.stamp();
       this.isMissing = before === undefined;
       this.cause = "was not found";
       if (before === undefined || before === this.#read) return undefined;
-      const bytes = await this.#file.read();
+      const bytes = await this.#file.read(options);
       // The file changed while it was read, so the content may be inconsistent. Retry at the next poll.
       if ((await this.#file.stamp()) !== before) return undefined;
       this.#read = before;

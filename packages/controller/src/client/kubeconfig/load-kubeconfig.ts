@@ -1,4 +1,4 @@
-import { decodeText, splitList, type LocalSystem } from "@meridian/runtime";
+import { decodeText, systemCodeOf, splitList, type LocalSystem } from "@meridian/runtime";
 import { invalidKubeconfig } from "./invalid-kubeconfig.ts";
 import { mergeKubeconfigs, parseKubeconfig, type Kubeconfig } from "./kubeconfig.ts";
 import { resolvePath } from "./kubeconfig-path.ts";
@@ -35,7 +35,7 @@ async function readOne(system: Pick<LocalSystem, "readFile">, path: string): Pro
     content = await system.readFile(path);
   } catch (cause) {
     if ((cause as { readonly code?: unknown }).code === "ENOENT") return undefined;
-    throw invalidKubeconfig("failed to read the file", { path, cause });
+    throw invalidKubeconfig(`failed to read the file (${systemCodeOf(cause)})`, { path, cause });
   }
   // Invalid bytes matter only in the fields that are used, and `KubeconfigEntry` rejects them there.
   return parseKubeconfig(decodeText(content, { lossy: true }), { path });

@@ -20,6 +20,7 @@ export function watchedFile(path: string): WatchedFile {
       }
     },
     // A GeoIP database may exceed the limit for input files, but a device may never end.
-    read: async () => ((await stat(path)).isFile() ? readFile(path) : readInputFile(path)),
+    read: async (options) =>
+      options?.isText !== true && (await stat(path)).isFile() ? readFile(path) : readInputFile(path),
   };
 }
