@@ -16,6 +16,7 @@ import { KeyWatcher } from "../keys/key-watcher.ts";
 import type { PeerSession } from "../peers/peer-session.ts";
 import { ConfigMapPeerViewStore } from "../peers/peer-view-store.ts";
 import { PeerViews } from "../peers/peer-views.ts";
+import { PeerMemory } from "../peers/peer-memory.ts";
 import { Peers } from "../peers/peers.ts";
 import { queryText } from "../peers/query-text.ts";
 import { RecordProblems } from "../publish/record-problems.ts";
@@ -119,6 +120,7 @@ export function createSources(runtime: Runtime, options: OperatorOptions, tasks:
     restartWindowSeconds: config.restartWindowSeconds,
     followsSerial: config.notify,
     requiresAuthentication: config.peerProof === "required",
+    memory: new PeerMemory(config.budget.peerBytes),
   });
   const areDynamic = config.areGeoTagsDynamic;
   const members = new ZoneMembers({ geoTag, peerGeoTags, nameServerPrefix, areDynamic });
