@@ -1,0 +1,138 @@
+import assert from "node:assert/strict";
+import { chmod, mkdtemp, rm, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { after, before, describe, test } from "node:test";
+import { ChildServer, meridianCommand } from "../test/support/child-server.ts";
+import { output } from "../test/support/command.ts";
+import { startContainer, type Container } from "../test/support/container.ts";
+import { dig } from "../test/support/dig.ts";
+import { eventually } from "../test/support/eventually.ts";
+import { freePort, freePorts } from "../test/support/free-port.ts";
+import { buildImage, imageAbsence, type Image } from "../test/support/image.ts";
+import { applicationManifest, hostOf } from "./harness/application.ts";
+import { startLimitsCluster } from "./harness/limited-operator.ts";
+
+const server = "127.0.0.1";
+const zoneHead = "$TTL 60\n@ SOA ns.test. admin.test. 1 60 60 3600 60\n@ NS ns.test.\nwww A 192.0.2.1\n";
+const longList = `a: [${"1,".repeat(1_400_000)}1]\n`;
+const secret = Buffer.alloc(32, 1).toString("base64");
+const keyText = `key "meridian-peers" { algorithm hmac-sha256; secret "${secret}"; };\n`;
+let image: Image;
+let folder: string;
+
+/** Runs `meridian` with the test's folder as `/data`. */
+function start(args: string, memoryLimitMiB = 256): Promise<Container> {
+  return startContainer(image, {
+    args: args.split(" "),
+    memoryLimitBytes: memoryLimitMiB * 2 ** 20,
+    mounts: [{ source: folder, destination: "/data", isWritable: true }],
+    env: {
+      CLUSTER_GEO_TAG: "eu",
+      DNS_ZONES: "example.com:cloud.example.com:30",
+      EDGE_DNS_SERVERS: `${server}:9`,
+    },
+  });
+}
+
+async function untilLogged(container: Container, pattern: RegExp): Promise<void> {
+  await eventually(`the log has ${pattern}`, () => assert.match(container.log(), pattern), {
+    withinMs: 60_000,
+  });
+}
+
+/** Serves a zone of 60,000 hosts outside any memory limit, to those who have the key. */
+async function startLargePrimary(origin: string, port: number): Promise<ChildServer> {
+  const hosts = Array.from({ length: 60_000 }, (_, index) => `h${index} A 192.0.2.2\n`);
+  await writeFile(`${folder}/large.zone`, `${zoneHead}--cluster TXT "v=1"\n${hosts.join("")}`);
+  const zones = [{ origin, file: "large.zone", transfers: [{ key: "meridian-peers" }] }];
+  const config = { listen: [`${server}:${port}`], keys: [{ file: "peers.key" }], zones };
+  await writeFile(`${folder}/primary.yaml`, JSON.stringify(config));
+  return ChildServer.start([...meridianCommand, "dns", "--config", `${folder}/primary.yaml`], /^Serving/m);
+}
+
+describe("limits under a cgroup", { skip: (await imageAbsence()) ?? false }, () => {
+  before(async () => {
+    image = await buildImage();
+    folder = await mkdtemp(`${tmpdir()}/meridian-limits-`);
+    await chmod(folder, 0o777);
+    await writeFile(`${folder}/long.yaml`, longList);
+    await writeFile(`${folder}/peers.key`, keyText);
+  });
+  after(() => rm(folder, { recursive: true, force: true }));
+
+  for (const command of ["dns --config", "operator --config", "operator --kubeconfig", "types"])
+    for (const [file, cause] of [
+      ["/data/long.yaml", /exceeds the limit of \d+ keys/],
+      ["/dev/zero", /exceeds the limit of 32 MiB/],
+    ] as const)
+      test(`${command} refuses ${file}, and names it and the limit`, async () => {
+        await using container = await start(`${command} ${file}`);
+        assert.equal(await container.exited, 1, container.log());
+        assert.ok(container.log().includes(file), container.log());
+        assert.match(container.log(), cause);
+      });
+
+  test("the API server refuses long YAML, and shortens a long list of errors", async () => {
+    const port = await freePort();
+    await writeFile(`${folder}/token`, "test-token");
+    await using container = await start(
+      `apiserver --data /data/api --port ${port} --token-file /data/token`,
+      512,
+    );
+    await untilLogged(container, /^kubeconfig: /m);
+    const post = (type: string, stdin: string): Promise<string> => {
+      const headers = ["-H", "Authorization: Bearer test-token", "-H", `Content-Type: application/${type}`];
+      const url = `https://${server}:${port}/api/v1/namespaces/default/configmaps`;
+      const args = ["-sS", "--cacert", `${folder}/api/ca.crt`, ...headers, "--data-binary", "@-", url];
+      return output("curl", args, { stdin });
+    };
+    assert.match(await post("yaml", longList), /exceeds the limit of 150000 keys.*"code": ?400/s);
+    const labels = Object.fromEntries(Array.from({ length: 20_000 }, (_, index) => [`!${index}`, "x"]));
+    const invalid = await post("json", JSON.stringify({ metadata: { name: "a", labels } }));
+    assert.match(invalid, /"code": ?422/);
+    assert.ok(invalid.length < 256 * 1024, `${invalid.length} characters`);
+  });
+
+  test("a secondary refuses a zone over its limit, and serves its other zones", async () => {
+    const [primaryPort = 0, port = 0] = await freePorts(2);
+    await using _primary = await startLargePrimary("large.test", primaryPort);
+    await writeFile(`${folder}/small.zone`, zoneHead);
+    const zones = [
+      { origin: "small.test", file: "small.zone" },
+      { origin: "large.test", primaries: [{ server: `${server}:${primaryPort}`, key: "meridian-peers" }] },
+    ];
+    const config = {
+      listen: [`${server}:${port}`],
+      keys: [{ file: "peers.key" }],
+      transfersIn: { memoryMiB: 2 },
+      zones,
+    };
+    await writeFile(`${folder}/secondary.yaml`, JSON.stringify(config));
+    await using container = await start("dns --config /data/secondary.yaml");
+    await untilLogged(container, /refused a zone transfer that is too large/);
+    await eventually("the other zone is served", async () => {
+      assert.deepEqual((await dig({ server, port, name: "www.small.test" })).addresses, ["192.0.2.1"]);
+    });
+  });
+
+  test("the operator reports a peer that is too large, and keeps answering", async () => {
+    const port = await freePort();
+    await using _peer = await startLargePrimary("_localtargets.cloud.example.com", port);
+    await using cluster = await startLimitsCluster(image);
+    const application = { name: "web", strategy: "{ type: roundRobin }" };
+    const metadata = { name: "peers", labels: { "meridian/dns-keys": "tsig" } };
+    const key = { apiVersion: "v1", kind: "Secret", metadata, stringData: { "peers.key": keyText } };
+    await cluster.kubectl(
+      "-n e2e apply -f -",
+      `${applicationManifest(application)}---\n${JSON.stringify(key)}`,
+    );
+    await cluster.kubectl("-n e2e annotate gslbs.k8gb.io web k8gb.io/exposed-ip-addresses=192.0.2.1");
+    await using operator = await cluster.startOperator({
+      args: [`--peers=us=${server}:${port}`],
+      env: { EXT_GSLB_CLUSTERS_GEO_TAGS: "us", MERIDIAN_BUDGET_PEER_MIB: "76" },
+    });
+    await untilLogged(operator.container, /MERIDIAN_BUDGET_PEER_MIB/);
+    await operator.untilAnswered(hostOf(application), ["192.0.2.1"]);
+    assert.match(await operator.metrics(), /^meridian_peer_oversized\{.*\} 1$/m);
+  });
+});
