@@ -28,6 +28,8 @@ export interface ScreenedRecords {
   readonly refused: RefusedRecord[];
   /** Challenge names of other namespaces that a wildcard in `kept` would match. They must exist, so that it does not. */
   readonly shielded: string[];
+  /** Whether any record other than a challenge can answer one. */
+  readonly hasGuarded: boolean;
 }
 
 export interface Screening {
@@ -46,9 +48,12 @@ export function screenRecords(
   records: readonly DnsEndpointRecord[],
   screening: Screening,
 ): ScreenedRecords | undefined {
-  const guarded = records.map((record) => guardedRecord(record, screening.zones));
+  let served: readonly string[] | undefined;
+  const zones = (): readonly string[] => (served ??= screening.zones());
+  const guarded = records.map((record) => guardedRecord(record, zones));
   if (guarded.every((each) => each === undefined)) return undefined;
-  const screened: ScreenedRecords = { kept: [], challenges: [], refused: [], shielded: [] };
+  const hasGuarded = guarded.some((each) => each !== undefined && !isChallenge(each));
+  const screened: ScreenedRecords = { kept: [], challenges: [], refused: [], shielded: [], hasGuarded };
   for (const [index, record] of records.entries()) {
     const found = guarded[index];
     if (found === undefined || screen(found, screening, screened)) screened.kept.push(record);
@@ -78,11 +83,15 @@ function guardedRecord(record: DnsEndpointRecord, zones: Screening["zones"]): Gu
   return { name, type, targets: record.targets ?? [], zone, validated };
 }
 
+function isChallenge({ name, type }: GuardedRecord): boolean {
+  return type === "TXT" && !name.startsWith("*.");
+}
+
 /** Adds a record to `screened`. @returns whether it is kept */
 function screen(record: GuardedRecord, { writer, owners }: Screening, screened: ScreenedRecords): boolean {
   const { name, type, zone, validated } = record;
   const isWildcard = name.startsWith("*.");
-  if (type === "TXT" && !isWildcard) {
+  if (isChallenge(record)) {
     for (const target of new Set(record.targets)) {
       const data = txtData(target);
       const reason = `target ${JSON.stringify(target.slice(0, 60))} is not valid TXT data; use the digest from the ACME client`;

@@ -1,16 +1,30 @@
 import { EventEmitter } from "node:events";
 import type { RecordSet } from "@meridian/dns";
 import { deepEqual, parseObjectKey } from "@meridian/kube";
-import type { Challenge, ExplainedChallenge } from "../decide/acme-challenge.ts";
+import {
+  challengeChecker,
+  challengePrefix,
+  type Challenge,
+  type ExplainedChallenge,
+} from "../decide/acme-challenge.ts";
 import { zoneOf } from "../names/dns-name.ts";
 import type { IndexedEndpoint } from "../publish/indexed-endpoint.ts";
 import type { RecordIndex, RecordSource } from "../publish/record-index.ts";
 import { reservedSubtree } from "../publish/reserved-names.ts";
+import type { DnsEndpoint } from "../resources/dns-endpoint.ts";
+import { omitUndefined } from "../resources/omit-undefined.ts";
 import type { ChallengeEvents } from "./challenge-events.ts";
 import { screenRecords, type ScreenedRecords } from "./challenge-records.ts";
 import type { FleetOwners } from "./fleet-owners.ts";
+import {
+  isOlder,
+  NamespaceChallenges,
+  type CheckedValue,
+  type EndpointValues,
+} from "./namespace-challenges.ts";
 import type { PeerChallenges } from "./peer-challenges.ts";
-import { zoneChallenges, type ZoneChallenges } from "./zone-challenges.ts";
+import { SurroundingRecords } from "./surrounding-records.ts";
+import { challengeSet, zoneChallenges, type ZoneChallenges } from "./zone-challenges.ts";
 
 export interface ChallengesOptions {
   readonly geoTag: string;
@@ -18,7 +32,7 @@ export interface ChallengesOptions {
   readonly trustedNamespaces: readonly string[];
   /** The served zones, in canonical form. */
   readonly zones: () => readonly string[];
-  readonly owners: FleetOwners;
+  readonly owners: Pick<FleetOwners, "of" | "below" | "revision">;
   readonly peers: Pick<PeerChallenges, "of">;
   readonly events: ChallengeEvents;
 }
@@ -30,25 +44,47 @@ interface ChallengesEvents {
   metadata: [zone: string, label: string, data: readonly string[]];
 }
 
-interface ScreenedEndpoint extends IndexedEndpoint, ScreenedRecords {}
+interface ScreenedEndpoint extends EndpointValues, Pick<ScreenedRecords, "refused" | "shielded"> {
+  readonly namespace: string;
+  /** Only what an event needs, so that the records are not kept in memory. */
+  readonly object: DnsEndpoint;
+  /** Whether it has other records that are subject to host ownership. */
+  readonly hasGuarded: boolean;
+}
 
 interface PlannedZone extends ZoneChallenges {
-  /** The values of all clusters, served or not. */
-  readonly challenges: readonly Challenge[];
+  /** The peers' values, served or not. */
+  readonly ofPeers: readonly Challenge[];
 }
 
 /**
- * Serves the ACME DNS-01 challenges of the whole fleet, as a stage of the zone publisher. `screen` takes challenges out
- * of the DNSEndpoints, and `update` merges them with the peers'. Challenges are few, so any relevant change plans all
- * of them again.
+ * Serves the ACME DNS-01 challenges of the whole fleet, as a stage of the zone publisher. `screen` takes the challenges
+ * out of one DNSEndpoint and checks them. `update` applies each namespace's limits, and merges the values within them
+ * with the peers'. Only those are planned together, so refused values add nothing to the cost of a later change.
  */
 export class Challenges extends EventEmitter<ChallengesEvents> {
   readonly #options: ChallengesOptions;
   /** The DNSEndpoints with records that can answer a challenge. */
   readonly #endpoints = new Map<string, ScreenedEndpoint>();
+  readonly #namespaces = new Map<string, NamespaceChallenges>();
+  /** Each namespace's values within the limits, as last planned. */
+  readonly #admitted = new Map<string, readonly Challenge[]>();
+  /** The challenge names that must exist even without a value, with the number of records that require it. */
+  readonly #shielded = new Map<string, number>();
   readonly #zones = new Map<string, PlannedZone>();
   #sets: ReadonlyMap<string, readonly RecordSet[]> = new Map();
+  /** What `screen` has changed since the last `update`. */
+  readonly #changedNamespaces = new Set<string>();
+  readonly #changedShields = new Set<string>();
+  /** The DNSEndpoints whose refusals may differ from their last event. */
+  readonly #unreported = new Set<string>();
+  /** The DNSEndpoints that were screened before the owners or the surrounding records last changed. */
+  readonly #outdated = new Set<string>();
+  /** Those of them to screen again. The others are beyond their namespace's limit, which refuses them anyway. */
+  readonly #due = new Set<string>();
+  #zonesText = "";
   #ownersRevision = 0;
+  #coverRevision = 0;
   #isStale = false;
   #isReporting = false;
 
@@ -59,30 +95,38 @@ export class Challenges extends EventEmitter<ChallengesEvents> {
 
   /** Every value that this cluster knows of, and every other refused record. */
   get explained(): readonly ExplainedChallenge[] {
-    const values = [...this.#zones].flatMap(([zone, { challenges, refusals }]) =>
-      challenges.map((challenge) => {
-        const { name, data, geoTag, namespace } = challenge;
-        const refusal = refusals.get(challenge);
-        return { zone, name, type: "TXT", data, geoTag, namespace, ...(refusal && { refusal }) };
-      }),
+    const explain = (zone: string, challenge: Challenge, refusal?: string): ExplainedChallenge => {
+      const { name, data, geoTag, namespace } = challenge;
+      return { zone, name, type: "TXT", data, geoTag, namespace, ...(refusal && { refusal }) };
+    };
+    const endpoints = [...this.#endpoints.values()].sort(byAge);
+    const own = endpoints.flatMap((endpoint) =>
+      endpoint.values.map(({ zone, challenge }, at) => explain(zone, challenge, this.#refusal(endpoint, at))),
+    );
+    const ofPeers = [...this.#zones].flatMap(([zone, planned]) =>
+      planned.ofPeers.map((challenge) => explain(zone, challenge, planned.refusals.get(challenge))),
     );
     const { geoTag } = this.#options;
-    const others = [...this.#endpoints.values()].flatMap(({ object, refused }) =>
+    const others = endpoints.flatMap(({ namespace, refused }) =>
       refused.map(({ name, type, reason: refusal }) => {
         const zone = zoneOf(name, this.#zones.keys()) ?? "";
-        return { zone, name, type, geoTag, namespace: object.metadata.namespace ?? "", refusal };
+        return { zone, name, type, geoTag, namespace, refusal };
       }),
     );
-    return [...values, ...others];
+    return [...own, ...ofPeers, ...others];
   }
 
   names(): Iterable<string> {
-    return this.#sets.keys();
+    return [...this.#sets.keys(), ...this.#shielded.keys()];
   }
 
   /** The record sets to serve at a name, in addition to those of DNSEndpoints. */
-  setsOf(name: string): readonly RecordSet[] {
-    return this.#sets.get(name) ?? [];
+  setsOf(name: string, index: RecordIndex): readonly RecordSet[] {
+    const sets = this.#sets.get(name);
+    const zone = this.#shielded.has(name) ? servedZoneOf(name, this.#options.zones()) : undefined;
+    if (zone === undefined || this.#zones.get(zone)?.answers.has(name) === true) return sets ?? [];
+    const isRedirected = new SurroundingRecords(index, zone).redirection(name) !== undefined;
+    return isRedirected ? (sets ?? []) : [challengeSet(name, [])];
   }
 
   invalidate(): void {
@@ -101,48 +145,146 @@ export class Challenges extends EventEmitter<ChallengesEvents> {
     this.#zones.delete(zone);
   }
 
-  /** Returns the DNSEndpoints that must be screened again, because host owners have changed since the last call. */
+  /** Returns the DNSEndpoints that must be screened again, because zones, host owners or other records have changed. */
   takeStaleKeys(): readonly string[] {
     const { revision } = this.#options.owners;
-    if (revision === this.#ownersRevision) return [];
-    this.#ownersRevision = revision;
-    this.#isStale = true;
-    return [...this.#endpoints.keys()];
+    if (revision !== this.#ownersRevision) {
+      this.#ownersRevision = revision;
+      this.#isStale = true;
+      const zonesText = this.#options.zones().join();
+      if (zonesText !== this.#zonesText) for (const key of this.#endpoints.keys()) this.#due.add(key);
+      this.#zonesText = zonesText;
+      for (const endpoint of this.#endpoints.values()) this.#markOutdated(endpoint, endpoint.hasGuarded);
+    }
+    const keys = [...this.#due];
+    this.#due.clear();
+    return keys;
   }
 
   /** Stores a DNSEndpoint's challenges, and returns the rest of its records that may be served. */
-  screen(key: string, found: IndexedEndpoint | undefined): RecordSource | undefined {
-    if (this.#endpoints.delete(key)) this.#isStale = true;
-    if (found === undefined) return undefined;
+  screen(key: string, found: IndexedEndpoint | undefined, index: RecordIndex): RecordSource | undefined {
+    this.#outdated.delete(key);
     const { geoTag, trustedNamespaces, owners, zones } = this.#options;
     const { namespace = "" } = parseObjectKey(key);
     const writer = { geoTag, namespace, isTrusted: trustedNamespaces.includes(namespace) };
-    const screened = screenRecords(found.source.records, { writer, owners, zones });
-    if (screened === undefined) return found.source;
-    this.#endpoints.set(key, { ...found, ...screened });
-    this.#isStale = true;
-    return { ...found.source, records: screened.kept };
+    const screened = found && screenRecords(found.source.records, { writer, owners, zones });
+    if (found === undefined || screened === undefined) {
+      this.#replace(key, undefined);
+      return found?.source;
+    }
+    const { source, object } = found;
+    const { kept, challenges, refused, shielded, hasGuarded } = screened;
+    const values = this.#check(challenges, index);
+    const { since } = source;
+    this.#replace(key, {
+      key,
+      since,
+      namespace,
+      object: identityOf(object),
+      values,
+      refused,
+      shielded,
+      hasGuarded,
+    });
+    return { ...source, records: kept };
   }
 
   /**
-   * Plans the challenges again, if they or any of the `changed` names around them have changed.
+   * Plans the challenges again, if those within the limits or any of the `changed` names around them have changed.
    *
-   * @returns the names for which `setsOf` has changed
+   * @returns the names for which `setsOf` may have changed
    */
   update(index: RecordIndex, changed: ReadonlySet<string>): readonly string[] {
-    if (!this.#isStale && !this.#isAffectedBy(changed)) return [];
-    this.#isStale = false;
-    for (const zone of this.#options.zones()) {
-      const before = this.#zones.get(zone)?.metadata ?? new Map<string, readonly string[]>();
-      const planned = this.#planZone(zone, index);
-      this.#zones.set(zone, planned);
-      for (const label of changedKeys(before, planned.metadata))
-        this.emit("metadata", zone, label, planned.metadata.get(label) ?? []);
-    }
+    for (const namespace of this.#changedNamespaces) this.#admit(namespace);
+    this.#changedNamespaces.clear();
+    this.#followRedirections(index, changed);
+    const planned = this.#isStale || this.#isAffectedBy(changed) ? this.#plan(index) : [];
+    const names = [...planned, ...this.#changedShields];
+    this.#changedShields.clear();
     if (this.#isReporting) this.#report();
-    const before = this.#sets;
-    this.#sets = new Map([...this.#zones.values()].flatMap(({ sets }) => [...sets]));
-    return changedKeys(before, this.#sets);
+    return names;
+  }
+
+  /** Leaves out the values that are in no served zone. */
+  #check(challenges: readonly Challenge[], index: RecordIndex): readonly CheckedValue[] {
+    const { owners } = this.#options;
+    const zones = this.#options.zones();
+    const checkers = new Map(
+      zones.map((zone) => {
+        const surrounding = new SurroundingRecords(index, zone);
+        return [
+          zone,
+          challengeChecker({ zone, owners, redirection: (name) => surrounding.redirection(name) }),
+        ];
+      }),
+    );
+    return challenges.flatMap((challenge) => {
+      const zone = servedZoneOf(challenge.name, zones);
+      return zone === undefined ? [] : { challenge, zone, problem: checkers.get(zone)?.(challenge) };
+    });
+  }
+
+  #replace(key: string, endpoint: ScreenedEndpoint | undefined): void {
+    const before = this.#endpoints.get(key);
+    const { namespace } = endpoint ?? before ?? {};
+    if (namespace === undefined) return;
+    this.#countShields(before?.shielded ?? [], -1);
+    this.#countShields(endpoint?.shielded ?? [], 1);
+    const limited = this.#namespaces.get(namespace) ?? new NamespaceChallenges();
+    this.#namespaces.set(namespace, limited);
+    this.#changedNamespaces.add(namespace);
+    if (endpoint === undefined) {
+      limited.delete(key);
+      this.#endpoints.delete(key);
+      this.#unreported.delete(key);
+      return this.#options.events.forget(key);
+    }
+    this.#unreported.add(key);
+    // Equal values keep their identity, so that they are not planned again.
+    const isSame = before?.since === endpoint.since && deepEqual(before.values, endpoint.values);
+    this.#endpoints.set(key, isSame ? { ...endpoint, values: before.values } : endpoint);
+    if (isSame) return;
+    limited.delete(key);
+    if (endpoint.values.length > 0) limited.add({ key, since: endpoint.since, values: endpoint.values });
+  }
+
+  #countShields(names: readonly string[], step: 1 | -1): void {
+    for (const name of names) {
+      const count = (this.#shielded.get(name) ?? 0) + step;
+      if (count === 0) this.#shielded.delete(name);
+      else this.#shielded.set(name, count);
+      this.#changedShields.add(name);
+    }
+  }
+
+  #admit(namespace: string): void {
+    const limited = this.#namespaces.get(namespace)!;
+    for (const key of limited.admit()) {
+      this.#unreported.add(key);
+      if (this.#outdated.has(key) && !limited.isBeyondLimit(key)) this.#due.add(key);
+    }
+    const [before, after] = [this.#admitted.get(namespace) ?? [], limited.admitted];
+    if (before.length !== after.length || before.some((challenge, at) => challenge !== after[at]))
+      this.#isStale = true;
+    if (after.length === 0) this.#admitted.delete(namespace);
+    else this.#admitted.set(namespace, after);
+    if (limited.isEmpty) this.#namespaces.delete(namespace);
+  }
+
+  /** A CNAME at a challenge name, or an NS or DNAME record above it, changes whether its records are served. */
+  #followRedirections({ coverRevision }: RecordIndex, changed: ReadonlySet<string>): void {
+    const hasNewCovers = coverRevision !== this.#coverRevision;
+    this.#coverRevision = coverRevision;
+    if (this.#endpoints.size === 0) return;
+    if (!hasNewCovers && ![...changed].some((name) => name.startsWith(challengePrefix))) return;
+    for (const endpoint of this.#endpoints.values())
+      this.#markOutdated(endpoint, hasNewCovers && endpoint.shielded.length > 0);
+  }
+
+  #markOutdated({ key, values }: ScreenedEndpoint, isDue: boolean): void {
+    if (!isDue && values.length === 0) return;
+    this.#outdated.add(key);
+    if (isDue || !this.#isBeyondLimit(key)) this.#due.add(key);
   }
 
   #isAffectedBy(changed: ReadonlySet<string>): boolean {
@@ -150,34 +292,78 @@ export class Challenges extends EventEmitter<ChallengesEvents> {
     return [...changed].some((name) => zones.some(({ surrounding }) => surrounding.isOutdatedBy(name)));
   }
 
+  /** @returns the names whose record sets have changed */
+  #plan(index: RecordIndex): readonly string[] {
+    this.#isStale = false;
+    const hadRefusals = this.#hasRefusals();
+    for (const zone of this.#options.zones()) {
+      const before = this.#zones.get(zone)?.metadata ?? new Map<string, readonly string[]>();
+      const planned = this.#planZone(zone, index);
+      this.#zones.set(zone, planned);
+      for (const label of changedKeys(before, planned.metadata))
+        this.emit("metadata", zone, label, planned.metadata.get(label) ?? []);
+    }
+    if (hadRefusals || this.#hasRefusals())
+      for (const limited of this.#namespaces.values())
+        for (const key of limited.admittedKeys) this.#unreported.add(key);
+    const before = this.#sets;
+    this.#sets = new Map([...this.#zones.values()].flatMap(({ sets }) => [...sets]));
+    return changedKeys(before, this.#sets);
+  }
+
+  #hasRefusals(): boolean {
+    return [...this.#zones.values()].some(({ refusals }) => refusals.size > 0);
+  }
+
+  /** Checks the admitted values again, because their DNSEndpoints may still wait to be screened. */
   #planZone(zone: string, index: RecordIndex): PlannedZone {
     const { geoTag, owners, peers } = this.#options;
     const zones = this.#options.zones();
-    const isOfZone = (name: string): boolean =>
-      zoneOf(name, zones) === zone && reservedSubtree(name, zone) === undefined;
-    const endpoints = [...this.#endpoints.values()].sort(byAge);
-    const challenges = [...endpoints.flatMap((endpoint) => endpoint.challenges), ...peers.of(zone)].filter(
-      ({ name }) => isOfZone(name),
+    const isOfZone = ({ name }: Challenge): boolean => servedZoneOf(name, zones) === zone;
+    const ofPeers = peers.of(zone).filter(isOfZone);
+    const challenges = [...[...this.#admitted.values()].flat().filter(isOfZone), ...ofPeers];
+    return { ...zoneChallenges({ zone, geoTag, owners, challenges, index }), ofPeers };
+  }
+
+  #refusal({ key, namespace, values }: ScreenedEndpoint, at: number): string | undefined {
+    const { zone, challenge } = values[at]!;
+    return (
+      this.#namespaces.get(namespace)?.refusal(key, at) ?? this.#zones.get(zone)?.refusals.get(challenge)
     );
-    const shielded = endpoints.flatMap((endpoint) => endpoint.shielded).filter(isOfZone);
-    return { ...zoneChallenges({ zone, geoTag, owners, challenges, shielded, index }), challenges };
   }
 
   #report(): void {
-    const refusals = new Map([...this.#zones.values()].flatMap((zone) => [...zone.refusals]));
-    const endpoints = [...this.#endpoints.values()].map(({ object, challenges, refused }) => {
-      const values = challenges.flatMap((challenge) => {
-        const reason = refusals.get(challenge);
-        return reason === undefined ? [] : [{ name: challenge.name, type: "TXT", reason }];
+    for (const key of this.#unreported) {
+      // Its refusals may be out of date. It is reported once it has been screened again.
+      if (this.#outdated.has(key) && !this.#isBeyondLimit(key)) continue;
+      const endpoint = this.#endpoints.get(key)!;
+      const values = endpoint.values.flatMap(({ challenge: { name } }, at) => {
+        const reason = this.#refusal(endpoint, at);
+        return reason === undefined ? [] : { name, type: "TXT", reason };
       });
-      return { object, refused: [...refused, ...values] };
-    });
-    this.#options.events.report(endpoints);
+      this.#options.events.report(key, endpoint.object, [...endpoint.refused, ...values]);
+    }
+    this.#unreported.clear();
+  }
+
+  #isBeyondLimit(key: string): boolean {
+    return this.#namespaces.get(parseObjectKey(key).namespace ?? "")?.isBeyondLimit(key) === true;
   }
 }
 
-function byAge({ source: a }: IndexedEndpoint, { source: b }: IndexedEndpoint): number {
-  return `${a.since} ${a.key}` < `${b.since} ${b.key}` ? -1 : 1;
+/** The zone in which a name can be served. */
+function servedZoneOf(name: string, zones: readonly string[]): string | undefined {
+  const zone = zoneOf(name, zones);
+  return zone !== undefined && reservedSubtree(name, zone) === undefined ? zone : undefined;
+}
+
+function identityOf({ apiVersion, kind, metadata }: DnsEndpoint): DnsEndpoint {
+  const { name, namespace, uid, resourceVersion } = metadata;
+  return { apiVersion, kind, metadata: omitUndefined({ name, namespace, uid, resourceVersion }) };
+}
+
+function byAge(a: EndpointValues, b: EndpointValues): number {
+  return isOlder(a, b) ? -1 : 1;
 }
 
 function changedKeys<T>(before: ReadonlyMap<string, T>, after: ReadonlyMap<string, T>): readonly string[] {

@@ -68,10 +68,14 @@ export function validatedName(name: string): string | undefined {
   return isChallenge ? name.slice(challengePrefix.length) : undefined;
 }
 
-/** The ancestors of a name within its zone, nearest first. */
+/** The ancestors of a name within its zone, nearest first. Both are canonical. */
 export function ancestorsOf(name: string, zone: string): readonly string[] {
-  const labels = name.split(".");
-  return labels.map((_, at) => labels.slice(at + 1).join(".")).filter((above) => isInZone(above, zone));
+  const ancestors: string[] = [];
+  if (!isInZone(name, zone)) return ancestors;
+  const zoneAt = name.length - zone.length;
+  for (let dot = name.indexOf("."); dot >= 0 && dot < zoneAt; dot = name.indexOf(".", dot + 1))
+    ancestors.push(name.slice(dot + 1));
+  return ancestors;
 }
 
 /**
@@ -87,8 +91,11 @@ export function challengeOwnershipProblem(
   if (writer.isTrusted) return undefined;
   const isOwned = (host: string): boolean => owners.of(host) !== undefined;
   const named = [name, `*.${name}`].filter(isOwned);
-  const wildcards = ancestorsOf(name, zone).map((above) => `*.${above}`);
-  const hosts = named.length > 0 ? named : [...wildcards.filter(isOwned).slice(0, 1), ...owners.below(name)];
+  const closestWildcard = (): readonly string[] => {
+    const above = ancestorsOf(name, zone).find((each) => isOwned(`*.${each}`));
+    return above === undefined ? [] : [`*.${above}`];
+  };
+  const hosts = named.length > 0 ? named : [...closestWildcard(), ...owners.below(name)];
   for (const host of hosts) {
     const problem = hostOwnershipProblem(host, writer, owners);
     if (problem !== undefined) return problem;
@@ -134,16 +141,19 @@ export interface ChallengePlan<T extends Challenge> {
 /** Decides which challenge values a cluster serves for a zone, and which of them it publishes to its peers. */
 export function planChallenges<T extends Challenge>(snapshot: ChallengeSnapshot<T>): ChallengePlan<T> {
   const refusals = new Map<T, string>();
-  const quotas = new WriterQuotas();
+  const quotas = new Map<string, WriterQuota>();
+  const problemOf = challengeChecker(snapshot);
   const byName = new Map<string, Ranked<T>[]>();
   for (const challenge of snapshot.challenges) {
-    const problem = quotas.problem(challenge) ?? challengeProblem(challenge, snapshot);
+    const quota = quotas.get(writerId(challenge)) ?? new WriterQuota(challenge.namespace);
+    quotas.set(writerId(challenge), quota);
+    const problem = quota.problem(challenge.name) ?? problemOf(challenge);
     if (problem !== undefined) {
       refusals.set(challenge, problem);
       continue;
     }
     const ranked = byName.get(challenge.name) ?? [];
-    ranked.push({ challenge, rank: quotas.add(challenge) });
+    ranked.push({ challenge, rank: quota.add(challenge.name) });
     byName.set(challenge.name, ranked);
   }
   const answers = new Map<string, readonly string[]>();
@@ -160,14 +170,24 @@ export function planChallenges<T extends Challenge>(snapshot: ChallengeSnapshot<
   return { answers, published, refusals };
 }
 
-function challengeProblem(challenge: Challenge, snapshot: ChallengeSnapshot<Challenge>): string | undefined {
-  const { name, data } = challenge;
-  if (data.length - '""'.length > challengeLimits.valueLength)
-    return `the value is longer than ${challengeLimits.valueLength} characters; use the digest from the ACME client`;
-  const problem = challengeOwnershipProblem(name.slice(challengePrefix.length), challenge, snapshot);
-  if (problem !== undefined) return problem;
-  const redirection = snapshot.redirection(name);
-  return redirection && `${redirection} hides it; remove that record, or write the value where it points`;
+/** Returns a function that finds why a value cannot be served, apart from the limits on their number. */
+export function challengeChecker(
+  rules: ChallengeZone & Pick<ChallengeSnapshot<Challenge>, "redirection">,
+): (challenge: Challenge) => string | undefined {
+  const known = new Map<string, string | undefined>();
+  const nameProblem = (challenge: Challenge): string | undefined => {
+    const problem = challengeOwnershipProblem(challenge.name.slice(challengePrefix.length), challenge, rules);
+    if (problem !== undefined) return problem;
+    const redirection = rules.redirection(challenge.name);
+    return redirection && `${redirection} hides it; remove that record, or write the value where it points`;
+  };
+  return (challenge) => {
+    if (challenge.data.length - '""'.length > challengeLimits.valueLength)
+      return `the value is longer than ${challengeLimits.valueLength} characters; use the digest from the ACME client`;
+    const id = `${writerId(challenge)} ${challenge.isTrusted} ${challenge.name}`;
+    if (!known.has(id)) known.set(id, nameProblem(challenge));
+    return known.get(id);
+  };
 }
 
 interface Ranked<T extends Challenge> {
@@ -186,28 +206,43 @@ function writerId({ geoTag, namespace }: ChallengeWriter): string {
   return `${geoTag}/${namespace}`;
 }
 
-/** Counts the accepted values of each writer, in all and by name. */
-class WriterQuotas {
-  readonly #inZone = new Map<string, number>();
+/** Counts one writer's accepted values in a zone, in all and by name. */
+export class WriterQuota {
+  readonly #zoneIsFull: string;
+  readonly #nameIsFull: string;
   readonly #atName = new Map<string, number>();
+  #inZone = 0;
 
-  problem(challenge: Challenge): string | undefined {
-    const { valuesPerWriter, zoneValuesPerWriter } = challengeLimits;
-    const writer = writerId(challenge);
+  constructor(namespace: string) {
     const full = (count: string): string =>
-      `namespace ${challenge.namespace} has ${count}, the limit; delete finished challenges`;
-    if (this.#inZone.get(writer) === zoneValuesPerWriter)
-      return full(`${zoneValuesPerWriter} values in the zone`);
-    const isNameFull = this.#atName.get(`${writer} ${challenge.name}`) === valuesPerWriter;
-    return isNameFull ? full(`${valuesPerWriter} values for the name`) : undefined;
+      `namespace ${namespace} has ${count}, the limit; delete finished challenges`;
+    this.#zoneIsFull = full(`${challengeLimits.zoneValuesPerWriter} values in the zone`);
+    this.#nameIsFull = full(`${challengeLimits.valuesPerWriter} values for the name`);
+  }
+
+  /** Why no further value is accepted for any name. */
+  get zoneProblem(): string | undefined {
+    return this.#inZone === challengeLimits.zoneValuesPerWriter ? this.#zoneIsFull : undefined;
+  }
+
+  /** Why no further value is accepted for this name. */
+  problem(name: string): string | undefined {
+    const isNameFull = this.#atName.get(name) === challengeLimits.valuesPerWriter;
+    return this.zoneProblem ?? (isNameFull ? this.#nameIsFull : undefined);
   }
 
   /** @returns the number of values that the writer had for the name before */
-  add(challenge: Challenge): number {
-    const writer = writerId(challenge);
-    const count = this.#atName.get(`${writer} ${challenge.name}`) ?? 0;
-    this.#atName.set(`${writer} ${challenge.name}`, count + 1);
-    this.#inZone.set(writer, (this.#inZone.get(writer) ?? 0) + 1);
+  add(name: string): number {
+    const count = this.#atName.get(name) ?? 0;
+    this.#atName.set(name, count + 1);
+    this.#inZone += 1;
     return count;
+  }
+
+  remove(name: string): void {
+    const count = this.#atName.get(name) ?? 0;
+    if (count > 1) this.#atName.set(name, count - 1);
+    else this.#atName.delete(name);
+    this.#inZone -= 1;
   }
 }

@@ -7,9 +7,9 @@ import type { RecordIndex, RecordSource } from "./record-index.ts";
 export interface ChallengeSource {
   readonly explained: readonly ExplainedChallenge[];
   names(): Iterable<string>;
-  setsOf(name: string): readonly RecordSet[];
+  setsOf(name: string, index: RecordIndex): readonly RecordSet[];
   startReporting(): void;
   takeStaleKeys(): readonly string[];
-  screen(key: string, found: IndexedEndpoint | undefined): RecordSource | undefined;
+  screen(key: string, found: IndexedEndpoint | undefined, index: RecordIndex): RecordSource | undefined;
   update(index: RecordIndex, changed: ReadonlySet<string>): readonly string[];
 }

@@ -57,15 +57,29 @@ export class RecordIndex {
   readonly #covers = new Map<string, Cover>();
   /** For each name, the number of claims at or below it, by Gslb key. */
   readonly #ownBelow = new Map<string, Map<string, number>>();
+  /** What was indexed for an array of records, so that a plan is not indexed again when its DNSEndpoint is stored. */
+  readonly #indexed = new WeakMap<RecordSource["records"], readonly Claim[]>();
   readonly #modes: AnswerModes;
+  #coverRevision = 0;
 
   constructor(modes: AnswerModes = defaultAnswerModes) {
     this.#modes = modes;
   }
 
+  /** Increases whenever an NS or DNAME record starts or stops hiding names. */
+  get coverRevision(): number {
+    return this.#coverRevision;
+  }
+
   /** Adds or replaces an object. @returns the names whose answers may have changed */
   set(object: RecordSource): ReadonlySet<string> {
-    return this.#replace(object.key, claimsOf(object, this.#modes));
+    const { key, since, isOwn, policyText, records } = object;
+    const claims = this.#objects.get(key);
+    const any = claims === this.#indexed.get(records) ? claims?.[0] : undefined;
+    if (any?.since === since && any.isOwn === isOwn && any.policyText === policyText) return new Set();
+    const changed = this.#replace(key, claimsOf(object, this.#modes));
+    this.#indexed.set(records, this.#objects.get(key) ?? []);
+    return changed;
   }
 
   /** @returns the names whose answers may have changed */
@@ -120,9 +134,10 @@ export class RecordIndex {
     const removed = new Map(this.#objects.get(key)?.map((claim) => [idOf(claim), claim]));
     const added: Claim[] = [];
     const claims = given.map((claim) => {
-      const before = removed.get(idOf(claim));
-      const isSame = before !== undefined && deepEqual(before, claim);
-      if (isSame) removed.delete(idOf(claim));
+      const id = idOf(claim);
+      const before = removed.get(id);
+      const isSame = before !== undefined && sameClaim(before, claim);
+      if (isSame) removed.delete(id);
       else added.push(claim);
       return isSame ? before : claim;
     });
@@ -146,11 +161,14 @@ export class RecordIndex {
     for (const name of dirty) {
       if ((this.#names.get(name) ?? []).some(isCover)) covers.add(name);
       // Whether a cover is accepted depends on the names below it.
-      for (const above of atOrAbove(name)) if (this.#covers.has(above)) covers.add(above);
+      if (this.#covers.size > 0)
+        for (const above of atOrAbove(name)) if (this.#covers.has(above)) covers.add(above);
     }
     for (const name of covers) {
       dirty.add(name);
-      if (this.#updateCover(name, key)) for (const below of this.#ownNamesBelow(name)) dirty.add(below);
+      if (!this.#updateCover(name, key)) continue;
+      this.#coverRevision += 1;
+      for (const below of this.#ownNamesBelow(name)) dirty.add(below);
     }
     return dirty;
   }
@@ -260,6 +278,18 @@ function refusedTargets({ name, type }: Claim, refused: readonly string[]): stri
 
 function idOf({ name, type }: Pick<Claim, "name" | "type">): string {
   return `${name} ${type}`;
+}
+
+/** Compares two claims of one object for the same name and type. */
+function sameClaim(a: Claim, b: Claim): boolean {
+  return (
+    a.ttl === b.ttl &&
+    a.since === b.since &&
+    a.isOwn === b.isOwn &&
+    a.policyText === b.policyText &&
+    deepEqual(a.targets, b.targets) &&
+    deepEqual(a.labels, b.labels)
+  );
 }
 
 function byAge(a: Claim, b: Claim): number {

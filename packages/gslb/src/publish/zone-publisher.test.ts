@@ -3,6 +3,7 @@ import { test } from "node:test";
 import { publishedName } from "../protocol/published-host.ts";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import { createPublisherFixture, type PublisherFixture } from "../testdata/publisher-fixture.ts";
+import { batchRecordsMax } from "./zone-publisher.ts";
 
 const cloud = { loadBalancedZone: "cloud.example.com", parentZone: "example.com", negativeTtlSeconds: 20 };
 
@@ -254,4 +255,34 @@ test("a host that is too long for the view is published under a hashed name, wit
   fixture.put("own-a", undefined);
   await fixture.simulation.run({ untilMs: 30 });
   assert.deepEqual(reported(), []);
+});
+
+test("queued objects are applied whole, in batches, and neither a Gslb nor another namespace waits for them all", async () => {
+  const fixture = createPublisherFixture();
+  const { publisher, objects, simulation } = fixture;
+  publisher.setZone(cloud);
+  publisher.open();
+  const size = batchRecordsMax + 1;
+  const hosts = Array.from({ length: 3 * size }, (_, at) => `h${at}.cloud.example.com`);
+  const served: string[] = [];
+  publisher.on("served", (key) => {
+    const count = hosts.filter((host) => dataOf(fixture, "cloud.example.com", host) !== undefined).length;
+    served.push(`${key} ${count}`);
+  });
+  publisher.once("served", () => fixture.put("demo/gslb", [a("app.cloud.example.com", "192.0.2.2")]));
+  for (const at of [0, 1, 2]) {
+    const records = hosts.slice(at * size, (at + 1) * size).map((host) => a(host, "192.0.2.1"));
+    objects.set(`tenant/x${at}`, records);
+    publisher.enqueue(`tenant/x${at}`);
+  }
+  objects.set("other/small", [a("small.cloud.example.com", "192.0.2.3")]);
+  publisher.enqueue("other/small");
+  await simulation.run({ untilMs: 100 });
+  assert.deepEqual(served, [
+    `tenant/x0 ${size}`,
+    `demo/gslb ${size}`,
+    `other/small ${2 * size}`,
+    `tenant/x1 ${2 * size}`,
+    `tenant/x2 ${3 * size}`,
+  ]);
 });

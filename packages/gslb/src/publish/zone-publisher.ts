@@ -27,6 +27,7 @@ import { RecordIndex, type EndpointProblem } from "./record-index.ts";
 import type { RecordProblems } from "./record-problems.ts";
 import { reservedSubtree } from "./reserved-names.ts";
 import type { SerialStore } from "./serial-store.ts";
+import { UpdateQueue } from "./update-queue.ts";
 
 export interface ZonePublisherOptions {
   readonly authority: Authority;
@@ -52,6 +53,10 @@ export interface ZonePublisherOptions {
 
 /** How many messages are remembered per object to avoid duplicate events. Beyond that, an event may be repeated. */
 const reportedMax = 1_000;
+/** After this many records of queued objects, the event loop gets to run. */
+export const batchRecordsMax = 200;
+/** It also does after this much time, because a few records can be costly: they may conflict with many others. */
+const batchMsMax = 10;
 
 interface PublishedZone {
   readonly zone: Zone;
@@ -85,6 +90,10 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
   readonly #index: RecordIndex;
   readonly #zones = new Map<string, PublishedZone>();
   readonly #dirtyObjects = new Set<string>();
+  readonly #queue = new UpdateQueue();
+  /** The work since the last pause: the records of queued objects, and the time for all changes. */
+  #used = { records: 0, ms: 0 };
+  #isPaused = false;
   readonly #reported = new Map<string, Set<string>>();
   #isScheduled = false;
   #isOpen = false;
@@ -141,33 +150,41 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
     this.scheduleFlush();
   }
 
-  /** Calls `flush` in a microtask, once for any number of synchronous calls. */
+  /**
+   * Like `touch`, for a DNSEndpoint that no failover depends on. Many such changes are applied in batches, with
+   * namespaces taking turns. An object is never split, so that no client or peer sees a part of a change.
+   */
+  enqueue(key: string): void {
+    this.#queue.add(key);
+    this.scheduleFlush();
+  }
+
+  /** Starts to apply the changes in a microtask, once for any number of synchronous calls. */
   scheduleFlush(): void {
     if (this.#isScheduled) return;
     this.#isScheduled = true;
-    this.#options.tasks.start("update zones", async () => {
+    this.#options.tasks.start("update zones", async (signal) => {
       await Promise.resolve();
-      this.flush();
+      this.#isScheduled = false;
+      // Until the zones are served, there is no failover to delay.
+      if (!this.#isOpen) return this.flush();
+      this.#applyBatch(() => this.#isBatchFull);
+      if (this.#isPaused) return;
+      if (this.#isBatchFull) {
+        this.#isPaused = true;
+        await this.#runtime.clock.sleep(0, signal);
+        this.#isPaused = false;
+        this.#used = { records: 0, ms: 0 };
+      } else if (this.#queue.isEmpty) return;
+      this.scheduleFlush();
     });
   }
 
-  /** Applies all marked changes immediately. */
+  /** Applies all marked and queued changes immediately. */
   flush(): void {
-    this.#isScheduled = false;
-    const { challenges } = this.#options;
-    const names = new Set<string>();
-    for (const key of new Set([...this.#dirtyObjects, ...(challenges?.takeStaleKeys() ?? [])])) {
-      const found = this.#options.read(key);
-      const source = challenges === undefined ? found?.source : challenges.screen(key, found);
-      const changed = source === undefined ? this.#index.remove(key) : this.#index.set(source);
-      for (const name of changed) names.add(name);
-      if (found === undefined) this.#reported.delete(key);
-    }
-    const touched = [...this.#dirtyObjects];
-    this.#dirtyObjects.clear();
-    for (const name of challenges?.update(this.#index, names) ?? []) names.add(name);
-    this.#build(names);
-    if (names.size > 0) for (const key of touched) this.emit("served", key);
+    do this.#applyBatch(() => false);
+    while (!this.#queue.isEmpty);
+    this.#used = { records: 0, ms: 0 };
   }
 
   /** Starts answering. Call it once all stored records are loaded and local targets known to be down are removed. */
@@ -221,6 +238,50 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
   zoneOf(host: string): Zone | undefined {
     const origin = zoneOf(host, this.#zones.keys());
     return origin === undefined ? undefined : this.#zones.get(origin)?.zone;
+  }
+
+  get #isBatchFull(): boolean {
+    return this.#used.records >= batchRecordsMax || this.#used.ms >= batchMsMax;
+  }
+
+  /** Applies all marked objects, and queued ones until the batch is full. */
+  #applyBatch(isFull: () => boolean): void {
+    const { challenges } = this.#options;
+    const { clock } = this.#runtime;
+    const startedMs = clock.monotonicMs();
+    const enqueueStale = (): void => {
+      if (!isFull()) for (const key of challenges?.takeStaleKeys() ?? []) this.#queue.add(key);
+    };
+    const names = new Set<string>();
+    const touched = new Set(this.#dirtyObjects);
+    this.#dirtyObjects.clear();
+    enqueueStale();
+    for (const key of touched) this.#indexObject(key, names);
+    while (!isFull()) {
+      const key = this.#queue.take();
+      if (key === undefined) break;
+      this.#used.records += this.#indexObject(key, names);
+      touched.add(key);
+    }
+    for (const name of challenges?.update(this.#index, names) ?? []) names.add(name);
+    enqueueStale();
+    this.#build(names);
+    this.#used.ms += clock.monotonicMs() - startedMs;
+    if (names.size > 0) for (const key of touched) this.emit("served", key);
+  }
+
+  /** Adds the names that an object has changed to `names`. @returns the work done, in records */
+  #indexObject(key: string, names: Set<string>): number {
+    const { challenges, read } = this.#options;
+    const found = read(key);
+    const source = challenges === undefined ? found?.source : challenges.screen(key, found, this.#index);
+    const changed = source === undefined ? this.#index.remove(key) : this.#index.set(source);
+    for (const name of changed) names.add(name);
+    if (found === undefined) this.#reported.delete(key);
+    // A record with many targets counts as several.
+    const records = found?.source.records ?? [];
+    const size = records.reduce((sum, { targets }) => sum + Math.max(1, (targets?.length ?? 0) / 4), 0);
+    return Math.max(1, size, changed.size);
   }
 
   #namesIn(origin: string): readonly string[] {
@@ -302,7 +363,7 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
       const resolved = this.#index.resolve(name, origin);
       this.#report(name, resolved.problems);
       // The operator manages the apex NS set, and a DNAME at the apex would hide the whole zone.
-      const sets = [...resolved.sets, ...(this.#options.challenges?.setsOf(name) ?? [])].filter(
+      const sets = [...resolved.sets, ...(this.#options.challenges?.setsOf(name, this.#index) ?? [])].filter(
         (set) => name !== origin || (set.type !== "NS" && set.type !== "DNAME"),
       );
       const zoneChanges = changes.get(origin) ?? new Map<string, NameChange>();
@@ -315,14 +376,12 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
     const published = this.#zones.get(origin);
     if (published === undefined) return;
     const changes = new Map([...named].map(([name, { sets }]) => [name, sets]));
-    for (
-      let problems = published.zone.check(changes);
-      problems.length > 0;
-      problems = published.zone.check(changes)
-    ) {
-      this.#dropRejected(changes, problems);
+    let prepared = published.zone.prepare(changes);
+    while (prepared.problems.length > 0) {
+      this.#dropRejected(changes, prepared.problems);
+      prepared = published.zone.prepare(changes);
     }
-    published.zone.replace(changes);
+    published.zone.replacePrepared(prepared);
     this.#updateView(published, named);
   }
 

@@ -12,7 +12,7 @@ export class TrackedHosts {
   readonly #peers: Pick<Peers, "addHost" | "removeHost">;
   readonly #claims: Pick<HostClaims, "holder">;
   readonly #gslbOf = new Map<string, string>();
-  readonly #hostsOf = new Map<string, ReadonlySet<string>>();
+  readonly #hostsOf = new Map<string, Set<string>>();
 
   constructor(peers: Pick<Peers, "addHost" | "removeHost">, claims: Pick<HostClaims, "holder">) {
     this.#peers = peers;
@@ -33,11 +33,11 @@ export class TrackedHosts {
         this.#peers.removeHost(host);
       } else {
         this.#gslbOf.set(host, nextOwner);
-        this.#hostsOf.set(nextOwner, new Set([...(this.#hostsOf.get(nextOwner) ?? []), host]));
+        this.#hostsOf.set(nextOwner, (this.#hostsOf.get(nextOwner) ?? new Set<string>()).add(host));
       }
     }
     if (hosts.size === 0) this.#hostsOf.delete(key);
-    else this.#hostsOf.set(key, hosts);
+    else this.#hostsOf.set(key, new Set(hosts));
   }
 
   remove(key: string): void {

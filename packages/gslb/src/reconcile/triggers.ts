@@ -25,7 +25,7 @@ export interface TriggerTargets {
   readonly zones: Pick<ZoneDelegationController, "enqueueAll"> & {
     readonly controller: Pick<ZoneDelegationController["controller"], "enqueue">;
   };
-  readonly publisher: Pick<ZonePublisher, "touch">;
+  readonly publisher: Pick<ZonePublisher, "touch" | "enqueue">;
 }
 
 /**
@@ -76,9 +76,9 @@ function sameStatus(a: GslbStatus | undefined, b: GslbStatus | undefined): boole
 function watchEndpoints({ cache, gslbs, publisher }: TriggerTargets): void {
   const enqueue = (object: DnsEndpoint, isDeleted: boolean): void => {
     const key = objectKey(object.metadata);
-    publisher.touch(key);
     const gslb = cache.gslbs.lister.get(key);
-    if (gslb === undefined) return;
+    if (gslb === undefined) return publisher.enqueue(key);
+    publisher.touch(key);
     const latest = isDeleted ? undefined : gslbs.plans.get(key);
     const isCurrent =
       latest !== undefined &&
