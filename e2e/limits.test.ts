@@ -129,10 +129,35 @@ describe("limits under a cgroup", { skip: (await imageAbsence()) ?? false }, () 
     await cluster.kubectl("-n e2e annotate gslbs.k8gb.io web k8gb.io/exposed-ip-addresses=192.0.2.1");
     await using operator = await cluster.startOperator({
       args: [`--peers=us=${server}:${port}`],
-      env: { EXT_GSLB_CLUSTERS_GEO_TAGS: "us", MERIDIAN_BUDGET_PEER_MIB: "76" },
+      env: { EXT_GSLB_CLUSTERS_GEO_TAGS: "us" },
     });
     await untilLogged(operator.container, /MERIDIAN_BUDGET_PEER_MIB/);
     await operator.untilAnswered(hostOf(application), ["192.0.2.1"]);
     assert.match(await operator.metrics(), /^meridian_peer_oversized\{.*\} 1$/m);
+  });
+
+  test("the operator refuses a Gslb with too many hosts, and keeps its served host after a restart", async () => {
+    await using cluster = await startLimitsCluster(image);
+    const application = { name: "web", strategy: "{ type: roundRobin }" };
+    await cluster.kubectl("-n e2e apply -f -", applicationManifest(application));
+    await cluster.kubectl("-n e2e annotate gslbs.k8gb.io web k8gb.io/exposed-ip-addresses=192.0.2.1");
+    for (const isRestart of [false, true]) {
+      await using operator = await cluster.startOperator();
+      await operator.untilAnswered(hostOf(application), ["192.0.2.1"]);
+      if (!isRestart) {
+        const { spec } = JSON.parse(await cluster.kubectl("-n e2e get ingress web -o json"));
+        for (let index = 0; index < 20_000; index++) spec.rules.push({ host: `h${index}.cloud.example.com` });
+        await writeFile(`${folder}/patch.json`, JSON.stringify({ spec }));
+        await cluster.kubectl(`-n e2e patch ingress web --type=merge --patch-file=${folder}/patch.json`);
+      }
+      await eventually("the refusal is reported", async () => {
+        assert.match(await operator.metrics(), /^meridian_budget_refused\{kind="Gslb".*name="web".*\} 1$/m);
+        assert.match(
+          await cluster.kubectl("-n e2e get gslbs.k8gb.io web -o json"),
+          /1 of 20001 hosts are served/,
+        );
+      });
+      await operator.untilAnswered(hostOf(application), ["192.0.2.1"]);
+    }
   });
 });

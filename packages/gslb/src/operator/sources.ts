@@ -120,7 +120,7 @@ export function createSources(runtime: Runtime, options: OperatorOptions, tasks:
     restartWindowSeconds: config.restartWindowSeconds,
     followsSerial: config.notify,
     requiresAuthentication: config.peerProof === "required",
-    memory: new PeerMemory(config.budget.peerBytes),
+    memory: config.budget && new PeerMemory(config.budget.peerBytes),
   });
   const areDynamic = config.areGeoTagsDynamic;
   const members = new ZoneMembers({ geoTag, peerGeoTags, nameServerPrefix, areDynamic });

@@ -52,7 +52,7 @@ async function open() {
     refused: () =>
       cluster().operator.readings.budget!.refused.map(({ kind, name, limit }) => `${kind} ${name} ${limit}`),
     /** Gives the Ingress of `name` more hosts, `<name>0` and so on. */
-    setHosts(name: string, count: number) {
+    setHosts: (name: string, count: number) => {
       const rules = [name, ...times(count, (index) => `${name}${index}`)].map((label) => ({
         host: `${label}.${zone}`,
       }));
@@ -86,7 +86,7 @@ test("a Gslb that grows past the budget keeps its hosts and follows their health
     const { status, reason, message } = await accepted("app");
     assert.deepEqual([status, reason], ["False", "OverBudget"]);
     assert.match(
-      message!,
+      message,
       /^1 of 501 hosts are served: Gslb demo\/app needs .* 1 MiB \(MERIDIAN_BUDGET_OBJECT_MIB\); remove/,
     );
     assert.deepEqual([answer("app"), answer("app0"), refused()], [["192.0.2.1"], [], ["Gslb app object"]]);
@@ -117,7 +117,7 @@ test("more addresses cannot take served hosts past the budget", async () => {
   const addresses = [...times(200, (index) => `10.1.0.${index}`), "192.0.2.1"];
   const body = { metadata: { annotations: { "k8gb.io/exposed-ip-addresses": addresses.join() } } };
   await settle(cluster().client.patch(gslbType, ref("app"), { type: "merge", body }));
-  assert.match((await accepted("app")).message!, /^61 of 61 hosts are served, with 4 of 201 addresses: /);
+  assert.match((await accepted("app")).message, /^61 of 61 hosts are served, with 4 of 201 addresses: /);
   assert.equal(answer("app59").length, 4);
   assert.ok(answer("app59").includes("192.0.2.1"));
 });
@@ -140,11 +140,11 @@ test("a DNSEndpoint is never granted the memory of hosts that were just admitted
   const { cluster, setHosts, createRecords } = await open();
   await setHosts("app", 60);
   const served = cluster().authority.zone(zone)!;
-  const replace = served.replace.bind(served);
+  const prepare = served.prepare.bind(served);
   const names = new Set<string>();
-  served.replace = (changes, ...rest) => {
+  served.prepare = (changes, ...rest) => {
     for (const name of changes.keys()) names.add(name);
-    return replace(changes, ...rest);
+    return prepare(changes, ...rest);
   };
   await createRecords("z", 400);
   assert.deepEqual([names.has(`z0.${zone}`), names.has(`z399.${zone}`)], [true, false]);

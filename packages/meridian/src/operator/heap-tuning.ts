@@ -11,7 +11,9 @@ export function fitHeapToContainer(): void {
   const limitBytes = process.constrainedMemory();
   if (!(limitBytes > 0) || limitBytes >= 2 * smallestHeapLimitBytes) return;
   // Just above that size, the heap and the rest of the process still do not fit together.
-  setFlagsFromString(limitBytes < smallestHeapLimitBytes ? "--optimize-for-size" : "--heap-growing-percent=20");
+  setFlagsFromString(
+    limitBytes < smallestHeapLimitBytes ? "--optimize-for-size" : "--heap-growing-percent=20",
+  );
 }
 
 /** The container's memory limit. V8 gives its heap half of that at most, so a smaller heap lowers it. */

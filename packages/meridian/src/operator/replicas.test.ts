@@ -358,8 +358,8 @@ for (const cutSeconds of [3, 5, 10])
     // Samples after every change of the zone, because a replay can take less than a millisecond.
     const seen = new Set([answered(second.authority)]);
     const served = second.authority.zone(zone)!;
-    const replace = served.replace.bind(served);
-    served.replace = (...args) => {
+    const replace = served.replacePrepared.bind(served);
+    served.replacePrepared = (...args) => {
       queueMicrotask(() => second.authority.isMuted || seen.add(answered(second.authority)));
       return replace(...args);
     };
