@@ -335,8 +335,10 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
     const snapshot = this.#options.snapshots.build({ gslb, resolved: requested.resolved }, state);
     if (resolved.reads.size > readCount) this.#indexDependencies(gslb, resolved);
     // The addresses are known only now, and can change the verdict.
-    if (this.#checkBudget(requested, snapshot.exposed)?.message !== overBudget?.message)
-      return void this.controller.enqueue(key);
+    if (this.#checkBudget(requested, snapshot.exposed)?.message !== overBudget?.message) {
+      this.controller.enqueue(key);
+      return undefined;
+    }
     if (overBudget === undefined) return snapshot;
     return {
       ...snapshot,
