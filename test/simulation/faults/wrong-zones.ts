@@ -7,9 +7,11 @@ export function changingZones(change: SetsChange): (authority: Authority) => voi
   return (authority) => {
     const setZone = authority.setZone.bind(authority);
     authority.setZone = (zone) => {
-      const replace = zone.replace.bind(zone);
-      zone.replace = (changes, step) =>
-        replace(new Map([...changes].map(([name, sets]) => [name, change(sets, name)])), step);
+      const [replace, prepare] = [zone.replace.bind(zone), zone.prepare.bind(zone)];
+      const changed = (changes: Parameters<typeof prepare>[0]) =>
+        new Map([...changes].map(([name, sets]) => [name, change(sets, name)]));
+      zone.replace = (changes, step) => replace(changed(changes), step);
+      zone.prepare = (changes) => prepare(changed(changes));
       setZone(zone);
     };
   };
