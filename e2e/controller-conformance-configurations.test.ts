@@ -51,6 +51,8 @@ const storeOutages: ConformanceGroup = {
       await copy.informer.synced;
       const { metadata } = await client.list(configMapType, { namespace });
       await writeSome(client, namespace, 0);
+      // A synced informer may not have opened its watch yet.
+      await copy.catchUp();
       await plane.compact();
       const { resourceVersion = "" } = metadata;
       const exact = { namespace, resourceVersion, resourceVersionMatch: "Exact" } as const;
