@@ -1,6 +1,7 @@
 import type { ObjectLike } from "@meridian/kube";
 import type { ObjectReading } from "../client/object-reading.ts";
 import type { ReflectorTarget } from "../reflector/reflector-options.ts";
+import type { CacheFilter } from "./cache-filter.ts";
 import type { Change } from "./delivery.ts";
 import type { RawCache } from "./raw-cache.ts";
 import type { RawObject } from "./raw-object.ts";
@@ -8,6 +9,7 @@ import type { RawObject } from "./raw-object.ts";
 export interface CachePartitionOptions<T> {
   /** If absent, the partition is the whole cache. */
   readonly namespace?: string | undefined;
+  readonly filter?: CacheFilter<T> | undefined;
   /** Called when the partition first syncs. */
   readonly onComplete: () => void;
   readonly onChanges: (changes: readonly Change<T>[]) => void;
@@ -22,6 +24,8 @@ export class CachePartition<T extends ObjectLike> implements ReflectorTarget {
   readonly #prefix: string;
   /** Objects of the list in progress. Unchanged objects are shared with the cache. */
   #collected = new Map<string, RawObject<T>>();
+  /** Keys of the list in progress whose objects are not in `#collected` because of the filter. */
+  readonly #omitted = new Set<string>();
   #complete = false;
   /** The object from the last `versionOf` call, which saves a lookup in `apply`. */
   #lastLookup: RawObject<T> | undefined;
@@ -49,23 +53,43 @@ export class CachePartition<T extends ObjectLike> implements ReflectorTarget {
   collect(reading: ObjectReading): void {
     const { key } = reading;
     const stored = this.#cache.isEmpty ? undefined : this.#cache.get(key);
-    if (stored?.isStateOf(reading) === true) return this.#collect(stored.key, stored);
-    this.#collect(key, this.#cache.keep(reading, stored?.key));
+    const object = stored?.isStateOf(reading) === true ? stored : this.#cache.keep(reading, stored?.key);
+    if (this.#admit(object, object !== stored)) this.#collect(object.key, object);
+    else this.#omitted.add(object.key);
   }
 
   uncollect(key: string): void {
     this.#drop(key);
     this.#collected.delete(key);
+    this.#omitted.delete(key);
+  }
+
+  evict(key: string): void {
+    if (this.#collected.has(key)) {
+      this.uncollect(key);
+      this.#omitted.add(key);
+    }
+    const before = this.#cache.get(key);
+    if (before === undefined) return;
+    this.#lastLookup = undefined;
+    this.#cache.delete(key);
+    this.#options.onChanges([{ key, before, after: undefined }]);
+    this.#cache.release(before);
   }
 
   discard(): void {
     for (const key of this.#collected.keys()) this.#drop(key);
     this.#collected = new Map();
+    this.#omitted.clear();
   }
 
   replace(): void {
     const collected = this.#collected;
+    this.#options.filter?.onListed(
+      (key) => this.covers(key) && !collected.has(key) && !this.#omitted.has(key),
+    );
     this.#collected = new Map();
+    this.#omitted.clear();
     if (!this.#complete && this.#cache.isEmpty) {
       this.#cache.adopt(collected);
       return this.complete();
@@ -98,9 +122,11 @@ export class CachePartition<T extends ObjectLike> implements ReflectorTarget {
     if (type !== "DELETED") {
       if (before?.isStateOf(reading) === true) return;
       const after = this.#cache.keep(reading, before?.key);
+      if (!this.#admit(after, true)) return;
       this.#cache.put(after.key, after);
       this.#options.onChanges([{ key: after.key, before, after }]);
     } else {
+      this.#options.filter?.onDelete(key);
       // Handlers never saw this object, so they get no delete event.
       if (before === undefined) return;
       const final = this.#cache.keep(reading, before.key);
@@ -118,6 +144,20 @@ export class CachePartition<T extends ObjectLike> implements ReflectorTarget {
 
   progressed(): void {
     this.#options.onProgress();
+  }
+
+  /** If the filter refuses an object, its other versions are evicted too. @param isNew whether only the caller holds it */
+  #admit(object: RawObject<T>, isNew: boolean): boolean {
+    const { filter } = this.#options;
+    if (filter === undefined) return true;
+    let isAdmitted = false;
+    try {
+      isAdmitted = filter.admits(object.decodeOnce(), object.encoded);
+    } finally {
+      if (!isAdmitted && isNew) this.#cache.release(object);
+    }
+    if (!isAdmitted) this.evict(object.key);
+    return isAdmitted;
   }
 
   #collect(key: string, object: RawObject<T>): void {

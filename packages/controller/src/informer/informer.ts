@@ -14,6 +14,7 @@ import type {
   FailureVerdict,
   ReflectorCounts,
 } from "../reflector/reflector-options.ts";
+import type { CacheFilter } from "./cache-filter.ts";
 import { CachePartition } from "./cache-partition.ts";
 import type { Change } from "./delivery.ts";
 import { HandlerListener } from "./handler-listener.ts";
@@ -59,6 +60,8 @@ export interface InformerOptions<T extends ObjectLike = KubeObject> extends Info
    * resource version. Any transform except `dropManagedFields` decodes and re-encodes each object on arrival.
    */
   readonly transform?: (object: T) => T;
+  /** Omits objects from the cache. Each object is then decoded on arrival. Default: all are cached. */
+  readonly filter?: CacheFilter<T>;
   /** Default resync period for handlers, in milliseconds (at least 1000). Default: no resync. */
   readonly resyncMs?: number;
   /** Objects per page of a list. Default 500. */
@@ -301,13 +304,16 @@ export class Informer<T extends ObjectLike = KubeObject> {
     return this.#cache.get(key)?.decodeOnce();
   }
 
+  /** The keys of all objects, or of those in one namespace. Decodes nothing. */
+  keysIn(namespace?: string): Iterable<string> {
+    return this.#cache.store.keysIn(namespace);
+  }
+
   /** Each cached object as JSON. Consume the result at once, because the cache owns the bytes. */
   *encoded(): Generator<Uint8Array> {
     const isJson = this.#options.wireFormat === undefined;
     for (const object of this.#cache.objects())
-      yield isJson
-        ? object.slab.bytes.subarray(object.at, object.at + object.length)
-        : Buffer.from(JSON.stringify(object.decodeOnce()));
+      yield isJson ? object.encoded : Buffer.from(JSON.stringify(object.decodeOnce()));
   }
 
   /**
@@ -334,6 +340,11 @@ export class Informer<T extends ObjectLike = KubeObject> {
    */
   relist(reason: string): void {
     for (const reflector of this.#reflectors) reflector.relist(new Error(reason));
+  }
+
+  /** Removes an object from the cache until its next change or the next list. Handlers get a deletion (`missed`). */
+  evict(key: string): void {
+    this.#partitions.find((partition) => partition.covers(key))?.evict(key);
   }
 
   /**
@@ -383,6 +394,7 @@ export class Informer<T extends ObjectLike = KubeObject> {
       onComplete: () => this.#onComplete(),
       onChanges: (changes) => this.#publish(changes),
       onProgress: () => this.#waiters.check(),
+      filter: this.#options.filter,
       namespace: isPart ? namespace : undefined,
     });
     this.#partitions.push(target);

@@ -58,6 +58,11 @@ export class RawObject<T> {
     this.#format = reading.format;
   }
 
+  /** Valid until the cache next changes. */
+  get encoded(): Uint8Array {
+    return this.slab.bytes.subarray(this.at, this.at + this.length);
+  }
+
   /** The version as a string, or "" if the object has none. */
   get resourceVersion(): string {
     return String(this.version);

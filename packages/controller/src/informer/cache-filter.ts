@@ -1,0 +1,16 @@
+/**
+ * Decides which objects an informer caches, to bound its memory. Readers and handlers see an object that is not admitted
+ * as deleted. To drop a cached object, call `Informer.evict`. To get an omitted one back, call `Informer.relist`.
+ */
+export interface CacheFilter<T> {
+  /**
+   * Called for every listed, added and modified object, after the transform. It may evict any object.
+   *
+   * @param encoded the object as it would be stored; valid only until the filter returns or evicts
+   */
+  admits(object: T, encoded: Uint8Array): boolean;
+  /** Called when an object is deleted, whether or not it was admitted. */
+  onDelete(key: string): void;
+  /** Called at the end of a list, which reveals the deletions that the watch has missed. */
+  onListed(isDeleted: (key: string) => boolean): void;
+}
