@@ -99,10 +99,12 @@ meridian:
   budget:
     # Memory for the records of all Gslbs and DNSEndpoints, in MiB. 0 follows the container's memory limit.
     totalMiB: 0
-    # The share of one namespace, in MiB. 0 means 90% of the total.
+    # The limit per namespace, in MiB. 0 means 90% of the total.
     namespaceMiB: 0
-    # The share of one Gslb or DNSEndpoint, in MiB. 0 means that of a namespace.
+    # The limit per Gslb or DNSEndpoint, in MiB. 0 means that of a namespace.
     objectMiB: 0
+    # Memory for the informer caches of all namespaces, in MiB. 0 follows the container's memory limit.
+    cacheMiB: 0
     # Memory for the zones that are transferred from one peer, in MiB. 0 follows the container's memory limit.
     peerMiB: 0
   # Interval between heartbeats to each peer, in milliseconds. 0 leaves failure detection to polling.

@@ -43,7 +43,7 @@ MERIDIAN_HEARTBEAT_MS: {{ kindIs "invalid" .heartbeatMs | ternary "" (int .heart
 MERIDIAN_RESTART_WINDOW_SECONDS: {{ kindIs "invalid" .restartWindowSeconds | ternary "" (int .restartWindowSeconds) | quote }}
 MERIDIAN_SNAPSHOT_MAX_AGE_SECONDS: {{ kindIs "invalid" .snapshotMaxAgeSeconds | ternary "" (int .snapshotMaxAgeSeconds) | quote }}
 {{- $budget := .budget | default dict }}
-{{- range $key, $variable := dict "totalMiB" "MIB" "namespaceMiB" "NAMESPACE_MIB" "objectMiB" "OBJECT_MIB" "peerMiB" "PEER_MIB" }}
+{{- range $key, $variable := dict "totalMiB" "MIB" "namespaceMiB" "NAMESPACE_MIB" "objectMiB" "OBJECT_MIB" "cacheMiB" "CACHE_MIB" "peerMiB" "PEER_MIB" }}
 {{- with get $budget $key }}
 MERIDIAN_BUDGET_{{ $variable }}: {{ int . | quote }}
 {{- end }}

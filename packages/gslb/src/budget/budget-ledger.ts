@@ -1,5 +1,5 @@
 import { EventEmitter } from "node:events";
-import { deepEqual } from "@meridian/kube";
+import { deepEqual, objectKey } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
 import { mebibyte } from "../config/budget-config.ts";
 import { allocate, heldCeiling, type BudgetLimits, type Demand, type Refusal } from "./allocate.ts";
@@ -16,7 +16,7 @@ export interface RefusedObject extends Pick<Demand, "kind" | "namespace" | "name
 export interface BudgetReading {
   readonly limitBytes: number;
   readonly usedBytes: number;
-  readonly refused: readonly RefusedObject[];
+  readonly refused: readonly Readonly<Record<"kind" | "namespace" | "name" | "limit", string>>[];
 }
 
 interface BudgetLedgerEvents {
@@ -56,13 +56,13 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
   }
 
   record(demand: Demand): void {
-    const id = idOf(demand);
+    const id = idOf(demand.kind, objectKey(demand));
     if (!deepEqual(this.#demands.get(id), demand)) this.#replace(id, demand);
   }
 
   /** Records an object's demand. @returns why it is not granted in full, if it is not */
   request(demand: Demand): RefusedObject | undefined {
-    const id = idOf(demand);
+    const id = idOf(demand.kind, objectKey(demand));
     this.record(demand);
     // Served hosts need no allocation, which takes time in proportion to all objects.
     const isHeld =
@@ -73,12 +73,13 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
   }
 
   release(kind: Demand["kind"], key: string): void {
-    if (this.#demands.has(`${kind} ${key}`)) this.#replace(`${kind} ${key}`, undefined);
+    const id = idOf(kind, key);
+    if (this.#demands.has(id)) this.#replace(id, undefined);
   }
 
   /** 0 for an unknown object. */
   grantedBytes(kind: Demand["kind"], key: string): number {
-    const id = `${kind} ${key}`;
+    const id = idOf(kind, key);
     return this.#refused.get(id)?.grantedBytes ?? this.#demands.get(id)?.bytes ?? 0;
   }
 
@@ -125,7 +126,10 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
     const before = this.#refused;
     const refusals = [...allocate([...this.#demands.values()], this.#limits)];
     this.#refused = new Map(
-      refusals.map(([demand, refusal]) => [idOf(demand), this.#describe(demand, refusal)]),
+      refusals.map(([demand, refusal]) => [
+        idOf(demand.kind, objectKey(demand)),
+        this.#describe(demand, refusal),
+      ]),
     );
     for (const [id, object] of new Map([...before, ...this.#refused])) {
       const [old, now] = [before.get(id), this.#refused.get(id)];
@@ -157,6 +161,6 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
   }
 }
 
-function idOf({ kind, namespace, name }: Demand): string {
-  return `${kind} ${namespace}/${name}`;
+function idOf(kind: Demand["kind"], key: string): string {
+  return `${kind} ${key}`;
 }

@@ -17,13 +17,9 @@ export function gslbBytes(servers: readonly GslbServer[], addressCount: number):
 }
 
 /** One entry of a DNSEndpoint's `spec.endpoints`. */
-export function recordBytes({
-  dnsName = "",
-  targets,
-  labels = {},
-  providerSpecific = [],
-}: DnsEndpointRecord): number {
-  let bytes = 1_400 + nameBytes(dnsName) + 128 * (Object.keys(labels).length + providerSpecific.length);
+export function recordBytes({ dnsName, targets, labels, providerSpecific }: DnsEndpointRecord): number {
+  const propertyCount = Object.keys(labels ?? {}).length + (providerSpecific?.length ?? 0);
+  let bytes = 1_400 + nameBytes(dnsName ?? "") + 128 * propertyCount;
   for (const target of targets ?? []) bytes += 128 + 4 * target.length;
   return bytes;
 }

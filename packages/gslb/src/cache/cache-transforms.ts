@@ -64,6 +64,19 @@ export function trimEndpointSlice(slice: EndpointSlice): EndpointSlice {
   };
 }
 
-function identity({ name, namespace, uid, resourceVersion, generation }: ObjectMeta): ObjectMeta {
-  return omitUndefined({ name, namespace, uid, resourceVersion, generation });
+function identity({
+  name,
+  namespace,
+  uid,
+  resourceVersion,
+  generation,
+  creationTimestamp,
+}: ObjectMeta): ObjectMeta {
+  return omitUndefined({ name, namespace, uid, resourceVersion, generation, creationTimestamp });
+}
+
+/** The `namespace/name` of the Service that a slice belongs to. */
+export function serviceKeyOf(slice: EndpointSlice): [string] | undefined {
+  const name = slice.metadata.labels?.[serviceNameLabel];
+  return name === undefined || name === "" ? undefined : [`${slice.metadata.namespace ?? ""}/${name}`];
 }

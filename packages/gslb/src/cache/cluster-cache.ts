@@ -10,6 +10,7 @@ import {
   type Service,
 } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
+import type { CacheBudget } from "../budget/cache-budget.ts";
 import { countEndpoints } from "../decide/health/health.ts";
 import type { BackendState, ServiceRef } from "../decide/gslb-snapshot.ts";
 import { exposedServiceKeys } from "../references/exposed-services.ts";
@@ -22,9 +23,16 @@ import { dnsEndpointType, gslbType, zoneDelegationType } from "../resources/reso
 import type { ZoneDelegation } from "../resources/zone-delegation.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 import { EffectiveGslbs } from "./effective-gslbs.ts";
-import { trimService, trimEndpointSlice, serviceNameLabel } from "./cache-transforms.ts";
+import { trimService, trimEndpointSlice, serviceKeyOf } from "./cache-transforms.ts";
 import { OptionalInformers } from "./optional-informers.ts";
 import type { OptionalInformer } from "./optional-informer.ts";
+
+export interface ClusterCacheOptions {
+  readonly client: KubeClient;
+  readonly tasks: TaskScope;
+  /** Default: every object is cached. */
+  readonly budget?: CacheBudget | undefined;
+}
 
 const byService = "service";
 const byExposure = "exposure";
@@ -42,16 +50,19 @@ export class ClusterCache implements ReferenceSource {
   readonly slices: Informer<EndpointSlice>;
   /** Informers for kinds that the cluster may not have. */
   readonly optional: OptionalInformers;
+  readonly budget: CacheBudget | undefined;
 
   constructor(
     runtime: Pick<Runtime, "clock" | "random" | "log">,
-    { client, tasks }: { readonly client: KubeClient; readonly tasks: TaskScope },
+    { client, tasks, budget }: ClusterCacheOptions,
   ) {
-    this.optional = new OptionalInformers(runtime, { client, tasks });
+    this.budget = budget;
+    this.optional = new OptionalInformers(runtime, { client, tasks, budget });
     const informer = <T extends KubeObject>(
       type: ResourceType<T>,
       transform: (object: T) => T,
-    ): Informer<T> => new Informer<T>(runtime, { client, type, transform });
+    ): Informer<T> =>
+      budget?.informer({ client, type, transform }) ?? new Informer<T>(runtime, { client, type, transform });
     this.canonicalGslbs = informer<Gslb>(gslbType, dropManagedFields);
     this.legacyGslbs = this.optional.of(legacyGslbs);
     this.gslbs = new EffectiveGslbs({ canonical: this.canonicalGslbs, legacy: this.legacyGslbs });
@@ -107,8 +118,14 @@ export class ClusterCache implements ReferenceSource {
     return (this.#core(kind)?.lister ?? this.optional.of(kind)).get(key);
   }
 
-  list<T extends KubeObject>(kind: ObjectKind<T>, namespace?: string): readonly T[] {
-    return (this.#core(kind)?.lister ?? this.optional.of(kind)).list(namespace);
+  /** Decodes one object at a time, so that a scan holds only the objects that its caller keeps. */
+  *list<T extends KubeObject>(kind: ObjectKind<T>, namespace?: string): Iterable<T> {
+    const informer = this.#core(kind) ?? this.optional.of(kind).informer;
+    for (const key of informer?.keysIn(namespace) ?? []) yield informer!.getOnce(key)!;
+  }
+
+  omission(kind: Pick<ObjectKind, "group" | "plural">, key: string): string | undefined {
+    return this.budget?.omission(kind, key);
   }
 
   /** The informer for a referenced kind that is always watched. */
@@ -116,10 +133,4 @@ export class ClusterCache implements ReferenceSource {
     const cache: readonly Informer[] = [this.ingresses, this.services];
     return cache.find(({ type }) => kindName(type) === kindName(kind)) as Informer<T> | undefined;
   }
-}
-
-/** The `namespace/name` of the Service that a slice belongs to. */
-export function serviceKeyOf(slice: EndpointSlice): [string] | undefined {
-  const name = slice.metadata.labels?.[serviceNameLabel];
-  return name === undefined || name === "" ? undefined : [`${slice.metadata.namespace ?? ""}/${name}`];
 }

@@ -3,6 +3,7 @@ import {
   Informer,
   type CollectionClient,
   type InformerHandler,
+  type InformerOptions,
   type InformerRuntime,
 } from "@meridian/controller";
 import {
@@ -14,6 +15,7 @@ import {
   type KubeObject,
   type ResourceType,
 } from "@meridian/kube";
+import type { CacheBudget } from "../budget/cache-budget.ts";
 import type { CacheState } from "../references/reference-source.ts";
 import type { ObjectKind } from "../resources/object-kind.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
@@ -21,6 +23,7 @@ import type { TaskScope } from "../tasks/task-scope.ts";
 export interface OptionalInformerOptions {
   readonly client: CollectionClient;
   readonly tasks: TaskScope;
+  readonly budget?: CacheBudget | undefined;
   readonly onState: () => void;
 }
 
@@ -96,7 +99,7 @@ export class OptionalInformer<T extends KubeObject = KubeObject> {
   #startInformer(version: string): RunningInformer<T> {
     const { group, plural, kind, namespaced } = this.kind;
     const type: ResourceType<T> = { group, version, plural, kind, namespaced };
-    const informer = new Informer<T>(this.#runtime, {
+    const options: InformerOptions<T> = {
       client: this.#options.client,
       type,
       transform: (object) => dropManagedFields(this.kind.trim?.(object) ?? object),
@@ -107,11 +110,19 @@ export class OptionalInformer<T extends KubeObject = KubeObject> {
         const failuresMax = isConclusive ? 0 : isNotFound(error) ? 10 : 3;
         if (failures >= failuresMax) this.unreadable((error as Error).message);
       },
-    });
+    };
+    const { budget } = this.#options;
+    const informer = budget?.informer(options) ?? new Informer<T>(this.#runtime, options);
     const previous = this.#current?.informer;
     const registration = informer.addHandler(this.#forwarder(previous));
     const tasks = this.#options.tasks.child();
-    tasks.start(`informer for ${plural} in ${apiVersionOf(type)}`, (signal) => informer.run(signal));
+    tasks.start(`informer for ${plural} in ${apiVersionOf(type)}`, async (signal) => {
+      try {
+        await informer.run(signal);
+      } finally {
+        budget?.release(informer);
+      }
+    });
     if (previous !== undefined)
       void registration.synced.then(() => this.#reportDeleted(previous, (key) => !informer.lister.has(key)));
     return { version, informer, tasks };

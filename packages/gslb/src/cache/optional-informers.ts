@@ -11,6 +11,7 @@ import {
   type CustomResourceDefinition,
   type KubeObject,
 } from "@meridian/kube";
+import type { CacheBudget } from "../budget/cache-budget.ts";
 import { kindName, type ObjectKind } from "../resources/object-kind.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 import { OptionalInformer } from "./optional-informer.ts";
@@ -18,6 +19,7 @@ import { OptionalInformer } from "./optional-informer.ts";
 export interface OptionalInformersOptions {
   readonly client: CollectionClient;
   readonly tasks: TaskScope;
+  readonly budget?: CacheBudget | undefined;
 }
 
 /** An object before and after a change. `old` is absent for an addition and `now` for a deletion. */
@@ -77,8 +79,7 @@ export class OptionalInformers {
     const present = this.#informers.get(name);
     if (present !== undefined) return present as OptionalInformer<T>;
     const informer = new OptionalInformer<T>(this.#runtime, kind, {
-      client: this.#options.client,
-      tasks: this.#options.tasks,
+      ...this.#options,
       onState: () => {
         for (const listener of this.#listeners) listener(kind);
         for (const resolve of this.#waiting.splice(0)) resolve();

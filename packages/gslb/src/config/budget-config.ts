@@ -1,6 +1,6 @@
 import type { EnvironmentReader } from "./environment-reader.ts";
 
-/** How much memory the served records may take, in bytes. `Infinity` means no limit. */
+/** How much memory the served records and the informer caches may take, in bytes. `Infinity` means no limit. */
 export interface BudgetConfig {
   /** `MERIDIAN_BUDGET_MIB`: for all Gslbs and DNSEndpoints of this cluster. */
   readonly totalBytes: number;
@@ -8,6 +8,8 @@ export interface BudgetConfig {
   readonly namespaceBytes: number;
   /** `MERIDIAN_BUDGET_OBJECT_MIB` */
   readonly objectBytes: number;
+  /** `MERIDIAN_BUDGET_CACHE_MIB`: for cached objects, beyond the ordinary size of those that served Gslbs use. */
+  readonly cacheBytes: number;
   /** `MERIDIAN_BUDGET_PEER_MIB`: for the zones that are transferred from one peer. */
   readonly peerBytes: number;
 }
@@ -19,6 +21,7 @@ const usableBytesMin = 16 * mebibyte;
 const totalShare = 0.85;
 /** Many clusters have all Gslbs in one namespace, so the default only keeps a reserve for the others. */
 const namespaceShare = 0.9;
+const cacheShare = 0.2;
 const peerShare = 0.4;
 
 /** @param memoryBytes the process's memory limit, from which the defaults follow */
@@ -34,6 +37,7 @@ export function parseBudgetConfig(reader: EnvironmentReader, memoryBytes: number
     totalBytes,
     namespaceBytes,
     objectBytes: setting("MERIDIAN_BUDGET_OBJECT_MIB", namespaceBytes),
+    cacheBytes: setting("MERIDIAN_BUDGET_CACHE_MIB", cacheShare * usableBytes),
     peerBytes: setting("MERIDIAN_BUDGET_PEER_MIB", peerShare * usableBytes),
   };
 }

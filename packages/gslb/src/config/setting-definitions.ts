@@ -95,13 +95,19 @@ const groups: Readonly<Record<string, readonly Row[]>> = {
       "MERIDIAN_BUDGET_NAMESPACE_MIB",
       "budget-namespace-mib",
       "MIB",
-      "Share of one namespace; by default 90% of the budget",
+      "Limit per namespace; by default 90% of the budget",
     ],
     [
       "MERIDIAN_BUDGET_OBJECT_MIB",
       "budget-object-mib",
       "MIB",
-      "Share of one Gslb or DNSEndpoint; by default that of a namespace",
+      "Limit per Gslb or DNSEndpoint; by default that of a namespace",
+    ],
+    [
+      "MERIDIAN_BUDGET_CACHE_MIB",
+      "budget-cache-mib",
+      "MIB",
+      "Memory for the informer caches of all namespaces; by default it follows the memory limit",
     ],
     [
       "MERIDIAN_BUDGET_PEER_MIB",

@@ -40,7 +40,8 @@ export async function writeEmbeddedIngress(
     if (stored === undefined) options.log.info("Creating a new Ingress", { ingress: key });
     await createOrUpdate<Ingress>(options.client, ingressType, {
       desired,
-      mutate: (current) => withEmbeddedSpec(current, desired),
+      // The cache may be stale, or omit the Ingress.
+      mutate: (current) => (isEmbeddedBy(current, gslb) ? withEmbeddedSpec(current, desired) : current),
       current: stored,
       signal: options.signal,
     });

@@ -95,20 +95,28 @@ export const fleetMetrics: ScrapedMetrics = {
     collect: ({ replicaFaults }, add) => replicaFaults?.forEach(({ reason }) => add({ reason }, 1)),
   },
   meridian_budget_limit_bytes: {
-    help: "The memory budget for the records of all Gslbs and DNSEndpoints.",
-    labelNames: [],
-    collect: ({ budget }, add) => budget && add({}, budget.limitBytes),
+    help: "The memory budget for the records of all Gslbs and DNSEndpoints (records), and for the informer caches (cache).",
+    labelNames: ["budget"],
+    collect({ budget, cacheBudget }, add) {
+      if (budget !== undefined) add({ budget: "records" }, budget.limitBytes);
+      if (cacheBudget !== undefined) add({ budget: "cache" }, cacheBudget.limitBytes);
+    },
   },
   meridian_budget_used_bytes: {
-    help: "The estimated memory of the records that the budget has admitted.",
-    labelNames: [],
-    collect: ({ budget }, add) => budget && add({}, budget.usedBytes),
+    help: "The estimated memory of what each budget has admitted.",
+    labelNames: ["budget"],
+    collect({ budget, cacheBudget }, add) {
+      if (budget !== undefined) add({ budget: "records" }, budget.usedBytes);
+      if (cacheBudget !== undefined) add({ budget: "cache" }, cacheBudget.usedBytes);
+    },
   },
   meridian_budget_refused: {
-    help: "1 for each object that is not served in full, by the limit that it exceeds: object, namespace or total.",
+    help: "1 for each object that is not served in full, by the limit that it exceeds: object, namespace, total or cache. For cache, only the first ignored object of each namespace is listed.",
     labelNames: ["kind", "namespace", "name", "limit"],
-    collect({ budget }, add) {
-      for (const { kind, namespace, name, limit } of budget?.refused ?? [])
+    collect({ budget, cacheBudget }, add) {
+      for (const { kind, namespace, name, limit } of [budget, cacheBudget].flatMap(
+        (each) => each?.refused ?? [],
+      ))
         add({ kind, namespace, name, limit }, 1);
     },
   },

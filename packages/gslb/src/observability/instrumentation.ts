@@ -3,7 +3,8 @@ import { deepEqual } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
 import type { BudgetLedger } from "../budget/budget-ledger.ts";
 import type { LastingDifferences } from "../agreement/lasting-differences.ts";
-import { serviceKeyOf, type ClusterCache } from "../cache/cluster-cache.ts";
+import { serviceKeyOf } from "../cache/cache-transforms.ts";
+import type { ClusterCache } from "../cache/cluster-cache.ts";
 import type { HealthChecks } from "../checks/health-checks.ts";
 import type { OperatorConfig } from "../config/operator-config.ts";
 import { readyEndpoints } from "../decide/health/health.ts";
@@ -38,6 +39,7 @@ export interface ObservedParts {
   readonly apiContact?: Pick<ApiContact, "state">;
   readonly replicaSurvey?: Pick<ReplicaSurvey, "faults">;
   readonly budget?: Pick<BudgetLedger, "reading"> | undefined;
+  readonly cache?: Pick<ClusterCache, "budget">;
   readonly authority?: Pick<Authority, "isMuted">;
 }
 
@@ -135,6 +137,9 @@ export class Instrumentation implements GslbObserver {
       },
       get replicaFaults() {
         return parts.replicaSurvey?.faults ?? [];
+      },
+      get cacheBudget() {
+        return parts.cache?.budget?.reading;
       },
       get budget() {
         return parts.budget?.reading;

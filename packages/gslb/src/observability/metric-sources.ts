@@ -54,6 +54,7 @@ export interface BalancerReadings {
   readonly isMuted?: boolean;
   /** Absent if memory is not limited. */
   readonly budget?: BudgetReading | undefined;
+  readonly cacheBudget?: BudgetReading | undefined;
   /** Only the leader knows them. */
   readonly replicaFaults?: readonly ReplicaFault[];
   /** Yields to the event loop. Call it periodically during a long read. */

@@ -2,6 +2,7 @@ import { EventRecorder } from "@meridian/controller";
 import type { Endpoint, Runtime } from "@meridian/runtime";
 import { LastingDifferences } from "../agreement/lasting-differences.ts";
 import { BudgetLedger } from "../budget/budget-ledger.ts";
+import { CacheBudget } from "../budget/cache-budget.ts";
 import { ClusterCache } from "../cache/cluster-cache.ts";
 import { ConfigMapWatcher, type ConfigMapWatcherOptions } from "../cache/config-map-watcher.ts";
 import { HealthChecks } from "../checks/health-checks.ts";
@@ -79,10 +80,12 @@ export function createSources(runtime: Runtime, options: OperatorOptions, tasks:
   const periodMs = pollingIntervalMs(config);
 
   // This cluster.
-  const cache = new ClusterCache(runtime, { client, tasks });
+  const events = new EventRecorder(runtime, { client, component: "gslb-controller" });
+  const cacheBudget =
+    config.budget && new CacheBudget(runtime, { limits: config.budget, exemptNamespace: namespace, events });
+  const cache = new ClusterCache(runtime, { client, tasks, budget: cacheBudget });
   const watchConfigMaps = (selector: ConfigMapWatcherOptions["selector"]): ConfigMapWatcher =>
     new ConfigMapWatcher(runtime, { client, namespace, selector });
-  const events = new EventRecorder(runtime, { client, component: "gslb-controller" });
   const election = config.leaderElection
     ? { client, namespace, candidate: leaseCandidate(geoTag, options.hostname) }
     : undefined;

@@ -17,6 +17,7 @@ import type { OperatorParts } from "./wiring/assemble.ts";
 
 /** The longest that a startup step waits for peers, informers or the first reconciles. */
 const stepTimeoutMs = 15_000;
+const relistTimeoutMs = 30_000;
 /** The longest delay between retries of a step that RBAC forbids. */
 const forbiddenRetryMs = 15_000;
 /** An API server answers 403 until it has loaded its roles. That must not make a signed zone start unsigned. */
@@ -159,6 +160,9 @@ async function registerZonesAndHosts(
   authority.onNotify = parts.handleNotify;
   for (const zone of cache.zones.lister.list()) zones.observe(zone);
   viewStore.retainPeers((zone) => parts.members.of(zone));
+  // Objects that were listed before the Gslbs that use them may have been omitted, and must be listed again.
+  const isCacheComplete = (): boolean => cache.budget?.settle() !== false;
+  if (!isCacheComplete()) await pollUntil(runtime, { signal, timeoutMs: relistTimeoutMs }, isCacheComplete);
   registerStoredRecords(parts);
   const registered = registerInitialClaims(cache, gslbs);
   await waitAtMost(runtime, { ms: stepTimeoutMs, signal }, registered);

@@ -1,6 +1,15 @@
 import type { InformerHandler } from "@meridian/controller";
-import { controllerOf, deepEqual, objectKey, type EndpointSlice, type KubeObject } from "@meridian/kube";
-import { serviceKeyOf, type ClusterCache } from "../cache/cluster-cache.ts";
+import {
+  apiVersionOf,
+  controllerOf,
+  deepEqual,
+  objectKey,
+  parseObjectKey,
+  type EndpointSlice,
+  type KubeObject,
+} from "@meridian/kube";
+import { serviceKeyOf } from "../cache/cache-transforms.ts";
+import type { ClusterCache } from "../cache/cluster-cache.ts";
 import type { ObjectPair } from "../cache/optional-informers.ts";
 import { countEndpoints, readyEndpoints, readyNodes } from "../decide/health/health.ts";
 import { recordDecisions } from "../decide/record-decisions.ts";
@@ -147,6 +156,10 @@ function watchReferences(targets: TriggerTargets): void {
     enqueue(keys);
   };
   cache.optional.onChange(changed);
+  cache.budget?.on("change", (type, key) => {
+    const old = { apiVersion: apiVersionOf(type), kind: type.kind, metadata: parseObjectKey(key) };
+    changed({ ...type, versions: [type.version] }, { old });
+  });
   cache.optional.onState((kind) => enqueue(gslbs.index.ofKind(kind)));
 
   const handlerOf = (kind: ObjectKind): InformerHandler => ({

@@ -21,10 +21,22 @@ export function findObject<T extends KubeObject>(
 ): Found<T> {
   const object = reads.get(kind, key);
   if (object !== undefined) return { is: "found", object };
+  const omitted = omittedObject(reads, kind, key);
+  if (omitted !== undefined) return { is: "missing", why: omitted };
   const unavailable = unavailableKind(reads, kind);
   if (unavailable !== undefined) return unavailable;
   const message = `${kind.kind} ${key} (referenced by ${namedBy}) does not exist; create it or correct the reference`;
   return { is: "missing", why: { reason: "NotFound", message, gone: true } };
+}
+
+/** The failure for an object that the cache budget omits. It still exists, so its last known hosts are kept. */
+export function omittedObject(
+  reads: RecordedReads,
+  kind: ObjectKind,
+  key: string,
+): ReferenceFailure | undefined {
+  const message = reads.omission(kind, key);
+  return message === undefined ? undefined : { reason: "KindUnreadable", message, gone: false };
 }
 
 /** Why objects of a kind cannot be read, or `undefined` if its informer cache has synced. */

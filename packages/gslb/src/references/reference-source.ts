@@ -27,7 +27,9 @@ export interface ReferenceSource {
   slicesOf(serviceKey: string): readonly EndpointSlice[];
   /** The Services that have this key among their `exposedServiceKeys`. */
   exposedServices(indexKey: string): readonly Service[];
-  list<T extends KubeObject>(kind: ObjectKind<T>, namespace?: string): readonly T[];
+  list<T extends KubeObject>(kind: ObjectKind<T>, namespace?: string): Iterable<T>;
+  /** Why an object that exists is not cached, if it is not. */
+  omission?(kind: Pick<ObjectKind, "group" | "plural">, key: string): string | undefined;
 }
 
 /** The dependency key for an object: `routes.example demo/app`. */
@@ -96,6 +98,11 @@ export class RecordedReads {
     return this.#source.get(kind, key);
   }
 
+  /** Call it after `get`, which records the dependency. */
+  omission(kind: ObjectKind, key: string): string | undefined {
+    return this.#source.omission?.(kind, key);
+  }
+
   slicesOf(serviceKey: string, part: SlicePart): readonly EndpointSlice[] {
     this.#objects.add(slicesDependency(serviceKey, part));
     return this.#source.slicesOf(serviceKey);
@@ -120,9 +127,9 @@ export class RecordedReads {
   ): readonly T[] {
     this.#kinds.add(kindName(kind));
     this.#selections.push({ kind, selector, namespace });
-    return this.#source
-      .list(kind, namespace)
-      .filter((object) => matchesLabels(selector, object.metadata.labels))
-      .toSorted((a, b) => (objectKey(a.metadata) < objectKey(b.metadata) ? -1 : 1));
+    const found: T[] = [];
+    for (const object of this.#source.list(kind, namespace))
+      if (matchesLabels(selector, object.metadata.labels)) found.push(object);
+    return found.sort((a, b) => (objectKey(a.metadata) < objectKey(b.metadata) ? -1 : 1));
   }
 }

@@ -3,7 +3,7 @@ import type { ReferenceFailure, ReferenceOutcome } from "../decide/gslb-snapshot
 import { ignoreDataPlaneAnnotation, isAnnotationTrue } from "../resources/gslb-annotations.ts";
 import type { Gslb } from "../resources/gslb.ts";
 import { embeddedRouting } from "./kinds/ingress/embedded-routing.ts";
-import { findObject, unavailableKind, type Found } from "./find-object.ts";
+import { findObject, omittedObject, unavailableKind, type Found } from "./find-object.ts";
 import {
   addressesFrom,
   addressProblem,
@@ -35,6 +35,8 @@ export function resolveReference(gslb: Gslb, source: ReferenceSource): ResolvedR
   const ignoresStatus = isAnnotationTrue(gslb, ignoreDataPlaneAnnotation);
   if (target.by === "embedded") {
     const stored: Ingress | undefined = reads.get(target.kind.objects, target.key);
+    const omitted = omittedObject(reads, target.kind.objects, target.key);
+    if (omitted !== undefined) return failed({ target, reads }, omitted);
     return {
       target,
       reads,

@@ -26,6 +26,8 @@ const firstProbeTimeoutMs = 2_000;
 /** Later probes compete with the startup for the CPU, which must not look like an outage. */
 const laterProbeTimeoutMs = 10_000;
 const checkMs = 1_000;
+/** A write holds the pages, the text, its bytes, and the old and new file in a memory-backed volume. */
+const copiesPerWrite = 5;
 
 /**
  * Saves all informer caches in a local file, and fills them from it if the API server is unavailable at startup. The
@@ -98,11 +100,13 @@ export class LocalSnapshot implements InformerObserver {
   startSaving(): void {
     this.#startup.abort(new Error("the operator is ready"));
     this.#caches = {};
-    const path = this.#options.config.snapshot?.path;
+    const { snapshot, budget } = this.#options.config;
+    const path = snapshot?.path;
     if (path === undefined) return;
     const writer = new SnapshotWriter(this.#runtime, {
       path,
       owner: this.#owner,
+      bytesMax: budget && Math.floor(budget.cacheBytes / copiesPerWrite),
       informers: this.#informers,
     });
     this.#tasks.start("write the snapshot", (signal) => writer.run(signal));

@@ -54,8 +54,12 @@ export function decodeSnapshot(bytes: Uint8Array, expected: SnapshotExpectation)
   return snapshot;
 }
 
-/** Packs JSON-encoded objects into pages. */
-export function toPages(objects: Iterable<Uint8Array>): readonly Page[] {
+export function sizeOf(pages: readonly Page[]): number {
+  return pages.reduce((sum, page) => sum + page.length, 0);
+}
+
+/** Packs JSON-encoded objects into pages. It stops early, with an incomplete result, once they exceed `bytesMax`. */
+export function toPages(objects: Iterable<Uint8Array>, bytesMax: number = Infinity): readonly Page[] {
   const pages: Page[] = [];
   const [open, comma, close] = [Buffer.from("["), Buffer.from(","), Buffer.from("]")];
   let parts: Uint8Array[] = [];
@@ -68,7 +72,9 @@ export function toPages(objects: Iterable<Uint8Array>): readonly Page[] {
   for (const object of objects) {
     parts.push(parts.length === 0 ? open : comma, object);
     bytes += object.length;
-    if (bytes >= pageBytes) endPage();
+    if (bytes < pageBytes) continue;
+    endPage();
+    if (sizeOf(pages) > bytesMax) break;
   }
   if (parts.length > 0) endPage();
   return pages;

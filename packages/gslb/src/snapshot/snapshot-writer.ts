@@ -1,10 +1,12 @@
 import type { ObservedInformer } from "@meridian/controller";
 import type { Runtime } from "@meridian/runtime";
 import type { SnapshotConfig } from "../config/snapshot-config.ts";
-import { encodeSnapshot, toPages, type Page, type SnapshotOwner } from "./snapshot-file.ts";
+import { encodeSnapshot, sizeOf, toPages, type Page, type SnapshotOwner } from "./snapshot-file.ts";
 
 export interface SnapshotWriterOptions extends Pick<SnapshotConfig, "path"> {
   readonly owner: SnapshotOwner;
+  /** The limit for the compressed objects. */
+  readonly bytesMax?: number | undefined;
   /** The running informers. */
   readonly informers: ReadonlySet<ObservedInformer>;
 }
@@ -60,13 +62,14 @@ export class SnapshotWriter {
     if (this.#confirmedAt === undefined) return;
     const packed = new Map<ObservedInformer, PackedCache>();
     let isChanged = informers.length !== this.#packed.size;
+    const { bytesMax = Infinity } = this.#options;
     for (const informer of informers) {
       const changes = informer.status.replaces + informer.status.events;
       const before = this.#packed.get(informer);
       isChanged ||= before?.changes !== changes;
       packed.set(
         informer,
-        before?.changes === changes ? before : { changes, pages: toPages(informer.encoded()) },
+        before?.changes === changes ? before : { changes, pages: toPages(informer.encoded(), bytesMax) },
       );
     }
     this.#packed = packed;
@@ -76,9 +79,11 @@ export class SnapshotWriter {
 
   async #write(confirmedAt: number): Promise<void> {
     const { disk, log } = this.#runtime;
-    const { path, owner } = this.#options;
+    const { path, owner, bytesMax = Infinity } = this.#options;
     const caches = Object.fromEntries([...this.#packed].map(([{ id }, { pages }]) => [id, pages]));
     try {
+      if (sizeOf(Object.values(caches).flat()) > bytesMax)
+        throw new Error(`it exceeds ${bytesMax} bytes; raise the memory limit or MERIDIAN_BUDGET_CACHE_MIB`);
       await disk.replace(path.slice(1), encodeSnapshot({ owner, confirmedAt, caches }), { mode });
       if (this.#isFailing) log.info("the snapshot is written again", { path });
       this.#isFailing = false;

@@ -1,0 +1,86 @@
+/** An object that an informer has received, whether or not it is cached. */
+export interface CacheDemand {
+  readonly kind: string;
+  readonly key: string;
+  /** The creation time, in milliseconds. */
+  readonly since: number;
+  readonly bytes: number;
+  /** The key by which a Gslb refers to it: its own, or its Service's for an EndpointSlice. */
+  readonly usedAs: string;
+  /** Only for a Gslb that has hosts in its status. */
+  readonly served: ServedGslb | undefined;
+}
+
+export interface ServedGslb {
+  /** The keys of the Gslb, of the object that it refers to and of its Services. */
+  readonly uses: readonly string[];
+  /** The ordinary size of these objects, which the record budget has already counted. */
+  readonly creditBytes: number;
+}
+
+export interface NamespaceDemand {
+  readonly demands: Iterable<CacheDemand>;
+  readonly bytes: number;
+  readonly creditBytes: number;
+}
+
+/** Where the cached objects of a namespace end. */
+export interface Cutoff {
+  readonly firstOmitted: CacheDemand;
+  readonly allowedBytes: number;
+}
+
+/**
+ * Divides the cache budget. Each namespace gets its credit, and an equal part of `limitBytes`. What one does not need goes
+ * to the others. The result does not depend on the order of the demands, so all replicas cache the same objects.
+ *
+ * @param used the keys that served Gslbs use
+ * @returns the cutoff of each namespace that does not fit
+ */
+export function allocateCache(
+  namespaces: ReadonlyMap<string, NamespaceDemand>,
+  { limitBytes, used }: { readonly limitBytes: number; readonly used: ReadonlySet<string> },
+): ReadonlyMap<string, Cutoff> {
+  const shareBytes = fairShare([...namespaces.values()].map(excessBytes), limitBytes);
+  const cutoffs = new Map<string, Cutoff>();
+  for (const [namespace, demand] of namespaces) {
+    if (excessBytes(demand) <= shareBytes) continue;
+    const allowedBytes = demand.creditBytes + shareBytes;
+    let freeBytes = allowedBytes;
+    const ordered = [...demand.demands].sort((a, b) => byPrecedence(a, b, used));
+    const firstOmitted = ordered.find(({ bytes }) => (freeBytes -= bytes) < 0)!;
+    cutoffs.set(namespace, { firstOmitted, allowedBytes });
+  }
+  return cutoffs;
+}
+
+export function excessBytes({ bytes, creditBytes }: Omit<NamespaceDemand, "demands">): number {
+  return Math.max(0, bytes - creditBytes);
+}
+
+/**
+ * Objects that served Gslbs use come first, and the smallest of them first, so that one that is inflated does not displace
+ * the EndpointSlices. The others are ordered by age, so that new ones displace nothing.
+ */
+export function byPrecedence(a: CacheDemand, b: CacheDemand, used: ReadonlySet<string>): number {
+  const isUsed = ({ served, usedAs }: CacheDemand): boolean => served !== undefined || used.has(usedAs);
+  if (isUsed(a) !== isUsed(b)) return isUsed(a) ? -1 : 1;
+  return (
+    (isUsed(a) ? a.bytes - b.bytes : a.since - b.since) || byText(a.key, b.key) || byText(a.kind, b.kind)
+  );
+}
+
+/** The most that any one may take, if all who want less get what they want. */
+function fairShare(wanted: readonly number[], limit: number): number {
+  let free = limit;
+  for (const [index, amount] of wanted.toSorted((a, b) => a - b).entries()) {
+    const share = Math.floor(free / (wanted.length - index));
+    if (amount > share) return share;
+    free -= amount;
+  }
+  return Infinity;
+}
+
+function byText(a: string, b: string): number {
+  return Number(a > b) - Number(a < b);
+}

@@ -1,0 +1,67 @@
+import { parseObjectKey } from "@meridian/kube";
+import { excessBytes, type CacheDemand, type NamespaceDemand } from "./allocate-cache.ts";
+
+interface Account {
+  readonly demands: Set<CacheDemand>;
+  bytes: number;
+  creditBytes: number;
+}
+
+/** Running totals of the cache demands by namespace, so that a change that fits the budget takes constant time. */
+export class CacheAccounts {
+  readonly #creditBytesMax: number;
+  readonly #accounts = new Map<string, Account>();
+  #excessBytes = 0;
+  #creditBytes = 0;
+
+  /** @param creditBytesMax all credits are reduced in proportion if their sum exceeds this */
+  constructor(creditBytesMax: number) {
+    this.#creditBytesMax = creditBytesMax;
+  }
+
+  /** An upper bound of the demand that no credit covers. It is exact unless the credits are reduced. */
+  get excessBytes(): number {
+    return this.#excessBytes + Math.max(0, this.#creditBytes - this.#creditBytesMax);
+  }
+
+  add(demand: CacheDemand): void {
+    this.#count(demand, 1);
+  }
+
+  remove(demand: CacheDemand): void {
+    this.#count(demand, -1);
+  }
+
+  namespaces(): ReadonlyMap<string, NamespaceDemand> {
+    const factor = Math.min(1, this.#creditBytesMax / this.#creditBytes);
+    return new Map(
+      Array.from(this.#accounts, ([namespace, account]) => [
+        namespace,
+        { ...account, creditBytes: Math.floor(factor * account.creditBytes) },
+      ]),
+    );
+  }
+
+  /** The keys that served Gslbs use. */
+  usedKeys(): ReadonlySet<string> {
+    const keys = new Set<string>();
+    for (const { demands } of this.#accounts.values())
+      for (const { served } of demands) for (const key of served?.uses ?? []) keys.add(key);
+    return keys;
+  }
+
+  #count(demand: CacheDemand, sign: 1 | -1): void {
+    const { namespace = "" } = parseObjectKey(demand.key);
+    const account = this.#accounts.get(namespace) ?? { demands: new Set(), bytes: 0, creditBytes: 0 };
+    const creditBytes = sign * (demand.served?.creditBytes ?? 0);
+    this.#excessBytes -= excessBytes(account);
+    account.bytes += sign * demand.bytes;
+    account.creditBytes += creditBytes;
+    this.#excessBytes += excessBytes(account);
+    this.#creditBytes += creditBytes;
+    if (sign > 0) account.demands.add(demand);
+    else account.demands.delete(demand);
+    if (account.demands.size > 0) this.#accounts.set(namespace, account);
+    else this.#accounts.delete(namespace);
+  }
+}

@@ -1,0 +1,219 @@
+import { EventEmitter } from "node:events";
+import {
+  Informer,
+  type EventRecorder,
+  type InformerOptions,
+  type InformerRuntime,
+} from "@meridian/controller";
+import { apiVersionOf, parseObjectKey, type KubeObject } from "@meridian/kube";
+import { mebibyte, type BudgetConfig } from "../config/budget-config.ts";
+import { allocateCache, byPrecedence, type CacheDemand, type Cutoff } from "./allocate-cache.ts";
+import type { BudgetReading } from "./budget-ledger.ts";
+import { CacheAccounts } from "./cache-accounts.ts";
+import { cacheDemandOf } from "./cache-cost.ts";
+
+export interface CacheBudgetOptions {
+  readonly limits: Pick<BudgetConfig, "cacheBytes" | "totalBytes">;
+  /** The operator's own namespace, whose objects are always cached. */
+  readonly exemptNamespace: string;
+  readonly events: Pick<EventRecorder, "record">;
+}
+
+interface CacheBudgetEvents {
+  /** An object has been omitted, or an omitted one has been deleted. Informer handlers may have seen neither. */
+  change: [type: Informer["type"], key: string];
+}
+
+/** What the budget knows about one informer's objects. */
+interface Tracked {
+  readonly informer: Pick<Informer, "type" | "evict" | "relist">;
+  readonly demands: Map<string, CacheDemand>;
+  readonly omitted: Set<string>;
+  /** Whether an omitted object fits now, and waits for a list. */
+  isIncomplete: boolean;
+  /** Cancels the next relist, if one is scheduled. */
+  cancelRelist?: () => void;
+  relistedAtMs: number;
+}
+
+/** An allocation takes time in proportion to all objects, so changes are collected for this long. */
+const settleMs = 5_000;
+/** It runs at once if the caches grow by this part of the limit meanwhile. */
+const slackShare = 1 / 8;
+/** A relist interrupts the watch for every namespace. This is long enough for the informer's backoff to reset. */
+const relistIntervalMs = 180_000;
+
+/** Keeps the informer caches of namespaced kinds within their memory limit, by omitting objects from them. */
+export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
+  readonly #runtime: InformerRuntime;
+  readonly #options: CacheBudgetOptions;
+  readonly #tracked = new Map<object, Tracked>();
+  readonly #accounts: CacheAccounts;
+  #cutoffs: ReadonlyMap<string, Cutoff> = new Map();
+  #used: ReadonlySet<string> = new Set();
+  #grownBytes = 0;
+  #isOutdated = false;
+
+  constructor(runtime: InformerRuntime, options: CacheBudgetOptions) {
+    super();
+    this.#runtime = runtime;
+    this.#options = options;
+    // A credit comes from a stored status, which may be forged or date from a higher memory limit.
+    this.#accounts = new CacheAccounts(options.limits.totalBytes);
+  }
+
+  /** Names the first omitted object of each namespace. */
+  get reading(): BudgetReading {
+    const limitBytes = this.#options.limits.cacheBytes;
+    const refused = [...this.#cutoffs].map(([namespace, { firstOmitted }]) => {
+      const { kind, key } = firstOmitted;
+      return { kind, namespace, name: parseObjectKey(key).name, limit: "cache" };
+    });
+    return { limitBytes, usedBytes: Math.min(limitBytes, this.#accounts.excessBytes), refused };
+  }
+
+  /** Creates an informer whose objects count against the budget until it is released. */
+  informer<T extends KubeObject>(options: InformerOptions<T>): Informer<T> {
+    if (!options.type.namespaced) return new Informer<T>(this.#runtime, options);
+    const informer = new Informer<T>(this.#runtime, {
+      ...options,
+      filter: {
+        admits: (object, json) =>
+          object.metadata.namespace === this.#options.exemptNamespace ||
+          this.#admits(tracked, cacheDemandOf(options.type.kind, object, json)),
+        onDelete: (key) => this.#forget(tracked, key),
+        onListed: (isDeleted) => {
+          tracked.isIncomplete = false;
+          tracked.cancelRelist?.();
+          for (const key of tracked.demands.keys()) if (isDeleted(key)) this.#forget(tracked, key);
+        },
+      },
+    });
+    const tracked: Tracked = {
+      informer,
+      demands: new Map(),
+      omitted: new Set(),
+      isIncomplete: false,
+      relistedAtMs: -Infinity,
+    };
+    this.#tracked.set(informer, tracked);
+    return informer;
+  }
+
+  release(informer: object): void {
+    const tracked = this.#tracked.get(informer);
+    this.#tracked.delete(informer);
+    for (const key of tracked?.demands.keys() ?? []) this.#forget(tracked!, key);
+  }
+
+  /** Why an object that exists is not cached, or `undefined` if it is not omitted. */
+  omission({ group, plural }: Pick<Informer["type"], "group" | "plural">, key: string): string | undefined {
+    for (const { informer, omitted } of this.#tracked.values())
+      if (informer.type.group === group && informer.type.plural === plural && omitted.has(key))
+        return this.#describe(informer.type.kind, key);
+    return undefined;
+  }
+
+  /** Applies pending changes now. @returns whether every object that fits is cached */
+  settle(): boolean {
+    if (this.#isOutdated) this.#allocate();
+    return [...this.#tracked.values()].every(({ isIncomplete }) => !isIncomplete);
+  }
+
+  #admits(tracked: Tracked, demand: CacheDemand): boolean {
+    const { key } = demand;
+    const before = tracked.demands.get(key);
+    const cachedBytes = tracked.omitted.has(key) ? 0 : (before?.bytes ?? 0);
+    if (before !== undefined) this.#accounts.remove(before);
+    tracked.demands.set(key, demand);
+    this.#accounts.add(demand);
+    if (!this.#fits(demand)) this.#omit(tracked, key);
+    else {
+      tracked.omitted.delete(key);
+      this.#grownBytes += demand.bytes - cachedBytes;
+    }
+    this.#onChange();
+    if (this.#isOutdated && this.#grownBytes > slackShare * this.#options.limits.cacheBytes) this.#allocate();
+    return !tracked.omitted.has(key);
+  }
+
+  #forget(tracked: Tracked, key: string): void {
+    const demand = tracked.demands.get(key);
+    if (demand === undefined) return;
+    tracked.demands.delete(key);
+    this.#accounts.remove(demand);
+    if (tracked.omitted.delete(key)) this.emit("change", tracked.informer.type, key);
+    this.#onChange();
+  }
+
+  #fits(demand: CacheDemand): boolean {
+    const cutoff = this.#cutoffs.get(parseObjectKey(demand.key).namespace ?? "");
+    return cutoff === undefined || byPrecedence(demand, cutoff.firstOmitted, this.#used) < 0;
+  }
+
+  #omit({ informer, omitted }: Tracked, key: string): void {
+    if (omitted.has(key)) return;
+    omitted.add(key);
+    informer.evict(key);
+    this.emit("change", informer.type, key);
+  }
+
+  #onChange(): void {
+    if (this.#isOutdated) return;
+    if (this.#cutoffs.size === 0 && this.#accounts.excessBytes <= this.#options.limits.cacheBytes) {
+      this.#grownBytes = 0;
+      return;
+    }
+    this.#isOutdated = true;
+    this.#runtime.clock.after(settleMs, () => this.settle());
+  }
+
+  #allocate(): void {
+    this.#isOutdated = false;
+    this.#grownBytes = 0;
+    const before = this.#cutoffs;
+    this.#used = this.#accounts.usedKeys();
+    const limitBytes = this.#options.limits.cacheBytes;
+    this.#cutoffs = allocateCache(this.#accounts.namespaces(), { limitBytes, used: this.#used });
+    for (const tracked of this.#tracked.values()) this.#enforce(tracked);
+    for (const namespace of before.keys())
+      if (!this.#cutoffs.has(namespace))
+        this.#runtime.log.info("a namespace fits the cache budget again", { namespace });
+    for (const [namespace, { firstOmitted }] of this.#cutoffs)
+      if (!before.has(namespace)) this.#report(firstOmitted);
+  }
+
+  #enforce(tracked: Tracked): void {
+    for (const [key, demand] of tracked.demands) {
+      if (!this.#fits(demand)) this.#omit(tracked, key);
+      else if (tracked.omitted.has(key) && !tracked.isIncomplete) this.#relist(tracked);
+    }
+  }
+
+  #relist(tracked: Tracked): void {
+    const { clock } = this.#runtime;
+    const delayMs = Math.max(0, tracked.relistedAtMs + relistIntervalMs - clock.monotonicMs());
+    tracked.isIncomplete = true;
+    tracked.cancelRelist = clock.after(delayMs, () => {
+      tracked.relistedAtMs = clock.monotonicMs();
+      tracked.informer.relist("the cache budget has room for omitted objects");
+    });
+  }
+
+  #report(demand: CacheDemand): void {
+    const { kind, key } = demand;
+    const message = this.#describe(kind, key);
+    const { informer } = [...this.#tracked.values()].find(({ demands }) => demands.get(key) === demand)!;
+    const object = { apiVersion: apiVersionOf(informer.type), kind, metadata: parseObjectKey(key) };
+    this.#runtime.log.warn("a namespace exceeds the cache budget", { problem: message });
+    this.#options.events.record(object, { type: "Warning", reason: "OverBudget", message });
+  }
+
+  #describe(kind: string, key: string): string {
+    const limitText = `${Number((this.#options.limits.cacheBytes / mebibyte).toFixed(1))} MiB`;
+    return (
+      `${kind} ${key} is ignored, and other objects may be too, because its namespace exceeds its part of the ${limitText} for informer caches ` +
+      "(MERIDIAN_BUDGET_CACHE_MIB); delete or shrink objects there, or raise the operator's memory limit or that setting"
+    );
+  }
+}

@@ -1,0 +1,47 @@
+import { objectKey, type EndpointSlice, type KubeObject } from "@meridian/kube";
+import { serviceKeyOf } from "../cache/cache-transforms.ts";
+import { referenceTarget } from "../references/reference-target.ts";
+import type { Gslb } from "../resources/gslb.ts";
+import type { CacheDemand } from "./allocate-cache.ts";
+
+/** The keys, indexes and bookkeeping of any cached object. */
+const entryBytes = 600;
+/** A Gslb's plan keeps it decoded. */
+const gslbFactor = 3;
+/** The plan and status of a Gslb that serves nothing. The record budget counts those of the others. */
+const idleGslbBytes = 12_000;
+const [comma, brace] = [",".charCodeAt(0), "{".charCodeAt(0)];
+
+/** Estimates the memory of an object in an informer cache. */
+export function cacheDemandOf(kind: string, object: KubeObject, json: Uint8Array): CacheDemand {
+  const key = objectKey(object.metadata);
+  const demand = {
+    kind,
+    key,
+    since: Date.parse(object.metadata.creationTimestamp ?? "") || 0,
+    bytes: entryBytes + jsonBytes(json),
+    usedAs: (kind === "EndpointSlice" && serviceKeyOf(object as EndpointSlice)?.[0]) || key,
+    served: undefined,
+  };
+  if (kind !== "Gslb") return demand;
+  const served = servedBy(object as Gslb);
+  return { ...demand, served, bytes: gslbFactor * demand.bytes + (served === undefined ? idleGslbBytes : 0) };
+}
+
+/** Ordinary JSON has about one value per 16 bytes. Denser JSON is charged per value, because decoding it costs more. */
+function jsonBytes(json: Uint8Array): number {
+  let values = 0;
+  for (let at = 0; at < json.length; at++) if (json[at] === comma || json[at] === brace) values++;
+  return Math.max(json.length, 16 * values);
+}
+
+function servedBy(gslb: Gslb): CacheDemand["served"] {
+  const servers = gslb.status?.servers ?? [];
+  if (servers.length === 0) return undefined;
+  const services = new Set(servers.flatMap((server) => server.services ?? []).map(objectKey));
+  const target = referenceTarget(gslb);
+  return {
+    uses: [...new Set([objectKey(gslb.metadata), ...("key" in target ? [target.key] : []), ...services])],
+    creditBytes: 16_000 + 2_000 * (servers.length + services.size),
+  };
+}

@@ -1,0 +1,140 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { gslbType, type Gslb } from "@meridian/gslb";
+import { endpointSliceType, eventType, findCondition, ingressType, namespaceType } from "@meridian/kube";
+import { createBackend, createGslb, createIngress, setBackendReady } from "../testdata/demo-objects.ts";
+import { SimulatedFleet } from "../testdata/simulated-fleet.ts";
+
+const zone = "cloud.example.com";
+const served = ["192.0.2.1"];
+const padding = { padding: "x".repeat(200_000) };
+
+/** One cluster that serves `app` from the namespace `demo`, with room in its caches for five padded objects. */
+async function open() {
+  const fleet = new SimulatedFleet({ seed: 1 });
+  const settings = {
+    CLUSTER_GEO_TAG: "eu",
+    DNS_ZONES: `example.com:${zone}:30`,
+    EDGE_DNS_SERVERS: "10.0.0.9",
+    MERIDIAN_DNS_ADDRESSES: "10.0.0.1",
+    MERIDIAN_BUDGET_CACHE_MIB: "1",
+  };
+  fleet.add("eu", "10.0.0.1", { settings });
+  await fleet.start("eu");
+  const cluster = () => fleet.clusters.get("eu")!;
+  const client = () => cluster().client;
+  const settle = async (work: Promise<unknown>, ms = 15_000) => {
+    await fleet.complete(work);
+    await fleet.pass(ms);
+  };
+  const createApp = async (name: string) => {
+    await createBackend(client(), name);
+    await createIngress(client(), name, { targets: served });
+    await createGslb(client(), name, { strategy: { type: "roundRobin" } });
+  };
+  await settle(createApp("app"));
+  await settle(
+    client().create(namespaceType, { apiVersion: "v1", kind: "Namespace", metadata: { name: "other" } }),
+  );
+  const answer = (label: string) =>
+    cluster()
+      .authority.zone(zone)!
+      .recordSetsOf(`${label}.${zone}`)
+      .flatMap(({ data }) => data);
+  return {
+    fleet,
+    client,
+    settle,
+    createApp,
+    answer,
+    restart: async () => fleet.complete((await fleet.restart("eu")).ready),
+    refused: () =>
+      cluster()
+        .operator.readings.cacheBudget!.refused.map(
+          ({ kind, namespace, name }) => `${kind} ${namespace}/${name}`,
+        )
+        .sort(),
+    cachedIngresses: () =>
+      cluster().operator.copies.find(({ type }) => type.kind === "Ingress")!.status.objects,
+    /** Creates padded Ingresses that no Gslb uses, a second apart. */
+    async flood(namespace: string, names: string) {
+      for (const name of names) {
+        const spec = { defaultBackend: { service: { name, port: { number: 80 } } } };
+        const metadata = { namespace, name, annotations: padding };
+        await settle(
+          client().create(ingressType, {
+            apiVersion: "networking.k8s.io/v1",
+            kind: "Ingress",
+            metadata,
+            spec,
+          }),
+          1_000,
+        );
+      }
+      await fleet.pass(15_000);
+    },
+    async assertFollowsHealth() {
+      for (const isReady of [false, true]) {
+        await settle(setBackendReady(client(), "app", isReady));
+        assert.deepEqual(answer("app"), isReady ? served : []);
+      }
+    },
+  };
+}
+
+test("the newest objects of a namespace that overflows the caches are ignored, and the same ones after a restart", async () => {
+  const { fleet, client, settle, createApp, answer, restart, refused, cachedIngresses, flood } = await open();
+  await flood("other", "zyxwvutsrq");
+  const events = await fleet.complete(client().list(eventType, { namespace: "other" }));
+  assert.match(JSON.stringify(events), /Ingress other\/u is ignored.*MERIDIAN_BUDGET_CACHE_MIB/);
+  assert.deepEqual([refused(), cachedIngresses()], [["Ingress other/u"], 6]);
+  await restart();
+  assert.deepEqual([refused(), cachedIngresses(), answer("app")], [["Ingress other/u"], 6, served]);
+  await settle(createApp("late"));
+  assert.deepEqual(answer("late"), served);
+});
+
+test("namespaces that overflow get equal parts, whichever came first", async () => {
+  const { refused, flood, assertFollowsHealth } = await open();
+  await flood("other", "abcdef");
+  await flood("demo", "abcdef");
+  assert.deepEqual(refused(), ["Ingress demo/c", "Ingress other/c"]);
+  await assertFollowsHealth();
+});
+
+test("a served Gslb follows new EndpointSlices while its own namespace overflows", async () => {
+  const { fleet, client, settle, answer, restart, flood, assertFollowsHealth } = await open();
+  await flood("demo", "abcdefg");
+  const { items } = await fleet.complete(client().list(endpointSliceType, { namespace: "demo" }));
+  const { namespace = "", name = "", labels = {} } = items[0]!.metadata;
+  await settle(client().delete(endpointSliceType, { namespace, name }));
+  assert.deepEqual(answer("app"), []);
+  await settle(client().create(endpointSliceType, { ...items[0]!, metadata: { namespace, name, labels } }));
+  assert.deepEqual(answer("app"), served);
+  await restart();
+  await assertFollowsHealth();
+});
+
+test("ignored objects return when there is room", async () => {
+  const { client, settle, createApp, answer, refused, flood } = await open();
+  await flood("demo", "abcdef");
+  await settle(createApp("late"));
+  assert.deepEqual(answer("late"), []);
+  await settle(client().delete(ingressType, { namespace: "demo", name: "a" }));
+  assert.deepEqual([answer("late"), refused()], [served, []]);
+});
+
+test("a Gslb whose Ingress is ignored keeps its hosts until that Ingress is deleted", async () => {
+  const { fleet, client, settle, answer, restart, assertFollowsHealth } = await open();
+  const ref = { namespace: "demo", name: "app" };
+  const body = { spec: { tls: Array.from({ length: 40_000 }, () => ({})) } };
+  await settle(client().patch(ingressType, ref, { type: "merge", body }));
+  for (const isRestarted of [false, true]) {
+    if (isRestarted) await restart();
+    await assertFollowsHealth();
+    const { status } = await fleet.complete(client().get<Gslb>(gslbType, ref));
+    assert.match(findCondition(status!.conditions, "ResolvedRefs")!.message, /Ingress demo\/app is ignored/);
+  }
+  await settle(client().delete(ingressType, ref), 120_000);
+  assert.deepEqual(answer("app"), []);
+});
