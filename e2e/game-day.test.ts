@@ -43,7 +43,10 @@ if (await enterNamespace()) {
         try {
           for (let round = 0; round < rounds; round++) await game.playRound();
         } catch (error) {
-          throw new Error(`${String(error)}\nafter these steps:\n${game.steps.join("\n")}`, { cause: error });
+          const state = await fleet.describe(/([a-z-]+) is (?:split|answered)/.exec(String(error))?.[1]);
+          throw new Error(`${String(error)}\nafter these steps:\n${game.steps.join("\n")}\n${state}`, {
+            cause: error,
+          });
         }
       });
     }

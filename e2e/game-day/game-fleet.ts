@@ -90,6 +90,24 @@ export class GameFleet implements AsyncDisposable {
     return answers[0]!;
   }
 
+  /** The end of each cluster's log, and how each decides a host. For error messages. */
+  async describe(host: string | undefined): Promise<string> {
+    const parts = [`the state at ${new Date().toISOString()}:`];
+    for (const name of this.names) {
+      const log = await readFile(path.join(this.playground.dataFolder, name, "log"), "utf8");
+      parts.push(`the log of ${name} ends with:`, ...log.trimEnd().split("\n").slice(-25));
+    }
+    if (host !== undefined) {
+      const { stdout, stderr } = await this.playground.meridian([
+        "explain",
+        `${host}.cloud.example.com`,
+        "--verbose",
+      ]);
+      parts.push(stdout + stderr);
+    }
+    return parts.join("\n");
+  }
+
   /** Drops all packets on these links, and restores all other links. */
   cut(links: readonly Link[]): Promise<void> {
     const address = (name: string): string => this.#servers.get(name)!.address;
