@@ -20,6 +20,12 @@ interface LastResponse {
   readonly lacksView: boolean;
 }
 
+/** When to try again, and the delay after that. */
+export interface Backoff {
+  readonly atMs: number;
+  readonly delayMs: number;
+}
+
 /** What is known about a peer between polls. Times are monotonic. The transitions are in peer-monitor-step.ts. */
 export interface MonitorState {
   /** The direct link alone, without grace periods. */
@@ -37,8 +43,10 @@ export interface MonitorState {
   readonly lastHeardAtMs?: number;
   /** Set by an answer to one of the session's queries, and cleared when one fails while no other is answered. */
   readonly answersQueries: boolean;
-  /** Set from the peer's return until the session has reached it: when to refresh again, and the delay after that. */
-  readonly retry?: { readonly atMs: number; readonly delayMs: number } | undefined;
+  /** The next refresh. Set from the peer's return until the session has reached it. */
+  readonly retry?: Backoff | undefined;
+  /** The next serial check, should the view not be transferred by then. Absent if the peer has never shared the key. */
+  readonly recheck?: Backoff | undefined;
   readonly announcedAtMs: number;
   readonly suspicions: number;
   readonly verdicts: number;

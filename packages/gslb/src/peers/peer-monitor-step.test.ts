@@ -12,6 +12,8 @@ const facts: MonitorFacts = {
   restartWindowSeconds: 30,
   reachability: { status: "reachable", sinceMs: 0, lastResponseMs: 0 },
   isKeyed: true,
+  isTransferred: true,
+  isChecking: false,
 };
 
 const initial = initialMonitorState(0);

@@ -7,6 +7,7 @@ import {
   isServing,
   isUnresponsive,
   restartMsLeft,
+  type Backoff,
   type MonitorState,
 } from "./peer-monitor-state.ts";
 import { isReachable, isUnreachable, type Reachability } from "./reachability.ts";
@@ -42,9 +43,12 @@ export type MonitorEffect =
   | { readonly do: "follow serial"; readonly serial: number }
   | { readonly do: "use relayed view"; readonly contact: RelayedContact }
   | { readonly do: "log restart"; readonly windowSeconds: number }
-  | { readonly do: "cancel probes" | "refresh" | "confirm restart" | "update relaying" | "log suspicion" };
+  | {
+      readonly do:
+        "cancel probes" | "refresh" | "recheck" | "confirm restart" | "update relaying" | "log suspicion";
+    };
 
-/** What a step reads besides its state: the monotonic time, the settings, and two facts from the session. */
+/** What a step reads besides its state: the monotonic time, the settings, and facts from the session. */
 export interface MonitorFacts {
   readonly atMs: number;
   readonly heartbeatMs: number;
@@ -54,6 +58,10 @@ export interface MonitorFacts {
   readonly reachability: Reachability;
   /** Whether the peer is known or required to share the key. If so, only a signed restart announcement counts. */
   readonly isKeyed: boolean;
+  /** Whether the session uses a transferred view. */
+  readonly isTransferred: boolean;
+  /** Whether a serial check or its transfer is running. */
+  readonly isChecking: boolean;
 }
 
 /** The result of a step. The effects are performed in order, after the state is stored. */
@@ -84,6 +92,7 @@ const graceEndings = {
  *     in either grace  watched      the last grace period ends, and the link is not        refresh, unless it is serving
  *     dead             watched      the peer answers a probe or any other query            refresh
  *     any              the same     heartbeat responses change their kind                  refresh
+ *     any              the same     the peer is serving, but its view is not transferred   recheck, with backoff
  *
  * Heartbeats are unsigned and never supply targets, so a forged response can only delay a verdict until the next poll.
  */
@@ -197,7 +206,7 @@ function readHeartbeat(step: MonitorStep, verdict: Verdict | undefined, facts: M
   if (previous !== undefined && previous.kind !== kind) return refreshUntilReachable(step, facts);
   if (serial !== undefined && previous?.serial !== undefined && isNewerSerial(serial, previous.serial))
     step = next(step, {}, { do: "follow serial", serial });
-  return retryRefresh(step, facts);
+  return recheckUntilTransferred(retryRefresh(step, facts), facts);
 }
 
 interface SoaResponse {
@@ -275,8 +284,9 @@ function declareDead(step: MonitorStep, reason: string): MonitorStep {
   );
 }
 
-function refreshUntilReachable(step: MonitorStep, { atMs, heartbeatMs }: MonitorFacts): MonitorStep {
-  return next(step, { retry: { atMs: atMs + heartbeatMs, delayMs: heartbeatMs } }, { do: "refresh" });
+function refreshUntilReachable(step: MonitorStep, facts: MonitorFacts): MonitorStep {
+  const retry = { atMs: facts.atMs + facts.heartbeatMs, delayMs: facts.heartbeatMs };
+  return next(step, { retry, recheck: step.state.recheck && firstRecheck(facts) }, { do: "refresh" });
 }
 
 /** Backs off, because a peer may answer heartbeats and yet fail every poll. */
@@ -286,6 +296,25 @@ function retryRefresh(step: MonitorStep, { atMs, periodMs, reachability }: Monit
   if (isReachable(reachability) || retry.delayMs >= periodMs) return next(step, { retry: undefined });
   if (!isUnreachable(reachability)) return step;
   return next(step, { retry: { atMs: atMs + retry.delayMs, delayMs: 2 * retry.delayMs } }, { do: "refresh" });
+}
+
+/**
+ * A busy peer can answer heartbeats while a serial check or a transfer times out. No relay is used then, and if its serial
+ * stays the same, nothing else would fetch its view before the next poll. Backs off, because TCP may be blocked for good.
+ */
+function recheckUntilTransferred(step: MonitorStep, facts: MonitorFacts): MonitorStep {
+  const { atMs, periodMs, isKeyed, isTransferred, isChecking } = facts;
+  const { recheck } = step.state;
+  if (isTransferred || (isKeyed && recheck === undefined))
+    return next(step, { recheck: firstRecheck(facts) });
+  if (recheck === undefined || atMs < recheck.atMs || recheck.delayMs >= periodMs) return step;
+  if (isChecking || !isServing(step.state)) return step;
+  const { delayMs } = recheck;
+  return next(step, { recheck: { atMs: atMs + delayMs, delayMs: 2 * delayMs } }, { do: "recheck" });
+}
+
+function firstRecheck({ atMs, heartbeatMs }: MonitorFacts): Backoff {
+  return { atMs: atMs + 2 * heartbeatMs, delayMs: 2 * heartbeatMs };
 }
 
 function setAnswersQueries(step: MonitorStep, answersQueries: boolean): MonitorStep {

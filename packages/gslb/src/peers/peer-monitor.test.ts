@@ -197,6 +197,55 @@ test("a peer whose main thread hangs is dropped at the next poll, although its w
   assertWithin(await timeUntil("unreachable"), 0, periodMs + 4_000);
 });
 
+for (const requiresAuthentication of [true, false])
+  test(`a peer whose main thread hung is transferred again without a poll or NOTIFY, ${requiresAuthentication ? "with" : "without"} required authentication`, async () => {
+    const { intercept, timeUntil, advance, session } = await openHeartbeatHarness(keyed, {
+      requiresAuthentication,
+      periodMs: 10 * periodMs,
+    });
+    intercept((query) => (query.isSigned ? "drop" : undefined));
+    session.handleNotify();
+    await advance(7_000);
+    assert.notEqual(session.contact.mode, "copy");
+    intercept(() => undefined);
+    await advance(5_000);
+    assert.deepEqual([session.contact.mode, await timeUntil("fresh")], ["copy", 0]);
+  });
+
+test("a peer that returns too slowly for a transfer and for host queries is used soon after it has caught up", async () => {
+  const harness = await openHeartbeatHarness(keyed, { periodMs: 10 * periodMs });
+  const { simulation, hosts, peer, intercept, stallTcp, timeUntil, advance, session } = harness;
+  simulation.partition("eu", "us");
+  peer().publish(new Map([[hosts[0]!, ["192.0.2.2"]]]));
+  await advance(5_000);
+  // Heartbeats and serial checks succeed, so nothing but the missing view shows a problem.
+  intercept((query) => (query.type === "SOA" ? undefined : "drop"));
+  stallTcp(true);
+  simulation.heal();
+  await advance(5_000);
+  assert.equal(await timeUntil("unreachable"), 0);
+  intercept(() => undefined);
+  stallTcp(false);
+  assertWithin(await timeUntil("fresh"), 0, 5_000);
+  await advance(1_000);
+  assert.equal(session.contact.mode, "copy");
+});
+
+test("serial checks of a peer that answers only heartbeats back off, and are then left to polling", async () => {
+  const { intercept, advance, session } = await openHeartbeatHarness(keyed, {
+    requiresAuthentication: true,
+    periodMs: 10 * periodMs,
+  });
+  let signedQueries = 0;
+  intercept((query) => (query.isSigned ? (signedQueries++, "drop") : undefined));
+  session.handleNotify();
+  await advance(30 * periodMs);
+  signedQueries = 0;
+  await advance(30 * periodMs);
+  // Up to four polls, each of which sends its query three times.
+  assert.ok(signedQueries <= 12, `${signedQueries} queries`);
+});
+
 test("forged heartbeat responses keep a dead peer only until the next poll", async () => {
   const { intercept, timeUntil, peer } = await openHeartbeatHarness(keyed, { requiresAuthentication: true });
   peer().announceRestart();

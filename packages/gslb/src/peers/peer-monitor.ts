@@ -34,8 +34,8 @@ import type { SessionContext } from "./session-context.ts";
 import type { ViewFetcher } from "./view-fetcher.ts";
 
 interface Fetching {
-  readonly checker: Pick<SerialChecker, "canTransfer" | "isKeyed">;
-  readonly fetcher: Pick<ViewFetcher, "refresh" | "checkSoon">;
+  readonly checker: Pick<SerialChecker, "canTransfer" | "isKeyed" | "isChecking">;
+  readonly fetcher: Pick<ViewFetcher, "refresh" | "recheck" | "checkSoon">;
 }
 
 interface Parts extends Fetching {
@@ -194,7 +194,7 @@ export class PeerMonitor {
 
   #dispatch(input: MonitorInput): void {
     const { periodMs, restartWindowSeconds = 0 } = this.#context.options;
-    const { reachability } = this.#context.state();
+    const { reachability, fetch } = this.#context.state();
     const { heartbeatMs, checker } = this.#parts;
     const atMs = this.#clock.monotonicMs();
     const facts = {
@@ -204,6 +204,8 @@ export class PeerMonitor {
       restartWindowSeconds,
       reachability,
       isKeyed: checker.isKeyed,
+      isTransferred: fetch.mode === "transfer",
+      isChecking: checker.isChecking,
     };
     const { state, effects } = monitorStep(this.#state, input, facts);
     this.#state = state;
@@ -231,6 +233,8 @@ export class PeerMonitor {
         return dispatch({ seen: "peer dead", reason: effect.reason, order: recorder.nextOrder(), atMs });
       case "refresh":
         return this.#refresh.trigger();
+      case "recheck":
+        return this.#parts.fetcher.recheck();
       case "follow serial": {
         const isKnown = effect.serial === (transfer.view.serial ?? state().polledSerial);
         return followsSerial && !isKnown ? this.#parts.fetcher.checkSoon() : undefined;

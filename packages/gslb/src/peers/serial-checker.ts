@@ -41,6 +41,10 @@ export class SerialChecker {
     return this.requiresAuthentication && !this.#context.transfer.isAuthenticated;
   }
 
+  get isChecking(): boolean {
+    return this.#isChecking;
+  }
+
   /** While the link is cut, one serial check is repeated until it heals. Further checks would pile up behind it. */
   get isBlocked(): boolean {
     const { state, isUnresponsive } = this.#context;

@@ -112,6 +112,15 @@ export class ViewFetcher {
     this.pollNow();
   }
 
+  /** Tries to return to zone transfers. Unlike `refresh`, it does not query the hosts again for a serial that was polled. */
+  recheck(): void {
+    const { transfer, state } = this.#context;
+    if (!this.#checker.canTransfer) return;
+    // After a timeout the peer must authenticate again, and `checkSoon` would send a polled peer an unsigned query.
+    if (state().fetch.mode === "polling" && !transfer.isAuthenticated) this.#checker.checkInBackground();
+    else this.checkSoon();
+  }
+
   stopHostPolling(): void {
     this.#poller.stop();
   }

@@ -42,6 +42,8 @@ export interface HeartbeatHarness extends PeerHarness {
   /** Starts a new process of the peer, optionally `as` another kind. Unless `isReady`, it answers SERVFAIL. */
   readonly restart: (options?: { readonly isReady?: boolean; readonly as?: PeerKind }) => Promise<void>;
   readonly intercept: (interceptor: Interceptor) => void;
+  /** While set, the peer accepts new TCP connections and never answers on them. */
+  readonly stallTcp: (isStalled: boolean) => void;
   /** How long it takes until all hosts are in this state, or `Infinity` after `limitMs`. */
   readonly timeUntil: (state: "fresh" | "unreachable", limitMs?: number) => Promise<number>;
 }
@@ -65,6 +67,7 @@ export async function openHeartbeatHarness(
   const peerNode = simulation.node({ name: "us", addresses: [peerAddress] });
   let peer: PeerReplica;
   let interceptor: Interceptor | undefined;
+  let isTcpStalled = false;
   // oxlint-disable-next-line max-params -- the shape of AnswerDatagram
   const answer: AnswerDatagram = (input, offset, length, client, output) => {
     const query = input.subarray(offset, offset + length);
@@ -85,6 +88,16 @@ export async function openHeartbeatHarness(
     peer = new PeerReplica(peerNode, peerKinds[as].peer);
     peer.publish(new Map(hosts.map((host) => [host, ["192.0.2.1"]])));
     peer.isReady = isReady;
+    const { network } = peerNode.runtime;
+    const serveStreams = network.serveStreams.bind(network);
+    network.serveStreams = (listener) =>
+      serveStreams({
+        ...listener,
+        onConnection: (connection) =>
+          isTcpStalled
+            ? { onOctets() {}, onEnd() {}, onDrain() {}, onClose() {} }
+            : listener.onConnection(connection),
+      });
     await simulation.complete(
       serveDns(peerNode.runtime, { authority: peer.authority, listen: [peerServer], answer }),
     );
@@ -108,6 +121,7 @@ export async function openHeartbeatHarness(
     peer: () => peer,
     restart,
     intercept: (next) => (interceptor = next),
+    stallTcp: (isStalled) => (isTcpStalled = isStalled),
     timeUntil,
   };
 }
