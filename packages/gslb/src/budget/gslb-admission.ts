@@ -23,8 +23,6 @@ interface Requested {
 interface GslbRequest extends Requested {
   /** Lists the hosts and addresses that are already served. */
   readonly status: GslbStatus | undefined;
-  /** Default: the addresses from the last request, or from the status. */
-  readonly exposed?: ExposedOutcome | undefined;
 }
 
 /** Checks Gslbs against the budget. One that exceeds it keeps the hosts, and the number of addresses, in its status. */
@@ -43,14 +41,21 @@ export class GslbAdmission {
     this.#ledger.record({ ...identityOf(gslb), bytes, heldBytes: bytes });
   }
 
-  check({ gslb, resolved: { outcome }, status, exposed }: GslbRequest): OverBudget | undefined {
+  /** Records a Gslb's addresses. Until then, those in its status count. @returns whether to `check` it again */
+  setAddresses({ metadata, status }: Gslb, exposed: ExposedOutcome): boolean {
+    if (exposed.targets === undefined && exposed.hosts === undefined) return false;
+    const key = objectKey(metadata);
+    const before = this.#addressCounts.get(key) ?? status?.loadBalancer?.exposedIps?.length ?? 0;
+    const count = addressCountOf(exposed);
+    this.#addressCounts.set(key, count);
+    return count !== before;
+  }
+
+  check({ gslb, resolved, status }: GslbRequest): OverBudget | undefined {
     const key = objectKey(gslb.metadata);
-    const servers: readonly GslbServer[] =
-      outcome.kind === "resolved" ? outcome.servers : (status?.servers ?? []);
+    const servers = serversOf({ status }, resolved);
     const heldAddresses = status?.loadBalancer?.exposedIps ?? [];
     const addressesMax = Math.max(includedAddresses, heldAddresses.length);
-    if (exposed?.targets !== undefined || exposed?.hosts !== undefined)
-      this.#addressCounts.set(key, addressCountOf(exposed));
     const addressCount = this.#addressCounts.get(key) ?? heldAddresses.length;
     const heldHosts = new Set(status?.servers?.map(({ host = "" }) => canonicalName(host)));
     const held = servers.filter(({ host = "" }) => heldHosts.has(canonicalName(host)));
@@ -76,6 +81,14 @@ export class GslbAdmission {
     this.#addressCounts.delete(key);
     this.#ledger.release("Gslb", key);
   }
+}
+
+/** Falls back to the servers in the status if the reference did not resolve. */
+export function serversOf(
+  { status }: { readonly status?: GslbStatus | undefined },
+  { outcome }: ResolvedReference,
+): readonly GslbServer[] {
+  return outcome.kind === "resolved" ? outcome.servers : (status?.servers ?? []);
 }
 
 function identityOf({ metadata }: Gslb): Omit<Demand, "bytes" | "heldBytes"> {

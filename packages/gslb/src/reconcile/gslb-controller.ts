@@ -2,9 +2,9 @@ import { EventEmitter } from "node:events";
 import { Controller, type ControllerMeter, type Lister } from "@meridian/controller";
 import { deepEqual, objectKey } from "@meridian/kube";
 import { silentTracer, tracedNow, type Runtime, type Span, type Tracer } from "@meridian/runtime";
-import type { GslbAdmission, OverBudget } from "../budget/gslb-admission.ts";
+import { serversOf, type GslbAdmission, type OverBudget } from "../budget/gslb-admission.ts";
 import { parseGslbPolicy } from "../decide/gslb-policy.ts";
-import type { ExposedOutcome, GslbSnapshot } from "../decide/gslb-snapshot.ts";
+import type { GslbSnapshot } from "../decide/gslb-snapshot.ts";
 import type { HostPlan } from "../decide/host-plan.ts";
 import { storedHosts } from "../decide/host-records.ts";
 import { planGslb, replanHosts, type GslbPlan } from "../decide/plan-gslb.ts";
@@ -41,7 +41,7 @@ export interface GslbControllerOptions {
   readonly peers: Pick<Peers, "addHost" | "removeHost">;
   readonly hostStates?: Pick<HostStates, "set">;
   /** Default: there is no memory budget. */
-  readonly admission?: Pick<GslbAdmission, "reserve" | "check" | "forget"> | undefined;
+  readonly admission?: Pick<GslbAdmission, "reserve" | "setAddresses" | "check" | "forget"> | undefined;
   /** The load-balanced zones that are currently served. */
   readonly zones: () => readonly string[];
   /** Only the leader writes to the API server. Default: this replica is the leader. */
@@ -282,9 +282,9 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
     return { ...(overBudget?.limit(requested) ?? requested), requested, overBudget };
   }
 
-  #checkBudget(requested: ResolvedGslb, exposed?: ExposedOutcome): OverBudget | undefined {
+  #checkBudget(requested: ResolvedGslb): OverBudget | undefined {
     const status = requested.gslb.status ?? this.#latest(requested.gslb)?.plan.status;
-    return this.#options.admission?.check({ ...requested, status, exposed });
+    return this.#options.admission?.check({ ...requested, status });
   }
 
   #planAndPublish(admitted: AdmittedGslb, span: Span): void {
@@ -302,7 +302,9 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
     const plan = tracedNow(span.child("gslbDNSEndpoint"), () => planGslb(snapshot, this.#latest(gslb)?.plan));
 
     // The planned hosts now count as served. Writing the status causes no reconcile that would record it.
-    this.#options.admission?.check({ ...admitted.requested, status: plan.status });
+    const { servers, loadBalancer } = admitted.requested.gslb.status ?? {};
+    if (!deepEqual([servers, loadBalancer], [plan.status.servers, plan.status.loadBalancer]))
+      this.#options.admission?.check({ ...admitted.requested, status: plan.status });
     this.#keepStandings(plan.hosts, plan);
     // The zone publisher reads the plan when the scheduler's batch ends.
     const before = this.#plans.get(key)?.plan;
@@ -335,7 +337,8 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
     const snapshot = this.#options.snapshots.build({ gslb, resolved: requested.resolved }, state);
     if (resolved.reads.size > readCount) this.#indexDependencies(gslb, resolved);
     // The addresses are known only now, and can change the verdict.
-    if (this.#checkBudget(requested, snapshot.exposed)?.message !== overBudget?.message) {
+    const hasNewCount = this.#options.admission?.setAddresses(gslb, snapshot.exposed) === true;
+    if (hasNewCount && (this.#checkBudget(requested) ?? overBudget) !== undefined) {
       this.controller.enqueue(key);
       return undefined;
     }
@@ -420,9 +423,4 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
 
 function hostsOf(servers: readonly GslbServer[]): readonly string[] {
   return servers.flatMap(({ host }) => (host === undefined || host === "" ? [] : [host]));
-}
-
-/** Falls back to the servers in the status if the reference did not resolve. */
-function serversOf({ status }: Gslb, { outcome }: ResolvedReference): readonly GslbServer[] {
-  return outcome.kind === "resolved" ? outcome.servers : (status?.servers ?? []);
 }
