@@ -14,9 +14,10 @@ const echo = async <T extends KubeObject>(_type: unknown, object: T): Promise<T>
 function controllerFixture(
   runtime: Runtime,
   parts: {
-    readonly cached: () => Gslb;
+    readonly cached: (key?: string) => Gslb;
     readonly updateStatus: GslbControllerOptions["client"]["updateStatus"];
     readonly onPlan: () => void;
+    readonly onDecide?: (host: string) => void;
     readonly onEvent?: (reason: string) => void;
   },
 ): GslbController {
@@ -48,7 +49,12 @@ function controllerFixture(
     snapshots: new SnapshotBuilder(runtime.clock, {
       cache,
       zones,
-      views: { of: () => [] },
+      views: {
+        of: (host) => {
+          parts.onDecide?.(host);
+          return [];
+        },
+      },
       addresses: {
         forget() {},
         reading: (_key, read) => {
@@ -103,6 +109,42 @@ test("a Gslb with few hosts is reconciled after every change", async () => {
 test("a Gslb with thousands of hosts is throttled", async () => {
   assert.equal(await plansInASecond(1120), 2);
   assert.equal(await plansInASecond(2520), 1);
+});
+
+test("namespaces take turns when a change in the fleet outdates many answers", async () => {
+  const simulation = new Simulation({ seed: 1 });
+  const { runtime } = simulation.node({ name: "eu", addresses: ["10.0.0.1"] });
+  const keys = [...Array.from({ length: 60 }, (_, index) => `tenant/t${index}`), "demo/app"];
+  const hostOf = (key: string): string => `${key.split("/")[1]}.cloud.example.com`;
+  const gslbOf = (key: string): Gslb => ({
+    apiVersion: "k8gb.io/v1beta1",
+    kind: "Gslb",
+    metadata: { namespace: key.split("/")[0]!, name: key.split("/")[1]!, uid: key },
+    spec: {
+      strategy: { type: "roundRobin" },
+      ingress: { rules: [{ host: hostOf(key), http: { paths: [] } }] },
+    },
+  });
+  const stored = new Map(keys.map((key) => [key, gslbOf(key)]));
+  let lastKey = "demo/app";
+  const decided: string[] = [];
+  const gslbs = controllerFixture(runtime, {
+    cached: (key = lastKey) => stored.get((lastKey = key))!,
+    updateStatus: echo,
+    onPlan() {},
+    onDecide: (host) => decided.push(host),
+  });
+  const stop = new AbortController();
+  const running = gslbs.run(stop.signal);
+  for (const key of keys) gslbs.controller.enqueue(key);
+  await simulation.complete(runtime.clock.sleep(100));
+  decided.length = 0;
+  for (const key of keys) gslbs.enqueueHost(hostOf(key));
+  assert.equal(gslbs.isInBurst, true);
+  await simulation.complete(runtime.clock.sleep(100));
+  stop.abort();
+  await simulation.complete(running);
+  assert.deepEqual(decided.slice(0, 3), ["tenant/t0", "demo/app", "tenant/t1"].map(hostOf));
 });
 
 for (const order of ["the watch event precedes the response", "the response precedes the watch event"]) {

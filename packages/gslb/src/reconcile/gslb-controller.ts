@@ -17,6 +17,7 @@ import { canonicalName, zoneOf } from "../names/dns-name.ts";
 import type { Peers } from "../peers/peers.ts";
 import { balancedHostProblem } from "../protocol/local-targets-name.ts";
 import { gslbRecordSource, type IndexedEndpoint } from "../publish/indexed-endpoint.ts";
+import { UpdateQueue } from "../publish/update-queue.ts";
 import type { ReferenceSource } from "../references/reference-source.ts";
 import { resolveReference, type ResolvedReference } from "../references/resolve-reference.ts";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
@@ -220,11 +221,13 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
   }
 
   /**
-   * Serves new answers for all outdated Gslbs, as when a peer is lost. Their reconciles stay queued, and add the statuses,
-   * events and logs.
+   * Serves new answers for all outdated Gslbs, as when a peer is lost, round robin by namespace. Their reconciles stay
+   * queued, and add the statuses, events and logs.
    */
   async #answerBurst(): Promise<void> {
-    for (const key of [...this.#outdated]) {
+    const queue = new UpdateQueue();
+    for (const key of this.#outdated) queue.add(key);
+    for (let key = queue.take(); key !== undefined; key = queue.take()) {
       this.#outdated.delete(key);
       await this.#scheduler.run(key, () => {
         const latest = this.#plans.get(key);
