@@ -1,7 +1,7 @@
 import { EventEmitter } from "node:events";
 import { deepEqual, objectKey } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
-import { mebibyte } from "../config/budget-config.ts";
+import { mebibyte, type BudgetReading } from "../config/budget-config.ts";
 import { allocate, heldCeiling, type BudgetLimits, type Demand, type Refusal } from "./allocate.ts";
 
 /** An object that is not served in full. */
@@ -10,13 +10,6 @@ export interface RefusedObject extends Pick<Demand, "kind" | "namespace" | "name
   readonly grantedBytes: number;
   /** Names the limit and the remedy. */
   readonly message: string;
-}
-
-/** The state of the memory budget, for metrics. */
-export interface BudgetReading {
-  readonly limitBytes: number;
-  readonly usedBytes: number;
-  readonly refused: readonly Readonly<Record<"kind" | "namespace" | "name" | "limit", string>>[];
 }
 
 interface BudgetLedgerEvents {

@@ -10,7 +10,7 @@ import {
   type Service,
 } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
-import type { CacheBudget } from "../budget/cache-budget.ts";
+import type { CacheBudget } from "./budget/cache-budget.ts";
 import { countEndpoints } from "../decide/health/health.ts";
 import type { BackendState, ServiceRef } from "../decide/gslb-snapshot.ts";
 import { exposedServiceKeys } from "../references/exposed-services.ts";

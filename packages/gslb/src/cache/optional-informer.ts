@@ -15,7 +15,7 @@ import {
   type KubeObject,
   type ResourceType,
 } from "@meridian/kube";
-import type { CacheBudget } from "../budget/cache-budget.ts";
+import type { CacheBudget } from "./budget/cache-budget.ts";
 import type { CacheState } from "../references/reference-source.ts";
 import type { ObjectKind } from "../resources/object-kind.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";

@@ -11,7 +11,7 @@ import {
   type CustomResourceDefinition,
   type KubeObject,
 } from "@meridian/kube";
-import type { CacheBudget } from "../budget/cache-budget.ts";
+import type { CacheBudget } from "./budget/cache-budget.ts";
 import { kindName, type ObjectKind } from "../resources/object-kind.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 import { OptionalInformer } from "./optional-informer.ts";

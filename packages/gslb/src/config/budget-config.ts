@@ -14,6 +14,13 @@ export interface BudgetConfig {
   readonly peerBytes: number;
 }
 
+/** The state of a memory budget, for metrics. */
+export interface BudgetReading {
+  readonly limitBytes: number;
+  readonly usedBytes: number;
+  readonly refused: readonly Readonly<Record<"kind" | "namespace" | "name" | "limit", string>>[];
+}
+
 export const mebibyte: number = 2 ** 20;
 /** What an operator without Gslbs needs. */
 const baseBytes = 64 * mebibyte;

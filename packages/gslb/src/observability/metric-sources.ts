@@ -1,4 +1,4 @@
-import type { BudgetReading } from "../budget/budget-ledger.ts";
+import type { BudgetReading } from "../config/budget-config.ts";
 import type { ProbeCounts } from "../checks/prober.ts";
 import type { ExplainedChallenge } from "../decide/acme-challenge.ts";
 import type { PeerDifference } from "../decide/difference.ts";

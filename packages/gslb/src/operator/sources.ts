@@ -2,7 +2,7 @@ import { EventRecorder } from "@meridian/controller";
 import type { Endpoint, Runtime } from "@meridian/runtime";
 import { LastingDifferences } from "../agreement/lasting-differences.ts";
 import { BudgetLedger } from "../budget/budget-ledger.ts";
-import { CacheBudget } from "../budget/cache-budget.ts";
+import { CacheBudget } from "../cache/budget/cache-budget.ts";
 import { ClusterCache } from "../cache/cluster-cache.ts";
 import { ConfigMapWatcher, type ConfigMapWatcherOptions } from "../cache/config-map-watcher.ts";
 import { HealthChecks } from "../checks/health-checks.ts";

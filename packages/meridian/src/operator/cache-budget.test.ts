@@ -57,7 +57,7 @@ async function open() {
     cachedIngresses: () =>
       cluster().operator.copies.find(({ type }) => type.kind === "Ingress")!.status.objects,
     /** Creates padded Ingresses that no Gslb uses, a second apart. */
-    async flood(namespace: string, names: string) {
+    flood: async (namespace: string, names: string) => {
       for (const name of names) {
         const spec = { defaultBackend: { service: { name, port: { number: 80 } } } };
         const metadata = { namespace, name, annotations: padding };
@@ -73,7 +73,7 @@ async function open() {
       }
       await fleet.pass(15_000);
     },
-    async assertFollowsHealth() {
+    assertFollowsHealth: async () => {
       for (const isReady of [false, true]) {
         await settle(setBackendReady(client(), "app", isReady));
         assert.deepEqual(answer("app"), isReady ? served : []);

@@ -1,7 +1,7 @@
 import { objectKey, type EndpointSlice, type KubeObject } from "@meridian/kube";
-import { serviceKeyOf } from "../cache/cache-transforms.ts";
-import { referenceTarget } from "../references/reference-target.ts";
-import type { Gslb } from "../resources/gslb.ts";
+import { serviceKeyOf } from "../cache-transforms.ts";
+import { referenceTarget } from "../../references/reference-target.ts";
+import type { Gslb } from "../../resources/gslb.ts";
 import type { CacheDemand } from "./allocate-cache.ts";
 
 /** The keys, indexes and bookkeeping of any cached object. */
@@ -24,7 +24,7 @@ export function cacheDemandOf(kind: string, object: KubeObject, json: Uint8Array
     served: undefined,
   };
   if (kind !== "Gslb") return demand;
-  const served = servedBy(object as Gslb);
+  const served = servedBy(object);
   return { ...demand, served, bytes: gslbFactor * demand.bytes + (served === undefined ? idleGslbBytes : 0) };
 }
 

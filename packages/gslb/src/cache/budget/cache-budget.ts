@@ -6,9 +6,8 @@ import {
   type InformerRuntime,
 } from "@meridian/controller";
 import { apiVersionOf, parseObjectKey, type KubeObject } from "@meridian/kube";
-import { mebibyte, type BudgetConfig } from "../config/budget-config.ts";
+import { mebibyte, type BudgetConfig, type BudgetReading } from "../../config/budget-config.ts";
 import { allocateCache, byPrecedence, type CacheDemand, type Cutoff } from "./allocate-cache.ts";
-import type { BudgetReading } from "./budget-ledger.ts";
 import { CacheAccounts } from "./cache-accounts.ts";
 import { cacheDemandOf } from "./cache-cost.ts";
 
