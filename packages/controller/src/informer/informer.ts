@@ -304,11 +304,6 @@ export class Informer<T extends ObjectLike = KubeObject> {
     return this.#cache.get(key)?.decodeOnce();
   }
 
-  /** The keys of all objects, or of those in one namespace. Decodes nothing. */
-  keysIn(namespace?: string): Iterable<string> {
-    return this.#cache.store.keysIn(namespace);
-  }
-
   /** Each cached object as JSON. Consume the result at once, because the cache owns the bytes. */
   *encoded(): Generator<Uint8Array> {
     const isJson = this.#options.wireFormat === undefined;

@@ -49,16 +49,11 @@ export class ObjectStore<T> implements Lister<T> {
 
   list(namespace?: string): readonly T[] {
     if (namespace === undefined) return Array.from(this.#objects.values(), (object) => object.decode());
-    return this.#at(this.keysIn(namespace));
-  }
-
-  keysIn(namespace?: string): Iterable<string> {
-    if (namespace === undefined) return this.keys();
     if (this.#namespaces === undefined) {
       this.#namespaces = new ObjectIndex(namespaceOf);
       for (const key of this.#objects.keys()) this.#namespaces.put(key, key);
     }
-    return this.#namespaces.keys(namespace);
+    return this.#at(this.#namespaces.keys(namespace));
   }
 
   byIndex(name: string, value: string): readonly T[] {
@@ -123,7 +118,7 @@ export class ObjectStore<T> implements Lister<T> {
     }
   }
 
-  #at(keys: Iterable<string>): readonly T[] {
+  #at(keys: ReadonlySet<string>): readonly T[] {
     return Array.from(keys, (key) => (this.#objects.get(key) as RawObject<T>).decode());
   }
 }

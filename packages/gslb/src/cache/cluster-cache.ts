@@ -118,10 +118,8 @@ export class ClusterCache implements ReferenceSource {
     return (this.#core(kind)?.lister ?? this.optional.of(kind)).get(key);
   }
 
-  /** Decodes one object at a time, so that a scan holds only the objects that its caller keeps. */
-  *list<T extends KubeObject>(kind: ObjectKind<T>, namespace?: string): Iterable<T> {
-    const informer = this.#core(kind) ?? this.optional.of(kind).informer;
-    for (const key of informer?.keysIn(namespace) ?? []) yield informer!.getOnce(key)!;
+  list<T extends KubeObject>(kind: ObjectKind<T>, namespace?: string): readonly T[] {
+    return (this.#core(kind)?.lister ?? this.optional.of(kind)).list(namespace);
   }
 
   omission(kind: Pick<ObjectKind, "group" | "plural">, key: string): string | undefined {

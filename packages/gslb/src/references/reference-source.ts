@@ -27,7 +27,7 @@ export interface ReferenceSource {
   slicesOf(serviceKey: string): readonly EndpointSlice[];
   /** The Services that have this key among their `exposedServiceKeys`. */
   exposedServices(indexKey: string): readonly Service[];
-  list<T extends KubeObject>(kind: ObjectKind<T>, namespace?: string): Iterable<T>;
+  list<T extends KubeObject>(kind: ObjectKind<T>, namespace?: string): readonly T[];
   /** Why an object that exists is not cached, if it is not. */
   omission?(kind: Pick<ObjectKind, "group" | "plural">, key: string): string | undefined;
 }
@@ -127,9 +127,9 @@ export class RecordedReads {
   ): readonly T[] {
     this.#kinds.add(kindName(kind));
     this.#selections.push({ kind, selector, namespace });
-    const found: T[] = [];
-    for (const object of this.#source.list(kind, namespace))
-      if (matchesLabels(selector, object.metadata.labels)) found.push(object);
-    return found.sort((a, b) => (objectKey(a.metadata) < objectKey(b.metadata) ? -1 : 1));
+    return this.#source
+      .list(kind, namespace)
+      .filter((object) => matchesLabels(selector, object.metadata.labels))
+      .toSorted((a, b) => (objectKey(a.metadata) < objectKey(b.metadata) ? -1 : 1));
   }
 }

@@ -13,7 +13,7 @@ export type OwnAddressConfig = Pick<
 
 export interface OwnAddressSources {
   readonly services: (namespace: string) => readonly Service[];
-  readonly ingresses: () => Iterable<Ingress>;
+  readonly ingresses: () => readonly Ingress[];
   readonly lookUp: (hostname: string) => AddressLookupState;
 }
 
@@ -85,10 +85,11 @@ function addressesOf(entry: LoadBalancerIngress, lookUp: OwnAddressSources["look
 }
 
 function ofLabelledIngress(sources: OwnAddressSources): OwnAddresses {
-  const labelled: Ingress[] = [];
-  for (const each of sources.ingresses())
-    if (each.metadata.labels?.["k8gb.io/ip-source"] === "true") labelled.push(each);
-  const [ingress] = labelled.sort((a, b) => (objectKey(a.metadata) < objectKey(b.metadata) ? -1 : 1));
+  const labelled = sources
+    .ingresses()
+    .filter(({ metadata: { labels } }) => labels?.["k8gb.io/ip-source"] === "true")
+    .sort((a, b) => (objectKey(a.metadata) < objectKey(b.metadata) ? -1 : 1));
+  const ingress = labelled[0];
   if (ingress === undefined)
     return {
       problem:

@@ -21,7 +21,6 @@ import { lookUpAddresses } from "../../references/addresses/address-cache.ts";
 import { dnsTypeLabel, type DnsEndpoint } from "../../resources/dns-endpoint.ts";
 import type { TaskScope } from "../../tasks/task-scope.ts";
 import type { OperatorOptions } from "../options.ts";
-import { ingressObjects } from "../../resources/object-kind.ts";
 import type { Sources } from "../sources.ts";
 
 /** The parts that find the other clusters and write the delegation into the parent zone. */
@@ -93,7 +92,7 @@ export function assembleDelegation(runtime: Runtime, options: Options, inputs: I
       addresses.reading(ownAddressKey, (lookUp) =>
         ownDnsAddresses(config, {
           services: (inNamespace) => cache.services.lister.list(inNamespace),
-          ingresses: () => cache.list(ingressObjects),
+          ingresses: () => cache.ingresses.lister.list(),
           lookUp,
         }),
       ),
