@@ -81,11 +81,7 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
           object.metadata.namespace === this.#options.exemptNamespace ||
           this.#admits(tracked, cacheDemandOf(options.type.kind, object, json)),
         onDelete: (key) => this.#forget(tracked, key),
-        onListed: (isDeleted) => {
-          tracked.isIncomplete = false;
-          tracked.cancelRelist?.();
-          for (const key of tracked.demands.keys()) if (isDeleted(key)) this.#forget(tracked, key);
-        },
+        onListed: (isDeleted) => this.#onListed(tracked, isDeleted),
       },
     });
     const tracked: Tracked = {
@@ -134,6 +130,14 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
     this.#onChange();
     if (this.#isOutdated && this.#grownBytes > slackShare * this.#options.limits.cacheBytes) this.#allocate();
     return !tracked.omitted.has(key);
+  }
+
+  #onListed(tracked: Tracked, isDeleted: (key: string) => boolean): void {
+    for (const key of tracked.demands.keys()) if (isDeleted(key)) this.#forget(tracked, key);
+    tracked.isIncomplete = false;
+    tracked.cancelRelist?.();
+    // An object may have got room after the list had passed it.
+    if (tracked.omitted.size > 0) this.#enforce(tracked);
   }
 
   #forget(tracked: Tracked, key: string): void {

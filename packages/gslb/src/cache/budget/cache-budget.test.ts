@@ -1,0 +1,38 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { testApi } from "@meridian/controller/testing";
+import { configMapType, secretType, type ConfigMap } from "@meridian/kube";
+import { TaskScope } from "../../tasks/task-scope.ts";
+import { CacheBudget } from "./cache-budget.ts";
+
+test("an object that gets room during the list that omitted it is listed again", async () => {
+  const { runtime, client, truth, clock } = testApi({ types: [configMapType, secretType] });
+  const put = (kind: string, name: string, length: number) => {
+    const metadata = { namespace: "demo", name, annotations: { padding: "x".repeat(length) } };
+    truth.put({ apiVersion: "v1", kind, metadata });
+  };
+  put("Secret", "a", 60_000);
+  put("ConfigMap", "b", 60_000);
+  put("ConfigMap", "c", 0);
+  const limits = { cacheBytes: 100_000, totalBytes: 100_000 };
+  const budget = new CacheBudget(runtime, { limits, exemptNamespace: "k8gb", events: { record() {} } });
+  const tasks = new TaskScope(runtime.log);
+  const secrets = budget.informer({ client, type: secretType });
+  tasks.start("secrets", (signal) => secrets.run(signal));
+  await clock.outcome(secrets.synced);
+
+  const makeRoom = (object: ConfigMap) => {
+    if (object.metadata.name === "c") {
+      budget.release(secrets);
+      budget.settle();
+    }
+    return object;
+  };
+  const configMaps = budget.informer({ client, type: configMapType, transform: makeRoom });
+  tasks.start("configmaps", (signal) => configMaps.run(signal));
+  await clock.outcome(configMaps.synced);
+  assert.deepEqual([[...configMaps.lister.keys()], budget.settle()], [["demo/c"], false]);
+  await clock.until(() => budget.settle());
+  assert.deepEqual([...configMaps.lister.keys()].sort(), ["demo/b", "demo/c"]);
+  await clock.outcome(tasks.close());
+});
