@@ -4,7 +4,8 @@
  */
 export interface CacheFilter<T> {
   /**
-   * Called for every listed, added and modified object, after the transform. It may evict any object.
+   * Called for every listed, restored, added and modified object, after the transform. It may evict other objects. If it throws, the
+   * error is logged and the object is cached.
    *
    * @param encoded the object as it would be stored; valid only until the filter returns or evicts
    */

@@ -1,5 +1,6 @@
 import type { ObjectLike } from "@meridian/kube";
 import type { ObjectReading } from "../client/object-reading.ts";
+import { ControllerError } from "../controller-error.ts";
 import type { ReflectorTarget } from "../reflector/reflector-options.ts";
 import type { CacheFilter } from "./cache-filter.ts";
 import type { Change } from "./delivery.ts";
@@ -10,6 +11,7 @@ export interface CachePartitionOptions<T> {
   /** If absent, the partition is the whole cache. */
   readonly namespace?: string | undefined;
   readonly filter?: CacheFilter<T> | undefined;
+  readonly onFilterError: (error: unknown, about: { readonly key: string }) => void;
   /** Called when the partition first syncs. */
   readonly onComplete: () => void;
   readonly onChanges: (changes: readonly Change<T>[]) => void;
@@ -56,6 +58,12 @@ export class CachePartition<T extends ObjectLike> implements ReflectorTarget {
     const object = stored?.isStateOf(reading) === true ? stored : this.#cache.keep(reading, stored?.key);
     if (this.#admit(object, object !== stored)) this.#collect(object.key, object);
     else this.#omitted.add(object.key);
+  }
+
+  /** Adds an object that has already been transformed. */
+  restore(reading: ObjectReading): void {
+    this.#cache.restore(reading);
+    this.#admit(this.#cache.get(reading.key)!, false);
   }
 
   uncollect(key: string): void {
@@ -150,14 +158,21 @@ export class CachePartition<T extends ObjectLike> implements ReflectorTarget {
   #admit(object: RawObject<T>, isNew: boolean): boolean {
     const { filter } = this.#options;
     if (filter === undefined) return true;
-    let isAdmitted = false;
+    let isAdmitted = true;
     try {
       isAdmitted = filter.admits(object.decodeOnce(), object.encoded);
-    } finally {
-      if (!isAdmitted && isNew) this.#cache.release(object);
+    } catch (error) {
+      // Damaged bytes fail the request, so that they are fetched again. One odd object must not.
+      if (error instanceof ControllerError && error.code === "MalformedResponse") {
+        if (isNew) this.#cache.release(object);
+        throw error;
+      }
+      this.#options.onFilterError(error, { key: object.key });
     }
-    if (!isAdmitted) this.evict(object.key);
-    return isAdmitted;
+    if (isAdmitted) return true;
+    if (isNew) this.#cache.release(object);
+    this.evict(object.key);
+    return false;
   }
 
   #collect(key: string, object: RawObject<T>): void {

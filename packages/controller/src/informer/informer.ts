@@ -107,7 +107,7 @@ export interface InformerStatus extends ReflectorCounts {
   readonly lagMs: number;
   /** The most recent list or watch failure. It is not cleared on recovery. */
   readonly lastFailure: { readonly message: string; readonly agoMs: number } | undefined;
-  /** The number of errors thrown by handlers, transforms and index functions. */
+  /** The number of errors thrown by handlers, transforms, the filter and index functions. */
   readonly handlerErrors: number;
 }
 
@@ -322,7 +322,7 @@ export class Informer<T extends ObjectLike = KubeObject> {
     const partitions = this.#partitions.filter(({ isComplete }) => !isComplete);
     for (const object of objects) {
       const reading = readingOf(object);
-      if (partitions.some((partition) => partition.covers(reading.key))) this.#cache.restore(reading);
+      partitions.find((partition) => partition.covers(reading.key))?.restore(reading);
     }
     for (const partition of partitions) partition.complete();
   }
@@ -390,6 +390,7 @@ export class Informer<T extends ObjectLike = KubeObject> {
       onChanges: (changes) => this.#publish(changes),
       onProgress: () => this.#waiters.check(),
       filter: this.#options.filter,
+      onFilterError: (error, about) => this.#report("filter failed", error, about),
       namespace: isPart ? namespace : undefined,
     });
     this.#partitions.push(target);

@@ -1,0 +1,58 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { configMapType, type ConfigMap } from "@meridian/kube";
+import { testApi } from "../testing/index.ts";
+import { Informer } from "./informer.ts";
+
+const configMap = (name: string, verdict: string): ConfigMap => ({
+  apiVersion: "v1",
+  kind: "ConfigMap",
+  metadata: { namespace: "demo", name },
+  data: { verdict },
+});
+
+function open() {
+  const api = testApi({ types: [configMapType] });
+  const deleted: string[] = [];
+  const informer = new Informer<ConfigMap>(api.runtime, {
+    client: api.client,
+    type: configMapType,
+    filter: {
+      admits({ data }) {
+        if (data?.["verdict"] === "throw") throw new Error("odd object");
+        return data?.["verdict"] === "admit";
+      },
+      onDelete: (key) => void deleted.push(key),
+      onListed() {},
+    },
+  });
+  return { ...api, informer, deleted, keys: () => [...informer.lister.keys()].sort() };
+}
+
+test("a filter omits objects from lists and watches, and one for which it throws is cached", async () => {
+  const { truth, clock, client, informer, deleted, keys } = open();
+  for (const [name, verdict] of Object.entries({ a: "admit", b: "omit", c: "throw" }))
+    truth.put(configMap(name, verdict));
+  const missed: string[] = [];
+  informer.addHandler({ onDelete: ({ metadata }) => void missed.push(metadata.name!) });
+  const stopping = new AbortController();
+  const running = informer.run(stopping.signal);
+  await clock.outcome(informer.synced);
+  assert.deepEqual([keys(), informer.status.handlerErrors], [["demo/a", "demo/c"], 1]);
+
+  truth.put(configMap("a", "omit"));
+  truth.put(configMap("b", "admit"));
+  await clock.advance(1_000);
+  informer.evict("demo/c");
+  await clock.outcome(client.delete(configMapType, { namespace: "demo", name: "a" }));
+  await clock.advance(1_000);
+  assert.deepEqual([keys(), missed, deleted], [["demo/b"], ["a", "c"], ["demo/a"]]);
+  stopping.abort(new Error("stopped"));
+  await clock.outcome(running);
+});
+
+test("a filter sees restored objects", () => {
+  const { informer, keys } = open();
+  informer.restore([configMap("a", "admit"), configMap("b", "omit")]);
+  assert.deepEqual(keys(), ["demo/a"]);
+});
