@@ -83,7 +83,9 @@ export class SnapshotWriter {
     const caches = Object.fromEntries([...this.#packed].map(([{ id }, { pages }]) => [id, pages]));
     try {
       if (sizeOf(Object.values(caches).flat()) > bytesMax)
-        throw new Error(`it exceeds ${bytesMax} bytes; raise the memory limit or MERIDIAN_BUDGET_CACHE_MIB`);
+        throw new Error(
+          `the compressed objects exceed ${bytesMax} bytes; raise the memory limit or MERIDIAN_BUDGET_CACHE_MIB`,
+        );
       await disk.replace(path.slice(1), encodeSnapshot({ owner, confirmedAt, caches }), { mode });
       if (this.#isFailing) log.info("the snapshot is written again", { path });
       this.#isFailing = false;

@@ -5,8 +5,6 @@ import type { GslbPlan } from "../decide/plan-gslb.ts";
 import { recordDecisions, type LatestPlan } from "../decide/record-decisions.ts";
 import type { Gslb } from "../resources/gslb.ts";
 import type { EndpointCache } from "../publish/indexed-endpoint.ts";
-import type { ReferenceSource } from "../references/reference-source.ts";
-import { dnsEndpointType } from "../resources/resource-types.ts";
 import { CacheLag } from "../cache/cache-lag.ts";
 import { desiredEndpoint, hasEndpoint, withRecords } from "./desired-dns-endpoint.ts";
 import { EndpointClient } from "./endpoint-client.ts";
@@ -16,7 +14,7 @@ import { isWriteRejected } from "./api-errors.ts";
 import { writeController, type WritingObservers } from "./write-controller.ts";
 
 export interface GslbWriterOptions extends GslbClientOptions, WritingObservers {
-  readonly cache: EndpointCache & Pick<ReferenceSource, "omission">;
+  readonly cache: EndpointCache;
   /** Only the leader writes to the API server. */
   readonly isLeader: () => boolean;
   /** Whether any Gslb is queued for planning. */
@@ -180,8 +178,6 @@ export class GslbWriter {
     const { records } = plan;
     const stored = this.#options.cache.endpoints.lister.get(key);
     if (records === undefined || !hasEndpoint(gslb, stored)) return;
-    // An omitted DNSEndpoint may have another owner.
-    if (this.#options.cache.omission?.(dnsEndpointType, key) !== undefined) return;
     try {
       if (stored === undefined) log.info("Creating a new DNSEndpoint", { gslb: key });
       await traced(span.child("SaveDNSEndpoint"), () =>

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { gslbType, type Gslb } from "@meridian/gslb";
+import { dnsEndpointType, gslbType, type DnsEndpoint, type Gslb } from "@meridian/gslb";
 import { endpointSliceType, eventType, findCondition, ingressType, namespaceType } from "@meridian/kube";
 import { createBackend, createGslb, createIngress, setBackendReady } from "../testdata/demo-objects.ts";
 import { SimulatedFleet } from "../testdata/simulated-fleet.ts";
@@ -137,4 +137,13 @@ test("a Gslb whose Ingress is ignored keeps its hosts until that Ingress is dele
   }
   await settle(client().delete(ingressType, ref), 120_000);
   assert.deepEqual(answer("app"), []);
+});
+
+test("a Gslb's own DNSEndpoint is written again although it is ignored for its size", async () => {
+  const { fleet, client, settle, answer, refused } = await open();
+  const ref = { namespace: "demo", name: "app" };
+  const body = { spec: { endpoints: Array.from({ length: 40_000 }, () => ({})) } };
+  await settle(client().patch(dnsEndpointType, ref, { type: "merge", body }));
+  const { spec } = await fleet.complete(client().get<DnsEndpoint>(dnsEndpointType, ref));
+  assert.deepEqual([spec!.endpoints!.length, refused(), answer("app")], [2, [], served]);
 });

@@ -5,14 +5,14 @@ export interface CacheDemand {
   /** The creation time, in milliseconds. */
   readonly since: number;
   readonly bytes: number;
-  /** The key by which a Gslb refers to it: its own, or its Service's for an EndpointSlice. */
+  /** The key by which a Gslb refers to it: its own, or its Service's for an EndpointSlice. It has no kind, so a Gslb's key also stands for its DNSEndpoint. */
   readonly usedAs: string;
   /** Only for a Gslb that has hosts in its status. */
   readonly served: ServedGslb | undefined;
 }
 
 export interface ServedGslb {
-  /** The keys of the Gslb, of the object that it refers to and of its Services. */
+  /** The keys of the Gslb, of the object that it refers to and of its backend and proxy Services. */
   readonly uses: readonly string[];
   /** The ordinary size of these objects, which the record budget has already counted. */
   readonly creditBytes: number;

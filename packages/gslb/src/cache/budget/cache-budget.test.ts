@@ -21,8 +21,10 @@ test("an object that gets room during the list that omitted it is listed again",
   tasks.start("secrets", (signal) => secrets.run(signal));
   await clock.outcome(secrets.synced);
 
+  const omissions: boolean[] = [];
   const makeRoom = (object: ConfigMap) => {
     if (object.metadata.name === "c") {
+      omissions.push(budget.omission(configMapType, "demo/b") !== undefined);
       budget.release(secrets);
       budget.settle();
     }
@@ -32,7 +34,11 @@ test("an object that gets room during the list that omitted it is listed again",
   tasks.start("configmaps", (signal) => configMaps.run(signal));
   await clock.outcome(configMaps.synced);
   assert.deepEqual([[...configMaps.lister.keys()], budget.settle()], [["demo/c"], false]);
+  // Only a changed object is transformed again.
+  put("ConfigMap", "c", 1);
   await clock.until(() => budget.settle());
   assert.deepEqual([...configMaps.lister.keys()].sort(), ["demo/b", "demo/c"]);
+  // It is still unreadable in the middle of the list that brings it back.
+  assert.deepEqual([omissions, budget.omission(configMapType, "demo/b")], [[true, true], undefined]);
   await clock.outcome(tasks.close());
 });

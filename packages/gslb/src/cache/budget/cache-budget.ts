@@ -25,9 +25,13 @@ interface CacheBudgetEvents {
 
 /** What the budget knows about one informer's objects. */
 interface Tracked {
-  readonly informer: Pick<Informer, "type" | "evict" | "relist">;
+  readonly informer: Pick<Informer, "type" | "evict" | "relist"> & {
+    readonly lister: Pick<Informer["lister"], "has">;
+  };
   readonly demands: Map<string, CacheDemand>;
   readonly omitted: Set<string>;
+  /** Omitted objects that have been admitted again. One from a list is readable only when that list ends. */
+  readonly returning: Set<string>;
   /** Whether an omitted object fits now, and waits for a list. */
   isIncomplete: boolean;
   /** Cancels the next relist, if one is scheduled. */
@@ -88,6 +92,7 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
       informer,
       demands: new Map(),
       omitted: new Set(),
+      returning: new Set(),
       isIncomplete: false,
       relistedAtMs: -Infinity,
     };
@@ -103,9 +108,11 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
 
   /** Why an object that exists is not cached, or `undefined` if it is not omitted. */
   omission({ group, plural }: Pick<Informer["type"], "group" | "plural">, key: string): string | undefined {
-    for (const { informer, omitted } of this.#tracked.values())
-      if (informer.type.group === group && informer.type.plural === plural && omitted.has(key))
+    for (const { informer, omitted, returning } of this.#tracked.values()) {
+      if (informer.type.group !== group || informer.type.plural !== plural) continue;
+      if (omitted.has(key) || (returning.has(key) && !informer.lister.has(key)))
         return this.#describe(informer.type.kind, key);
+    }
     return undefined;
   }
 
@@ -124,7 +131,7 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
     this.#accounts.add(demand);
     if (!this.#fits(demand)) this.#omit(tracked, key);
     else {
-      tracked.omitted.delete(key);
+      if (tracked.omitted.delete(key)) tracked.returning.add(key);
       this.#grownBytes += demand.bytes - cachedBytes;
     }
     this.#onChange();
@@ -134,6 +141,7 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
 
   #onListed(tracked: Tracked, isDeleted: (key: string) => boolean): void {
     for (const key of tracked.demands.keys()) if (isDeleted(key)) this.#forget(tracked, key);
+    tracked.returning.clear();
     tracked.isIncomplete = false;
     tracked.cancelRelist?.();
     // An object may have got room after the list had passed it.
@@ -145,7 +153,8 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
     if (demand === undefined) return;
     tracked.demands.delete(key);
     this.#accounts.remove(demand);
-    if (tracked.omitted.delete(key)) this.emit("change", tracked.informer.type, key);
+    const wasReturning = tracked.returning.delete(key);
+    if (tracked.omitted.delete(key) || wasReturning) this.emit("change", tracked.informer.type, key);
     this.#onChange();
   }
 

@@ -40,8 +40,10 @@ function servedBy(gslb: Gslb): CacheDemand["served"] {
   if (servers.length === 0) return undefined;
   const services = new Set(servers.flatMap((server) => server.services ?? []).map(objectKey));
   const target = referenceTarget(gslb);
+  const referenced = "key" in target ? [target.key] : [];
+  const proxies = gslb.status?.proxies?.map(({ service }) => service) ?? [];
   return {
-    uses: [...new Set([objectKey(gslb.metadata), ...("key" in target ? [target.key] : []), ...services])],
+    uses: [...new Set([objectKey(gslb.metadata), ...referenced, ...services, ...proxies])],
     creditBytes: 16_000 + 2_000 * (servers.length + services.size),
   };
 }
