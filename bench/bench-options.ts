@@ -8,6 +8,7 @@ import type { BenchSettings } from "./dns/bench-run.ts";
 import { sectionNames } from "./dns/section-names.ts";
 import type { SectionName } from "./dns/section-names.ts";
 import type { FailoverSettings } from "./failover/failover-fleet.ts";
+import type { FairnessSettings } from "./fairness/fairness-bench.ts";
 import type { FootprintSettings } from "./footprint/footprint-bench.ts";
 import type { ScaleSettings } from "./footprint/scale-bench.ts";
 import type { FleetCase, GslbSettings } from "./gslb/measure-fleet.ts";
@@ -21,6 +22,8 @@ export interface BenchOptions {
   readonly footprintSettings: FootprintSettings | undefined;
   /** If unset, the scale benchmark is skipped. */
   readonly scaleSettings: ScaleSettings | undefined;
+  /** If unset, the fairness benchmark is skipped. */
+  readonly fairnessSettings: FairnessSettings | undefined;
   /** If unset, the API server benchmark is skipped. */
   readonly apiserverSettings: ApiserverSettings | undefined;
   readonly dnsSections: readonly SectionName[];
@@ -50,8 +53,8 @@ export const benchUsage: string = `Usage: npm run bench -- [options]
 Compares Meridian with other implementations and writes the results to bench/results/.
 
 Options:
-  --only NAME      Run only this benchmark; repeatable: gslb, failover, footprint, scale, dns, controller, apiserver,
-                   or one section: ${sectionNames.join(", ")},
+  --only NAME      Run only this benchmark; repeatable: gslb, failover, footprint, scale, fairness, dns, controller,
+                   apiserver, or one section: ${sectionNames.join(", ")},
                    ${controllerSectionNames.join(", ")}
   --smoke          Check quickly that the benchmarks run; writes only to .cache/bench-smoke
   --resume         Continue an interrupted run; pass the same options
@@ -61,6 +64,7 @@ Options:
                    failover: Gslbs (default 10,1000)
                    footprint: Gslbs (default 10,100,1000)
                    scale: Gslbs (default 10,1000,10000)
+                   fairness: hosts of one Gslb (default 2000,10000)
   --memory MIB     footprint: container memory limit (default 128)
                    scale: the same (default 128, or 512 above 1,000 Gslbs)
   --servers A,B    dns: servers to measure (Meridian, "Meridian (dgram)", gdnsd, NSD, Knot, BIND, CoreDNS)
@@ -81,7 +85,7 @@ need root, buildah and runc. A missing dependency is reported and skipped; with 
 export function parseBenchOptions(args: readonly string[]): BenchOptions | "help" {
   const values = parsed(args);
   if (values.help) return "help";
-  const benchmarks = ["gslb", "failover", "footprint", "scale", "dns", "controller", "apiserver"];
+  const benchmarks = ["gslb", "failover", "footprint", "scale", "fairness", "dns", "controller", "apiserver"];
   const known = [...benchmarks, ...sectionNames, ...controllerSectionNames];
   const only = (values.only ?? benchmarks).flatMap((names) => names.split(","));
   for (const name of only) {
@@ -96,6 +100,7 @@ export function parseBenchOptions(args: readonly string[]): BenchOptions | "help
     // It shares most of its code with the footprint benchmark, so a smoke run includes it only on request.
     scaleSettings:
       only.includes("scale") && (!smoke || values.only !== undefined) ? scaleSettings(values) : undefined,
+    fairnessSettings: only.includes("fairness") ? fairnessSettings(values) : undefined,
     apiserverSettings: only.includes("apiserver") ? apiserverSettings(values) : undefined,
     dnsSections: sectionNames.filter((name) => only.includes("dns") || only.includes(name)),
     dnsSettings: {
@@ -144,6 +149,16 @@ function scaleSettings({ smoke, sizes, rounds, memory }: Values): ScaleSettings 
     rounds: numbers("rounds", rounds)?.[0] ?? 1,
     memoryLimitMiB: numbers("memory", memory)?.[0],
     idleMs: smoke ? 200 : 30_000,
+  };
+}
+
+function fairnessSettings({ smoke, sizes, rounds }: Values): FairnessSettings {
+  return {
+    sizes: numbers("sizes", sizes) ?? (smoke ? [10] : [2_000, 10_000]),
+    endpointNames: smoke ? 10 : 10_000,
+    gslbs: smoke ? 10 : 1_000,
+    rounds: numbers("rounds", rounds)?.[0] ?? (smoke ? 1 : 3),
+    afterMs: smoke ? 0 : 5_000,
   };
 }
 

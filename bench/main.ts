@@ -7,6 +7,7 @@ import { BenchUsageError } from "./bench-usage-error.ts";
 import { runControllerBench } from "./controller/controller-bench.ts";
 import { runDnsBench } from "./dns/dns-bench.ts";
 import { runFailoverBench } from "./failover/failover-bench.ts";
+import { runFairnessBench } from "./fairness/fairness-bench.ts";
 import { runFootprintBench } from "./footprint/footprint-bench.ts";
 import { runScaleBench } from "./footprint/scale-bench.ts";
 import { runGslbBench } from "./gslb/gslb-bench.ts";
@@ -87,6 +88,11 @@ async function main(args: readonly string[]): Promise<number> {
     const settings = options.scaleSettings;
     failures.push(...(await runScaleBench({ ...shared, settings, journalFile: journalFile("scale") })));
     console.error(`results: ${path.join(resultFolder, "scale.md")}`);
+  }
+  if (options.fairnessSettings !== undefined) {
+    const settings = options.fairnessSettings;
+    await runFairnessBench({ ...shared, settings, journalFile: journalFile("fairness") });
+    console.error(`results: ${path.join(resultFolder, "fairness.md")}`);
   }
   if (options.dnsSections.length > 0) {
     const found = await runDnsBench({

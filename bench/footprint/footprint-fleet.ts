@@ -35,6 +35,8 @@ export const ownTag = "c2";
 const operatorNamespace = "k8gb";
 const writeConcurrency = 8;
 
+type ControlPlane = Pick<RealControlPlane, "folder" | "kubeconfig" | "kubeconfigFile">;
+
 /** The measured operator's environment: its control plane with the Gslbs, and one peer cluster. */
 export class FootprintFleet implements AsyncDisposable {
   readonly #network = freeNetwork();
@@ -42,10 +44,10 @@ export class FootprintFleet implements AsyncDisposable {
   readonly address: string = endpointsOf(this.#network, ownTag).dns.address;
   readonly gslbs: number;
   readonly peer: ClusterProcess = new ClusterProcess(peerTag, "meridian-cluster");
-  readonly #plane: RealControlPlane;
+  readonly #plane: ControlPlane;
   readonly #client: KubeClient;
 
-  constructor(plane: RealControlPlane, gslbs: number) {
+  constructor(plane: ControlPlane, gslbs: number) {
     const runtime = nodeRuntime({ dataFolder: plane.folder, log: silentLogger });
     this.#client = new KubeClient(runtime, connectionFromKubeconfig(runtime, plane.kubeconfig()));
     this.#plane = plane;

@@ -1,0 +1,184 @@
+import { readFileSync } from "node:fs";
+import path from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { connectionFromKubeconfig, KubeClient } from "@meridian/controller";
+import { silentLogger } from "@meridian/runtime";
+import { nodeRuntime } from "@meridian/runtime/node";
+import { namespaceName, types } from "../../test/simulation/fleet/application.ts";
+import { meridianCommand } from "../../test/support/child-server.ts";
+import { until } from "../../test/support/eventually.ts";
+import { LoggedProcess } from "../../test/support/logged-process.ts";
+import { startMeridianApiserver } from "../../test/support/meridian-apiserver.ts";
+import { queryUdp } from "../dns/query-udp.ts";
+import { FootprintFleet, ownTag, peerTag } from "../footprint/footprint-fleet.ts";
+import { machineMs } from "../gslb/cluster-protocol.ts";
+import { appName, dnsPort, hostName, targetOf } from "../gslb/fleet-addresses.ts";
+import type { BenchRunOptions } from "../report/bench-run-options.ts";
+import type { Sample } from "../report/sample.ts";
+import { writeSingleSection, type SingleSection } from "../report/single-section.ts";
+import { summary } from "../summary.ts";
+import {
+  gslbsByLabel,
+  largeEndpoint,
+  largeGslb,
+  setReady,
+  tenantNamespace,
+  type TenantLoad,
+  type TenantStep,
+} from "./tenant-loads.ts";
+
+export interface FairnessSettings {
+  /** Numbers of hosts in the large Gslb. */
+  readonly sizes: readonly number[];
+  readonly endpointNames: number;
+  readonly gslbs: number;
+  readonly rounds: number;
+  /** How long failovers are still timed after a change is served, to cover the writes and digests that follow it. */
+  readonly afterMs: number;
+}
+
+interface Cluster {
+  readonly client: KubeClient;
+  readonly address: string;
+  readonly pid: number;
+}
+
+const results: SingleSection = {
+  name: "fairness",
+  anchor: "fairness-between-namespaces",
+  frame: {
+    title: "Fairness benchmark",
+    reading: [
+      "- The operator runs against `meridian apiserver`, with one peer and the peer key. One namespace makes each change, while a small Gslb in another fails and recovers continuously.",
+      "- A failover is timed from the API server's response to the EndpointSlice write until the DNS answer changes. `CPU` is the time that the operator's main thread ran meanwhile, which other processes do not inflate.",
+      "- `served` is the time until the last name of the change is answered. For a lost peer, it is the time until the small Gslb is answered without it.",
+      "- Cells show the median (min–max) of the rounds, or a single run.",
+    ],
+  },
+  table: {
+    title: "Failover of another namespace",
+    subject: "change",
+    figures: [
+      { key: "medianMs", title: "failover: median, ms", digits: 0, compared: false },
+      { key: "maxMs", title: "max, ms", digits: 0, compared: false },
+      { key: "maxCpuMs", title: "max CPU, ms", digits: 0, compared: false },
+      { key: "servedMs", title: "served, ms", digits: 0, compared: false },
+    ],
+    references: [],
+  },
+};
+
+const small = { namespace: namespaceName, name: appName(0) };
+/** The small Gslb's primary is the peer, so only its local targets follow its health. */
+const smallName = `localtargets-${hostName(0)}`;
+
+/** Measures how long large changes in one namespace delay the failover of another. */
+export async function runFairnessBench(options: BenchRunOptions<FairnessSettings>): Promise<void> {
+  const { sizes, endpointNames, gslbs, rounds, afterMs } = options.settings;
+  const samples: Sample[] = [];
+  for (let round = 0; round < rounds; round++)
+    for (const load of [...sizes.map(largeGslb), largeEndpoint(endpointNames), gslbsByLabel(gslbs)])
+      for await (const [server, values] of measureLoad(load, afterMs)) {
+        console.error(`${load.name}, ${server}: ${JSON.stringify(values)}`);
+        samples.push({ section: results.name, case: load.name, server, round, values });
+      }
+  await writeSingleSection(options, results, {
+    conditions: "no memory limit",
+    versions: {},
+    remarks: [],
+    samples,
+  });
+}
+
+async function* measureLoad(load: TenantLoad, afterMs: number): AsyncGenerator<[string, Sample["values"]]> {
+  await using server = await startMeridianApiserver();
+  const { folder, kubeconfigFile } = server;
+  const kubeconfig = readFileSync(kubeconfigFile, "utf8");
+  const plane = { folder, kubeconfig: () => kubeconfig, kubeconfigFile: async () => kubeconfigFile };
+  await using fleet = new FootprintFleet(plane, 1);
+  const { env = {} } = await fleet.prepare();
+  await fleet.shareKey();
+  const runtime = nodeRuntime({ dataFolder: folder, log: silentLogger });
+  await using client = new KubeClient(runtime, connectionFromKubeconfig(runtime, kubeconfig));
+  const metadata = { name: tenantNamespace };
+  await client.create(types.namespace, { apiVersion: "v1", kind: "Namespace", metadata });
+  const { address } = fleet;
+  const command = [
+    "env",
+    ...Object.entries(env).map(([name, value]) => `${name}=${value}`),
+    ...meridianCommand,
+    "operator",
+    `--kubeconfig=${kubeconfigFile}`,
+    `--listen=${address}:${dnsPort}`,
+    "--rate-limit=off",
+  ];
+  await using operator = LoggedProcess.start(command, path.join(folder, "operator.log"));
+  const cluster = { client, address, pid: operator.pid };
+  await untilAnswered(cluster, { name: hostName(0), target: targetOf(peerTag) }, 100);
+
+  const peerLoss: TenantStep = {
+    name: "a peer is lost",
+    apply: async () => fleet.peer.halt(),
+    answer: { name: hostName(0), target: targetOf(ownTag) },
+  };
+  for (const step of load.followsPeers ? [...load.steps, peerLoss] : load.steps)
+    yield [step.name, await measureStep(cluster, step, afterMs)];
+}
+
+async function measureStep(cluster: Cluster, step: TenantStep, afterMs: number): Promise<Sample["values"]> {
+  const stop = new AbortController();
+  const serve = async (): Promise<number> => {
+    await step.apply(cluster.client);
+    const startMs = machineMs();
+    await untilAnswered(cluster, step.answer, 20);
+    const servedMs = machineMs() - startMs;
+    await sleep(afterMs);
+    return servedMs;
+  };
+  const [servedMs, failovers] = await Promise.all([
+    serve().finally(() => stop.abort()),
+    timeFailovers(cluster, stop.signal),
+  ]);
+  const { p50, max } = summary(failovers.map(({ ms }) => ms));
+  const maxCpuMs = summary(failovers.map(({ cpuMs }) => cpuMs)).max;
+  return { medianMs: p50, maxMs: max, maxCpuMs, servedMs: Math.round(servedMs) };
+}
+
+/** Ends with the small Gslb healthy, as it began. */
+async function timeFailovers(
+  cluster: Cluster,
+  signal: AbortSignal,
+): Promise<readonly { readonly ms: number; readonly cpuMs: number }[]> {
+  const failovers = [];
+  while (!signal.aborted)
+    for (const isReady of [false, true]) {
+      await setReady(cluster.client, small, isReady);
+      const [startMs, startCpuMs] = [machineMs(), mainThreadCpuMs(cluster)];
+      await untilAnswered(cluster, { name: smallName, target: isReady ? targetOf(ownTag) : undefined }, 2);
+      failovers.push({ ms: machineMs() - startMs, cpuMs: mainThreadCpuMs(cluster) - startCpuMs });
+      await sleep(10);
+    }
+  return failovers;
+}
+
+/** Without a target, waits for an answer without records. */
+async function untilAnswered(
+  { address }: Cluster,
+  { name, target }: TenantStep["answer"],
+  everyMs: number,
+): Promise<void> {
+  const isAsWanted = async (): Promise<boolean> => {
+    const response = await queryUdp(dnsPort, { name, type: "A", address }, 50);
+    if (response === undefined || response.header.truncated) return false;
+    if (target === undefined) return response.header.answers === 0;
+    return response.message.includes(Buffer.from(target.split(".").map(Number)));
+  };
+  await until(`${name} is answered with ${target ?? "no address"}`, isAsWanted, {
+    withinMs: 120_000,
+    everyMs,
+  });
+}
+
+function mainThreadCpuMs({ pid }: Cluster): number {
+  return Number.parseInt(readFileSync(`/proc/${pid}/schedstat`, "utf8")) / 1e6;
+}
