@@ -15,9 +15,9 @@ export class Watched<T extends KubeObject> implements AsyncDisposable {
     })();
   }
 
-  /** While the API server is down, the objects that it last reported. */
+  /** In the order first seen, which a relist does not change. While the API server is down, the objects that it last reported. */
   get current(): T[] {
-    return [...this.#existing].map((uid) => this.#lastStates.get(uid)!);
+    return this.history.filter(({ metadata }) => this.#existing.has(metadata.uid!));
   }
 
   /** The last state of every object that ever existed. */
