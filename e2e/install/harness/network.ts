@@ -7,6 +7,7 @@ export const parentAddress = "198.19.0.53";
 export const rootAddress = "198.19.0.54";
 export const cniFolder = "/usr/lib/cni";
 
+const clientRange = "198.19.128.0/17";
 let clients = 0;
 
 /**
@@ -51,7 +52,7 @@ export function clusterNetwork(index: number): ClusterNetwork {
 }
 
 export async function startRouter(): Promise<void> {
-  await ip(["link set lo up", "route add blackhole default", "route add local 198.19.128.0/17 dev lo"]);
+  await ip(["link set lo up", "route add blackhole default", `route add local ${clientRange} dev lo`]);
   // These belong to the network namespace. The hash policy makes multipath routes spread flows by their ports.
   const settings = {
     "ipv4/ip_forward": 1,
@@ -91,7 +92,28 @@ export async function createNetwork({ bridge, gateway, nodes }: ClusterNetwork):
       ],
       ["-netns", node.name],
     );
+  for (const { name } of nodes)
+    await output("nsenter", [`--net=/run/netns/${name}`, "nft", "-f", "-"], { stdin: traceTable });
 }
+
+/**
+ * Records the clients whose queries reached a node but no Pod. Conntrack cannot show them: a dropped packet gets no entry,
+ * and kube-proxy deletes an entry without DNAT. Successful queries are not kept, because large sets slow down its syncs.
+ */
+const traceTable = `table ip trace {
+  set dropped { type ipv4_addr; flags dynamic; timeout 30s; }
+  set untranslated { type ipv4_addr; flags dynamic; timeout 30s; }
+  chain in {
+    type filter hook prerouting priority raw
+    ip saddr ${clientRange} add @dropped { ip saddr }
+  }
+  chain out {
+    type filter hook forward priority 100
+    ip saddr ${clientRange} delete @dropped { ip saddr }
+    ip saddr ${clientRange} ip daddr != 10.0.0.0/8 add @untranslated { ip saddr }
+  }
+}
+`;
 
 /** Drops the packets between some addresses and one of the router's TCP ports, in both directions, until disposed. */
 export async function blockPort(port: string, addresses: readonly string[]): Promise<AsyncDisposable> {
@@ -105,12 +127,19 @@ export async function blockPort(port: string, addresses: readonly string[]): Pro
   return { [Symbol.asyncDispose]: async () => void (await output("nft", [`delete ${table}`])) };
 }
 
-/** The nodes' conntrack entries for a client address. They show which Pod got a query, and whether it replied. */
-export function flowsOf(client: string): Promise<string> {
-  const script = `for node in $(ls /run/netns); do
-    nsenter --net=/run/netns/$node sed -n "/ src=$0 /s/^/$node /p" /proc/net/nf_conntrack
-  done`;
-  return output("sh", ["-c", script, client]);
+/** What the nodes did with a client's query. A conntrack entry shows which Pod got it, and whether that replied. */
+export async function traceQuery(client: string): Promise<string> {
+  const script = `
+    isIn() { nsenter --net=/run/netns/$node nft list set ip trace $1 | grep -qwF "$0"; }
+    for node in $(ls /run/netns); do
+      if isIn dropped; then echo "$node dropped it, as kube-proxy does on a node without a serving Pod"; fi
+      if isIn untranslated; then echo "$node forwarded it without DNAT: see the nftables race in docs/testing.md"; fi
+      nsenter --net=/run/netns/$node sed -n "/ src=$0 /s/^/$node /p" /proc/net/nf_conntrack
+    done`;
+  const trace = await output("sh", ["-c", script, client]);
+  return (
+    trace || "no conntrack entry: it reached no node, or a Pod whose entries kube-proxy has since deleted"
+  );
 }
 
 export async function ip(commands: readonly string[], options: readonly string[] = []): Promise<void> {

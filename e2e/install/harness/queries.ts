@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { Resolver } from "node:dns/promises";
 import { setTimeout as sleep } from "node:timers/promises";
-import { flowsOf, nextClientAddress } from "./network.ts";
+import { traceQuery, nextClientAddress } from "./network.ts";
 
 /** A query, and its expected addresses or error code. */
 export interface Expectation {
@@ -46,7 +46,7 @@ export async function underLoad(
   const check = async (expectation: Expectation): Promise<string | undefined> => {
     const client = nextClientAddress();
     const problem = await mismatch(expectation, client);
-    return problem !== undefined && ++failures <= 3 ? `${problem}\n${await flowsOf(client)}` : problem;
+    return problem !== undefined && ++failures <= 3 ? `${problem}\n${await traceQuery(client)}` : problem;
   };
   const timer = setInterval(
     () => results.push(check(expectations[results.length % expectations.length]!)),
