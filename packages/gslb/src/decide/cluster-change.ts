@@ -15,12 +15,20 @@ export interface ClusterChange {
   readonly why: string;
 }
 
+/** The most hosts of one plan that get a log line and an event. Each costs about as much as planning the host. */
+export const reportedHostsMax = 100;
+
 /** The hosts that are now answered from different clusters. New, undecided and held hosts are skipped. */
-export function clusterChanges(before: GslbPlan | undefined, after: GslbPlan): readonly ClusterChange[] {
+export function clusterChanges(
+  before: GslbPlan | undefined,
+  after: GslbPlan,
+  limit: number = Infinity,
+): readonly ClusterChange[] {
   const changes: ClusterChange[] = [];
   const previous = new Map(before?.hosts.map((host) => [host.host, host]));
   const strategy = after.policy.policy?.strategy;
   for (const { host, decision, held } of after.hosts) {
+    if (changes.length >= limit) break;
     const old = previous.get(host);
     if (old?.decision === undefined || decision === undefined || old.held || held) continue;
     const from = preferredClusters(old.decision);

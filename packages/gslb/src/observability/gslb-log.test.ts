@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { LogFields, Logger } from "@meridian/runtime";
+import { reportedHostsMax } from "../decide/cluster-change.ts";
 import type { HostPlan } from "../decide/host-plan.ts";
 import type { GslbPlan } from "../decide/plan-gslb.ts";
 import { GslbLog } from "./gslb-log.ts";
@@ -65,6 +66,18 @@ for (const [geoTag, role] of [
       ["info", "Final target list", { ...about, targets, cause: "failover", from: ["eu"], to: ["us"] }],
     ]);
   });
+
+test("one line stands for the hosts beyond the limit", () => {
+  const { log, lines } = logged();
+  const one = plan(["eu"]);
+  const hosts = Array.from({ length: 3 * reportedHostsMax }, (_, at) => ({
+    ...one.hosts[0]!,
+    host: `h${at}.z`,
+  }));
+  new GslbLog(log, "eu").onReconciled("demo/a", plan(undefined), { ...one, hosts });
+  assert.equal(lines.length, reportedHostsMax + 1);
+  assert.deepEqual(lines.at(-1), ["info", "the targets of further hosts changed too", { gslb: "demo/a" }]);
+});
 
 test("a Gslb with no host in any zone is logged once", () => {
   const { log, lines } = logged();

@@ -1,6 +1,6 @@
 import { findCondition } from "@meridian/kube";
 import type { Logger } from "@meridian/runtime";
-import { clusterChanges } from "../decide/cluster-change.ts";
+import { clusterChanges, reportedHostsMax } from "../decide/cluster-change.ts";
 import type { GslbPlan } from "../decide/plan-gslb.ts";
 import { answeredTargets } from "../decide/strategy.ts";
 import { parametersOf } from "../policy/strategy-table.ts";
@@ -16,7 +16,9 @@ export class GslbLog {
   }
 
   onReconciled(key: string, before: GslbPlan | undefined, after: GslbPlan): void {
-    const changed = new Map(clusterChanges(before, after).map((change) => [change.host, change]));
+    const changed = new Map(
+      clusterChanges(before, after, reportedHostsMax).map((change) => [change.host, change]),
+    );
     const previousHosts = new Map(before?.hosts.map((host) => [host.host, host]));
     if (before?.policy.policy?.strategyName !== after.policy.policy?.strategyName)
       this.#log.debug("Resolved strategy", { gslb: key, strategy: after.policy.policy?.strategyName });
@@ -25,6 +27,7 @@ export class GslbLog {
       this.#log.info("Skipping reconciliation: ZoneDelegation is not present or Status is empty", {
         gslb: key,
       });
+    let hostCount = 0;
     for (const { host, health, decision } of after.hosts) {
       if (decision === undefined) continue;
       const { A, AAAA } = answeredTargets(decision);
@@ -33,6 +36,8 @@ export class GslbLog {
       const was = old === undefined ? undefined : answeredTargets(old);
       const isSame = was !== undefined && [...was.A, ...was.AAAA].join() === targets.join();
       if (isSame && old?.fallback?.mode === decision.fallback?.mode) continue;
+      if (++hostCount > reportedHostsMax)
+        return this.#log.info("the targets of further hosts changed too", { gslb: key });
       const change = changed.get(host);
       const fields = { gslb: key, host, targets };
       if (change?.cause === "failover") this.#logFailover(after, { ...fields, workload: health });
