@@ -1,3 +1,4 @@
+import { WorkSlices } from "@meridian/dns";
 import { deepEqual, findCondition } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
 import { getOrInsert } from "@meridian/runtime/internal";
@@ -90,8 +91,10 @@ export class AnswerMonitor {
     while (!signal.aborted) {
       await this.#answers.update(signal);
       for (const zone of new Set(servedZones.zones.map(canonicalName))) {
+        // It may have been removed while another zone was published.
+        if (!servedZones.zones.some((each) => canonicalName(each) === zone)) continue;
         const monitored = this.#monitored(zone);
-        this.#publish(zone, monitored);
+        await this.#publish(zone, monitored);
         tasks.start("compare answers", async () => {
           const geoTags = peers.sessions(zone).map(({ geoTag }) => geoTag);
           await monitored.agreement.compare(geoTags, clock.monotonicMs());
@@ -128,7 +131,7 @@ export class AnswerMonitor {
     return mayLag ? pollingIntervalMs(config) : 0;
   }
 
-  #publish(zone: string, monitored: MonitoredZone): void {
+  async #publish(zone: string, monitored: MonitoredZone): Promise<void> {
     const { cache, servedZones, publisher } = this.#inputs;
     // The UID of the ZoneDelegation is in every replica's cache, and differs between clusters.
     const uid = cache.zones.lister.get(servedZones.holder(zone) ?? "")?.metadata.uid;
@@ -144,9 +147,12 @@ export class AnswerMonitor {
     if (before === undefined)
       for (const path of childPaths("").flatMap((child) => [child, ...childPaths(child)]))
         if (tree.digest(path) !== 0) paths.add(path);
-    for (const path of paths) {
+    const slices = new WorkSlices(this.#runtime.clock);
+    // Children first, so that a peer that follows a new digest finds the new nodes below it.
+    for (const path of [...paths].sort((a, b) => b.length - a.length)) {
       const node = { ...tree.node(path), ...(path === "" && { identity }) };
       publisher.setLive(zone, digestLabel(path), path === "" || node.digest !== 0 ? digestRecords(node) : []);
+      await slices.pause();
     }
   }
 

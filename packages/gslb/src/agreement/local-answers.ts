@@ -6,6 +6,7 @@ import { canonicalName, zoneOf } from "../names/dns-name.ts";
 import { readIndexedEndpoint } from "../publish/indexed-endpoint.ts";
 import type { GslbController } from "../reconcile/gslb-controller.ts";
 import type { PeerOnlyHosts } from "../reconcile/peer-only-hosts.ts";
+import type { Steps } from "../tasks/steps.ts";
 import { AnswerTree } from "./answer-tree.ts";
 import { heldAnswer, hostAnswer, isComparable, staticAnswer, type HostAnswer } from "./host-answer.ts";
 
@@ -23,7 +24,7 @@ interface ZonedAnswer {
 }
 
 /** How many hosts are read before yielding to the event loop. */
-const batchSize = 500;
+const batchSize = 200;
 /** The pause between batches while a burst of answers is being updated, which must get the CPU first. */
 const burstPauseMs = 250;
 
@@ -68,12 +69,10 @@ export class LocalAnswers {
     let read = 0;
     for (const key of [...this.#dirty]) {
       this.#dirty.delete(key);
-      const answers = this.#read(key);
-      this.#replace(key, answers);
-      read += answers.length;
-      if (read < batchSize) continue;
-      read = 0;
-      await this.#clock.sleep(this.#inputs.gslbs.isInBurst ? burstPauseMs : 0, signal);
+      for (const _ of this.#replace(key, this.#read(key))) {
+        if (++read % batchSize !== 0) continue;
+        await this.#clock.sleep(this.#inputs.gslbs.isInBurst ? burstPauseMs : 0, signal);
+      }
     }
   }
 
@@ -107,7 +106,8 @@ export class LocalAnswers {
     });
   }
 
-  #replace(key: string, answers: readonly ZonedAnswer[]): void {
+  /** Takes a step per host. */
+  *#replace(key: string, answers: readonly ZonedAnswer[]): Steps {
     const before = this.#byKey.get(key) ?? [];
     if (answers.length === 0) this.#byKey.delete(key);
     else this.#byKey.set(key, answers);
@@ -124,6 +124,7 @@ export class LocalAnswers {
         all[0];
       for (const { zone } of previous) if (zone !== served?.zone) this.tree(zone).set(host, undefined);
       if (served !== undefined) this.tree(served.zone).set(host, served.answer);
+      yield;
     }
   }
 }
