@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { publishedName } from "../protocol/published-host.ts";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import { createPublisherFixture, type PublisherFixture } from "../testdata/publisher-fixture.ts";
-import { batchRecordsMax } from "./zone-publisher.ts";
+import { batchRecordsMax, unslicedNamesMax } from "./zone-publisher.ts";
 
 const cloud = { loadBalancedZone: "cloud.example.com", parentZone: "example.com", negativeTtlSeconds: 20 };
 
@@ -285,4 +285,61 @@ test("queued objects are applied whole, in batches, and neither a Gslb nor anoth
     `tenant/x1 ${2 * size}`,
     `tenant/x2 ${3 * size}`,
   ]);
+});
+
+/** An open zone with a large Gslb. `served` lists how many of its hosts had the address ending in 2 at each update. */
+async function largeChangeFixture() {
+  const fixture = createPublisherFixture();
+  fixture.publisher.setZone(cloud);
+  fixture.publisher.open();
+  const hosts = Array.from({ length: unslicedNamesMax }, (_, at) => `h${at}.cloud.example.com`);
+  const recordsWith = (target: string) =>
+    hosts.flatMap((host) => [a(host, target), a(`localtargets-${host}`, target)]);
+  const countIn = (zone: string, target: string): number =>
+    hosts.filter((host) => dataOf(fixture, zone, host.replace("cloud.example.com", zone))?.[0] === target)
+      .length;
+  await fixture.simulation.run({ untilMs: 10 });
+  fixture.put("own/large", recordsWith("192.0.2.1"));
+  await fixture.simulation.run({ untilMs: 100 });
+  const served: string[] = [];
+  fixture.publisher.on("served", (key) => served.push(`${key} ${countIn("cloud.example.com", "192.0.2.2")}`));
+  /** Changes every address, and calls `meanwhile` once that change is indexed. */
+  const run = async (meanwhile: () => void): Promise<void> => {
+    fixture.put("own/large", recordsWith("192.0.2.2"));
+    await Promise.resolve();
+    meanwhile();
+    await fixture.simulation.run({ untilMs: 1000 });
+  };
+  return { ...fixture, recordsWith, countIn, served, run };
+}
+
+test("a large change reaches the zone in one update, and another object does not wait for it", async () => {
+  const { put, countIn, served, run } = await largeChangeFixture();
+  await run(() => put("demo/app", [a("app.cloud.example.com", "192.0.2.3")]));
+  assert.deepEqual(served, ["demo/app 0", `own/large ${unslicedNamesMax}`]);
+  assert.equal(countIn("_localtargets.cloud.example.com", "192.0.2.2"), unslicedNamesMax);
+});
+
+test("an object that shares a name with an unfinished change does not expose a part of it", async () => {
+  const { put, served, run } = await largeChangeFixture();
+  await run(() => put("demo/txt", [{ dnsName: "h7.cloud.example.com", recordType: "TXT", targets: ["x"] }]));
+  assert.deepEqual(served, [`demo/txt ${unslicedNamesMax}`, `own/large ${unslicedNamesMax}`]);
+});
+
+test("an object that changes again while it is built ends with its last records", async () => {
+  for (const isAlone of [true, false]) {
+    const { put, recordsWith, countIn, run } = await largeChangeFixture();
+    await run(() => {
+      put("own/large", recordsWith("192.0.2.3"));
+      if (!isAlone) put("demo/app", [a("app.cloud.example.com", "192.0.2.3")]);
+    });
+    for (const zone of ["cloud.example.com", "_localtargets.cloud.example.com"])
+      assert.equal(countIn(zone, "192.0.2.3"), unslicedNamesMax, zone);
+  }
+});
+
+test("an unfinished change is applied before a zone is added", async () => {
+  const { publisher, served, run } = await largeChangeFixture();
+  await run(() => publisher.setZone({ ...cloud, loadBalancedZone: "deep.cloud.example.com" }));
+  assert.deepEqual(served, [`own/large ${unslicedNamesMax}`]);
 });

@@ -2,6 +2,7 @@ import { EventEmitter } from "node:events";
 import type { EventRecorder } from "@meridian/controller";
 import { Zone, type Authority, type DnsClient, type RecordProblem, type RecordSet } from "@meridian/dns";
 import type { Runtime } from "@meridian/runtime";
+import { getOrInsert } from "@meridian/runtime/internal";
 import type { ExplainedChallenge } from "../decide/acme-challenge.ts";
 import type { AnswerModes } from "../decide/answer-modes.ts";
 import { ttlSecondsMax } from "../decide/gslb-policy.ts";
@@ -18,6 +19,8 @@ import {
 } from "../protocol/local-targets-name.ts";
 import { publishedPolicyText } from "../protocol/policy-text.ts";
 import { isPublishable, metadataName, publishedName, publishedText } from "../protocol/published-host.ts";
+import { SlicedWork } from "../tasks/sliced-work.ts";
+import { finish, type Steps } from "../tasks/steps.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 import type { ChallengeSource } from "./challenge-source.ts";
 import type { IndexedEndpoint } from "./indexed-endpoint.ts";
@@ -57,6 +60,8 @@ const reportedMax = 1_000;
 export const batchRecordsMax = 200;
 /** It also does after this much time, because a few records can be costly: they may conflict with many others. */
 const batchMsMax = 10;
+/** If an object changes more names, they are built in slices. The zone still takes them all in one update. */
+export const unslicedNamesMax = 400;
 
 interface PublishedZone {
   readonly zone: Zone;
@@ -67,7 +72,7 @@ interface PublishedZone {
 }
 
 interface NameChange {
-  readonly sets: readonly RecordSet[];
+  readonly contents: ReturnType<Zone["prepare"]>["contents"];
   readonly declared?: { readonly policyText: string; readonly ttl: number } | undefined;
 }
 
@@ -91,6 +96,9 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
   readonly #zones = new Map<string, PublishedZone>();
   readonly #dirtyObjects = new Set<string>();
   readonly #queue = new UpdateQueue();
+  readonly #slices: SlicedWork;
+  /** The changed names of the objects that are being built in slices. */
+  readonly #building = new Map<string, ReadonlySet<string>>();
   /** The work since the last pause: the records of queued objects, and the time for all changes. */
   #used = { records: 0, ms: 0 };
   #isPaused = false;
@@ -104,6 +112,7 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
     this.#runtime = runtime;
     this.#options = options;
     this.#index = new RecordIndex(options.answerModes);
+    this.#slices = new SlicedWork(runtime, "zone-slices");
   }
 
   /** Adds a zone, or updates its settings. */
@@ -117,10 +126,16 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
     }
     const published = this.#newZone(origin, { ...pair, negativeTtlSeconds });
     const names = this.#namesIn(origin);
-    const enclosing = zoneOf(origin, this.#zones.keys());
-    if (enclosing !== undefined) this.#apply(enclosing, new Map(names.map((name) => [name, { sets: [] }])));
+    this.#finishSlices();
+    const enclosing = this.#zones.get(zoneOf(origin, this.#zones.keys()) ?? "");
+    if (enclosing !== undefined) {
+      const removals = names.map(
+        (name) => [name, { contents: this.#prepare(enclosing.zone, name, []) }] as const,
+      );
+      finish(this.#apply(new Map([[enclosing, new Map(removals)]])));
+    }
     this.#zones.set(origin, published);
-    this.#build(names);
+    finish(this.#build(names));
     // Keep serving the previous operator's zone until this one is ready.
     if (this.#isOpen || this.#options.authority.zone(origin)?.ready !== true)
       this.#options.authority.setZone(published.zone);
@@ -135,13 +150,15 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
   removeZone(loadBalancedZone: string): void {
     const origin = canonicalName(loadBalancedZone);
     const published = this.#zones.get(origin);
-    if (published === undefined || !this.#zones.delete(origin)) return;
+    if (published === undefined) return;
+    this.#finishSlices();
+    this.#zones.delete(origin);
     published.view.close();
     published.live.close(this.#options.authority);
     this.#options.signed?.removeZone(origin);
     this.#options.authority.removeZone(origin);
     // Its names move to the enclosing zone, if there is one.
-    this.#build(this.#namesIn(origin));
+    finish(this.#build(this.#namesIn(origin)));
   }
 
   /** Marks a DNSEndpoint as possibly changed. Changes are applied together in a microtask. */
@@ -184,12 +201,14 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
   flush(): void {
     do this.#applyBatch(() => false);
     while (!this.#queue.isEmpty);
+    this.#finishSlices();
     this.#used = { records: 0, ms: 0 };
   }
 
   /** Starts answering. Call it once all stored records are loaded and local targets known to be down are removed. */
   open(): void {
     this.#isOpen = true;
+    this.#options.tasks.start("build large changes", (signal) => this.#slices.run(signal));
     for (const published of this.#zones.values()) this.#openZone(published);
     this.#options.challenges?.startReporting();
   }
@@ -252,31 +271,78 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
     const enqueueStale = (): void => {
       if (!isFull()) for (const key of challenges?.takeStaleKeys() ?? []) this.#queue.add(key);
     };
-    const names = new Set<string>();
-    const touched = new Set(this.#dirtyObjects);
+    const changes = new Map<string, ReadonlySet<string>>();
+    const dirty = [...this.#dirtyObjects];
     this.#dirtyObjects.clear();
     enqueueStale();
-    for (const key of touched) this.#indexObject(key, names);
+    // An object waits for its previous change, unless another object in the batch may be handing it a host.
+    for (const key of dirty)
+      if (dirty.length > 1 || !this.#slices.afterwards(key, () => this.touch(key)))
+        this.#indexObject(key, changes);
     while (!isFull()) {
       const key = this.#queue.take();
       if (key === undefined) break;
-      this.#used.records += this.#indexObject(key, names);
-      touched.add(key);
+      if (!this.#slices.afterwards(key, () => this.enqueue(key)))
+        this.#used.records += this.#indexObject(key, changes);
     }
-    for (const name of challenges?.update(this.#index, names) ?? []) names.add(name);
+    const names = new Set<string>();
+    const shared = new Set<string>();
+    for (const changed of changes.values())
+      for (const name of changed) (names.has(name) ? shared : names).add(name);
+    for (const name of challenges?.update(this.#index, names) ?? [])
+      (names.has(name) ? shared : names).add(name);
     enqueueStale();
-    this.#build(names);
+    // Changes that share a name are built together and at once. A host thus changes owner in a single update.
+    for (const [key, building] of [...this.#building]) {
+      if (!changes.get(key)?.size && !intersects(building, names)) continue;
+      this.#cancelSlices(key, names);
+      for (const name of [...building, ...(changes.get(key) ?? [])]) shared.add(name);
+      changes.set(key, building);
+    }
+    for (const [key, changed] of changes) {
+      if (changed.size <= unslicedNamesMax || !this.#slices.isRunning || intersects(changed, shared))
+        continue;
+      for (const name of changed) names.delete(name);
+      this.#building.set(key, changed);
+      this.#slices.start(key, this.#buildInSlices(key, changed));
+    }
+    finish(this.#build(names));
     this.#used.ms += clock.monotonicMs() - startedMs;
-    if (names.size > 0) for (const key of touched) this.emit("served", key);
+    if (names.size > 0)
+      for (const key of changes.keys()) if (!this.#building.has(key)) this.emit("served", key);
   }
 
-  /** Adds the names that an object has changed to `names`. @returns the work done, in records */
-  #indexObject(key: string, names: Set<string>): number {
+  *#buildInSlices(key: string, names: ReadonlySet<string>): Steps {
+    try {
+      yield* this.#build(names, () => this.emit("served", key));
+    } finally {
+      this.#building.delete(key);
+    }
+  }
+
+  /** Stops building an object in slices, and adds its changed names to `names`. */
+  #cancelSlices(key: string, names: Set<string>): void {
+    for (const name of this.#building.get(key) ?? []) names.add(name);
+    this.#building.delete(key);
+    this.#slices.cancel(key);
+  }
+
+  #finishSlices(): void {
+    const keys = [...this.#building.keys()];
+    const names = new Set<string>();
+    for (const key of keys) this.#cancelSlices(key, names);
+    finish(this.#build(names));
+    for (const key of keys) this.emit("served", key);
+  }
+
+  /** Adds the names that an object has changed to `changes`. @returns the work done, in records */
+  #indexObject(key: string, changes: Map<string, ReadonlySet<string>>): number {
     const { challenges, read } = this.#options;
     const found = read(key);
     const source = challenges === undefined ? found?.source : challenges.screen(key, found, this.#index);
     const changed = source === undefined ? this.#index.remove(key) : this.#index.set(source);
-    for (const name of changed) names.add(name);
+    const earlier = changes.get(key);
+    changes.set(key, earlier === undefined ? changed : new Set([...earlier, ...changed]));
     if (found === undefined) this.#reported.delete(key);
     // A record with many targets counts as several.
     const records = found?.source.records ?? [];
@@ -343,11 +409,14 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
     published.view.touch();
   }
 
-  #build(names: Iterable<string>): void {
-    const changes = new Map<string, Map<string, NameChange>>();
+  /** Takes a step per name, then one that updates the zones, and then one per host for the local views. */
+  *#build(names: Iterable<string>, onServed?: () => void): Steps {
+    const changes = new Map<PublishedZone, Map<string, NameChange>>();
     for (const name of names) {
+      yield;
       const origin = zoneOf(name, this.#zones.keys());
-      if (origin === undefined) {
+      const published = this.#zones.get(origin ?? "");
+      if (origin === undefined || published === undefined) {
         this.#report(name, []);
         continue;
       }
@@ -366,37 +435,48 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
       const sets = [...resolved.sets, ...(this.#options.challenges?.setsOf(name, this.#index) ?? [])].filter(
         (set) => name !== origin || (set.type !== "NS" && set.type !== "DNAME"),
       );
-      const zoneChanges = changes.get(origin) ?? new Map<string, NameChange>();
-      changes.set(origin, zoneChanges.set(name, { sets, declared: resolved.declared }));
+      const change = { contents: this.#prepare(published.zone, name, sets), declared: resolved.declared };
+      getOrInsert(changes, published, () => new Map<string, NameChange>()).set(name, change);
     }
-    for (const [origin, zoneChanges] of changes) this.#apply(origin, zoneChanges);
+    yield* this.#apply(changes, onServed);
   }
 
-  #apply(origin: string, named: ReadonlyMap<string, NameChange>): void {
-    const published = this.#zones.get(origin);
-    if (published === undefined) return;
-    const changes = new Map([...named].map(([name, { sets }]) => [name, sets]));
-    let prepared = published.zone.prepare(changes);
-    while (prepared.problems.length > 0) {
-      this.#dropRejected(changes, prepared.problems);
-      prepared = published.zone.prepare(changes);
+  #prepare(zone: Zone, name: string, sets: readonly RecordSet[]): NameChange["contents"] {
+    const changes = new Map([[name, sets]]);
+    for (;;) {
+      const { contents, problems } = zone.prepare(changes);
+      if (problems.length === 0) return contents;
+      this.#dropRejected(changes, problems);
     }
-    published.zone.replacePrepared(prepared);
-    this.#updateView(published, named);
   }
 
-  #updateView(published: PublishedZone, named: ReadonlyMap<string, NameChange>): void {
+  *#apply(
+    changes: ReadonlyMap<PublishedZone, ReadonlyMap<string, NameChange>>,
+    onServed?: () => void,
+  ): Steps {
+    for (const [{ zone }, named] of changes)
+      zone.replacePrepared({
+        contents: [...named.values()].flatMap(({ contents }) => contents),
+        problems: [],
+      });
+    onServed?.();
+    yield;
+    for (const [published, named] of changes) yield* this.#updateView(published, named);
+  }
+
+  *#updateView(published: PublishedZone, named: ReadonlyMap<string, NameChange>): Steps {
     const { zone, view, policies } = published;
     const hosts = new Set<string>();
-    for (const [name, change] of named) {
+    for (const [name, { declared }] of named) {
       if (isLocalTargetsName(name)) hosts.add(hostOfLocalTargetsName(name));
-      else if (change.declared !== undefined) {
-        const { policyText, ttl } = change.declared;
-        policies.set(name, { name, type: "TXT", ttl, data: [policyText] });
-        hosts.add(name);
-      } else if (policies.delete(name)) hosts.add(name);
+      else if (declared !== undefined || policies.has(name)) hosts.add(name);
     }
     for (const host of hosts) {
+      yield;
+      const declared = named.get(host)?.declared;
+      if (declared !== undefined)
+        policies.set(host, { name: host, type: "TXT", ttl: declared.ttl, data: [declared.policyText] });
+      else if (named.has(host)) policies.delete(host);
       if (!isPublishable(host, zone.origin)) continue;
       const policy = policies.get(host);
       const name = publishedName(host, zone.origin);
@@ -413,8 +493,8 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
         name,
         sets.map(({ type, ttl, data }) => ({ name, type, ttl, data })),
       );
+      if (this.#isOpen) view.touch();
     }
-    if (this.#isOpen && hosts.size > 0) view.touch();
   }
 
   /** Drops only what the zone rejected: a single record set, or the whole name if the name itself is invalid. */
@@ -447,4 +527,10 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
         this.#options.events.record(found.object, { type: "Warning", reason: "RecordRefused", message });
     }
   }
+}
+
+function intersects(a: ReadonlySet<string>, b: ReadonlySet<string>): boolean {
+  if (a.size > b.size) return intersects(b, a);
+  for (const name of a) if (b.has(name)) return true;
+  return false;
 }

@@ -1,0 +1,94 @@
+import { Controller } from "@meridian/controller";
+import { parseObjectKey } from "@meridian/kube";
+import type { Runtime } from "@meridian/runtime";
+import { getOrInsert } from "@meridian/runtime/internal";
+import type { Steps } from "./steps.ts";
+
+/** A slice ends after this many steps or this much time. Only the count applies on a virtual clock. */
+export const sliceStepsMax = 200;
+const sliceMsMax = 5;
+
+interface Job {
+  readonly steps: Steps;
+  onEnd?: () => void;
+}
+
+/**
+ * Runs the work for large objects in slices, and yields to the event loop before each. Namespaces take turns. Within a
+ * namespace one object is finished before the next starts, which limits the memory for partial results.
+ */
+export class SlicedWork {
+  readonly #controller: Controller;
+  readonly #clock: Runtime["clock"];
+  /** By namespace and then by object key, oldest first. */
+  readonly #jobs = new Map<string, Map<string, Job>>();
+
+  constructor(runtime: Pick<Runtime, "clock" | "log">, name: string) {
+    this.#clock = runtime.clock;
+    this.#controller = new Controller(runtime, {
+      name,
+      reconcile: async (namespace, signal) => {
+        await runtime.clock.sleep(0, signal);
+        this.#runSlice(namespace);
+      },
+    });
+  }
+
+  run(signal: AbortSignal): Promise<void> {
+    return this.#controller.run(signal);
+  }
+
+  get isRunning(): boolean {
+    return this.#controller.hasSynced;
+  }
+
+  /** Queues the work for an object that has none. */
+  start(key: string, steps: Steps): void {
+    getOrInsert(this.#jobs, namespaceOf(key), () => new Map<string, Job>()).set(key, { steps });
+    this.#controller.enqueue(namespaceOf(key));
+  }
+
+  has(key: string): boolean {
+    return this.#jobOf(key) !== undefined;
+  }
+
+  /** Sets the function to call when an object's work ends in any way. @returns false if it has no work */
+  afterwards(key: string, onEnd: () => void): boolean {
+    const job = this.#jobOf(key);
+    if (job !== undefined) job.onEnd = onEnd;
+    return job !== undefined;
+  }
+
+  /** Drops an object's remaining steps. @returns false if it has no work */
+  cancel(key: string): boolean {
+    const job = this.#jobOf(key);
+    if (job === undefined) return false;
+    const jobs = this.#jobs.get(namespaceOf(key));
+    if (jobs?.delete(key) === true && jobs.size === 0) this.#jobs.delete(namespaceOf(key));
+    job.steps.return();
+    job.onEnd?.();
+    return true;
+  }
+
+  #jobOf(key: string): Job | undefined {
+    return this.#jobs.size === 0 ? undefined : this.#jobs.get(namespaceOf(key))?.get(key);
+  }
+
+  #runSlice(namespace: string): void {
+    const [oldest] = this.#jobs.get(namespace) ?? [];
+    if (oldest === undefined) return;
+    const [key, { steps }] = oldest;
+    const untilMs = this.#clock.monotonicMs() + sliceMsMax;
+    // If a step throws, the controller logs the error and retries, which finds the steps done.
+    for (let count = 0; count < sliceStepsMax && this.#clock.monotonicMs() < untilMs; count += 1)
+      if (steps.next().done === true) {
+        this.cancel(key);
+        break;
+      }
+    this.#controller.enqueue(namespace);
+  }
+}
+
+function namespaceOf(key: string): string {
+  return parseObjectKey(key).namespace ?? "";
+}
