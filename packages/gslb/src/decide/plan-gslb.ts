@@ -5,6 +5,7 @@ import { AnnotationReader } from "../policy/annotation-reader.ts";
 import { balancedHostProblem, isLocalTargetsName } from "../protocol/local-targets-name.ts";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import type { GslbStatus } from "../resources/gslb.ts";
+import { finish, type Steps } from "../tasks/steps.ts";
 import { withAliases, withConditions } from "./conditions/condition-types.ts";
 import { diverted } from "./conditions/diverted.ts";
 import { gslbConditions, missingGslbGraceEnd } from "./conditions/gslb-conditions.ts";
@@ -47,12 +48,26 @@ const localRecordsMax = 50_000;
  * @param before the Gslb's previous plan, from which grace periods continue
  */
 export function planGslb(snapshot: GslbSnapshot, before?: GslbPlan): GslbPlan {
+  return finish(planInSteps(snapshot, before, () => {}));
+}
+
+/** Called in the step that plans a host. */
+export type HostListener = (host: HostPlan, policy: ParsedPolicy) => void;
+
+/** Like `planGslb`, with a step per host. Each host is planned from the state that the snapshot shows during its step. */
+export function* planInSteps(
+  snapshot: GslbSnapshot,
+  before: GslbPlan | undefined,
+  onHost: HostListener,
+): Steps<GslbPlan> {
   const { gslb, reference, now } = snapshot;
   const policy = parseGslbPolicy(gslb, snapshot.geoTags);
   const servers = reference.kind === "resolved" ? reference.servers : lastServers(snapshot);
   const stored = storedHosts(snapshot.stored ?? []);
+  yield;
   const addresses = addressesByHost(snapshot, stored);
   const { accepted, refused } = admitHosts(servers, snapshot, addresses);
+  yield;
 
   const isGone = reference.kind === "failed" && reference.gone;
   const backend = memoizedBackends(snapshot);
@@ -60,8 +75,9 @@ export function planGslb(snapshot: GslbSnapshot, before?: GslbPlan): GslbPlan {
   const healthCheck =
     policy.policy?.healthCheck ?? readHealthCheck(new AnnotationReader(gslb.metadata.annotations));
   const previous = new Map(before?.hosts.map((host) => [host.host, host]));
-  const planned = accepted.map(({ server, zone }) =>
-    planHost(server, {
+  const planned: PlannedHost[] = [];
+  for (const { server, zone } of accepted) {
+    const host = planHost(server, {
       snapshot,
       policy: policy.policy,
       healthCheck,
@@ -71,8 +87,11 @@ export function planGslb(snapshot: GslbSnapshot, before?: GslbPlan): GslbPlan {
       backend,
       isGone,
       before: previous.get(server.host),
-    }),
-  );
+    });
+    planned.push(host);
+    onHost(host.plan, policy);
+    yield;
+  }
   const hosts = planned.map(({ plan }) => plan);
   const records = planned.flatMap((host) => host.records);
 
@@ -81,6 +100,7 @@ export function planGslb(snapshot: GslbSnapshot, before?: GslbPlan): GslbPlan {
   const exposed = [...new Set(hosts.map(({ host }) => exposedOf(snapshot, host)))];
   if (exposed.length === 0) exposed.push(snapshot.exposed);
   const difference = policyDifference(policy.policy, hosts, { before: before?.policyDifference, now });
+  yield;
   const conditions = gslbConditions({
     snapshot,
     exposed,
@@ -91,6 +111,7 @@ export function planGslb(snapshot: GslbSnapshot, before?: GslbPlan): GslbPlan {
     hostCount: servers.length,
     policyDifference: difference,
   });
+  yield;
   const proxies = reference.kind === "resolved" ? reference.proxies : gslb.status?.proxies;
   const status: GslbStatus = {
     geoTag: snapshot.geoTag,
@@ -115,6 +136,7 @@ export function planGslb(snapshot: GslbSnapshot, before?: GslbPlan): GslbPlan {
     ),
     ...(gslb.metadata.generation === undefined ? {} : { observedGeneration: gslb.metadata.generation }),
   };
+  yield;
   const expiries = [
     ...planned.flatMap((host) => host.expiries),
     ...exposed.map(({ kept }) => kept && now + kept.forMs),
@@ -135,16 +157,24 @@ export function planGslb(snapshot: GslbSnapshot, before?: GslbPlan): GslbPlan {
 }
 
 /**
- * The hosts and records that `planGslb` would return if only the fleet had changed since a plan. It needs no Kubernetes objects and
+ * The records that `planGslb` would return if only the fleet had changed since a plan. It needs no Kubernetes objects and
  * builds no status, which makes it several times cheaper.
  */
-export function replanHosts(
-  { hosts, policy: { policy } }: GslbPlan,
-  current: readonly DnsEndpointRecord[],
-  snapshot: AnswerInputs,
-): readonly PlannedHost[] {
+export function* replanRecords(
+  { hosts, policy: parsed }: GslbPlan,
+  { current, snapshot }: { readonly current: readonly DnsEndpointRecord[]; readonly snapshot: AnswerInputs },
+  onHost: HostListener,
+): Steps<readonly DnsEndpointRecord[]> {
+  const { policy } = parsed;
   const stored = storedHosts(current);
-  return hosts.map((host) => answerHost(host, { snapshot, policy, stored: stored(host.host), before: host }));
+  const records: DnsEndpointRecord[] = [];
+  for (const before of hosts) {
+    const host = answerHost(before, { snapshot, policy, stored: stored(before.host), before });
+    records.push(...host.records);
+    onHost(host.plan, parsed);
+    yield;
+  }
+  return records;
 }
 
 /**

@@ -1,8 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { finish } from "../tasks/steps.ts";
 import { now, plan, view, type Given } from "../testdata/gslb-plans.ts";
 import { steadyTraffic } from "./traffic/traffic-state.ts";
-import { replanHosts } from "./plan-gslb.ts";
+import { replanRecords } from "./plan-gslb.ts";
 
 const locals: readonly Given[] = [
   {},
@@ -27,12 +28,8 @@ test("after any change in the fleet, replanned records are those of a full plan,
       for (const to of fleets) {
         const before = plan({ ...local, ...from });
         if (before.records === undefined) continue;
-        const records = replanHosts(before, before.records, {
-          geoTag: "eu",
-          views: () => to.views,
-          fleet: () => to.fleet,
-          now,
-        }).flatMap((host) => host.records);
+        const snapshot = { geoTag: "eu", views: () => to.views, fleet: () => to.fleet, now };
+        const records = finish(replanRecords(before, { current: before.records, snapshot }, () => {}));
         for (const stored of [before.records, records])
           assert.deepEqual(plan({ ...local, ...to, stored, before }).records, records);
       }

@@ -272,6 +272,7 @@ function startServing(parts: OperatorParts): void {
   for (const key of cache.endpoints.lister.keys()) if (!gslbs.plans.has(key)) publisher.touch(key);
   publisher.flush();
   publisher.open();
+  tasks.start("plan large Gslbs", (signal) => gslbs.slices.run(signal));
   standings.startServing();
   tasks.start("watchdog", (signal) => watchdog.run(signal));
   delegation.start();

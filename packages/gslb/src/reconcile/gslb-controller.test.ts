@@ -5,6 +5,7 @@ import type { Runtime } from "@meridian/runtime";
 import { Simulation } from "@meridian/runtime/sim";
 import { embeddedIngress } from "../resources/embedded-ingress.ts";
 import type { Gslb } from "../resources/gslb.ts";
+import { sliceStepsMax } from "../tasks/sliced-work.ts";
 import { GslbController, type GslbControllerOptions } from "./gslb-controller.ts";
 import { SnapshotBuilder, type SnapshotSources } from "./snapshot-builder.ts";
 
@@ -145,6 +146,78 @@ test("namespaces take turns when a change in the fleet outdates many answers", a
   stop.abort();
   await simulation.complete(running);
   assert.deepEqual(decided.slice(0, 3), ["tenant/t0", "demo/app", "tenant/t1"].map(hostOf));
+});
+
+/** `run` plans the 1,000 hosts of `tenant/large` in slices, and makes a change during the first host's. */
+function slicingFixture() {
+  const simulation = new Simulation({ seed: 1 });
+  const { runtime } = simulation.node({ name: "eu", addresses: ["10.0.0.1"] });
+  const stored = new Map<string, Gslb>();
+  const decided: string[] = [];
+  let lastKey = "";
+  let onFirstHost = (): void => {};
+  const gslbs = controllerFixture(runtime, {
+    cached: (key = lastKey) => stored.get((lastKey = key))!,
+    updateStatus: echo,
+    onPlan() {},
+    onDecide(host) {
+      if (decided.push(host.split(".")[0]!) === 1) onFirstHost();
+    },
+  });
+  const put = (key: string, labels: readonly string[] | undefined): void => {
+    const [namespace = "", name = ""] = key.split("/");
+    const rules = labels?.map((label) => ({ host: `${label}.cloud.example.com`, http: { paths: [] } }));
+    const metadata = { namespace, name, uid: key };
+    const spec = { strategy: { type: "roundRobin" }, ingress: { rules: rules ?? [] } };
+    if (rules === undefined) stored.delete(key);
+    else stored.set(key, { apiVersion: "k8gb.io/v1beta1", kind: "Gslb", metadata, spec });
+    gslbs.controller.enqueue(key);
+  };
+  const labels = Array.from({ length: 1000 }, (_, index) => `h${index}`);
+  /** The number of hosts in each new plan that is published. */
+  const published: string[] = [];
+  const seen = new Set<unknown>([undefined]);
+  gslbs.on("records", (key) => {
+    const plan = gslbs.plans.get(key)?.plan;
+    if (!seen.has(plan)) published.push(`${key} ${plan?.hosts.length}`);
+    seen.add(plan);
+  });
+  const run = async (change: () => void): Promise<void> => {
+    const stop = new AbortController();
+    const running = Promise.all([gslbs.slices.run(stop.signal), gslbs.run(stop.signal)]);
+    await simulation.complete(runtime.clock.sleep(1));
+    onFirstHost = change;
+    put("tenant/large", labels);
+    await simulation.complete(runtime.clock.sleep(2000));
+    stop.abort();
+    await simulation.complete(running);
+  };
+  return { gslbs, put, decided, published, run };
+}
+
+test("another Gslb waits for at most one slice of a large one", async () => {
+  const { put, decided, published, run } = slicingFixture();
+  await run(() => put("demo/app", ["app"]));
+  assert.ok(decided.indexOf("app") <= sliceStepsMax);
+  assert.deepEqual(published, ["demo/app 1", "tenant/large 1000"]);
+});
+
+test("a Gslb that changes between two slices is planned again, after the older plan is published", async () => {
+  const { put, published, run } = slicingFixture();
+  await run(() => put("tenant/large", ["h0"]));
+  assert.deepEqual(published, ["tenant/large 1000", "tenant/large 1"]);
+});
+
+test("a Gslb that is deleted between two slices gets no plan", async () => {
+  const { gslbs, put, published, run } = slicingFixture();
+  await run(() => put("tenant/large", undefined));
+  assert.deepEqual([published, gslbs.plans.size], [[], 0]);
+});
+
+test("a Gslb that loses a host between two slices never publishes it", async () => {
+  const { put, published, run } = slicingFixture();
+  await run(() => put("demo/app", ["h0"]));
+  assert.deepEqual(published, ["demo/app 1", "tenant/large 999"]);
 });
 
 for (const order of ["the watch event precedes the response", "the response precedes the watch event"]) {

@@ -1,13 +1,12 @@
 import { EventEmitter } from "node:events";
 import { Controller, type ControllerMeter, type Lister } from "@meridian/controller";
 import { deepEqual, objectKey } from "@meridian/kube";
-import { silentTracer, tracedNow, type Runtime, type Span, type Tracer } from "@meridian/runtime";
+import { silentTracer, type Runtime, type Span, type Tracer } from "@meridian/runtime";
 import { serversOf, type GslbAdmission, type OverBudget } from "../budget/gslb-admission.ts";
 import { parseGslbPolicy } from "../decide/gslb-policy.ts";
 import type { GslbSnapshot } from "../decide/gslb-snapshot.ts";
-import type { HostPlan } from "../decide/host-plan.ts";
 import { storedHosts } from "../decide/host-records.ts";
-import { planGslb, replanHosts, type GslbPlan } from "../decide/plan-gslb.ts";
+import { planInSteps, replanRecords, type GslbPlan, type HostListener } from "../decide/plan-gslb.ts";
 import type { LatestPlan } from "../decide/record-decisions.ts";
 import {
   EmbeddedIngressController,
@@ -25,6 +24,8 @@ import type { Gslb, GslbServer } from "../resources/gslb.ts";
 import type { HostStates } from "../standing/host-states.ts";
 import { desiredEndpoint } from "../status/desired-dns-endpoint.ts";
 import { GslbWriter, type GslbWriterOptions } from "../status/gslb-writer.ts";
+import { SlicedWork } from "../tasks/sliced-work.ts";
+import { finish, type Steps } from "../tasks/steps.ts";
 import type { GslbObserver } from "./gslb-observer.ts";
 import { HostClaims } from "./host-claims.ts";
 import { ReconcileScheduler } from "./reconcile-scheduler.ts";
@@ -59,6 +60,10 @@ export interface GslbControllerOptions {
 const groupSizeMax = 4;
 /** If a change in the fleet affects this many Gslbs, their answers are all updated before any is reconciled. */
 const burstSizeMin = 50;
+/** A Gslb with more hosts is planned in slices, so that other Gslbs are reconciled meanwhile. */
+const unslicedHostsMax = 100;
+/** The delay before a Gslb is planned again after a slice threw. */
+const sliceRetryMs = 5_000;
 
 interface KnownPlan extends LatestPlan {
   readonly gslb: Gslb;
@@ -86,6 +91,9 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
   readonly claims: HostClaims = new HostClaims();
   readonly index: ReferenceIndex = new ReferenceIndex();
   readonly controller: Controller;
+  /** Plans large Gslbs. Until it runs, they are planned at once, so that an idle `controller` means that all have plans. */
+  readonly slices: SlicedWork;
+  readonly #clock: Runtime["clock"];
   readonly #options: GslbControllerOptions;
   readonly #tracer: Tracer;
   readonly #scheduler: ReconcileScheduler;
@@ -102,6 +110,8 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
     super();
     const { client, cache, events, observer, meter, isLeader = () => true } = options;
     this.#options = options;
+    this.#clock = runtime.clock;
+    this.slices = new SlicedWork(runtime, "gslb-slices");
     this.#tracer = options.tracer ?? silentTracer;
     const isQueueEmpty = (): boolean => this.controller.counts.queued === 0;
     const onRejectionChange = (key: string): void => this.controller.enqueue(key);
@@ -206,7 +216,7 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
   register(gslb: Gslb): void {
     const resolvedGslb = this.#resolve(gslb);
     for (const affected of this.#claim(resolvedGslb)) this.controller.enqueue(affected);
-    this.#trackHosts(resolvedGslb);
+    finish(this.#trackHosts(resolvedGslb));
     this.#options.snapshots.warmUp(resolvedGslb);
   }
 
@@ -231,26 +241,36 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
       this.#outdated.delete(key);
       await this.#scheduler.run(key, () => {
         const latest = this.#plans.get(key);
-        if (latest?.records === undefined) return;
-        const hosts = replanHosts(latest.plan, latest.records, this.#options.snapshots.ofFleet());
-        this.#keepStandings(
-          hosts.map(({ plan }) => plan),
-          latest.plan,
-        );
-        const records = hosts.flatMap((host) => host.records);
-        if (deepEqual(records, latest.records)) return;
-        latest.records = records;
-        this.#options.observer?.onAnswered?.(key);
-        this.#scheduler.addToBatch(key);
+        if (latest === undefined || this.#waitsForSlices(key)) return;
+        this.#perform(key, latest.plan.hosts.length, this.#answer(key, latest));
       });
     }
   }
 
+  *#answer(key: string, latest: KnownPlan): Steps {
+    const current = latest.records;
+    if (current === undefined) return;
+    const snapshot = this.#options.snapshots.ofFleet();
+    const records = yield* replanRecords(latest.plan, { current, snapshot }, this.#keepStanding);
+    if (deepEqual(records, current)) return;
+    latest.records = records;
+    this.#options.observer?.onAnswered?.(key);
+    this.#scheduler.addToBatch(key);
+  }
+
   #reconcile(key: string): void {
+    if (this.#waitsForSlices(key)) return;
     try {
-      for (const member of this.#resolveGroup(key)) {
-        const span = this.#tracer.start("Reconcile", { "k8gb.gslb": objectKey(member.gslb.metadata) });
-        tracedNow(span, () => this.#planAndPublish(member, span));
+      const { group, isHandover } = this.#resolveGroup(key);
+      for (const member of group) {
+        const memberKey = objectKey(member.gslb.metadata);
+        const hostCount = serversOf(member.gslb, member.resolved).length;
+        // Throttle before planning, so that a failing Gslb is throttled too.
+        this.#scheduler.throttle(memberKey, hostCount);
+        const span = this.#tracer.start("Reconcile", { "k8gb.gslb": memberKey });
+        const steps = tracedSteps(span, this.#planAndPublish(member, span));
+        if (isHandover) finish(steps);
+        else this.#perform(memberKey, hostCount, steps);
       }
     } catch (error) {
       this.#options.observer?.onFailure(key);
@@ -258,24 +278,53 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
     }
   }
 
+  /** A Gslb is never planned twice at a time, so an older plan cannot replace a newer one. It is enqueued again instead. */
+  #waitsForSlices(key: string): boolean {
+    return (
+      this.slices.afterwards(key, () => this.controller.enqueue(key)) && this.#activeGslb(key) !== undefined
+    );
+  }
+
+  #perform(key: string, hostCount: number, steps: Steps): void {
+    if (hostCount <= unslicedHostsMax || !this.slices.isRunning) finish(steps);
+    else this.slices.start(key, this.#thenPublish(key, steps));
+  }
+
+  *#thenPublish(key: string, steps: Steps): Steps {
+    try {
+      yield* steps;
+    } catch (error) {
+      this.#options.observer?.onFailure(key);
+      this.controller.enqueueAfter(key, sliceRetryMs);
+      throw error;
+    }
+    yield;
+    this.#scheduler.addToBatch(key);
+    this.#scheduler.publishBatch();
+  }
+
   /**
    * Resolves a Gslb and the Gslbs that gain or lose a host because of it. They are published in the same batch, so that
    * a host changes owner in a single zone update.
    */
-  #resolveGroup(first: string): readonly AdmittedGslb[] {
+  #resolveGroup(first: string): { readonly group: readonly AdmittedGslb[]; readonly isHandover: boolean } {
     const keys = new Set([first]);
     const group: AdmittedGslb[] = [];
+    let isHandover = false;
     for (const key of keys) {
       const gslb = this.#activeGslb(key);
       const member = gslb && this.#resolve(gslb);
       for (const affected of member === undefined ? this.#forget(key) : this.#claim(member)) {
+        isHandover = true;
+        // An unfinished plan has the wrong hosts now. Its replacement is not throttled, or churn could starve the Gslb.
+        if (this.slices.cancel(affected)) this.#scheduler.throttle(affected, 0);
         if (keys.size < groupSizeMax && !this.#scheduler.isThrottled(affected)) keys.add(affected);
         else this.controller.enqueue(affected);
       }
       if (member !== undefined) group.push(member);
       this.#scheduler.addToBatch(key);
     }
-    return group;
+    return { group, isHandover };
   }
 
   /** Checks the budget before any host is claimed, tracked or planned. */
@@ -290,39 +339,43 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
     return this.#options.admission?.check({ ...requested, status });
   }
 
-  #planAndPublish(admitted: AdmittedGslb, span: Span): void {
-    const { gslb, resolved } = admitted;
+  *#planAndPublish(admitted: AdmittedGslb, span: Span): Steps {
+    const { gslb, resolved, requested, overBudget } = admitted;
     const key = objectKey(gslb.metadata);
-    this.#aboutToPlan = key;
-    this.#trackHosts({ gslb, resolved });
-    this.#aboutToPlan = undefined;
-    // Throttle before planning, so that a failing Gslb is throttled too.
-    this.#scheduler.throttle(key, serversOf(gslb, resolved).length);
+    yield* this.#trackHosts({ gslb, resolved }, key);
     if (resolved.target.by === "embedded") this.#ingresses.controller.enqueue(key);
 
     const snapshot = this.#snapshot(admitted);
     if (snapshot === undefined) return;
-    const plan = tracedNow(span.child("gslbDNSEndpoint"), () => planGslb(snapshot, this.#latest(gslb)?.plan));
+    const startedMs = this.#clock.monotonicMs();
+    const steps = planInSteps(snapshot, this.#latest(gslb)?.plan, this.#keepStanding);
+    const plan = yield* tracedSteps(span.child("gslbDNSEndpoint"), steps);
+    yield;
 
-    // The planned hosts now count as served. Writing the status causes no reconcile that would record it.
-    const { servers, loadBalancer } = admitted.requested.gslb.status ?? {};
-    if (!deepEqual([servers, loadBalancer], [plan.status.servers, plan.status.loadBalancer]))
-      this.#options.admission?.check({ ...admitted.requested, status: plan.status });
-    this.#keepStandings(plan.hosts, plan);
-    // The zone publisher reads the plan when the scheduler's batch ends.
+    const { servers, loadBalancer } = requested.gslb.status ?? {};
+    if (!deepEqual([servers, loadBalancer], [plan.status.servers, plan.status.loadBalancer])) {
+      // An older object may have taken the room between two slices.
+      if (this.slices.has(key) && overBudget === undefined && this.#checkBudget(requested) !== undefined)
+        return this.controller.enqueue(key);
+      // The planned hosts now count as served. Writing the status causes no reconcile that would record it.
+      this.#options.admission?.check({ ...requested, status: plan.status });
+    }
     const before = this.#plans.get(key)?.plan;
+    yield;
+    this.#options.observer?.onReconciled(key, before, plan);
+    yield;
+    // The zone publisher reads the plan when the scheduler's batch ends.
     const latest = { gslb, plan, exposed: snapshot.exposed, at: snapshot.now };
     this.#plans.set(key, { ...latest, records: plan.records });
-    this.#options.observer?.onReconciled(key, before, plan);
     this.#writer.write({ ...latest, span }, before);
-    if (plan.afterMs !== undefined) this.controller.enqueueAfter(key, plan.afterMs);
+    if (plan.afterMs !== undefined)
+      this.controller.enqueueAfter(key, startedMs + plan.afterMs - this.#clock.monotonicMs());
   }
 
   /** Runs before the records are published, so that peers never see a host's new targets with its old standing. */
-  #keepStandings(hosts: readonly HostPlan[], { policy }: GslbPlan): void {
-    for (const { host, standing } of hosts)
-      if (standing !== undefined) this.#options.hostStates?.set(host, standing, policy.policy);
-  }
+  readonly #keepStanding: HostListener = ({ host, standing }, { policy }) => {
+    if (standing !== undefined) this.#options.hostStates?.set(host, standing, policy);
+  };
 
   /** Returns `undefined` if the Gslb must be reconciled again first, as when its reference waits for an informer. */
   #snapshot({ gslb, resolved, requested, overBudget }: AdmittedGslb): GslbSnapshot | undefined {
@@ -395,22 +448,29 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
    * Tracks peers' targets for exactly the hosts that the Gslb owns in a served zone. If the Gslb is invalid and a host
    * never had answers, the host is left out, so that it is served as a peer-only host.
    */
-  #trackHosts({ gslb, resolved }: ResolvedGslb): void {
+  *#trackHosts({ gslb, resolved }: ResolvedGslb, aboutToPlan?: string): Steps {
     const key = objectKey(gslb.metadata);
     const { policy } = parseGslbPolicy(gslb);
     const zones = this.#options.zones();
     const stored = policy === undefined ? storedHosts(this.#currentRecords(gslb) ?? []) : undefined;
-    const held = hostsOf(serversOf(gslb, resolved)).filter((host) => {
+    const held = new Set<string>();
+    for (const host of hostsOf(serversOf(gslb, resolved))) {
       const zone = zoneOf(host, zones);
       const isHeld = this.claims.holder(host) === key && zone !== undefined;
       const isBalanced = stored === undefined || stored(host).answers.length > 0;
-      return isHeld && isBalanced && balancedHostProblem(host, zone) === undefined;
-    });
-    this.#trackedHosts.set(key, new Set(held.map(canonicalName)), policy);
+      if (!isHeld || !isBalanced || balancedHostProblem(host, zone) !== undefined) continue;
+      held.add(canonicalName(host));
+      this.#aboutToPlan = aboutToPlan;
+      this.#trackedHosts.add(key, canonicalName(host), policy);
+      this.#aboutToPlan = undefined;
+      yield;
+    }
+    this.#trackedHosts.retain(key, held);
   }
 
   /** @returns the other Gslbs that claim a host whose owner changed */
   #forget(key: string): ReadonlySet<string> {
+    this.slices.cancel(key);
     this.#options.observer?.onDeleted(key);
     const affected = this.claims.remove(key);
     this.#trackedHosts.remove(key);
@@ -421,6 +481,19 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
     this.#scheduler.forget(key);
     this.#writer.forget(key);
     return affected;
+  }
+}
+
+/** Like `tracedNow`. The span also ends if the steps are cancelled. */
+function* tracedSteps<T>(span: Span, steps: Steps<T>): Steps<T> {
+  let failure: unknown;
+  try {
+    return yield* steps;
+  } catch (error) {
+    failure = error;
+    throw error;
+  } finally {
+    span.end(failure);
   }
 }
 

@@ -55,7 +55,7 @@ export class ReconcileScheduler {
     } finally {
       this.#batchHosts += Math.max(1, hostCount(key));
       const isFull = this.#batchHosts >= batchHostsMax || this.#clock.monotonicMs() >= this.#batchDeadlineMs;
-      if (isFull || isQueueEmpty()) this.#publishBatch();
+      if (isFull || isQueueEmpty()) this.publishBatch();
       if (isFull) await this.#clock.sleep(0);
     }
   }
@@ -86,7 +86,7 @@ export class ReconcileScheduler {
     return (this.#notBeforeMs.get(key) ?? 0) - this.#clock.monotonicMs();
   }
 
-  #publishBatch(): void {
+  publishBatch(): void {
     for (const key of this.#batch) this.#options.publish(key);
     this.#batch.clear();
     this.#batchHosts = 0;

@@ -13,6 +13,15 @@ const withThreshold = (splitBrainThresholdSeconds: number) =>
     splitBrainThresholdSeconds,
   }) as const;
 
+function track(
+  hosts: TrackedHosts,
+  key: string,
+  { names, threshold }: { readonly names: readonly string[]; readonly threshold: number },
+): void {
+  for (const name of names) hosts.add(key, name, withThreshold(threshold));
+  hosts.retain(key, new Set(names));
+}
+
 test("a host stays tracked when another Gslb takes it over, and is dropped when it has no owner", () => {
   const tracked = new Map<string, number>();
   const removed: string[] = [];
@@ -24,10 +33,10 @@ test("a host stays tracked when another Gslb takes it over, and is dropped when 
     },
     { holder: (host) => holders.get(host) },
   );
-  hosts.set("demo/old", new Set(["a", "b", "c"]), withThreshold(10));
-  hosts.set("demo/new", new Set(["a"]), withThreshold(20));
+  track(hosts, "demo/old", { names: ["a", "b", "c"], threshold: 10 });
+  track(hosts, "demo/new", { names: ["a"], threshold: 20 });
   holders.set("b", "demo/old").set("c", "demo/new");
-  hosts.set("demo/old", new Set(["b"]), withThreshold(10));
+  track(hosts, "demo/old", { names: ["b"], threshold: 10 });
   assert.deepEqual(
     [...tracked],
     [
@@ -39,11 +48,11 @@ test("a host stays tracked when another Gslb takes it over, and is dropped when 
   );
   holders.set("b", "demo/new");
   hosts.remove("demo/old");
-  hosts.set("demo/new", new Set(["a", "b", "c"]), withThreshold(20));
+  track(hosts, "demo/new", { names: ["a", "b", "c"], threshold: 20 });
   assert.deepEqual([...tracked.values()], [20, 20, 20]);
   assert.deepEqual(removed, []);
   holders.clear();
-  hosts.set("demo/new", new Set(["b", "c"]), withThreshold(20));
+  track(hosts, "demo/new", { names: ["b", "c"], threshold: 20 });
   assert.deepEqual(removed, ["a"]);
   hosts.remove("demo/new");
   assert.equal(tracked.size, 0);
@@ -56,10 +65,10 @@ test("a host is dropped if its next owner does not track it", () => {
     { addHost: (host) => void tracked.add(host), removeHost: (host) => void tracked.delete(host) },
     { holder: (host) => holders.get(host) },
   );
-  hosts.set("demo/old", new Set(["a"]), withThreshold(10));
+  track(hosts, "demo/old", { names: ["a"], threshold: 10 });
   hosts.remove("demo/old");
   assert.deepEqual([...tracked], ["a"]);
-  hosts.set("demo/new", new Set(), withThreshold(0));
+  track(hosts, "demo/new", { names: [], threshold: 0 });
   assert.deepEqual([...tracked], []);
 });
 

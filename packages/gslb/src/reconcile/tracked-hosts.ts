@@ -19,28 +19,32 @@ export class TrackedHosts {
     this.#claims = claims;
   }
 
-  /** Tracks these canonical hosts for a Gslb, and stops tracking its other hosts unless another Gslb now owns them. */
-  set(key: string, hosts: ReadonlySet<string>, policy: PublishedPolicy | undefined): void {
-    for (const host of hosts) {
-      this.#gslbOf.set(host, key);
-      this.#peers.addHost(host, policy?.splitBrainThresholdSeconds ?? 0, hasHostReport(policy));
-    }
+  /** Tracks a canonical host for a Gslb. */
+  add(key: string, host: string, policy: PublishedPolicy | undefined): void {
+    this.#assign(host, key);
+    this.#peers.addHost(host, policy?.splitBrainThresholdSeconds ?? 0, hasHostReport(policy));
+  }
+
+  /** Stops tracking a Gslb's other hosts, unless another Gslb now owns them. */
+  retain(key: string, hosts: ReadonlySet<string>): void {
     for (const host of this.#hostsOf.get(key) ?? []) {
       if (hosts.has(host) || this.#gslbOf.get(host) !== key) continue;
       const nextOwner = this.#claims.holder(host) ?? key;
       if (nextOwner === key) {
         this.#gslbOf.delete(host);
         this.#peers.removeHost(host);
-      } else {
-        this.#gslbOf.set(host, nextOwner);
-        this.#hostsOf.set(nextOwner, (this.#hostsOf.get(nextOwner) ?? new Set<string>()).add(host));
-      }
+      } else this.#assign(host, nextOwner);
     }
     if (hosts.size === 0) this.#hostsOf.delete(key);
     else this.#hostsOf.set(key, new Set(hosts));
   }
 
   remove(key: string): void {
-    this.set(key, new Set(), undefined);
+    this.retain(key, new Set());
+  }
+
+  #assign(host: string, key: string): void {
+    this.#gslbOf.set(host, key);
+    this.#hostsOf.set(key, (this.#hostsOf.get(key) ?? new Set<string>()).add(host));
   }
 }
