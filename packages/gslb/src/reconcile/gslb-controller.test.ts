@@ -112,11 +112,15 @@ test("a Gslb with thousands of hosts is throttled", async () => {
   assert.equal(await plansInASecond(2520), 1);
 });
 
-test("namespaces take turns when a change in the fleet outdates many answers", async () => {
+const hostOf = (key: string): string => `${key.split("/")[1]}.cloud.example.com`;
+
+/** The hosts in the order of their decisions, after a change in the fleet that outdates 61 Gslbs. */
+async function decidedInBurst(
+  onDecide?: (gslbs: GslbController, count: number) => void,
+): Promise<readonly string[]> {
   const simulation = new Simulation({ seed: 1 });
   const { runtime } = simulation.node({ name: "eu", addresses: ["10.0.0.1"] });
   const keys = [...Array.from({ length: 60 }, (_, index) => `tenant/t${index}`), "demo/app"];
-  const hostOf = (key: string): string => `${key.split("/")[1]}.cloud.example.com`;
   const gslbOf = (key: string): Gslb => ({
     apiVersion: "k8gb.io/v1beta1",
     kind: "Gslb",
@@ -128,24 +132,38 @@ test("namespaces take turns when a change in the fleet outdates many answers", a
   });
   const stored = new Map(keys.map((key) => [key, gslbOf(key)]));
   let lastKey = "demo/app";
+  let isInBurst = false;
   const decided: string[] = [];
   const gslbs = controllerFixture(runtime, {
     cached: (key = lastKey) => stored.get((lastKey = key))!,
     updateStatus: echo,
     onPlan() {},
-    onDecide: (host) => decided.push(host),
+    onDecide: (host) => {
+      decided.push(host);
+      if (isInBurst) onDecide?.(gslbs, decided.length);
+    },
   });
   const stop = new AbortController();
   const running = gslbs.run(stop.signal);
   for (const key of keys) gslbs.controller.enqueue(key);
   await simulation.complete(runtime.clock.sleep(100));
   decided.length = 0;
+  isInBurst = true;
   for (const key of keys) gslbs.enqueueHost(hostOf(key));
   assert.equal(gslbs.isInBurst, true);
   await simulation.complete(runtime.clock.sleep(100));
   stop.abort();
   await simulation.complete(running);
-  assert.deepEqual(decided.slice(0, 3), ["tenant/t0", "demo/app", "tenant/t1"].map(hostOf));
+  return decided;
+}
+
+test("namespaces take turns when a change in the fleet outdates many answers", async () => {
+  assert.deepEqual((await decidedInBurst()).slice(0, 3), ["tenant/t0", "demo/app", "tenant/t1"].map(hostOf));
+});
+
+test("a health change does not wait for another namespace's part of a burst", async () => {
+  const decided = await decidedInBurst((gslbs, count) => count === 10 && gslbs.enqueueHealth("demo/app"));
+  assert.deepEqual(decided.slice(9, 12), ["tenant/t8", "tenant/t9", "demo/app"].map(hostOf));
 });
 
 /** `run` plans the 1,000 hosts of `tenant/large` in slices, and makes a change during the first host's. */

@@ -103,6 +103,8 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
   readonly #plans = new Map<string, KnownPlan>();
   /** The queued Gslbs whose records do not reflect the latest change in the fleet. */
   readonly #outdated = new Set<string>();
+  /** Set during a burst: the Gslbs to answer, and those of them whose health has changed meanwhile. */
+  #burst: { readonly queue: UpdateQueue; readonly changed: Set<string> } | undefined;
   /** The Gslb whose hosts are being registered with the peers. It is planned next, so it need not be enqueued. */
   #aboutToPlan: string | undefined;
 
@@ -154,6 +156,13 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
   enqueueWhere(matches: (gslb: Gslb) => boolean): void {
     for (const gslb of this.#options.cache.gslbs.lister.list())
       if (matches(gslb)) this.controller.enqueue(objectKey(gslb.metadata));
+  }
+
+  /** Enqueues a Gslb whose local health may have changed. It does not wait for other namespaces' part of a burst. */
+  enqueueHealth(key: string): void {
+    this.controller.enqueue(key);
+    this.#burst?.queue.add(key);
+    this.#burst?.changed.add(key);
   }
 
   /** Enqueues the Gslb that owns a host, and returns its key. */
@@ -235,15 +244,24 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
    * queued, and add the statuses, events and logs.
    */
   async #answerBurst(): Promise<void> {
-    const queue = new UpdateQueue();
-    for (const key of this.#outdated) queue.add(key);
-    for (let key = queue.take(); key !== undefined; key = queue.take()) {
-      this.#outdated.delete(key);
-      await this.#scheduler.run(key, () => {
-        const latest = this.#plans.get(key);
-        if (latest === undefined || this.#waitsForSlices(key)) return;
-        this.#perform(key, latest.plan.hosts.length, this.#answer(key, latest));
-      });
+    const { queue, changed } = (this.#burst = { queue: new UpdateQueue(), changed: new Set<string>() });
+    // Health changes alone must not keep the burst going.
+    const remaining = new Set(this.#outdated);
+    for (const key of remaining) queue.add(key);
+    try {
+      while (remaining.size > 0) {
+        const key = queue.take()!;
+        remaining.delete(key);
+        this.#outdated.delete(key);
+        await this.#scheduler.run(key, () => {
+          if (changed.delete(key)) return this.#reconcile(key);
+          const latest = this.#plans.get(key);
+          if (latest === undefined || this.#waitsForSlices(key)) return;
+          this.#perform(key, latest.plan.hosts.length, this.#answer(key, latest));
+        });
+      }
+    } finally {
+      this.#burst = undefined;
     }
   }
 

@@ -105,16 +105,14 @@ function watchEndpoints({ cache, gslbs, publisher }: TriggerTargets): void {
 /** Handles EndpointSlice changes that affect the readiness of their Service. */
 function watchBackends({ cache, gslbs }: TriggerTargets): void {
   const enqueueForService = (key: string | undefined): void => {
-    if (key !== undefined) for (const gslb of gslbs.index.ofService(key)) gslbs.controller.enqueue(gslb);
+    if (key !== undefined) for (const gslb of gslbs.index.ofService(key)) gslbs.enqueueHealth(gslb);
   };
   const enqueueForShare = (slice: EndpointSlice): void => {
     for (const key of gslbs.index.ofService(serviceKeyOf(slice)?.[0] ?? ""))
-      if (gslbs.plans.get(key)?.plan.policy.policy?.minReady?.unit === "percent")
-        gslbs.controller.enqueue(key);
+      if (gslbs.plans.get(key)?.plan.policy.policy?.minReady?.unit === "percent") gslbs.enqueueHealth(key);
   };
   const enqueueReaders = (slice: EndpointSlice, part: SlicePart): void => {
-    for (const key of gslbs.index.ofSlices(serviceKeyOf(slice)?.[0] ?? "", part))
-      gslbs.controller.enqueue(key);
+    for (const key of gslbs.index.ofSlices(serviceKeyOf(slice)?.[0] ?? "", part)) gslbs.enqueueHealth(key);
   };
   const enqueueForSlice = (slice: EndpointSlice): void => {
     enqueueForService(serviceKeyOf(slice)?.[0]);

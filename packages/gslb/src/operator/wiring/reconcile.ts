@@ -118,7 +118,7 @@ function subscribe({ gslbs, peerOnlyHosts }: Reconcilers, inputs: Inputs): void 
     if (key !== ownAddressKey) gslbs.controller.enqueue(key);
   });
   inputs.budget?.on("change", (kind, key) => kind === "Gslb" && gslbs.controller.enqueue(key));
-  inputs.checks.on("change", (key) => gslbs.controller.enqueue(key));
+  inputs.checks.on("change", (key) => gslbs.enqueueHealth(key));
   gslbs.on("records", (key) => inputs.checks.set(key, gslbs.plans.get(key)?.plan.hosts ?? []));
   inputs.geo.on("change", () =>
     gslbs.enqueueWhere((gslb) => strategyKind(gslb.spec?.strategy?.type)?.usesLocation === true),
