@@ -4,16 +4,14 @@ import { getHeapStatistics, setFlagsFromString } from "node:v8";
 const smallestHeapLimitBytes = 256 * 2 ** 20;
 
 /**
- * In a container smaller than V8's smallest heap limit, V8 sees no memory pressure and lets garbage accumulate until the
+ * In a container that is not much larger than V8's smallest heap limit, V8 sees no memory pressure and lets garbage accumulate until the
  * kernel kills the process. There, make it collect earlier, at the cost of some CPU time.
  */
 export function fitHeapToContainer(): void {
   const limitBytes = process.constrainedMemory();
   if (!(limitBytes > 0) || limitBytes >= 2 * smallestHeapLimitBytes) return;
-  // Just above that size, the heap and the rest of the process still do not fit together.
-  setFlagsFromString(
-    limitBytes < smallestHeapLimitBytes ? "--optimize-for-size" : "--heap-growing-percent=20",
-  );
+  setFlagsFromString("--optimize-for-size");
+  setFlagsFromString("--heap-growing-percent=10");
 }
 
 /** The container's memory limit. V8 gives its heap half of that at most, so a smaller heap lowers it. */
