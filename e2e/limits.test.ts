@@ -10,13 +10,14 @@ import { eventually } from "../test/support/eventually.ts";
 import { freePort, freePorts } from "../test/support/free-port.ts";
 import { buildImage, imageAbsence, type Image } from "../test/support/image.ts";
 import { applicationManifest, hostOf } from "./harness/application.ts";
-import { startLimitsCluster } from "./harness/limited-operator.ts";
+import { startLimitsCluster, type LimitsCluster, type OperatorOptions } from "./harness/limited-operator.ts";
 
 const server = "127.0.0.1";
 const zoneHead = "$TTL 60\n@ SOA ns.test. admin.test. 1 60 60 3600 60\n@ NS ns.test.\nwww A 192.0.2.1\n";
 const longList = `a: [${"1,".repeat(1_400_000)}1]\n`;
 const secret = Buffer.alloc(32, 1).toString("base64");
 const keyText = `key "meridian-peers" { algorithm hmac-sha256; secret "${secret}"; };\n`;
+const application = { name: "web", strategy: "{ type: roundRobin }" };
 let image: Image;
 let folder: string;
 
@@ -40,14 +41,40 @@ async function untilLogged(container: Container, pattern: RegExp): Promise<void>
   });
 }
 
-/** Serves a zone of 60,000 hosts outside any memory limit, to those who have the key. */
-async function startLargePrimary(origin: string, port: number): Promise<ChildServer> {
-  const hosts = Array.from({ length: 60_000 }, (_, index) => `h${index} A 192.0.2.2\n`);
+/** Serves a zone outside any memory limit, to those who have the key. */
+async function startLargePrimary(origin: string, port: number, hostCount = 60_000): Promise<ChildServer> {
+  const hosts = Array.from(
+    { length: hostCount },
+    (_, index) => `p${index} A 192.0.2.2\np${index} TXT "v=1" "strategy=roundRobin"\n`,
+  );
   await writeFile(`${folder}/large.zone`, `${zoneHead}--cluster TXT "v=1"\n${hosts.join("")}`);
   const zones = [{ origin, file: "large.zone", transfers: [{ key: "meridian-peers" }] }];
   const config = { listen: [`${server}:${port}`], keys: [{ file: "peers.key" }], zones };
   await writeFile(`${folder}/primary.yaml`, JSON.stringify(config));
   return ChildServer.start([...meridianCommand, "dns", "--config", `${folder}/primary.yaml`], /^Serving/m);
+}
+
+async function createApplication(cluster: LimitsCluster): Promise<void> {
+  await cluster.kubectl("-n e2e apply -f -", applicationManifest(application));
+  await cluster.kubectl("-n e2e annotate gslbs.k8gb.io web k8gb.io/exposed-ip-addresses=192.0.2.1");
+}
+
+/** Gives the application's Ingress the further hosts `h0`, `h1` and so on. */
+async function setHosts(cluster: LimitsCluster, count: number): Promise<void> {
+  const { spec } = JSON.parse(await cluster.kubectl("-n e2e get ingress web -o json"));
+  const [first] = spec.rules;
+  const added = Array.from({ length: count }, (_, index) => ({ host: `h${index}.cloud.example.com` }));
+  const patch = { spec: { defaultBackend: first.http.paths[0].backend, rules: [first, ...added] } };
+  await writeFile(`${folder}/patch.json`, JSON.stringify(patch));
+  await cluster.kubectl(`-n e2e patch ingress web --type=merge --patch-file=${folder}/patch.json`);
+}
+
+/** Stores the peer key. @returns the options of an operator whose peer `us` listens on the port */
+async function addPeer(cluster: LimitsCluster, port: number): Promise<OperatorOptions> {
+  const metadata = { name: "peers", labels: { "meridian/dns-keys": "tsig" } };
+  const key = { apiVersion: "v1", kind: "Secret", metadata, stringData: { "peers.key": keyText } };
+  await cluster.kubectl("-n e2e apply -f -", JSON.stringify(key));
+  return { args: [`--peers=us=${server}:${port}`], env: { EXT_GSLB_CLUSTERS_GEO_TAGS: "us" } };
 }
 
 describe("limits under a cgroup", { skip: (await imageAbsence()) ?? false }, () => {
@@ -119,18 +146,8 @@ describe("limits under a cgroup", { skip: (await imageAbsence()) ?? false }, () 
     const port = await freePort();
     await using _peer = await startLargePrimary("_localtargets.cloud.example.com", port);
     await using cluster = await startLimitsCluster(image);
-    const application = { name: "web", strategy: "{ type: roundRobin }" };
-    const metadata = { name: "peers", labels: { "meridian/dns-keys": "tsig" } };
-    const key = { apiVersion: "v1", kind: "Secret", metadata, stringData: { "peers.key": keyText } };
-    await cluster.kubectl(
-      "-n e2e apply -f -",
-      `${applicationManifest(application)}---\n${JSON.stringify(key)}`,
-    );
-    await cluster.kubectl("-n e2e annotate gslbs.k8gb.io web k8gb.io/exposed-ip-addresses=192.0.2.1");
-    await using operator = await cluster.startOperator({
-      args: [`--peers=us=${server}:${port}`],
-      env: { EXT_GSLB_CLUSTERS_GEO_TAGS: "us" },
-    });
+    await createApplication(cluster);
+    await using operator = await cluster.startOperator(await addPeer(cluster, port));
     await untilLogged(operator.container, /MERIDIAN_BUDGET_PEER_MIB/);
     await operator.untilAnswered(hostOf(application), ["192.0.2.1"]);
     assert.match(await operator.metrics(), /^meridian_peer_oversized\{.*\} 1$/m);
@@ -138,18 +155,11 @@ describe("limits under a cgroup", { skip: (await imageAbsence()) ?? false }, () 
 
   test("the operator refuses a Gslb with too many hosts, and keeps its served host after a restart", async () => {
     await using cluster = await startLimitsCluster(image);
-    const application = { name: "web", strategy: "{ type: roundRobin }" };
-    await cluster.kubectl("-n e2e apply -f -", applicationManifest(application));
-    await cluster.kubectl("-n e2e annotate gslbs.k8gb.io web k8gb.io/exposed-ip-addresses=192.0.2.1");
+    await createApplication(cluster);
     for (const isRestart of [false, true]) {
       await using operator = await cluster.startOperator();
       await operator.untilAnswered(hostOf(application), ["192.0.2.1"]);
-      if (!isRestart) {
-        const { spec } = JSON.parse(await cluster.kubectl("-n e2e get ingress web -o json"));
-        for (let index = 0; index < 20_000; index++) spec.rules.push({ host: `h${index}.cloud.example.com` });
-        await writeFile(`${folder}/patch.json`, JSON.stringify({ spec }));
-        await cluster.kubectl(`-n e2e patch ingress web --type=merge --patch-file=${folder}/patch.json`);
-      }
+      if (!isRestart) await setHosts(cluster, 20_000);
       await eventually("the refusal is reported", async () => {
         assert.match(await operator.metrics(), /^meridian_budget_refused\{kind="Gslb".*name="web".*\} 1$/m);
         assert.match(
@@ -158,6 +168,43 @@ describe("limits under a cgroup", { skip: (await imageAbsence()) ?? false }, () 
         );
       });
       await operator.untilAnswered(hostOf(application), ["192.0.2.1"]);
+    }
+  });
+
+  test("a peer's hosts, local hosts and the caches share 128 MiB, also after a restart", async () => {
+    const port = await freePort();
+    await using _peer = await startLargePrimary("_localtargets.cloud.example.com", port, 2_000);
+    await using cluster = await startLimitsCluster(image);
+    await createApplication(cluster);
+    const options = { ...(await addPeer(cluster, port)), memoryLimitBytes: 128 * 2 ** 20 };
+    for (const isRestart of [false, true]) {
+      await using operator = await cluster.startOperator(options);
+      const untilRefused = (pattern: RegExp) =>
+        eventually(`${pattern} is refused`, async () => assert.match(await operator.metrics(), pattern), {
+          withinMs: 60_000,
+        });
+      await operator.untilAnswered("p1999.cloud.example.com", ["192.0.2.2"]);
+      if (!isRestart) {
+        // They would fit without the peer's hosts.
+        await setHosts(cluster, 2_700);
+        await untilRefused(/^meridian_budget_refused\{kind="Gslb".*limit="total"/m);
+        await setHosts(cluster, 2_000);
+        await operator.untilAnswered("h1999.cloud.example.com", ["192.0.2.1"]);
+        const annotations = { padding: "x".repeat(200_000) };
+        const spec = { defaultBackend: { service: { name: "web", port: { number: 80 } } } };
+        const items = Array.from({ length: 100 }, (_, index) => ({
+          apiVersion: "networking.k8s.io/v1",
+          kind: "Ingress",
+          metadata: { name: `padded${index}`, annotations },
+          spec,
+        }));
+        await cluster.kubectl(
+          "-n default create -f -",
+          JSON.stringify({ apiVersion: "v1", kind: "List", items }),
+        );
+      }
+      await untilRefused(/^meridian_budget_refused\{kind="Ingress",namespace="default".*limit="cache"/m);
+      await operator.untilAnswered("h1999.cloud.example.com", ["192.0.2.1"]);
     }
   });
 });

@@ -97,7 +97,7 @@ meridian:
   # Maximum age of the snapshot from which a container restarts during an API server outage. 0 keeps no snapshot.
   snapshotMaxAgeSeconds: 3600
   budget:
-    # Memory for the records of all Gslbs and DNSEndpoints, in MiB. 0 follows the container's memory limit.
+    # Memory for all hosts, DNSEndpoints and large informer caches, in MiB. 0 follows the container's memory limit.
     totalMiB: 0
     # The limit per namespace, in MiB. 0 means 90% of the total.
     namespaceMiB: 0

@@ -131,7 +131,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.kind }} {{ $labels.name }} exceeds Meridian's memory budget"
-          description: It is ignored, or some of its names are not served. Its Accepted condition or the events in its namespace give the limit and the remedy.
+          description: It is ignored, or some of its names are not served. Run meridian status for the limit and the remedy.
           runbook_url: "docs/runbook.md#meridianoverbudget"
       - alert: MeridianReplicaFault
         expr: meridian_operator_replica_faults > 0

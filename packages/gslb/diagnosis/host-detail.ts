@@ -1,6 +1,7 @@
 import { nxdomainClusters } from "../src/decide/difference.ts";
 import { canonicalName, zoneOf } from "../src/names/dns-name.ts";
 import { omitUndefined } from "../src/resources/omit-undefined.ts";
+import { overBudgetHint } from "../src/text/over-budget.ts";
 import { listed, listedAre, truncatedList } from "../src/text/phrases.ts";
 import type { ClusterFacts } from "./cluster-facts.ts";
 import { differenceProblems } from "./difference-problems.ts";
@@ -92,6 +93,8 @@ function whyUnknown(
   const zones = published?.zones.map(({ zone }) => zone);
   if (zones !== undefined && zoneOf(host, zones) === undefined)
     return `this host is not in a zone that the cluster serves (${zones.join(", ") || "none"})`;
+  const hint = overBudgetHint(published?.overBudget);
+  if (hint !== undefined) return `this host is not served; ${hint}`;
   const gslbs = gslbsWithoutHosts();
   if (gslbs.length > 0)
     return `this host may belong to a Gslb whose hosts are unknown: ${truncatedList(gslbs, gslbsMax)}`;

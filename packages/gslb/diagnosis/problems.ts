@@ -4,6 +4,7 @@ import { minReadyAnnotation } from "../src/resources/gslb-annotations.ts";
 import { groupBy } from "../src/text/group-by.ts";
 import { counted } from "../src/text/phrases.ts";
 import { differenceIn } from "../src/text/stored-messages.ts";
+import { budgetProblems } from "./budget-problems.ts";
 import type { ClusterFacts } from "./cluster-facts.ts";
 import { differenceProblems, geoTagProblems } from "./difference-problems.ts";
 import { flappingProblem } from "./flapping.ts";
@@ -91,6 +92,7 @@ export function fleetProblems(
     ...own.filter(({ reason }) => reason !== "DuplicateGeoTag"),
     ...peerProblems(current),
     ...current.flatMap(replicaProblems),
+    ...current.flatMap(budgetProblems),
     ...flapping.map(flappingProblem),
     ...differences,
     ...current.flatMap((cluster) => [...zoneProblems(cluster), ...gslbProblems(cluster, faultsOf(cluster))]),

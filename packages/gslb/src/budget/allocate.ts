@@ -4,14 +4,17 @@ export type BudgetLimits = Pick<BudgetConfig, "totalBytes" | "namespaceBytes" | 
 
 /** The memory that an object needs to be served in full. */
 export interface Demand {
-  readonly kind: "Gslb" | "DNSEndpoint";
+  /** A `Zone` stands for its hosts that only peers declare. Its namespace is empty. */
+  readonly kind: "Gslb" | "DNSEndpoint" | "Zone";
   readonly namespace: string;
   readonly name: string;
   /** The creation time: RFC 3339 in UTC, so it sorts chronologically as text. */
   readonly since: string;
   readonly bytes: number;
-  /** The part of `bytes` for the hosts in a Gslb's status, which are already served. */
+  /** The part of `bytes` for the hosts that are already served: those in a Gslb's status, or a zone's stored ones. */
   readonly heldBytes: number;
+  /** What a zone holds for the new hosts of this Gslb, and gives up if they are admitted. */
+  readonly replacedBytes?: number;
 }
 
 /** What an object gets instead of its demand, and the limit that is the reason. */
@@ -22,6 +25,8 @@ export interface Refusal {
 
 /** Served hosts may exceed the budget by this factor, as after it was lowered. Beyond it, the process would be killed. */
 export const heldCeiling = 1.2;
+
+const kindOrder: readonly Demand["kind"][] = ["DNSEndpoint", "Zone", "Gslb"];
 
 interface Request {
   readonly demand: Demand;
@@ -34,14 +39,20 @@ interface Request {
 /**
  * Divides the budget. The result does not depend on the order of the demands, so all replicas refuse the same objects.
  *
- * Hosts in a Gslb's status come first. DNSEndpoints follow, because they too may be served already, and then new hosts. Within
- * a namespace, older objects come first. Between namespaces, the one that uses least does.
+ * Served hosts come first. DNSEndpoints follow, because they too may be served already, then the new hosts of peers, and then
+ * local ones. Within a namespace, older objects come first. Between namespaces, the one that uses least does.
+ *
+ * @param cacheBytes the part of the total that the informer caches take
  */
-export function allocate(demands: readonly Demand[], limits: BudgetLimits): ReadonlyMap<Demand, Refusal> {
+export function allocate(
+  demands: readonly Demand[],
+  limits: BudgetLimits,
+  cacheBytes = 0,
+): ReadonlyMap<Demand, Refusal> {
   const evicted = evictedHolders(demands, heldCeiling * limits.totalBytes);
   const heldBytesOf = (demand: Demand): number => (evicted.has(demand) ? 0 : demand.heldBytes);
   const used = sumByNamespace(demands, heldBytesOf);
-  let freeBytes = limits.totalBytes - [...used.values()].reduce((sum, bytes) => sum + bytes, 0);
+  let freeBytes = limits.totalBytes - cacheBytes - [...used.values()].reduce((sum, bytes) => sum + bytes, 0);
 
   const open = demands.filter((demand) => demand.bytes > heldBytesOf(demand));
   const requests = open
@@ -49,9 +60,10 @@ export function allocate(demands: readonly Demand[], limits: BudgetLimits): Read
     .map((demand): Request => {
       const heldBytes = heldBytesOf(demand);
       const before = used.get(demand.namespace)!;
+      const shares = sharesOf(demand, limits);
       const refusal = refusalFor(demand, heldBytes, [
-        ["objectBytes", limits.objectBytes - heldBytes],
-        ["namespaceBytes", limits.namespaceBytes - before],
+        ["objectBytes", shares.objectBytes - heldBytes],
+        ["namespaceBytes", shares.namespaceBytes - before],
       ]);
       const level = before + (refusal?.grantedBytes ?? demand.bytes) - heldBytes;
       used.set(demand.namespace, level);
@@ -62,7 +74,9 @@ export function allocate(demands: readonly Demand[], limits: BudgetLimits): Read
   requests.sort((a, b) => byKind(a.demand, b.demand) || a.level - b.level);
   for (const { demand, heldBytes, refusal: byShare } of requests) {
     const wantedBytes = (byShare?.grantedBytes ?? demand.bytes) - heldBytes;
-    const fits = wantedBytes <= Math.max(0, freeBytes);
+    const replacedBytes = byShare === undefined ? (demand.replacedBytes ?? 0) : 0;
+    const fits = wantedBytes <= Math.max(0, freeBytes + replacedBytes);
+    if (fits) freeBytes += replacedBytes;
     const refusal = fits ? byShare : refusalFor(demand, heldBytes, [["totalBytes", freeBytes]]);
     freeBytes -= (refusal?.grantedBytes ?? demand.bytes) - heldBytes;
     if (refusal !== undefined) refusals.set(demand, refusal);
@@ -70,7 +84,12 @@ export function allocate(demands: readonly Demand[], limits: BudgetLimits): Read
   return refusals;
 }
 
-/** A Gslb gets all of its new hosts or none, so that one that is far too large does not take what is left. */
+/** The limits for tenants do not apply to a zone, whose hosts may come from many namespaces of the peers. */
+export function sharesOf({ kind }: Demand, limits: BudgetLimits): BudgetLimits {
+  return kind === "Zone" ? { ...limits, namespaceBytes: Infinity, objectBytes: Infinity } : limits;
+}
+
+/** A Gslb or zone gets all of its new hosts or none, so that one that is far too large does not take what is left. */
 function refusalFor(
   { kind, bytes }: Demand,
   heldBytes: number,
@@ -78,10 +97,10 @@ function refusalFor(
 ): Refusal | undefined {
   const [limit, freeBytes] = rooms.reduce((a, b) => (b[1] < a[1] ? b : a));
   if (bytes - heldBytes <= freeBytes) return undefined;
-  return { limit, grantedBytes: kind === "Gslb" ? heldBytes : Math.max(0, freeBytes) };
+  return { limit, grantedBytes: kind === "DNSEndpoint" ? Math.max(0, freeBytes) : heldBytes };
 }
 
-/** The Gslbs that lose their precedence: the newest ones of the namespaces that hold most. */
+/** The objects that lose their precedence: the newest ones of the namespaces that hold most. */
 function evictedHolders(demands: readonly Demand[], ceilingBytes: number): ReadonlySet<Demand> {
   let excessBytes = demands.reduce((sum, { heldBytes }) => sum + heldBytes, -ceilingBytes);
   const evicted = new Set<Demand>();
@@ -111,7 +130,7 @@ function sumByNamespace(
 }
 
 function byKind(a: Demand, b: Demand): number {
-  return Number(a.kind === "Gslb") - Number(b.kind === "Gslb");
+  return kindOrder.indexOf(a.kind) - kindOrder.indexOf(b.kind);
 }
 
 function byAge(a: Demand, b: Demand): number {

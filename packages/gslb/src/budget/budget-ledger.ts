@@ -1,15 +1,19 @@
 import { EventEmitter } from "node:events";
 import { deepEqual, objectKey } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
-import { mebibyte, type BudgetReading } from "../config/budget-config.ts";
-import { allocate, heldCeiling, type BudgetLimits, type Demand, type Refusal } from "./allocate.ts";
+import {
+  mebibyte,
+  mebibytesText,
+  type BudgetReading,
+  type OverBudgetObject,
+} from "../config/budget-config.ts";
+import { allocate, heldCeiling, sharesOf, type BudgetLimits, type Demand, type Refusal } from "./allocate.ts";
 
 /** An object that is not served in full. */
-export interface RefusedObject extends Pick<Demand, "kind" | "namespace" | "name"> {
+export interface RefusedObject extends OverBudgetObject {
+  readonly kind: Demand["kind"];
   readonly limit: "total" | "namespace" | "object";
   readonly grantedBytes: number;
-  /** Names the limit and the remedy. */
-  readonly message: string;
 }
 
 interface BudgetLedgerEvents {
@@ -30,6 +34,7 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
   #refused: ReadonlyMap<string, RefusedObject> = new Map();
   #bytes = 0;
   #heldBytes = 0;
+  #cacheBytes = 0;
   #isOutdated = false;
   #isScheduled = false;
 
@@ -40,12 +45,18 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
   }
 
   get reading(): BudgetReading {
-    let usedBytes = this.#bytes;
+    let usedBytes = this.#bytes + this.#cacheBytes;
     for (const [id, { grantedBytes }] of this.#refused) {
       const bytes = this.#demands.get(id)?.bytes;
       if (bytes !== undefined) usedBytes -= Math.max(0, bytes - grantedBytes);
     }
     return { limitBytes: this.#limits.totalBytes, usedBytes, refused: [...this.#refused.values()] };
+  }
+
+  /** Sets the part of the total that the informer caches take. */
+  setCacheBytes(bytes: number): void {
+    this.#cacheBytes = bytes;
+    if (this.#refused.size > 0 || this.#bytes + bytes > this.#limits.totalBytes) this.#invalidate();
   }
 
   record(demand: Demand): void {
@@ -81,9 +92,7 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
     if (before !== undefined) this.#count(before, -1);
     if (demand === undefined) this.#demands.delete(id);
     else this.#count(this.#demands.set(id, demand).get(id)!, 1);
-    if (this.#refused.size === 0 && (demand === undefined || this.#fits(demand))) return;
-    this.#isOutdated = true;
-    this.#schedule();
+    if (this.#refused.size > 0 || (demand !== undefined && !this.#fits(demand))) this.#invalidate();
   }
 
   #count({ namespace, bytes, heldBytes }: Demand, sign: 1 | -1): void {
@@ -94,14 +103,19 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
     this.#heldBytes += sign * heldBytes;
   }
 
-  #fits({ namespace, bytes }: Demand): boolean {
-    const { totalBytes, namespaceBytes, objectBytes } = this.#limits;
-    const usedBytes = this.#bytesByNamespace.get(namespace) ?? 0;
-    return bytes <= objectBytes && usedBytes <= namespaceBytes && this.#bytes <= totalBytes;
+  #fits(demand: Demand): boolean {
+    const { totalBytes, namespaceBytes, objectBytes } = sharesOf(demand, this.#limits);
+    const usedBytes = this.#bytesByNamespace.get(demand.namespace) ?? 0;
+    return (
+      demand.bytes <= objectBytes &&
+      usedBytes <= namespaceBytes &&
+      this.#bytes + this.#cacheBytes <= totalBytes
+    );
   }
 
   /** Listeners are called later, because they may be in the middle of the change that caused theirs. */
-  #schedule(): void {
+  #invalidate(): void {
+    this.#isOutdated = true;
     if (this.#isScheduled) return;
     this.#isScheduled = true;
     this.#runtime.clock.after(settleMs, () => {
@@ -109,7 +123,7 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
       this.#allocate();
       const changed = [...this.#changed.values()];
       this.#changed.clear();
-      for (const { kind, namespace, name } of changed) this.emit("change", kind, `${namespace}/${name}`);
+      for (const object of changed) this.emit("change", object.kind, objectKey(object));
     });
   }
 
@@ -117,7 +131,7 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
     if (!this.#isOutdated) return;
     this.#isOutdated = false;
     const before = this.#refused;
-    const refusals = [...allocate([...this.#demands.values()], this.#limits)];
+    const refusals = [...allocate([...this.#demands.values()], this.#limits, this.#cacheBytes)];
     this.#refused = new Map(
       refusals.map(([demand, refusal]) => [
         idOf(demand.kind, objectKey(demand)),
@@ -135,7 +149,9 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
   }
 
   #describe({ kind, namespace, name, bytes }: Demand, { limit, grantedBytes }: Refusal): RefusedObject {
-    const limitText = `${Number((this.#limits[limit] / mebibyte).toFixed(1))} MiB`;
+    const limitText = mebibytesText(this.#limits[limit]);
+    const cacheText =
+      this.#cacheBytes > 0 ? `, of which informer caches take ${mebibytesText(this.#cacheBytes)}` : "";
     const [label, problem, setting] = (
       {
         objectBytes: ["object", `the limit per object is ${limitText}`, "MERIDIAN_BUDGET_OBJECT_MIB"],
@@ -144,11 +160,15 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
           `namespace ${namespace} would exceed its limit of ${limitText}`,
           "MERIDIAN_BUDGET_NAMESPACE_MIB",
         ],
-        totalBytes: ["total", `all objects would exceed the budget of ${limitText}`, "MERIDIAN_BUDGET_MIB"],
+        totalBytes: [
+          "total",
+          `all objects would exceed the budget of ${limitText}${cacheText}`,
+          "MERIDIAN_BUDGET_MIB",
+        ],
       } as const
     )[limit];
     const message =
-      `${kind} ${namespace}/${name} needs about ${(bytes / mebibyte).toFixed(2)} MiB, and ${problem} (${setting}); ` +
+      `${kind} ${objectKey({ namespace, name })} needs about ${(bytes / mebibyte).toFixed(2)} MiB, and ${problem} (${setting}); ` +
       "remove names or addresses, or raise the operator's memory limit or that setting";
     return { kind, namespace, name, limit: label, grantedBytes, message };
   }

@@ -5,7 +5,8 @@ import type { ResolvedReference } from "../references/resolve-reference.ts";
 import type { Gslb, GslbServer, GslbStatus } from "../resources/gslb.ts";
 import type { Demand } from "./allocate.ts";
 import type { BudgetLedger } from "./budget-ledger.ts";
-import { gslbBytes, includedAddresses } from "./record-cost.ts";
+import type { PeerOnlyAdmission } from "./peer-only-admission.ts";
+import { gslbBytes, includedAddresses } from "../resources/record-cost.ts";
 
 /** What is left of a Gslb that exceeds the budget. */
 export interface OverBudget {
@@ -28,16 +29,25 @@ interface GslbRequest extends Requested {
 /** Checks Gslbs against the budget. One that exceeds it keeps the hosts, and the number of addresses, in its status. */
 export class GslbAdmission {
   readonly #ledger: Pick<BudgetLedger, "record" | "request" | "release">;
+  readonly #peerOnly: Pick<PeerOnlyAdmission, "heldBytesOf" | "release">;
+  readonly #peerCount: number;
   readonly #addressCounts = new Map<string, number>();
 
-  constructor(ledger: Pick<BudgetLedger, "record" | "request" | "release">) {
+  constructor(
+    ledger: Pick<BudgetLedger, "record" | "request" | "release">,
+    peerOnly: Pick<PeerOnlyAdmission, "heldBytesOf" | "release">,
+    peerCount: number,
+  ) {
     this.#ledger = ledger;
+    this.#peerOnly = peerOnly;
+    this.#peerCount = peerCount;
   }
 
   /** Counts the hosts in a Gslb's status. At startup, call it for every Gslb before the first `check`. */
   reserve(gslb: Gslb): void {
     const { servers = [], loadBalancer } = gslb.status ?? {};
-    const bytes = gslbBytes(servers, loadBalancer?.exposedIps?.length ?? 0);
+    const bytes = gslbBytes(servers, loadBalancer?.exposedIps?.length ?? 0, this.#peerCount);
+    this.#peerOnly.release(servers.map(hostOf));
     this.#ledger.record({ ...identityOf(gslb), bytes, heldBytes: bytes });
   }
 
@@ -57,14 +67,22 @@ export class GslbAdmission {
     const heldAddresses = status?.loadBalancer?.exposedIps ?? [];
     const addressesMax = Math.max(includedAddresses, heldAddresses.length);
     const addressCount = this.#addressCounts.get(key) ?? heldAddresses.length;
-    const heldHosts = new Set(status?.servers?.map(({ host = "" }) => canonicalName(host)));
-    const held = servers.filter(({ host = "" }) => heldHosts.has(canonicalName(host)));
-    const refused = this.#ledger.request({
+    const heldHosts = new Set(status?.servers?.map(hostOf));
+    const held = servers.filter((server) => heldHosts.has(hostOf(server)));
+    const newHosts =
+      held.length === servers.length ? [] : servers.map(hostOf).filter((host) => !heldHosts.has(host));
+    const demand = {
       ...identityOf(gslb),
-      bytes: gslbBytes(servers, addressCount),
-      heldBytes: gslbBytes(held, Math.min(addressCount, addressesMax)),
-    });
-    if (refused === undefined) return undefined;
+      bytes: gslbBytes(servers, addressCount, this.#peerCount),
+      heldBytes: gslbBytes(held, Math.min(addressCount, addressesMax), this.#peerCount),
+    };
+    const replacedBytes = this.#peerOnly.heldBytesOf(newHosts);
+    const refused = this.#ledger.request(replacedBytes > 0 ? { ...demand, replacedBytes } : demand);
+    if (refused === undefined) {
+      this.#peerOnly.release(newHosts);
+      if (replacedBytes > 0) this.#ledger.record(demand);
+      return undefined;
+    }
     const kept = refused.grantedBytes > 0 ? held : [];
     const addressesText =
       addressCount > addressesMax && kept.length > 0
@@ -91,6 +109,10 @@ export function serversOf(
   return outcome.kind === "resolved" ? outcome.servers : (status?.servers ?? []);
 }
 
+function hostOf({ host = "" }: GslbServer): string {
+  return canonicalName(host);
+}
+
 function identityOf({ metadata }: Gslb): Omit<Demand, "bytes" | "heldBytes"> {
   const { namespace = "", name = "", creationTimestamp: since = "" } = metadata;
   return { kind: "Gslb", namespace, name, since };
@@ -98,7 +120,7 @@ function identityOf({ metadata }: Gslb): Omit<Demand, "bytes" | "heldBytes"> {
 
 /** The status is limited too, because its hosts are served if the reference does not resolve. */
 function withHosts({ gslb, resolved }: Requested, hosts: ReadonlySet<string>): Requested {
-  const isKept = ({ host = "" }: GslbServer): boolean => hosts.has(canonicalName(host));
+  const isKept = (server: GslbServer): boolean => hosts.has(hostOf(server));
   const { outcome } = resolved;
   if (outcome.kind === "resolved")
     return {

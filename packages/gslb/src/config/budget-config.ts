@@ -2,7 +2,7 @@ import type { EnvironmentReader } from "./environment-reader.ts";
 
 /** How much memory the served records and the informer caches may take, in bytes. `Infinity` means no limit. */
 export interface BudgetConfig {
-  /** `MERIDIAN_BUDGET_MIB`: for all Gslbs and DNSEndpoints of this cluster. */
+  /** `MERIDIAN_BUDGET_MIB`: for Gslbs, DNSEndpoints, hosts that only peers declare, and large informer caches. */
   readonly totalBytes: number;
   /** `MERIDIAN_BUDGET_NAMESPACE_MIB` */
   readonly namespaceBytes: number;
@@ -12,13 +12,28 @@ export interface BudgetConfig {
   readonly cacheBytes: number;
   /** `MERIDIAN_BUDGET_PEER_MIB`: for the zones that are transferred from one peer. */
   readonly peerBytes: number;
+  /** How many peers the estimate of a host includes. It follows from the settings, so that all replicas use the same. */
+  readonly peerCount: number;
 }
 
 /** The state of a memory budget, for metrics. */
 export interface BudgetReading {
   readonly limitBytes: number;
   readonly usedBytes: number;
-  readonly refused: readonly Readonly<Record<"kind" | "namespace" | "name" | "limit", string>>[];
+  readonly refused: readonly OverBudgetObject[];
+}
+
+/** An object that is not served in full, or not cached, because of the memory budget. */
+export interface OverBudgetObject {
+  /** `Zone` stands for the hosts of a zone that only peers declare. */
+  readonly kind: string;
+  /** Empty for a zone. */
+  readonly namespace: string;
+  readonly name: string;
+  /** `object`, `namespace`, `total` or `cache`. */
+  readonly limit: string;
+  /** Names the object, the limit and the remedy. */
+  readonly message: string;
 }
 
 export const mebibyte: number = 2 ** 20;
@@ -31,8 +46,19 @@ const namespaceShare = 0.9;
 const cacheShare = 0.2;
 const peerShare = 0.4;
 
-/** @param memoryBytes the process's memory limit, from which the defaults follow */
-export function parseBudgetConfig(reader: EnvironmentReader, memoryBytes: number): BudgetConfig {
+export function mebibytesText(bytes: number): string {
+  return `${Number((bytes / mebibyte).toFixed(1))} MiB`;
+}
+
+/**
+ * @param memoryBytes the process's memory limit, from which the defaults follow
+ * @returns `undefined` if nothing is limited
+ */
+export function parseBudgetConfig(
+  reader: EnvironmentReader,
+  memoryBytes: number,
+  peerCount: number,
+): BudgetConfig | undefined {
   const setting = (variable: string, fallbackBytes: number): number =>
     reader.isSet(variable)
       ? reader.integer(variable, { fallback: 100, min: 1 }) * mebibyte
@@ -40,11 +66,12 @@ export function parseBudgetConfig(reader: EnvironmentReader, memoryBytes: number
   const usableBytes = Math.max(memoryBytes - baseBytes, usableBytesMin);
   const totalBytes = setting("MERIDIAN_BUDGET_MIB", totalShare * usableBytes);
   const namespaceBytes = setting("MERIDIAN_BUDGET_NAMESPACE_MIB", namespaceShare * totalBytes);
-  return {
+  const limits = {
     totalBytes,
     namespaceBytes,
     objectBytes: setting("MERIDIAN_BUDGET_OBJECT_MIB", namespaceBytes),
     cacheBytes: setting("MERIDIAN_BUDGET_CACHE_MIB", cacheShare * usableBytes),
     peerBytes: setting("MERIDIAN_BUDGET_PEER_MIB", peerShare * usableBytes),
   };
+  return Object.values(limits).some(Number.isFinite) ? { ...limits, peerCount } : undefined;
 }

@@ -146,12 +146,14 @@ export function parseOperatorConfig(
   const prefix = environment["GLUEA_PREFIX"]?.trim() ?? defaultNameServerPrefix;
   const provider = parseProvider(reader);
   const snapshot = parseSnapshotConfig(reader);
-  const budget = parseBudgetConfig(reader, memoryBytes);
+  const areGeoTagsDynamic = parseGeoTagMode(reader, { geoTag, peerGeoTags, provider });
+  const peerCount = Math.max(peerGeoTags.length, areGeoTagsDynamic ? 1 : 0);
+  const budget = parseBudgetConfig(reader, memoryBytes, peerCount);
 
   const config: OperatorConfig = {
     geoTag,
     peerGeoTags,
-    areGeoTagsDynamic: parseGeoTagMode(reader, { geoTag, peerGeoTags, provider }),
+    areGeoTagsDynamic,
     peers,
     // An invalid tag is already reported, and would make every zone's name server name invalid too.
     zones: parseDnsZones(reader, { geoTags: [geoTag, ...peerGeoTags].filter(isGeoTag), prefix }),
@@ -197,7 +199,7 @@ export function parseOperatorConfig(
     leaderElection: reader.flag("MERIDIAN_LEADER_ELECTION", false),
     leaseSeconds: reader.integer("MERIDIAN_LEASE_SECONDS", { fallback: 30, min: 1, max: 3_600 }),
     ...(snapshot && { snapshot }),
-    ...(Object.values(budget).some(Number.isFinite) && { budget }),
+    ...(budget && { budget }),
     answerModes: {
       weights: reader.choice("MERIDIAN_WEIGHTS", ["choice", "order"], "choice"),
       txtTargets: reader.choice("MERIDIAN_TXT_TARGETS", ["records", "strings"], "records"),

@@ -89,7 +89,7 @@ const groups: Readonly<Record<string, readonly Row[]>> = {
       "MERIDIAN_BUDGET_MIB",
       "budget-mib",
       "MIB",
-      "Memory for the records of all Gslbs and DNSEndpoints; by default it follows the memory limit",
+      "Memory for all hosts, DNSEndpoints and large informer caches; by default it follows the memory limit",
     ],
     [
       "MERIDIAN_BUDGET_NAMESPACE_MIB",

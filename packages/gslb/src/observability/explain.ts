@@ -1,6 +1,7 @@
 import type { Zone } from "@meridian/dns";
 import { findCondition, parseObjectKey } from "@meridian/kube";
 import { formatEndpoint } from "@meridian/runtime";
+import type { OverBudgetObject } from "../config/budget-config.ts";
 import type { DecisionRecord } from "../decide/decision-record.ts";
 import { explainHost } from "../decide/explain-host.ts";
 import { peerOnlyText, type Explanation, type ExplainedPeer } from "../decide/explanation.ts";
@@ -13,6 +14,7 @@ import type { PeerSession } from "../peers/peer-session.ts";
 import { addressObject } from "../references/reference-target.ts";
 import type { Gslb } from "../resources/gslb.ts";
 import { omitUndefined } from "../resources/omit-undefined.ts";
+import { overBudgetHint } from "../text/over-budget.ts";
 
 export interface ExplainFacts {
   readonly host: string;
@@ -30,6 +32,7 @@ export interface ExplainFacts {
   readonly latest: LatestPlan | undefined;
   /** The latest plans of all local Gslbs, by `namespace/name`. */
   readonly plans?: ReadonlyMap<string, LatestPlan>;
+  readonly overBudget?: readonly OverBudgetObject[];
   /** The current peer views, which may be newer than those behind the latest plan. */
   readonly views: readonly PeerView[];
   readonly sessions: readonly (Pick<PeerSession, "geoTag" | "servers"> &
@@ -85,7 +88,8 @@ function problem(facts: ExplainFacts, plan: HostPlan | undefined): string | unde
     return `${facts.host} is not in a zone that this cluster serves; check the name, or create a ZoneDelegation`;
   if (facts.holder === undefined) {
     const text = facts.isPeerOnly ? peerOnlyText(facts.host) : `this cluster has no Gslb for ${facts.host}`;
-    return `${text}${unresolvedText(facts)}`;
+    const hint = isKnown(facts) ? undefined : overBudgetHint(facts.overBudget);
+    return hint === undefined ? `${text}${unresolvedText(facts)}` : `${facts.host} is not served; ${hint}`;
   }
   if (facts.latest === undefined) return `Gslb ${facts.holder} has not been reconciled yet`;
   if (plan === undefined)

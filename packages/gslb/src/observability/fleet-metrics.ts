@@ -95,7 +95,7 @@ export const fleetMetrics: ScrapedMetrics = {
     collect: ({ replicaFaults }, add) => replicaFaults?.forEach(({ reason }) => add({ reason }, 1)),
   },
   meridian_budget_limit_bytes: {
-    help: "The memory budget for the records of all Gslbs and DNSEndpoints (records), and for the informer caches (cache).",
+    help: "The total memory budget (records), and the part of it that the informer caches may use (cache).",
     labelNames: ["budget"],
     collect({ budget, cacheBudget }, add) {
       if (budget !== undefined) add({ budget: "records" }, budget.limitBytes);
@@ -111,7 +111,7 @@ export const fleetMetrics: ScrapedMetrics = {
     },
   },
   meridian_budget_refused: {
-    help: "1 for each object that is not served in full, by the limit that it exceeds: object, namespace, total or cache. For cache, only the first ignored object of each namespace is listed.",
+    help: "1 for each object that is not served in full, by the limit that it exceeds: object, namespace, total or cache. For cache, only the first ignored object of each namespace is listed. The kind Zone stands for hosts that only peers declare.",
     labelNames: ["kind", "namespace", "name", "limit"],
     collect({ budget, cacheBudget }, add) {
       for (const { kind, namespace, name, limit } of [budget, cacheBudget].flatMap(

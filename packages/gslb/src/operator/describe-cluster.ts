@@ -1,5 +1,6 @@
 import type { DnsClient } from "@meridian/dns";
 import { formatEndpoint } from "@meridian/runtime";
+import type { OverBudgetObject } from "../config/budget-config.ts";
 import { addressesOf } from "../delegation/discovery/dns-server-entries.ts";
 import { canonicalName } from "../names/dns-name.ts";
 import { nameServerName } from "../names/zone-names.ts";
@@ -17,6 +18,8 @@ export type DescribedOptions = Pick<
 
 /** The published name of each `PeerContact.mode`. */
 const modes = { copy: "transfer", questions: "polling", nothing: undefined } as const;
+const overBudgetObjectsMax = 20;
+const refusedKindRanks: Readonly<Record<string, number>> = { Zone: 0, DNSEndpoint: 2, Gslb: 3 };
 
 /**
  * Collects this cluster's state from memory.
@@ -27,11 +30,12 @@ export function describeCluster(
   { config, dnsClient, version, missingPermissions, renewsLease = false }: DescribedOptions,
   {
     cache,
+    budget,
     servedZones,
     peers,
     fleet,
     differences,
-  }: Pick<Sources, "cache" | "servedZones" | "peers" | "fleet" | "differences">,
+  }: Pick<Sources, "cache" | "budget" | "servedZones" | "peers" | "fleet" | "differences">,
   before: ClusterState | undefined,
 ): ClusterState {
   const { geoTag, nameServerPrefix } = config;
@@ -56,6 +60,7 @@ export function describeCluster(
       differences: differences.zones.get(zone)?.summary ?? known?.differences ?? [],
     };
   });
+  const overBudget = overBudgetObjects({ cache, budget });
   return {
     geoTag,
     ...omitUndefined({ version }),
@@ -64,7 +69,22 @@ export function describeCluster(
     requiresAuthentication: config.peerProof === "required",
     missingPermissions: missingPermissions?.() ?? [],
     zones,
+    ...(overBudget.length > 0 && { overBudget }),
   };
+}
+
+/** Gslbs come last, because their conditions report them too. */
+export function overBudgetObjects({
+  cache,
+  budget,
+}: Pick<Sources, "cache" | "budget">): readonly OverBudgetObject[] {
+  const rank = ({ kind, limit }: OverBudgetObject): number =>
+    limit === "cache" ? 1 : refusedKindRanks[kind]!;
+  return [cache.budget, budget]
+    .flatMap((each) => each?.reading.refused ?? [])
+    .sort((a, b) => rank(a) - rank(b) || (a.message < b.message ? -1 : 1))
+    .slice(0, overBudgetObjectsMax)
+    .map(({ kind, namespace, name, limit, message }) => ({ kind, namespace, name, limit, message }));
 }
 
 function describeLink(

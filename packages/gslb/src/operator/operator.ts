@@ -9,6 +9,7 @@ import type { BalancerReadings } from "../observability/metric-sources.ts";
 import { announceRestart, announceWhenLast } from "../replicas/announce-restart.ts";
 import { TaskScope } from "../tasks/task-scope.ts";
 import { waitAtMost } from "../tasks/wait-at-most.ts";
+import { overBudgetObjects } from "./describe-cluster.ts";
 import type { OperatorOptions } from "./options.ts";
 import { startUp } from "./startup.ts";
 import { assembleOperator, type OperatorParts } from "./wiring/assemble.ts";
@@ -123,7 +124,7 @@ export function startOperator(runtime: Runtime, options: OperatorOptions): Opera
 }
 
 function explainHost(
-  { cache, gslbs, views, peers, publisher, peerOnlyHosts, fleet }: OperatorParts,
+  { cache, budget, gslbs, views, peers, publisher, peerOnlyHosts, fleet }: OperatorParts,
   query: Pick<ExplainFacts, "host" | "geoTag" | "now">,
 ): Explanation {
   const zone = publisher.zoneOf(query.host);
@@ -141,6 +142,7 @@ function explainHost(
     hosts: gslbs.claims.hosts,
     latest: holder === undefined ? undefined : gslbs.plans.get(holder),
     plans: gslbs.plans,
+    overBudget: overBudgetObjects({ cache, budget }),
     views: views.of(host),
     sessions: zone === undefined ? [] : peers.sessions(zone.origin),
     dampedUntil: zone && fleet.zones.get(zone.origin)?.dampedUntil,

@@ -83,6 +83,8 @@ export function createSources(runtime: Runtime, options: OperatorOptions, tasks:
   const events = new EventRecorder(runtime, { client, component: "gslb-controller" });
   const cacheBudget =
     config.budget && new CacheBudget(runtime, { limits: config.budget, exemptNamespace: namespace, events });
+  const budget = config.budget && new BudgetLedger(runtime, config.budget);
+  cacheBudget?.on("charge", (bytes) => budget?.setCacheBytes(bytes));
   const cache = new ClusterCache(runtime, { client, tasks, budget: cacheBudget });
   const watchConfigMaps = (selector: ConfigMapWatcherOptions["selector"]): ConfigMapWatcher =>
     new ConfigMapWatcher(runtime, { client, namespace, selector });
@@ -182,7 +184,7 @@ export function createSources(runtime: Runtime, options: OperatorOptions, tasks:
 
   return {
     cache,
-    budget: config.budget && new BudgetLedger(runtime, config.budget),
+    budget,
     events,
     leadership,
     siblings,

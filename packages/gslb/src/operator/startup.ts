@@ -160,6 +160,7 @@ async function registerZonesAndHosts(
   authority.onNotify = parts.handleNotify;
   for (const zone of cache.zones.lister.list()) zones.observe(zone);
   viewStore.retainPeers((zone) => parts.members.of(zone));
+  peerOnlyHosts.reserve();
   // Objects that were listed before the Gslbs that use them may have been omitted, and must be listed again.
   const isCacheComplete = (): boolean => cache.budget?.settle() !== false;
   if (!isCacheComplete()) await pollUntil(runtime, { signal, timeoutMs: relistTimeoutMs }, isCacheComplete);

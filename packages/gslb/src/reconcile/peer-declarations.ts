@@ -29,6 +29,7 @@ export class PeerDeclarations {
     string,
     { readonly hosts: string; readonly unsupported: string | undefined }
   >();
+  readonly #budgetProblems = new Map<string, string | undefined>();
 
   constructor(log: Logger, options: PeerDeclarationsOptions) {
     this.#log = log;
@@ -88,6 +89,14 @@ export class PeerDeclarations {
     this.#log.warn("a peer's policy is not supported", { zone, problem: message });
     if (object !== undefined)
       events.record(object, { type: "Warning", reason: "UnsupportedPolicy", message });
+  }
+
+  /** Records an event on the ZoneDelegation when the reason for refusing hosts changes. */
+  reportOverBudget(zone: string, message: string | undefined): void {
+    const object = message === this.#budgetProblems.get(zone) ? undefined : this.#options.zoneObject(zone);
+    this.#budgetProblems.set(zone, message);
+    if (object !== undefined && message !== undefined)
+      this.#options.events.record(object, { type: "Warning", reason: "OverBudget", message });
   }
 
   /** Describes the first peer with such a policy. */

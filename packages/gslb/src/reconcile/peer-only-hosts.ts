@@ -2,6 +2,7 @@ import { EventEmitter } from "node:events";
 import { Controller, type ControllerMeter } from "@meridian/controller";
 import { deepEqual, objectKey } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
+import type { PeerOnlyAdmission } from "../budget/peer-only-admission.ts";
 import type { DecisionRecord } from "../decide/decision-record.ts";
 import { planPeerOnlyHost } from "../decide/peer-only-host.ts";
 import type { TrafficState } from "../decide/traffic/traffic-state.ts";
@@ -14,13 +15,13 @@ import type { DnsEndpoint, DnsEndpointRecord } from "../resources/dns-endpoint.t
 import type { HostStates } from "../standing/host-states.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 import { PeerDeclarations, type PeerDeclarationsOptions } from "./peer-declarations.ts";
+import { isPeerOnlyEndpoint, withPolicy, type StoredPeerOnlyHost } from "./peer-only-endpoint.ts";
 import {
-  isPeerOnlyEndpoint,
-  storedPeerOnlyHosts,
-  withPolicy,
-  type StoredPeerOnlyHost,
-} from "./peer-only-endpoint.ts";
-import { PeerOnlyShards, type PeerOnlyHost, type PeerOnlyShardsOptions } from "./peer-only-shards.ts";
+  PeerOnlyShards,
+  type PeerOnlyHost,
+  type PeerOnlyShardsOptions,
+  type StoredShard,
+} from "./peer-only-shards.ts";
 
 export interface PeerOnlyHostsOptions extends PeerDeclarationsOptions, PeerOnlyShardsOptions {
   readonly geoTag: string;
@@ -28,6 +29,8 @@ export interface PeerOnlyHostsOptions extends PeerDeclarationsOptions, PeerOnlyS
   readonly views: Pick<PeerViews, "of">;
   readonly fleet?: (zone: string) => TrafficState;
   readonly hostStates?: Pick<HostStates, "get" | "set" | "release">;
+  /** Default: there is no memory budget. */
+  readonly admission?: Pick<PeerOnlyAdmission, "admit" | "setStored"> | undefined;
   readonly tasks: TaskScope;
   /** Only the leader writes DNSEndpoints. */
   readonly isLeader: () => boolean;
@@ -83,17 +86,19 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
     for (const key of this.#shards.keys()) this.controller.enqueue(key);
   }
 
+  /** Counts the stored hosts in the memory budget. Startup does so before it registers any Gslb. */
+  reserve(): void {
+    if (this.#options.admission !== undefined) this.#admitStored(this.#shards.stored());
+  }
+
   /** Loads the hosts that an earlier run stored. Call it after the local Gslbs have been registered. */
   load(): void {
-    for (const object of this.#options.endpoints.list(this.#options.namespace)) {
-      if (!isPeerOnlyEndpoint(object)) continue;
-      const { zone, hosts } = storedPeerOnlyHosts(object);
-      const storedKey = objectKey(object.metadata);
-      for (const [host, stored] of hosts) {
-        const isOfZone = canonicalName(zoneOf(host, this.#options.zones()) ?? "") === zone;
-        if (isOfZone && !this.#localHosts.has(host) && !this.#hosts.has(host))
+    const shards = this.#shards.stored();
+    const admitted = this.#admitStored(shards);
+    for (const { key: storedKey, zone = "", hosts } of shards) {
+      for (const [host, stored] of hosts)
+        if (admitted.get(zone)?.has(host) === true && !this.#hosts.has(host))
           this.#adopt(host, { zone, storedKey, ...stored });
-      }
       this.controller.enqueue(storedKey);
     }
   }
@@ -185,7 +190,9 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
   touchEndpoint(object: DnsEndpoint): void {
     const key = objectKey(object.metadata);
     const isOurs = isPeerOnlyEndpoint(object) || this.#shards.has(key);
-    if (isOurs && !this.#shards.isUpToDate(key)) this.controller.enqueue(key);
+    if (!isOurs) return;
+    this.#options.admission?.setStored(key, this.#shards.storedHostsOf(key));
+    if (!this.#shards.isUpToDate(key)) this.controller.enqueue(key);
   }
 
   /** Called with a local Gslb's planned records. Completes the handover of their hosts. */
@@ -199,29 +206,56 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
     return this.#shards.read(key, isOfGslb);
   }
 
+  /** @returns the stored hosts that may be served, by zone */
+  #admitStored(shards: readonly StoredShard[]): ReadonlyMap<string, ReadonlySet<string>> {
+    const zones = this.#options.zones();
+    const byZone = new Map<string, Set<string>>();
+    for (const { key, zone = "", hosts } of shards) {
+      this.#options.admission?.setStored(key, this.#shards.storedHostsOf(key));
+      const wanted = byZone.get(zone) ?? new Set(this.#peerOnlyHostsOf(zone));
+      byZone.set(zone, wanted);
+      for (const host of hosts.keys())
+        if (zone !== "" && canonicalName(zoneOf(host, zones) ?? "") === zone && !this.#localHosts.has(host))
+          wanted.add(host);
+    }
+    return new Map(Array.from(byZone, ([zone, hosts]) => [zone, this.#admit(zone, hosts)]));
+  }
+
+  #admit(zone: string, hosts: ReadonlySet<string>): ReadonlySet<string> {
+    const { admitted = hosts, problem } = this.#options.admission?.admit(zone, hosts) ?? {};
+    this.#declarations.reportOverBudget(zone, problem);
+    return admitted;
+  }
+
+  /** The served hosts of a zone, apart from those that are being handed over. */
+  #peerOnlyHostsOf(zone: string): string[] {
+    return [...this.#hosts].flatMap(([host, known]) =>
+      known.zone === zone && !this.#localHosts.has(host) ? host : [],
+    );
+  }
+
   #syncZone(zone: string): void {
     const isServed = this.#options.zones().some((each) => canonicalName(each) === zone);
-    const declared = isServed ? this.#declarations.hosts(zone, this.#localHosts) : new Set<string>();
-    for (const [host, known] of [...this.#hosts]) {
-      if (known.zone !== zone || declared.has(host) || this.#localHosts.has(host)) continue;
-      // A peer that has not replied since startup may still declare it.
-      if (isServed && !this.#declarations.areKnown(zone)) continue;
+    const served = this.#peerOnlyHostsOf(zone);
+    // A peer that has not replied since startup may still declare a served host.
+    const unconfirmed = isServed && !this.#declarations.areKnown(zone) ? served : [];
+    const declared = isServed ? this.#declarations.hosts(zone, this.#localHosts) : [];
+    const admitted = this.#admit(zone, new Set([...declared, ...unconfirmed]));
+    for (const host of served) {
+      if (admitted.has(host)) continue;
       this.#drop(host);
       this.#options.hostStates?.release(host);
       this.#options.peers.removeHost(host);
     }
     const policyOf = this.#declarations.policies(zone);
-    for (const host of declared) {
+    for (const host of admitted) {
       const policy = policyOf(host);
       const known = this.#hosts.get(host);
       // Skip unchanged hosts: there may be thousands.
       const isSame = known?.zone === zone && deepEqual(policy ?? known.policy, known.policy);
       if (!isSame && !this.#localHosts.has(host)) this.#adopt(host, { zone, policy });
     }
-    const hosts = [...this.#hosts].flatMap(([host, known]) =>
-      known.zone === zone && !this.#localHosts.has(host) ? host : [],
-    );
-    this.#declarations.report(zone, hosts.sort());
+    this.#declarations.report(zone, this.#peerOnlyHostsOf(zone).sort());
   }
 
   #adopt(

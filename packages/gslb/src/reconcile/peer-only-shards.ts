@@ -1,5 +1,5 @@
 import { absentIfNotFound, withDesired, type KubeClient, type Lister } from "@meridian/controller";
-import { deepEqual, parseObjectKey } from "@meridian/kube";
+import { deepEqual, objectKey, parseObjectKey } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
 import type { DecisionRecord } from "../decide/decision-record.ts";
 import { textHash } from "../decide/text-hash.ts";
@@ -9,7 +9,7 @@ import type { DnsEndpoint, DnsEndpointRecord } from "../resources/dns-endpoint.t
 import { dnsEndpointType } from "../resources/resource-types.ts";
 import { withDecisions } from "../status/decision-annotation.ts";
 import { EndpointClient } from "../status/endpoint-client.ts";
-import { peerOnlyEndpoint, isPeerOnlyEndpoint } from "./peer-only-endpoint.ts";
+import { peerOnlyEndpoint, isPeerOnlyEndpoint, storedPeerOnlyHosts } from "./peer-only-endpoint.ts";
 
 export interface PeerOnlyShardsOptions {
   readonly client: Pick<KubeClient, "get" | "create" | "update" | "delete">;
@@ -25,6 +25,8 @@ export interface PeerOnlyHost {
   records: readonly DnsEndpointRecord[];
   decision?: DecisionRecord;
 }
+
+export type StoredShard = ReturnType<typeof storedPeerOnlyHosts> & { readonly key: string };
 
 /** Later than any real creation time, so that every other object wins a conflict over a name. */
 const youngest = "9999-12-31T23:59:59Z";
@@ -60,6 +62,18 @@ export class PeerOnlyShards {
 
   hostsOf(key: string): Iterable<string> {
     return this.#shards.get(key) ?? [];
+  }
+
+  stored(): readonly StoredShard[] {
+    const objects = this.#options.endpoints.list(this.#options.namespace).filter(isPeerOnlyEndpoint);
+    return objects.map((object) => ({ key: objectKey(object.metadata), ...storedPeerOnlyHosts(object) }));
+  }
+
+  /** Empty outside the operator's namespace, where anyone could have written the label. */
+  storedHostsOf(key: string): readonly string[] {
+    const object = this.#options.endpoints.get(key);
+    if (object?.metadata.namespace !== this.#options.namespace || !isPeerOnlyEndpoint(object)) return [];
+    return [...storedPeerOnlyHosts(object).hosts.keys()];
   }
 
   add(key: string, host: string): void {

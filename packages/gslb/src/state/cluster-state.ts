@@ -1,5 +1,6 @@
 import { type ConfigMap, utf8Length } from "@meridian/kube";
 import * as v from "valibot";
+import type { OverBudgetObject } from "../config/budget-config.ts";
 import type { PeerDifference } from "../decide/difference.ts";
 import type { Drain } from "../decide/traffic/traffic-state.ts";
 import { finite, objectOf, parseDocument, strings, time, type Unreadable } from "../resources/stored-json.ts";
@@ -25,6 +26,8 @@ export interface ClusterState {
   readonly zones: readonly ZoneState[];
   /** What has been wrong with the operator's replicas for some time. Absent if nothing has. */
   readonly replicaFaults?: readonly ReplicaFault[];
+  /** Up to 20 objects that exceed the memory budget. Absent if none does. */
+  readonly overBudget?: readonly OverBudgetObject[];
 }
 
 /** A fault of one replica, or of the set of replicas. */
@@ -104,6 +107,17 @@ const stateSchema = objectOf<ClusterState>({
         address: v.optional(v.string()),
         node: v.optional(v.string()),
         count: v.optional(finite),
+      }),
+    ),
+  ),
+  overBudget: v.optional(
+    v.array(
+      objectOf<OverBudgetObject>({
+        kind: v.string(),
+        namespace: v.string(),
+        name: v.string(),
+        limit: v.string(),
+        message: v.string(),
       }),
     ),
   ),

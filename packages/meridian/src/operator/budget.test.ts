@@ -128,7 +128,7 @@ test("DNSEndpoints are served oldest first up to the budget, and the same ones a
   await createRecords("a", 400);
   const servedCount = (name: string) => times(400, (index) => answer(`${name}${index}`)).flat().length;
   const state = () => [answer("app"), servedCount("z"), servedCount("a"), refused()];
-  const expected = [["192.0.2.1"], 400, 167, ["DNSEndpoint a namespace"]];
+  const expected = [["192.0.2.1"], 400, 169, ["DNSEndpoint a namespace"]];
   assert.deepEqual(state(), expected);
   await fleet.complete((await fleet.restart("eu")).ready);
   assert.deepEqual(state(), expected);

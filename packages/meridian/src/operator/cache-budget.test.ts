@@ -10,7 +10,7 @@ const served = ["192.0.2.1"];
 const padding = { padding: "x".repeat(200_000) };
 
 /** One cluster that serves `app` from the namespace `demo`, with room in its caches for five padded objects. */
-async function open() {
+async function open(budget = {}) {
   const fleet = new SimulatedFleet({ seed: 1 });
   const settings = {
     CLUSTER_GEO_TAG: "eu",
@@ -18,6 +18,7 @@ async function open() {
     EDGE_DNS_SERVERS: "10.0.0.9",
     MERIDIAN_DNS_ADDRESSES: "10.0.0.1",
     MERIDIAN_BUDGET_CACHE_MIB: "1",
+    ...budget,
   };
   fleet.add("eu", "10.0.0.1", { settings });
   await fleet.start("eu");
@@ -54,6 +55,14 @@ async function open() {
           ({ kind, namespace, name }) => `${kind} ${namespace}/${name}`,
         )
         .sort(),
+    refusedGslbs: () => cluster().operator.readings.budget!.refused.map(({ message }) => message),
+    /** Gives `app` more hosts, `app0` and so on. */
+    setHosts: (count: number) => {
+      const hosts = ["app", ...Array.from({ length: count }, (_, index) => `app${index}`)];
+      const defaultBackend = { service: { name: "app", port: { number: 80 } } };
+      const body = { spec: { defaultBackend, rules: hosts.map((label) => ({ host: `${label}.${zone}` })) } };
+      return settle(client().patch(ingressType, { namespace: "demo", name: "app" }, { type: "merge", body }));
+    },
     cachedIngresses: () =>
       cluster().operator.copies.find(({ type }) => type.kind === "Ingress")!.status.objects,
     /** Creates padded Ingresses that no Gslb uses, a second apart. */
@@ -146,4 +155,32 @@ test("a Gslb's own DNSEndpoint is written again although it is ignored for its s
   await settle(client().patch(dnsEndpointType, ref, { type: "merge", body }));
   const { spec } = await fleet.complete(client().get<DnsEndpoint>(dnsEndpointType, ref));
   assert.deepEqual([spec!.endpoints!.length, refused(), answer("app")], [2, [], served]);
+});
+
+test("the caches get only what served hosts leave of the total, also after a restart", async () => {
+  const { answer, restart, refused, cachedIngresses, flood, setHosts, assertFollowsHealth } = await open({
+    MERIDIAN_BUDGET_MIB: "2",
+  });
+  await setHosts(100);
+  await flood("other", "zyxwv");
+  for (const isRestarted of [false, true]) {
+    if (isRestarted) await restart();
+    assert.deepEqual([refused(), cachedIngresses(), answer("app99")], [["Ingress other/y"], 2, served]);
+    await assertFollowsHealth();
+  }
+});
+
+test("new hosts get only what the caches leave of the total", async () => {
+  const { client, settle, answer, restart, refusedGslbs, flood, setHosts } = await open({
+    MERIDIAN_BUDGET_MIB: "2",
+  });
+  await flood("other", "zyxw");
+  await setHosts(100);
+  for (const isRestarted of [false, true]) {
+    if (isRestarted) await restart();
+    assert.deepEqual([answer("app"), answer("app0")], [served, []]);
+    assert.match(refusedGslbs().join(), /budget of 2 MiB, of which informer caches take 1.3 MiB/);
+  }
+  for (const name of "zyx") await settle(client().delete(ingressType, { namespace: "other", name }));
+  assert.deepEqual([answer("app99"), refusedGslbs()], [served, []]);
 });

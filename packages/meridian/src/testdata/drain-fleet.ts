@@ -39,13 +39,14 @@ export class DrainTestFleet extends SimulatedFleet {
   static async open(
     kinds: Readonly<Record<string, ClusterKind>>,
     mainAnnotations: Readonly<Record<string, string>> = {},
+    settingsByTag: Readonly<Record<string, Readonly<Record<string, string>>>> = {},
   ): Promise<DrainTestFleet> {
     const fleet = new DrainTestFleet(Object.keys(kinds));
     const servers = fleet.#tags.map((tag) => [geoTagOf(tag), fleet.#address(tag)] as const);
     const election = { MERIDIAN_LEADER_ELECTION: String(Object.values(kinds).includes("replica")) };
     for (const [tag, kind] of Object.entries(kinds)) {
       const address = fleet.#address(tag);
-      const settings = { ...peerSettings(tag, servers), ...election };
+      const settings = { ...peerSettings(tag, servers), ...election, ...settingsByTag[tag] };
       if (kind === "replica") fleet.addReplica(tag, address, geoTagOf(tag));
       else fleet.add(tag, address, { settings, peerKey: peerKeys[kind] });
       await (kind === "static" ? fleet.serveZone(fleet.nodes.get(tag)!, emptyZone) : fleet.start(tag));

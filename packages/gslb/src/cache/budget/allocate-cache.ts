@@ -1,3 +1,14 @@
+import type { BudgetConfig } from "../../config/budget-config.ts";
+
+export type CacheLimits = Pick<BudgetConfig, "cacheBytes" | "totalBytes" | "peerCount">;
+
+/** This part of `cacheBytes` is always available. The rest comes out of the total budget. */
+const guaranteedShare = 1 / 8;
+/** Lists and updates leave garbage, so the peak memory of cached objects is this many times their size. */
+const peakFactor = 2;
+/** Amounts are rounded down to this part of `cacheBytes`, so that they rarely change. */
+const stepShare = 1 / 16;
+
 /** An object that an informer has received, whether or not it is cached. */
 export interface CacheDemand {
   readonly kind: string;
@@ -16,6 +27,8 @@ export interface ServedGslb {
   readonly uses: readonly string[];
   /** The ordinary size of these objects, which the record budget has already counted. */
   readonly creditBytes: number;
+  /** What its hosts take of the total budget. */
+  readonly heldBytes: number;
 }
 
 export interface NamespaceDemand {
@@ -52,6 +65,23 @@ export function allocateCache(
     cutoffs.set(namespace, { firstOmitted, allowedBytes });
   }
   return cutoffs;
+}
+
+/** How large the caches may be while the served hosts take `heldBytes` of the total budget. */
+export function cacheLimitBytes({ cacheBytes, totalBytes }: CacheLimits, heldBytes: number): number {
+  const limitBytes = guaranteedShare * cacheBytes + Math.max(0, totalBytes - heldBytes) / peakFactor;
+  return limitBytes >= cacheBytes ? cacheBytes : roundedDown(limitBytes, cacheBytes);
+}
+
+/** What caches of this size take of the total budget. */
+export function chargedBytes({ cacheBytes }: CacheLimits, usedBytes: number): number {
+  const beyondBytes = usedBytes - guaranteedShare * cacheBytes;
+  return beyondBytes > 0 ? peakFactor * roundedDown(beyondBytes, cacheBytes) : 0;
+}
+
+function roundedDown(bytes: number, cacheBytes: number): number {
+  const stepBytes = Math.floor(stepShare * cacheBytes);
+  return Math.floor(bytes / stepBytes) * stepBytes;
 }
 
 export function excessBytes({ bytes, creditBytes }: Omit<NamespaceDemand, "demands">): number {

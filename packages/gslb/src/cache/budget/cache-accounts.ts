@@ -13,6 +13,7 @@ export class CacheAccounts {
   readonly #accounts = new Map<string, Account>();
   #excessBytes = 0;
   #creditBytes = 0;
+  #heldBytes = 0;
 
   /** @param creditBytesMax all credits are reduced in proportion if their sum exceeds this */
   constructor(creditBytesMax: number) {
@@ -22,6 +23,11 @@ export class CacheAccounts {
   /** An upper bound of the demand that no credit covers. It is exact unless the credits are reduced. */
   get excessBytes(): number {
     return this.#excessBytes + Math.max(0, this.#creditBytes - this.#creditBytesMax);
+  }
+
+  /** What the hosts of served Gslbs take of the total budget. It includes omitted Gslbs, so that omitting one makes no room. */
+  get heldBytes(): number {
+    return this.#heldBytes;
   }
 
   add(demand: CacheDemand): void {
@@ -59,6 +65,7 @@ export class CacheAccounts {
     account.creditBytes += creditBytes;
     this.#excessBytes += excessBytes(account);
     this.#creditBytes += creditBytes;
+    this.#heldBytes += sign * (demand.served?.heldBytes ?? 0);
     if (sign > 0) account.demands.add(demand);
     else account.demands.delete(demand);
     if (account.demands.size > 0) this.#accounts.set(namespace, account);

@@ -14,7 +14,7 @@ test("an object that gets room during the list that omitted it is listed again",
   put("Secret", "a", 60_000);
   put("ConfigMap", "b", 60_000);
   put("ConfigMap", "c", 0);
-  const limits = { cacheBytes: 100_000, totalBytes: 100_000 };
+  const limits = { cacheBytes: 100_000, totalBytes: 200_000, peerCount: 0 };
   const budget = new CacheBudget(runtime, { limits, exemptNamespace: "k8gb", events: { record() {} } });
   const tasks = new TaskScope(runtime.log);
   const secrets = budget.informer({ client, type: secretType });

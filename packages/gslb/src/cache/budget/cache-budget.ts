@@ -6,13 +6,21 @@ import {
   type InformerRuntime,
 } from "@meridian/controller";
 import { apiVersionOf, parseObjectKey, type KubeObject } from "@meridian/kube";
-import { mebibyte, type BudgetConfig, type BudgetReading } from "../../config/budget-config.ts";
-import { allocateCache, byPrecedence, type CacheDemand, type Cutoff } from "./allocate-cache.ts";
+import { mebibytesText, type BudgetReading } from "../../config/budget-config.ts";
+import {
+  allocateCache,
+  byPrecedence,
+  cacheLimitBytes,
+  chargedBytes,
+  type CacheDemand,
+  type CacheLimits,
+  type Cutoff,
+} from "./allocate-cache.ts";
 import { CacheAccounts } from "./cache-accounts.ts";
 import { cacheDemandOf } from "./cache-cost.ts";
 
 export interface CacheBudgetOptions {
-  readonly limits: Pick<BudgetConfig, "cacheBytes" | "totalBytes">;
+  readonly limits: CacheLimits;
   /** The operator's own namespace, whose objects are always cached. */
   readonly exemptNamespace: string;
   readonly events: Pick<EventRecorder, "record">;
@@ -21,6 +29,8 @@ export interface CacheBudgetOptions {
 interface CacheBudgetEvents {
   /** An object has been omitted, or an omitted one has been deleted. Informer handlers may have seen neither. */
   change: [type: Informer["type"], key: string];
+  /** What the caches take of the total budget has changed. */
+  charge: [bytes: number];
 }
 
 /** What the budget knows about one informer's objects. */
@@ -55,6 +65,8 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
   #cutoffs: ReadonlyMap<string, Cutoff> = new Map();
   #used: ReadonlySet<string> = new Set();
   #grownBytes = 0;
+  #peerOnlyBytes = 0;
+  #chargedBytes = 0;
   #isOutdated = false;
 
   constructor(runtime: InformerRuntime, options: CacheBudgetOptions) {
@@ -67,23 +79,44 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
 
   /** Names the first omitted object of each namespace. */
   get reading(): BudgetReading {
-    const limitBytes = this.#options.limits.cacheBytes;
     const refused = [...this.#cutoffs].map(([namespace, { firstOmitted }]) => {
       const { kind, key } = firstOmitted;
-      return { kind, namespace, name: parseObjectKey(key).name, limit: "cache" };
+      return {
+        kind,
+        namespace,
+        name: parseObjectKey(key).name,
+        limit: "cache",
+        message: this.#describe(kind, key),
+      };
     });
-    return { limitBytes, usedBytes: Math.min(limitBytes, this.#accounts.excessBytes), refused };
+    return { limitBytes: this.#limitBytes, usedBytes: this.#usedBytes, refused };
+  }
+
+  get #limitBytes(): number {
+    return cacheLimitBytes(this.#options.limits, this.#accounts.heldBytes + this.#peerOnlyBytes);
+  }
+
+  get #usedBytes(): number {
+    return Math.min(this.#limitBytes, this.#accounts.excessBytes);
+  }
+
+  /** Sets what the served hosts that only peers declare take of the total budget. */
+  setPeerOnlyBytes(bytes: number): void {
+    if (bytes === this.#peerOnlyBytes) return;
+    this.#peerOnlyBytes = bytes;
+    this.#onChange();
   }
 
   /** Creates an informer whose objects count against the budget until it is released. */
   informer<T extends KubeObject>(options: InformerOptions<T>): Informer<T> {
     if (!options.type.namespaced) return new Informer<T>(this.#runtime, options);
+    const context = { kind: options.type.kind, peerCount: this.#options.limits.peerCount };
     const informer = new Informer<T>(this.#runtime, {
       ...options,
       filter: {
         admits: (object, json) =>
           object.metadata.namespace === this.#options.exemptNamespace ||
-          this.#admits(tracked, cacheDemandOf(options.type.kind, object, json)),
+          this.#admits(tracked, cacheDemandOf(object, json, context)),
         onDelete: (key) => this.#forget(tracked, key),
         onListed: (isDeleted) => this.#onListed(tracked, isDeleted),
       },
@@ -171,8 +204,11 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
   }
 
   #onChange(): void {
+    const bytes = chargedBytes(this.#options.limits, this.#usedBytes);
+    if (bytes !== this.#chargedBytes) this.emit("charge", bytes);
+    this.#chargedBytes = bytes;
     if (this.#isOutdated) return;
-    if (this.#cutoffs.size === 0 && this.#accounts.excessBytes <= this.#options.limits.cacheBytes) {
+    if (this.#cutoffs.size === 0 && this.#accounts.excessBytes <= this.#limitBytes) {
       this.#grownBytes = 0;
       return;
     }
@@ -185,7 +221,7 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
     this.#grownBytes = 0;
     const before = this.#cutoffs;
     this.#used = this.#accounts.usedKeys();
-    const limitBytes = this.#options.limits.cacheBytes;
+    const limitBytes = this.#limitBytes;
     this.#cutoffs = allocateCache(this.#accounts.namespaces(), { limitBytes, used: this.#used });
     for (const tracked of this.#tracked.values()) this.#enforce(tracked);
     for (const namespace of before.keys())
@@ -222,10 +258,14 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
   }
 
   #describe(kind: string, key: string): string {
-    const limitText = `${Number((this.#options.limits.cacheBytes / mebibyte).toFixed(1))} MiB`;
+    const limitText = mebibytesText(this.#limitBytes);
+    const isReduced = this.#limitBytes < this.#options.limits.cacheBytes;
+    const setting = isReduced
+      ? "what served hosts leave of MERIDIAN_BUDGET_MIB"
+      : "MERIDIAN_BUDGET_CACHE_MIB";
     return (
       `${kind} ${key} is ignored, and other objects may be too, because its namespace exceeds its part of the ${limitText} for informer caches ` +
-      "(MERIDIAN_BUDGET_CACHE_MIB); delete or shrink objects there, or raise the operator's memory limit or that setting"
+      `(${setting}); delete or shrink objects there, or raise the operator's memory limit or that setting`
     );
   }
 }

@@ -2,6 +2,7 @@ import { objectKey, type EndpointSlice, type KubeObject } from "@meridian/kube";
 import { serviceKeyOf } from "../cache-transforms.ts";
 import { referenceTarget } from "../../references/reference-target.ts";
 import type { Gslb } from "../../resources/gslb.ts";
+import { gslbBytes } from "../../resources/record-cost.ts";
 import type { CacheDemand } from "./allocate-cache.ts";
 
 /** The keys, indexes and bookkeeping of any cached object. */
@@ -13,7 +14,11 @@ const idleGslbBytes = 12_000;
 const [comma, brace] = [",".charCodeAt(0), "{".charCodeAt(0)];
 
 /** Estimates the memory of an object in an informer cache. */
-export function cacheDemandOf(kind: string, object: KubeObject, json: Uint8Array): CacheDemand {
+export function cacheDemandOf(
+  object: KubeObject,
+  json: Uint8Array,
+  { kind, peerCount }: { readonly kind: string; readonly peerCount: number },
+): CacheDemand {
   const key = objectKey(object.metadata);
   const demand = {
     kind,
@@ -24,7 +29,7 @@ export function cacheDemandOf(kind: string, object: KubeObject, json: Uint8Array
     served: undefined,
   };
   if (kind !== "Gslb") return demand;
-  const served = servedBy(object);
+  const served = servedBy(object, peerCount);
   return { ...demand, served, bytes: gslbFactor * demand.bytes + (served === undefined ? idleGslbBytes : 0) };
 }
 
@@ -35,7 +40,7 @@ function jsonBytes(json: Uint8Array): number {
   return Math.max(json.length, 16 * values);
 }
 
-function servedBy(gslb: Gslb): CacheDemand["served"] {
+function servedBy(gslb: Gslb, peerCount: number): CacheDemand["served"] {
   const servers = gslb.status?.servers ?? [];
   if (servers.length === 0) return undefined;
   const services = new Set(servers.flatMap((server) => server.services ?? []).map(objectKey));
@@ -45,5 +50,6 @@ function servedBy(gslb: Gslb): CacheDemand["served"] {
   return {
     uses: [...new Set([objectKey(gslb.metadata), ...referenced, ...services, ...proxies])],
     creditBytes: 16_000 + 2_000 * (servers.length + services.size),
+    heldBytes: gslbBytes(servers, gslb.status?.loadBalancer?.exposedIps?.length ?? 0, peerCount),
   };
 }

@@ -1,6 +1,7 @@
 import type { EventRecorder } from "@meridian/controller";
 import type { Runtime } from "@meridian/runtime";
 import { GslbAdmission } from "../../budget/gslb-admission.ts";
+import { PeerOnlyAdmission } from "../../budget/peer-only-admission.ts";
 import type { TrafficState } from "../../decide/traffic/traffic-state.ts";
 import { ownAddressKey } from "../../delegation/discovery/own-dns-addresses.ts";
 import { canonicalName } from "../../names/dns-name.ts";
@@ -35,6 +36,8 @@ export function assembleReconcilers(runtime: Runtime, options: Options, inputs: 
   const zones = (): readonly string[] => servedZones.zones;
   const fleet = (zone: string): TrafficState => inputs.fleet.of(zone);
   const isLeader = (): boolean => leadership.isLeading;
+  const { budget } = inputs;
+  const peerOnlyAdmission = budget && new PeerOnlyAdmission(budget, cache.budget);
 
   const peerOnlyHosts = new PeerOnlyHosts(runtime, {
     client,
@@ -48,6 +51,7 @@ export function assembleReconcilers(runtime: Runtime, options: Options, inputs: 
     zones,
     zoneObject: (zone) =>
       cache.zones.lister.list().find(({ spec }) => canonicalName(spec?.loadBalancedZone ?? "") === zone),
+    admission: peerOnlyAdmission,
     events: inputs.events,
     tasks: inputs.tasks,
     isLeader,
@@ -76,7 +80,7 @@ export function assembleReconcilers(runtime: Runtime, options: Options, inputs: 
     events: inputs.gslbEvents,
     snapshots,
     peers: peerOnlyHosts,
-    admission: inputs.budget && new GslbAdmission(inputs.budget),
+    admission: peerOnlyAdmission && new GslbAdmission(budget, peerOnlyAdmission, config.budget!.peerCount),
     hostStates,
     zones,
     isLeader,
@@ -117,7 +121,10 @@ function subscribe({ gslbs, peerOnlyHosts }: Reconcilers, inputs: Inputs): void 
   inputs.addresses.on("change", (key) => {
     if (key !== ownAddressKey) gslbs.controller.enqueue(key);
   });
-  inputs.budget?.on("change", (kind, key) => kind === "Gslb" && gslbs.controller.enqueue(key));
+  inputs.budget?.on("change", (kind, key) => {
+    if (kind === "Gslb") gslbs.controller.enqueue(key);
+    else if (kind === "Zone") peerOnlyHosts.touchZone(key);
+  });
   inputs.checks.on("change", (key) => gslbs.enqueueHealth(key));
   gslbs.on("records", (key) => inputs.checks.set(key, gslbs.plans.get(key)?.plan.hosts ?? []));
   inputs.geo.on("change", () =>

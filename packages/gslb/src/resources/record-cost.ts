@@ -1,18 +1,18 @@
 /* Estimates of the peak memory that served records take, in bytes. They never depend on health, so a failover always fits. */
 
-import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
-import type { GslbServer } from "../resources/gslb.ts";
+import type { DnsEndpointRecord } from "./dns-endpoint.ts";
+import type { GslbServer } from "./gslb.ts";
 
 /** The cost of a host includes this many addresses. */
 export const includedAddresses = 4;
 
-/** A Gslb's plan, status and cached objects, and its hosts with their `localtargets-` names. */
-export function gslbBytes(servers: readonly GslbServer[], addressCount: number): number {
+/** A Gslb's plan, status and cached objects, and its hosts with their `localtargets-` names and each peer's targets. */
+export function gslbBytes(servers: readonly GslbServer[], addressCount: number, peerCount: number): number {
   if (servers.length === 0) return 0;
   const addressBytes = 400 * Math.max(0, addressCount - includedAddresses);
-  let bytes = 20_480;
+  let bytes = 17_408;
   for (const { host = "", services = [] } of servers)
-    bytes += 13_000 + 3 * nameBytes(host) + 512 * services.length + addressBytes;
+    bytes += 13_000 + 3 * nameBytes(host) + 512 * services.length + addressBytes + 3_072 * peerCount;
   return bytes;
 }
 

@@ -1,0 +1,16 @@
+import type { ClusterFacts } from "./cluster-facts.ts";
+import type { Problem } from "./fleet-model.ts";
+
+/** The objects that exceed a cluster's memory budget. A refused Gslb is left out, because its condition says the same. */
+export function budgetProblems({ name, published }: ClusterFacts): readonly Problem[] {
+  return (published?.overBudget ?? [])
+    .filter(({ kind, limit }) => kind !== "Gslb" || limit === "cache")
+    .map(({ kind, message }) => ({
+      // The peers answer a zone's refused hosts, so the answers are split.
+      severity: kind === "Zone" ? "error" : "warning",
+      reason: "OverBudget",
+      cluster: name,
+      message: `in ${name}, ${message}`,
+      remedy: "See docs/budget.md.",
+    }));
+}

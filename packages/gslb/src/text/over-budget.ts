@@ -1,0 +1,13 @@
+import { objectKey } from "@meridian/kube";
+import { truncatedList } from "./phrases.ts";
+
+const objectsMax = 5;
+
+/** A refused host is not tracked, so the objects that may have it are named instead. `undefined` if there are none. */
+export function overBudgetHint(
+  objects: readonly Readonly<Record<"kind" | "namespace" | "name", string>>[] = [],
+): string | undefined {
+  if (objects.length === 0) return undefined;
+  const names = objects.map((object) => `${object.kind} ${objectKey(object)}`);
+  return `it may belong to an object that exceeds the memory budget: ${truncatedList(names, objectsMax)}`;
+}

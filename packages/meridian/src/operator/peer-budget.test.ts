@@ -1,0 +1,94 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { readFleet } from "@meridian/gslb";
+import { eventType, ingressType } from "@meridian/kube";
+import { DrainTestFleet, zone, type ClusterKind } from "../testdata/drain-fleet.ts";
+
+const labels = (name: string, count: number) =>
+  Array.from({ length: count }, (_, index) => `${name}${index}`);
+
+/** eu has room for about 145 hosts that only us declares, or 50 of its own. */
+async function open(kinds: Record<string, ClusterKind> = {}) {
+  const fleet = await DrainTestFleet.open(
+    { eu: "keyed", us: "keyed", ...kinds },
+    {},
+    { eu: { MERIDIAN_BUDGET_MIB: "1" } },
+  );
+  return {
+    fleet,
+    /** Gives the Ingress of `name` more hosts, `<name>0` and so on. */
+    setHosts: async (tag: string, name: string, count: number) => {
+      const rules = [name, ...labels(name, count)].map((label) => ({ host: `${label}.${zone}` }));
+      const body = { spec: { defaultBackend: { service: { name, port: { number: 80 } } }, rules } };
+      const { client } = fleet.clusters.get(tag)!;
+      await fleet.complete(client.patch(ingressType, { namespace: "demo", name }, { type: "merge", body }));
+      await fleet.pass(20_000);
+    },
+    served: (tag: string, name: string) =>
+      labels(name, 200).filter((label) => fleet.answer(tag, label) !== ""),
+    refused: (tag: string) =>
+      fleet.clusters.get(tag)!.operator.readings.budget!.refused.map(({ kind, name }) => `${kind} ${name}`),
+    restart: async (tag: string) => {
+      await fleet.complete((await fleet.restart(tag)).ready);
+      await fleet.pass(20_000);
+    },
+  };
+}
+
+test("a peer's new hosts are refused past the budget, and its served hosts stay, on every replica and after a restart", async () => {
+  const { fleet, setHosts, served, refused, restart } = await open({ eu2: "replica" });
+  await setHosts("us", "app", 50);
+  await setHosts("us", "app", 200);
+  for (const restarted of [undefined, "eu", "eu2"]) {
+    if (restarted !== undefined) await restart(restarted);
+    for (const tag of ["eu", "eu2"])
+      assert.deepEqual([served(tag, "app"), refused(tag)], [labels("app", 50), [`Zone ${zone}`]]);
+  }
+  await fleet.setReady("us", "app", false);
+  await fleet.pass(5_000);
+  assert.deepEqual([fleet.answer("eu", "app"), served("eu", "app")], ["eu", []]);
+  await fleet.setReady("us", "app", true);
+  await setHosts("us", "app", 100);
+  for (const tag of ["eu", "eu2"])
+    assert.deepEqual([served(tag, "app"), refused(tag)], [labels("app", 100), []]);
+});
+
+test("refused hosts of a peer are reported in an event, in the status and by explain", async () => {
+  const { fleet, setHosts } = await open();
+  await setHosts("us", "app", 200);
+  const { client, operator } = fleet.clusters.get("eu")!;
+  const events = JSON.stringify(await fleet.complete(client.list(eventType)));
+  assert.match(
+    events,
+    /0 of 200 hosts that only peers declare are served: Zone \S+ needs .*MERIDIAN_BUDGET_MIB/,
+  );
+  const hint = /may belong to an object that exceeds the memory budget: Zone cloud.example.com/;
+  assert.match(JSON.stringify(operator.explain(`app7.${zone}`)), hint);
+  const view = await fleet.complete(readFleet(fleet.nodes.get("eu")!.runtime, [{ name: "eu", client }]));
+  assert.match(JSON.stringify(await fleet.complete(view.host(`app7.${zone}`))), hint);
+  const problem = view.fleet().problems.find(({ reason }) => reason === "OverBudget");
+  assert.equal(problem?.severity, "error");
+  assert.match(problem.message, /^in eu, Zone cloud.example.com needs about 1.\d+ MiB/);
+});
+
+test("a new local Gslb never takes the memory of a peer's served hosts, and gets it when they are removed", async () => {
+  const { setHosts, served, refused, restart } = await open();
+  await setHosts("us", "app", 100);
+  await setHosts("eu", "main", 40);
+  for (const isRestarted of [false, true]) {
+    if (isRestarted) await restart("eu");
+    assert.deepEqual(
+      [served("eu", "app").length, served("eu", "main"), refused("eu")],
+      [100, [], ["Gslb main"]],
+    );
+  }
+  await setHosts("us", "app", 0);
+  assert.deepEqual([served("eu", "main").length, refused("eu")], [40, []]);
+});
+
+test("a local Gslb takes a peer's hosts over without a gap, although both do not fit together", async () => {
+  const { fleet, setHosts, served, refused } = await open();
+  await setHosts("us", "app", 45);
+  const answers = await fleet.answersDuring("app44", () => setHosts("eu", "app", 45));
+  assert.deepEqual([answers, served("eu", "app").length, refused("eu")], [["eu+us", "us"], 45, []]);
+});
