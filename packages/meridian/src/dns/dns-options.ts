@@ -6,6 +6,7 @@ import {
   type DnsSettings,
   type FileZoneSettings,
 } from "@meridian/dns/service";
+import { datapaths } from "@meridian/dns/service/node";
 import type { Network } from "@meridian/runtime";
 import { lastText, type Invocation, type OptionDefinition } from "../cli/command.ts";
 import { parseEndpoint } from "../cli/endpoint-option.ts";
@@ -134,7 +135,7 @@ function parseServing(
   const queryLog = lastText(invocation, "query-log");
   const endpoints = listen?.flatMap((text) => parseEndpoint(text, reader, { wildcard: true }) ?? []);
   const workers = reader.integer(invocation, "workers", { min: 1, max: workersMaxFor(listen?.length ?? 1) });
-  const datapath = reader.oneOf(lastText(invocation, "datapath"), "datapath", ["auto", "mmsg", "dgram"]);
+  const datapath = reader.oneOf(lastText(invocation, "datapath"), "datapath", datapaths);
   return {
     ...(endpoints === undefined ? {} : { listen: endpoints }),
     ...(workers === undefined ? {} : { workers }),

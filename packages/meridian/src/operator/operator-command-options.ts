@@ -1,4 +1,4 @@
-import type { Datapath } from "@meridian/dns/service/node";
+import { datapaths, type Datapath } from "@meridian/dns/service/node";
 import { settingDefinitions } from "@meridian/gslb";
 import type { Endpoint } from "@meridian/runtime";
 import { lastText, type Invocation, type OptionDefinition } from "../cli/command.ts";
@@ -84,7 +84,7 @@ export function parseOperatorOptions(invocation: Invocation): OperatorOptions {
     kubeconfig: lastText(invocation, "kubeconfig"),
     context: lastText(invocation, "context"),
     dns: listen.flatMap((text) => parseEndpoint(text, reader, { wildcard: true }) ?? []),
-    datapath: reader.oneOf(lastText(invocation, "datapath"), "datapath", ["auto", "mmsg", "dgram"]) ?? "auto",
+    datapath: reader.oneOf(lastText(invocation, "datapath"), "datapath", datapaths) ?? "auto",
     workers: reader.integer(invocation, "workers", { min: 1, max: 64 }) ?? 1,
     flags: new Map(
       settingDefinitions.flatMap(({ flag }) => {

@@ -7,6 +7,7 @@ import {
   type RateLimitOptions,
   type TcpLimits,
 } from "../../index.ts";
+import { datapaths } from "../node/open-datapath.ts";
 import { ConfigDocument, type ConfigValue } from "./config-document.ts";
 import type { DnsSettings, KeySettings, NamedFile, QueryLogSettings, TlsSettings } from "./dns-settings.ts";
 import { readZones } from "./read-zone-settings.ts";
@@ -72,7 +73,7 @@ function readRoot(root: ConfigValue): DnsConfig {
   const all: { readonly [Key in keyof DnsConfig]: DnsConfig[Key] | undefined } = {
     listen: read("listen", readEndpoints),
     workers: read("workers", (value) => value.number({ min: 1, max: threadsMax })),
-    datapath: read("datapath", (value) => value.oneOf(["auto", "mmsg", "dgram"])),
+    datapath: read("datapath", (value) => value.oneOf(datapaths)),
     answers: defined({
       udpPayloadBytesMax: read("udpPayloadBytes", (value) => value.number({ min: 512, max: 4096 })),
       version: read("version", (value) => value.text()),

@@ -6,7 +6,7 @@
  */
 
 export { endpointFromText, everyAddress, expandWildcards } from "./listen-endpoint.ts";
-export { openDatapath } from "./open-datapath.ts";
+export { datapaths, openDatapath } from "./open-datapath.ts";
 export type { Datapath, DatapathOptions } from "./open-datapath.ts";
 export { tsigKeyText, tsigSecretBytes } from "./tsig-key-text.ts";
 export type { TsigKeyAlgorithm } from "./tsig-key-text.ts";

@@ -5,7 +5,10 @@ import { UdpWorkers, type UdpWorkersOptions } from "../../workers/index.ts";
 import { DnsServiceError } from "../service-error.ts";
 
 /** How UDP is served: by worker threads with `recvmmsg`, by the main thread with `dgram`, or by `mmsg` if available. */
-export type Datapath = "auto" | "mmsg" | "dgram";
+export type Datapath = (typeof datapaths)[number];
+
+/** The values of `Datapath`. */
+export const datapaths = ["auto", "mmsg", "dgram"] as const;
 
 /** The options of `openDatapath`. */
 export interface DatapathOptions extends Pick<UdpWorkersOptions, "proxies" | "queryLog" | "paused"> {

@@ -1,4 +1,4 @@
-import type { Datapath } from "@meridian/dns/service/node";
+import { datapaths, type Datapath } from "@meridian/dns/service/node";
 import type { StorageKind } from "../../apiserver/open-storage.ts";
 import { parseStorageKind } from "../../apiserver/storage-option.ts";
 import { lastText, type Invocation } from "../../cli/command.ts";
@@ -32,7 +32,7 @@ export function parseUpOptions(invocation: Invocation): UpOptions {
     storage,
     datapaths: (lastText(invocation, "datapath") ?? "dgram")
       .split(",")
-      .map((text) => reader.oneOf(text, "datapath", ["auto", "mmsg", "dgram"]) ?? "dgram"),
+      .map((text) => reader.oneOf(text, "datapath", datapaths) ?? "dgram"),
     singleAddress: invocation.switches.has("single-address"),
     examples: !invocation.switches.has("no-examples"),
     restart: !invocation.switches.has("no-restart"),
