@@ -1,13 +1,18 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import type { InformerHandler } from "@meridian/controller";
 import { notFound, type KubeObject } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
 import { Simulation } from "@meridian/runtime/sim";
+import { BudgetLedger } from "../budget/budget-ledger.ts";
+import { GslbAdmission } from "../budget/gslb-admission.ts";
+import { PeerOnlyAdmission } from "../budget/peer-only-admission.ts";
 import { embeddedIngress } from "../resources/embedded-ingress.ts";
 import type { Gslb } from "../resources/gslb.ts";
 import { sliceStepsMax } from "../tasks/sliced-work.ts";
 import { GslbController, type GslbControllerOptions } from "./gslb-controller.ts";
 import { SnapshotBuilder, type SnapshotSources } from "./snapshot-builder.ts";
+import { watchCluster } from "./triggers.ts";
 
 const echo = async <T extends KubeObject>(_type: unknown, object: T): Promise<T> => object;
 
@@ -20,6 +25,7 @@ function controllerFixture(
     readonly onPlan: () => void;
     readonly onDecide?: (host: string) => void;
     readonly onEvent?: (reason: string) => void;
+    readonly admission?: GslbAdmission;
   },
 ): GslbController {
   const cache: GslbControllerOptions["cache"] & SnapshotSources["cache"] = {
@@ -46,6 +52,7 @@ function controllerFixture(
     cache,
     zones,
     peers: { addHost() {}, removeHost() {} },
+    admission: parts.admission,
     events: { record: (_about, { reason }) => parts.onEvent?.(reason) },
     snapshots: new SnapshotBuilder(runtime.clock, {
       cache,
@@ -167,28 +174,41 @@ test("a health change does not wait for another namespace's part of a burst", as
 });
 
 /** `run` plans the 1,000 hosts of `tenant/large` in slices, and makes a change during the first host's. */
-function slicingFixture() {
+function slicingFixture(large: Pick<Gslb, "status"> = {}) {
   const simulation = new Simulation({ seed: 1 });
   const { runtime } = simulation.node({ name: "eu", addresses: ["10.0.0.1"] });
   const stored = new Map<string, Gslb>();
   const decided: string[] = [];
   let lastKey = "";
-  let onFirstHost = (): void => {};
+  let onHost = (_label: string): void => {};
+  const ledger = new BudgetLedger(runtime, { totalBytes: 20e6, namespaceBytes: 20e6, objectBytes: 20e6 });
+  ledger.on("change", (_kind, key) => gslbs.controller.enqueue(key));
   const gslbs = controllerFixture(runtime, {
     cached: (key = lastKey) => stored.get((lastKey = key))!,
     updateStatus: echo,
     onPlan() {},
     onDecide(host) {
-      if (decided.push(host.split(".")[0]!) === 1) onFirstHost();
+      decided.push(host.split(".")[0]!);
+      onHost(decided.at(-1)!);
     },
+    admission: new GslbAdmission(ledger, new PeerOnlyAdmission(ledger, undefined), 0),
   });
   const put = (key: string, labels: readonly string[] | undefined): void => {
     const [namespace = "", name = ""] = key.split("/");
-    const rules = labels?.map((label) => ({ host: `${label}.cloud.example.com`, http: { paths: [] } }));
-    const metadata = { namespace, name, uid: key };
+    const paths = [{ pathType: "Prefix", backend: { service: { name } } }];
+    const rules = labels?.map((label) => ({ host: `${label}.cloud.example.com`, http: { paths } }));
+    const creationTimestamp = name === "oldest" ? "2020-01-01T00:00:00Z" : "2021-01-01T00:00:00Z";
+    const metadata = { namespace, name, uid: key, creationTimestamp };
     const spec = { strategy: { type: "roundRobin" }, ingress: { rules: rules ?? [] } };
     if (rules === undefined) stored.delete(key);
-    else stored.set(key, { apiVersion: "k8gb.io/v1beta1", kind: "Gslb", metadata, spec });
+    else
+      stored.set(key, {
+        apiVersion: "k8gb.io/v1beta1",
+        kind: "Gslb",
+        metadata,
+        spec,
+        ...(name === "large" && large),
+      });
     gslbs.controller.enqueue(key);
   };
   const labels = Array.from({ length: 1000 }, (_, index) => `h${index}`);
@@ -200,17 +220,17 @@ function slicingFixture() {
     if (!seen.has(plan)) published.push(`${key} ${plan?.hosts.length}`);
     seen.add(plan);
   });
-  const run = async (change: () => void): Promise<void> => {
+  const run = async (change: () => void, isDue = (_label: string) => decided.length === 1): Promise<void> => {
     const stop = new AbortController();
     const running = Promise.all([gslbs.slices.run(stop.signal), gslbs.run(stop.signal)]);
     await simulation.complete(runtime.clock.sleep(1));
-    onFirstHost = change;
+    onHost = (label) => void (isDue(label) && change());
     put("tenant/large", labels);
     await simulation.complete(runtime.clock.sleep(2000));
     stop.abort();
     await simulation.complete(running);
   };
-  return { gslbs, put, decided, published, run };
+  return { gslbs, ledger, put, decided, published, run };
 }
 
 test("another Gslb waits for at most one slice of a large one", async () => {
@@ -236,6 +256,45 @@ test("a Gslb that loses a host between two slices never publishes it", async () 
   const { put, published, run } = slicingFixture();
   await run(() => put("demo/app", ["h0"]));
   assert.deepEqual(published, ["demo/app 1", "tenant/large 999"]);
+});
+
+test("a host that keeps changing owner does not keep a large claimant from being planned", async () => {
+  const { gslbs, put, run } = slicingFixture();
+  for (const name of ["a", "b", "c", "d"]) put(`demo/${name}`, ["h0"]);
+  let attempts = 0;
+  await run(
+    () => put("demo/oldest", ++attempts % 2 === 1 ? ["h0"] : []),
+    (label) => label === "h1" && !gslbs.plans.has("tenant/large") && attempts < 20,
+  );
+  assert.equal(attempts, 2);
+});
+
+test("a Gslb that gets room in the budget between two slices gets its new hosts", async () => {
+  const servers = Array.from({ length: 200 }, (_, index) => ({ host: `h${index}.cloud.example.com` }));
+  const { ledger, published, run } = slicingFixture({
+    status: { geoTag: "eu", healthyRecords: {}, serviceHealth: {}, servers },
+  });
+  ledger.record({ kind: "DNSEndpoint", namespace: "demo", name: "x", since: "", bytes: 15e6, heldBytes: 0 });
+  await run(() => ledger.release("DNSEndpoint", "demo/x"));
+  assert.deepEqual(published, ["tenant/large 200", "tenant/large 1000"]);
+});
+
+test("a Gslb whose share of ready endpoints changes during its first plan is planned again", async () => {
+  const { gslbs, published, run } = slicingFixture();
+  let handler: InformerHandler = {};
+  const ignored = { addHandler() {}, onChange() {}, onState() {} };
+  const slices = { addHandler: (added: InformerHandler) => (handler = added) };
+  const others = ["gslbs", "endpoints", "ingresses", "services", "zones", "optional"];
+  const cache = { ...Object.fromEntries(others.map((name) => [name, ignored])), slices };
+  watchCluster({ cache, gslbs } as never, async () => {});
+  const slice = (...ready: readonly boolean[]) => ({
+    apiVersion: "discovery.k8s.io/v1",
+    kind: "EndpointSlice",
+    metadata: { namespace: "tenant", name: "large-1", labels: { "kubernetes.io/service-name": "large" } },
+    endpoints: ready.map((each, index) => ({ addresses: [`10.1.0.${index}`], conditions: { ready: each } })),
+  });
+  await run(() => void handler.onUpdate?.(slice(true), slice(true, false), { resync: false }));
+  assert.deepEqual(published, ["tenant/large 1000", "tenant/large 1000"]);
 });
 
 for (const order of ["the watch event precedes the response", "the response precedes the watch event"]) {

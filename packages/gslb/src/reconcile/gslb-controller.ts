@@ -105,6 +105,8 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
   readonly #outdated = new Set<string>();
   /** Set during a burst: the Gslbs to answer, and those of them whose health has changed meanwhile. */
   #burst: { readonly queue: UpdateQueue; readonly changed: Set<string> } | undefined;
+  /** The Gslbs whose sliced plan was cancelled. The next one is not sliced, or churn could cancel every plan. */
+  readonly #interrupted = new Set<string>();
   /** The Gslb whose hosts are being registered with the peers. It is planned next, so it need not be enqueued. */
   #aboutToPlan: string | undefined;
 
@@ -287,7 +289,7 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
         this.#scheduler.throttle(memberKey, hostCount);
         const span = this.#tracer.start("Reconcile", { "k8gb.gslb": memberKey });
         const steps = tracedSteps(span, this.#planAndPublish(member, span));
-        if (isHandover) finish(steps);
+        if (this.#interrupted.delete(memberKey) || isHandover) finish(steps);
         else this.#perform(memberKey, hostCount, steps);
       }
     } catch (error) {
@@ -334,8 +336,11 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
       const member = gslb && this.#resolve(gslb);
       for (const affected of member === undefined ? this.#forget(key) : this.#claim(member)) {
         isHandover = true;
-        // An unfinished plan has the wrong hosts now. Its replacement is not throttled, or churn could starve the Gslb.
-        if (this.slices.cancel(affected)) this.#scheduler.throttle(affected, 0);
+        // An unfinished plan has the wrong hosts now, and is replaced without delay.
+        if (this.slices.cancel(affected)) {
+          this.#interrupted.add(affected);
+          this.#scheduler.throttle(affected, 0);
+        }
         if (keys.size < groupSizeMax && !this.#scheduler.isThrottled(affected)) keys.add(affected);
         else this.controller.enqueue(affected);
       }
@@ -372,9 +377,14 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
 
     const { servers, loadBalancer } = requested.gslb.status ?? {};
     if (!deepEqual([servers, loadBalancer], [plan.status.servers, plan.status.loadBalancer])) {
-      // An older object may have taken the room between two slices.
-      if (this.slices.has(key) && overBudget === undefined && this.#checkBudget(requested) !== undefined)
-        return this.controller.enqueue(key);
+      // The verdict may have changed between two slices, and the ledger sends no event for one that it has returned.
+      if (
+        this.slices.has(key) &&
+        (this.#checkBudget(requested) === undefined) !== (overBudget === undefined)
+      ) {
+        this.controller.enqueue(key);
+        if (overBudget === undefined) return;
+      }
       // The planned hosts now count as served. Writing the status causes no reconcile that would record it.
       this.#options.admission?.check({ ...requested, status: plan.status });
     }
@@ -489,6 +499,7 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
   /** @returns the other Gslbs that claim a host whose owner changed */
   #forget(key: string): ReadonlySet<string> {
     this.slices.cancel(key);
+    this.#interrupted.delete(key);
     this.#options.observer?.onDeleted(key);
     const affected = this.claims.remove(key);
     this.#trackedHosts.remove(key);
@@ -502,7 +513,7 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
   }
 }
 
-/** Like `tracedNow`. The span also ends if the steps are cancelled. */
+/** Ends the span when the steps finish, throw or are cancelled. */
 function* tracedSteps<T>(span: Span, steps: Steps<T>): Steps<T> {
   let failure: unknown;
   try {

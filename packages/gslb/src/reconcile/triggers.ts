@@ -108,8 +108,11 @@ function watchBackends({ cache, gslbs }: TriggerTargets): void {
     if (key !== undefined) for (const gslb of gslbs.index.ofService(key)) gslbs.enqueueHealth(gslb);
   };
   const enqueueForShare = (slice: EndpointSlice): void => {
-    for (const key of gslbs.index.ofService(serviceKeyOf(slice)?.[0] ?? ""))
-      if (gslbs.plans.get(key)?.plan.policy.policy?.minReady?.unit === "percent") gslbs.enqueueHealth(key);
+    for (const key of gslbs.index.ofService(serviceKeyOf(slice)?.[0] ?? "")) {
+      const usesShare = gslbs.plans.get(key)?.plan.policy.policy?.minReady?.unit === "percent";
+      // An unfinished plan may have a newer policy.
+      if (usesShare || gslbs.slices.has(key)) gslbs.enqueueHealth(key);
+    }
   };
   const enqueueReaders = (slice: EndpointSlice, part: SlicePart): void => {
     for (const key of gslbs.index.ofSlices(serviceKeyOf(slice)?.[0] ?? "", part)) gslbs.enqueueHealth(key);
