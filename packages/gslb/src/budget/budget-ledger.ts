@@ -17,7 +17,7 @@ export interface RefusedObject extends OverBudgetObject {
 }
 
 interface BudgetLedgerEvents {
-  /** An object's grant has changed because of another object. */
+  /** An object's grant may have changed because of another object. */
   change: [kind: Demand["kind"], key: string];
 }
 
@@ -92,6 +92,10 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
     if (before !== undefined) this.#count(before, -1);
     if (demand === undefined) this.#demands.delete(id);
     else this.#count(this.#demands.set(id, demand).get(id)!, 1);
+    // The `replacedBytes` of a refused Gslb may have grown, and only a new request updates them.
+    if (demand?.kind === "Zone" && demand.heldBytes > (before?.heldBytes ?? 0))
+      for (const [other, object] of this.#refused)
+        if (object.kind === "Gslb" && object.limit === "total") this.#changed.set(other, object);
     if (this.#refused.size > 0 || (demand !== undefined && !this.#fits(demand))) this.#invalidate();
   }
 

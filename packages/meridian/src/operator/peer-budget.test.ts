@@ -14,14 +14,18 @@ async function open(kinds: Record<string, ClusterKind> = {}) {
     {},
     { eu: { MERIDIAN_BUDGET_MIB: "1" } },
   );
+  /** Gives the Ingress of `name` more hosts, `<name>0` and so on. */
+  const patchHosts = async (tag: string, name: string, count: number) => {
+    const rules = [name, ...labels(name, count)].map((label) => ({ host: `${label}.${zone}` }));
+    const body = { spec: { defaultBackend: { service: { name, port: { number: 80 } } }, rules } };
+    const { client } = fleet.clusters.get(tag)!;
+    await fleet.complete(client.patch(ingressType, { namespace: "demo", name }, { type: "merge", body }));
+  };
   return {
     fleet,
-    /** Gives the Ingress of `name` more hosts, `<name>0` and so on. */
+    patchHosts,
     setHosts: async (tag: string, name: string, count: number) => {
-      const rules = [name, ...labels(name, count)].map((label) => ({ host: `${label}.${zone}` }));
-      const body = { spec: { defaultBackend: { service: { name, port: { number: 80 } } }, rules } };
-      const { client } = fleet.clusters.get(tag)!;
-      await fleet.complete(client.patch(ingressType, { namespace: "demo", name }, { type: "merge", body }));
+      await patchHosts(tag, name, count);
       await fleet.pass(20_000);
     },
     served: (tag: string, name: string) =>
@@ -91,4 +95,13 @@ test("a local Gslb takes a peer's hosts over without a gap, although both do not
   await setHosts("us", "app", 45);
   const answers = await fleet.answersDuring("app44", () => setHosts("eu", "app", 45));
   assert.deepEqual([answers, served("eu", "app").length, refused("eu")], [["eu+us", "us"], 45, []]);
+});
+
+test("a local Gslb takes a peer's hosts over even if it arrives before they are stored", async () => {
+  const { fleet, patchHosts, setHosts, served, refused } = await open();
+  await patchHosts("us", "app", 45);
+  await fleet.pass(1_000);
+  assert.equal(served("eu", "app").length, 45);
+  await setHosts("eu", "app", 45);
+  assert.deepEqual([fleet.answer("eu", "app44"), refused("eu")], ["eu+us", []]);
 });
