@@ -13,7 +13,7 @@ export interface Demand {
   readonly bytes: number;
   /** The part of `bytes` for the hosts that are already served: those in a Gslb's status, or a zone's stored ones. */
   readonly heldBytes: number;
-  /** What a zone holds for the new hosts of this Gslb, and gives up if they are admitted. */
+  /** The memory that is freed if this Gslb is admitted, because it takes over stored hosts that only peers declared. */
   readonly replacedBytes?: number;
 }
 

@@ -3,10 +3,10 @@ import type { ExposedOutcome } from "../decide/gslb-snapshot.ts";
 import { canonicalName } from "../names/dns-name.ts";
 import type { ResolvedReference } from "../references/resolve-reference.ts";
 import type { Gslb, GslbServer, GslbStatus } from "../resources/gslb.ts";
+import { gslbBytes, includedAddresses } from "../resources/record-cost.ts";
 import type { Demand } from "./allocate.ts";
 import type { BudgetLedger } from "./budget-ledger.ts";
 import type { PeerOnlyAdmission } from "./peer-only-admission.ts";
-import { gslbBytes, includedAddresses } from "../resources/record-cost.ts";
 
 /** What is left of a Gslb that exceeds the budget. */
 export interface OverBudget {

@@ -169,7 +169,7 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
 
   /**
    * Like `touch`, for a DNSEndpoint that no failover depends on. Many such changes are applied in batches, with
-   * namespaces taking turns. An object is never split, so that no client or peer sees a part of a change.
+   * namespaces taking turns. An object's change reaches the zone in one update, so that no client sees a part of it.
    */
   enqueue(key: string): void {
     this.#queue.add(key);

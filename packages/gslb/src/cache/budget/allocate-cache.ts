@@ -16,7 +16,10 @@ export interface CacheDemand {
   /** The creation time, in milliseconds. */
   readonly since: number;
   readonly bytes: number;
-  /** The key by which a Gslb refers to it: its own, or its Service's for an EndpointSlice. It has no kind, so a Gslb's key also stands for its DNSEndpoint. */
+  /**
+   * The key by which a Gslb refers to it: its own, or its Service's for an EndpointSlice. A key does not include the kind,
+   * so a Gslb's key also matches its DNSEndpoint.
+   */
   readonly usedAs: string;
   /** Only for a Gslb that has hosts in its status. */
   readonly served: ServedGslb | undefined;
@@ -100,7 +103,7 @@ export function byPrecedence(a: CacheDemand, b: CacheDemand, used: ReadonlySet<s
   );
 }
 
-/** The most that any one may take, if all who want less get what they want. */
+/** The max-min fair share of `limit`: the cap on each amount, given that smaller amounts are granted in full. */
 function fairShare(wanted: readonly number[], limit: number): number {
   let free = limit;
   for (const [index, amount] of wanted.toSorted((a, b) => a - b).entries()) {
