@@ -86,7 +86,7 @@ function recordKey({ owner, type, ttl, rdata }: WireRecord): string {
 function octetText(octets: Uint8Array): string {
   let text = "";
   for (let at = 0; at < octets.length; at += 8_192)
-    text += String.fromCharCode(...octets.subarray(at, at + 8_192));
+    text += Reflect.apply(String.fromCharCode, undefined, octets.subarray(at, at + 8_192));
   return text;
 }
 

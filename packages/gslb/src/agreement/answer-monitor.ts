@@ -113,6 +113,7 @@ export class AnswerMonitor {
   #monitored(zone: string): MonitoredZone {
     return getOrInsert(this.#zones, zone, () => {
       const agreement = new ZoneAgreement({
+        clock: this.#runtime.clock,
         zone,
         geoTag: this.#options.config.geoTag,
         tree: this.#answers.tree(zone),

@@ -76,24 +76,26 @@ export class LocalAnswers {
     }
   }
 
-  #read(key: string): readonly ZonedAnswer[] {
+  *#read(key: string): IterableIterator<ZonedAnswer> {
     const { gslbs, peerOnlyHosts } = this.#inputs;
     const peerOnly = peerOnlyHosts.read(key, gslbs.hasRecords(key));
     if (typeof peerOnly === "object")
-      return [...new Set(peerOnly.source.records.map(({ dnsName = "" }) => dnsName))].flatMap((name) => {
-        const record = peerOnlyHosts.decision(name);
-        if (record === undefined) return [];
-        const answer = hostAnswer(decisionOf(record), record.policy, record);
-        return { host: record.host, zone: record.zone, answer };
-      });
+      return yield* [...new Set(peerOnly.source.records.map(({ dnsName = "" }) => dnsName))].flatMap(
+        (name) => {
+          const record = peerOnlyHosts.decision(name);
+          if (record === undefined) return [];
+          const answer = hostAnswer(decisionOf(record), record.policy, record);
+          return { host: record.host, zone: record.zone, answer };
+        },
+      );
     const plan = gslbs.plans.get(key)?.plan;
-    if (plan === undefined) return peerOnly === undefined ? this.#readPlain(key) : [];
-    return plan.hosts.map((planned) => {
+    if (plan === undefined) return yield* peerOnly === undefined ? this.#readPlain(key) : [];
+    for (const planned of plan.hosts) {
       const host = canonicalName(planned.host);
       const isServed = plan.records !== undefined && plan.recordRefusals?.has(host) !== true;
       const answer = isServed ? hostAnswer(planned.decision, plan.policy.policy, planned) : heldAnswer;
-      return { host, zone: canonicalName(planned.zone), answer };
-    });
+      yield { host, zone: canonicalName(planned.zone), answer };
+    }
   }
 
   #readPlain(key: string): readonly ZonedAnswer[] {
@@ -106,12 +108,16 @@ export class LocalAnswers {
     });
   }
 
-  /** Takes a step per host. */
-  *#replace(key: string, answers: readonly ZonedAnswer[]): Steps {
+  /** Takes two steps per host. */
+  *#replace(key: string, answers: Iterable<ZonedAnswer>): Steps {
+    const current = new Map<string, ZonedAnswer>();
+    for (const answer of answers) {
+      current.set(answer.host, answer);
+      yield;
+    }
     const before = this.#byKey.get(key) ?? [];
-    if (answers.length === 0) this.#byKey.delete(key);
-    else this.#byKey.set(key, answers);
-    const current = new Map(answers.map((each) => [each.host, each]));
+    if (current.size === 0) this.#byKey.delete(key);
+    else this.#byKey.set(key, [...current.values()]);
     for (const host of new Set([...before.map((each) => each.host), ...current.keys()])) {
       const previous = this.#byHost.get(host) ?? [];
       const own = current.get(host);

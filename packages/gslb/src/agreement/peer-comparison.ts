@@ -1,3 +1,5 @@
+import { WorkSlices } from "@meridian/dns";
+import type { Clock } from "@meridian/runtime";
 import type { Difference } from "../decide/difference.ts";
 import { childPaths, leafDepth, type AnswerTree } from "./answer-tree.ts";
 import type { DigestNode } from "./digest-records.ts";
@@ -11,6 +13,7 @@ import {
 } from "./host-answer.ts";
 
 export interface PeerComparisonOptions {
+  readonly clock: Clock;
   readonly tree: AnswerTree;
   readonly zone: string;
   /** The geo tags of this cluster and of the peer. */
@@ -89,7 +92,11 @@ export class PeerComparison {
     }
     for (const known of [this.#nodes, this.#leaves])
       for (const path of known.keys()) if (agreeing.has(path) || agreeing.has(path[0]!)) known.delete(path);
-    for (const [path, leaf] of level) this.#leaves.set(path, this.#compareLeaf(path, leaf, nowMs));
+    const slices = new WorkSlices(this.#options.clock);
+    for (const [path, leaf] of level) {
+      this.#leaves.set(path, this.#compareLeaf(path, leaf, nowMs));
+      await slices.pause();
+    }
   }
 
   #tracked(): readonly Tracked[] {

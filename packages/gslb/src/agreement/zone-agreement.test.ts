@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { Simulation } from "@meridian/runtime/sim";
 import { AnswerTree } from "./answer-tree.ts";
 import { digestRecords, parseDigestNode, type ClusterIdentity } from "./digest-records.ts";
 import { heldAnswer, type HostAnswer } from "./host-answer.ts";
@@ -28,6 +29,7 @@ function pair(hostCount = 0) {
   const responses: string[] = [];
   let nowMs = 0;
   const agreement = new ZoneAgreement({
+    clock: new Simulation({ seed: 1 }).node({ name: "operator", addresses: [] }).runtime.clock,
     zone,
     geoTag: "eu",
     tree: own,

@@ -1,4 +1,4 @@
-import { formatEndpoint, type Endpoint } from "@meridian/runtime";
+import { formatEndpoint, type Clock, type Endpoint } from "@meridian/runtime";
 import { getOrInsert } from "@meridian/runtime/internal";
 import { namedHostsMax, type Difference, type PeerDifference } from "../decide/difference.ts";
 import { groupBy } from "../text/group-by.ts";
@@ -12,6 +12,7 @@ import { PeerComparison } from "./peer-comparison.ts";
 export type Fetched = { readonly node: DigestNode; readonly server: Endpoint } | "none" | undefined;
 
 export interface ZoneAgreementOptions {
+  readonly clock: Clock;
   readonly zone: string;
   readonly geoTag: string;
   readonly tree: AnswerTree;
@@ -124,9 +125,10 @@ export class ZoneAgreement {
   }
 
   #member(peer: string): Member {
-    const { zone, geoTag: self, tree, fetch, lagMs } = this.#options;
+    const { clock, zone, geoTag: self, tree, fetch, lagMs } = this.#options;
     return getOrInsert(this.#members, peer, () => {
       const comparison = new PeerComparison({
+        clock,
         zone,
         tree,
         self,

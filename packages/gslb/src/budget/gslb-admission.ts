@@ -71,11 +71,12 @@ export class GslbAdmission {
     const held = servers.filter((server) => heldHosts.has(hostOf(server)));
     const newHosts =
       held.length === servers.length ? [] : servers.map(hostOf).filter((host) => !heldHosts.has(host));
-    const demand = {
-      ...identityOf(gslb),
-      bytes: gslbBytes(servers, addressCount, this.#peerCount),
-      heldBytes: gslbBytes(held, Math.min(addressCount, addressesMax), this.#peerCount),
-    };
+    const bytes = gslbBytes(servers, addressCount, this.#peerCount);
+    const isAllHeld = newHosts.length === 0 && addressCount <= addressesMax;
+    const heldBytes = isAllHeld
+      ? bytes
+      : gslbBytes(held, Math.min(addressCount, addressesMax), this.#peerCount);
+    const demand = { ...identityOf(gslb), bytes, heldBytes };
     const replacedBytes = this.#peerOnly.heldBytesOf(newHosts);
     const refused = this.#ledger.request(replacedBytes > 0 ? { ...demand, replacedBytes } : demand);
     if (refused === undefined) {

@@ -1,6 +1,6 @@
 import type { Strategy } from "../policy/strategy-type.ts";
 import type { GslbPlan } from "./plan-gslb.ts";
-import { fallbackText, preferredClusters, rankOf } from "./strategy.ts";
+import { preferredClusters, rankOf, type Decision } from "./strategy.ts";
 
 /** Why the set of clusters in a host's answer changed. Used as a metric label, so the set of values is closed. */
 export type ChangeCause =
@@ -12,7 +12,7 @@ export interface ClusterChange {
   readonly from: readonly string[];
   readonly to: readonly string[];
   readonly cause: ChangeCause;
-  readonly why: string;
+  readonly decision: Decision;
 }
 
 /** The most hosts of one plan that get a log line and an event. Each costs about as much as planning the host. */
@@ -34,14 +34,10 @@ export function clusterChanges(
     const from = preferredClusters(old.decision);
     const to = preferredClusters(decision);
     if (from.join() === to.join()) continue;
-    const { reasons, fallback } = decision;
-    const why = [...reasons.map(({ text }) => text), ...(fallback ? [fallbackText(fallback)] : [])].join(
-      "; ",
-    );
-    const removed = reasons.filter(({ geoTag }) => from.includes(geoTag) && !to.includes(geoTag));
+    const removed = decision.reasons.filter(({ geoTag }) => from.includes(geoTag) && !to.includes(geoTag));
     // A drain is planned, so it must not raise the failover alert.
     const isDrain = to.length > 0 && removed.length > 0 && removed.every(({ rule }) => rule === "Drained");
-    changes.push({ host, from, to, cause: isDrain ? "drained" : causeOf(from, to, strategy), why });
+    changes.push({ host, from, to, cause: isDrain ? "drained" : causeOf(from, to, strategy), decision });
   }
   return changes;
 }

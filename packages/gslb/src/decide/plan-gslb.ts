@@ -66,8 +66,7 @@ export function* planInSteps(
   const stored = storedHosts(snapshot.stored ?? []);
   yield;
   const addresses = addressesByHost(snapshot, stored);
-  const { accepted, refused } = admitHosts(servers, snapshot, addresses);
-  yield;
+  const { accepted, refused } = yield* admitHosts(servers, snapshot, addresses);
 
   const isGone = reference.kind === "failed" && reference.gone;
   const backend = memoizedBackends(snapshot);
@@ -101,7 +100,7 @@ export function* planInSteps(
   if (exposed.length === 0) exposed.push(snapshot.exposed);
   const difference = policyDifference(policy.policy, hosts, { before: before?.policyDifference, now });
   yield;
-  const conditions = gslbConditions({
+  const conditions = yield* gslbConditions({
     snapshot,
     exposed,
     policy,
@@ -111,12 +110,15 @@ export function* planInSteps(
     hostCount: servers.length,
     policyDifference: difference,
   });
+  const kept = keptConditions(snapshot, { policy, hosts });
+  yield;
+  // No records are served if another owner controls the DNSEndpoint.
+  const healthy = snapshot.endpointProblem === undefined ? healthyRecords(records, snapshot) : {};
   yield;
   const proxies = reference.kind === "resolved" ? reference.proxies : gslb.status?.proxies;
   const status: GslbStatus = {
     geoTag: snapshot.geoTag,
-    // No records are served if another owner controls the DNSEndpoint.
-    healthyRecords: snapshot.endpointProblem === undefined ? healthyRecords(records, snapshot) : {},
+    healthyRecords: healthy,
     serviceHealth: Object.fromEntries(hosts.map((host) => [host.host, host.health])),
     hosts: hosts.map((host) => host.host).join(", "),
     loadBalancer: { exposedIps: exposedIps(snapshot, hosts) },
@@ -129,7 +131,7 @@ export function* planInSteps(
     })),
     ...(proxies && { proxies }),
     conditions: withAliases(
-      withConditions(keptConditions(snapshot, { policy, hosts }), conditions, {
+      withConditions(kept, conditions, {
         generation: gslb.metadata.generation,
         now,
       }),
@@ -139,7 +141,7 @@ export function* planInSteps(
   yield;
   const expiries = [
     ...planned.flatMap((host) => host.expiries),
-    ...exposed.map(({ kept }) => kept && now + kept.forMs),
+    ...exposed.map((each) => each.kept && now + each.kept.forMs),
     missingGslbGraceEnd(hosts, snapshot),
     ...hosts.map(({ views }) => nextOutageReportAt(views, now)),
     difference !== undefined && difference.reportAt > now ? difference.reportAt : undefined,
@@ -252,11 +254,11 @@ function exposedIps(snapshot: GslbSnapshot, hosts: readonly HostPlan[]): readonl
   return [...new Set([...all.flatMap(({ A }) => A), ...all.flatMap(({ AAAA }) => AAAA)])];
 }
 
-function admitHosts(
+function* admitHosts(
   servers: readonly Server[],
   snapshot: GslbSnapshot,
   addresses: (host: string) => FamilyTargets,
-): { accepted: { server: Server; zone: string }[]; refused: RefusedHost[] } {
+): Steps<{ accepted: { server: Server; zone: string }[]; refused: RefusedHost[] }> {
   const accepted: { server: Server; zone: string }[] = [];
   const refused: RefusedHost[] = [];
   for (const server of servers) {
@@ -282,6 +284,7 @@ function admitHosts(
       const message = `host ${host} is skipped: with ${addressCount} addresses per host, this Gslb would exceed the limit of ${localRecordsMax} records; expose fewer addresses, or split the hosts across several Gslbs`;
       refused.push({ host, reason: "TooManyRecords", message });
     } else accepted.push({ server, zone });
+    yield;
   }
   return { accepted, refused };
 }

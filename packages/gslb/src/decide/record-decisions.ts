@@ -14,20 +14,17 @@ export interface LatestPlan {
   readonly at: number;
 }
 
-/** Builds a `DecisionRecord` for each host of a Gslb, or for the given ones. */
-export function recordDecisions(
+/** Yields a `DecisionRecord` for each host of a Gslb, or for the given ones. */
+export function* recordDecisions(
   { plan, exposed: { source }, at }: LatestPlan,
   hosts: readonly HostPlan[] = plan.hosts,
-): readonly DecisionRecord[] {
+): IterableIterator<DecisionRecord> {
   const { policy } = plan.policy;
   const { records = [], recordRefusals, status } = plan;
   // The planned records can lack the local targets if the spec is invalid or the DNSEndpoint has another owner.
-  const served = new Set(
-    records.flatMap(({ dnsName = "", targets }) =>
-      (targets ?? []).length > 0 ? [canonicalName(dnsName)] : [],
-    ),
-  );
-  return hosts.map((hostPlan) => {
+  const served = new Set<string>();
+  for (const { dnsName = "", targets } of records) if (targets?.length) served.add(canonicalName(dnsName));
+  for (const hostPlan of hosts) {
     const { zone, health, cause, check, services, exposed, views, deferrals = [], decision, held } = hostPlan;
     const host = canonicalName(hostPlan.host);
     const localName = canonicalName(localTargetsName(host, zone));
@@ -41,6 +38,6 @@ export function recordDecisions(
       ...omitUndefined({ cause, check, refusal: recordRefusals?.get(host) }),
     };
     const decided = { views, deferrals, held, ...omitUndefined({ policy, fallback: decision?.fallback }) };
-    return { host, zone: canonicalName(zone), geoTag: status.geoTag, at, local, ...decided };
-  });
+    yield { host, zone: canonicalName(zone), geoTag: status.geoTag, at, local, ...decided };
+  }
 }

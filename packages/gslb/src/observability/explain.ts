@@ -52,7 +52,7 @@ export function explain(facts: ExplainFacts): Explanation {
   const { host, geoTag, holder, latest, zone } = facts;
   const plan = latest?.plan.hosts.find((each) => canonicalName(each.host) === canonicalName(host));
   const peerOnly = holder === undefined ? facts.peerOnlyDecision : undefined;
-  const record = plan === undefined ? peerOnly : recordDecisions(latest!, [plan])[0];
+  const [record] = plan === undefined ? [peerOnly] : recordDecisions(latest!, [plan]);
   const policy = latest?.plan.policy.policy ?? peerOnly?.policy;
   const threshold = policy?.splitBrainThresholdSeconds ?? 0;
   const key = holder === undefined ? undefined : parseObjectKey(holder);

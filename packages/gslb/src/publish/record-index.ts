@@ -144,7 +144,6 @@ export class RecordIndex {
     for (const claim of removed.values()) {
       const { name } = claim;
       dirty.add(name);
-      if (claim.isOwn) this.#countOwn(claim, -1);
       const others = (this.#names.get(name) ?? []).filter((other) => other !== claim);
       if (others.length === 0) this.#names.delete(name);
       else this.#names.set(name, others);
@@ -152,9 +151,9 @@ export class RecordIndex {
     for (const claim of added) {
       const { name } = claim;
       dirty.add(name);
-      if (claim.isOwn) this.#countOwn(claim, 1);
       this.#names.set(name, [...(this.#names.get(name) ?? []), claim]);
     }
+    this.#countOwn(key, removed.values(), added);
     if (claims.length === 0) this.#objects.delete(key);
     else this.#objects.set(key, claims);
     const covers = new Set<string>();
@@ -200,12 +199,23 @@ export class RecordIndex {
         if (name === above || name.endsWith(`.${above}`)) yield name;
   }
 
-  #countOwn(claim: Claim, step: 1 | -1): void {
-    for (const above of atOrAbove(claim.name)) {
-      const owners = this.#ownBelow.get(above) ?? new Map<string, number>();
-      const count = (owners.get(claim.key) ?? 0) + step;
-      if (count > 0) this.#ownBelow.set(above, owners.set(claim.key, count));
-      else if (owners.delete(claim.key) && owners.size === 0) this.#ownBelow.delete(above);
+  /** Sums the changes of siblings first, so that their common ancestors are updated once. */
+  #countOwn(key: string, removed: Iterable<Claim>, added: Iterable<Claim>): void {
+    let steps = new Map<string, number>();
+    const add = (name: string, step: number): unknown => steps.set(name, (steps.get(name) ?? 0) + step);
+    for (const { name, isOwn } of removed) if (isOwn) add(name, -1);
+    for (const { name, isOwn } of added) if (isOwn) add(name, 1);
+    while (steps.size > 0) {
+      const level = steps;
+      steps = new Map();
+      for (const [name, step] of level) {
+        if (step === 0) continue;
+        const owners = this.#ownBelow.get(name) ?? new Map<string, number>();
+        const count = (owners.get(key) ?? 0) + step;
+        if (count !== 0) this.#ownBelow.set(name, owners.set(key, count));
+        else if (owners.delete(key) && owners.size === 0) this.#ownBelow.delete(name);
+        if (name.includes(".")) add(name.slice(name.indexOf(".") + 1), step);
+      }
     }
   }
 

@@ -9,6 +9,9 @@ import { GslbAdmission } from "../budget/gslb-admission.ts";
 import { PeerOnlyAdmission } from "../budget/peer-only-admission.ts";
 import { embeddedIngress } from "../resources/embedded-ingress.ts";
 import type { Gslb } from "../resources/gslb.ts";
+import { recordDecisions } from "../decide/record-decisions.ts";
+import { withDecisions } from "../status/decision-annotation.ts";
+import { desiredEndpoint } from "../status/desired-dns-endpoint.ts";
 import { sliceStepsMax } from "../tasks/sliced-work.ts";
 import { GslbController, type GslbControllerOptions } from "./gslb-controller.ts";
 import { SnapshotBuilder, type SnapshotSources } from "./snapshot-builder.ts";
@@ -230,7 +233,7 @@ function slicingFixture(large: Pick<Gslb, "status"> = {}) {
     stop.abort();
     await simulation.complete(running);
   };
-  return { gslbs, ledger, put, decided, published, run };
+  return { gslbs, ledger, stored, put, decided, published, run };
 }
 
 test("another Gslb waits for at most one slice of a large one", async () => {
@@ -245,6 +248,29 @@ test("a Gslb that changes between two slices is planned again, after the older p
   await run(() => put("tenant/large", ["h0"]));
   assert.deepEqual(published, ["tenant/large 1000", "tenant/large 1"]);
 });
+
+for (const [name, isAnnotated, expected] of [
+  ["is not planned again if its DNSEndpoint is up to date", true, ["tenant/large 1000"]],
+  [
+    "is planned again if its DNSEndpoint lacks the decisions",
+    false,
+    ["tenant/large 1000", "tenant/large 1000"],
+  ],
+] as const)
+  test(`a large Gslb ${name}`, async () => {
+    const { gslbs, stored, published, run } = slicingFixture();
+    gslbs.on("records", (key) => {
+      const latest = gslbs.plans.get(key);
+      if (latest === undefined || published.length > 1) return;
+      const endpoint = desiredEndpoint(stored.get(key)!, latest.plan.records!);
+      gslbs.enqueueUnlessStored(
+        stored.get(key)!,
+        withDecisions(endpoint, isAnnotated ? recordDecisions(latest) : []),
+      );
+    });
+    await run(() => {});
+    assert.deepEqual(published, expected);
+  });
 
 test("a Gslb that is deleted between two slices gets no plan", async () => {
   const { gslbs, put, published, run } = slicingFixture();

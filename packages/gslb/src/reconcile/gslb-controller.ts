@@ -7,7 +7,7 @@ import { parseGslbPolicy } from "../decide/gslb-policy.ts";
 import type { GslbSnapshot } from "../decide/gslb-snapshot.ts";
 import { storedHosts } from "../decide/host-records.ts";
 import { planInSteps, replanRecords, type GslbPlan, type HostListener } from "../decide/plan-gslb.ts";
-import type { LatestPlan } from "../decide/record-decisions.ts";
+import { recordDecisions, type LatestPlan } from "../decide/record-decisions.ts";
 import {
   EmbeddedIngressController,
   type EmbeddedIngressOptions,
@@ -19,10 +19,11 @@ import { gslbRecordSource, type IndexedEndpoint } from "../publish/indexed-endpo
 import { UpdateQueue } from "../publish/update-queue.ts";
 import type { ReferenceSource } from "../references/reference-source.ts";
 import { resolveReference, type ResolvedReference } from "../references/resolve-reference.ts";
-import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
+import type { DnsEndpoint, DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import type { Gslb, GslbServer } from "../resources/gslb.ts";
 import type { HostStates } from "../standing/host-states.ts";
-import { desiredEndpoint } from "../status/desired-dns-endpoint.ts";
+import { decisionAnnotator } from "../status/decision-annotation.ts";
+import { desiredEndpoint, isUpToDate } from "../status/desired-dns-endpoint.ts";
 import { GslbWriter, type GslbWriterOptions } from "../status/gslb-writer.ts";
 import { SlicedWork } from "../tasks/sliced-work.ts";
 import { finish, type Steps } from "../tasks/steps.ts";
@@ -174,6 +175,18 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
     return key;
   }
 
+  /** Enqueues a Gslb unless its DNSEndpoint has the records and decisions of its latest plan. */
+  enqueueUnlessStored(gslb: Gslb, stored: DnsEndpoint): void {
+    const key = objectKey(gslb.metadata);
+    const latest = this.#plans.get(key);
+    if (latest === undefined) return this.controller.enqueue(key);
+    const steps = unlessStored(latest, { gslb, stored }, () => this.controller.enqueue(key));
+    const job = `${key} stored`;
+    this.slices.cancel(job);
+    if (this.#isSliced(latest.plan.hosts.length)) this.slices.start(job, steps);
+    else finish(steps);
+  }
+
   /** For shutdown: resolves when every pending write has been attempted. */
   drain(): Promise<void> {
     return this.#writer.drain();
@@ -300,14 +313,18 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
 
   /** A Gslb is never planned twice at a time, so an older plan cannot replace a newer one. It is enqueued again instead. */
   #waitsForSlices(key: string): boolean {
-    return (
-      this.slices.afterwards(key, () => this.controller.enqueue(key)) && this.#activeGslb(key) !== undefined
-    );
+    // The delay lets other work run between publishing a large plan and resolving the next.
+    const enqueue = (): void => this.controller.enqueueAfter(key, 1);
+    return this.slices.afterwards(key, enqueue) && this.#activeGslb(key) !== undefined;
   }
 
   #perform(key: string, hostCount: number, steps: Steps): void {
-    if (hostCount <= unslicedHostsMax || !this.slices.isRunning) finish(steps);
-    else this.slices.start(key, this.#thenPublish(key, steps));
+    if (this.#isSliced(hostCount)) this.slices.start(key, this.#thenPublish(key, steps));
+    else finish(steps);
+  }
+
+  #isSliced(hostCount: number): boolean {
+    return hostCount > unslicedHostsMax && this.slices.isRunning;
   }
 
   *#thenPublish(key: string, steps: Steps): Steps {
@@ -524,6 +541,17 @@ function* tracedSteps<T>(span: Span, steps: Steps<T>): Steps<T> {
   } finally {
     span.end(failure);
   }
+}
+
+/** Calls `onDifference` if a DNSEndpoint lacks the records or decisions of a plan. */
+function* unlessStored(
+  latest: LatestPlan,
+  { gslb, stored }: { readonly gslb: Gslb; readonly stored: DnsEndpoint },
+  onDifference: () => void,
+): Steps {
+  if (!isUpToDate(stored, gslb, latest.plan.records)) return onDifference();
+  const annotate = yield* decisionAnnotator(recordDecisions(latest));
+  if (annotate(stored) !== stored) onDifference();
 }
 
 function hostsOf(servers: readonly GslbServer[]): readonly string[] {

@@ -43,12 +43,12 @@ export class PeerOnlyShards {
   readonly #shards = new Map<string, Set<string>>();
 
   constructor(
-    { log }: Pick<Runtime, "log">,
+    runtime: Pick<Runtime, "clock" | "log">,
     options: PeerOnlyShardsOptions,
     hosts: ReadonlyMap<string, PeerOnlyHost>,
   ) {
     this.#options = options;
-    this.#client = new EndpointClient(options.client, log);
+    this.#client = new EndpointClient(options.client, runtime);
     this.#hosts = hosts;
   }
 

@@ -12,7 +12,6 @@ import { serviceKeyOf } from "../cache/cache-transforms.ts";
 import type { ClusterCache } from "../cache/cluster-cache.ts";
 import type { ObjectPair } from "../cache/optional-informers.ts";
 import { countEndpoints, readyEndpoints, readyNodes } from "../decide/health/health.ts";
-import { recordDecisions } from "../decide/record-decisions.ts";
 import type { ZoneDelegationController } from "../delegation/zone-delegation-controller.ts";
 import { reconciledAnnotations, unknownAnnotations } from "../policy/known-annotations.ts";
 import type { ZonePublisher } from "../publish/zone-publisher.ts";
@@ -21,8 +20,6 @@ import type { DnsEndpoint } from "../resources/dns-endpoint.ts";
 import type { GslbStatus } from "../resources/gslb.ts";
 import { ingressObjects, serviceObjects, type ObjectKind } from "../resources/object-kind.ts";
 import { isGslbReference } from "../resources/owner.ts";
-import { withDecisions } from "../status/decision-annotation.ts";
-import { isUpToDate } from "../status/desired-dns-endpoint.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 import type { GslbController } from "./gslb-controller.ts";
 import { sameRelevantFields } from "./relevant-fields.ts";
@@ -88,12 +85,8 @@ function watchEndpoints({ cache, gslbs, publisher }: TriggerTargets): void {
     const gslb = cache.gslbs.lister.get(key);
     if (gslb === undefined) return publisher.enqueue(key);
     publisher.touch(key);
-    const latest = isDeleted ? undefined : gslbs.plans.get(key);
-    const isCurrent =
-      latest !== undefined &&
-      isUpToDate(object, gslb, latest.plan.records) &&
-      withDecisions(object, recordDecisions(latest)) === object;
-    if (!isCurrent) gslbs.controller.enqueue(key);
+    if (isDeleted) gslbs.controller.enqueue(key);
+    else gslbs.enqueueUnlessStored(gslb, object);
   };
   cache.endpoints.addHandler({
     onAdd: (object) => enqueue(object, false),

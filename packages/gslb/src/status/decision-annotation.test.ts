@@ -20,7 +20,9 @@ const drain = (geoTag: string) => ({ geoTag, source: "ConfigMap k8gb/drain" });
 /** Applies a plan to a DNSEndpoint, and passes the result through JSON like the API server. */
 function written(given: Given, stored: DnsEndpoint = blank): DnsEndpoint {
   const planned = plan(given);
-  const decisions = recordDecisions({ plan: planned, exposed: { source: "test" }, at: given.now ?? now });
+  const decisions = [
+    ...recordDecisions({ plan: planned, exposed: { source: "test" }, at: given.now ?? now }),
+  ];
   const next = withDecisions({ ...stored, spec: { endpoints: planned.records ?? [] } }, decisions);
   return JSON.parse(JSON.stringify(next)) as DnsEndpoint;
 }

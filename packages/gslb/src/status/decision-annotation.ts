@@ -5,6 +5,7 @@ import { outageReportAt } from "../decide/peer-view.ts";
 import { textHash } from "../decide/text-hash.ts";
 import type { DnsEndpoint, DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import { finite, parseDocument, strings, time, type Unreadable } from "../resources/stored-json.ts";
+import { finish, type Steps } from "../tasks/steps.ts";
 import { decisionSchema, restoredDecision, storedDecision, type StoredDecision } from "./stored-decision.ts";
 
 /** On a DNSEndpoint: the decisions behind its records, as JSON. */
@@ -47,17 +48,17 @@ export function parseDecisions(endpoint: DnsEndpoint): readonly DecisionRecord[]
 }
 
 /** Annotates a DNSEndpoint with the decisions behind its records. Returns the same object if it is up to date. */
-export function withDecisions(endpoint: DnsEndpoint, records: readonly DecisionRecord[]): DnsEndpoint {
-  return decisionAnnotator(records)(endpoint);
+export function withDecisions(endpoint: DnsEndpoint, records: Iterable<DecisionRecord>): DnsEndpoint {
+  return finish(decisionAnnotator(records))(endpoint);
 }
 
-/** `withDecisions` for several versions of one DNSEndpoint. It groups the records only once. */
-export function decisionAnnotator(
-  records: readonly DecisionRecord[],
-): (endpoint: DnsEndpoint) => DnsEndpoint {
+export type Annotator = (endpoint: DnsEndpoint) => DnsEndpoint;
+
+/** `withDecisions` for several versions of one DNSEndpoint. Takes a step per host. */
+export function* decisionAnnotator(all: Iterable<DecisionRecord>): Steps<Annotator> {
+  const { entries, records } = yield* entriesOf(all);
   const geoTag = records[0]?.geoTag;
   if (geoTag === undefined) return withoutDecisions;
-  const entries = entriesOf(records);
   return (endpoint) => {
     const { metadata } = endpoint;
     const digest = digestOf(endpoint);
@@ -85,11 +86,15 @@ function storedDecisions(endpoint: DnsEndpoint): StoredDecisions | Unreadable | 
   return typeof stored === "string" || stored.digest === digestOf(endpoint) ? stored : "outdated";
 }
 
-/** Groups the hosts by decision, and stops at the size limit. */
-function entriesOf(records: readonly DecisionRecord[]): readonly Entry[] {
+/** Groups the hosts by decision, and stops at the size limit. @returns the entries, and the records that were read */
+function* entriesOf(
+  all: Iterable<DecisionRecord>,
+): Steps<{ readonly entries: readonly Entry[]; readonly records: readonly DecisionRecord[] }> {
+  const records: DecisionRecord[] = [];
   const entries = new Map<string, { hosts: string[]; decision: StoredDecision }>();
   let bytes = overheadBytes.document;
-  for (const record of records) {
+  for (const record of all) {
+    records.push(record);
     const decision = storedDecision(record);
     const text = JSON.stringify(decision);
     const entry = entries.get(text);
@@ -98,8 +103,9 @@ function entriesOf(records: readonly DecisionRecord[]): readonly Entry[] {
     if (bytes > document.bytesMax) break;
     if (entry === undefined) entries.set(text, { hosts: [record.host], decision });
     else entry.hosts.push(record.host);
+    yield;
   }
-  return [...entries.values()];
+  return { entries: [...entries.values()], records };
 }
 
 /** Whether the stored decisions can stay, given equal DNS records. Only their `settledPart` is compared. */

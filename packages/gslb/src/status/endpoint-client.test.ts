@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ApiError, withDesired, type KubeClient } from "@meridian/controller";
-import { silentLogger } from "@meridian/runtime";
+import { Simulation } from "@meridian/runtime/sim";
 import { recordDecisions } from "../decide/record-decisions.ts";
 import type { DnsEndpoint } from "../resources/dns-endpoint.ts";
 import { now, plan, type Given } from "../testdata/gslb-plans.ts";
@@ -37,7 +37,7 @@ for (const [name, refuse] of Object.entries({ rejected: reject, stripped: withou
     };
     const client = new EndpointClient(
       { create: store, update: store } as unknown as KubeClient,
-      silentLogger,
+      new Simulation({ seed: 1 }).node({ name: "operator", addresses: [] }).runtime,
     );
     const write = async (given: Given): Promise<void> => {
       const planned = plan(given);

@@ -1,11 +1,17 @@
 import { createOrUpdate, type KubeClient } from "@meridian/controller";
 import { deepEqual, objectKey } from "@meridian/kube";
-import type { Logger } from "@meridian/runtime";
+import type { Runtime } from "@meridian/runtime";
 import type { DecisionRecord } from "../decide/decision-record.ts";
 import type { DnsEndpoint } from "../resources/dns-endpoint.ts";
 import { dnsEndpointType } from "../resources/resource-types.ts";
+import { finishInSlices } from "../tasks/sliced-work.ts";
 import { isWriteRejected } from "./api-errors.ts";
-import { decisionAnnotator, decisionsAnnotation, withoutDecisions } from "./decision-annotation.ts";
+import {
+  decisionAnnotator,
+  decisionsAnnotation,
+  withoutDecisions,
+  type Annotator,
+} from "./decision-annotation.ts";
 
 export interface EndpointWrite {
   readonly desired: DnsEndpoint;
@@ -13,20 +19,23 @@ export interface EndpointWrite {
   readonly mutate: (current: DnsEndpoint) => DnsEndpoint;
   /** The version in the informer cache. */
   readonly current: DnsEndpoint | undefined;
-  readonly decisions: readonly DecisionRecord[];
+  readonly decisions: Iterable<DecisionRecord>;
   readonly signal: AbortSignal;
 }
 
 /** Writes DNSEndpoints with their decisions, or without them if the API server accepts only that. */
 export class EndpointClient {
   readonly #client: Pick<KubeClient, "get" | "create" | "update">;
-  readonly #log: Logger;
+  readonly #runtime: Pick<Runtime, "clock" | "log">;
   /** The DNSEndpoints whose annotation was rejected or stripped. It is tried again when their records change. */
   readonly #unannotated = new Set<string>();
 
-  constructor(client: Pick<KubeClient, "get" | "create" | "update">, log: Logger) {
+  constructor(
+    client: Pick<KubeClient, "get" | "create" | "update">,
+    runtime: Pick<Runtime, "clock" | "log">,
+  ) {
     this.#client = client;
-    this.#log = log;
+    this.#runtime = runtime;
   }
 
   async write(write: EndpointWrite): Promise<void> {
@@ -36,16 +45,18 @@ export class EndpointClient {
       await this.#write(write, withoutDecisions);
       return;
     }
+    const annotate = await finishInSlices(decisionAnnotator(decisions), this.#runtime.clock);
+    const hasDecisions = annotate !== withoutDecisions;
     try {
-      const { metadata } = await this.#write(write, decisionAnnotator(decisions));
-      const isStripped = decisions.length > 0 && metadata.annotations?.[decisionsAnnotation] === undefined;
+      const { metadata } = await this.#write(write, annotate);
+      const isStripped = hasDecisions && metadata.annotations?.[decisionsAnnotation] === undefined;
       if (isStripped) this.#unannotated.add(key);
       else this.#unannotated.delete(key);
     } catch (error) {
-      if (!isWriteRejected(error) || decisions.length === 0) throw error;
+      if (!isWriteRejected(error) || !hasDecisions) throw error;
       await this.#write(write, withoutDecisions);
       if (!this.#unannotated.has(key))
-        this.#log.warn("the decisions annotation was rejected; writing the DNSEndpoint without it", {
+        this.#runtime.log.warn("the decisions annotation was rejected; writing the DNSEndpoint without it", {
           dnsEndpoint: key,
           error,
         });
@@ -59,7 +70,7 @@ export class EndpointClient {
 
   async #write(
     { desired, mutate, current, signal }: EndpointWrite,
-    annotate: (object: DnsEndpoint) => DnsEndpoint,
+    annotate: Annotator,
   ): Promise<DnsEndpoint> {
     const update = (stored: DnsEndpoint): DnsEndpoint => annotate(mutate(stored));
     // Most reconciles change nothing, and need not annotate `desired`.

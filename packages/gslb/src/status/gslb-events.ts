@@ -3,6 +3,7 @@ import { controllerOf, findCondition, type Condition, type KubeObject } from "@m
 import { clusterChanges, reportedHostsMax } from "../decide/cluster-change.ts";
 import { isAlias } from "../decide/conditions/condition-types.ts";
 import type { GslbPlan } from "../decide/plan-gslb.ts";
+import { fallbackText, type Decision } from "../decide/strategy.ts";
 import { canonicalName } from "../names/dns-name.ts";
 
 /** Reasons that only follow from another condition, and so get no event of their own. */
@@ -59,13 +60,17 @@ export function eventSubjects(gslb: KubeObject, { reason }: EventNote): readonly
 
 /** An event for each host whose serving clusters changed, with the reason. */
 export function clusterChangeEvents(before: GslbPlan | undefined, after: GslbPlan): readonly EventNote[] {
-  return clusterChanges(before, after, reportedHostsMax).map(({ host, from, to, why }) => ({
+  return clusterChanges(before, after, reportedHostsMax).map(({ host, from, to, decision }) => ({
     type: to.length === 0 ? "Warning" : "Normal",
     reason: "ClustersChanged",
     message: isServed(host, after)
-      ? `${host} is ${changeText(from, to)}: ${why}`
-      : `${host} would be ${changeText(from, to)}, but its records are not served (see the Programmed condition): ${why}`,
+      ? `${host} is ${changeText(from, to)}: ${reasonsText(decision)}`
+      : `${host} would be ${changeText(from, to)}, but its records are not served (see the Programmed condition): ${reasonsText(decision)}`,
   }));
+}
+
+function reasonsText({ reasons, fallback }: Decision): string {
+  return [...reasons.map(({ text }) => text), ...(fallback ? [fallbackText(fallback)] : [])].join("; ");
 }
 
 /** False if another DNSEndpoint takes the place of the Gslb's records for a host. */

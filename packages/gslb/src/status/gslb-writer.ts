@@ -70,7 +70,7 @@ export class GslbWriter {
     this.#runtime = runtime;
     this.#options = options;
     this.#client = new GslbClient({ client, cache, events });
-    this.#endpoints = new EndpointClient(client, runtime.log);
+    this.#endpoints = new EndpointClient(client, runtime);
     this.controller = writeController(runtime, options, {
       name: "gslb-writer",
       concurrency,

@@ -1,4 +1,5 @@
 import { Controller } from "@meridian/controller";
+import { WorkSlices } from "@meridian/dns";
 import { parseObjectKey } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
 import { getOrInsert } from "@meridian/runtime/internal";
@@ -86,6 +87,17 @@ export class SlicedWork {
         break;
       }
     this.#controller.enqueue(namespace);
+  }
+}
+
+/** Runs all steps for a caller that can wait, and yields to the event loop every few milliseconds. */
+export async function finishInSlices<T>(steps: Steps<T>, clock: Runtime["clock"]): Promise<T> {
+  const slices = new WorkSlices(clock);
+  for (;;) {
+    const step = steps.next();
+    if (step.done === true) return step.value;
+    const pause = slices.step();
+    if (pause !== undefined) await pause;
   }
 }
 

@@ -3,6 +3,7 @@ import { hasTargets } from "../../names/address-family.ts";
 import { unknownAnnotations } from "../../policy/known-annotations.ts";
 import type { DnsEndpointRecord } from "../../resources/dns-endpoint.ts";
 import { assumeHealthyAnnotation, minReadyAnnotation } from "../../resources/gslb-annotations.ts";
+import type { Steps } from "../../tasks/steps.ts";
 import {
   ineffectiveStrategy,
   overriddenPrimaryWarnings,
@@ -35,23 +36,31 @@ export interface ConditionFacts {
 }
 
 /** Computes a Gslb's conditions. One that is not known yet, as after a restart, is omitted and so keeps its value. */
-export function gslbConditions(facts: ConditionFacts): readonly ConditionOutcome[] {
-  const outcomes = [
-    accepted(facts),
-    resolvedRefs(facts),
-    programmed(facts),
-    healthy(facts),
-    healthChecksPassing(facts.hosts),
-    peersReachable(facts),
-    peersHaveGslb(facts),
-    geoReady(facts),
-    strategyEffective(facts),
-    facts.policy.policy && policiesAgree(facts.policyDifference, facts.hosts, facts.snapshot),
-    answersAgree(facts.hosts, facts.snapshot),
-    diverted(facts.hosts),
-  ];
-  return outcomes.filter((outcome) => outcome !== undefined);
+export function* gslbConditions(facts: ConditionFacts): Steps<readonly ConditionOutcome[]> {
+  const outcomes: ConditionOutcome[] = [];
+  for (const condition of conditions) {
+    const found = condition(facts);
+    if (found !== undefined) outcomes.push(found);
+    yield;
+  }
+  return outcomes;
 }
+
+const conditions: readonly ((facts: ConditionFacts) => ConditionOutcome | undefined)[] = [
+  accepted,
+  resolvedRefs,
+  programmed,
+  healthy,
+  ({ hosts }) => healthChecksPassing(hosts),
+  peersReachable,
+  peersHaveGslb,
+  geoReady,
+  strategyEffective,
+  ({ policy, policyDifference, hosts, snapshot }) =>
+    policy.policy && policiesAgree(policyDifference, hosts, snapshot),
+  ({ hosts, snapshot }) => answersAgree(hosts, snapshot),
+  ({ hosts }) => diverted(hosts),
+];
 
 function accepted({ snapshot, policy, refused, hostCount }: ConditionFacts): ConditionOutcome {
   if (policy.problems !== undefined) {
