@@ -171,6 +171,30 @@ describe("limits under a cgroup", { skip: (await imageAbsence()) ?? false }, () 
     }
   });
 
+  test("the operator starts with 30 MB of TXT records, and refuses those that do not fit", async () => {
+    await using cluster = await startLimitsCluster(image);
+    await createApplication(cluster);
+    const items = Array.from({ length: 30 }, (_, object) => ({
+      apiVersion: "externaldns.k8s.io/v1alpha1",
+      kind: "DNSEndpoint",
+      metadata: { name: `text${object}`, labels: { "k8gb.io/dnstype": "local" } },
+      spec: {
+        endpoints: Array.from({ length: 20 }, (_, name) => ({
+          dnsName: `t${object}-${name}.cloud.example.com`,
+          recordType: "TXT",
+          targets: Array.from({ length: 200 }, (_, value) => `${object}-${name}-${value}`.padEnd(250, "x")),
+        })),
+      },
+    }));
+    await cluster.kubectl(
+      "-n default create -f -",
+      JSON.stringify({ apiVersion: "v1", kind: "List", items }),
+    );
+    await using operator = await cluster.startOperator();
+    await operator.untilAnswered(hostOf(application), ["192.0.2.1"]);
+    assert.match(await operator.metrics(), /^meridian_budget_refused\{kind="DNSEndpoint".*\} 1$/m);
+  });
+
   test("a peer's hosts, local hosts and the caches share 128 MiB, also after a restart", async () => {
     const port = await freePort();
     await using _peer = await startLargePrimary("_localtargets.cloud.example.com", port, 2_000);

@@ -142,3 +142,11 @@ export function writeUint16(octets: Uint8Array, at: number, value: number): numb
   octets[at + 1] = value;
   return at + 2;
 }
+
+/** Converts bytes to a string with one character per byte, as for a map key. */
+export function octetsKey(octets: Uint8Array): string {
+  // Appending characters one by one would take 32 bytes each. A call takes only so many arguments.
+  if (octets.length <= 8_192) return Reflect.apply(String.fromCharCode, undefined, octets) as string;
+  const half = octets.length >>> 1;
+  return octetsKey(octets.subarray(0, half)) + octetsKey(octets.subarray(half));
+}

@@ -2,7 +2,7 @@ import { ipv4FromText, ipv4ToText, ipv6FromText, ipv6ToText } from "@meridian/ru
 import { DnsError } from "../dns-error.ts";
 import { nameFromText, nameToAbsoluteText, type Name } from "../name/name.ts";
 import { typeFromText, typeToText } from "./codes.ts";
-import type { OctetReader, OctetWriter } from "./octets.ts";
+import { octetsKey, type OctetReader, type OctetWriter } from "./octets.ts";
 import {
   joinTokens,
   octetsFromText,
@@ -196,9 +196,7 @@ export function octetsFromBase64(text: string): Uint8Array {
 
 /** Base64 with padding (RFC 4648 §4). */
 export function octetsToBase64(octets: Uint8Array): string {
-  let text = "";
-  for (const octet of octets) text += String.fromCharCode(octet);
-  return btoa(text);
+  return btoa(octetsKey(octets));
 }
 
 /** @throws DnsError `BadRecord` */

@@ -1,5 +1,6 @@
 import { DnsError } from "../dns-error.ts";
 import { readEscape } from "../name/name.ts";
+import { octetsKey } from "./octets.ts";
 
 /** A token of presentation format, with its quotes removed and its escapes not yet decoded. */
 export interface TextToken {
@@ -62,13 +63,11 @@ export function octetsToQuotedText(octets: Uint8Array): string {
 }
 
 export function octetsToText(octets: Uint8Array): string {
-  let text = "";
-  for (const octet of octets) {
-    if (octet < 0x20 || octet > 0x7e) text += `\\${String(octet).padStart(3, "0")}`;
-    else if (octet === 0x22 || octet === 0x5c) text += `\\${String.fromCharCode(octet)}`;
-    else text += String.fromCharCode(octet);
-  }
-  return text;
+  return octetsKey(octets).replace(/[^ -~]|["\\]/g, (character) =>
+    character === '"' || character === "\\"
+      ? `\\${character}`
+      : `\\${String(character.charCodeAt(0)).padStart(3, "0")}`,
+  );
 }
 
 /**

@@ -1,7 +1,7 @@
+import { octetsKey } from "../message/octets.ts";
 import { countLabels, foldName, type Name } from "../name/name.ts";
 import { wireSetsOf } from "../zone/tree-sets.ts";
 import type { WireRecord, ZoneDelta } from "../zone/wire-record.ts";
-import { octetsKey } from "../zone/wire-set.ts";
 import type { ZoneTree } from "../zone/zone-tree.ts";
 
 /** WKS, NXT, NSEC, NSEC3 and CSYNC, in which each bit of a bitmap becomes a word of text. */

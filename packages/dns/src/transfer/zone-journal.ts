@@ -1,3 +1,4 @@
+import { octetsKey } from "../message/octets.ts";
 import { typeSoa } from "../message/type-numbers.ts";
 import { foldName } from "../name/name.ts";
 import type { WireRecord, ZoneDelta } from "../zone/wire-record.ts";
@@ -80,14 +81,7 @@ export function condenseDeltas(deltas: readonly ZoneDelta[]): ZoneDelta {
 
 /** Returns a key that identifies a record, ignoring the case of its owner. */
 function recordKey({ owner, type, ttl, rdata }: WireRecord): string {
-  return `${octetText(foldName(owner))}${type} ${ttl} ${octetText(rdata)}`;
-}
-
-function octetText(octets: Uint8Array): string {
-  let text = "";
-  for (let at = 0; at < octets.length; at += 8_192)
-    text += Reflect.apply(String.fromCharCode, undefined, octets.subarray(at, at + 8_192));
-  return text;
+  return `${octetsKey(foldName(owner))}${type} ${ttl} ${octetsKey(rdata)}`;
 }
 
 function recordOctets(records: readonly WireRecord[]): number {

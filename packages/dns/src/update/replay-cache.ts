@@ -1,6 +1,6 @@
 import type { Clock } from "@meridian/runtime";
+import { octetsKey } from "../message/octets.ts";
 import type { RequestSignature } from "../server/dns-request.ts";
-import { octetsKey } from "../zone/wire-set.ts";
 
 /** The outcome of a signed update: its MAC in base64, the expiry of its signature, and the response code. */
 export type UpdateOutcome = readonly [mac: string, validUntilSeconds: number, rcode: number];

@@ -1,5 +1,4 @@
-import { concatenate } from "../message/octets.ts";
-import { octetsKey } from "./wire-set.ts";
+import { concatenate, octetsKey } from "../message/octets.ts";
 import { readEntries, type ZoneEntry } from "./zone-text.ts";
 
 /** The fast path for simple lines of a master file. */

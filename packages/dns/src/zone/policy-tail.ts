@@ -1,7 +1,8 @@
 import { DnsError } from "../dns-error.ts";
 import { geoTagId } from "../geo/geo-tag.ts";
+import { octetsKey } from "../message/octets.ts";
 import type { GeoGroup, WeightedGroup } from "./record-set.ts";
-import { octetsKey, rdatasFromText, rotatePolicy, type WireSet } from "./wire-set.ts";
+import { rdatasFromText, rotatePolicy, type WireSet } from "./wire-set.ts";
 import { setFlag } from "./zone-layout.ts";
 
 const weightMax = 1_000_000;

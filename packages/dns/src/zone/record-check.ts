@@ -38,6 +38,7 @@ export interface RecordProblem {
 /** The new RRsets of an owner name, and the content block built from them. */
 export interface OwnerContent {
   readonly name: Name;
+  /** Empty except at the apex, because they take several times the memory of `words`. */
   readonly sets: readonly WireSet[];
   /** `undefined` if the owner has no RRsets. */
   readonly words: Int32Array | undefined;
@@ -110,7 +111,7 @@ export function buildOwner(
     }
   }
   builder.end();
-  return { name, sets: kept, words: builder.take() };
+  return { name, sets: equalNames(name, origin) ? kept : [], words: builder.take() };
 }
 
 /** Adds an RRset to `sets`, merging it with one of the same type. @returns an error message on failure */

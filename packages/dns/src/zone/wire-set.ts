@@ -1,6 +1,6 @@
 import { DnsError } from "../dns-error.ts";
 import { typeFromText, typeToText } from "../message/codes.ts";
-import { equalOctets } from "../message/octets.ts";
+import { equalOctets, octetsKey } from "../message/octets.ts";
 import { rdataFromText, rdataNames, rdataToText } from "../message/rdata.ts";
 import { typeRrsig } from "../message/type-numbers.ts";
 import { foldName, nameToText, type Name } from "../name/name.ts";
@@ -76,13 +76,6 @@ export function rdataKey(type: number, rdata: Uint8Array): string {
   const folded = rdata.slice();
   for (const { at, name } of rdataNames(type, rdata)) folded.set(foldName(name), at);
   return octetsKey(folded);
-}
-
-/** Converts bytes to a string with one character per byte, for use as a map key. */
-export function octetsKey(octets: Uint8Array): string {
-  let key = "";
-  for (const octet of octets) key += String.fromCharCode(octet);
-  return key;
 }
 
 function checkTtl(ttl: number): void {

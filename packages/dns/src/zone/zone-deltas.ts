@@ -1,7 +1,8 @@
+import { octetsKey } from "../message/octets.ts";
 import type { Name } from "../name/name.ts";
 import { typeSoa } from "../message/type-numbers.ts";
 import type { WireRecord, ZoneDelta } from "./wire-record.ts";
-import { octetsKey, wireRecordsOf, type WireSet } from "./wire-set.ts";
+import { wireRecordsOf, type WireSet } from "./wire-set.ts";
 
 interface CommittedChange {
   readonly origin: Name;

@@ -2,10 +2,10 @@ import assert from "node:assert/strict";
 import test from "node:test";
 import type { Clock } from "@meridian/runtime";
 import fc from "fast-check";
+import { octetsKey } from "../message/octets.ts";
 import { Arena } from "./arena.ts";
 import type { RecordSet } from "./record-set.ts";
 import type { WireRecord } from "./wire-record.ts";
-import { octetsKey } from "./wire-set.ts";
 import { WorkSlices } from "./work-slices.ts";
 import { Zone } from "./zone.ts";
 
