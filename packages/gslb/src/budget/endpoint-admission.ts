@@ -1,9 +1,9 @@
 import type { EventRecorder } from "@meridian/controller";
 import type { IndexedEndpoint } from "../publish/indexed-endpoint.ts";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
-import { recordBytes } from "../resources/record-cost.ts";
 import type { Demand } from "./allocate.ts";
 import type { BudgetLedger } from "./budget-ledger.ts";
+import { recordBytes } from "./endpoint-cost.ts";
 
 /** A Gslb's stored records include its peers' addresses, and hosts that it has just lost. */
 const storedFactor = 2;

@@ -1,6 +1,5 @@
 /* Estimates of the peak memory that served records take, in bytes. They never depend on health, so a failover always fits. */
 
-import type { DnsEndpointRecord } from "./dns-endpoint.ts";
 import type { GslbServer } from "./gslb.ts";
 
 /** The cost of a host includes this many addresses. */
@@ -16,15 +15,7 @@ export function gslbBytes(servers: readonly GslbServer[], addressCount: number, 
   return bytes;
 }
 
-/** One entry of a DNSEndpoint's `spec.endpoints`. */
-export function recordBytes({ dnsName, targets, labels, providerSpecific }: DnsEndpointRecord): number {
-  const propertyCount = Object.keys(labels ?? {}).length + (providerSpecific?.length ?? 0);
-  let bytes = 1_400 + nameBytes(dnsName ?? "") + 128 * propertyCount;
-  for (const target of targets ?? []) bytes += 128 + 4 * target.length;
-  return bytes;
-}
-
 /** Each label may be an empty non-terminal, which is stored under its full name. */
-function nameBytes(name: string): number {
+export function nameBytes(name: string): number {
   return name.split(".").length * (34 + name.length);
 }
