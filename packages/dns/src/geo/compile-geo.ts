@@ -234,11 +234,11 @@ class LocationTable {
   #tagsOf({ values, tags }: Place, value: (path: string) => string | undefined): readonly string[] {
     const map = this.#map;
     if (map === undefined || tags.length > 0) return tags;
-    const country = value(countryField);
+    const code = (path: string): string => value(path)?.toUpperCase() ?? "";
     const found =
-      map.countries.get(`${country}-${value(subdivisionField)}`) ??
-      map.countries.get(country ?? "") ??
-      map.continents.get(value(continentField) ?? "");
+      map.countries.get(`${code(countryField)}-${code(subdivisionField)}`) ??
+      map.countries.get(code(countryField)) ??
+      map.continents.get(code(continentField));
     return found ?? (values.every((each) => each === undefined) ? map.unknown : []);
   }
 }

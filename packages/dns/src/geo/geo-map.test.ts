@@ -99,3 +99,25 @@ test("an empty text is an empty map", () => {
   assert.deepEqual(parseGeoMap("").problems, undefined);
   assert.deepEqual(parseGeoMap("networks:\n").problems, undefined);
 });
+
+test("a network's invalid country or continent code is a warning with its line", () => {
+  const locations = [
+    "country: de",
+    "country: DE.",
+    "country.iso_code: ＤＥ",
+    "continent: Europe",
+    "site: DE.",
+  ];
+  const { map } = parseGeoMap(
+    `networks:\n${locations.map((each, index) => `  10.0.0.${index}: { ${each} }\n`).join("")}`,
+  );
+  assert.equal(map?.networks.length, 5);
+  assert.deepEqual(map.warnings, [
+    { line: 3, message: "10.0.0.1 country: DE. is not an ISO 3166 code, such as DE or US-CA" },
+    { line: 4, message: "10.0.0.2 country.iso_code: ＤＥ is not an ISO 3166 code, such as DE or US-CA" },
+    {
+      line: 5,
+      message: "10.0.0.3 continent: Europe is not a continent code; use one of AF, AN, AS, EU, NA, OC, SA",
+    },
+  ]);
+});

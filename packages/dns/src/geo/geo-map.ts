@@ -11,6 +11,8 @@ export interface GeoMap {
   readonly continents: ReadonlyMap<string, readonly string[]>;
   /** Geo tags for addresses with no known location. */
   readonly unknown: readonly string[];
+  /** Probable mistakes that do not make the map invalid. */
+  readonly warnings?: readonly GeoMapProblem[];
 }
 
 /** The location of one network in a geo map. */
@@ -36,6 +38,13 @@ export type GeoMapResult =
 
 const problemsMax = 100;
 const continentCodes: readonly string[] = ["AF", "AN", "AS", "EU", "NA", "OC", "SA"];
+/** The fields of a network that are looked up in a section. */
+const sectionByField: ReadonlyMap<string, string> = new Map([
+  ["country", "countries"],
+  ["country.iso_code", "countries"],
+  ["continent", "continents"],
+  ["continent.code", "continents"],
+]);
 
 /**
  * Reads a map from YAML or JSON, given as text or as the bytes of a file.
@@ -68,8 +77,20 @@ export function geoMapTags({ networks, countries, continents, unknown }: GeoMap)
   return [...new Set(lists.flat())];
 }
 
+/** Why the text cannot be a key in the section `countries` or `continents`. */
+function codeProblem(section: string | undefined, text: string): string | undefined {
+  if (section === undefined) return undefined;
+  const code = text.trim().toUpperCase();
+  if (section === "countries" && !/^[A-Z]{2}(-[A-Z0-9]{1,3})?$/.test(code))
+    return `${text} is not an ISO 3166 code, such as DE or US-CA`;
+  if (section === "continents" && !continentCodes.includes(code))
+    return `${text} is not a continent code; use one of ${continentCodes.join(", ")}`;
+  return undefined;
+}
+
 class MapReader {
   readonly problems: GeoMapProblem[] = [];
+  readonly #warnings: GeoMapProblem[] = [];
 
   read(root: YamlNode): GeoMap {
     const networks = new Map<string, MappedNetwork>();
@@ -94,7 +115,8 @@ class MapReader {
         );
       else if (!isYamlNull(entry.value)) unknown = this.#once(entry, unknown, this.#tags(entry));
     }
-    return { networks: [...networks.values()], countries, continents, unknown };
+    const map = { networks: [...networks.values()], countries, continents, unknown };
+    return this.#warnings.length === 0 ? map : { ...map, warnings: this.#warnings };
   }
 
   #readNetworks(section: YamlEntry, networks: Map<string, MappedNetwork>): void {
@@ -120,6 +142,9 @@ class MapReader {
       if (entry.key === "tags") tags = this.#once(entry, tags, this.#tags(entry, field));
       else if (text === "") this.#report(entry, `${field} must be a non-empty string, such as eu`);
       else values.set(entry.key, this.#once(entry, values.get(entry.key) ?? "", text));
+      const problem = codeProblem(sectionByField.get(entry.key), text);
+      if (problem !== undefined && this.#warnings.length < problemsMax)
+        this.#warnings.push({ line: entry.line, message: `${field}: ${problem}` });
     }
     return { values, tags };
   }
@@ -128,12 +153,9 @@ class MapReader {
     for (const entry of this.#entries(section)) {
       const { key } = entry;
       const code = key.trim().toUpperCase();
-      if (places.has(code)) this.#report(entry, `duplicate key ${key}; keep one`);
-      else if (section.key === "countries" && !/^[A-Z]{2}(-[A-Z0-9]{1,3})?$/.test(code))
-        this.#report(entry, `${key} is not an ISO 3166 code, such as DE or US-CA`);
-      else if (section.key === "continents" && !continentCodes.includes(code))
-        this.#report(entry, `${key} is not a continent code; use one of ${continentCodes.join(", ")}`);
-      else places.set(code, this.#tags(entry));
+      const problem = places.has(code) ? `duplicate key ${key}; keep one` : codeProblem(section.key, key);
+      if (problem === undefined) places.set(code, this.#tags(entry));
+      else this.#report(entry, problem);
     }
   }
 

@@ -175,6 +175,21 @@ test("the client's first tag that matches a group wins, from its subdivision, co
   assert.deepEqual(choose(selector, tagged("eu", "us"), "9.9.9.9")[0], [0, 1]);
 });
 
+test("a network's country, subdivision and continent match in any case", async () => {
+  const selector = await selectorOf(world, {
+    fields: ["datacenter"],
+    map: `
+networks:
+  10.0.0.0/16: { country: de }
+  10.1.0.0/16: { country: us, subdivision: ca }
+  10.2.0.0/16: { continent: as }
+countries: { DE: eu, US-CA: west }
+continents: { AS: apac }`,
+  });
+  for (const index of [0, 1, 2])
+    assert.deepEqual(choose(selector, tagged("eu", "west", "apac"), `10.${index}.0.1`)[0], [index]);
+});
+
 test("a database field value matches a group tag without a map", async () => {
   const selector = await selectorOf(world, { fields: ["datacenter"] });
   assert.deepEqual(choose(selector, tagged("eu", "fra"), "4.1.1.1"), [[1], 9]);

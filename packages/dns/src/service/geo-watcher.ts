@@ -96,6 +96,8 @@ export class GeoWatcher implements AsyncDisposable {
   /** An empty map, or a tag that no group has, is probably a mistake: the clients get the addresses of every group. */
   #warnOfMistakes({ lastGood: { map } }: GeoSource, zones: DnsSettings["zones"]): void {
     if (map !== undefined && isEmptyGeoMap(map)) this.#runtime.log.warn("the geo map has no entries");
+    for (const { line, message } of map?.warnings ?? [])
+      this.#runtime.log.warn("the geo map has an invalid code", { line, problem: message });
     const policies = zones
       .flatMap((zone) => (zone.kind === "file" ? zone.choices : []))
       .flatMap(({ set: { policy } }) => (policy?.kind === "geo" ? policy : []));
