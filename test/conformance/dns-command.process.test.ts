@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { execFile, spawnSync } from "node:child_process";
-import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
+import { mkdtemp, readFile, rm, symlink, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import path from "node:path";
 import test, { after } from "node:test";
@@ -138,6 +138,15 @@ for (const datapath of datapaths) {
     const absent = meridian("check", "--config", config);
     assert.equal(absent.status, 0);
     assert.match(absent.stdout, /OK\ngeo: .*geo\.yaml was not found; answers include all targets/);
+    await symlink("/dev/zero", map);
+    const endless = meridian("check", "--config", config);
+    assert.equal(endless.status, 1);
+    assert.match(endless.stderr, /geo\.yaml cannot be read .*exceeds the limit/);
+    await rm(map);
+    await writeFile(map, "networks:\n  10.0.0.0/8: { country: DE. }\n");
+    const doubtful = meridian("check", "--config", config);
+    assert.equal(doubtful.status, 0);
+    assert.match(doubtful.stderr, /"line":2,"problem":"10\.0\.0\.0\/8 country: DE\. is not an ISO 3166 code/);
     await writeFile(map, mapText);
 
     await using server = await serve(folder, "--datapath", datapath);

@@ -52,6 +52,8 @@ export interface GeoProblem {
   readonly reason: "DatabaseMissing" | "DatabaseUnusable" | "MapMissing" | "MapUnusable";
   /** A single line that names the file, the problem and the fallback in use. */
   readonly message: string;
+  /** Set if the file counts as missing because it cannot be read. */
+  readonly isUnreadable?: boolean;
 }
 
 /** The data that a source is using, and its current problems. */
@@ -199,6 +201,7 @@ export class GeoSource {
         problems.push({
           reason: of.missing,
           message: `${of.what} ${file.path} ${file.cause}; ${fallback(of.hasValue)}`,
+          ...(file.cause !== notFound && { isUnreadable: true }),
         });
       else if (file !== undefined && of.cause !== undefined)
         problems.push({
@@ -223,6 +226,8 @@ export class GeoSource {
     return problems;
   }
 }
+
+const notFound = "was not found";
 
 interface FileState {
   readonly what: string;
@@ -253,7 +258,7 @@ class ChangingFile {
     try {
       const before = await this.#file.stamp();
       this.isMissing = before === undefined;
-      this.cause = "was not found";
+      this.cause = notFound;
       if (before === undefined || before === this.#read) return undefined;
       const bytes = await this.#file.read(options);
       // The file changed while it was read, so the content may be inconsistent. Retry at the next poll.

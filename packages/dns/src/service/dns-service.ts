@@ -121,7 +121,9 @@ export class DnsService implements AsyncDisposable {
       const torn = await service.#zones.checkJournals(zones, problems);
       if (problems.length > 0) throw new DnsServiceError("BadFile", problems.join("\n"));
       const geoProblems = await service.#geo.check(settings);
-      const damaged = geoProblems.filter(({ reason }) => reason.endsWith("Unusable"));
+      const damaged = geoProblems.filter(
+        ({ reason, isUnreadable }) => isUnreadable ?? reason.endsWith("Unusable"),
+      );
       if (damaged.length > 0) throw new DnsServiceError("BadFile", damaged.map(geoLine).join("\n"));
       return [
         ...zones.map((zone) =>
