@@ -211,7 +211,7 @@ const gslbConditions: readonly Condition[] = [
         "WriteRefused",
         "False",
         "The API server rejected the DNSEndpoint. The hosts are still answered; only the object is out of date.",
-        "Check admission policies, quotas and RBAC permissions.",
+        "Check admission policies, quotas and RBAC permissions. If the request is too large, split the hosts across several Gslbs.",
       ],
     ],
   },

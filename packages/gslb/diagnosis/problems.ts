@@ -3,7 +3,7 @@ import { isGeoTagConflict, namedHostsMax } from "../src/decide/difference.ts";
 import { minReadyAnnotation } from "../src/resources/gslb-annotations.ts";
 import { groupBy } from "../src/text/group-by.ts";
 import { counted } from "../src/text/phrases.ts";
-import { differenceIn } from "../src/text/stored-messages.ts";
+import { differenceIn, isTooLarge } from "../src/text/stored-messages.ts";
 import { budgetProblems } from "./budget-problems.ts";
 import type { ClusterFacts } from "./cluster-facts.ts";
 import { differenceProblems, geoTagProblems } from "./difference-problems.ts";
@@ -20,6 +20,7 @@ const gslbRemedies = new Map([
   ["ResolvedRefs", "Create or correct the object that the message names, or spec.resourceRef."],
   ["Programmed", "Delete or correct the conflicting DNSEndpoint."],
   ["WriteRefused", "Check the operator's RBAC permissions, admission policies and quotas."],
+  ["TooLarge", "Split the hosts across several Gslbs."],
   ["Healthy", "Check the readiness of the Pods behind these Services, and the load balancer's address."],
   [
     "HealthChecksPassing",
@@ -118,12 +119,13 @@ export function gslbProblems(
     const more = group.length > 1 ? ` (and ${counted(group.length - 1, "more Gslb")})` : "";
     const isSplit = type === "AnswersAgree";
     const { text, remedy } = isSplit ? differenceIn(message) : { text: message };
+    const cause = reason === "WriteRefused" && isTooLarge(message) ? "TooLarge" : reason;
     return {
       severity: isSplit ? "error" : "warning",
       reason: isSplit && !isGeoTagConflict({ cause: reason }) ? "AnswersDiffer" : reason,
       cluster: name,
       message: `Gslb ${gslb} in ${name}: ${text}${more}`,
-      remedy: remedy ?? gslbRemedies.get(reason) ?? gslbRemedies.get(type) ?? otherRemedy,
+      remedy: remedy ?? gslbRemedies.get(cause) ?? gslbRemedies.get(type) ?? otherRemedy,
       ...sample(group.flatMap(({ hosts }) => hosts)),
     };
   });

@@ -1,4 +1,5 @@
 import { isConflict, isNotFound, isStatusError, type StatusFailure } from "@meridian/kube";
+import { isTooLarge } from "../text/stored-messages.ts";
 
 /** Status codes that a retry does not fix: bad request, forbidden, too large and invalid. */
 const rejectionCodes: readonly number[] = [400, 403, 413, 422];
@@ -8,7 +9,8 @@ export const rejectedRetryMs = 60_000;
 
 /** Whether the API server rejected a write in a way that an immediate retry will not fix. */
 export function isWriteRejected(error: unknown): error is StatusFailure {
-  return isStatusError(error) && rejectionCodes.includes(error.code);
+  // kube-apiserver passes etcd's size limit on as an internal error.
+  return isStatusError(error) && (rejectionCodes.includes(error.code) || isTooLarge(error.status.message));
 }
 
 /** Whether a write failed because the object was changed or deleted after it was read. */

@@ -1,5 +1,5 @@
 import type { Controller, EventNote, ReconcileResult } from "@meridian/controller";
-import { deepEqual, objectKey } from "@meridian/kube";
+import { deepEqual, findCondition, objectKey } from "@meridian/kube";
 import { traced, type Runtime, type Span } from "@meridian/runtime";
 import type { GslbPlan } from "../decide/plan-gslb.ts";
 import { recordDecisions, type LatestPlan } from "../decide/record-decisions.ts";
@@ -192,12 +192,12 @@ export class GslbWriter {
     } catch (error) {
       if (!signal.aborted) log.warn("Failed to update DNSEndpoint", { gslb: key, error });
       if (!isWriteRejected(error)) throw error;
-      // A retry is unlikely to succeed, so the next plan reports the rejection in the status.
-      if (this.#rejections.has(key)) await this.#writeStatus(gslb, plan, signal);
-      else {
+      // A retry is unlikely to succeed, so the next plan reports the rejection in the status. A retry can come before that plan.
+      if (!this.#rejections.has(key)) {
         this.#rejections.set(key, error.status.message ?? error.message);
         this.#options.onRejectionChange(key);
-      }
+      } else if (findCondition(plan.status.conditions, "Programmed")?.status !== "True")
+        await this.#writeStatus(gslb, plan, signal);
       throw error;
     }
   }

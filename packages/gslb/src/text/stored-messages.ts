@@ -45,3 +45,8 @@ export function isMinReadyCause(cause: string | undefined): boolean {
 export function isNoResponse(reason: string | undefined): reason is string {
   return /^(no response|query timed out|the last query failed)/.test(reason ?? "");
 }
+
+/** Whether a message is, or quotes, the API server's or etcd's rejection of a request that is too large. */
+export function isTooLarge(message = ""): boolean {
+  return /request (entity|is) too large|message larger than max/i.test(message);
+}

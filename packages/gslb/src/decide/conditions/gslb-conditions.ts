@@ -4,6 +4,7 @@ import { unknownAnnotations } from "../../policy/known-annotations.ts";
 import type { DnsEndpointRecord } from "../../resources/dns-endpoint.ts";
 import { assumeHealthyAnnotation, minReadyAnnotation } from "../../resources/gslb-annotations.ts";
 import type { Steps } from "../../tasks/steps.ts";
+import { isTooLarge } from "../../text/stored-messages.ts";
 import {
   ineffectiveStrategy,
   overriddenPrimaryWarnings,
@@ -297,7 +298,7 @@ function programmed({ snapshot, records }: ConditionFacts): ConditionOutcome {
   if (snapshot.endpointRefusal !== undefined)
     return outcome("Programmed", "False", {
       reason: "WriteRefused",
-      message: `the API server rejected the DNSEndpoint: ${snapshot.endpointRefusal}; DNS answers are not affected, but the DNSEndpoint is out of date`,
+      message: `the API server rejected the DNSEndpoint: ${snapshot.endpointRefusal}; DNS answers are not affected, but the DNSEndpoint is out of date${isTooLarge(snapshot.endpointRefusal) ? "; split the hosts across several Gslbs" : ""}`,
     });
   return records === undefined
     ? outcome("Programmed", "False", {
