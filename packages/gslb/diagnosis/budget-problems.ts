@@ -5,12 +5,17 @@ import type { Problem } from "./fleet-model.ts";
 export function budgetProblems({ name, published }: ClusterFacts): readonly Problem[] {
   return (published?.overBudget ?? [])
     .filter(({ kind, limit }) => kind !== "Gslb" || limit === "cache")
-    .map(({ kind, message }) => ({
+    .map(({ kind, limit, message }) => ({
       // The peers answer a zone's refused hosts, so the answers are split.
       severity: kind === "Zone" ? "error" : "warning",
       reason: "OverBudget",
       cluster: name,
       message: `in ${name}, ${message}`,
-      remedy: "See docs/budget.md.",
+      remedy: `${shrinkAdvice(kind, limit)}, or raise the operator's memory limit.`,
     }));
+}
+
+function shrinkAdvice(kind: string, limit: string): string {
+  if (limit === "cache") return "Delete or shrink objects in that namespace";
+  return kind === "Zone" ? "Remove hosts from the peers" : "Remove names from the DNSEndpoint";
 }

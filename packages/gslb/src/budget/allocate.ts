@@ -1,6 +1,9 @@
 import type { BudgetConfig } from "../config/budget-config.ts";
 
-export type BudgetLimits = Pick<BudgetConfig, "totalBytes" | "namespaceBytes" | "objectBytes">;
+export type BudgetLimits = Pick<
+  BudgetConfig,
+  "totalBytes" | "namespaceBytes" | "objectBytes" | "hasDefaultLimits"
+>;
 
 /** The memory that an object needs to be served in full. */
 export interface Demand {
@@ -19,7 +22,7 @@ export interface Demand {
 
 /** What an object gets instead of its demand, and the limit that is the reason. */
 export interface Refusal {
-  readonly limit: keyof BudgetLimits;
+  readonly limit: Exclude<keyof BudgetLimits, "hasDefaultLimits">;
   readonly grantedBytes: number;
 }
 

@@ -4,6 +4,7 @@ import type { Runtime } from "@meridian/runtime";
 import {
   mebibyte,
   mebibytesText,
+  memoryLimitFor,
   type BudgetReading,
   type OverBudgetObject,
 } from "../config/budget-config.ts";
@@ -171,9 +172,13 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
         ],
       } as const
     )[limit];
+    const namespaceBytes = kind === "Zone" ? 0 : this.#bytesByNamespace.get(namespace)!;
+    const raised = this.#limits.hasDefaultLimits
+      ? `to ${mebibytesText(memoryLimitFor(this.#bytes + this.#cacheBytes, namespaceBytes))}`
+      : "or that setting";
     const message =
       `${kind} ${objectKey({ namespace, name })} needs about ${(bytes / mebibyte).toFixed(2)} MiB, and ${problem} (${setting}); ` +
-      "remove names or addresses, or raise the operator's memory limit or that setting";
+      `remove names or addresses, or raise the operator's memory limit ${raised}`;
     return { kind, namespace, name, limit: label, grantedBytes, message };
   }
 }

@@ -14,6 +14,8 @@ export interface BudgetConfig {
   readonly peerBytes: number;
   /** How many peers the estimate of a host includes. It follows from the settings, so that all replicas use the same. */
   readonly peerCount: number;
+  /** Whether the limits for the total, a namespace and an object all follow the memory limit. */
+  readonly hasDefaultLimits?: boolean;
 }
 
 /** The state of a memory budget, for metrics. */
@@ -50,6 +52,13 @@ export function mebibytesText(bytes: number): string {
   return `${Number((bytes / mebibyte).toFixed(1))} MiB`;
 }
 
+/** The memory limit whose default budget covers this demand. It is rounded up to 64 MiB, so that it rarely changes. */
+export function memoryLimitFor(totalBytes: number, namespaceBytes: number): number {
+  const stepBytes = 64 * mebibyte;
+  const usableBytes = Math.max(totalBytes, namespaceBytes / namespaceShare) / totalShare;
+  return Math.ceil((baseBytes + usableBytes) / stepBytes) * stepBytes;
+}
+
 /**
  * @param memoryBytes the process's memory limit, from which the defaults follow
  * @returns `undefined` if nothing is limited
@@ -73,5 +82,8 @@ export function parseBudgetConfig(
     cacheBytes: setting("MERIDIAN_BUDGET_CACHE_MIB", cacheShare * usableBytes),
     peerBytes: setting("MERIDIAN_BUDGET_PEER_MIB", peerShare * usableBytes),
   };
-  return Object.values(limits).some(Number.isFinite) ? { ...limits, peerCount } : undefined;
+  const hasDefaultLimits = !["MIB", "NAMESPACE_MIB", "OBJECT_MIB"].some((name) =>
+    reader.isSet(`MERIDIAN_BUDGET_${name}`),
+  );
+  return Object.values(limits).some(Number.isFinite) ? { ...limits, peerCount, hasDefaultLimits } : undefined;
 }
