@@ -28,6 +28,8 @@ export interface ClusterFacts extends Pick<
   host(name: string): LocalHost | undefined;
   /** Whether a plain DNSEndpoint has records at the name. */
   hasStaticRecords(name: string): boolean;
+  /** Those DNSEndpoints, as `namespace/name`. Takes time in proportion to all their names. */
+  staticSources(name: string): readonly string[];
 }
 
 /** The clusters of a fleet, and the contexts that could not be matched to one. */
@@ -54,6 +56,7 @@ export function unreadCluster(name: string): ClusterFacts {
     problems: [],
     host: () => undefined,
     hasStaticRecords: () => false,
+    staticSources: () => [],
   };
 }
 

@@ -1,7 +1,9 @@
+import { objectKey } from "@meridian/kube";
 import { nxdomainClusters } from "../src/decide/difference.ts";
 import { canonicalName, zoneOf } from "../src/names/dns-name.ts";
 import { omitUndefined } from "../src/resources/omit-undefined.ts";
 import { overBudgetHint } from "../src/text/over-budget.ts";
+import { oversizedPeerHint } from "../src/text/oversized-peer.ts";
 import { listed, listedAre, truncatedList } from "../src/text/phrases.ts";
 import type { ClusterFacts } from "./cluster-facts.ts";
 import { differenceProblems } from "./difference-problems.ts";
@@ -85,16 +87,26 @@ function commonProblem(clusters: readonly HostInCluster[]): string | undefined {
     : undefined;
 }
 
-function whyUnknown(
-  host: string,
-  { isComplete, state, published, gslbsWithoutHosts }: ClusterFacts,
-): string | undefined {
+function whyUnknown(host: string, cluster: ClusterFacts): string | undefined {
+  const { isComplete, state, published, gslbsWithoutHosts } = cluster;
   if (state !== "reachable" && state !== "stale") return undefined;
   const zones = published?.zones.map(({ zone }) => zone);
   if (zones !== undefined && zoneOf(host, zones) === undefined)
     return `this host is not in a zone that the cluster serves (${zones.join(", ") || "none"})`;
-  const hint = overBudgetHint(published?.overBudget);
-  if (hint !== undefined) return `this host is not served; ${hint}`;
+  const sources = cluster.staticSources(host).map((key) => {
+    const isRefused = published?.overBudget?.some(
+      (each) => each.kind === "DNSEndpoint" && objectKey(each) === key,
+    );
+    return isRefused ? `${key} (which exceeds the memory budget, so they may not be served)` : key;
+  });
+  if (sources.length > 0)
+    return `this name has static records in DNSEndpoint ${truncatedList(sources, gslbsMax)}`;
+  const peers = published?.zones.find(({ zone }) => zone === zoneOf(host, zones ?? []))?.peers ?? [];
+  const hints = [
+    overBudgetHint(published?.overBudget),
+    oversizedPeerHint(peers.flatMap(({ geoTag, oversized }) => (oversized ? geoTag : []))),
+  ].filter((hint) => hint !== undefined);
+  if (hints.length > 0) return `this host is not served; ${hints.join("; or ")}`;
   const gslbs = gslbsWithoutHosts();
   if (gslbs.length > 0)
     return `this host may belong to a Gslb whose hosts are unknown: ${truncatedList(gslbs, gslbsMax)}`;

@@ -54,6 +54,10 @@ export class HostIndex {
     return this.#staticCounts.has(name);
   }
 
+  staticSources(name: string): readonly string[] {
+    return [...this.#staticByKey].flatMap(([key, names]) => (names.includes(name) ? key : [])).sort();
+  }
+
   faults(): readonly GslbFault[] {
     return [...this.#faults.values()].flat();
   }

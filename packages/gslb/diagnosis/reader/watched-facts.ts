@@ -69,6 +69,7 @@ export function watchedFacts(watch: ClusterWatch, isLive: boolean): WatchedFacts
     problems: [],
     host: (host) => index.get(host),
     hasStaticRecords: (host) => index.hasStaticRecords(host),
+    staticSources: (host) => index.staticSources(host),
   };
   const missing = facts.isConnected ? missingPermissions(facts) : [];
   const problems = problem === undefined ? [] : [problem];

@@ -15,6 +15,7 @@ import { addressObject } from "../references/reference-target.ts";
 import type { Gslb } from "../resources/gslb.ts";
 import { omitUndefined } from "../resources/omit-undefined.ts";
 import { overBudgetHint } from "../text/over-budget.ts";
+import { oversizedPeerHint } from "../text/oversized-peer.ts";
 
 export interface ExplainFacts {
   readonly host: string;
@@ -36,7 +37,7 @@ export interface ExplainFacts {
   /** The current peer views, which may be newer than those behind the latest plan. */
   readonly views: readonly PeerView[];
   readonly sessions: readonly (Pick<PeerSession, "geoTag" | "servers"> &
-    Partial<Pick<PeerSession, "heartbeat" | "contact">>)[];
+    Partial<Pick<PeerSession, "heartbeat" | "contact" | "isOversized">>)[];
   /** When each flapping cluster is expected to be trusted again. */
   readonly dampedUntil?: ReadonlyMap<string, number> | undefined;
   readonly zone: Zone | undefined;
@@ -88,7 +89,10 @@ function problem(facts: ExplainFacts, plan: HostPlan | undefined): string | unde
     return `${facts.host} is not in a zone that this cluster serves; check the name, or create a ZoneDelegation`;
   if (facts.holder === undefined) {
     const text = facts.isPeerOnly ? peerOnlyText(facts.host) : `this cluster has no Gslb for ${facts.host}`;
-    const hint = isKnown(facts) ? undefined : overBudgetHint(facts.overBudget);
+    const oversized = facts.sessions.flatMap(({ geoTag, isOversized }) => (isOversized ? geoTag : []));
+    const hint = isKnown(facts)
+      ? undefined
+      : (overBudgetHint(facts.overBudget) ?? oversizedPeerHint(oversized));
     return hint === undefined ? `${text}${unresolvedText(facts)}` : `${facts.host} is not served; ${hint}`;
   }
   if (facts.latest === undefined) return `Gslb ${facts.holder} has not been reconciled yet`;

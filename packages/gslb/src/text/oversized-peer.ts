@@ -4,3 +4,9 @@ export const oversizedPeerEffect =
 
 export const oversizedPeerRemedy =
   "raise the operator's memory limit or MERIDIAN_BUDGET_PEER_MIB, or remove hosts from the peer";
+
+/** Names the peers whose hosts are not discovered. `undefined` if there are none. */
+export function oversizedPeerHint(geoTags: readonly string[]): string | undefined {
+  if (geoTags.length === 0) return undefined;
+  return `it may belong to a peer whose zone is too large to transfer (PeerTooLarge): ${geoTags.join(", ")}`;
+}

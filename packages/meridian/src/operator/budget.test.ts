@@ -1,7 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { dnsEndpointType, gslbType, type DnsEndpoint, type Gslb } from "@meridian/gslb";
-import { findCondition, ingressType } from "@meridian/kube";
+import { dnsEndpointType, gslbType, readFleet, type DnsEndpoint, type Gslb } from "@meridian/gslb";
+import {
+  findCondition,
+  ingressType,
+  internalError,
+  requestEntityTooLarge,
+  type ResourceType,
+} from "@meridian/kube";
 import { createBackend, createGslb, createIngress, setBackendReady } from "../testdata/demo-objects.ts";
 import { SimulatedFleet } from "../testdata/simulated-fleet.ts";
 
@@ -11,7 +17,7 @@ const times = <T>(length: number, item: (index: number) => T): T[] =>
   Array.from({ length }, (_, index) => item(index));
 
 /** One cluster that serves `app`, with room for about 70 hosts. */
-async function open() {
+async function open(budget: Record<string, string> = {}) {
   const fleet = new SimulatedFleet({ seed: 1 });
   const settings = {
     CLUSTER_GEO_TAG: "eu",
@@ -20,6 +26,7 @@ async function open() {
     MERIDIAN_DNS_ADDRESSES: "10.0.0.1",
     MERIDIAN_BUDGET_MIB: "2",
     MERIDIAN_BUDGET_NAMESPACE_MIB: "1",
+    ...budget,
   };
   fleet.add("eu", "10.0.0.1", { settings });
   await fleet.start("eu");
@@ -39,6 +46,8 @@ async function open() {
     cluster,
     settle,
     createApp,
+    view: () =>
+      fleet.complete(readFleet(fleet.nodes.get("eu")!.runtime, [{ name: "eu", client: cluster().client }])),
     answer: (label: string) =>
       cluster()
         .authority.zone(zone)!
@@ -149,3 +158,48 @@ test("a DNSEndpoint is never granted the memory of hosts that were just admitted
   await createRecords("z", 400);
   assert.deepEqual([names.has(`z0.${zone}`), names.has(`z399.${zone}`)], [true, false]);
 });
+
+test("explain names the DNSEndpoint that has a name, and status gives the remedy for a refused one", async () => {
+  const { fleet, view, createRecords } = await open();
+  await createRecords("z", 400);
+  await createRecords("a", 400);
+  const reader = await view();
+  const reason = async (label: string) => (await fleet.complete(reader.host(`${label}.${zone}`))).reason;
+  assert.equal(await reason("z0"), "this name has static records in DNSEndpoint demo/z");
+  assert.match(await reason("a399"), /DNSEndpoint demo\/a \(which exceeds the memory budget/);
+  assert.equal(
+    reader.fleet().problems.find((problem) => problem.reason === "OverBudget")?.remedy,
+    "Remove names from the DNSEndpoint, or raise the operator's memory limit.",
+  );
+});
+
+for (const error of [
+  requestEntityTooLarge("limit is 3145728"),
+  internalError("etcdserver: request is too large"),
+])
+  test(`a DNSEndpoint that fails with ${error.code} for its size is never reported as up to date`, async () => {
+    const { fleet, cluster, view, setHosts } = await open({
+      MERIDIAN_BUDGET_MIB: "50",
+      MERIDIAN_BUDGET_NAMESPACE_MIB: "50",
+    });
+    const { client } = cluster();
+    const [update, updateStatus] = [client.update.bind(client), client.updateStatus.bind(client)];
+    const reported: string[] = [];
+    Object.assign(client, {
+      update: (type: ResourceType, object: Gslb, options?: object) =>
+        type.kind === "DNSEndpoint" ? Promise.reject(error) : update(type, object, options),
+      updateStatus: (type: ResourceType, object: Gslb) => {
+        if (type.kind === "Gslb") {
+          const { status, message } = findCondition(object.status?.conditions, "Programmed")!;
+          reported.push(`${status} ${message.split("; ").at(-1)}`);
+        }
+        return updateStatus(type, object);
+      },
+    });
+    // So many hosts delay the next plan until after the first retry.
+    await setHosts("app", 2_000);
+    await fleet.pass(15_000);
+    assert.deepEqual(reported, ["False split the hosts across several Gslbs"]);
+    const problem = (await view()).fleet().problems.find(({ reason }) => reason === "WriteRefused");
+    assert.equal(problem?.remedy, "Split the hosts across several Gslbs.");
+  });

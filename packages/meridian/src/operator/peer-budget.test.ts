@@ -8,12 +8,11 @@ const labels = (name: string, count: number) =>
   Array.from({ length: count }, (_, index) => `${name}${index}`);
 
 /** eu has room for about 145 hosts that only us declares, or 50 of its own. */
-async function open(kinds: Record<string, ClusterKind> = {}) {
-  const fleet = await DrainTestFleet.open(
-    { eu: "keyed", us: "keyed", ...kinds },
-    {},
-    { eu: { MERIDIAN_BUDGET_MIB: "1" } },
-  );
+async function open(
+  kinds: Record<string, ClusterKind> = {},
+  budget: Record<string, string> = { MERIDIAN_BUDGET_MIB: "1" },
+) {
+  const fleet = await DrainTestFleet.open({ eu: "keyed", us: "keyed", ...kinds }, {}, { eu: budget });
   /** Gives the Ingress of `name` more hosts, `<name>0` and so on. */
   const patchHosts = async (tag: string, name: string, count: number) => {
     const rules = [name, ...labels(name, count)].map((label) => ({ host: `${label}.${zone}` }));
@@ -104,4 +103,14 @@ test("a local Gslb takes a peer's hosts over even if it arrives before they are 
   assert.equal(served("eu", "app").length, 45);
   await setHosts("eu", "app", 45);
   assert.deepEqual([fleet.answer("eu", "app44"), refused("eu")], ["eu+us", []]);
+});
+
+test("explain names a peer whose zone is too large to transfer", async () => {
+  const { fleet, setHosts } = await open({}, { MERIDIAN_BUDGET_PEER_MIB: "1" });
+  await setHosts("us", "app", 600);
+  const { client, operator } = fleet.clusters.get("eu")!;
+  const hint = /may belong to a peer whose zone is too large to transfer \(PeerTooLarge\): us/;
+  assert.match(JSON.stringify(operator.explain(`app7.${zone}`)), hint);
+  const view = await fleet.complete(readFleet(fleet.nodes.get("eu")!.runtime, [{ name: "eu", client }]));
+  assert.match((await fleet.complete(view.host(`app7.${zone}`))).clusters[0]!.problem!, hint);
 });
