@@ -259,9 +259,11 @@ for (const [name, isAnnotated, expected] of [
 ] as const)
   test(`a large Gslb ${name}`, async () => {
     const { gslbs, stored, published, run } = slicingFixture();
+    let isStored = false;
     gslbs.on("records", (key) => {
       const latest = gslbs.plans.get(key);
-      if (latest === undefined || published.length > 1) return;
+      if (latest === undefined || isStored) return;
+      isStored = true;
       const endpoint = desiredEndpoint(stored.get(key)!, latest.plan.records!);
       gslbs.enqueueUnlessStored(
         stored.get(key)!,

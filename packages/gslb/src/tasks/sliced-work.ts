@@ -5,9 +5,10 @@ import type { Runtime } from "@meridian/runtime";
 import { getOrInsert } from "@meridian/runtime/internal";
 import type { Steps } from "./steps.ts";
 
-/** A slice ends after this many steps or this much time. Only the count applies on a virtual clock. */
+/** A slice lasts as long as other work ran before it, within these limits, so that a busy event loop cannot starve it. */
+const sliceMs = { min: 5, max: 40 };
+/** Ends a slice on a virtual clock, which stands still meanwhile. */
 export const sliceStepsMax = 200;
-const sliceMsMax = 5;
 
 interface Job {
   readonly steps: Steps;
@@ -29,8 +30,10 @@ export class SlicedWork {
     this.#controller = new Controller(runtime, {
       name,
       reconcile: async (namespace, signal) => {
+        const pausedAtMs = runtime.clock.monotonicMs();
         await runtime.clock.sleep(0, signal);
-        this.#runSlice(namespace);
+        const waitedMs = runtime.clock.monotonicMs() - pausedAtMs;
+        this.#runSlice(namespace, Math.min(Math.max(sliceMs.min, waitedMs), sliceMs.max));
       },
     });
   }
@@ -75,13 +78,17 @@ export class SlicedWork {
     return this.#jobs.size === 0 ? undefined : this.#jobs.get(namespaceOf(key))?.get(key);
   }
 
-  #runSlice(namespace: string): void {
+  #runSlice(namespace: string, durationMs: number): void {
     const [oldest] = this.#jobs.get(namespace) ?? [];
     if (oldest === undefined) return;
     const [key, { steps }] = oldest;
-    const untilMs = this.#clock.monotonicMs() + sliceMsMax;
+    const startMs = this.#clock.monotonicMs();
+    const isOver = (count: number): boolean => {
+      const elapsedMs = this.#clock.monotonicMs() - startMs;
+      return elapsedMs === 0 ? count >= sliceStepsMax : elapsedMs >= durationMs;
+    };
     // If a step throws, the controller logs the error and retries, which finds the steps done.
-    for (let count = 0; count < sliceStepsMax && this.#clock.monotonicMs() < untilMs; count += 1)
+    for (let count = 0; !isOver(count); count += 1)
       if (steps.next().done === true) {
         this.cancel(key);
         break;
