@@ -58,7 +58,8 @@ export async function measureStart(fleet: FootprintFleet, plan: StartPlan): Prom
 /** Adds the container's log to an error, and names an OOM kill as the cause if there was one. */
 export async function containerFailure(container: Container, error: unknown): Promise<Error> {
   const reason = (await container.memory()).oomKills > 0 ? "OOM-killed at the memory limit" : String(error);
-  return new Error(`${reason}\n${container.log().slice(-1_000)}`, { cause: error });
+  const state = container.running ? "still running" : "exited";
+  return new Error(`${reason} (${state})\n${container.log().slice(-1_000)}`, { cause: error });
 }
 
 export async function millicoresDuring(

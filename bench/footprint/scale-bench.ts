@@ -107,8 +107,12 @@ async function measureSize({ image, gslbs, record }: SizeRun, settings: ScaleSet
   };
 
   await run("first start", async (container) => {
-    await untilQuiet(container);
-    if (!(await fleet.hasAllStatuses())) throw new Error("some Gslbs got no status");
+    const deadlineMs = machineMs() + timeoutMs;
+    // The operator is also quiet while the API server stalls.
+    do {
+      if (!container.running || machineMs() > deadlineMs) throw new Error("some Gslbs got no status");
+      await untilQuiet(container);
+    } while (!(await fleet.hasAllStatuses()));
     await eventually("the snapshot is written", () => existsSync(`${volume.folder}/snapshot`));
     return {};
   });
