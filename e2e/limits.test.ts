@@ -22,7 +22,7 @@ let image: Image;
 let folder: string;
 
 /** Runs `meridian` with the test's folder as `/data`. */
-function start(args: string, memoryLimitMiB = 256): Promise<Container> {
+function start(args: string, memoryLimitMiB = 256, env = {}): Promise<Container> {
   return startContainer(image, {
     args: args.split(" "),
     memoryLimitBytes: memoryLimitMiB * 2 ** 20,
@@ -31,6 +31,7 @@ function start(args: string, memoryLimitMiB = 256): Promise<Container> {
       CLUSTER_GEO_TAG: "eu",
       DNS_ZONES: "example.com:cloud.example.com:30",
       EDGE_DNS_SERVERS: `${server}:9`,
+      ...env,
     },
   });
 }
@@ -141,6 +142,21 @@ describe("limits under a cgroup", { skip: (await imageAbsence()) ?? false }, () 
       assert.deepEqual((await dig({ server, port, name: "www.small.test" })).addresses, ["192.0.2.1"]);
     });
   });
+
+  for (const [name, limitMiB, options, expected] of [
+    ["gets 70% of 512 MiB", 512, "", "358"],
+    ["is left alone under 256 MiB", 256, "", undefined],
+    ["is left alone if NODE_OPTIONS sets it", 512, "--max-old-space-size=300", undefined],
+  ] as const)
+    test(`the operator's heap ${name}`, async () => {
+      await writeFile(`${folder}/flags.cjs`, "console.log('flags:', ...process.execArgv);");
+      await using container = await start("operator --help", limitMiB, {
+        NODE_OPTIONS: `--require /data/flags.cjs ${options}`,
+      });
+      assert.equal(await container.exited, 0);
+      await untilLogged(container, /Usage/);
+      assert.equal(/flags: --max-old-space-size=(\d+)/.exec(container.log())?.[1], expected);
+    });
 
   test("the operator reports a peer that is too large, and keeps answering", async () => {
     const port = await freePort();

@@ -16,7 +16,11 @@ if (tooOld) {
         if (process.listenerCount(signal) === 1) process.exit();
       });
   }
-  import("./cli/run-command.ts").then(
+  const load = async (): Promise<typeof import("./cli/run-command.ts")> => {
+    if (process.argv[2] === "operator") (await import("./operator/heap-tuning.ts")).restartWithLargerHeap();
+    return import("./cli/run-command.ts");
+  };
+  load().then(
     ({ runCommand }) => runCommand(process.argv.slice(2)),
     (error: unknown) => {
       process.stderr.write(
