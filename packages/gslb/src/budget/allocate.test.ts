@@ -44,6 +44,14 @@ test("a DNSEndpoint gets what is left of its namespace's share, after the older 
   ]);
 });
 
+test("one namespace's DNSEndpoints do not block new hosts while the caches take part of the total", () => {
+  const demands = [endpoint("a/x", 40), endpoint("a/y", 40), gslb("b/x", 5)];
+  assert.deepEqual(
+    [...allocate(demands, limits, 30)],
+    [[demands[1], { limit: "totalBytes", grantedBytes: 25 }]],
+  );
+});
+
 test("the namespace that uses most is refused first, even if its objects are older", () => {
   assert.deepEqual(refused(gslb("a/x", 40), gslb("a/y", 40), gslb("b/x", 30)), ["a/y totalBytes 0"]);
 });

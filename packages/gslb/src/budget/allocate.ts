@@ -29,6 +29,9 @@ export interface Refusal {
 /** Served hosts may exceed the budget by this factor, as after it was lowered. Beyond it, the process would be killed. */
 export const heldCeiling = 1.2;
 
+/** DNSEndpoints that take a namespace past this part of what the caches leave come last, or they would block all new hosts. */
+const dominantShare = 0.9;
+
 const kindOrder: readonly Demand["kind"][] = ["DNSEndpoint", "Zone", "Gslb"];
 
 interface Request {
@@ -74,7 +77,9 @@ export function allocate(
     });
 
   const refusals = new Map<Demand, Refusal>();
-  requests.sort((a, b) => byKind(a.demand, b.demand) || a.level - b.level);
+  const isDominant = ({ demand, level }: Request): number =>
+    Number(demand.kind === "DNSEndpoint" && level > dominantShare * (limits.totalBytes - cacheBytes));
+  requests.sort((a, b) => isDominant(a) - isDominant(b) || byKind(a.demand, b.demand) || a.level - b.level);
   for (const { demand, heldBytes, refusal: byShare } of requests) {
     const wantedBytes = (byShare?.grantedBytes ?? demand.bytes) - heldBytes;
     const replacedBytes = byShare === undefined ? (demand.replacedBytes ?? 0) : 0;
