@@ -1,6 +1,7 @@
 import type { Clock } from "@meridian/runtime";
 import type { ClusterCache } from "../cache/cluster-cache.ts";
 import { decisionOf } from "../decide/decision-record.ts";
+import type { GslbPlan } from "../decide/plan-gslb.ts";
 import type { ServedZones } from "../delegation/served-zones.ts";
 import { canonicalName, zoneOf } from "../names/dns-name.ts";
 import { readIndexedEndpoint } from "../publish/indexed-endpoint.ts";
@@ -76,26 +77,19 @@ export class LocalAnswers {
     }
   }
 
-  *#read(key: string): IterableIterator<ZonedAnswer> {
+  #read(key: string): Iterable<ZonedAnswer> {
     const { gslbs, peerOnlyHosts } = this.#inputs;
     const peerOnly = peerOnlyHosts.read(key, gslbs.hasRecords(key));
     if (typeof peerOnly === "object")
-      return yield* [...new Set(peerOnly.source.records.map(({ dnsName = "" }) => dnsName))].flatMap(
-        (name) => {
-          const record = peerOnlyHosts.decision(name);
-          if (record === undefined) return [];
-          const answer = hostAnswer(decisionOf(record), record.policy, record);
-          return { host: record.host, zone: record.zone, answer };
-        },
-      );
+      return [...new Set(peerOnly.source.records.map(({ dnsName = "" }) => dnsName))].flatMap((name) => {
+        const record = peerOnlyHosts.decision(name);
+        if (record === undefined) return [];
+        const answer = hostAnswer(decisionOf(record), record.policy, record);
+        return { host: record.host, zone: record.zone, answer };
+      });
     const plan = gslbs.plans.get(key)?.plan;
-    if (plan === undefined) return yield* peerOnly === undefined ? this.#readPlain(key) : [];
-    for (const planned of plan.hosts) {
-      const host = canonicalName(planned.host);
-      const isServed = plan.records !== undefined && plan.recordRefusals?.has(host) !== true;
-      const answer = isServed ? hostAnswer(planned.decision, plan.policy.policy, planned) : heldAnswer;
-      yield { host, zone: canonicalName(planned.zone), answer };
-    }
+    if (plan === undefined) return peerOnly === undefined ? this.#readPlain(key) : [];
+    return plannedAnswers(plan);
   }
 
   #readPlain(key: string): readonly ZonedAnswer[] {
@@ -132,5 +126,15 @@ export class LocalAnswers {
       if (served !== undefined) this.tree(served.zone).set(host, served.answer);
       yield;
     }
+  }
+}
+
+/** Lazy, so that a large Gslb's hosts are read in batches. */
+function* plannedAnswers(plan: GslbPlan): IterableIterator<ZonedAnswer> {
+  for (const planned of plan.hosts) {
+    const host = canonicalName(planned.host);
+    const isServed = plan.records !== undefined && plan.recordRefusals?.has(host) !== true;
+    const answer = isServed ? hostAnswer(planned.decision, plan.policy.policy, planned) : heldAnswer;
+    yield { host, zone: canonicalName(planned.zone), answer };
   }
 }

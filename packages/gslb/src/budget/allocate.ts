@@ -77,9 +77,10 @@ export function allocate(
     });
 
   const refusals = new Map<Demand, Refusal>();
-  const isDominant = ({ demand, level }: Request): number =>
-    Number(demand.kind === "DNSEndpoint" && level > dominantShare * (limits.totalBytes - cacheBytes));
-  requests.sort((a, b) => isDominant(a) - isDominant(b) || byKind(a.demand, b.demand) || a.level - b.level);
+  const dominantBytes = dominantShare * (limits.totalBytes - cacheBytes);
+  const rankOf = ({ demand: { kind }, level }: Request): number =>
+    kind === "DNSEndpoint" && level > dominantBytes ? kindOrder.length : kindOrder.indexOf(kind);
+  requests.sort((a, b) => rankOf(a) - rankOf(b) || a.level - b.level);
   for (const { demand, heldBytes, refusal: byShare } of requests) {
     const wantedBytes = (byShare?.grantedBytes ?? demand.bytes) - heldBytes;
     const replacedBytes = byShare === undefined ? (demand.replacedBytes ?? 0) : 0;

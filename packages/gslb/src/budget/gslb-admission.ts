@@ -3,7 +3,7 @@ import type { ExposedOutcome } from "../decide/gslb-snapshot.ts";
 import { canonicalName } from "../names/dns-name.ts";
 import type { ResolvedReference } from "../references/resolve-reference.ts";
 import type { Gslb, GslbServer, GslbStatus } from "../resources/gslb.ts";
-import { gslbBytes, includedAddresses } from "../resources/record-cost.ts";
+import { gslbBytes, includedAddresses, servedBytes } from "../resources/record-cost.ts";
 import type { Demand } from "./allocate.ts";
 import type { BudgetLedger } from "./budget-ledger.ts";
 import type { PeerOnlyAdmission } from "./peer-only-admission.ts";
@@ -45,9 +45,8 @@ export class GslbAdmission {
 
   /** Counts the hosts in a Gslb's status. At startup, call it for every Gslb before the first `check`. */
   reserve(gslb: Gslb): void {
-    const { servers = [], loadBalancer } = gslb.status ?? {};
-    const bytes = gslbBytes(servers, loadBalancer?.exposedIps?.length ?? 0, this.#peerCount);
-    this.#peerOnly.release(servers.map(hostOf));
+    const bytes = servedBytes(gslb, this.#peerCount);
+    this.#peerOnly.release(gslb.status?.servers?.map(hostOf) ?? []);
     this.#ledger.record({ ...identityOf(gslb), bytes, heldBytes: bytes });
   }
 

@@ -1,6 +1,6 @@
 /* Estimates of the peak memory that served records take, in bytes. They never depend on health, so a failover always fits. */
 
-import type { GslbServer } from "./gslb.ts";
+import type { Gslb, GslbServer } from "./gslb.ts";
 
 /** The cost of a host includes this many addresses. */
 export const includedAddresses = 4;
@@ -13,6 +13,11 @@ export function gslbBytes(servers: readonly GslbServer[], addressCount: number, 
   for (const { host = "", services = [] } of servers)
     bytes += 13_000 + 3 * nameBytes(host) + 512 * services.length + addressBytes + 3_072 * peerCount;
   return bytes;
+}
+
+/** `gslbBytes` for the hosts and addresses in a Gslb's status. */
+export function servedBytes({ status }: Gslb, peerCount: number): number {
+  return gslbBytes(status?.servers ?? [], status?.loadBalancer?.exposedIps?.length ?? 0, peerCount);
 }
 
 /** Each label may be an empty non-terminal, which is stored under its full name. */

@@ -2,7 +2,7 @@ import { objectKey, type EndpointSlice, type KubeObject } from "@meridian/kube";
 import { serviceKeyOf } from "../cache-transforms.ts";
 import { referenceTarget } from "../../references/reference-target.ts";
 import type { Gslb } from "../../resources/gslb.ts";
-import { gslbBytes } from "../../resources/record-cost.ts";
+import { servedBytes } from "../../resources/record-cost.ts";
 import type { CacheDemand } from "./allocate-cache.ts";
 
 /** The keys, indexes and bookkeeping of any cached object. */
@@ -50,6 +50,6 @@ function servedBy(gslb: Gslb, peerCount: number): CacheDemand["served"] {
   return {
     uses: [...new Set([objectKey(gslb.metadata), ...referenced, ...services, ...proxies])],
     creditBytes: 16_000 + 2_000 * (servers.length + services.size),
-    heldBytes: gslbBytes(servers, gslb.status?.loadBalancer?.exposedIps?.length ?? 0, peerCount),
+    heldBytes: servedBytes(gslb, peerCount),
   };
 }
