@@ -107,7 +107,10 @@ function linkState(from: string, peer: PeerLinkState, isCurrent: boolean): Pick<
   return { state: "up", text: `${from} reaches ${to}` };
 }
 
-/** Every cluster reports every drain. The report of the cluster that stores it wins, because it has the object and the reason. */
+/**
+ * Every cluster reports every drain, with the expiry on its own clock, so each drain is taken from one cluster. That is
+ * the one that stores it if possible, because it has the object and the reason.
+ */
 function fleetDrains(facts: readonly ClusterFacts[], now: number): readonly FleetDrain[] {
   const reported = freshest(
     facts.filter(({ published }) => published !== undefined),
@@ -115,14 +118,19 @@ function fleetDrains(facts: readonly ClusterFacts[], now: number): readonly Flee
   ).flatMap((cluster) =>
     cluster
       .published!.zones.flatMap(({ drains }) => drains)
-      .filter(({ until = Infinity }) => until > now)
-      .map((drain) => ({ drain, isOwn: drain.storedIn === cluster.name })),
+      .map((drain) => ({ drain, cluster, isOwn: drain.storedIn === cluster.name })),
   );
-  return groupBy(reported, ({ drain: { geoTag, hosts, until, storedIn, source } }) =>
+  const chosen = groupBy(reported, ({ drain: { geoTag, hosts, storedIn, source } }) =>
+    JSON.stringify([geoTag, hosts, storedIn ?? source]),
+  ).flatMap((group) => {
+    const { cluster } = group.find(({ isOwn }) => isOwn) ?? group[0];
+    return group.filter((each) => each.cluster === cluster && (each.drain.until ?? Infinity) > now);
+  });
+  // A cluster repeats a drain in each of its zones.
+  return groupBy(chosen, ({ drain: { geoTag, hosts, until, storedIn, source } }) =>
     JSON.stringify([geoTag, hosts, until, storedIn ?? source]),
   )
-    .map((group): FleetDrain => {
-      const { drain, isOwn } = group.find((each) => each.isOwn) ?? group[0];
+    .map(([{ drain, isOwn }]): FleetDrain => {
       const { geoTag, hosts, until, source, storedIn, reason } = drain;
       return {
         cluster: geoTag,

@@ -26,3 +26,23 @@ test("a peer's timers end at most 1 s early and 1.5 s late, and the estimate of 
     assert.ok(changes <= 1, `${changes} changes with a skew of ${skewMs} ms`);
   }
 });
+
+test("one slow response leaves no lasting offset", async () => {
+  const session = { zone: "cloud.example.com", geoTag: "us" } as PeerSession;
+  const now = 1_800_000_000_000;
+  const agesMs = [1_300, 400, 100];
+  const clocks = new PeerClocks(
+    { now: () => now, monotonicMs: () => 0 },
+    {
+      geoTag: "eu",
+      peers: { sessions: () => [session] },
+      query: async () => [`"us=${now - agesMs.shift()!}"`],
+    },
+  );
+  const offsets = [];
+  while (agesMs.length > 0) {
+    await clocks.read(session);
+    offsets.push(clocks.offsetOf(session));
+  }
+  assert.deepEqual(offsets, [-1_000, -1_000, 0]);
+});

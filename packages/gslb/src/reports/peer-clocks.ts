@@ -27,6 +27,8 @@ export const clockLabel = "clock";
 export const clockIntervalsMs = { publish: 500, read: 2_000 } as const;
 /** Rounding and the age of a record explain this much, so a smaller change is ignored. */
 const toleranceMs = 1_000;
+/** A reading this close to the own clock ends an offset, which one slow response may have caused. */
+const agreementMs = 250;
 
 /** Estimates how far each peer's clock is ahead, so that the timers of a peer end at the same moment everywhere. */
 export class PeerClocks extends EventEmitter<{ change: [] }> {
@@ -83,8 +85,10 @@ export class PeerClocks extends EventEmitter<{ change: [] }> {
       const reading = this.#readings.get(session);
       if (reading === undefined) continue;
       const offsetMs = reading.aheadMs + this.#clock.monotonicMs() - this.#clock.now();
-      if (Math.abs(offsetMs - reading.offsetMs) <= toleranceMs) continue;
-      this.#readings.set(session, { ...reading, offsetMs: 1000 * Math.round(offsetMs / 1000) });
+      const agreesAgain = reading.offsetMs !== 0 && Math.abs(offsetMs) <= agreementMs;
+      if (!agreesAgain && Math.abs(offsetMs - reading.offsetMs) <= toleranceMs) continue;
+      // Adding 0 turns -0 into 0.
+      this.#readings.set(session, { ...reading, offsetMs: 1000 * Math.round(offsetMs / 1000) + 0 });
       this.emit("change");
     }
   }
