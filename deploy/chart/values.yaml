@@ -134,10 +134,14 @@ meridian:
   # Networks of load balancers that send PROXY protocol v2 headers. Must not include Meridian's own Pods.
   proxies: []
   healthChecks:
-    # The networks in which Gslbs may have this cluster's addresses checked; see docs/health-checks.md. Empty disables checks.
+    # The networks in which this cluster may probe its own and its peers' addresses; see docs/health-checks.md. Empty disables checks.
     networks: []
     # The maximum number of checks in progress in each Pod.
     concurrency: 32
+    # The options that Gslbs may use in their checks: any of headers, body and proxy-protocol.
+    allow: []
+  # Witnesses, as address or address:port; see docs/witness.md. They need the peer key.
+  witnesses: []
   rfc2136:
     # Write the delegation by dynamic update to these primary servers, as host or host:port. Empty disables it.
     servers: []
@@ -168,7 +172,7 @@ meridian:
     # NetworkPolicy peers that may read metrics.
     metricsFrom:
       - namespaceSelector: {}
-    # Egress rules; empty allows everything. Must allow the API server, the parent's servers and the other clusters.
+    # Egress rules; empty allows everything. Must allow the API server, the parent's servers, the other clusters and any witness.
     # The chart adds a rule for TCP to healthChecks.networks. If your CNI applies policies after DNAT, health checks also
     # need a rule for the ingress controller's Pods.
     egress: []
@@ -304,7 +308,13 @@ istio:
   # Grant the RBAC permissions to read Istio VirtualServices and Gateways.
   enabled: true
 openshift:
-  # Grant the RBAC permission to set an Ingress's host on OpenShift, and let OpenShift assign external-dns's user ID.
+  # Grant the RBAC permissions to read Routes and to set an Ingress's host, and let OpenShift assign external-dns's user ID.
+  enabled: false
+traefik:
+  # Grant the RBAC permissions to read Traefik's IngressRoutes and TraefikServices.
+  enabled: false
+contour:
+  # Grant the RBAC permissions to read Contour's HTTPProxies.
   enabled: false
 
 tracing:

@@ -41,12 +41,12 @@ const sections: Readonly<Record<string, readonly Row[]>> = {
     [
       "meridian/health-check",
       "Gslb, annotated Ingress",
-      "`http`, `https` or `tcp`. Probes this cluster's addresses, and withdraws those that fail. See [Health checks](../health-checks.md).",
+      "`http`, `https`, `grpc`, `grpcs` or `tcp`. Probes this cluster's addresses, and withdraws those that fail. See [Health checks](../health-checks.md).",
     ],
     [
       "meridian/health-check-port",
       "Gslb, annotated Ingress",
-      "The port to probe. Defaults to 80 for `http` and 443 for `https`; required for `tcp`.",
+      "The port to probe. Defaults to 80, or 443 for `https` and `grpcs`; required for `tcp`.",
     ],
     [
       "meridian/health-check-path",
@@ -66,7 +66,32 @@ const sections: Readonly<Record<string, readonly Row[]>> = {
     [
       "meridian/health-check-verify-certificate",
       "Gslb, annotated Ingress",
-      '`"false"` accepts any certificate in an `https` check.',
+      '`"false"` accepts any certificate in an `https` or `grpcs` check.',
+    ],
+    [
+      "meridian/health-check-headers",
+      "Gslb, annotated Ingress",
+      "Request headers, one `Name: value` per line. The administrator must allow `headers`.",
+    ],
+    [
+      "meridian/health-check-body",
+      "Gslb, annotated Ingress",
+      "Text that the response body must contain. The administrator must allow `body`.",
+    ],
+    [
+      "meridian/health-check-grpc-service",
+      "Gslb, annotated Ingress",
+      "The service that a `grpc` or `grpcs` check asks about. Defaults to the server as a whole.",
+    ],
+    [
+      "meridian/health-check-proxy-protocol",
+      "Gslb, annotated Ingress",
+      "`v1` or `v2`. Starts each probe with a PROXY protocol header. The administrator must allow `proxy-protocol`.",
+    ],
+    [
+      "meridian/health-check-from-outside",
+      "Gslb, annotated Ingress",
+      '`"true"` has peers and witnesses [probe the addresses too](../health-checks.md#check-from-outside-the-cluster).',
     ],
     [
       "meridian/health-check-interval",

@@ -124,13 +124,13 @@ const gslbConditions: readonly Condition[] = [
         "KindNotServed",
         "False",
         "The CRD of the referenced kind is not installed.",
-        "Install the Gateway API or Istio CRDs.",
+        "Install that kind's CRDs.",
       ],
       [
         "KindUnreadable",
         "False",
         "The operator cannot list a kind that it needs.",
-        "Check its RBAC permissions, and the chart values `gatewayapi.enabled` and `istio.enabled`.",
+        "Check its RBAC permissions, and the [chart value](../references.md#kinds) that grants them.",
       ],
       [
         "RefNotPermitted",
@@ -147,15 +147,21 @@ const gslbConditions: readonly Condition[] = [
       [
         "RouteNotAccepted",
         "False",
-        "No parent Gateway accepts the route.",
-        "Check the route's `status.parents` and the listener's `allowedRoutes`.",
+        "No parent Gateway or OpenShift router accepts the route.",
+        "Check the route's status and the listener's `allowedRoutes`.",
+      ],
+      [
+        "RouteInvalid",
+        "False",
+        "The route's controller reports that it cannot serve some or all rules. The host is withdrawn only if that includes its main rule.",
+        "Correct what the controller's message names.",
       ],
       ["PortNotFound", "False", "A backend uses a port that its Service does not have.", "Correct the port."],
       [
         "InvalidBackend",
         "False",
-        "An AWS load balancer action or an Istio delegate is missing or malformed.",
-        "Correct the annotation or VirtualService that the message names.",
+        "An AWS load balancer action, an Istio delegate, a TraefikService or an included HTTPProxy is missing or malformed.",
+        "Correct the annotation or object that the message names.",
       ],
       [
         "InvalidAnnotation",
@@ -166,14 +172,14 @@ const gslbConditions: readonly Condition[] = [
       [
         "BackendUnverifiable",
         "False",
-        "A host is unhealthy, and has a backend whose health cannot be checked.",
-        'To count it as healthy, annotate the Gslb with `meridian/assume-healthy: "true"`.',
+        "A host is unhealthy only because the health of a backend cannot be checked.",
+        'If that backend serves the host, annotate the Gslb with `meridian/assume-healthy: "true"`.',
       ],
       [
         "DataPlaneUnavailable",
         "False",
-        "The Gateway or ingress controller is down, so this cluster's addresses are withdrawn.",
-        'Repair it. If it does serve traffic, annotate the Gslb with `meridian/ignore-data-plane-status: "true"`.',
+        "The Gateway or ingress controller is down, so some or all of this cluster's addresses are withdrawn.",
+        "Check the Pods behind the Service that the message names, or the Gateway's status.",
       ],
       [
         "ExposedAddressesUnresolved",
@@ -246,13 +252,13 @@ const gslbConditions: readonly Condition[] = [
       [
         "HealthCheckFailing",
         "False",
-        "The addresses in the message fail the check, and are withdrawn.",
+        "The addresses in the message fail the check, from this cluster or from a majority of the outside observers.",
         "Check the load balancer, the ingress controller and the check's annotations. The operator's log has the exact error.",
       ],
       [
         "AddressNotAllowed",
         "False",
-        "The addresses in the message may not be probed. They count as healthy.",
+        "The addresses in the message may not be probed. They count as healthy unless all probed ones fail.",
         "Add their network to `MERIDIAN_HEALTH_CHECK_NETWORKS`.",
       ],
       [
@@ -260,6 +266,24 @@ const gslbConditions: readonly Condition[] = [
         "False",
         "Checks are off in this cluster, so every address counts as healthy.",
         "Set `MERIDIAN_HEALTH_CHECK_NETWORKS`, or remove the annotation.",
+      ],
+      [
+        "OptionNotAllowed",
+        "False",
+        "The check uses headers, a body match or the PROXY protocol, so this cluster does not run it.",
+        "Add the option to `MERIDIAN_HEALTH_CHECK_ALLOW`, or remove its annotation.",
+      ],
+      [
+        "AwaitingCertificate",
+        "False",
+        "An HTTPS check fails, but is not applied before the host's first certificate.",
+        "Check the certificate's issuer and its challenge.",
+      ],
+      [
+        "NoObservers",
+        "False",
+        "The check should run from outside, but no peer or witness probes the addresses in the message.",
+        "Give the observers the peer key, and add the addresses to their `MERIDIAN_HEALTH_CHECK_NETWORKS`.",
       ],
     ],
   },

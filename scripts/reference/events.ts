@@ -43,6 +43,12 @@ export const events: readonly (readonly [reason: string, type: string, object: s
     "An ACME challenge is not served: its host belongs to another namespace, or it is invalid, hidden or over a limit.",
   ],
   [
+    "AnnotationIgnored",
+    "Warning",
+    "Ingress",
+    "It has annotations for a Gslb, but no `k8gb.io/strategy`, so they have no effect.",
+  ],
+  [
     "AnnotationRefused",
     "Warning",
     "Ingress",

@@ -42,6 +42,7 @@ export const settingNotes: Readonly<Record<string, string>> = {
     "Defaults to `dynamic` if no other cluster is listed and the provider is RFC 2136 or Infoblox, and to `static` otherwise. With `dynamic`, geo tags must be lower case.",
   MERIDIAN_PEERS:
     "Each tag must be a peer in `EXT_GSLB_CLUSTERS_GEO_TAGS`, not this cluster, and may be repeated. The port defaults to 53.",
+  MERIDIAN_WITNESSES: "The port defaults to 53. See [Run a witness](../witness.md).",
   RECONCILE_REQUEUE_SECONDS:
     "With 0, peers are still polled every 30 seconds, so that an outage is detected.",
   MERIDIAN_PEER_DEADLINE_MS: "A peer that was reachable is queried twice before it counts as unreachable.",

@@ -60,8 +60,5 @@ export async function assertOutcome(
 export type Outcome = readonly [answer: string, reason?: string, message?: RegExp];
 
 export const unverifiable: Outcome = ["nodata", "BackendUnverifiable", /meridian\/assume-healthy: "true"/];
-export const dataPlaneDown: Outcome = [
-  "nodata",
-  "DataPlaneUnavailable",
-  /meridian\/ignore-data-plane-status: "true"/,
-];
+/** The message must not advise an annotation, which would publish a cluster that is down. */
+export const dataPlaneDown: Outcome = ["nodata", "DataPlaneUnavailable", /^(?!.*meridian\/)./];

@@ -85,6 +85,14 @@ groups:
           summary: "The health check of Gslb {{ $labels.namespace }}/{{ $labels.name }} is not run"
           description: Some of its addresses are not probed, so their failure causes no failover. Add their network to MERIDIAN_HEALTH_CHECK_NETWORKS, or remove the check.
           runbook_url: "docs/runbook.md#meridianhealthchecknotrun"
+      - alert: MeridianWitnessDown
+        expr: meridian_witness_up == 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The witness {{ $labels.witness }} is unreachable"
+          description: Answers are not affected, but a cut link between two clusters would now split them. Run meridian status for the cause.
+          runbook_url: "docs/runbook.md#meridianwitnessdown"
       - alert: MeridianDelegationFails
         expr: increase(meridian_delegation_passes_total{outcome="failed"}[15m]) > 0 and ignoring (outcome) increase(meridian_delegation_passes_total{outcome="ensured"}[15m]) == 0
         for: 5m

@@ -133,6 +133,30 @@ openshift:
     verbs:
       - create
       - update
+  - apiGroups:
+      - route.openshift.io
+    resources:
+      - routes
+    verbs:
+      - list
+      - watch
+traefik:
+  - apiGroups:
+      - traefik.io
+    resources:
+      - ingressroutes
+      - traefikservices
+    verbs:
+      - list
+      - watch
+contour:
+  - apiGroups:
+      - projectcontour.io
+    resources:
+      - httpproxies
+    verbs:
+      - list
+      - watch
 namespace:
   - apiGroups:
       - ""

@@ -1,5 +1,6 @@
 # The keys of k8gb's chart that the templates read, by parent. Any other key under these parents is reported as ignored.
-"": [k8gb, meridian, coredns, extdns, infoblox, gatewayapi, istio, openshift, tracing, global]
+"":
+  [k8gb, meridian, coredns, extdns, infoblox, gatewayapi, istio, openshift, traefik, contour, tracing, global]
 k8gb.:
   - clusterGeoTag
   - extGslbClustersGeoTags
@@ -74,4 +75,6 @@ infoblox.: [enabled, gridHost, wapiVersion, wapiPort, httpRequestTimeout, dnsVie
 gatewayapi.: [enabled]
 istio.: [enabled]
 openshift.: [enabled]
+traefik.: [enabled]
+contour.: [enabled]
 tracing.: [enabled, endpoint, samplingRatio]

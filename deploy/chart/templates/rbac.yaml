@@ -14,8 +14,8 @@ metadata:
   labels: {{- include "meridian.labels" (list .) | nindent 4 }}
 rules:
   {{- toYaml $permissions.cluster | nindent 2 }}
-  {{- range list "gatewayapi" "istio" "openshift" }}
-  {{- if (get $.Values .).enabled }}
+  {{- range list "gatewayapi" "istio" "openshift" "traefik" "contour" }}
+  {{- if (get $.Values . | default dict).enabled }}
   {{- toYaml (get $permissions .) | nindent 2 }}
   {{- end }}
   {{- end }}

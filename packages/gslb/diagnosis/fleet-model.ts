@@ -155,6 +155,8 @@ export interface HostRow {
   readonly belowMinReady?: true;
   /** The running failback delays. Absent if there are none. */
   readonly delays?: readonly HostDelay[];
+  /** What its passing health checks may be missing. Absent if nothing. */
+  readonly checkNotes?: readonly CheckNote[];
   /** How the answers of the clusters that were read differ. Absent if they agree. */
   readonly differences?: readonly Difference[];
   /** Set if those differences are too old to be a change that is still spreading. */
@@ -163,6 +165,13 @@ export interface HostRow {
   readonly note?: string;
   /** Set if only stale clusters know the host. */
   readonly stale?: true;
+}
+
+/** A weakness of a host's health check in one cluster. */
+export interface CheckNote {
+  readonly cluster: string;
+  readonly message: string;
+  readonly remedy: string;
 }
 
 /** What changed in a live fleet. */

@@ -1,4 +1,5 @@
 import type { ExplainedPeer } from "../src/decide/explanation.ts";
+import { addressLines } from "../src/decide/health/check-text.ts";
 import { hasTargets, type FamilyTargets } from "../src/names/address-family.ts";
 import { fallbackNames } from "../src/policy/when-all-down.ts";
 import { counted, listed } from "../src/text/phrases.ts";
@@ -29,7 +30,7 @@ function localSteps({ health, local, problem = "" }: PublishedExplanation): read
       text: { Healthy: "healthy", Unhealthy: "unhealthy", NotFound: "backend not found" }[verdict],
       details: [
         `serviceHealthPolicy is ${policy}`,
-        ...(check?.addresses.map(({ address, state }) => `health check of ${address}: ${state}`) ?? []),
+        ...(check?.addresses.flatMap(addressLines).map((line) => `health check: ${line}`) ?? []),
       ],
     },
     {

@@ -8,6 +8,7 @@ import { listed, listedAre } from "../src/text/phrases.ts";
 import { isMinReadyCause } from "../src/text/stored-messages.ts";
 import type { ClusterFacts } from "./cluster-facts.ts";
 import { hostDelays } from "./failback-delays.ts";
+import { checkNotes } from "./check-notes.ts";
 import type { HostRole, HostRow } from "./fleet-model.ts";
 import { answersFor, unknownCluster, type Answer } from "./host-answers.ts";
 import { hostDifferences } from "./host-differences.ts";
@@ -26,6 +27,7 @@ export function hostRow(host: string, clusters: readonly ClusterFacts[]): HostRo
   const { [unknownCluster]: _unknown, ...shares } = sharesOf(answers);
   const isBelowMinReady = answers.some(({ local }) => isMinReadyCause(local.record?.local?.cause));
   const delays = hostDelays(answers);
+  const notes = checkNotes(answers);
   return {
     host,
     state,
@@ -33,6 +35,7 @@ export function hostRow(host: string, clusters: readonly ClusterFacts[]): HostRo
     roles: Object.fromEntries(roles),
     shares,
     ...(delays.length > 0 && { delays }),
+    ...(notes.length > 0 && { checkNotes: notes }),
     ...why,
     ...(state === "down" && isBelowMinReady && { belowMinReady: true }),
     ...(answers[0]!.cluster.state !== "reachable" && { stale: true }),

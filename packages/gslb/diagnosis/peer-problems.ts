@@ -35,6 +35,22 @@ export function peerProblems(clusters: readonly ClusterFacts[]): readonly Proble
   });
 }
 
+/** One problem per witness and cause. */
+export function witnessProblems(clusters: readonly ClusterFacts[]): readonly Problem[] {
+  const seen = clusters.flatMap(({ name, published }) =>
+    (published?.witnesses ?? []).flatMap(({ server, failure }) =>
+      failure === undefined ? [] : { name, server, failure },
+    ),
+  );
+  return groupBy(seen, ({ server, failure }) => `${server} ${failure}`).map((group) => ({
+    severity: "warning",
+    reason: "WitnessUnreachable",
+    message: `${listed(group.map(({ name }) => name))} cannot use the witness ${group[0].server}: ${group[0].failure}`,
+    remedy:
+      "Check that the witness runs with the peer key and every zone, and that its port is reachable over UDP and TCP.",
+  }));
+}
+
 function linkFault(peer: PeerLinkState): PeerFault | undefined {
   const { geoTag, servers, reachability, reason: cause, via, transferFailure } = peer;
   if (reachability === "unreachable") {

@@ -10,7 +10,7 @@ import { differenceProblems, geoTagProblems } from "./difference-problems.ts";
 import { flappingProblem } from "./flapping.ts";
 import type { HostRow, Problem } from "./fleet-model.ts";
 import type { GslbFault } from "./local-hosts.ts";
-import { networkRemedy, peerProblems } from "./peer-problems.ts";
+import { networkRemedy, peerProblems, witnessProblems } from "./peer-problems.ts";
 import { replicaProblems } from "./replica-problems.ts";
 
 /** By reason, or else by condition type. docs/reference/conditions.md has one for each reason. */
@@ -92,6 +92,7 @@ export function fleetProblems(
     ...hostProblems(rows),
     ...own.filter(({ reason }) => reason !== "DuplicateGeoTag"),
     ...peerProblems(current),
+    ...witnessProblems(current),
     ...current.flatMap(replicaProblems),
     ...current.flatMap(budgetProblems),
     ...flapping.map(flappingProblem),

@@ -5,3 +5,4 @@ export { fallbackNames } from "./policy/when-all-down.ts";
 export { delayEnd, durationText } from "./text/phrases.ts";
 export { describeSettings, policyAnnotations } from "./policy/policy-table.ts";
 export { strategyKind } from "./policy/strategy-table.ts";
+export { addressLines } from "./decide/health/check-text.ts";

@@ -260,6 +260,8 @@ export interface Network {
     readonly to: Endpoint;
     readonly from?: string | undefined;
     readonly tls: TlsClientOptions;
+    /** Returns bytes to send before the handshake, such as a PROXY protocol header. */
+    readonly preface?: ((local: Endpoint) => Uint8Array) | undefined;
     readonly signal?: AbortSignal | undefined;
   }): Promise<TcpConnection>;
   serveHttp(options: HttpServerOptions): Promise<HttpServer>;

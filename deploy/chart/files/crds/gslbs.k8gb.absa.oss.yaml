@@ -94,7 +94,8 @@ spec:
                     kind:
                       type: string
                       description: Ingress, Service, HTTPRoute, GRPCRoute, TLSRoute, TCPRoute,
-                        UDPRoute or VirtualService.
+                        UDPRoute, VirtualService, Route, IngressRoute or
+                        HTTPProxy.
                     name:
                       type: string
                       description: The name of the object. Takes precedence over matchLabels and

@@ -85,7 +85,7 @@ test("a cached EndpointSlice keeps its Service label and endpoint readiness", ()
       { addresses: ["10.0.0.3"] },
       { addresses: [], conditions: { ready: null } },
     ],
-    ports: [{ port: 80, protocol: "UDP" }],
+    ports: [{ name: "dns", port: 80, protocol: "UDP" }],
   });
   assert.equal(trimEndpointSlice({ ...slice, ports: [{ port: 80 }] }).endpoints?.[0]?.targetRef, undefined);
 });

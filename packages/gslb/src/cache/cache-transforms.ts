@@ -1,5 +1,6 @@
 import type { EndpointSlice, ObjectMeta, Service } from "@meridian/kube";
 import { isExposed } from "../references/exposed-services.ts";
+import { ownAnnotations } from "../resources/gslb-annotations.ts";
 import { omitUndefined } from "../resources/omit-undefined.ts";
 
 export const serviceNameLabel = "kubernetes.io/service-name";
@@ -10,15 +11,16 @@ export function trimService({ apiVersion, kind, metadata, spec, status }: Servic
     spec ?? {};
   const { labels, deletionTimestamp } = metadata;
   const { loadBalancer } = status ?? {};
-  const ports = spec?.ports?.map(({ name, port, targetPort }) => ({
+  const annotations = ownAnnotations({ metadata });
+  const ports = spec?.ports?.map(({ name, port, targetPort, protocol }) => ({
     port,
-    ...omitUndefined({ name, targetPort }),
+    ...omitUndefined({ name, targetPort, protocol: protocol === "TCP" ? undefined : protocol }),
   }));
   const selector = isExposed(spec) ? spec?.selector : undefined;
   return {
     apiVersion,
     kind,
-    metadata: { ...identity(metadata), ...omitUndefined({ labels, deletionTimestamp }) },
+    metadata: { ...identity(metadata), ...omitUndefined({ labels, annotations, deletionTimestamp }) },
     spec: omitUndefined({
       type,
       clusterIP,
@@ -60,7 +62,7 @@ export function trimEndpointSlice(slice: EndpointSlice): EndpointSlice {
       ...omitUndefined({ nodeName }),
       ...(keepsPods && targetRef?.name !== undefined && { targetRef: { name: targetRef.name } }),
     })),
-    ports: (ports ?? []).map(({ port, protocol }) => omitUndefined({ port, protocol })),
+    ports: (ports ?? []).map(({ name, port, protocol }) => omitUndefined({ name, port, protocol })),
   };
 }
 

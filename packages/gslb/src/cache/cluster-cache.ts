@@ -11,10 +11,11 @@ import {
 } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
 import type { CacheBudget } from "./budget/cache-budget.ts";
-import { countEndpoints } from "../decide/health/health.ts";
+import { countEndpoints, terminatingEndpoints } from "../decide/health/health.ts";
 import type { BackendState, ServiceRef } from "../decide/gslb-snapshot.ts";
 import { exposedServiceKeys } from "../references/exposed-services.ts";
 import type { CacheState, ReferenceSource } from "../references/reference-source.ts";
+import { slicesServing } from "../references/service-ports.ts";
 import type { DnsEndpoint } from "../resources/dns-endpoint.ts";
 import type { Gslb } from "../resources/gslb.ts";
 import { legacyGslbs } from "../resources/legacy-gslb.ts";
@@ -91,15 +92,21 @@ export class ClusterCache implements ReferenceSource {
     await Promise.all(this.#required.map((informer) => informer.synced));
   }
 
-  /** A Service's health: whether it exists, and whether any of its EndpointSlices has a ready endpoint. */
-  backend(service: ServiceRef): BackendState {
-    const key = `${service.namespace}/${service.name}`;
-    if (this.services.lister.get(key) === undefined) return { state: "notFound", readyEndpoints: 0 };
-    const { ready, all } = countEndpoints(this.slicesOf(key));
-    const state = ready > 0 ? "healthy" : "unhealthy";
-    return all > ready && ready > 0
-      ? { state, readyEndpoints: ready, unreadyEndpoints: all - ready }
-      : { state, readyEndpoints: ready };
+  /** A Service's health: whether it exists, and whether one of the ports in use has a ready endpoint. */
+  backend({ namespace, name, ports }: ServiceRef): BackendState {
+    const key = `${namespace}/${name}`;
+    const service = this.services.lister.get(key);
+    if (service === undefined) return { state: "notFound", readyEndpoints: 0 };
+    const slices = slicesServing(service, this.slicesOf(key), ports);
+    const { ready, all } = countEndpoints(slices);
+    if (ready === 0) return { state: "unhealthy", readyEndpoints: 0 };
+    const terminating = terminatingEndpoints(slices);
+    return {
+      state: "healthy",
+      readyEndpoints: ready,
+      ...(all > ready && { unreadyEndpoints: all - ready }),
+      ...(terminating > 0 && { terminatingEndpoints: terminating }),
+    };
   }
 
   slicesOf(serviceKey: string): readonly EndpointSlice[] {

@@ -133,6 +133,8 @@ export class OptionalInformers {
     }
     const { kind } = informer;
     const crd = this.#crds.lister.get(kindName(kind));
+    if (crd === undefined && kind.mayBeAggregated === true)
+      return this.#options.tasks.start("version probe", (signal) => this.#probe(informer, signal));
     if (crd === undefined) return informer.serve(undefined);
     const rejection = rejectionOf(crd);
     if (rejection !== undefined) return informer.unreadable(rejection);
@@ -148,7 +150,7 @@ export class OptionalInformers {
     );
   }
 
-  /** Finds the served version by listing the kind, for roles that may not read CRDs, such as k8gb's. */
+  /** Finds the served version by listing the kind, for an aggregated API or a role that may not read CRDs, such as k8gb's. */
   async #probe(informer: OptionalInformer, signal: AbortSignal): Promise<void> {
     for (const version of informer.kind.versions) {
       try {
@@ -156,7 +158,11 @@ export class OptionalInformers {
         return informer.serve(version);
       } catch (error) {
         signal.throwIfAborted();
-        if (!isNotFound(error)) return informer.unreadable((error as Error).message);
+        if (isNotFound(error)) continue;
+        informer.unreadable((error as Error).message);
+        // No CRD event will trigger another attempt, so the informer retries by itself.
+        if (informer.kind.mayBeAggregated === true) informer.serve(version);
+        return;
       }
     }
     informer.serve(undefined);

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { NetworkError, silentLogger, type Network, type TcpConnection } from "@meridian/runtime";
 import { Simulation } from "@meridian/runtime/sim";
+import { healthHistory } from "../decide/health/health-labels.ts";
 import { planCheck } from "../decide/health/health-check-plan.ts";
 import { TaskScope } from "../tasks/task-scope.ts";
 import { checkOf, type CheckSample } from "../testdata/health-check-samples.ts";
@@ -56,7 +57,12 @@ async function setUp(
     given: { sample?: CheckSample; hosts?: string[]; addresses?: string[] } = {},
   ): void => {
     const { sample, hosts = ["app"], addresses = [address] } = given;
-    const facts = { exposed: { A: addresses, AAAA: [] }, stored: [], verdicts: checks.verdictsOf(key) };
+    const facts = {
+      exposed: { A: addresses, AAAA: [] },
+      history: healthHistory({ answers: [], published: [] }),
+      probes: undefined,
+      verdicts: checks.verdictsOf(key),
+    };
     checks.set(
       key,
       hosts.map((host) => ({ host, check: planCheck(checkOf(sample), { host, ...facts }) })),

@@ -3,9 +3,14 @@ import { deepEqual, parseObjectKey } from "@meridian/kube";
 import type { Logger, Runtime } from "@meridian/runtime";
 import type { HealthCheckConfig } from "../config/health-check-config.ts";
 import type { CheckedAddress, CheckVerdicts } from "../decide/health/health-check-plan.ts";
-import type { HealthCheck } from "../decide/health/health-check-settings.ts";
+import {
+  restrictedOptionsOf,
+  type HealthCheck,
+  type RestrictedOption,
+} from "../decide/health/health-check-settings.ts";
 import { afterProbe, type CheckProgress, type ProbeResult } from "../decide/health/health-check-state.ts";
 import type { HostPlan } from "../decide/host-plan.ts";
+import { omitUndefined } from "../resources/omit-undefined.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 import { AllowedNetworks } from "./allowed-networks.ts";
 import { Prober, type PeriodicProbe, type ProbeCounts } from "./prober.ts";
@@ -14,6 +19,10 @@ export interface HealthChecksOptions {
   /** Default: checks are off. */
   readonly config: HealthCheckConfig | undefined;
   readonly tasks: TaskScope;
+  /** Other checks whose concurrency limit these share. */
+  readonly sharesSlotsWith?: HealthChecks | undefined;
+  /** The log field for the key. Default: `gslb`. */
+  readonly keyField?: string;
 }
 
 interface HealthChecksEvents {
@@ -39,18 +48,34 @@ interface WantedCheck {
 export class HealthChecks extends EventEmitter<HealthChecksEvents> {
   readonly #log: Logger;
   readonly #allowed: AllowedNetworks;
+  readonly #allowedOptions: readonly RestrictedOption[];
   readonly #prober: Prober;
+  readonly #keyField: string;
   /** By the Gslb's key, and then by `checkId`. */
   readonly #running = new Map<string, ReadonlyMap<string, RunningCheck>>();
 
   constructor(
     runtime: Pick<Runtime, "clock" | "network" | "random" | "log">,
-    { config, tasks }: HealthChecksOptions,
+    { config, tasks, sharesSlotsWith, keyField = "gslb" }: HealthChecksOptions,
   ) {
     super();
     this.#log = runtime.log;
     this.#allowed = new AllowedNetworks(config?.networks ?? []);
-    this.#prober = new Prober(runtime, { concurrency: config?.concurrency ?? 1, tasks });
+    this.#allowedOptions = config?.allowed ?? [];
+    this.#keyField = keyField;
+    this.#prober =
+      sharesSlotsWith === undefined
+        ? new Prober(runtime, { concurrency: config?.concurrency ?? 1, tasks })
+        : sharesSlotsWith.#prober;
+  }
+
+  get isEnabled(): boolean {
+    return !this.#allowed.isEmpty;
+  }
+
+  /** The options of a check that the administrator has not allowed. */
+  forbiddenOptions(check: HealthCheck): readonly RestrictedOption[] {
+    return restrictedOptionsOf(check).filter((option) => !this.#allowedOptions.includes(option));
   }
 
   get counts(): ProbeCounts {
@@ -58,8 +83,10 @@ export class HealthChecks extends EventEmitter<HealthChecksEvents> {
   }
 
   verdictsOf(key: string): CheckVerdicts {
-    return (host, address) => {
+    return (host, address, check) => {
       if (this.#allowed.isEmpty) return { state: "disabled" };
+      const forbidden = check === undefined ? [] : this.forbiddenOptions(check);
+      if (forbidden.length > 0) return { state: "disabled", forbidden };
       if (this.#allowed.destination(address) === undefined) return { state: "notAllowed" };
       return this.#running.get(key)?.get(checkId(host, address))?.progress.verdict;
     };
@@ -70,7 +97,7 @@ export class HealthChecks extends EventEmitter<HealthChecksEvents> {
     const before = this.#running.get(key);
     const after = new Map<string, RunningCheck>();
     for (const { host, check } of hosts) {
-      if (check === undefined) continue;
+      if (check === undefined || this.forbiddenOptions(check.settings).length > 0) continue;
       const { settings } = check;
       for (const planned of check.addresses) {
         const id = checkId(host, planned.address);
@@ -89,7 +116,8 @@ export class HealthChecks extends EventEmitter<HealthChecksEvents> {
   /** Returns `undefined` if the address may not be probed. */
   #start(wanted: WantedCheck, old: RunningCheck | undefined): RunningCheck | undefined {
     const { key, settings } = wanted;
-    const { address, ...plannedVerdict } = wanted.planned;
+    const { address, state, cause } = wanted.planned;
+    const plannedVerdict = { state, ...(cause && { cause }) };
     const destination = this.#allowed.destination(address);
     if (destination === undefined) return undefined;
     const running: RunningCheck = {
@@ -109,7 +137,7 @@ export class HealthChecks extends EventEmitter<HealthChecksEvents> {
     const { verdict } = running.progress;
     if (verdict === before) return;
     // Only the log has the details, because tenants cannot read it.
-    const fields = { gslb: key, host, address: planned.address, port: running.settings.port };
+    const fields = { [this.#keyField]: key, host, address: planned.address, port: running.settings.port };
     const detail = result.kind === "failed" ? result.detail : `status ${result.status}`;
     if (verdict.state === "failing") this.#log.warn("health check is failing", { ...fields, detail });
     else if (before.state === "failing") this.#log.info("health check passes again", fields);
@@ -122,14 +150,15 @@ function checkId(host: string, address: string): string {
 }
 
 function periodicProbe(check: HealthCheck, address: string): PeriodicProbe {
-  const { protocol, port, http, intervalSeconds, timeoutSeconds } = check;
-  const host = http?.host ?? address;
+  const { protocol, port, http, proxyProtocol, intervalSeconds, timeoutSeconds } = check;
+  const { host = address, headers, body, grpcService } = http ?? {};
   return {
     to: { address, port },
     ...(protocol === "https" && {
       tls: { serverName: host, insecureSkipVerify: http?.verifyCertificate === false },
     }),
-    ...(http && { http: { host, path: http.path } }),
+    ...(http && { http: { host, path: http.path, ...omitUndefined({ headers, body, grpcService }) } }),
+    ...(proxyProtocol && { proxyProtocol }),
     timeoutMs: timeoutSeconds * 1000,
     intervalMs: intervalSeconds * 1000,
   };

@@ -5,24 +5,23 @@ import {
   type Endpoint,
   type Network,
   type Runtime,
-  type TcpConnection,
 } from "@meridian/runtime";
 import type { ProbeResult } from "../decide/health/health-check-state.ts";
 import { ChildAbort } from "../tasks/child-abort.ts";
+import { grpcExchange } from "./grpc-exchange.ts";
+import { httpExchange, type HttpProbe } from "./http-exchange.ts";
+import { proxyHeader } from "./proxy-header.ts";
 
 /** What a probe sends, and where. Without `http`, it only connects. */
 export interface ProbeRequest {
   /** An IP address, never a name. */
   readonly to: Endpoint;
   readonly tls?: { readonly serverName: string; readonly insecureSkipVerify: boolean };
-  readonly http?: { readonly host: string; readonly path: string };
+  readonly http?: HttpProbe;
+  readonly proxyProtocol?: "v1" | "v2";
   readonly timeoutMs: number;
 }
 
-/** Limit on the bytes before the final status line, which leaves room for informational responses. */
-const responseBytesMax = 8 * 1024;
-/** Optional informational responses (RFC 9110 §15.2), then the final status code. */
-const statusLine = /^(?:HTTP\/1\.\d 1\d\d[^\n]*\n(?:[^\r\n]+\r?\n)*\r?\n)*HTTP\/1\.\d ([2-9]\d\d)[ \r\n]/;
 /** Errors that mean that this process has run out of file descriptors, memory or ports. */
 const localErrorCodes: readonly string[] = ["EMFILE", "ENFILE", "ENOBUFS", "ENOMEM", "EADDRNOTAVAIL"];
 const timeoutSteps = 10;
@@ -31,8 +30,7 @@ const stallMs = 500;
 const timedOut = new Error("timed out");
 
 /**
- * Probes an address once over a new connection. It speaks HTTP/1.1 itself and stops at the status line, so it cannot
- * follow a redirect, use a proxy or read a body.
+ * Probes an address once over a new connection. It never resolves a name, follows a redirect or uses a proxy.
  *
  * @returns `undefined` if the probe failed for a reason that may lie in this process
  * @throws the signal's reason if it aborts
@@ -61,40 +59,30 @@ export async function probe(
 
 async function exchange(
   network: Network,
-  { to, tls, http }: ProbeRequest,
+  { to, tls, http, proxyProtocol }: ProbeRequest,
   signal: AbortSignal,
 ): Promise<ProbeResult> {
+  const isGrpc = http?.grpcService !== undefined;
+  const preface = proxyProtocol && ((from: Endpoint) => proxyHeader(proxyProtocol, from, to));
   await using connection = await (tls === undefined
     ? network.connectTcp({ to, signal })
-    : network.connectTls({ to, tls: { ...tls, protocols: ["http/1.1"] }, signal }));
-  if (http === undefined) return { kind: "responded" };
+    : network.connectTls({ to, tls: { ...tls, protocols: [isGrpc ? "h2" : "http/1.1"] }, preface, signal }));
+  if (tls === undefined && preface !== undefined) await connection.write(preface(connection.local));
+  if (http === undefined) {
+    // Closing at once could discard the header.
+    if (preface !== undefined) await connection.end();
+    return { kind: "responded" };
+  }
   signal.throwIfAborted();
   const destroy = (): void => connection.destroy();
   signal.addEventListener("abort", destroy);
   try {
-    const head = [
-      `GET ${http.path} HTTP/1.1`,
-      `Host: ${http.host}`,
-      "User-Agent: meridian-health-check",
-      "Accept: */*",
-      "Connection: close",
-    ];
-    await connection.write(Buffer.from(`${head.join("\r\n")}\r\n\r\n`));
-    return { kind: "responded", status: await readStatus(connection) };
+    return await (isGrpc
+      ? grpcExchange(connection, http, { hasTls: tls !== undefined })
+      : httpExchange(connection, http));
   } finally {
     signal.removeEventListener("abort", destroy);
   }
-}
-
-async function readStatus(connection: TcpConnection): Promise<number> {
-  let text = "";
-  for await (const chunk of connection.received) {
-    text += Buffer.from(chunk.subarray(0, responseBytesMax - text.length)).toString("latin1");
-    const status = statusLine.exec(text)?.[1];
-    if (status !== undefined) return Number(status);
-    if (text.length >= responseBytesMax || !"HTTP/1.".startsWith(text.slice(0, 7))) break;
-  }
-  throw new Error("the server sent no HTTP/1.x status line");
 }
 
 /** A timeout that runs in steps, so that a pause of this process uses up at most one of them. */

@@ -1,4 +1,7 @@
 import { networkFromText } from "@meridian/dns";
+import { parseChoice } from "@meridian/runtime";
+import { restrictedOptions, type RestrictedOption } from "../decide/health/health-check-settings.ts";
+import { listed } from "../text/phrases.ts";
 import type { EnvironmentReader } from "./environment-reader.ts";
 
 /** The administrator's limits on active health checks. */
@@ -7,6 +10,8 @@ export interface HealthCheckConfig {
   readonly networks: readonly string[];
   /** `MERIDIAN_HEALTH_CHECK_CONCURRENCY` */
   readonly concurrency: number;
+  /** `MERIDIAN_HEALTH_CHECK_ALLOW`: the restricted options that checks may use. Default: none. */
+  readonly allowed?: readonly RestrictedOption[];
 }
 
 export function parseHealthCheckConfig(reader: EnvironmentReader): HealthCheckConfig {
@@ -20,5 +25,11 @@ export function parseHealthCheckConfig(reader: EnvironmentReader): HealthCheckCo
     min: 1,
     max: 1024,
   });
-  return { networks, concurrency };
+  const allowed = reader.list("MERIDIAN_HEALTH_CHECK_ALLOW", "headers,body").flatMap((item) => {
+    const option = parseChoice(item, restrictedOptions);
+    if (option === undefined)
+      reader.refuse("MERIDIAN_HEALTH_CHECK_ALLOW", `list only ${listed(restrictedOptions)}`, item);
+    return option ?? [];
+  });
+  return { networks, concurrency, ...(allowed.length > 0 && { allowed }) };
 }

@@ -1,4 +1,4 @@
-import { isIpv4, isIpv6, validateDns1123Label } from "@meridian/kube";
+import { validateDns1123Label } from "@meridian/kube";
 import { parseChoice, type Endpoint } from "@meridian/runtime";
 import type { AnswerModes } from "../decide/answer-modes.ts";
 import { ttlSecondsMax } from "../decide/gslb-policy.ts";
@@ -17,6 +17,7 @@ import {
 import { parseGeoConfig, type GeoConfig } from "./geo-config.ts";
 import { parseHealthCheckConfig, type HealthCheckConfig } from "./health-check-config.ts";
 import { parseInfobloxConfig, type InfobloxConfig } from "./infoblox-config.ts";
+import { parsePeers, parseWitnesses } from "./peer-addresses.ts";
 import { defaultPeerTimeouts } from "./peer-timeouts.ts";
 import { parseRfc2136Config, type Rfc2136Config } from "./rfc2136-config.ts";
 import { parseSnapshotConfig, type SnapshotConfig } from "./snapshot-config.ts";
@@ -39,6 +40,8 @@ export interface OperatorConfig {
   readonly areGeoTagsDynamic: boolean;
   /** `MERIDIAN_PEERS`: peer addresses by geo tag, used instead of resolving the peers' name server names. */
   readonly peers: ReadonlyMap<string, readonly Endpoint[]>;
+  /** `MERIDIAN_WITNESSES`. Absent if there are none. */
+  readonly witnesses?: readonly Endpoint[];
   /** `DNS_ZONES` */
   readonly zones: readonly ConfiguredZone[];
   /** `EDGE_DNS_SERVERS` */
@@ -143,6 +146,7 @@ export function parseOperatorConfig(
     .filter((tag) => isGeoTag(tag) && tag !== geoTag && parseChoice(tag, [geoTag, ...tags]) === tag)
     .sort();
   const peers = parsePeers(reader, peerGeoTags);
+  const witnesses = parseWitnesses(reader);
   const prefix = environment["GLUEA_PREFIX"]?.trim() ?? defaultNameServerPrefix;
   const provider = parseProvider(reader);
   const snapshot = parseSnapshotConfig(reader);
@@ -155,6 +159,7 @@ export function parseOperatorConfig(
     peerGeoTags,
     areGeoTagsDynamic,
     peers,
+    ...(witnesses.length > 0 && { witnesses }),
     // An invalid tag is already reported, and would make every zone's name server name invalid too.
     zones: parseDnsZones(reader, { geoTags: [geoTag, ...peerGeoTags].filter(isGeoTag), prefix }),
     edgeDnsServers: parseEdgeDnsServers(
@@ -250,29 +255,6 @@ function parseNamespace(reader: EnvironmentReader): string {
       "be a namespace name (lower-case letters, digits and hyphens), for example k8gb",
     );
   return namespace;
-}
-
-function parsePeers(
-  reader: EnvironmentReader,
-  peerGeoTags: readonly string[],
-): ReadonlyMap<string, readonly Endpoint[]> {
-  const peers = new Map<string, Endpoint[]>();
-  const rule = "be a comma-separated list of geotag=address:port, for example us=127.0.1.2:5300";
-  for (const item of reader.list("MERIDIAN_PEERS", "us=127.0.1.2:5300,za=127.0.1.3:5300")) {
-    const equals = item.indexOf("=");
-    const tag = parseChoice(item.slice(0, Math.max(0, equals)), peerGeoTags);
-    const server = parseServerAddress(item.slice(equals + 1).trim(), 53);
-    if (server === undefined || !(isIpv4(server.host) || isIpv6(server.host))) {
-      reader.refuse("MERIDIAN_PEERS", rule, item);
-    } else if (tag === undefined) {
-      reader.refuse(
-        "MERIDIAN_PEERS",
-        "use only geo tags of other clusters in EXT_GSLB_CLUSTERS_GEO_TAGS",
-        item,
-      );
-    } else peers.set(tag, [...(peers.get(tag) ?? []), { address: server.host, port: server.port }]);
-  }
-  return peers;
 }
 
 function parseEdgeDnsServers(

@@ -136,6 +136,12 @@ const groups: Readonly<Record<string, readonly Row[]>> = {
       "Peer addresses to use instead of glue records, as geotag=address:port",
     ],
     [
+      "MERIDIAN_WITNESSES",
+      "witnesses",
+      "SERVERS",
+      "Witnesses that relay views and probe addresses, as address or address:port",
+    ],
+    [
       "RECONCILE_REQUEUE_SECONDS",
       "reconcile-requeue-seconds",
       "SECONDS",
@@ -185,6 +191,12 @@ const groups: Readonly<Record<string, readonly Row[]>> = {
       "COUNT",
       "Maximum number of checks in progress",
       "32",
+    ],
+    [
+      "MERIDIAN_HEALTH_CHECK_ALLOW",
+      "health-check-allow",
+      "OPTIONS",
+      "Options that checks may use: any of headers, body and proxy-protocol",
     ],
   ],
   "DNS server": [

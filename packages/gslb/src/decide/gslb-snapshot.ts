@@ -2,11 +2,14 @@ import type { AddressFamily, FamilyTargets } from "../names/address-family.ts";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import type { Gslb, GslbProxy } from "../resources/gslb.ts";
 import type { Difference } from "./difference.ts";
-import type { CheckVerdicts } from "./health/health-check-plan.ts";
-import type { BackendHealth } from "./health/health.ts";
+import type { CheckVerdicts, ProbeFacts } from "./health/health-check-plan.ts";
+import type { BackendState } from "./health/health.ts";
+import type { HostObservations } from "./health/outside-verdicts.ts";
 import type { PeerView } from "./peer-view.ts";
 import type { HostState } from "./traffic/standing.ts";
 import type { TrafficState } from "./traffic/traffic-state.ts";
+
+export type { BackendState };
 
 /** A reference to a Service. */
 export interface ServiceRef {
@@ -14,6 +17,21 @@ export interface ServiceRef {
   readonly name: string;
   /** True if the referring object may not send traffic to the Service, which then counts as missing. */
   readonly isRefused?: boolean;
+  /** The names of the Service's ports that the host uses. Default: any port. */
+  readonly ports?: readonly string[];
+  /** True if it stands for a backend outside the cluster, which needs no endpoints. */
+  readonly isUnverifiable?: boolean;
+}
+
+/** The port on which a proxy accepts a host's traffic. */
+export interface ProxyPort {
+  readonly protocol: "TCP" | "UDP";
+  /** In order of preference. */
+  readonly numbers: readonly number[];
+  /** Names of Service ports, which take precedence over `numbers`. */
+  readonly names?: readonly string[];
+  /** Whether the number may be a container port, as in the listeners of Traefik and Istio. */
+  readonly mayBeTargetPort?: boolean;
 }
 
 /** A host and every Service behind it, over all rules that name the host. */
@@ -30,6 +48,10 @@ export interface Server {
   readonly outage?: string;
   /** Why the host's Gateways may not serve. Its addresses are withdrawn after the grace period. */
   readonly unready?: string;
+  /** Set if the host's addresses can be judged one by one. `outage` then holds only for those without a Service. */
+  readonly dataPlane?: { readonly ports: readonly ProxyPort[]; readonly hasKnownProxy: boolean };
+  /** The addresses whose proxy is down while others serve, each with the reason. */
+  readonly downAddresses?: Readonly<Record<string, string>>;
 }
 
 /** Why a Gslb's reference could not be resolved. */
@@ -60,8 +82,12 @@ export interface ReferenceProblem {
     | "RouteNotAccepted"
     /** A backend names a port that its Service does not have. */
     | "PortNotFound"
-    /** An ALB action or an Istio delegate is missing or malformed. */
+    /** An ALB action, or another object that the route delegates to, is missing or malformed. */
     | "InvalidBackend"
+    /** The route's controller reports that it cannot serve some or all of the rules. */
+    | "RouteInvalid"
+    /** The proxy at some of the addresses is down. */
+    | "DataPlaneUnavailable"
     | "InvalidAnnotation"
     /** `spec.ingress` differs from an Ingress of the Gslb's name that has another owner. */
     | "NotOwned"
@@ -78,6 +104,8 @@ export type ReferenceOutcome =
       readonly proxies?: readonly GslbProxy[];
       /** Limits of the health check, for the `ResolvedRefs` message. */
       readonly notes?: readonly string[];
+      /** About annotations that have no effect where they are, for the `Accepted` message. */
+      readonly warnings?: readonly string[];
       /** The object only diverts some requests of another one, whose Gslb has precedence for the hosts. */
       readonly isCanary?: boolean;
     }
@@ -89,6 +117,8 @@ export interface ExposedOutcome {
   readonly targets?: FamilyTargets;
   /** A family whose lookup failed. Its last known addresses are used in addition to `targets`. */
   readonly unknownFamily?: AddressFamily;
+  /** The load balancer name that each address was resolved from, if any. */
+  readonly hostnames?: ReadonlyMap<string, string>;
   /** A human-readable description of where the addresses come from. */
   readonly source: string;
   /** What is wrong with an annotation or a lookup. */
@@ -111,16 +141,6 @@ export interface KeptAddresses {
   readonly untilMonotonicMs: number;
   /** The remaining time in milliseconds. */
   readonly forMs: number;
-}
-
-/** The current health of one Service. */
-export interface BackendState {
-  readonly state: BackendHealth;
-  readonly readyEndpoints: number;
-  /** Set if only some of the endpoints are ready. Terminating ones are not counted. */
-  readonly unreadyEndpoints?: number;
-  /** Set if the Service is unhealthy only because it has fewer ready endpoints than this. */
-  readonly requiredEndpoints?: number;
 }
 
 /** Why a Gslb's DNSEndpoint is not written. */
@@ -160,6 +180,9 @@ export interface GslbSnapshot {
   readonly hostState?: ((host: string) => HostState | undefined) | undefined;
   /** The verdicts of this Gslb's active checks. Default: checks are disabled. */
   readonly checks?: CheckVerdicts | undefined;
+  readonly probes?: ProbeFacts | undefined;
+  /** Returns what the outside observers see of a host. Default: there are none. */
+  readonly observations?: ((host: string, zone: string) => HostObservations | undefined) | undefined;
   /** The DNSEndpoint's records as last planned, or as stored after a restart. `undefined` if there is none. */
   readonly stored: readonly DnsEndpointRecord[] | undefined;
   /** Set if the DNSEndpoint cannot be written because another owner controls it. */

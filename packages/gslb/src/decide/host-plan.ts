@@ -20,8 +20,10 @@ export interface HostPlan {
   readonly exposed: FamilyTargets;
   /** The active check of `exposed`, if the Gslb has one. */
   readonly check?: HostCheck;
-  /** True if the host is unhealthy only because every address, or every IPv4 address, fails the check. */
+  /** True if the host is unhealthy only because every probed address, or every IPv4 one, fails the check. */
   readonly failsCheck?: boolean;
+  /** The same for the probes of the outside observers. */
+  readonly failsOutside?: boolean;
   /** True if the referenced object does not exist, so that `exposed` is only what it last had. */
   readonly isGone?: boolean;
   /** The addresses that this cluster publishes as `localtargets-<host>`. */
@@ -45,4 +47,20 @@ export interface RefusedHost {
   readonly host: string;
   readonly reason: "HostInvalid" | "HostOutsideZones" | "HostConflict" | "TooManyRecords";
   readonly message: string;
+}
+
+/** Whether a host is unhealthy only because some backends cannot be checked. */
+export function isBlockedByUnverifiable(
+  plan: Pick<HostPlan, "health" | "services" | "unverifiable" | "outage" | "failsCheck" | "failsOutside">,
+): boolean {
+  const { health, services, unverifiable, outage, failsCheck = false, failsOutside = false } = plan;
+  if (
+    unverifiable === undefined ||
+    health === "Healthy" ||
+    outage !== undefined ||
+    failsCheck ||
+    failsOutside
+  )
+    return false;
+  return services.every(({ state, isUnverifiable = false }) => isUnverifiable || state === "healthy");
 }

@@ -12,8 +12,8 @@ import { gslbConditions, missingGslbGraceEnd } from "./conditions/gslb-condition
 import { policyDifference, type PolicyDifference } from "./conditions/policies-agree.ts";
 import { parseGslbPolicy, type ParsedPolicy } from "./gslb-policy.ts";
 import type { BackendState, ExposedOutcome, GslbSnapshot, Server } from "./gslb-snapshot.ts";
-import { storedFailures } from "./health/health-check-plan.ts";
 import { readHealthCheck } from "./health/health-check-settings.ts";
+import { healthHistory } from "./health/health-labels.ts";
 import type { HostPlan, RefusedHost } from "./host-plan.ts";
 import { allDownModeOf, storedHosts, type StoredHost } from "./host-records.ts";
 import { nextOutageReportAt, peerHasGslb } from "./peer-view.ts";
@@ -228,8 +228,8 @@ function addressesByHost(
   return (host) => {
     const own = snapshot.exposed.hosts?.get(host);
     if (own === undefined) return shared;
-    const { published, answers } = stored(host);
-    return exposedOrLast(own, [...published, ...storedFailures(answers).keys()]);
+    const { failures, outsideFailures } = healthHistory(stored(host));
+    return exposedOrLast(own, [...stored(host).published, ...failures.keys(), ...outsideFailures]);
   };
 }
 
@@ -294,7 +294,7 @@ function memoizedBackends({ backend }: GslbSnapshot): GslbSnapshot["backend"] {
   const known = new Map<string, BackendState>();
   return (service) => {
     if (service.isRefused === true) return { state: "notFound", readyEndpoints: 0 };
-    const key = `${service.namespace}/${service.name}`;
+    const key = `${service.namespace}/${service.name} ${service.ports?.join()}`;
     const state = known.get(key) ?? backend(service);
     known.set(key, state);
     return state;

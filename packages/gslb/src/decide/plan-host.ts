@@ -1,18 +1,17 @@
-import { hasTargets, noTargets, type FamilyTargets } from "../names/address-family.ts";
+import { objectKey } from "@meridian/kube";
+import { noTargets, withoutAddresses, type FamilyTargets } from "../names/address-family.ts";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import { minReadyAnnotation } from "../resources/gslb-annotations.ts";
 import { decideHost } from "./decide-host.ts";
 import type { GslbPolicy } from "./gslb-policy.ts";
-import type { BackendState, GslbSnapshot, Server } from "./gslb-snapshot.ts";
-import { planCheck, withFailureLabels, withoutFailing } from "./health/health-check-plan.ts";
+import type { GslbSnapshot, Server, ServiceRef } from "./gslb-snapshot.ts";
+import { failsEverywhere, planCheck, withoutFailing, type HostCheck } from "./health/health-check-plan.ts";
 import { checkText, type HealthCheck } from "./health/health-check-settings.ts";
-import {
-  hostHealth,
-  requiredEndpoints,
-  type BackendHealth,
-  type HostHealth,
-  type MinReady,
-} from "./health/health.ts";
+import type { HealthHistory } from "./health/health-history.ts";
+import { healthHistory, withHealthLabels } from "./health/health-labels.ts";
+import { hostHealth, type BackendHealth, type HostHealth } from "./health/health.ts";
+import { baselineOf, withMinimum } from "./health/min-ready.ts";
+import { isWithdrawnEverywhere, withOutsideVerdicts } from "./health/outside-verdicts.ts";
 import type { HostPlan } from "./host-plan.ts";
 import {
   decidedRecords,
@@ -43,7 +42,10 @@ export interface HostContext {
 type LocalHost = Omit<HostPlan, "published" | "views" | "deferrals" | "standing" | "decision" | "held">;
 
 /** The part of a snapshot that changes when a peer fails or a cluster is drained. */
-export type AnswerInputs = Pick<GslbSnapshot, "geoTag" | "views" | "fleet" | "hostState" | "now">;
+export type AnswerInputs = Pick<
+  GslbSnapshot,
+  "geoTag" | "views" | "fleet" | "hostState" | "observations" | "now"
+>;
 
 interface AnswerContext {
   readonly snapshot: AnswerInputs;
@@ -61,26 +63,28 @@ export interface PlannedHost {
 
 /** Plans the records of one accepted host of a Gslb. */
 export function planHost(server: Server, context: HostContext): PlannedHost {
-  const { snapshot, policy, healthCheck, zone, exposed } = context;
-  const { host, outage, unverifiable } = server;
-  const services = server.services.map((service) => ({
-    ...service,
-    ...withMinimum(context.backend(service), policy?.minReady),
-  }));
+  const { snapshot, policy, healthCheck, zone } = context;
+  const { host, outage, unverifiable, downAddresses = {} } = server;
+  const exposed = withoutAddresses(context.exposed, Object.keys(downAddresses));
+  const stored = context.stored(host);
+  const history = healthHistory(stored);
+  const services = server.services.map((service) => planService(service, history, context));
   const states: BackendHealth[] = services.map(({ state }) => state);
   if (server.isServedWithoutService === true) states.push("healthy");
   let health: HostHealth = hostHealth(policy?.healthPolicy ?? "Any", states);
   if (outage !== undefined) health = "Unhealthy";
   if (context.isGone) health = "NotFound";
-  const stored = context.stored(host);
   const check =
     healthCheck === undefined || context.isGone
       ? undefined
-      : planCheck(healthCheck, { host, exposed, stored: stored.answers, verdicts: snapshot.checks });
-  const usable = withoutFailing(exposed, check);
-  // Most clients have no IPv6, so IPv6 addresses alone must not keep a dual-stack cluster in use.
-  const family = exposed.A.length > 0 ? "A" : "AAAA";
-  const failsCheck = health === "Healthy" && exposed[family].length > 0 && usable[family].length === 0;
+      : planCheck(healthCheck, {
+          host,
+          exposed,
+          history,
+          verdicts: snapshot.checks,
+          probes: snapshot.probes,
+        });
+  const failsCheck = health === "Healthy" && check !== undefined && failsEverywhere(check);
   if (failsCheck) health = "Unhealthy";
   const local: LocalHost = {
     host,
@@ -103,14 +107,54 @@ export function planHost(server: Server, context: HostContext): PlannedHost {
   });
 }
 
+function planService(
+  { ports, ...service }: ServiceRef,
+  history: HealthHistory,
+  { backend, policy, before }: HostContext,
+): HostPlan["services"][number] {
+  // Under the policy All, each port must have endpoints, so the one with the fewest decides.
+  const portSets = policy?.healthPolicy === "All" && ports ? ports.map((port) => [port]) : [ports];
+  const state = portSets
+    .map((each) => backend({ ...service, ...(each && { ports: each }) }))
+    .reduce((a, b) => (b.readyEndpoints < a.readyEndpoints ? b : a));
+  if (policy?.minReady === undefined) return { ...service, ...state };
+  const last = before?.services.find(
+    (each) => each.name === service.name && each.namespace === service.namespace,
+  );
+  const previous = last === undefined ? history.baselines.get(objectKey(service)) : baselineOf(last);
+  return { ...service, ...withMinimum(state, policy.minReady, previous) };
+}
+
+/** Applies the outside observers' verdicts, which depend on the other clusters. It replaces those of an earlier plan. */
+function judgeFromOutside(
+  planned: LocalHost,
+  views: HostPlan["views"],
+  { snapshot, stored }: AnswerContext,
+): LocalHost {
+  if (planned.check?.settings.isFromOutside !== true) return planned;
+  const { failsOutside = false, cause: _cause, ...others } = planned;
+  const local: LocalHost = failsOutside ? { ...others, health: "Healthy" } : planned;
+  const observed = snapshot.observations?.(planned.host, planned.zone);
+  const check = withOutsideVerdicts(planned.check, {
+    self: snapshot.geoTag,
+    observed,
+    views,
+    history: healthHistory(stored),
+  });
+  if (local.health !== "Healthy" || !isWithdrawnEverywhere(check.addresses)) return { ...local, check };
+  const cause = `it fails the ${checkText(check.settings)} from outside the cluster`;
+  return { ...local, check, health: "Unhealthy", failsOutside: true, cause };
+}
+
 /** Plans a host's records from its local state, which is known, and the state of the fleet. */
-export function answerHost(local: LocalHost, context: AnswerContext): PlannedHost {
+export function answerHost(planned: LocalHost, context: AnswerContext): PlannedHost {
   const { snapshot, policy, stored, before } = context;
+  const threshold = policy?.splitBrainThresholdSeconds ?? 0;
+  const views = snapshot.views(planned.host).map((view) => viewAt(view, threshold, snapshot.now));
+  const local = judgeFromOutside(planned, views, context);
   const { host, zone, health, cause } = local;
   const usable = withoutFailing(local.exposed, local.check);
   const published = health === "Healthy" ? usable : noTargets;
-  const threshold = policy?.splitBrainThresholdSeconds ?? 0;
-  const views = snapshot.views(host).map((view) => viewAt(view, threshold, snapshot.now));
   const held = heldRecords(stored, published);
   if (policy === undefined) {
     // Without a valid strategy, keep serving the previous answer, minus the targets that are down.
@@ -119,7 +163,7 @@ export function answerHost(local: LocalHost, context: AnswerContext): PlannedHos
     const alive = withoutWithdrawnTargets(held, { published, views });
     return {
       plan: { ...local, published, views, held: true },
-      records: withFailureLabels(inWrittenOrder([...own, ...alive]), local),
+      records: withHealthLabels(inWrittenOrder([...own, ...alive]), local, stored),
       expiries: [],
     };
   }
@@ -152,7 +196,7 @@ export function answerHost(local: LocalHost, context: AnswerContext): PlannedHos
     : decidedRecords(host, policy, { published, decision, zone, labels });
   return {
     plan: { ...local, ...decided, held: isHeld, published },
-    records: withFailureLabels(records, local),
+    records: withHealthLabels(records, local, stored),
     expiries,
   };
 }
@@ -163,12 +207,12 @@ function hasUnknown(views: HostPlan["views"]): boolean {
 
 /** Why a host is unhealthy, unless the cause is simply that it has no healthy backend. */
 function unhealthyCause(
-  { health, services, exposed, outage, unverifiable, check, failsCheck }: LocalHost,
+  { health, services, outage, unverifiable, check, failsCheck }: LocalHost,
   { isGone }: HostContext,
 ): string | undefined {
   if (health === "Healthy") return undefined;
   if (failsCheck === true && check !== undefined)
-    return `every ${hasTargets(withoutFailing(exposed, check)) ? "IPv4 " : ""}address fails the ${checkText(check.settings)}`;
+    return `every ${failingScope(check)}address fails the ${checkText(check.settings)}`;
   if (isGone) return "the referenced object does not exist";
   if (outage !== undefined) return "its Gateway, proxy or load balancer is unavailable";
   if (services.some((service) => service.requiredEndpoints !== undefined))
@@ -178,11 +222,7 @@ function unhealthyCause(
   return unverifiable && "no backend is known to be healthy and some cannot be checked";
 }
 
-function withMinimum(backend: BackendState, minReady: MinReady | undefined): BackendState {
-  const { state, readyEndpoints, unreadyEndpoints = 0 } = backend;
-  if (minReady === undefined || state !== "healthy") return backend;
-  const required = requiredEndpoints(minReady, readyEndpoints + unreadyEndpoints);
-  return readyEndpoints >= required
-    ? backend
-    : { ...backend, state: "unhealthy", requiredEndpoints: required };
+function failingScope({ addresses }: HostCheck): string {
+  if (addresses.some(({ state }) => state === "notAllowed")) return "probed ";
+  return addresses.every(({ state }) => state === "failing") ? "" : "IPv4 ";
 }

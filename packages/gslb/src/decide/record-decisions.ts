@@ -3,6 +3,7 @@ import { localTargetsName } from "../protocol/local-targets-name.ts";
 import { omitUndefined } from "../resources/omit-undefined.ts";
 import type { DecisionRecord } from "./decision-record.ts";
 import type { ExposedOutcome } from "./gslb-snapshot.ts";
+import { withoutHeaderValues } from "./health/health-check-settings.ts";
 import type { HostPlan } from "./host-plan.ts";
 import type { GslbPlan } from "./plan-gslb.ts";
 
@@ -25,7 +26,11 @@ export function* recordDecisions(
   const served = new Set<string>();
   for (const { dnsName = "", targets } of records) if (targets?.length) served.add(canonicalName(dnsName));
   for (const hostPlan of hosts) {
-    const { zone, health, cause, check, services, exposed, views, deferrals = [], decision, held } = hostPlan;
+    const check = hostPlan.check && {
+      ...hostPlan.check,
+      settings: withoutHeaderValues(hostPlan.check.settings),
+    };
+    const { zone, health, cause, services, exposed, views, deferrals = [], decision, held } = hostPlan;
     const host = canonicalName(hostPlan.host);
     const localName = canonicalName(localTargetsName(host, zone));
     const local = {

@@ -7,7 +7,14 @@ import {
   type KubeClient,
   type ReconcileResult,
 } from "@meridian/controller";
-import { controllerOf, objectKey, parseObjectKey, type Ingress, type KubeObject } from "@meridian/kube";
+import {
+  controllerOf,
+  deepEqual,
+  objectKey,
+  parseObjectKey,
+  type Ingress,
+  type KubeObject,
+} from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
 import {
   annotatedIngress,
@@ -16,7 +23,7 @@ import {
   matchesDesired,
   extraFields,
 } from "./annotated-ingress.ts";
-import { adoptedAnnotation, isIngressAnnotation, strategyAnnotation } from "../resources/gslb-annotations.ts";
+import { adoptedAnnotation, ownAnnotations, strategyAnnotation } from "../resources/gslb-annotations.ts";
 import type { Gslb } from "../resources/gslb.ts";
 import { gslbType } from "../resources/resource-types.ts";
 import type { ClusterCache } from "../cache/cluster-cache.ts";
@@ -54,7 +61,7 @@ export class AnnotatedIngressController {
       meter,
       sources: [
         watchMapped(cache.ingresses, {
-          keysOf: (ingress) => (isAnnotated(ingress) ? [objectKey(ingress.metadata)] : []),
+          keysOf: (ingress) => (ownAnnotations(ingress) === undefined ? [] : [objectKey(ingress.metadata)]),
           predicate: { onUpdate: (old, ingress) => !sameAnnotations(old, ingress) },
         }),
         watchMapped(cache.canonicalGslbs, {
@@ -83,6 +90,9 @@ export class AnnotatedIngressController {
     switch (parsed.result) {
       case "nothing":
         await this.#removeGslb(ingress, cache.canonicalGslbs.lister.get(key), signal);
+        return undefined;
+      case "ignored":
+        events.record(ingress, { type: "Warning", reason: "AnnotationIgnored", message: parsed.problem });
         return undefined;
       case "refused":
         events.record(ingress, { type: "Warning", reason: "AnnotationRefused", message: parsed.problem });
@@ -183,11 +193,5 @@ function appliedFields(gslb: Gslb | undefined): string | undefined {
 }
 
 function sameAnnotations(old: KubeObject, now: KubeObject): boolean {
-  const names = Object.keys({ ...old.metadata.annotations, ...now.metadata.annotations });
-  return (
-    old.metadata.uid === now.metadata.uid &&
-    names
-      .filter(isIngressAnnotation)
-      .every((name) => old.metadata.annotations?.[name] === now.metadata.annotations?.[name])
-  );
+  return old.metadata.uid === now.metadata.uid && deepEqual(ownAnnotations(old), ownAnnotations(now));
 }

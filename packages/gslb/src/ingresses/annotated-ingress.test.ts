@@ -58,7 +58,8 @@ test("Annotated Ingress: the primary, TTL and exposed addresses are copied", () 
 });
 
 const others: readonly (readonly [name: string, ingress: Ingress, result: string])[] = [
-  ["no Gslb is generated without the strategy annotation", ingress({ [primary]: "eu" }), "nothing"],
+  ["no Gslb is generated without the strategy annotation", ingress({ team: "shop" }), "nothing"],
+  ["other annotations without it are reported", ingress({ [primary]: "eu" }), "ignored"],
   [
     "an Ingress owned by a Gslb is ignored",
     ingress({ [strategy]: "roundRobin" }, ownedBy("Gslb", "k8gb.io/v1beta1")),

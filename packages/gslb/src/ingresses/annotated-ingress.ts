@@ -12,6 +12,7 @@ import { strategyKind } from "../policy/strategy-table.ts";
 import { referenceTarget } from "../references/reference-target.ts";
 import {
   isCopiedAnnotation,
+  ownAnnotations,
   primaryAnnotation,
   strategyAnnotation,
   ttlAnnotation,
@@ -19,12 +20,13 @@ import {
 import type { Gslb } from "../resources/gslb.ts";
 import { isGslbReference } from "../resources/owner.ts";
 import { gslbType } from "../resources/resource-types.ts";
+import { listed } from "../text/phrases.ts";
 
 export type AnnotatedIngress =
   | { readonly result: "nothing" }
   /** Has only the fields that come from annotations. All other fields of the Gslb belong to the user. */
   | { readonly result: "gslb"; readonly gslb: Gslb }
-  | { readonly result: "refused"; readonly problem: string };
+  | { readonly result: "refused" | "ignored"; readonly problem: string };
 
 /**
  * Parses the annotations from which a Gslb is generated. They are ignored on an Ingress that a Gslb owns.
@@ -34,7 +36,14 @@ export type AnnotatedIngress =
 export function annotatedIngress(ingress: Ingress, current?: Gslb): AnnotatedIngress {
   const { name = "", namespace = "", annotations = {}, ownerReferences = [] } = ingress.metadata;
   const type = annotations[strategyAnnotation]?.trim();
-  if (type === undefined || ownerReferences.some(isGslbReference)) return { result: "nothing" };
+  if (ownerReferences.some(isGslbReference)) return { result: "nothing" };
+  if (type === undefined) {
+    // A Gslb of the same name usually refers to the Ingress, and then reports the annotations itself.
+    const names = current === undefined ? Object.keys(ownAnnotations(ingress) ?? {}).sort() : [];
+    if (names.length === 0) return { result: "nothing" };
+    const problem = `this Ingress has no annotation ${strategyAnnotation}, so ${listed(names)} ${names.length === 1 ? "has" : "have"} no effect on it; add that annotation, or annotate the Gslb instead`;
+    return { result: "ignored", problem };
+  }
   const needsPrimary = strategyKind(type)?.needsPrimary === true;
   const order = needsPrimary ? (annotations[failoverOrderAnnotation]?.trim() ?? "") : "";
   const first =

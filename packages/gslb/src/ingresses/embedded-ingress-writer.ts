@@ -1,11 +1,11 @@
 import { createOrUpdate, type KubeClient, type Lister } from "@meridian/controller";
-import { ingressType, type Ingress } from "@meridian/kube";
+import { controllerOf, ingressType, ownerReferenceTo, type Ingress } from "@meridian/kube";
 import type { Logger } from "@meridian/runtime";
 import type { ReferenceOutcome } from "../decide/gslb-snapshot.ts";
 import { referenceTarget } from "../references/reference-target.ts";
 import { embeddedIngress, isEmbeddedBy, withEmbeddedSpec } from "../resources/embedded-ingress.ts";
 import type { Gslb } from "../resources/gslb.ts";
-import { isDeletingOrMigrating } from "../resources/legacy-gslb.ts";
+import { isDeletingOrMigrating, typeOfGslb } from "../resources/legacy-gslb.ts";
 import { isWriteRejected } from "../status/api-errors.ts";
 
 export interface IngressCache {
@@ -41,7 +41,8 @@ export async function writeEmbeddedIngress(
     await createOrUpdate<Ingress>(options.client, ingressType, {
       desired,
       // The cache may be stale, or omit the Ingress.
-      mutate: (current) => (isEmbeddedBy(current, gslb) ? withEmbeddedSpec(current, desired) : current),
+      mutate: (current) =>
+        isEmbeddedBy(current, gslb) ? withEmbeddedSpec(adopted(current, gslb), desired) : current,
       current: stored,
       signal: options.signal,
     });
@@ -51,4 +52,13 @@ export async function writeEmbeddedIngress(
     const message = `the API server rejected the Ingress generated from spec.ingress: ${error.status.message ?? error.message}`;
     return { kind: "failed", reason: "InvalidReference", message, gone: false };
   }
+}
+
+/** A restore from backup drops owner references. Without one, the Ingress would outlive its Gslb. */
+function adopted(ingress: Ingress, gslb: Gslb): Ingress {
+  // A migration detaches the Ingress from the legacy Gslb on purpose.
+  if (controllerOf(ingress) !== undefined || isDeletingOrMigrating(gslb)) return ingress;
+  const others = (ingress.metadata.ownerReferences ?? []).filter(({ uid }) => uid !== gslb.metadata.uid);
+  const ownerReferences = [...others, ownerReferenceTo(gslb, typeOfGslb(gslb))];
+  return { ...ingress, metadata: { ...ingress.metadata, ownerReferences } };
 }

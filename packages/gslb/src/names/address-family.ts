@@ -21,6 +21,13 @@ export function hasTargets(targets: FamilyTargets): boolean {
   return targets.A.length > 0 || targets.AAAA.length > 0;
 }
 
+export function withoutAddresses(targets: FamilyTargets, addresses: readonly string[]): FamilyTargets {
+  if (addresses.length === 0) return targets;
+  const removed = new Set(addresses);
+  const isKept = (address: string): boolean => !removed.has(address);
+  return { A: targets.A.filter(isKept), AAAA: targets.AAAA.filter(isKept) };
+}
+
 /** The family of an IP address, or `undefined` if the text is not an IP address. */
 export function familyOf(address: string): AddressFamily | undefined {
   if (isIpv4(address)) return "A";

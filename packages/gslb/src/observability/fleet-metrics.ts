@@ -94,6 +94,13 @@ export const fleetMetrics: ScrapedMetrics = {
     labelNames: ["reason"],
     collect: ({ replicaFaults }, add) => replicaFaults?.forEach(({ reason }) => add({ reason }, 1)),
   },
+  meridian_witness_up: {
+    help: "0 if a witness has not answered this replica with the peer key for 10 s, otherwise 1.",
+    labelNames: ["witness"],
+    collect({ witnesses = [] }, add) {
+      for (const { server, failure } of witnesses) add({ witness: server }, Number(failure === undefined));
+    },
+  },
   meridian_budget_limit_bytes: {
     help: "The total memory budget (records), and the part of it that the informer caches may use (cache).",
     labelNames: ["budget"],

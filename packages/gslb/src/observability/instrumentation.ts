@@ -6,6 +6,7 @@ import type { LastingDifferences } from "../agreement/lasting-differences.ts";
 import { serviceKeyOf } from "../cache/cache-transforms.ts";
 import type { ClusterCache } from "../cache/cluster-cache.ts";
 import type { HealthChecks } from "../checks/health-checks.ts";
+import type { OutsideChecks } from "../outside/outside-checks.ts";
 import type { OperatorConfig } from "../config/operator-config.ts";
 import { readyEndpoints } from "../decide/health/health.ts";
 import type { GslbPlan } from "../decide/plan-gslb.ts";
@@ -29,6 +30,7 @@ export interface ObservedParts {
   readonly config: Pick<OperatorConfig, "geoTag" | "podNamespace">;
   readonly gslbs: Pick<GslbController, "plans">;
   readonly checks: Pick<HealthChecks, "counts">;
+  readonly outside?: Pick<OutsideChecks, "witnesses">;
   readonly peers: Peers;
   readonly fleet: Pick<TrafficTracker, "zones" | "of">;
   readonly differences: Pick<LastingDifferences, "zones">;
@@ -119,6 +121,9 @@ export class Instrumentation implements GslbObserver {
       },
       get probes() {
         return parts.checks.counts;
+      },
+      get witnesses() {
+        return parts.outside?.witnesses ?? [];
       },
       get drains() {
         return [...fleet.zones].map(([zone, { active }]) => [zone, active] as const);

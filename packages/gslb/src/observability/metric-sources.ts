@@ -11,6 +11,7 @@ import type { ReplicaFault } from "../state/cluster-state.ts";
 import type { ConvergenceCause } from "./convergence-timer.ts";
 import type { DelegationCounts } from "./delegation-counters.ts";
 import type { GslbCounts } from "./gslb-counters.ts";
+import type { WitnessState } from "../state/cluster-state.ts";
 
 /** The state of the session with one peer for one zone. */
 export interface PeerReading extends Omit<PeerContact, "lastResponseAtMs"> {
@@ -42,6 +43,7 @@ export interface BalancerReadings {
   /** The lasting differences between this cluster's answers and its peers', by zone. */
   readonly differences?: Iterable<readonly [zone: string, differences: readonly PeerDifference[]]>;
   readonly challenges?: readonly ExplainedChallenge[];
+  readonly witnesses?: readonly WitnessState[];
   readonly delegations: Iterable<DelegationCounts>;
   readonly probes?: ProbeCounts;
   /** Whether the operator holds its lease on the DNS server. If not, this cluster's targets are withheld from peers. */

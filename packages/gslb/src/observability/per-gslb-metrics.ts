@@ -1,3 +1,4 @@
+import { combinedState } from "../decide/health/outside-verdicts.ts";
 import type { Gauge, Registry } from "prom-client";
 import { isAlias } from "../decide/conditions/condition-types.ts";
 import type { ChangeCause } from "../decide/cluster-change.ts";
@@ -255,7 +256,7 @@ function addHostHealth(lines: Lines, { decision, check, services }: HostPlan, la
     const count = targets.A.length + targets.AAAA.length;
     lines.add("meridian_gslb_fallback_addresses", [...labels, ["policy", mode]], count);
   }
-  const states = check?.addresses.map(({ state }) => state) ?? [];
+  const states = check?.addresses.map(combinedState) ?? [];
   for (const state of new Set(states)) {
     const count = states.filter((each) => each === state).length;
     lines.add("meridian_gslb_health_check_addresses", [...labels, ["state", state]], count);

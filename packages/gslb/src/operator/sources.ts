@@ -14,6 +14,7 @@ import { ServedZones } from "../delegation/served-zones.ts";
 import { TrafficTracker } from "../fleet/traffic-tracker.ts";
 import { GeoLoader } from "../geoip/geo-loader.ts";
 import { KeyWatcher } from "../keys/key-watcher.ts";
+import { OutsideChecks } from "../outside/outside-checks.ts";
 import type { PeerSession } from "../peers/peer-session.ts";
 import { ConfigMapPeerViewStore } from "../peers/peer-view-store.ts";
 import { PeerViews } from "../peers/peer-views.ts";
@@ -52,6 +53,7 @@ export interface Sources {
   readonly edgeServers: EdgeServers;
   readonly addresses: AddressCache;
   readonly checks: HealthChecks;
+  readonly outside: OutsideChecks;
   readonly viewStore: ConfigMapPeerViewStore;
   readonly views: PeerViews;
   readonly peers: Peers;
@@ -119,6 +121,7 @@ export function createSources(runtime: Runtime, options: OperatorOptions, tasks:
     geoTag,
     peerGeoTags,
     nameServerPrefix,
+    witnesses: config.witnesses,
     deadlineMs,
     periodMs,
     heartbeatMs: config.heartbeatMs,
@@ -130,6 +133,22 @@ export function createSources(runtime: Runtime, options: OperatorOptions, tasks:
   const areDynamic = config.areGeoTagsDynamic;
   const members = new ZoneMembers({ geoTag, peerGeoTags, nameServerPrefix, areDynamic });
   const servedZones = new ServedZones({ peers, members, config });
+
+  // Active health checks, from inside and outside this cluster.
+  const checkOptions = { config: config.healthChecks, tasks };
+  const checks = new HealthChecks(runtime, checkOptions);
+  const outside = new OutsideChecks(runtime, {
+    self: geoTag,
+    zones: () => servedZones.zones,
+    peers,
+    witnesses: config.witnesses ?? [],
+    checks: new HealthChecks(runtime, { ...checkOptions, sharesSlotsWith: checks, keyField: "peer" }),
+    dnsClient,
+    transfers,
+    deadlineMs,
+    isWithheld: () => authority.lease?.isOver === true,
+    tasks,
+  });
 
   // The fleet as a whole.
   const drains = watchConfigMaps({ labelSelector: drainLabel });
@@ -193,7 +212,8 @@ export function createSources(runtime: Runtime, options: OperatorOptions, tasks:
     geo,
     edgeServers,
     addresses,
-    checks: new HealthChecks(runtime, { config: config.healthChecks, tasks }),
+    checks,
+    outside,
     viewStore,
     views,
     peers,

@@ -56,6 +56,7 @@ export async function startUp(
   startServing(parts);
   parts.fleetReporting.start();
   parts.watchSiblings();
+  parts.tasks.start("outside checks", (signal) => parts.outside.run(signal));
   parts.tasks.start("publish and compare answers", (signal) => parts.answerMonitor.run(signal));
   parts.snapshot.startSaving();
   runtime.log.info("the operator is ready", {
@@ -190,10 +191,10 @@ function registerStoredRecords({ cache, budget }: OperatorParts): void {
   }
 }
 
-/** Answers clusters that cannot reach a peer themselves, until the operator stops. */
+/** Answers clusters that cannot reach a peer themselves, and outside observers, until the operator stops. */
 function startRelaying(
   { clock }: Runtime,
-  { tasks, peers }: OperatorParts,
+  { tasks, peers, outside }: OperatorParts,
   { authority }: OperatorOptions,
 ): void {
   tasks.signal.throwIfAborted();
@@ -202,7 +203,7 @@ function startRelaying(
     sessions: (zone) => peers.sessions(zone),
     isWithheld: () => authority.lease?.isOver === true,
   });
-  authority.onSignedQuery = relay.intercept;
+  authority.onSignedQuery = (request) => relay.intercept(request) ?? outside.intercept(request);
   tasks.signal.addEventListener("abort", () => {
     authority.onSignedQuery = undefined;
     relay[Symbol.dispose]();

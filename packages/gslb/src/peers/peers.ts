@@ -6,12 +6,15 @@ import { canonicalName, zoneOf } from "../names/dns-name.ts";
 import { geoTagOfNameServer, zoneOfLocalTargetsZone, type ZonePair } from "../names/zone-names.ts";
 import type { SessionEvent, SharedSessionOptions } from "./peer-session-options.ts";
 import { PeerSession } from "./peer-session.ts";
+import { witnessName } from "./relay/relay-protocol.ts";
 
 export interface PeersOptions extends SharedSessionOptions {
   /** This cluster's geo tag. */
   readonly geoTag: string;
   readonly peerGeoTags: readonly string[];
   readonly nameServerPrefix: string;
+  /** Relays that are not clusters. */
+  readonly witnesses?: readonly Endpoint[] | undefined;
 }
 
 interface PeersEvents extends Record<Exclude<SessionEvent, "declaredHostsChange">, [session: PeerSession]> {
@@ -66,14 +69,29 @@ export class Peers extends EventEmitter<PeersEvents> {
   }
 
   #open(zone: string, geoTag: string): PeerSession {
-    const { geoTag: _own, peerGeoTags: _peers, nameServerPrefix: _prefix, ...shared } = this.#options;
+    const {
+      geoTag: _own,
+      peerGeoTags: _peers,
+      nameServerPrefix: _prefix,
+      witnesses = [],
+      ...shared
+    } = this.#options;
+    // A witness gets no heartbeats, so only the timeout in its reports applies.
+    const witnessRelays = witnesses.map((server) => ({
+      geoTag: witnessName(server),
+      servers: [server],
+      timeoutMs: 0,
+    }));
     const session: PeerSession = new PeerSession(this.#runtime, {
       ...shared,
       zone,
       geoTag,
       onEvent: (event) =>
         event === "declaredHostsChange" ? this.emit(event, zone) : this.emit(event, session),
-      relays: () => this.sessions(zone).flatMap((other) => (other === session ? [] : (other.asRelay ?? []))),
+      relays: () => [
+        ...this.sessions(zone).flatMap((other) => (other === session ? [] : (other.asRelay ?? []))),
+        ...witnessRelays,
+      ],
     });
     session.setKey(this.#key);
     return session;

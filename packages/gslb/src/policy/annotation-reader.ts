@@ -1,5 +1,6 @@
 import { parseGoDuration } from "@meridian/kube";
 import { parseNumber, type NumberRange } from "@meridian/runtime";
+import { healthCheckAnnotations } from "../resources/gslb-annotations.ts";
 
 const shownLengthMax = 80;
 
@@ -30,9 +31,9 @@ export class AnnotationReader {
     const value = parse(text);
     if (value !== undefined) return value;
     const shown = text.length > shownLengthMax ? `${text.slice(0, shownLengthMax)}...` : text;
-    this.problems.push(
-      `annotation ${name} is ignored because it is ${JSON.stringify(shown)}; it must be ${rule}`,
-    );
+    // Request headers often hold a credential.
+    const state = name === healthCheckAnnotations.headers ? "invalid" : JSON.stringify(shown);
+    this.problems.push(`annotation ${name} is ignored because it is ${state}; it must be ${rule}`);
     return undefined;
   }
 

@@ -1,11 +1,14 @@
 import { deepEqual, type Ingress, type KubeObject, type Service } from "@meridian/kube";
 import {
+  conditionText,
   failedCondition,
   gatewayFailure,
   listenerFailure,
 } from "../references/kinds/gateway-api/gateway-status.ts";
+import { hasIssuer } from "../references/certificate-requests.ts";
+import { referenceKinds } from "../references/kinds/reference-kinds.ts";
 import { routingAnnotations } from "../references/kinds/ingress/ingress-annotations.ts";
-import { acceptanceOf, parentsOf } from "../references/kinds/gateway-api/route-parents.ts";
+import { acceptanceOf, faultConditions, parentsOf } from "../references/kinds/gateway-api/route-parents.ts";
 import {
   gatewayGroup,
   gatewayObjects,
@@ -14,7 +17,7 @@ import {
   type ListenerOwner,
   type Route,
 } from "../resources/gateway-api.ts";
-import { managedByLabel } from "../resources/gslb-annotations.ts";
+import { managedByLabel, ownAnnotations } from "../resources/gslb-annotations.ts";
 import { excludedLabel, nodeObjects, type Node } from "../resources/node.ts";
 import { ingressObjects, kindName, serviceObjects, type ObjectKind } from "../resources/object-kind.ts";
 
@@ -30,7 +33,7 @@ export function sameRelevantFields(kind: ObjectKind, old: KubeObject, now: KubeO
 
 function relevantParts(kind: ObjectKind, object: KubeObject): unknown {
   try {
-    return partsOf(kind, object);
+    return [partsOf(kind, object), ownAnnotations(object), hasIssuer(object)];
   } catch {
     // A CRD without a schema lets malformed objects in.
     return object;
@@ -61,7 +64,8 @@ function partsOf(kind: ObjectKind, object: KubeObject): unknown {
     case kindName(listenerSetObjects):
       return [spec, listenerOwnerStatus(object), failedCondition(object, "Accepted")?.reason];
     default:
-      return kind.group === gatewayGroup ? [spec, routeStatus(object)] : spec;
+      if (kind.group === gatewayGroup) return [spec, routeStatus(object)];
+      return [spec, referenceKinds.find(({ objects }) => objects === kind)?.relevantStatus?.(object)];
   }
 }
 
@@ -76,6 +80,7 @@ function listenerOwnerStatus(owner: ListenerOwner): unknown {
 function routeStatus(route: Route): unknown {
   return parentsOf(route).map((parent) => {
     const { status, reason, message } = acceptanceOf(parent, route) ?? {};
-    return status === "False" ? [parent, reason, message] : [parent, status];
+    const faults = faultConditions(parent, route).map(conditionText);
+    return status === "False" ? [parent, reason, message] : [parent, status, faults];
   });
 }

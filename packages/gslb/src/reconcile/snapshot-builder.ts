@@ -13,8 +13,10 @@ import type { AnswerInputs } from "../decide/plan-host.ts";
 import type { PeerViews } from "../peers/peer-views.ts";
 import type { EndpointCache } from "../publish/indexed-endpoint.ts";
 import type { AddressCache } from "../references/addresses/address-cache.ts";
+import { withAddressHealth } from "../references/addresses/address-health.ts";
 import { exposedAddresses } from "../references/addresses/exposed-addresses.ts";
 import { hostAddresses } from "../references/addresses/host-addresses.ts";
+import { probeFacts } from "../references/probe-facts.ts";
 import type { ResolvedReference } from "../references/resolve-reference.ts";
 import type { Gslb } from "../resources/gslb.ts";
 import { endpointProblem } from "../status/desired-dns-endpoint.ts";
@@ -26,6 +28,7 @@ export interface SnapshotSources {
   readonly fleet?: GslbSnapshot["fleet"];
   readonly hostState?: GslbSnapshot["hostState"];
   readonly differences?: GslbSnapshot["differences"];
+  readonly observations?: GslbSnapshot["observations"];
   readonly checks?: Pick<HealthChecks, "verdictsOf">;
   readonly addresses: Pick<AddressCache, "reading" | "forget">;
   readonly geoTag: string;
@@ -55,7 +58,7 @@ interface ControllerState extends Pick<GslbSnapshot, "reference" | "stored" | "e
   readonly previousExposed: ExposedOutcome | undefined;
 }
 
-/** Collects the input of `planGslb` from in-memory state. */
+/** Collects the input of `planInSteps` from in-memory state. */
 export class SnapshotBuilder {
   readonly #clock: Clock;
   readonly #sources: SnapshotSources;
@@ -71,13 +74,19 @@ export class SnapshotBuilder {
     const { claims } = state;
     const key = objectKey(gslb.metadata);
     const problem = endpointProblem(sources.cache.endpoints.lister.get(key), gslb);
+    const exposed = this.#exposed({ gslb, resolved }, state);
+    const lastKnown = gslb.status?.loadBalancer?.exposedIps ?? [];
+    const { reference } = state;
     return {
       gslb,
       geoTag: sources.geoTag,
       geoTags: sources.geoTags(),
       isFleetOpen: sources.isFleetOpen ?? false,
-      reference: state.reference,
-      exposed: this.#exposed({ gslb, resolved }, state),
+      reference:
+        reference.kind === "resolved"
+          ? withAddressHealth(reference, { reads: resolved.reads, exposed, lastKnown })
+          : reference,
+      exposed,
       zones: sources.zones(),
       otherHolder: (host) => (claims.holder(host) === key ? undefined : claims.holder(host)),
       backend: (service) => sources.cache.backend(service),
@@ -85,6 +94,8 @@ export class SnapshotBuilder {
       fleet: sources.fleet,
       hostState: sources.hostState,
       checks: sources.checks?.verdictsOf(key),
+      probes: probeFacts(gslb, resolved, exposed),
+      observations: sources.observations,
       stored: state.stored,
       endpointProblem:
         problem === undefined ? undefined : { reason: "DNSEndpointNotOwned", message: problem },
@@ -97,8 +108,15 @@ export class SnapshotBuilder {
   }
 
   ofFleet(): AnswerInputs {
-    const { geoTag, views, fleet, hostState } = this.#sources;
-    return { geoTag, views: (host) => views.of(host), fleet, hostState, now: this.#clock.now() };
+    const { geoTag, views, fleet, hostState, observations } = this.#sources;
+    return {
+      geoTag,
+      views: (host) => views.of(host),
+      fleet,
+      hostState,
+      observations,
+      now: this.#clock.now(),
+    };
   }
 
   /** Reads the objects that `build` will need, so that their informers start. Sends no DNS queries. */

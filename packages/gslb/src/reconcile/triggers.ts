@@ -11,12 +11,12 @@ import {
 import { serviceKeyOf } from "../cache/cache-transforms.ts";
 import type { ClusterCache } from "../cache/cluster-cache.ts";
 import type { ObjectPair } from "../cache/optional-informers.ts";
-import { countEndpoints, readyEndpoints, readyNodes } from "../decide/health/health.ts";
+import { countEndpoints, readyEndpoints, readyNodes, terminatingEndpoints } from "../decide/health/health.ts";
 import type { ZoneDelegationController } from "../delegation/zone-delegation-controller.ts";
-import { reconciledAnnotations, unknownAnnotations } from "../policy/known-annotations.ts";
 import type { ZonePublisher } from "../publish/zone-publisher.ts";
 import type { SlicePart } from "../references/reference-source.ts";
 import type { DnsEndpoint } from "../resources/dns-endpoint.ts";
+import { ownAnnotations } from "../resources/gslb-annotations.ts";
 import type { GslbStatus } from "../resources/gslb.ts";
 import { ingressObjects, serviceObjects, type ObjectKind } from "../resources/object-kind.ts";
 import { isGslbReference } from "../resources/owner.ts";
@@ -58,10 +58,7 @@ function watchGslbs({ cache, gslbs }: TriggerTargets): void {
       const isSame =
         old.metadata.generation === gslb.metadata.generation &&
         old.metadata.uid === gslb.metadata.uid &&
-        reconciledAnnotations.every(
-          (name) => old.metadata.annotations?.[name] === gslb.metadata.annotations?.[name],
-        ) &&
-        deepEqual(unknownAnnotations(old), unknownAnnotations(gslb)) &&
+        deepEqual(ownAnnotations(old), ownAnnotations(gslb)) &&
         deepEqual(old.spec, gslb.spec);
       // Another replica or a user may have written the status.
       const isForeignStatus = ![old.status, gslbs.plans.get(key)?.plan.status].some((known) =>
@@ -119,18 +116,22 @@ function watchBackends({ cache, gslbs }: TriggerTargets): void {
       if (!initial) enqueueForSlice(slice);
     },
     onUpdate(old, slice) {
-      if (serviceKeyOf(old)?.[0] !== serviceKeyOf(slice)?.[0]) {
+      if (serviceKeyOf(old)?.[0] !== serviceKeyOf(slice)?.[0] || !deepEqual(old.ports, slice.ports)) {
         enqueueForSlice(old);
         enqueueForSlice(slice);
       }
       if (readyEndpoints(old) !== readyEndpoints(slice)) enqueueForService(serviceKeyOf(slice)?.[0]);
-      else if (countEndpoints([old]).all !== countEndpoints([slice]).all) enqueueForShare(slice);
+      else if (!deepEqual(sizeOf(old), sizeOf(slice))) enqueueForShare(slice);
       if (!deepEqual(readyNodes(old), readyNodes(slice))) enqueueReaders(slice, "nodes");
       // Every Gslb behind a proxy reads its Service, so scaling the proxy must not reconcile them all.
       if (readinessOf(old) !== readinessOf(slice)) enqueueReaders(slice, "readiness");
     },
     onDelete: enqueueForSlice,
   });
+}
+
+function sizeOf(slice: EndpointSlice): readonly number[] {
+  return [countEndpoints([slice]).all, terminatingEndpoints([slice])];
 }
 
 function readinessOf(slice: EndpointSlice): "ready" | "unready" | "empty" {

@@ -1,8 +1,9 @@
-import type { Service } from "@meridian/kube";
+import type { EndpointSlice, Service } from "@meridian/kube";
 import type { ReferenceProblem, Server, ServiceRef } from "../decide/gslb-snapshot.ts";
 import { serviceObjects } from "../resources/object-kind.ts";
 import { backendOfHost, type Backend, type ServiceBackend } from "./backend.ts";
 import type { RecordedReads } from "./reference-source.ts";
+import { targetPorts, type ServicePort } from "./service-ports.ts";
 
 export type HostBackends = Pick<Server, "services" | "unverifiable" | "isServedWithoutService">;
 
@@ -38,7 +39,10 @@ export class BackendServices {
     return [...this.#notes];
   }
 
-  of(backends: readonly Backend[]): HostBackends {
+  of(all: readonly Backend[]): HostBackends {
+    // A proxy response counts only if it is the sole backend. Otherwise an HTTP-to-HTTPS redirect would hide an outage.
+    const hasOnlyResponses = all.every(isResponse);
+    const backends = hasOnlyResponses ? all : all.filter((backend) => !isResponse(backend));
     const services = new Map<string, ServiceRef>();
     const unverifiable = new Set<string>();
     for (const backend of backends) {
@@ -49,15 +53,16 @@ export class BackendServices {
       if (service === undefined || (checked.unverifiable !== undefined && this.#assumesHealthy)) continue;
       const key = `${service.namespace}/${service.name}`;
       // One usable reference to a Service is enough.
-      if (!services.has(key) || service.isRefused !== true) services.set(key, service);
+      const other = services.get(key);
+      if (other === undefined || other.isRefused === true) services.set(key, service);
+      else if (service.isRefused !== true) services.set(key, withPortsOf(other, service));
     }
     const found = { services: [...services.values()] };
     if (unverifiable.size > 0)
       return this.#assumesHealthy
         ? { ...found, isServedWithoutService: true }
         : { ...found, unverifiable: [...unverifiable] };
-    // A proxy response counts only if it is the sole backend. Otherwise an HTTP-to-HTTPS redirect would hide an outage.
-    if (backends.length === 0 || backends.some(({ is }) => is !== "response")) return found;
+    if (backends.length === 0 || !hasOnlyResponses) return found;
     this.#notes.add("a host that only has redirects or fixed responses is healthy without any Service");
     return { ...found, isServedWithoutService: true };
   }
@@ -65,16 +70,26 @@ export class BackendServices {
   #check(backend: Backend): CheckedBackend {
     if (backend.is === "response" || backend.is === "failure") return {};
     if (backend.is === "unverifiable") return { unverifiable: backend.description };
-    const { namespace, name, port, isRefused } = backend;
+    const { namespace, name, containerPort, port = containerPort, isRefused } = backend;
     if (isRefused === true) return { service: { namespace, name, isRefused } };
     const service = this.#service(backend);
-    if (service === undefined) return { service: { namespace, name }, unverifiable: backend.otherwise };
+    if (service === undefined && backend.otherwise !== undefined)
+      return { service: { namespace, name, isUnverifiable: true }, unverifiable: backend.otherwise };
+    if (service === undefined) return { service: { namespace, name } };
     if (service.spec?.type === "ExternalName") return this.#followAliases(backend, service);
     if (backend.subset)
       this.#notes.add(
         `the health of subset ${backend.subset} is based on all endpoints of Service ${namespace}/${name}; route to a separate Service to check only its Pods`,
       );
-    if (hasPort(service, backend)) return { service: { namespace, name } };
+    const ports = service.spec?.ports ?? [];
+    // A headless Service need not list any port.
+    if (port === undefined || ports.length === 0) return { service: { namespace, name } };
+    const used =
+      typeof containerPort === "number"
+        ? findContainerPort(ports, containerPort, this.#reads.slicesOf(`${namespace}/${name}`, "readiness"))
+        : findPort(ports, { ...backend, port });
+    if (used !== undefined)
+      return { service: { namespace, name, ...(ports.length > 1 && { ports: [used.name ?? ""] }) } };
     this.#missingPorts.add(
       `Service ${namespace}/${name} has no port ${port}; correct the backend's port, or add it to the Service's spec.ports`,
     );
@@ -90,7 +105,7 @@ export class BackendServices {
       if (service === undefined && target.otherwise !== undefined) {
         // The Service stays in the list, so that EndpointSlices written for it by hand count.
         const unverifiable = `ExternalName Service ${namespace}/${name} (${externalName})`;
-        return { service: { namespace, name }, unverifiable };
+        return { service: { namespace, name, isUnverifiable: true }, unverifiable };
       }
       if (service?.spec?.type !== "ExternalName")
         return { service: { namespace: target.namespace, name: target.name } };
@@ -104,12 +119,34 @@ export class BackendServices {
   }
 }
 
-/** A headless Service need not list any port. */
-function hasPort({ spec }: Service, { port: wanted, acceptsTargetPort = false }: ServiceBackend): boolean {
-  const known = (spec?.ports ?? []).flatMap(({ name, port, targetPort }) => [
-    name,
-    port,
-    acceptsTargetPort ? targetPort : undefined,
-  ]);
-  return wanted === undefined || known.length === 0 || known.some((each) => String(each) === String(wanted));
+function isResponse(backend: Backend): boolean {
+  return backend.is === "response" || (backend.is === "unverifiable" && backend.isResponse === true);
+}
+
+function findPort(
+  ports: readonly ServicePort[],
+  { port: wanted, acceptsTargetPort = false, protocol = "TCP" }: ServiceBackend,
+): ServicePort | undefined {
+  const isWanted = (value: unknown): boolean => String(value) === String(wanted);
+  const direct = ports.filter(({ name, port }) => isWanted(name) || isWanted(port));
+  const matching =
+    direct.length > 0 || !acceptsTargetPort ? direct : ports.filter(({ targetPort }) => isWanted(targetPort));
+  return matching.find((each) => (each.protocol ?? "TCP") === protocol) ?? matching[0];
+}
+
+/** Without Pods, a named target port may stand for any number. */
+function findContainerPort(
+  ports: readonly ServicePort[],
+  number: number,
+  slices: readonly EndpointSlice[],
+): ServicePort | undefined {
+  return (
+    ports.find((port) => targetPorts(port, slices).includes(number)) ??
+    ports.find((port) => targetPorts(port, slices).length === 0)
+  );
+}
+
+/** Merges two references to one Service. */
+function withPortsOf({ ports, ...service }: ServiceRef, other: ServiceRef): ServiceRef {
+  return ports && other.ports ? { ...service, ports: [...new Set([...ports, ...other.ports])] } : service;
 }

@@ -7,8 +7,8 @@ export type Backend =
   | { readonly is: "response" }
   /** The proxy answers with a server error, as for a maintenance page or a rule without a usable backend. */
   | { readonly is: "failure" }
-  /** Not a Service, so there are no endpoints to check. */
-  | { readonly is: "unverifiable"; readonly description: string };
+  /** Not a Service, so there are no endpoints to check. `isResponse`: a filter that may make the proxy answer. */
+  | { readonly is: "unverifiable"; readonly description: string; readonly isResponse?: boolean };
 
 /** A backend that is, or may be, a Service of this cluster. */
 export interface ServiceBackend extends ServiceRef {
@@ -16,6 +16,10 @@ export interface ServiceBackend extends ServiceRef {
   readonly port?: number | string | undefined;
   /** Whether `port` may be a target port, which ingress-nginx allows. */
   readonly acceptsTargetPort?: boolean;
+  /** Instead of `port`: the number of a container port, or the name of a Service port, as in an OpenShift Route. */
+  readonly containerPort?: number | string | undefined;
+  /** Default: TCP. A Service can have the same port number for both. */
+  readonly protocol?: "TCP" | "UDP" | undefined;
   /** An Istio subset, which selects some of the Service's Pods. */
   readonly subset?: string | undefined;
   /** What the backend is if no such Service exists, for example a host outside the cluster. */

@@ -1,8 +1,6 @@
-import { objectKey, type LoadBalancerIngress, type Service } from "@meridian/kube";
-import { readyEndpoints } from "../decide/health/health.ts";
-import type { Gslb } from "../resources/gslb.ts";
-import { serviceObjects } from "../resources/object-kind.ts";
-import type { Frontend } from "./kinds/reference-kind.ts";
+import type { LoadBalancerIngress, Service } from "@meridian/kube";
+import { splitFamilies } from "../names/address-family.ts";
+import { canonicalName } from "../names/dns-name.ts";
 import type { RecordedReads } from "./reference-source.ts";
 
 /** A Service's external addresses: those of its load balancer, or else `spec.externalIPs`. */
@@ -21,7 +19,7 @@ export function exposedServiceKeys(service: Service): readonly string[] {
   const { metadata, spec = {} } = service;
   if (!isExposed(spec)) return [];
   return [
-    ...addressKeys(externalAddresses(service)),
+    ...addressKeys([...externalAddresses(service), ...(spec.externalIPs ?? []).map((ip) => ({ ip }))]),
     ...labelKeys(metadata.labels ?? {}),
     ...labelKeys(spec.selector ?? {}),
   ];
@@ -35,55 +33,17 @@ export function servicesWithAnyLabel(
   return reads.exposedServices(labelKeys(labels));
 }
 
-export interface ProxyAddresses {
-  readonly gateway?: string;
-  readonly addresses: readonly LoadBalancerIngress[];
-  /** Needed to identify the proxy's Service, because unrelated Services can share an address. */
-  readonly ports: readonly (number | undefined)[];
-}
-
-/**
- * Finds the Services of a proxy, and whether all are down. Controllers publish the addresses of their own Service. When
- * their last Pod stops, some leave the addresses and others clear them, so the Gslb's status remembers the Services.
- */
-export function proxyState(
-  { gateway, addresses, ports }: ProxyAddresses,
-  { status }: Gslb,
-  reads: RecordedReads,
-): Pick<Frontend, "outage" | "proxies"> {
-  const servicesAt = (address: LoadBalancerIngress): readonly Service[] =>
-    reads
-      .exposedServices(addressKeys([address]))
-      .filter(({ spec }) => (spec?.ports ?? []).some(({ port }) => ports.includes(port)));
-  const remembered = (): readonly Service[] =>
-    (status?.proxies ?? [])
-      .filter((proxy) => proxy.gateway === gateway)
-      .flatMap(({ service }) => reads.get(serviceObjects, service) ?? []);
-  const found = addresses.length > 0 ? addresses.map(servicesAt) : [remembered()];
-  const services = new Map(found.flat().map((service) => [objectKey(service.metadata), service]));
-  const outages = [...services.values()].map((service) => serviceOutage(service, reads));
-  const isDown = found.every((each) => each.length > 0) && !outages.includes(undefined);
-  return { proxies: [...services.keys()], outage: isDown ? outages.join("; ") : undefined };
-}
-
-/** Why a Service in front of a proxy does not serve, or `undefined` if it may. */
-export function serviceOutage(service: Service, reads: RecordedReads): string | undefined {
-  const key = objectKey(service.metadata);
-  const slices = reads.slicesOf(key, "readiness");
-  // A Service without selector and endpoints can be served by other means, such as eBPF.
-  const isTracked =
-    Object.keys(service.spec?.selector ?? {}).length > 0
-      ? slices.length > 0
-      : slices.some(({ endpoints }) => (endpoints ?? []).length > 0);
-  return isTracked && slices.every((slice) => readyEndpoints(slice) === 0)
-    ? `the proxy's Service ${key} has no ready endpoint`
-    : undefined;
+/** The exposed Services that have an address or a load balancer name. */
+export function servicesAt(address: LoadBalancerIngress, reads: RecordedReads): readonly Service[] {
+  return reads.exposedServices(addressKeys([address]));
 }
 
 function addressKeys(addresses: readonly LoadBalancerIngress[]): readonly string[] {
   return addresses
     .flatMap(({ ip, hostname }) => [ip, hostname])
-    .flatMap((each) => (each ? [`address ${each}`] : []));
+    .flatMap((each) =>
+      each ? [`address ${splitFamilies([each]).targets.AAAA[0] ?? canonicalName(each)}`] : [],
+    );
 }
 
 function labelKeys(labels: Readonly<Record<string, string>>): readonly string[] {

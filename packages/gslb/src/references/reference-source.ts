@@ -6,6 +6,7 @@ import {
   type LabelSelector,
   type Service,
 } from "@meridian/kube";
+import { ownAnnotations } from "../resources/gslb-annotations.ts";
 import { kindName, type ObjectKind } from "../resources/object-kind.ts";
 
 /** The state of a kind's informer cache. Its contents are reliable only when it is `complete`. */
@@ -64,6 +65,7 @@ export class RecordedReads {
   readonly #objects = new Set<string>();
   readonly #selections: Selection[] = [];
   readonly #kinds = new Set<string>();
+  #annotated: Map<string, KubeObject> | undefined;
 
   constructor(source: ReferenceSource) {
     this.#source = source;
@@ -82,6 +84,11 @@ export class RecordedReads {
     return this.#kinds;
   }
 
+  /** The objects from `get` that have annotations for Meridian. */
+  get annotated(): Iterable<KubeObject> {
+    return this.#annotated?.values() ?? [];
+  }
+
   /** The number of recorded dependencies. It never decreases. */
   get size(): number {
     return this.#objects.size + this.#selections.length + this.#kinds.size;
@@ -94,8 +101,12 @@ export class RecordedReads {
 
   get<T extends KubeObject>(kind: ObjectKind<T>, key: string): T | undefined {
     this.#kinds.add(kindName(kind));
-    this.#objects.add(objectDependency(kind, key));
-    return this.#source.get(kind, key);
+    const dependency = objectDependency(kind, key);
+    this.#objects.add(dependency);
+    const object = this.#source.get(kind, key);
+    if (object !== undefined && ownAnnotations(object) !== undefined)
+      (this.#annotated ??= new Map()).set(dependency, object);
+    return object;
   }
 
   /** Call it after `get`, which records the dependency. */

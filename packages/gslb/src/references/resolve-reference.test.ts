@@ -216,7 +216,16 @@ test("an embedded spec serves only previously admitted hosts while its Ingress i
     [before.target.by, before.outcome, before.objectAddresses().entries],
     [
       "embedded",
-      { kind: "resolved", servers: [{ host: "e.x", services: [{ namespace: "demo", name: "front" }] }] },
+      {
+        kind: "resolved",
+        servers: [
+          {
+            host: "e.x",
+            services: [{ namespace: "demo", name: "front" }],
+            dataPlane: { ports: [{ protocol: "TCP", numbers: [80, 443] }], hasKnownProxy: false },
+          },
+        ],
+      },
       [],
     ],
   );

@@ -12,6 +12,7 @@ import {
   type ObjectAddresses,
   type Routing,
 } from "./kinds/reference-kind.ts";
+import { misplacedAnnotations } from "./misplaced-annotations.ts";
 import { RecordedReads, type ReferenceSource } from "./reference-source.ts";
 import { referenceTarget, type ReferenceTarget } from "./reference-target.ts";
 import { serverList } from "./server-list.ts";
@@ -19,6 +20,8 @@ import { serverList } from "./server-list.ts";
 /** The hosts and addresses of the object that a Gslb refers to. */
 export interface ResolvedReference {
   readonly target: ReferenceTarget;
+  /** The referenced object, if it was found and is usable. */
+  readonly object?: KubeObject | undefined;
   /** `pending` until the necessary informer caches have synced and the embedded Ingress, if any, has been created. */
   readonly outcome: ReferenceOutcome | { readonly kind: "pending" };
   /** The addresses of some or all Gateways. Read lazily, because an annotation or a setting often replaces them. */
@@ -40,6 +43,7 @@ export function resolveReference(gslb: Gslb, source: ReferenceSource): ResolvedR
     return {
       target,
       reads,
+      object: stored,
       outcome: outcomeOf(embeddedRouting(gslb, stored, reads), gslb, reads),
       objectAddresses: () =>
         stored === undefined
@@ -70,6 +74,7 @@ export function resolveReference(gslb: Gslb, source: ReferenceSource): ResolvedR
     return {
       target,
       reads,
+      object,
       objectAddresses,
       outcome: outcomeOf(target.kind.routing(object, gslb, reads), gslb, reads),
     };
@@ -83,12 +88,14 @@ function outcomeOf(routing: Routing, gslb: Gslb, reads: RecordedReads): Resolved
   if (routing.is === "missing") return { kind: "failed", ...routing.why };
   const { servers, notes, proxies, ...list } = serverList(routing.hosts, gslb, reads);
   const problems = [...routing.problems, ...list.problems];
+  const warnings = misplacedAnnotations(gslb, reads.annotated);
   return {
     kind: "resolved",
     servers,
     ...(problems.length > 0 && { problems }),
     ...(proxies.length > 0 && { proxies }),
     ...(notes.length > 0 && { notes }),
+    ...(warnings.length > 0 && { warnings }),
     ...(routing.isCanary === true && { isCanary: true }),
   };
 }
@@ -98,7 +105,8 @@ function bySelector(
   reads: RecordedReads,
 ): Found<KubeObject> {
   const found = reads.select(objects, selector, namespace);
-  if (found.length === 1) return { is: "found", object: found[0]! };
+  if (found.length === 1)
+    return findObject(reads, objects, { key: objectKey(found[0]!.metadata), namedBy: "spec.resourceRef" });
   const unavailable = unavailableKind(reads, objects);
   if (unavailable !== undefined) return unavailable;
   const names = found.length === 0 ? "" : ` (${found.map(({ metadata }) => metadata.name).join(", ")})`;

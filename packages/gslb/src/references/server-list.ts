@@ -1,3 +1,4 @@
+import { getOrInsert } from "@meridian/runtime/internal";
 import type { ReferenceProblem, Server } from "../decide/gslb-snapshot.ts";
 import { canonicalName } from "../names/dns-name.ts";
 import {
@@ -21,23 +22,30 @@ export interface ServerList {
 
 /** Merges routing rules into one server per host, in order. Host names are case-insensitive. */
 export function serverList(rules: readonly HostRouting[], gslb: Gslb, reads: RecordedReads): ServerList {
-  const hosts = new Map<string, { host: string; backends: Set<Backend>; frontends: Frontend[] }>();
+  const hosts = new Map<string, { host: string; backends: Set<Backend>; frontends: Set<Frontend> }>();
   for (const rule of rules) {
     const host = withoutFinalDot(rule.host);
     if (host === "") continue;
-    const merged = hosts.get(canonicalName(host)) ?? { host, backends: new Set(), frontends: [] };
+    const merged = hosts.get(canonicalName(host)) ?? { host, backends: new Set(), frontends: new Set() };
     hosts.set(canonicalName(host), merged);
     for (const backend of rule.backends) merged.backends.add(backend);
-    if (rule.frontend !== undefined) merged.frontends.push(rule.frontend);
+    if (rule.frontend !== undefined) merged.frontends.add(rule.frontend);
   }
   const services = new BackendServices(reads, {
     assumesHealthy: isAnnotationTrue(gslb, assumeHealthyAnnotation),
   });
   const ignoresStatus = isAnnotationTrue(gslb, ignoreDataPlaneAnnotation);
+  // The hosts of an Ingress share their frontends, and then their data plane is judged once.
+  const states = new Map<Frontend, FrontendState>();
+  const stateOf = (frontends: readonly Frontend[]): FrontendState => {
+    const state = (): FrontendState =>
+      frontendState(ignoresStatus ? frontends.map(({ gateway }) => ({ gateway })) : frontends);
+    return frontends.length === 1 ? getOrInsert(states, frontends[0]!, state) : state();
+  };
   const servers = [...hosts.values()].map(({ host, backends, frontends }) => ({
     host,
     ...services.of([...backends]),
-    ...frontendState(ignoresStatus ? frontends.map(({ gateway }) => ({ gateway })) : frontends),
+    ...stateOf([...frontends]),
   }));
   const invalid = booleanAnnotationProblems(gslb).map((message) => ({
     reason: "InvalidAnnotation" as const,
@@ -59,27 +67,33 @@ function proxiesOf(rules: readonly HostRouting[]): readonly GslbProxy[] {
   return [...found.values()];
 }
 
+type FrontendState = Pick<Server, "gateways" | "outage" | "unready" | "dataPlane">;
+
 /** A host is served as long as one of its frontends is. */
-function frontendState(frontends: readonly Frontend[]): Pick<Server, "gateways" | "outage" | "unready"> {
+function frontendState(frontends: readonly Frontend[]): FrontendState {
   if (frontends.length === 0) return {};
-  const running = frontends.filter(({ outage }) => outage === undefined);
-  const gateways = distinct(running.length > 0 ? running : frontends, "gateway");
-  const state = gateways.length === 0 ? {} : { gateways };
-  if (running.length === 0) return { ...state, outage: withOverride(distinct(frontends, "outage")) };
-  if (running.every(({ unready }) => unready !== undefined))
-    return { ...state, unready: withOverride(distinct(running, "unready")) };
-  return state;
+  const accepting = frontends.filter(({ outage }) => outage === undefined);
+  const running = accepting.filter(({ proxyOutage }) => proxyOutage === undefined);
+  const gateways = distinct((running.length > 0 ? running : frontends).map(({ gateway }) => gateway));
+  const ports = distinct(accepting.map(({ port }) => port));
+  const hasKnownProxy = accepting.some(({ proxies = [] }) => proxies.length > 0);
+  const state = {
+    ...(gateways.length > 0 && { gateways }),
+    ...(ports.length > 0 && { dataPlane: { ports, hasKnownProxy } }),
+  };
+  if (running.length === 0)
+    return {
+      ...state,
+      outage: distinct(frontends.map((each) => each.outage ?? each.proxyOutage)).join("; "),
+    };
+  if (running.some(({ unready }) => unready === undefined)) return state;
+  // Only this state may be mistaken. For the others, the annotation would publish a cluster that is down.
+  const advice = `if clients can reach it nevertheless, as behind NAT, annotate the Gslb with ${ignoreDataPlaneAnnotation}: "true"`;
+  return { ...state, unready: `${distinct(running.map(({ unready }) => unready)).join("; ")} (${advice})` };
 }
 
-function distinct(
-  frontends: readonly Frontend[],
-  field: "gateway" | "outage" | "unready",
-): readonly string[] {
-  return [...new Set(frontends.flatMap((frontend) => frontend[field] ?? []))];
-}
-
-function withOverride(reasons: readonly string[]): string {
-  return `${reasons.join("; ")} (to ignore this check, annotate the Gslb with ${ignoreDataPlaneAnnotation}: "true")`;
+function distinct<T>(values: readonly (T | undefined)[]): readonly T[] {
+  return [...new Set(values)].filter((value) => value !== undefined);
 }
 
 /** Keeps the case. A name that ends in two dots is invalid, and is left as it is to be rejected later. */

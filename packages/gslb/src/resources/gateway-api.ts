@@ -16,15 +16,19 @@ export interface ParentReference {
 /** A route's backend. `weight` defaults to 1, and a backend with weight 0 gets no traffic. */
 export interface BackendReference extends Omit<ParentReference, "sectionName"> {
   readonly weight?: number;
+  readonly filters?: readonly RouteFilter[];
+}
+
+export interface RouteFilter {
+  readonly type: string;
+  readonly extensionRef?: { readonly kind: string; readonly name: string };
+  readonly requestMirror?: { readonly backendRef?: BackendReference };
 }
 
 /** One rule of a route. Only HTTP and gRPC rules have matches and filters. */
 export interface RouteRule {
-  readonly matches?: readonly { readonly path?: { readonly value?: string } }[];
-  readonly filters?: readonly {
-    readonly type: string;
-    readonly extensionRef?: { readonly kind: string; readonly name: string };
-  }[];
+  readonly matches?: readonly { readonly path?: { readonly type?: string; readonly value?: string } }[];
+  readonly filters?: readonly RouteFilter[];
   readonly backendRefs?: readonly BackendReference[];
 }
 

@@ -22,6 +22,11 @@ export const healthCheckAnnotations = {
   host: "meridian/health-check-host",
   statusCodes: "meridian/health-check-status-codes",
   verifyCertificate: "meridian/health-check-verify-certificate",
+  headers: "meridian/health-check-headers",
+  body: "meridian/health-check-body",
+  service: "meridian/health-check-grpc-service",
+  proxyProtocol: "meridian/health-check-proxy-protocol",
+  fromOutside: "meridian/health-check-from-outside",
   interval: "meridian/health-check-interval",
   timeout: "meridian/health-check-timeout",
   rise: "meridian/health-check-rise",
@@ -72,3 +77,21 @@ export const localAnnotations: readonly string[] = [
   minReadyAnnotation,
   ...Object.values(healthCheckAnnotations),
 ];
+
+const k8gbAnnotations: readonly string[] = [
+  ...localAnnotations.filter((name) => name.startsWith("k8gb.io/")),
+  strategyAnnotation,
+  primaryAnnotation,
+  ttlAnnotation,
+];
+
+/** An object's annotations that are meant for Meridian, or `undefined` if it has none. */
+export function ownAnnotations({
+  metadata,
+}: Pick<KubeObject, "metadata">): Readonly<Record<string, string>> | undefined {
+  if (metadata.annotations === undefined) return undefined;
+  const own = Object.entries(metadata.annotations).filter(
+    ([name]) => isCopiedAnnotation(name) || k8gbAnnotations.includes(name),
+  );
+  return own.length === 0 ? undefined : Object.fromEntries(own);
+}

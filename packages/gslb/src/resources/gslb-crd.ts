@@ -103,7 +103,9 @@ const resourceRef: StructuralSchema = {
   description: "The object whose hosts are balanced, selected by name or by labels.",
   properties: {
     apiVersion: text("The API group and version of the object, such as networking.k8s.io/v1."),
-    kind: text("Ingress, Service, HTTPRoute, GRPCRoute, TLSRoute, TCPRoute, UDPRoute or VirtualService."),
+    kind: text(
+      "Ingress, Service, HTTPRoute, GRPCRoute, TLSRoute, TCPRoute, UDPRoute, VirtualService, Route, IngressRoute or HTTPProxy.",
+    ),
     name: text("The name of the object. Takes precedence over matchLabels and matchExpressions."),
     namespace: text("The namespace of the object. Defaults to the Gslb's namespace."),
     fieldPath: unusedReferenceField,

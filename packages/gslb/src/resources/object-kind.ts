@@ -16,6 +16,8 @@ export interface ObjectKind<T extends KubeObject = KubeObject> {
   readonly namespaced: boolean;
   /** The supported versions, most preferred first. They have the same schema for the fields that are read. */
   readonly versions: readonly string[];
+  /** True if an aggregated API server may serve the kind, which then has no CRD. */
+  readonly mayBeAggregated?: boolean;
   /** Reduces an object before it is cached. By default only `managedFields` is dropped. */
   trim?(object: T): T;
   /** A phantom member that carries the type `T`, as in `ResourceType`. Never set at runtime. */

@@ -8,7 +8,10 @@ export interface PermissionRule {
 
 /** `namespace` is the operator's Role. The others make up its ClusterRole; the chart's values select the optional ones. */
 export type OperatorPermissions = Readonly<
-  Record<"cluster" | "gatewayapi" | "istio" | "openshift" | "namespace", readonly PermissionRule[]>
+  Record<
+    "cluster" | "gatewayapi" | "istio" | "openshift" | "traefik" | "contour" | "namespace",
+    readonly PermissionRule[]
+  >
 >;
 
 /** The RBAC rules of an operator in `namespace`, as granted by the Helm chart and in the playground. */
@@ -29,7 +32,7 @@ export function operatorPermissions(namespace: string): OperatorPermissions {
       rule("discovery.k8s.io", "endpointslices", "list watch"),
       // Nodes are read only for Services of type NodePort.
       rule("", "services nodes", "list watch"),
-      // To notice when the Gateway API or Istio is installed.
+      // To notice when the CRD of a referenced kind is installed.
       rule("apiextensions.k8s.io", "customresourcedefinitions", "list watch"),
       rule("events.k8s.io", "events", "create patch"),
     ],
@@ -41,8 +44,13 @@ export function operatorPermissions(namespace: string): OperatorPermissions {
       ),
     ],
     istio: [rule("networking.istio.io", "virtualservices gateways", "list watch")],
-    // OpenShift requires this to set the host of an Ingress.
-    openshift: [rule("route.openshift.io", "routes/custom-host", "create update")],
+    openshift: [
+      // OpenShift requires this to set the host of an Ingress.
+      rule("route.openshift.io", "routes/custom-host", "create update"),
+      rule("route.openshift.io", "routes", "list watch"),
+    ],
+    traefik: [rule("traefik.io", "ingressroutes traefikservices", "list watch")],
+    contour: [rule("projectcontour.io", "httpproxies", "list watch")],
     namespace: [
       // Serial numbers, the last known targets of peers, and the GeoIP map.
       rule("", "configmaps", "get list watch create update delete"),

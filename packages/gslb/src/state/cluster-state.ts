@@ -28,6 +28,16 @@ export interface ClusterState {
   readonly replicaFaults?: readonly ReplicaFault[];
   /** Up to 20 objects that exceed the memory budget. Absent if none does. */
   readonly overBudget?: readonly OverBudgetObject[];
+  /** Absent if none is configured. */
+  readonly witnesses?: readonly WitnessState[];
+}
+
+/** How this cluster reaches a witness. */
+export interface WitnessState {
+  /** As `address:port`. */
+  readonly server: string;
+  /** Why it has been unusable for 10 s or more. */
+  readonly failure?: string;
 }
 
 /** A fault of one replica, or of the set of replicas. */
@@ -120,6 +130,9 @@ const stateSchema = objectOf<ClusterState>({
         message: v.string(),
       }),
     ),
+  ),
+  witnesses: v.optional(
+    v.array(objectOf<WitnessState>({ server: v.string(), failure: v.optional(v.string()) })),
   ),
   zones: v.array(
     objectOf<ZoneState>({

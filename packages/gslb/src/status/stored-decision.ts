@@ -1,8 +1,13 @@
 import * as v from "valibot";
 import type { DecisionRecord, LocalRecord } from "../decide/decision-record.ts";
 import type { CheckedAddress, HostCheck } from "../decide/health/health-check-plan.ts";
-import type { HealthCheck } from "../decide/health/health-check-settings.ts";
-import { checkFailures } from "../decide/health/health-check-state.ts";
+import { healthCheckSchema, restrictedOptions } from "../decide/health/health-check-settings.ts";
+import {
+  checkFailures,
+  type CheckFailure,
+  type Observation,
+  type OutsideVerdict,
+} from "../decide/health/health-check-state.ts";
 import {
   peerHasGslb,
   recordCountText,
@@ -15,7 +20,7 @@ import { deferralRules, type Deferral, type Fallback } from "../decide/strategy.
 import { addressFamilies, targetsSchema } from "../names/address-family.ts";
 import { policySchema, publishedPart } from "../policy/published-policy.ts";
 import { omitUndefined } from "../resources/omit-undefined.ts";
-import { finite, objectOf, recordOf, strings, time, type Schema } from "../resources/stored-json.ts";
+import { objectOf, recordOf, strings, time, type Schema } from "../resources/stored-json.ts";
 
 /** A `DecisionRecord` as it is stored: without what the whole annotation shares, and without anything volatile. */
 export interface StoredDecision extends Omit<DecisionRecord, "host" | "geoTag" | "at" | "views"> {
@@ -62,7 +67,15 @@ export function restoredDecision(
 ): Omit<DecisionRecord, "host"> {
   const views = peers.flatMap(restoredViews);
   // A spread is faster at the end of a literal, and readers restore thousands of these.
-  return { geoTag, at, zone, views, deferrals, held, ...omitUndefined({ policy, local, fallback }) };
+  return {
+    geoTag,
+    at,
+    zone,
+    views,
+    deferrals,
+    held,
+    ...omitUndefined({ policy, local: local && restoredLocal(local), fallback }),
+  };
 }
 
 function storedPeer(geoTag: string, views: readonly PeerView[]): StoredPeer {
@@ -93,40 +106,73 @@ function restoredViews({ geoTag, hasGslb, ...families }: StoredPeer): readonly P
 /** Drops the query string of a health check, which may hold a token. */
 function storedLocal(local: LocalRecord): LocalRecord {
   const { check, cause } = local;
-  const http = check?.settings.http;
-  if (check === undefined || http?.path.includes("?") !== true) return local;
+  if (check === undefined) return local;
+  const addresses = check.addresses.map(storedAddress);
+  const { http } = check.settings;
+  if (http?.path.includes("?") !== true) return { ...local, check: { ...check, addresses } };
   const path = http.path.slice(0, http.path.indexOf("?"));
   return {
     ...local,
     ...omitUndefined({ cause: cause?.split(http.path).join(path) }),
-    check: { ...check, settings: { ...check.settings, http: { ...http, path } } },
+    check: { ...check, addresses, settings: { ...check.settings, http: { ...http, path } } },
   };
 }
 
+/** 0.2.0 rejects a decision with any other `cause`, so the others are stored in another field. */
+const releasedCauses: readonly CheckFailure[] = [
+  "no response",
+  "certificate not accepted",
+  "unexpected status code",
+];
+
+interface StoredAddress extends CheckedAddress {
+  readonly otherCause?: CheckFailure;
+}
+
+function storedAddress(checked: CheckedAddress): StoredAddress {
+  const { cause, ...rest } = checked;
+  return cause === undefined || releasedCauses.includes(cause) ? checked : { ...rest, otherCause: cause };
+}
+
+function restoredLocal(local: LocalRecord): LocalRecord {
+  if (local.check === undefined) return local;
+  const addresses = local.check.addresses.map(({ otherCause, ...checked }: StoredAddress) =>
+    otherCause === undefined ? checked : { ...checked, cause: otherCause },
+  );
+  return { ...local, check: { ...local.check, addresses } };
+}
+
+const causeSchema = v.optional(v.picklist(checkFailures));
+
 const checkSchema = objectOf<HostCheck>({
-  settings: objectOf<HealthCheck>({
-    protocol: v.picklist(["http", "https", "tcp"]),
-    port: finite,
-    http: v.optional(
-      objectOf<NonNullable<HealthCheck["http"]>>({
-        path: v.string(),
-        host: v.optional(v.string()),
-        statusCodes: v.array(v.strictTuple([finite, finite])),
-        verifyCertificate: v.optional(v.boolean()),
-      }),
-    ),
-    intervalSeconds: finite,
-    timeoutSeconds: finite,
-    rise: finite,
-    fall: finite,
-  }),
+  settings: healthCheckSchema,
   addresses: v.array(
-    objectOf<CheckedAddress>({
+    objectOf<StoredAddress>({
       address: v.string(),
       state: v.picklist(["unknown", "passing", "failing", "disabled", "notAllowed"]),
-      cause: v.optional(v.picklist(checkFailures)),
+      cause: causeSchema,
+      otherCause: causeSchema,
+      forbidden: v.optional(v.array(v.picklist(restrictedOptions))),
+      staysInCluster: v.optional(v.boolean()),
+      awaitsCertificate: v.optional(v.boolean()),
+      outside: v.optional(
+        objectOf<OutsideVerdict>({
+          observations: v.optional(
+            v.array(
+              objectOf<Observation>({
+                observer: v.string(),
+                state: v.picklist(["unknown", "passing", "failing", "notAllowed"]),
+                cause: causeSchema,
+              }),
+            ),
+          ),
+          isFailing: v.boolean(),
+          isWithdrawn: v.boolean(),
+        }),
+      ),
     }),
   ),
+  hadCertificate: v.optional(v.boolean()),
 });
 
 const localSchema = objectOf<LocalRecord>({

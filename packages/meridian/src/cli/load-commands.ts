@@ -22,6 +22,7 @@ const loaders: readonly (readonly [string, () => Promise<Command>])[] = [
   ["dns", async () => (await import("../dns/dns-command.ts")).dnsCommand],
   ["apiserver", async () => (await import("../apiserver/migrate-command.ts")).migrateCommand],
   ["apiserver", async () => (await import("../apiserver/apiserver-command.ts")).apiserverCommand],
+  ["witness", async () => (await import("../witness/witness-command.ts")).witnessCommand],
   ["lab", async () => (await import("../lab/lab-command.ts")).labCommand],
   ["cluster", async () => (await import("../playground/commands/child-commands.ts")).clusterCommand],
   ["parent", async () => (await import("../playground/commands/child-commands.ts")).parentCommand],

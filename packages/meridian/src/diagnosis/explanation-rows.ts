@@ -1,6 +1,12 @@
 import type { ExplainedPeer } from "@meridian/gslb";
 import type { PublishedExplanation as Explanation } from "@meridian/gslb/diagnosis";
-import { describeSettings, durationText, fallbackNames, strategyKind } from "@meridian/gslb/internal";
+import {
+  addressLines,
+  describeSettings,
+  durationText,
+  fallbackNames,
+  strategyKind,
+} from "@meridian/gslb/internal";
 
 /** A label and its text. */
 export type Row = readonly [string, string];
@@ -88,31 +94,26 @@ export function peerRows(peer: ExplainedPeer, now: number): readonly Row[] {
   return [...peerTexts(peer, now), ...heartbeatTexts(peer, now)].map((text) => [`peer ${peer.geoTag}`, text]);
 }
 
-const checkStates = {
-  passing: "passing",
-  failing: "failing",
-  unknown: "no verdict yet, counts as healthy",
-  disabled: "not checked: health checks are disabled",
-  notAllowed: "not checked: outside MERIDIAN_HEALTH_CHECK_NETWORKS",
-};
-
-/** The effective settings of the active check, then one row per address. */
+/** The effective settings of the active check, then the verdicts on each address. */
 function checkRows({ health }: Explanation): readonly Row[] {
   if (health?.check === undefined) return [];
-  const { protocol, port, http, intervalSeconds, timeoutSeconds, rise, fall } = health.check.settings;
-  const parts = [`${protocol} port ${port}`];
+  const { protocol, port, http, proxyProtocol, intervalSeconds, timeoutSeconds, rise, fall } =
+    health.check.settings;
+  const isGrpc = http?.grpcService !== undefined;
+  const parts = [`${isGrpc ? protocol.replace("http", "grpc") : protocol} port ${port}`];
   if (http !== undefined) {
     const codes = http.statusCodes.map(([from, to]) => (from === to ? from : `${from}-${to}`));
-    parts.push(`host ${http.host}`, `path ${http.path}`, `status ${codes.join(",")}`);
+    parts.push(`host ${http.host}`);
+    if (!isGrpc) parts.push(`path ${http.path}`, `status ${codes.join(",")}`);
+    if (http.grpcService) parts.push(`service ${http.grpcService}`);
+    if (http.body !== undefined) parts.push(`body contains ${JSON.stringify(http.body)}`);
+    if (http.headers !== undefined) parts.push(`headers ${http.headers.map(([name]) => name).join(" ")}`);
     if (protocol === "https")
       parts.push(`certificate ${http.verifyCertificate === false ? "not verified" : "verified"}`);
   }
+  if (proxyProtocol !== undefined) parts.push(`PROXY protocol ${proxyProtocol}`);
   parts.push(`every ${intervalSeconds} s`, `timeout ${timeoutSeconds} s`, `rise ${rise}`, `fall ${fall}`);
-  const addresses = health.check.addresses.map(({ address, state, cause }): Row => [
-    "check",
-    `${address} ${checkStates[state]}${cause === undefined ? "" : `: ${cause}`}`,
-  ]);
-  return [["check", parts.join(", ")], ...addresses];
+  return [parts.join(", "), ...health.check.addresses.flatMap(addressLines)].map((text) => ["check", text]);
 }
 
 function serviceText(service: NonNullable<Explanation["health"]>["services"][number]): string {

@@ -1,5 +1,5 @@
-import type { Cluster, Fleet, HostRow, Problem } from "@meridian/gslb/diagnosis";
-import { clusterChecks, passed, skipped, type Check, type Result } from "./results.ts";
+import { groupBy, type Cluster, type Fleet, type HostRow, type Problem } from "@meridian/gslb/diagnosis";
+import { clusterChecks, passed, skipped, warning, type Check, type Result } from "./results.ts";
 
 interface Rule {
   readonly check: Check;
@@ -31,6 +31,7 @@ const rules = new Map<string, Rule>([
   ["PeerUnreachable", { check: "peers", causedBy: linkFaults }],
   ["PeerRelayed", { check: "peers", causedBy: linkFaults }],
   ["ServersUnknown", { check: "peers", causedBy: ["delegation", "glue"] }],
+  ["WitnessUnreachable", { check: "peers" }],
   ["PeerFlapping", { check: "peers" }],
   ["PeerTooLarge", { check: "peers" }],
   ["TransferFailed", { check: "peers", causedBy: [...linkFaults, "tcp"] }],
@@ -63,6 +64,19 @@ export function checkFleet(fleet: Fleet, dnsResults: readonly Result[]): readonl
     ...[...clusters, ...unmatchedContexts].flatMap((cluster) => checkReadable(cluster, unmatched)),
     ...problems.filter((problem) => !isReported(problem)).map(finding),
   ];
+}
+
+/** One warning per weakness of the health checks, however many hosts share it. */
+export function checkProbes(rows: readonly Pick<HostRow, "host" | "checkNotes">[]): readonly Result[] {
+  const notes = rows.flatMap(({ host, checkNotes = [] }) => checkNotes.map((note) => ({ host, ...note })));
+  return groupBy(notes, ({ cluster, message }) => `${cluster} ${message}`).map(
+    ([{ host, cluster, message, remedy }, ...others]) =>
+      warning("resources", {
+        object: host,
+        message: `in ${cluster}, ${message}${others.length > 0 ? ` (and ${others.length} more)` : ""}`,
+        remedy,
+      }),
+  );
 }
 
 /** Replaces the general advice for different answers with that for their cause, where the clusters show it. */

@@ -10,7 +10,7 @@ import { probeCluster, type ClusterProbeOptions } from "./probe-cluster.ts";
 import { runDnsChecks } from "./run-dns-checks.ts";
 import type { HostProbeOptions } from "./probe-host.ts";
 import { checkCluster } from "./check-cluster.ts";
-import { checkFleet, withKnownCauses } from "./check-fleet.ts";
+import { checkFleet, checkProbes, withKnownCauses } from "./check-fleet.ts";
 import { checkPeers } from "./check-peers.ts";
 import { buildReport, type Report } from "./report.ts";
 import { clusterChecks, dnsChecks, error, skipped, type Result } from "./results.ts";
@@ -110,6 +110,7 @@ export async function runFleetChecks(
       ...probes.flatMap(checkCluster),
       ...checkPeers(probes),
       ...checkFleet(fleet, dns.results),
+      ...checkProbes(view.rows()),
     ],
     { zones: zones.length, nameServers: dns.nameServers, hosts: hosts.length, clusters: probes.length },
   );

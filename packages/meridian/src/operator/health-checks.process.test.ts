@@ -2,8 +2,13 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { createServer as createHttpServer, type RequestListener } from "node:http";
+import {
+  createServer as createHttp2Server,
+  type Http2ServerRequest,
+  type Http2ServerResponse,
+} from "node:http2";
 import { createServer as createHttpsServer } from "node:https";
-import { createServer, type AddressInfo, type Server, type Socket } from "node:net";
+import { connect, createServer, type AddressInfo, type Server, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
@@ -73,6 +78,7 @@ async function startOperator(tag: Tag): Promise<void> {
     RECONCILE_REQUEUE_SECONDS: "1",
     LOG_FORMAT: "json",
     MERIDIAN_HEALTH_CHECK_NETWORKS: tag === "eu" ? `${allowed}/32` : "",
+    MERIDIAN_HEALTH_CHECK_ALLOW: "headers,body,proxy-protocol",
     NODE_EXTRA_CA_CERTS: join(root, "ca.crt"),
     HTTP_PROXY: `http://${allowed}:${proxy.port}`,
     http_proxy: `http://${allowed}:${proxy.port}`,
@@ -201,6 +207,111 @@ test("an HTTPS probe sends SNI, and verifies the name and the CA unless told not
     names,
     new Set(["localhost localhost", "unverified.cloud.example.com unverified.cloud.example.com"]),
   );
+});
+
+test("a probe sends its headers and matches a chunked body, and the values are stored nowhere", async () => {
+  const { port } = await listen(
+    createHttpServer(({ headers }, response) => {
+      const body = Buffer.from(
+        headers.authorization === "Bearer s3cret" && headers["user-agent"] === "mine"
+          ? "état: prêt"
+          : "denied",
+      );
+      for (const byte of body) response.write(Buffer.of(byte));
+      response.end();
+    }),
+  );
+  await deploy("matched", {
+    port,
+    body: "état: prêt",
+    headers: "Authorization: Bearer s3cret\r\nUser-Agent: mine\n",
+  });
+  await deploy("mismatched", { port, body: "état: prêt" });
+  await deploy("smuggled", { port, headers: "Authorization: Bearer s3cret\nContent-Length: 5" });
+  await passes("matched");
+  await reports("mismatched", /\(unexpected body\)$/);
+  const { client } = clusters.get("eu")!;
+  const stored = await eventually("the invalid headers are reported", async () => {
+    const gslbs = (await client.list<KubeObject & { status?: object }>(gslbType)).items.map(
+      ({ status }) => status,
+    );
+    const text = JSON.stringify([gslbs, (await client.list(dnsEndpointType)).items]);
+    assert.match(text, /health-check-headers is ignored because it is invalid/);
+    assert.match(text, /User-Agent/);
+    return text;
+  });
+  assert.doesNotMatch(stored, /s3cret/);
+});
+
+test("a gRPC probe passes only for SERVING", async () => {
+  const respond = async (request: Http2ServerRequest, response: Http2ServerResponse): Promise<void> => {
+    const message = Buffer.concat(await request.toArray())
+      .subarray(7)
+      .toString();
+    const status = { "": 1, "shop.Cart": 1, "shop.Stock": 2 }[message];
+    response.setHeader("content-type", "application/grpc");
+    response.addTrailers({
+      "grpc-status": request.url === "/grpc.health.v1.Health/Check" && status ? "0" : "5",
+    });
+    response.end(Buffer.of(0, 0, 0, 0, 2, 8, status ?? 1));
+  };
+  const server = createHttp2Server((request, response) => void respond(request, response));
+  const check = { protocol: "grpc", port: (await listen(server.on("sessionError", () => {}))).port };
+  await deploy("grpc", check);
+  for (const service of ["Cart", "Stock", "Unknown"])
+    await deploy(service.toLowerCase(), { ...check, "grpc-service": `shop.${service}` });
+  await deploy("not-grpc", {
+    ...check,
+    port: (await listen(createHttpServer((_request, response) => response.end()))).port,
+  });
+  for (const name of ["grpc", "cart"]) await passes(name);
+  for (const name of ["stock", "unknown"]) await reports(name, /\(not serving\)$/);
+  await reports("not-grpc", /\(no response\)$/);
+});
+
+test("a PROXY header names the real endpoints, and comes before the TLS handshake", async () => {
+  const identity = await createServerIdentity(runtime, authority, {
+    commonName: "ingress",
+    addresses: [allowed],
+  });
+  const respond: RequestListener = (_request, response) => response.end();
+  const backends = {
+    http: await listen(createHttpServer(respond)),
+    https: await listen(
+      createHttpsServer({ cert: identity.certificatePem, key: identity.privateKeyPem }, respond),
+    ),
+  };
+  const hex = (port = 0): string => port.toString(16).padStart(4, "0");
+  const headers = {
+    v1: (socket: Socket) =>
+      Buffer.from(`PROXY TCP4 ${allowed} ${allowed} ${socket.remotePort} ${socket.localPort}\r\n`),
+    v2: (socket: Socket) =>
+      Buffer.from(
+        `0d0a0d0a000d0a515549540a2111000c7f0000017f000001${hex(socket.remotePort)}${hex(socket.localPort)}`,
+        "hex",
+      ),
+  };
+  for (const [version, protocol] of [
+    ["v1", "http"],
+    ["v2", "https"],
+  ] as const) {
+    const balancer = createServer((socket) =>
+      socket.once("data", (chunk) => {
+        const header = headers[version](socket);
+        if (!chunk.subarray(0, header.length).equals(header)) return void socket.destroy();
+        const backend = connect(backends[protocol].port, allowed).on("error", () => {});
+        backend.write(chunk.subarray(header.length));
+        socket.pipe(backend).pipe(socket);
+      }),
+    );
+    await deploy(version, {
+      protocol,
+      port: (await listen(balancer)).port,
+      host: "localhost",
+      "proxy-protocol": version,
+    });
+  }
+  for (const name of ["v1", "v2"]) await passes(name);
 });
 
 test("a server that hangs passes a TCP check, fails the others, and is left no open connection", async () => {

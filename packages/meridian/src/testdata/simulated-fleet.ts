@@ -21,6 +21,8 @@ export class SimulatedFleet {
   readonly #configs = new Map<string, ClusterConfig>();
   /** The cluster of each replica. */
   readonly #replicaOf = new Map<string, string>();
+  /** The replicas that share their cluster's DNS address. */
+  readonly #balanced = new Set<string>();
 
   constructor(options: SimulationOptions) {
     this.simulation = new Simulation(options);
@@ -38,6 +40,16 @@ export class SimulatedFleet {
   addReplica(name: string, address: string, cluster: string): void {
     this.add(name, address, this.#configs.get(cluster));
     this.#replicaOf.set(name, cluster);
+  }
+
+  /** Spreads the flows to a cluster's DNS address over it and this replica. Call it before the replica starts. */
+  balance(replica: string): void {
+    const cluster = this.#replicaOf.get(replica)!;
+    this.#balanced.add(replica);
+    this.simulation.balance({ address: this.nodes.get(cluster)!.addresses[0]!, port: 53 }, [
+      cluster,
+      replica,
+    ]);
   }
 
   /** Starts a cluster or replica on its disk, and resolves when it answers. `settings` apply to this start only. */
@@ -60,6 +72,7 @@ export class SimulatedFleet {
         : startSimulatedReplica(node, {
             registry,
             settings: { ...defaultSettings(first), ...settings },
+            ...(this.#balanced.has(name) && { dns: [{ address: first.addresses[0]!, port: 53 }] }),
             connection: { origin: `http://${first.addresses[0]}:6443`, token: "token" },
           }),
     );

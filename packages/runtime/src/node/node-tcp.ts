@@ -35,13 +35,21 @@ export async function listenNodeTcp(
   };
 }
 
-export async function connectNodeTcp(
-  options: Parameters<Network["connectTcp"]>[0] & { readonly tls?: TlsClientOptions },
-): Promise<TcpConnection> {
-  const { to, from, tls, signal } = options;
+export async function connectNodeTcp(options: ConnectOptions): Promise<TcpConnection> {
+  const { to, from, tls, preface, signal } = options;
   signal?.throwIfAborted();
   const tcp = { ...tcpOptions, host: to.address, port: to.port, localAddress: from };
-  const socket: Socket = tls === undefined ? connect(tcp) : connectTls({ ...tcp, ...tlsOptions(to, tls) });
+  if (tls === undefined) return new NodeTcpConnection(await connected(connect(tcp), options));
+  const secure = { ...tcp, ...tlsOptions(to, tls) };
+  if (preface === undefined) return new NodeTcpConnection(await connected(connectTls(secure), options));
+  const socket = await connected(connect(tcp), { to, from, signal });
+  socket.write(preface({ address: socket.localAddress ?? "", port: socket.localPort ?? 0 }));
+  return new NodeTcpConnection(await connected(connectTls({ ...secure, socket }), options));
+}
+
+type ConnectOptions = Parameters<Network["connectTcp"]>[0] & Partial<Parameters<Network["connectTls"]>[0]>;
+
+function connected(socket: Socket, { to, from, tls, signal }: ConnectOptions): Promise<Socket> {
   return new Promise((resolve, reject) => {
     const onAbort = (): void => {
       socket.destroy();
@@ -62,7 +70,7 @@ export async function connectNodeTcp(
     socket.once(tls === undefined ? "connect" : "secureConnect", () => {
       signal?.removeEventListener("abort", onAbort);
       socket.removeListener("error", onError);
-      resolve(new NodeTcpConnection(socket));
+      resolve(socket);
     });
   });
 }

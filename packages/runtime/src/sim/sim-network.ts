@@ -55,8 +55,14 @@ export class SimNetwork implements Network {
   }
 
   /** TLS options are ignored, as everywhere in the simulator. */
-  async connectTls({ tls: _tls, ...options }: Parameters<Network["connectTls"]>[0]): Promise<TcpConnection> {
-    return this.connectTcp(options);
+  async connectTls({
+    tls: _tls,
+    preface,
+    ...options
+  }: Parameters<Network["connectTls"]>[0]): Promise<TcpConnection> {
+    const connection = await this.connectTcp(options);
+    if (preface !== undefined) await connection.write(preface(connection.local));
+    return connection;
   }
 
   async serveHttp(options: HttpServerOptions): Promise<HttpServer> {

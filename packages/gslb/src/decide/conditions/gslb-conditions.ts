@@ -14,7 +14,7 @@ import {
 } from "../gslb-policy.ts";
 import type { ExposedOutcome, GslbSnapshot } from "../gslb-snapshot.ts";
 import type { MinReady } from "../health/health.ts";
-import type { HostPlan, RefusedHost } from "../host-plan.ts";
+import { isBlockedByUnverifiable, type HostPlan, type RefusedHost } from "../host-plan.ts";
 import { peerHasGslb, outageReportAt } from "../peer-view.ts";
 import { answersAgree } from "./answers-agree.ts";
 import { outcome, satisfied, type ConditionOutcome } from "./condition-types.ts";
@@ -74,12 +74,15 @@ function accepted({ snapshot, policy, refused, hostCount }: ConditionFacts): Con
     const message = [...(policy.ignored ?? []), ...refused.map((host) => host.message)].join("; ");
     return outcome("Accepted", "False", { reason: refused[0]!.reason, message });
   }
-  const misspelled = unknownAnnotations(snapshot.gslb).map(
-    (name) => `annotation ${name} is unknown and ignored; correct or remove it`,
-  );
+  const ineffective = [
+    ...unknownAnnotations(snapshot.gslb).map(
+      (name) => `annotation ${name} is unknown and ignored; correct or remove it`,
+    ),
+    ...(snapshot.reference.kind === "resolved" ? (snapshot.reference.warnings ?? []) : []),
+  ];
   if (policy.ignored !== undefined) {
     // A misspelled annotation often makes another one invalid.
-    const message = [...policy.ignored, ...misspelled].join("; ");
+    const message = [...policy.ignored, ...ineffective].join("; ");
     return outcome("Accepted", "False", { reason: "InvalidAnnotation", message });
   }
   const unknown = unknownClusterProblems(policy.policy, snapshot);
@@ -93,7 +96,7 @@ function accepted({ snapshot, policy, refused, hostCount }: ConditionFacts): Con
   const warnings = [
     ...policyWarnings(policy.policy, snapshot.geoTags),
     ...overriddenPrimaryWarnings(policy.policy, snapshot.gslb),
-    ...misspelled,
+    ...ineffective,
   ];
   if (warnings.length === 0)
     return satisfied("Accepted", "the spec is valid and there are no host conflicts");
@@ -111,12 +114,13 @@ function resolvedRefs({ snapshot, exposed, hosts }: ConditionFacts): ConditionOu
         message: problem,
       });
   const notes = [...(reference.notes ?? [])];
-  for (const { health, outage, unverifiable } of hosts) {
+  for (const host of hosts) {
+    const { outage, unverifiable } = host;
     if (outage !== undefined) problems.push({ reason: "DataPlaneUnavailable", message: outage });
     if (unverifiable === undefined) continue;
-    const message = unverifiableText(unverifiable);
-    if (health === "Healthy") notes.push(message);
-    else problems.push({ reason: "BackendUnverifiable", message });
+    if (isBlockedByUnverifiable(host))
+      problems.push({ reason: "BackendUnverifiable", message: unverifiableAdvice(unverifiable) });
+    else notes.push(`the health of ${unverifiable.join(", ")} cannot be checked`);
   }
   if (problems.length > 0) {
     // A missing Gateway is both an outage and an address problem, and the first message contains the second.
@@ -134,8 +138,9 @@ function resolvedRefs({ snapshot, exposed, hosts }: ConditionFacts): ConditionOu
   return satisfied("ResolvedRefs", message);
 }
 
-function unverifiableText(backends: readonly string[]): string {
-  return `the health of ${backends.join(", ")} cannot be checked; to count it as healthy, annotate the Gslb with ${assumeHealthyAnnotation}: "true"`;
+/** Only for a host without a failed Service, whose outage the annotation would hide. */
+function unverifiableAdvice(backends: readonly string[]): string {
+  return `the health of ${backends.join(", ")} cannot be checked; if it serves the host, annotate the Gslb with ${assumeHealthyAnnotation}: "true"`;
 }
 
 function healthy({ snapshot, exposed, hosts, policy }: ConditionFacts): ConditionOutcome | undefined {
@@ -166,11 +171,14 @@ function healthy({ snapshot, exposed, hosts, policy }: ConditionFacts): Conditio
 
 /** Explains why a host is not healthy. `NotFound` alone does not say what is missing or how to fix it. */
 function unhealthyMessage(plan: HostPlan, minReady: MinReady | undefined): string {
-  const { host, health, services, outage, unverifiable } = plan;
+  const { host, health, outage, unverifiable = [] } = plan;
+  const services = plan.services.filter(({ isUnverifiable = false }) => !isUnverifiable);
   if (plan.failsCheck === true)
     return `${host} is ${health}: ${failingText(plan)}; check the load balancer, the ingress controller and the application`;
+  if (plan.failsOutside === true)
+    return `${host} is ${health}: ${failingText(plan)}; check the load balancer, its firewall rules and its routes`;
   if (outage !== undefined) return `${host} is ${health}: ${outage}`;
-  if (unverifiable !== undefined) return `${host} is ${health}: ${unverifiableText(unverifiable)}`;
+  if (isBlockedByUnverifiable(plan)) return `${host} is ${health}: ${unverifiableAdvice(unverifiable)}`;
   const short = services.find(({ requiredEndpoints }) => requiredEndpoints !== undefined);
   // The counts are left out because they change with every Pod. `explain` shows them.
   if (short !== undefined && minReady !== undefined)

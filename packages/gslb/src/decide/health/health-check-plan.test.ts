@@ -64,7 +64,7 @@ const cases: readonly (readonly [Given, local: string, answer: string, condition
   [{ states: ["failing", "unknown"] }, second, second, "False HealthCheckFailing"],
   [{ states: ["failing", "failing"] }, "", peer, "False HealthCheckFailing"],
   [{ states: ["passing", "notAllowed"] }, both, both, "False AddressNotAllowed"],
-  [{ states: ["failing", "notAllowed"] }, second, second, "False HealthCheckFailing"],
+  [{ states: ["failing", "notAllowed"] }, "", peer, "False HealthCheckFailing"],
   [{ states: ["disabled", "disabled"] }, both, both, "False HealthChecksDisabled"],
   [{ checks: undefined }, both, both, "False HealthChecksDisabled"],
   [{ sample: {} }, both, both, "absent"],
@@ -157,3 +157,45 @@ for (const [states, picked] of [
     const exposed = { targets: { A: [first], AAAA: ["2001:db8::1"] }, source: "test" };
     assert.deepEqual([...plan({ states, exposed }).hosts[0]!.decision!.targets.keys()], [picked]);
   });
+
+test("while every address fails, a new one is not published before it has passed", () => {
+  const exposed = (...A: string[]) => ({ exposed: { targets: { A, AAAA: [] }, source: "test" } });
+  const without = plan({ before: down, ...exposed() });
+  for (const before of [down, without]) {
+    const moved = plan({ before, ...exposed("192.0.2.3") });
+    assert.deepEqual(targets(moved), ["", peer]);
+    assert.equal(
+      targets(plan({ before: moved, states: ["unknown", "passing"], ...exposed("192.0.2.3") }))[0],
+      "192.0.2.3",
+    );
+  }
+  const partly = plan({ states: ["failing", "passing"] });
+  assert.equal(targets(plan({ before: partly, ...exposed("192.0.2.3") }))[0], "192.0.2.3");
+});
+
+test("an HTTPS check does not withdraw a host that is waiting for its first certificate", () => {
+  const https = (
+    cause: "no response" | "certificate not accepted",
+    request?: "solving" | "requested",
+    before?: GslbPlan,
+  ) =>
+    plan({
+      sample: { protocol: "https" },
+      checks: () => ({ state: "failing", cause }),
+      probes: { inCluster: new Set(), certificate: () => request },
+      ...(before && { before }),
+    });
+  const waiting = https("certificate not accepted", "requested");
+  assert.equal(conditionSummary(waiting, "HealthChecksPassing"), "False AwaitingCertificate");
+  const verified = plan({ sample: { protocol: "https" }, states: ["passing", "passing"], before: waiting });
+  const others = [
+    https("no response", "solving"),
+    https("no response", "requested"),
+    https("certificate not accepted"),
+    https("certificate not accepted", "solving", verified),
+  ];
+  assert.deepEqual(
+    [waiting, ...others].map((each) => targets(each)[0]),
+    [both, both, "", "", ""],
+  );
+});

@@ -1,79 +1,112 @@
-import type { FamilyTargets } from "../../names/address-family.ts";
-import { canonicalName } from "../../names/dns-name.ts";
-import type { DnsEndpointRecord } from "../../resources/dns-endpoint.ts";
+import { familyOf, withoutAddresses, type FamilyTargets } from "../../names/address-family.ts";
 import { checkOfHost, type HealthCheck } from "./health-check-settings.ts";
-import { checkFailures, type CheckVerdict } from "./health-check-state.ts";
+import type { CheckVerdict, OutsideVerdict } from "./health-check-state.ts";
+import type { HealthHistory } from "./health-history.ts";
 
-/** One address of a host with its verdict. */
+/** One address of a host with this cluster's verdict. */
 export interface CheckedAddress extends CheckVerdict {
   readonly address: string;
+  /** True if kube-proxy sends this cluster's probes straight to the Pods, so that they miss the load balancer. */
+  readonly staysInCluster?: boolean;
+  /** True if a failure is ignored, so that an HTTP-01 challenge can reach the address. */
+  readonly awaitsCertificate?: boolean;
+  /** Set if the check also runs from outside. */
+  readonly outside?: OutsideVerdict;
 }
 
 /** The active check of one host: what to probe, and the verdicts so far. */
 export interface HostCheck {
   readonly settings: HealthCheck;
   readonly addresses: readonly CheckedAddress[];
+  /** True once a probe has verified the host's certificate. */
+  readonly hadCertificate?: boolean;
 }
 
 /** Returns the current verdict on an address, or `undefined` if it may be checked but is not being probed yet. */
-export type CheckVerdicts = (host: string, address: string) => CheckVerdict | undefined;
+export type CheckVerdicts = (host: string, address: string, check?: HealthCheck) => CheckVerdict | undefined;
 
-/** The prefix of the record labels `failing-<address>: <cause>`, which keep an address withdrawn across a restart. */
-const labelPrefix = "failing-";
+/** What the cluster's objects say about a Gslb's probes. */
+export interface ProbeFacts {
+  /** The addresses that kube-proxy handles on the node. */
+  readonly inCluster: ReadonlySet<string>;
+  /** `solving`: an HTTP-01 solver exists for the host. `requested`: the object asks an issuer for a certificate. */
+  readonly certificate: (host: string) => "solving" | "requested" | undefined;
+}
 
 export function planCheck(
   check: HealthCheck,
   facts: {
     readonly host: string;
     readonly exposed: FamilyTargets;
-    /** The host's previous address records. */
-    readonly stored: readonly DnsEndpointRecord[];
+    readonly history: HealthHistory;
     readonly verdicts: CheckVerdicts | undefined;
+    readonly probes: ProbeFacts | undefined;
   },
 ): HostCheck {
-  const { host, exposed, verdicts = (): CheckVerdict => ({ state: "disabled" }) } = facts;
-  const stored = storedFailures(facts.stored);
+  const { host, exposed, history, probes, verdicts = (): CheckVerdict => ({ state: "disabled" }) } = facts;
+  // Otherwise a load balancer that changes its addresses would bring a broken cluster back each time.
+  const initial: CheckVerdict = history.isFailingEverywhere
+    ? { state: "failing", cause: "not passed yet" }
+    : { state: "unknown" };
   const addresses = [...exposed.A, ...exposed.AAAA].map((address): CheckedAddress => ({
     address,
-    ...(verdicts(host, address) ?? stored.get(address) ?? { state: "unknown" }),
+    ...(verdicts(host, address, check) ?? history.failures.get(address) ?? initial),
+    ...(probes?.inCluster.has(address) === true && { staysInCluster: true }),
   }));
-  return { settings: checkOfHost(check, host), addresses };
+  const settings = checkOfHost(check, host);
+  if (check.http?.verifyCertificate !== true) return { settings, addresses };
+  if (history.hadCertificate || addresses.some(hasVerifiedCertificate))
+    return { settings, addresses, hadCertificate: true };
+  const request = probes?.certificate(host);
+  return { settings, addresses: addresses.map((address) => untilFirstCertificate(address, request)) };
 }
 
+function hasVerifiedCertificate({ state, cause }: CheckVerdict): boolean {
+  return (
+    state === "passing" ||
+    cause === "unexpected status code" ||
+    cause === "unexpected body" ||
+    cause === "not serving"
+  );
+}
+
+/** A withdrawn address cannot answer the challenge for its first certificate. Some proxies refuse TLS until they have one. */
+function untilFirstCertificate(
+  checked: CheckedAddress,
+  request: ReturnType<ProbeFacts["certificate"]>,
+): CheckedAddress {
+  const { cause, ...rest } = checked;
+  const isExcused =
+    request === "solving" || (request === "requested" && cause === "certificate not accepted");
+  return checked.state === "failing" && isExcused
+    ? { ...rest, state: "unknown", awaitsCertificate: true }
+    : checked;
+}
+
+/** The addresses that fail this cluster's own probes. */
 export function failingAddresses(check: HostCheck | undefined): readonly CheckedAddress[] {
   return check?.addresses.filter(({ state }) => state === "failing") ?? [];
 }
 
+/** Removes the addresses that this cluster's probes or the outside observers have withdrawn. */
 export function withoutFailing(targets: FamilyTargets, check: HostCheck | undefined): FamilyTargets {
-  const failing = new Set(failingAddresses(check).map(({ address }) => address));
-  if (failing.size === 0) return targets;
-  const isUsable = (address: string): boolean => !failing.has(address);
-  return { A: targets.A.filter(isUsable), AAAA: targets.AAAA.filter(isUsable) };
-}
-
-/** Reads the failing addresses from a host's stored records. */
-export function storedFailures(records: readonly DnsEndpointRecord[]): ReadonlyMap<string, CheckVerdict> {
-  const failures = new Map<string, CheckVerdict>();
-  for (const [label, value] of records.flatMap(({ labels }) => Object.entries(labels ?? {}))) {
-    if (!label.startsWith(labelPrefix)) continue;
-    const cause = checkFailures.find((each) => each === value) ?? "no response";
-    failures.set(label.slice(labelPrefix.length), { state: "failing", cause });
-  }
-  return failures;
-}
-
-/** Stores the failing addresses in the labels of a host's own records, in place of those stored before. */
-export function withFailureLabels(
-  records: readonly DnsEndpointRecord[],
-  { host, check }: { readonly host: string; readonly check?: HostCheck },
-): readonly DnsEndpointRecord[] {
-  const current = failingAddresses(check).map(
-    ({ address, cause = "" }) => [`${labelPrefix}${address}`, cause] as const,
+  const failing = check?.addresses.filter(
+    ({ state, outside }) => state === "failing" || outside?.isWithdrawn === true,
   );
-  if (current.length === 0 && storedFailures(records).size === 0) return records;
-  return records.map((record) => {
-    if (canonicalName(record.dnsName ?? "") !== canonicalName(host)) return record;
-    const others = Object.entries(record.labels ?? {}).filter(([label]) => !label.startsWith(labelPrefix));
-    return { ...record, labels: Object.fromEntries([...others, ...current]) };
-  });
+  return withoutAddresses(targets, failing?.map(({ address }) => address) ?? []);
+}
+
+/**
+ * Whether every probed address fails. Unprobed ones usually belong to the same load balancer, and most clients have no
+ * IPv6, so neither keeps the cluster in use.
+ */
+export function failsEverywhere({ addresses }: HostCheck): boolean {
+  const probed = decisiveAddresses(addresses).filter(({ state }) => state !== "notAllowed");
+  return probed.length > 0 && probed.every(({ state }) => state === "failing");
+}
+
+/** The IPv4 addresses, or all if there are none. */
+export function decisiveAddresses(addresses: readonly CheckedAddress[]): readonly CheckedAddress[] {
+  const ipv4 = addresses.filter(({ address }) => familyOf(address) === "A");
+  return ipv4.length > 0 ? ipv4 : addresses;
 }

@@ -65,7 +65,7 @@ for (const [sample, check] of valid)
     assert.deepEqual(read(sample), { check, problems: [] }));
 
 const turnOff = {
-  protocol: ["grpc", "true"],
+  protocol: ["udp", "true"],
   port: ["0", "65536", "http", "80.5", "80@127.0.0.1"],
   path: [
     "healthz",

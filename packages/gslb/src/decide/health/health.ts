@@ -3,6 +3,19 @@ import type { ServiceHealthPolicy } from "../../resources/gslb.ts";
 /** The health of one Service: it has a ready endpoint, has none, or does not exist. */
 export type BackendHealth = "healthy" | "unhealthy" | "notFound";
 
+/** The current health of one Service. */
+export interface BackendState {
+  readonly state: BackendHealth;
+  readonly readyEndpoints: number;
+  /** Set if only some of the endpoints are ready. Terminating ones are not counted. */
+  readonly unreadyEndpoints?: number;
+  readonly terminatingEndpoints?: number;
+  /** The number of endpoints that a percentage refers to, if that is not the current one. See `withMinimum`. */
+  readonly baseline?: number;
+  /** Set if the Service is unhealthy only because it has fewer ready endpoints than this. */
+  readonly requiredEndpoints?: number;
+}
+
 /** The health of a host, as it appears in `status.serviceHealth`. */
 export type HostHealth = "Healthy" | "Unhealthy" | "NotFound";
 
@@ -51,6 +64,18 @@ export function countEndpoints(slices: readonly SliceEndpoints[]): {
     if (ready >= counts.ready) counts = { ready, all: distinctAddresses(current) };
   }
   return counts;
+}
+
+/** Counts the endpoints that `countEndpoints` leaves out, in the address family that has the most. */
+export function terminatingEndpoints(slices: readonly SliceEndpoints[]): number {
+  const counts = new Map<string | undefined, number>();
+  for (const { addressType, endpoints } of slices) {
+    const leaving = (endpoints ?? []).filter(
+      (each) => !isReady(each) && each.conditions?.terminating === true,
+    );
+    counts.set(addressType, (counts.get(addressType) ?? 0) + leaving.length);
+  }
+  return Math.max(0, ...counts.values());
 }
 
 function distinctAddresses(endpoints: NonNullable<SliceEndpoints["endpoints"]>): number {

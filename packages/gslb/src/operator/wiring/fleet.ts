@@ -55,6 +55,7 @@ export function assembleFleetReporting(
       return {
         ...describeCluster(options, inputs, before),
         ...(replicaFaults.length > 0 && { replicaFaults }),
+        ...(config.witnesses && { witnesses: inputs.outside.witnesses }),
       };
     },
   });

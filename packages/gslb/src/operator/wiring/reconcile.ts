@@ -63,6 +63,7 @@ export function assembleReconcilers(runtime: Runtime, options: Options, inputs: 
     fleet,
     hostState: (host) => hostStates.get(host),
     checks: inputs.checks,
+    observations: (host, zone) => inputs.outside.of(host, zone),
     addresses: inputs.addresses,
     geoTag: config.geoTag,
     geoTags: () => members.geoTags,
@@ -126,7 +127,12 @@ function subscribe({ gslbs, peerOnlyHosts }: Reconcilers, inputs: Inputs): void 
     else if (kind === "Zone") peerOnlyHosts.touchZone(key);
   });
   inputs.checks.on("change", (key) => gslbs.enqueueHealth(key));
-  gslbs.on("records", (key) => inputs.checks.set(key, gslbs.plans.get(key)?.plan.hosts ?? []));
+  inputs.outside.on("change", (host) => gslbs.enqueueHost(host));
+  gslbs.on("records", (key) => {
+    const hosts = gslbs.plans.get(key)?.plan.hosts ?? [];
+    inputs.checks.set(key, hosts);
+    inputs.outside.set(key, hosts);
+  });
   inputs.geo.on("change", () =>
     gslbs.enqueueWhere((gslb) => strategyKind(gslb.spec?.strategy?.type)?.usesLocation === true),
   );

@@ -5,7 +5,7 @@ import type { ViewChange } from "../transferred-view.ts";
 import type { ViewTransfer } from "../view-transfer-client.ts";
 import { relayOrigin, reportIn, type RelayReport } from "./relay-protocol.ts";
 
-/** Another peer of the zone that answers directly and shares the key. */
+/** A witness, or another peer of the zone that answers directly and shares the key. */
 export interface Relay {
   readonly geoTag: string;
   readonly servers: readonly Endpoint[];

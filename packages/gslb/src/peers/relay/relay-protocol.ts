@@ -1,5 +1,6 @@
 import { createHash } from "node:crypto";
 import type { Message, RecordSet, Verdict } from "@meridian/dns";
+import { formatEndpoint, type Endpoint } from "@meridian/runtime";
 import { canonicalName } from "../../names/dns-name.ts";
 import { stringsOf } from "../../protocol/txt-data.ts";
 import type { ViewTransferContent } from "../transferred-view.ts";
@@ -17,6 +18,11 @@ export interface RelayReport {
 }
 
 export const relayLabelPrefix = "_via-";
+
+/** Stands where a peer's geo tag does, as a relay or an observer. No geo tag has a space. */
+export function witnessName(server: Endpoint): string {
+  return `witness ${formatEndpoint(server)}`;
+}
 
 /**
  * The zone in which a relay serves its copy of a peer's view: `_via-<hash of the geo tag>.<zone>`. The first label is

@@ -1,15 +1,6 @@
-import {
-  composeMessage,
-  foldNameText,
-  parseMessage,
-  TransferServer,
-  type Message,
-  type RequestInterceptor,
-  type VerifiedRequest,
-  type Zone,
-} from "@meridian/dns";
+import type { RequestInterceptor, Zone } from "@meridian/dns";
 import type { Clock } from "@meridian/runtime";
-import { peerKeyName } from "../../keys/peer-key.ts";
+import { servePrivateZones } from "../private-zones.ts";
 import type { TransferredView } from "../transferred-view.ts";
 import { relayLabelPrefix, relayOrigin, reportSections, type RelayReport } from "./relay-protocol.ts";
 import { RelayedZone } from "./relayed-zone.ts";
@@ -32,26 +23,26 @@ export interface RelayServerOptions {
 
 /** A relayed zone is dropped when it has not been transferred for this long. */
 const unusedMs = 300_000;
-const refused = 5;
-/** The offset of the first label's text in a query: after the header and the label's length. */
-const firstLabelAt = 13;
 
 /**
  * Answers clusters that cannot reach a peer themselves: an SOA query reports this cluster's contact with that peer, and
  * a zone transfer returns its view. Both require the peer key. Nothing is allocated until the first transfer.
  */
 export class RelayServer implements Disposable {
+  /** For `Authority.onSignedQuery`. */
+  readonly intercept: RequestInterceptor;
   readonly #options: RelayServerOptions;
-  readonly #transfers: TransferServer;
   readonly #zones = new Map<string, { readonly zone: RelayedZone; readonly cancelDrop: () => void }>();
 
   constructor(options: RelayServerOptions) {
     this.#options = options;
-    this.#transfers = new TransferServer({
-      clock: options.clock,
-      zones: { zone: (origin) => this.#zone(origin) },
-      // `intercept` has checked the key.
-      policy: { allows: () => true },
+    this.intercept = servePrivateZones(options.clock, {
+      labelPrefix: relayLabelPrefix,
+      zone: (origin) => this.#zone(origin),
+      soaSections: (origin) => {
+        const report = this.#session(origin)?.relayReport;
+        return report && reportSections(origin, report);
+      },
     });
   }
 
@@ -60,37 +51,9 @@ export class RelayServer implements Disposable {
     return this.#zones.size;
   }
 
-  /** For `Authority.onSignedQuery`. */
-  readonly intercept: RequestInterceptor = (request) => {
-    // Every signed query passes through here, so avoid parsing it.
-    const prefix = request.message.subarray(firstLabelAt, firstLabelAt + relayLabelPrefix.length);
-    if (request.key !== peerKeyName || String.fromCharCode(...prefix).toLowerCase() !== relayLabelPrefix)
-      return undefined;
-    return this.#answer(request);
-  };
-
   [Symbol.dispose](): void {
     for (const { cancelDrop } of this.#zones.values()) cancelDrop();
     this.#zones.clear();
-  }
-
-  async *#answer(request: VerifiedRequest): AsyncIterable<Uint8Array> {
-    const query = parseMessage(request.message);
-    const type = query.questions[0]?.type;
-    if (type === "AXFR" || type === "IXFR") yield* this.#transfers.answer(request);
-    else yield composeMessage(this.#respond(query));
-  }
-
-  #respond({ id, questions, edns }: Message): Partial<Message> {
-    const origin = foldNameText(questions[0]?.name ?? ".");
-    const report = questions[0]?.type === "SOA" ? this.#session(origin)?.relayReport : undefined;
-    return {
-      id,
-      response: true,
-      questions,
-      ...(edns && { edns: { payloadSize: 1232, version: 0, dnssecOk: false, options: [] } }),
-      ...(report === undefined ? { rcode: refused } : reportSections(origin, report)),
-    };
   }
 
   #session(origin: string): RelayedSession | undefined {

@@ -201,6 +201,11 @@ test("exposed: a family that is unknown for one host name is unknown overall, fo
   const expected = {
     targets: { A: ["198.51.100.2", "198.51.100.1"], AAAA: ["2001:db8::1"] },
     unknownFamily: "AAAA",
+    hostnames: new Map([
+      ["198.51.100.2", "four.test"],
+      ["198.51.100.1", "one.test"],
+      ["2001:db8::1", "one.test"],
+    ]),
   };
   const annotations = { [hostnames]: "four.test,one.test" };
   for (const metadata of [gslb.metadata, { ...gslb.metadata, annotations }]) {

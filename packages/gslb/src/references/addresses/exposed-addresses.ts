@@ -140,19 +140,20 @@ interface NameSource extends Pick<ExposedSources, "lookUp" | "isBalanced"> {
  */
 function withNames(plain: FamilyTargets, names: readonly string[], from: NameSource): ExposedOutcome {
   const { source } = from;
-  const addresses = [...plain.A, ...plain.AAAA];
   const problems: string[] = [];
   let unknown: Pick<ExposedOutcome, "unknownFamily"> = {};
   let isPending = false;
+  const hostnames = new Map<string, string>();
   for (const name of names) {
     const found = lookUpName(name, from);
     if (typeof found === "string") problems.push(`${name} (${source}) ${found}`);
     else if (found.state === "pending") isPending = true;
     else {
-      addresses.push(...found.targets.A, ...found.targets.AAAA);
+      for (const address of knownAddresses(found).addresses) hostnames.set(address, name);
       if (found.unknownFamily !== undefined) unknown = { unknownFamily: found.unknownFamily };
     }
   }
+  const addresses = [...plain.A, ...plain.AAAA, ...hostnames.keys()];
   const reported = problems.length === 0 ? { source } : { source, problem: problems.join("; ") };
   if (!isPending && addresses.length + problems.length === 0 && names.length > 0)
     return {
@@ -161,7 +162,12 @@ function withNames(plain: FamilyTargets, names: readonly string[], from: NameSou
       lacking: `${names.join(", ")} (${source}) has no A or AAAA records according to EDGE_DNS_SERVERS`,
     };
   if (isPending || (addresses.length === 0 && problems.length > 0)) return reported;
-  return { targets: splitFamilies(addresses).targets, ...unknown, ...reported };
+  return {
+    targets: splitFamilies(addresses).targets,
+    ...unknown,
+    ...(hostnames.size > 0 && { hostnames }),
+    ...reported,
+  };
 }
 
 /** @returns the lookup, or what is wrong with the name */

@@ -1,9 +1,10 @@
-import { objectKey, type KubeObject, type LoadBalancerIngress } from "@meridian/kube";
-import type { ReferenceProblem } from "../../decide/gslb-snapshot.ts";
-import { hostnameAnnotation } from "../../resources/gslb-annotations.ts";
+import { objectKey, type KubeObject, type LoadBalancerIngress, type Service } from "@meridian/kube";
+import type { ProxyPort, ReferenceProblem } from "../../decide/gslb-snapshot.ts";
+import { exposedAddressesAnnotation, hostnameAnnotation } from "../../resources/gslb-annotations.ts";
 import type { Gslb } from "../../resources/gslb.ts";
 import type { ObjectKind } from "../../resources/object-kind.ts";
 import type { Backend } from "../backend.ts";
+import { externalAddresses } from "../exposed-services.ts";
 import type { Found, NotFound } from "../find-object.ts";
 import type { RecordedReads } from "../reference-source.ts";
 
@@ -11,11 +12,15 @@ import type { RecordedReads } from "../reference-source.ts";
 export interface Frontend {
   /** Identifies the Gateway, for kinds whose addresses come from one. */
   readonly gateway?: string | undefined;
-  /** Why it is known not to serve. */
+  /** Why it is known not to serve at any address. */
   readonly outage?: string | undefined;
+  /** Why the proxy at the object's own addresses does not serve. */
+  readonly proxyOutage?: string | undefined;
+  /** Absent if there is no proxy, or its port is unknown. */
+  readonly port?: ProxyPort;
   /** Why it may not serve. Its addresses are withdrawn after the grace period. */
   readonly unready?: string | undefined;
-  /** The keys of its Services, if they were found by address. */
+  /** The keys of its Services, if they were found. */
   readonly proxies?: readonly string[];
 }
 
@@ -61,6 +66,8 @@ export interface ReferenceKind {
   routing(object: KubeObject, gslb: Gslb, reads: RecordedReads): Routing;
   /** Called only if neither the Gslb nor the configuration lists the addresses. */
   objectAddresses(object: KubeObject, query: AddressQuery): ObjectAddresses;
+  /** What the two functions read of the status. Other changes to it trigger no reconcile. */
+  relevantStatus?(object: KubeObject): unknown;
 }
 
 export function routed(
@@ -102,6 +109,25 @@ export function addressesFrom(entries: readonly LoadBalancerIngress[] | undefine
 
 export function addressProblem(problem: string): ObjectAddresses {
   return { entries: [], isUnknown: false, problems: [problem] };
+}
+
+/**
+ * The addresses of a proxy that must have exactly one Service.
+ *
+ * @param text `rule` says how the Services were found, and completes "exactly one Service must"
+ */
+export function addressesOfOnly(
+  services: readonly Service[],
+  { rule, remedy }: { readonly rule: string; readonly remedy: string },
+): ObjectAddresses {
+  const withAddresses = services.filter((service) => externalAddresses(service).length > 0);
+  if (withAddresses.length === 1) return addressesFrom(externalAddresses(withAddresses[0]!));
+  if (withAddresses.length === 0 && services.some(({ spec }) => spec?.type === "LoadBalancer"))
+    return addressesFrom([]);
+  const names = withAddresses.map(({ metadata }) => objectKey(metadata)).join(", ");
+  const problem = `exactly one Service with a load balancer or externalIPs must ${rule}, but ${names === "" ? "none does" : `${names} do`}; ${remedy}, or annotate the Gslb with ${exposedAddressesAnnotation}`;
+  // Adding a second Service must not withdraw the addresses of the first.
+  return { ...addressProblem(problem), isUnknown: withAddresses.length > 1 };
 }
 
 /** The addresses of an object that was not found: none if it does not exist, and otherwise unknown. */

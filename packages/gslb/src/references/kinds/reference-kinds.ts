@@ -1,5 +1,8 @@
 import { apiVersionOf } from "@meridian/kube";
 import type { ResourceReference } from "../../resources/gslb.ts";
+import { httpProxyKind } from "./contour/http-proxy-kind.ts";
+import { openShiftRouteKind } from "./openshift/openshift-route-kind.ts";
+import { ingressRouteKind } from "./traefik/ingress-route-kind.ts";
 import { ingressKind } from "./ingress/ingress-kind.ts";
 import type { ReferenceKind } from "./reference-kind.ts";
 import { routeKinds } from "./gateway-api/route-kinds.ts";
@@ -12,6 +15,9 @@ export const referenceKinds: readonly ReferenceKind[] = [
   serviceKind,
   virtualServiceKind,
   ...routeKinds,
+  openShiftRouteKind,
+  ingressRouteKind,
+  httpProxyKind,
 ];
 
 /** Finds the kind of a reference. Any known API version matches, regardless of which one the cluster serves. */

@@ -28,7 +28,9 @@ export async function installRbac(client: KubeClient, namespace: string): Promis
     {
       kind: "ClusterRole",
       metadata: { name },
-      rules: [...permissions.cluster, ...permissions.gatewayapi, ...permissions.istio],
+      rules: (["cluster", "gatewayapi", "istio", "openshift", "traefik", "contour"] as const).flatMap(
+        (part) => permissions[part],
+      ),
     },
     { kind: "Role", metadata: { name, namespace }, rules: permissions.namespace },
   ];

@@ -1,8 +1,8 @@
 import { objectKey, type LoadBalancerIngress } from "@meridian/kube";
-import type { Gateway, Route } from "../../../resources/gateway-api.ts";
+import type { Gateway, Listener, Route } from "../../../resources/gateway-api.ts";
 import type { Gslb } from "../../../resources/gslb.ts";
 import { exposedAddressesAnnotation } from "../../../resources/gslb-annotations.ts";
-import { proxyState } from "../../exposed-services.ts";
+import { proxyState } from "../../proxies.ts";
 import { conditionText, gatewayFailure } from "./gateway-status.ts";
 import {
   addressesFrom,
@@ -17,18 +17,27 @@ import {
 import type { RecordedReads } from "../../reference-source.ts";
 import { gatewayOf, parentName, parentsOf, refusalOf } from "./route-parents.ts";
 
-/** Checks a Gateway's conditions and the Service at its addresses. As in k8gb, a Gateway without a status is up. */
-export function gatewayState(
-  gateway: Gateway,
-  { name, gslb, reads }: { readonly name: string; readonly gslb: Gslb; readonly reads: RecordedReads },
-): Frontend {
-  const { entries: addresses } = addressesOf(gateway);
-  const ports = (gateway.spec?.listeners ?? []).map(({ port }) => port);
-  const proxy = proxyState({ gateway: name, addresses, ports }, gslb, reads);
+/** Checks a Gateway's conditions. As in k8gb, a Gateway without a status is up. */
+export function gatewayState(gateway: Gateway): Pick<Frontend, "outage" | "unready"> {
   const unready = notProgrammed(gateway);
   // Other reasons also appear for a moment while a controller restarts. This one means that no proxy runs.
-  if (gatewayFailure(gateway)?.reason === "NoResources") return { ...proxy, outage: unready };
-  return { ...proxy, outage: teardownOf(gateway, addresses) ?? proxy.outage, unready };
+  if (gatewayFailure(gateway)?.reason === "NoResources") return { outage: unready };
+  return { outage: teardownOf(gateway, addressesOf(gateway).entries), unready };
+}
+
+/** Checks the Service that leads to a listener at the Gateway's addresses. */
+export function listenerProxy(
+  gateway: Gateway,
+  { port: number, protocol }: Listener,
+  { name, gslb, reads }: { readonly name: string; readonly gslb: Gslb; readonly reads: RecordedReads },
+): Frontend {
+  if (number === undefined) return {};
+  const port = {
+    protocol: protocol === "UDP" ? "UDP" : "TCP",
+    numbers: [number],
+    mayBeTargetPort: true,
+  } as const;
+  return proxyState({ gateway: name, addresses: addressesOf(gateway).entries, port }, gslb, reads);
 }
 
 /** The addresses of the Gateways that a route attaches to. A Gateway that is not programmed contributes none. */

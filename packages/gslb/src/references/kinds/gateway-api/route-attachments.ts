@@ -2,15 +2,18 @@ import type { Listener, ListenerOwner, ParentReference, Route } from "../../../r
 import type { Gslb } from "../../../resources/gslb.ts";
 import type { NotFound } from "../../find-object.ts";
 import { conditionText, failedCondition, listenerFailure } from "./gateway-status.ts";
-import { gatewayState } from "./gateways.ts";
+import { gatewayState, listenerProxy } from "./gateways.ts";
 import { absenceOf, type Frontend } from "../reference-kind.ts";
 import type { RecordedReads } from "../../reference-source.ts";
+import { routeFault, type RouteFault } from "./route-faults.ts";
 import { acceptanceOf, gatewayOf, listenerOwnerOf, parentName, refusalOf } from "./route-parents.ts";
 
 export interface Attachment {
   readonly name: string;
   /** Why the parent does not serve the route at all. */
   readonly refusal: string | undefined;
+  /** What the parent's controller reports about rules that it cannot serve. */
+  readonly fault: RouteFault | undefined;
   /** The listeners that the route attaches to. A parent whose listeners are unknown has one for every host. */
   readonly listeners: readonly { readonly hostname?: string | undefined; readonly frontend: Frontend }[];
   /** Why the parent cannot be read. */
@@ -38,21 +41,20 @@ export function attachmentOf(
 ): Attachment {
   const name = parentName(parent, route);
   const refusal = refusalOf(parent, route);
+  const fault = routeFault(parent, route, reads);
   const found = listenerOwnerOf(parent, route, reads);
   if (found.is !== "found")
     return {
       name,
       refusal,
+      fault,
       notFound: found,
       listeners: [{ frontend: { gateway: name, outage: absenceOf(found) } }],
     };
 
   const owner = found.object;
   const gateway = gatewayOf(parent, route, reads);
-  const state =
-    gateway.is === "found"
-      ? gatewayState(gateway.object, { name, gslb, reads })
-      : { outage: absenceOf(gateway) };
+  const state = gateway.is === "found" ? gatewayState(gateway.object) : { outage: absenceOf(gateway) };
   const set = parent.kind === "ListenerSet" ? owner : undefined;
   const unattached = set && failedCondition(set, "Accepted");
   const unprogrammed = set && failedCondition(set, "Programmed");
@@ -64,14 +66,17 @@ export function attachmentOf(
   // If the route's status says that it is accepted, that overrides the allowedRoutes check.
   const isAccepted = acceptanceOf(parent, route)?.status === "True";
   const allowed = selected.filter((listener) => allowsRoute(listener, owner, route));
-  const listeners = (allowed.length > 0 ? allowed : selected).map(({ name: listener, hostname }) => {
-    const failure = listenerFailure(owner, listener);
-    const failed = failure && `listener ${listener} of ${name} is not ready: ${conditionText(failure)}`;
-    return { hostname, frontend: { ...frontend, outage: outage ?? failed } };
+  const listeners = (allowed.length > 0 ? allowed : selected).map((listener) => {
+    const failure = listenerFailure(owner, listener.name);
+    const failed = failure && `listener ${listener.name} of ${name} is not ready: ${conditionText(failure)}`;
+    const proxy =
+      gateway.is === "found" ? listenerProxy(gateway.object, listener, { name, gslb, reads }) : {};
+    return { hostname: listener.hostname, frontend: { ...proxy, ...frontend, outage: outage ?? failed } };
   });
   const isDisallowed = selected.length > 0 && allowed.length === 0 && !isAccepted;
   return {
     name,
+    fault,
     refusal:
       refusal ??
       (unattached && `${name} is not attached to its Gateway: ${conditionText(unattached)}`) ??

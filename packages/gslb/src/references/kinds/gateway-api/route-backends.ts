@@ -46,14 +46,14 @@ export function routeBackends(route: Route, reads: RecordedReads): Found<RouteBa
       message: `${unavailable.why.message}; assuming that backends in other namespaces are permitted`,
     });
   const backends = [
-    ...targets.map((target) => backendOf(target, { isRefused: refused.includes(target) })),
+    ...targets.map((target) => backendOf(target, route, { isRefused: refused.includes(target) })),
     ...rules.flatMap(proxyResponses),
   ];
   return { is: "found", object: { backends, problems } };
 }
 
 /** Drops ACME challenge rules, and HTTP and gRPC rules that only repeat earlier matches, since the first match wins. */
-function applicationRules({ kind, spec }: Route): readonly RouteRule[] {
+export function applicationRules({ kind, spec }: Route): readonly RouteRule[] {
   const rules = spec?.rules ?? [];
   if (kind !== "HTTPRoute" && kind !== "GRPCRoute") return rules;
   const seen = new Set<string>();
@@ -67,10 +67,11 @@ function applicationRules({ kind, spec }: Route): readonly RouteRule[] {
   });
 }
 
-function backendOf(target: Target, { isRefused }: { readonly isRefused: boolean }): Backend {
+function backendOf(target: Target, route: Route, { isRefused }: { readonly isRefused: boolean }): Backend {
   const { group, kind, namespace, name, port } = target;
   if (isRefused) return { is: "service", namespace, name, isRefused };
-  if (group === "" && kind === "Service") return { is: "service", namespace, name, port };
+  const protocol = route.kind === "UDPRoute" ? "UDP" : "TCP";
+  if (group === "" && kind === "Service") return { is: "service", namespace, name, port, protocol };
   const description = `${kind} ${namespace}/${name}`;
   // A ServiceImport has the name of the Service that this cluster exports, if it exports one.
   return kind === "ServiceImport"
@@ -84,12 +85,14 @@ function proxyResponses({ backendRefs = [], filters = [] }: RouteRule): readonly
   if (filters.some(({ type }) => type === "RequestRedirect")) return redirect;
   const extension = filters.find(({ extensionRef }) => extensionRef !== undefined)?.extensionRef;
   if (extension === undefined || backendRefs.length > 0) return failure;
-  return [{ is: "unverifiable", description: `filter ${extension.kind} ${extension.name}` }];
+  return [
+    { is: "unverifiable", description: `filter ${extension.kind} ${extension.name}`, isResponse: true },
+  ];
 }
 
 const everyGrant = labelSelectorFromSpec({});
 
-function isGranted(target: Target, route: Route, reads: RecordedReads): boolean {
+export function isGranted(target: Target, route: Route, reads: RecordedReads): boolean {
   return reads
     .select(referenceGrantObjects, everyGrant, target.namespace)
     .some(

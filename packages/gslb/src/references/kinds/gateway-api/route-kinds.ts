@@ -48,7 +48,7 @@ interface ListenerHost {
  */
 function routeRouting(route: Route, hostnames: readonly string[], context: RouteContext): Routing {
   const attachments = parentsOf(route).map((parent) => attachmentOf(parent, route, context));
-  const accepting = attachments.filter(({ refusal }) => refusal === undefined);
+  const accepting = attachments.filter(isServing);
   if (accepting.some(({ notFound }) => notFound?.is === "pending")) return { is: "pending" };
 
   const matches = hostnames.map((host) =>
@@ -67,7 +67,17 @@ function routeRouting(route: Route, hostnames: readonly string[], context: Route
   const { backends, problems } = found.object;
   return routed(
     [...served.map((each) => ({ ...each, backends })), ...unserved.map((host) => ({ host, backends: [] }))],
-    [...attachmentProblems(route, attachments, unserved), ...problems],
+    [...attachmentProblems(route, attachments, unserved), ...problems, ...faultProblems(attachments)],
+  );
+}
+
+function isServing({ refusal, fault }: Attachment): boolean {
+  return refusal === undefined && fault?.isFatal !== true;
+}
+
+function faultProblems(attachments: readonly Attachment[]): readonly ReferenceProblem[] {
+  return attachments.flatMap(({ refusal, fault }) =>
+    refusal === undefined && fault !== undefined ? [{ reason: "RouteInvalid", message: fault.message }] : [],
   );
 }
 
@@ -99,7 +109,7 @@ function attachmentProblems(
     const message = `${route.kind} ${key} is not accepted by any parent: ${attachments.map(({ refusal }) => refusal).join("; ")}`;
     return [{ reason: "RouteNotAccepted", message }];
   }
-  if (unserved.length === 0) return [];
+  if (unserved.length === 0 || !accepting.some(isServing)) return [];
   const names = accepting.map(({ name }) => name).join(", ");
   const message = `${route.kind} ${key} has no listener on ${names} that matches ${unserved.join(", ")}; correct the route's hostnames, sectionName or port, or the listeners`;
   return [{ reason: "NoMatchingListenerHostname", message }];

@@ -25,11 +25,26 @@ function isGatewayParent({ group = gatewayGroup, kind = "Gateway" }: ParentRefer
   return group === gatewayGroup && ["Gateway", "ListenerSet"].includes(kind);
 }
 
-/** The route's current `Accepted` condition for a parent. If several controllers report one, True wins. */
+/** The route's current `Accepted` condition for a parent. */
 export function acceptanceOf(parent: ParentReference, route: Route): Condition | undefined {
+  return parentCondition(parent, route, "Accepted");
+}
+
+/** The route's current conditions for a parent that say that some rules are not served. */
+export function faultConditions(parent: ParentReference, route: Route): readonly Condition[] {
+  const resolved = parentCondition(parent, route, "ResolvedRefs");
+  const partial = parentCondition(parent, route, "PartiallyInvalid");
+  return [
+    ...(resolved?.status === "False" ? [resolved] : []),
+    ...(partial?.status === "True" ? [partial] : []),
+  ];
+}
+
+/** If several controllers report the condition, True wins. */
+function parentCondition(parent: ParentReference, route: Route, type: string): Condition | undefined {
   const reported = (route.status?.parents ?? [])
     .filter(({ parentRef }) => parentRef !== undefined && isSameParent(parentRef, parent, route))
-    .flatMap(({ conditions }) => currentCondition(route, conditions, "Accepted") ?? []);
+    .flatMap(({ conditions }) => currentCondition(route, conditions, type) ?? []);
   return (
     reported.find(({ status }) => status === "True") ?? reported.find(({ status }) => status === "False")
   );

@@ -4,15 +4,10 @@ import { canonicalName } from "../../../names/dns-name.ts";
 import type { Gslb } from "../../../resources/gslb.ts";
 import { ingressObjects } from "../../../resources/object-kind.ts";
 import { failure, isAcmeChallenge, redirect, type Backend } from "../../backend.ts";
-import { proxyState } from "../../exposed-services.ts";
+
+import { webFrontends } from "../../proxies.ts";
 import type { RecordedReads } from "../../reference-source.ts";
-import {
-  addressesFrom,
-  teardownOf,
-  type Frontend,
-  type ReferenceKind,
-  type RoutedHosts,
-} from "../reference-kind.ts";
+import { addressesFrom, type ReferenceKind, type RoutedHosts } from "../reference-kind.ts";
 import {
   albActionBackends,
   albActionPort,
@@ -53,8 +48,10 @@ export function ingressRouting(ingress: Ingress, gslb: Gslb, reads: RecordedRead
   const forAnyHost = rules.flatMap(({ host, backends }) => (host === "" ? backends : []));
   const fallback = (): readonly Backend[] =>
     defaultBackend === undefined ? forAnyHost : resolve(defaultBackend);
-  const frontend = frontendOf(ingress, gslb, reads);
+  const frontendOf = webFrontends(ingress, ingress.status?.loadBalancer?.ingress ?? [], { gslb, reads });
+  const hasTls = tlsHosts(ingress);
   const hosts = rules.map(({ host, backends }) => {
+    const frontend = frontendOf({ hasTls: hasTls(host) });
     if (isIdleCanary(ingress)) return { host, frontend, backends: [] };
     if (redirectsEverything(ingress)) return { host, frontend, backends: redirect };
     const hasApplication = hostsWithApplication.has(canonicalName(host));
@@ -76,8 +73,11 @@ function backendsOf(
   return [{ is: "service", namespace, name, port: port?.name || port?.number, acceptsTargetPort: true }];
 }
 
-function frontendOf(ingress: Ingress, gslb: Gslb, reads: RecordedReads): Frontend {
-  const addresses = ingress.status?.loadBalancer?.ingress ?? [];
-  const proxy = proxyState({ addresses, ports: [80, 443] }, gslb, reads);
-  return { ...proxy, outage: teardownOf(ingress, addresses) ?? proxy.outage };
+/** An entry of `spec.tls` without hosts covers all of them. */
+function tlsHosts({ spec }: Ingress): (host: string) => boolean {
+  const entries = spec?.tls ?? [];
+  const names = new Set(entries.flatMap(({ hosts = [] }) => hosts.map(canonicalName)));
+  const coversAll = entries.some(({ hosts = [] }) => hosts.length === 0);
+  return (host) =>
+    coversAll || [host, host.replace(/^[^.]*/, "*")].some((name) => names.has(canonicalName(name)));
 }

@@ -1,5 +1,5 @@
 import { labelSelectorFromSpec, objectKey, type Service } from "@meridian/kube";
-import { exposedAddressesAnnotation } from "../../../resources/gslb-annotations.ts";
+import type { ProxyPort } from "../../../decide/gslb-snapshot.ts";
 import {
   istioGatewayObjects,
   type IstioGateway,
@@ -7,9 +7,10 @@ import {
   type VirtualService,
 } from "../../../resources/istio.ts";
 import { serviceObjects } from "../../../resources/object-kind.ts";
-import { externalAddresses, serviceOutage, servicesWithAnyLabel } from "../../exposed-services.ts";
+import { externalAddresses, servicesWithAnyLabel } from "../../exposed-services.ts";
 import { findObject, type Found } from "../../find-object.ts";
-import { addressesFrom, addressProblem, teardownOf, type ObjectAddresses } from "../reference-kind.ts";
+import { keysOf, proxiesAmong, proxyOutage, webPort } from "../../proxies.ts";
+import { addressesOfOnly, teardownOf, type Frontend, type ObjectAddresses } from "../reference-kind.ts";
 import type { RecordedReads } from "../../reference-source.ts";
 
 type Labels = Readonly<Record<string, string>>;
@@ -71,30 +72,36 @@ export function gatewayServices({ spec }: IstioGateway, reads: RecordedReads): r
 
 /** The addresses of a Gateway: those of its one Service. */
 export function istioGatewayAddresses(gateway: IstioGateway, reads: RecordedReads): ObjectAddresses {
-  const matching = gatewayServices(gateway, reads);
-  const withAddresses = matching.filter((service) => externalAddresses(service).length > 0);
-  if (withAddresses.length === 1) return addressesFrom(externalAddresses(withAddresses[0]!));
-  if (withAddresses.length === 0 && matching.some(isLoadBalancer)) return addressesFrom([]);
-  const names = withAddresses.map(({ metadata }) => objectKey(metadata)).join(", ");
-  const problem = `exactly one Service with a load balancer or externalIPs must match spec.selector of Gateway ${objectKey(gateway.metadata)}, but ${names === "" ? "none does" : `${names} do`}; correct the selector or the Service, or annotate the Gslb with ${exposedAddressesAnnotation}`;
-  // Adding a second Service must not withdraw the addresses of the first.
-  return { ...addressProblem(problem), isUnknown: withAddresses.length > 1 };
+  return addressesOfOnly(gatewayServices(gateway, reads), {
+    rule: `match spec.selector of Gateway ${objectKey(gateway.metadata)}`,
+    remedy: "correct the selector or the Service",
+  });
 }
 
-/** Why a server of a Gateway gets no traffic through any of these Services, or `undefined` if it may. */
-export function serverOutage(
+/** Whether a server of a Gateway gets traffic through any of these Services. */
+export function serverState(
   server: IstioServer,
   services: readonly Service[],
   reads: RecordedReads,
-): string | undefined {
+): Frontend {
   const number = server.port?.number;
-  const outages = services.map((service) => {
-    const ports = (service.spec?.ports ?? []).flatMap(({ port, targetPort }) => [port, targetPort]);
-    if (number !== undefined && ports.length > 0 && !ports.includes(number))
-      return `the proxy's Service ${objectKey(service.metadata)} has no port ${number}`;
-    return teardownOf(service, externalAddresses(service)) ?? serviceOutage(service, reads);
+  const port: ProxyPort =
+    number === undefined
+      ? webPort({ hasTls: false })
+      : { protocol: "TCP", numbers: [number], mayBeTargetPort: true };
+  const states = services.map((service) => {
+    const key = objectKey(service.metadata);
+    const proxies = proxiesAmong([service], port, { reads, known: [key] });
+    const lacksPort = number !== undefined && proxies.length === 0 && (service.spec?.ports ?? []).length > 0;
+    const outage = lacksPort
+      ? `the proxy's Service ${key} has no port ${number}`
+      : teardownOf(service, externalAddresses(service));
+    return { outage, proxies: outage === undefined ? proxies : [] };
   });
-  return outages.length === 0 || outages.includes(undefined) ? undefined : outages.join("; ");
+  const outages = states.map(({ outage }) => outage);
+  if (outages.length > 0 && !outages.includes(undefined)) return { outage: outages.join("; ") };
+  const proxies = states.flatMap((state) => state.proxies);
+  return { port, proxies: keysOf(proxies), proxyOutage: proxyOutage(proxies, reads) };
 }
 
 export function containsLabels(labels: Labels, part: Labels): boolean {

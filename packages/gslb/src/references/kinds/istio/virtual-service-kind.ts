@@ -1,4 +1,5 @@
 import { objectKey } from "@meridian/kube";
+import { getOrInsert } from "@meridian/runtime/internal";
 import type { ReferenceProblem } from "../../../decide/gslb-snapshot.ts";
 import { exposedAddressesAnnotation } from "../../../resources/gslb-annotations.ts";
 import { virtualServiceObjects, type IstioServer, type VirtualService } from "../../../resources/istio.ts";
@@ -8,7 +9,7 @@ import {
   gatewayServices,
   meshGateway,
   istioGatewayAddresses,
-  serverOutage,
+  serverState,
 } from "./istio-gateways.ts";
 import { IstioRoutes, type FindDelegate, type Traffic } from "./istio-routes.ts";
 import { commonIstioHost } from "../listener-hosts.ts";
@@ -101,12 +102,14 @@ function bindingOf(
 
   const { servers = [], selector } = found.object.spec ?? {};
   const services = gatewayServices(found.object, reads);
+  const frontends = new Map<IstioServer, Frontend>();
   const only = services.length === 1 ? services[0] : undefined;
   return {
     gateway,
     servers: servers.length > 0 ? servers : [anyServer],
     workload: { namespace: only?.metadata.namespace, labels: { ...selector, ...only?.spec?.selector } },
-    frontendOf: (server) => ({ gateway, outage: serverOutage(server, services, reads) }),
+    frontendOf: (server) =>
+      getOrInsert(frontends, server, () => ({ gateway, ...serverState(server, services, reads) })),
   };
 }
 

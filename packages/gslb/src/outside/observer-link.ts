@@ -1,0 +1,64 @@
+import { deepEqual } from "@meridian/kube";
+import type { Clock } from "@meridian/runtime";
+import type { ObservedAddress } from "./observer-report.ts";
+import type { PeerProbes } from "./peer-probes.ts";
+import { reportLifetimeMs, type ReportReader, type ReportRequest } from "./report-reader.ts";
+
+/** The exchange with one peer or witness about one zone. */
+export class ObserverLink {
+  readonly reader: ReportReader;
+  /** This process's verdicts on the peer's addresses. Absent while it is not one of the peer's observers. */
+  observed: readonly ObservedAddress[] | undefined;
+  /** Why the last poll failed. */
+  failure: string | undefined;
+  readonly #clock: Clock;
+  /** Absent for a witness, or if checks are off. */
+  readonly #probes: PeerProbes | undefined;
+  #isPolling = false;
+  #polledAtMs = -Infinity;
+  #succeededAtMs: number;
+
+  constructor(clock: Clock, reader: ReportReader, probes: PeerProbes | undefined) {
+    this.#clock = clock;
+    this.reader = reader;
+    this.#probes = probes;
+    this.#succeededAtMs = clock.monotonicMs();
+  }
+
+  /** Whether no poll has succeeded for as long as a report counts. */
+  get isLost(): boolean {
+    return this.#clock.monotonicMs() - this.#succeededAtMs > reportLifetimeMs;
+  }
+
+  isDue(intervalMs: number): boolean {
+    return !this.#isPolling && this.#clock.monotonicMs() - this.#polledAtMs >= intervalMs;
+  }
+
+  /**
+   * Reads the report. A verdict is published only after a poll that began after it has succeeded. That shows that this
+   * process could still reach something outside its cluster, so broken egress never yields a failing verdict.
+   */
+  async poll(request: ReportRequest): Promise<void> {
+    const verdicts = this.#probes?.verdicts();
+    this.#isPolling = true;
+    this.#polledAtMs = this.#clock.monotonicMs();
+    const report = await this.reader.read(request).finally(() => (this.#isPolling = false));
+    request.signal.throwIfAborted();
+    if (typeof report === "string") return this.fail(report);
+    this.failure = undefined;
+    this.#succeededAtMs = this.#clock.monotonicMs();
+    this.#probes?.set(report.candidates);
+    if (!deepEqual(verdicts, this.observed)) this.observed = verdicts;
+  }
+
+  /** Stops probing, and so forgets the failures that the same fault may have caused. */
+  fail(reason: string): void {
+    this.failure = reason;
+    this.#probes?.set([]);
+  }
+
+  expire(): void {
+    this.reader.expire();
+    if (this.isLost) this.observed = undefined;
+  }
+}

@@ -1,0 +1,118 @@
+import { deflateSync, inflateSync } from "node:zlib";
+import type { RecordSet } from "@meridian/dns";
+import * as v from "valibot";
+import { healthCheckSchema, type HealthCheck } from "../decide/health/health-check-settings.ts";
+import { checkFailures, type Observation } from "../decide/health/health-check-state.ts";
+import { canonicalName } from "../names/dns-name.ts";
+import { stringsOf } from "../protocol/txt-data.ts";
+import { objectOf, parseJson, strings } from "../resources/stored-json.ts";
+
+/** What one replica or witness reports about one zone, to those that have the peer key. */
+export interface ObserverReport {
+  /** Tells the replicas of a cluster apart. */
+  readonly process: string;
+  /** The addresses that the others should probe. */
+  readonly candidates: readonly Candidate[];
+  /** One entry for each cluster whose candidates it currently reads. */
+  readonly observed: readonly ObservedCluster[];
+}
+
+/** One host's addresses in the reporting cluster, published or not. */
+export interface Candidate {
+  readonly host: string;
+  /** Probes are shared fairly between namespaces. */
+  readonly namespace: string;
+  readonly check: HealthCheck;
+  readonly addresses: readonly string[];
+  /** Those that the cluster has found a majority to see fail. */
+  readonly failing: readonly string[];
+}
+
+export interface ObservedCluster {
+  /** Lowercase. */
+  readonly geoTag: string;
+  readonly addresses: readonly ObservedAddress[];
+}
+
+export interface ObservedAddress extends Omit<Observation, "observer"> {
+  readonly host: string;
+  readonly address: string;
+}
+
+/** The most addresses that one cluster has probed in a zone, counted once per host. */
+export const candidateAddressesMax = 2_000;
+export const reportBytesMax: number = 8 * 2 ** 20;
+export const reportLabel = "_observations";
+const recordLength = 4_000;
+
+/** The zone that holds a report. It exists only for requests that are signed with the peer key. */
+export function reportOrigin(zone: string): string {
+  return `${reportLabel}.${canonicalName(zone)}`;
+}
+
+const name = v.pipe(v.string(), v.regex(/^[\x21-\x7e]{1,253}$/));
+
+const reportSchema = objectOf<ObserverReport>({
+  process: name,
+  candidates: v.pipe(
+    v.array(
+      objectOf<Candidate>({
+        host: name,
+        namespace: name,
+        check: healthCheckSchema,
+        addresses: strings,
+        failing: strings,
+      }),
+    ),
+    v.check((all) => all.reduce((sum, { addresses }) => sum + addresses.length, 0) <= candidateAddressesMax),
+  ),
+  observed: v.array(
+    objectOf<ObservedCluster>({
+      geoTag: name,
+      addresses: v.array(
+        objectOf<ObservedAddress>({
+          host: name,
+          address: v.string(),
+          state: v.picklist(["unknown", "passing", "failing", "notAllowed"]),
+          cause: v.optional(v.picklist(checkFailures)),
+        }),
+      ),
+    }),
+  ),
+});
+
+/** Encodes a report as compressed JSON in base 64, in the TXT records `0.<origin>`, `1.<origin>` and so on. */
+export function reportRecords(report: ObserverReport, origin: string): readonly RecordSet[] {
+  const text = deflateSync(JSON.stringify(report)).toString("base64");
+  return chunksOf(text, recordLength).map((chunk, index) => ({
+    name: `${index}.${origin}`,
+    type: "TXT",
+    ttl: 0,
+    data: [
+      chunksOf(chunk, 255)
+        .map((part) => `"${part}"`)
+        .join(" "),
+    ],
+  }));
+}
+
+/** The inverse of `reportRecords`. `undefined` if the report is invalid or too large. */
+export function parseReportRecords(sets: readonly RecordSet[]): ObserverReport | undefined {
+  const text = sets
+    .filter(({ type }) => type === "TXT")
+    .toSorted((a, b) => Number.parseInt(a.name) - Number.parseInt(b.name))
+    .flatMap(({ data }) => data.flatMap(stringsOf))
+    .join("");
+  try {
+    const json = inflateSync(Buffer.from(text, "base64"), { maxOutputLength: reportBytesMax });
+    return parseJson(json.toString(), reportSchema);
+  } catch {
+    return undefined;
+  }
+}
+
+function chunksOf(text: string, length: number): readonly string[] {
+  return Array.from({ length: Math.ceil(text.length / length) }, (_, index) =>
+    text.slice(index * length, (index + 1) * length),
+  );
+}

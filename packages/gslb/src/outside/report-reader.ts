@@ -1,0 +1,94 @@
+import { DnsError, type DnsClient, type TsigKey, type ZoneTransferClient } from "@meridian/dns";
+import type { Clock, Endpoint } from "@meridian/runtime";
+import { serialIn } from "../peers/soa-response.ts";
+import { ChildAbort } from "../tasks/child-abort.ts";
+import { parseReportRecords, reportOrigin, type ObserverReport } from "./observer-report.ts";
+
+export interface ReportReaderOptions {
+  readonly clock: Clock;
+  readonly dnsClient: Pick<DnsClient, "query">;
+  readonly transfers: Pick<ZoneTransferClient, "fetchZone">;
+  readonly deadlineMs: number;
+}
+
+export interface ReportRequest {
+  readonly servers: readonly Endpoint[];
+  readonly key: TsigKey;
+  readonly signal: AbortSignal;
+}
+
+/**
+ * How long a report counts after it was last read. Queries reach a cluster's replicas at random, and a replica must not
+ * drop out of the vote because it missed a few.
+ */
+export const reportLifetimeMs = 10_000;
+const transferTimeoutMs = 5_000;
+/** Far more than a report of the largest size needs. */
+const recordsMax = 1_000;
+
+/** Reads the reports of one peer's replicas, or of one witness, for one zone. */
+export class ReportReader {
+  readonly #origin: string;
+  readonly #options: ReportReaderOptions;
+  /** By process. */
+  readonly #known = new Map<
+    string,
+    { readonly serial: number; readonly report: ObserverReport; readAtMs: number }
+  >();
+
+  constructor(zone: string, options: ReportReaderOptions) {
+    this.#origin = reportOrigin(zone);
+    this.#options = options;
+  }
+
+  /** The latest report of each process. */
+  get reports(): readonly ObserverReport[] {
+    return [...this.#known.values()].map(({ report }) => report);
+  }
+
+  /** Drops outdated reports. */
+  expire(): void {
+    const nowMs = this.#options.clock.monotonicMs();
+    for (const [process, { readAtMs }] of this.#known)
+      if (nowMs - readAtMs > reportLifetimeMs) this.#known.delete(process);
+  }
+
+  /** Queries the serial, and transfers the report if it is new. @returns the report, or why it cannot be read */
+  async read(request: ReportRequest): Promise<ObserverReport | string> {
+    const { clock, dnsClient, deadlineMs } = this.#options;
+    const verdict = await dnsClient.query({ ...request, name: this.#origin, type: "SOA", deadlineMs });
+    if (verdict.state === "unreachable") return "it does not respond, or has another key";
+    const serial = serialIn(verdict);
+    if (verdict.state !== "answered" || serial === undefined)
+      return "it has another key, or does not serve the zone";
+    const known = [...this.#known.values()].find((each) => each.serial === serial);
+    if (known === undefined) return this.#transfer({ ...request, servers: [verdict.server] });
+    known.readAtMs = clock.monotonicMs();
+    return known.report;
+  }
+
+  async #transfer({ servers, key, signal }: ReportRequest): Promise<ObserverReport | string> {
+    const { clock, transfers } = this.#options;
+    using abort = new ChildAbort(signal);
+    const cancel = clock.after(transferTimeoutMs, () => abort.end());
+    const primaries = servers.map((server) => ({ ...server, key }));
+    const result = await transfers
+      .fetchZone({ zone: this.#origin, primaries, signal: abort.signal, startMeter })
+      .catch(() => undefined)
+      .finally(cancel);
+    signal.throwIfAborted();
+    if (result?.kind !== "whole") return "zone transfers over TCP fail";
+    const report = parseReportRecords(result.sets);
+    if (report === undefined) return "its report is invalid";
+    this.#known.set(report.process, { serial: result.soa.serial, report, readAtMs: clock.monotonicMs() });
+    return report;
+  }
+}
+
+function startMeter(): (records: readonly unknown[]) => void {
+  let count = 0;
+  return (records) => {
+    if ((count += records.length) > recordsMax)
+      throw new DnsError("TooLarge", "the report has too many records");
+  };
+}

@@ -1,0 +1,145 @@
+import type { TsigKey } from "@meridian/dns";
+import type { Endpoint } from "@meridian/runtime";
+import { getOrInsert } from "@meridian/runtime/internal";
+import type { HealthChecks } from "../checks/health-checks.ts";
+import type { TaskScope } from "../tasks/task-scope.ts";
+import { ObservationTable } from "./observation-table.ts";
+import { ObserverLink } from "./observer-link.ts";
+import type { Candidate, ObservedCluster, ObserverReport } from "./observer-report.ts";
+import { PeerProbes } from "./peer-probes.ts";
+import { ReportReader, type ReportReaderOptions } from "./report-reader.ts";
+
+/** A peer or witness. */
+export interface Counterpart {
+  readonly name: string;
+  readonly isWitness: boolean;
+  /** Empty unless it can be queried directly, with the key. */
+  readonly servers: readonly Endpoint[];
+  /** Whether it has announced a restart, through which its reports still count. */
+  readonly isRestarting: boolean;
+}
+
+export interface ZoneObserverOptions extends ReportReaderOptions {
+  /** This cluster's geo tag. */
+  readonly self: string;
+  readonly process: string;
+  readonly checks: HealthChecks;
+  readonly tasks: TaskScope;
+}
+
+/** The second applies while no cluster has candidates. */
+export const pollIntervalsMs = { active: 500, idle: 2_000 } as const;
+
+/** Exchanges candidates and observations with the peers and witnesses of one zone. */
+export class ZoneObserver {
+  readonly #zone: string;
+  readonly #options: ZoneObserverOptions;
+  readonly #links = new Map<string, { readonly link: ObserverLink; readonly tasks: TaskScope }>();
+  #report: ObserverReport;
+  #table = new ObservationTable(new Map());
+  /** What `#report` and `#table` were built from. */
+  #reportInputs: readonly unknown[] = [];
+  #tableInputs: readonly unknown[] = [];
+
+  constructor(zone: string, options: ZoneObserverOptions) {
+    this.#zone = zone;
+    this.#options = options;
+    this.#report = { process: options.process, candidates: [], observed: [] };
+  }
+
+  /** This process's report. It is the same object while it is unchanged, and so is `table`. */
+  get report(): ObserverReport {
+    return this.#report;
+  }
+
+  get table(): ObservationTable {
+    return this.#table;
+  }
+
+  /** Why a counterpart has not been read for some time, if it has not. */
+  failureOf(name: string): string | undefined {
+    const link = this.#links.get(name)?.link;
+    return link?.isLost === true ? link.failure : undefined;
+  }
+
+  /** Starts the polls that are due, and drops what has expired. */
+  poll(counterparts: readonly Counterpart[], key: TsigKey | undefined, onResult: () => void): void {
+    for (const name of this.#links.keys())
+      if (!counterparts.some((each) => each.name === name)) this.#close(name);
+    const reports = [this.#report, ...[...this.#links.values()].flatMap(({ link }) => link.reader.reports)];
+    const isActive = reports.some(({ candidates }) => candidates.length > 0);
+    // Timers are not exact, and a poll that is slightly early must not wait for another tick.
+    const intervalMs =
+      (isActive ? pollIntervalsMs.active : pollIntervalsMs.idle) - pollIntervalsMs.active / 2;
+    for (const counterpart of counterparts) {
+      const { name, servers, isRestarting } = counterpart;
+      const { link, tasks } = getOrInsert(this.#links, name, () => this.#open(counterpart));
+      if (!isRestarting) link.expire();
+      if (key === undefined) link.fail("this cluster has no peer key");
+      else if (servers.length === 0) link.fail("it cannot be queried directly");
+      else if (link.isDue(intervalMs))
+        tasks.start("read an observer's report", (signal) =>
+          link.poll({ servers, key, signal }).then(onResult),
+        );
+    }
+  }
+
+  /** Rebuilds the report and the table if their inputs have changed. @returns the candidates' hosts whose results may have */
+  update(candidates: readonly Candidate[]): readonly string[] {
+    const { self, process } = this.#options;
+    const links = [...this.#links].map(([name, { link }]) => ({ name, link }));
+    const reportInputs = [candidates, ...links.map(({ link }) => link.observed)];
+    if (!areSame(reportInputs, this.#reportInputs)) {
+      const observed = links.flatMap(({ name, link: { observed: addresses } }) =>
+        addresses === undefined ? [] : [{ geoTag: name.toLowerCase(), addresses }],
+      );
+      this.#reportInputs = reportInputs;
+      this.#report = { process, candidates, observed: reachesNothing(observed) ? [] : observed };
+    }
+    const reports = new Map([
+      [self, [this.#report]],
+      ...links.map(({ name, link }) => [name, link.reader.reports] as const),
+    ]);
+    const tableInputs = [...reports.values()].flat();
+    if (areSame(tableInputs, this.#tableInputs)) return [];
+    const [before, after] = [this.#table, new ObservationTable(reports)];
+    this.#tableInputs = tableInputs;
+    this.#table = after;
+    return candidates
+      .map(({ host }) => host)
+      .filter((host) => before.fingerprint(host) !== after.fingerprint(host));
+  }
+
+  close(): void {
+    for (const name of this.#links.keys()) this.#close(name);
+  }
+
+  #open({ name, isWitness }: Counterpart): { readonly link: ObserverLink; readonly tasks: TaskScope } {
+    const { clock, checks, tasks } = this.#options;
+    const probes =
+      isWitness || !checks.isEnabled ? undefined : new PeerProbes(checks, { geoTag: name, zone: this.#zone });
+    return {
+      link: new ObserverLink(clock, new ReportReader(this.#zone, this.#options), probes),
+      tasks: tasks.child(),
+    };
+  }
+
+  #close(name: string): void {
+    const { link, tasks } = this.#links.get(name)!;
+    tasks.abort(new Error("the observer was removed"));
+    link.fail("it was removed");
+    this.#links.delete(name);
+  }
+}
+
+/** No response from any address of several clusters points to this process's own egress, such as a policy that allows only DNS. */
+function reachesNothing(observed: readonly ObservedCluster[]): boolean {
+  const probed = observed
+    .map(({ addresses }) => addresses.filter(({ state }) => state !== "notAllowed"))
+    .filter((addresses) => addresses.length > 0);
+  return probed.length > 1 && probed.flat().every(({ cause }) => cause === "no response");
+}
+
+function areSame(a: readonly unknown[], b: readonly unknown[]): boolean {
+  return a.length === b.length && a.every((each, index) => each === b[index]);
+}

@@ -1,0 +1,98 @@
+import { getOrInsert } from "@meridian/runtime/internal";
+import type { ExposedOutcome, ReferenceOutcome, Server } from "../../decide/gslb-snapshot.ts";
+import { familyOf } from "../../names/address-family.ts";
+import { healthCheckAnnotations } from "../../resources/gslb-annotations.ts";
+import { truncatedList } from "../../text/phrases.ts";
+import { servicesAt } from "../exposed-services.ts";
+import { proxiesAmong, proxyOutage } from "../proxies.ts";
+import type { RecordedReads } from "../reference-source.ts";
+import { objectSource } from "./exposed-addresses.ts";
+
+type Resolved = Extract<ReferenceOutcome, { kind: "resolved" }>;
+type DataPlane = NonNullable<Server["dataPlane"]>;
+
+interface AddressFacts {
+  readonly reads: RecordedReads;
+  readonly exposed: ExposedOutcome;
+  /** The addresses that are used while the current ones are unknown. */
+  readonly lastKnown: readonly string[];
+}
+
+/** What the proxies at a host's addresses change about it. */
+interface Verdict extends Pick<Server, "outage" | "downAddresses"> {
+  readonly unchecked: readonly string[];
+}
+
+const addressesNamedMax = 4;
+
+/** Judges each address of each host by the Service that carries the host's traffic there, wherever the address comes from. */
+export function withAddressHealth(reference: Resolved, facts: AddressFacts): Resolved {
+  const known = reference.proxies?.map(({ service }) => service) ?? [];
+  /** Many hosts share their data plane and their addresses. */
+  const verdicts = new Map<ExposedOutcome, Map<DataPlane, Verdict>>();
+  const servers = reference.servers.map((server): Server => {
+    const { dataPlane, outage: before, ...rest } = server;
+    if (dataPlane === undefined) return server;
+    const exposed = facts.exposed.hosts?.get(server.host) ?? facts.exposed;
+    const ofAddresses = getOrInsert(verdicts, exposed, () => new Map<DataPlane, Verdict>());
+    const { outage, downAddresses } = getOrInsert(ofAddresses, dataPlane, () =>
+      judge({ dataPlane, outage: before, known }, { ...facts, exposed }),
+    );
+    if (outage === before && downAddresses === undefined) return server;
+    return { ...rest, ...(outage !== undefined && { outage }), ...(downAddresses && { downAddresses }) };
+  });
+
+  const all = [...verdicts.values()].flatMap((each) => [...each.values()]);
+  const down = new Map(all.flatMap(({ downAddresses = {} }) => Object.entries(downAddresses)));
+  const problems = [...down].map(([address, why]) => ({
+    reason: "DataPlaneUnavailable" as const,
+    message: `address ${address} is withdrawn: ${why}`,
+  }));
+  const unchecked = [...new Set(all.flatMap((verdict) => verdict.unchecked))];
+  return {
+    ...reference,
+    servers,
+    ...(problems.length > 0 && { problems: [...(reference.problems ?? []), ...problems] }),
+    ...(unchecked.length > 0 && { notes: [...(reference.notes ?? []), uncheckedText(unchecked)] }),
+  };
+}
+
+function judge(
+  host: {
+    readonly dataPlane: DataPlane;
+    readonly outage: string | undefined;
+    readonly known: readonly string[];
+  },
+  { reads, exposed, lastKnown }: AddressFacts,
+): Verdict {
+  const { dataPlane, known } = host;
+  const { targets, unknownFamily, hostnames } = exposed;
+  const assumed = lastKnown.filter((each) => targets === undefined || familyOf(each) === unknownFamily);
+  const addresses = [...new Set([...(targets?.A ?? []), ...(targets?.AAAA ?? []), ...assumed])];
+  if (addresses.length === 0)
+    return { ...(host.outage !== undefined && { outage: host.outage }), unchecked: [] };
+
+  // A listed address without a Service of its own is taken to lead to the object's proxy, as with NAT.
+  const leadsToKnownProxy = dataPlane.hasKnownProxy && exposed.source !== objectSource;
+  const down = new Map<string, string>();
+  const unchecked: string[] = [];
+  for (const ip of addresses) {
+    const hostname = hostnames?.get(ip);
+    const services = servicesAt(hostname === undefined ? { ip } : { ip, hostname }, reads);
+    const proxies = dataPlane.ports.flatMap((port) => proxiesAmong(services, port, { reads, known }));
+    const why = proxies.length > 0 ? proxyOutage(proxies, reads) : host.outage;
+    if (why !== undefined) down.set(ip, why);
+    else if (proxies.length === 0 && !leadsToKnownProxy) unchecked.push(hostname ?? ip);
+  }
+  if (down.size === 0) return { unchecked };
+  // Most clients have no IPv6, so IPv6 addresses alone must not keep a dual-stack cluster in use.
+  const ipv4 = addresses.filter((each) => familyOf(each) === "A");
+  const isOutage = (ipv4.length > 0 ? ipv4 : addresses).every((each) => down.has(each));
+  return isOutage
+    ? { outage: [...new Set(down.values())].join("; "), unchecked: [] }
+    : { downAddresses: Object.fromEntries(down), unchecked };
+}
+
+function uncheckedText(addresses: readonly string[]): string {
+  return `the proxy at ${truncatedList(addresses, addressesNamedMax)} is not checked, because no Service has that address and the host's port; ${healthCheckAnnotations.protocol} can probe it`;
+}

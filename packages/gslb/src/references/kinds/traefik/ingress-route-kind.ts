@@ -1,0 +1,66 @@
+import type { Service } from "@meridian/kube";
+import type { ProxyPort } from "../../../decide/gslb-snapshot.ts";
+import type { Gslb } from "../../../resources/gslb.ts";
+import { ingressRouteObjects, type IngressRoute } from "../../../resources/traefik.ts";
+import { isAcmeChallenge } from "../../backend.ts";
+import { servicesWithAnyLabel } from "../../exposed-services.ts";
+import { keysOf, proxiesAmong, proxyOutage, webPort } from "../../proxies.ts";
+import type { RecordedReads } from "../../reference-source.ts";
+import {
+  addressesOfOnly,
+  annotatedHost,
+  routed,
+  type ReferenceKind,
+  type Routing,
+} from "../reference-kind.ts";
+import { BackendWalk } from "./backend-walk.ts";
+import { ruleMatchers } from "./rule-matchers.ts";
+
+/** Traefik's Helm chart sets it. */
+const traefikLabel = { "app.kubernetes.io/name": "traefik" };
+
+/** A Traefik IngressRoute. It has no status, so its addresses are those of Traefik's Service. */
+export const ingressRouteKind: ReferenceKind = {
+  objects: ingressRouteObjects,
+  routing: ingressRouteRouting,
+  objectAddresses: (route, { reads }) =>
+    addressesOfOnly(traefikServices(route, reads), {
+      rule: "have the label app.kubernetes.io/name=traefik and a port for the entry points",
+      remedy: "label Traefik's Service",
+    }),
+};
+
+function ingressRouteRouting(route: IngressRoute, gslb: Gslb, reads: RecordedReads): Routing {
+  const walk = new BackendWalk(reads);
+  const rules = (route.spec?.routes ?? []).map(({ match = "", services = [] }) => {
+    const matchers = ruleMatchers(match);
+    const valuesOf = (...names: string[]): readonly string[] =>
+      matchers.flatMap(({ name, values }) => (names.includes(name) ? values : []));
+    const paths = valuesOf("path", "pathprefix", "pathregexp");
+    const isSolver = paths.length > 0 && paths.every(isAcmeChallenge);
+    return { hosts: valuesOf("host", "hostheader"), backends: isSolver ? [] : walk.ofRule(services, route) };
+  });
+  if (walk.isPending) return { is: "pending" };
+
+  const port = portOf(route);
+  const proxies = proxiesAmong(traefikServices(route, reads), port, { reads });
+  const frontend = { port, proxies: keysOf(proxies), proxyOutage: proxyOutage(proxies, reads) };
+  const named = rules.flatMap(({ hosts, backends }) => hosts.map((host) => ({ host, backends, frontend })));
+  if (named.length > 0) return routed(named, walk.problems);
+  const host = annotatedHost(gslb, "Traefik rule without Host()");
+  if (host.is !== "found") return host;
+  return routed(
+    [{ host: host.object, backends: rules.flatMap(({ backends }) => backends), frontend }],
+    walk.problems,
+  );
+}
+
+/** The chart names the Service's ports after the entry points. */
+function portOf({ spec }: IngressRoute): ProxyPort {
+  return { ...webPort({ hasTls: spec?.tls !== undefined }), names: spec?.entryPoints ?? [] };
+}
+
+function traefikServices(route: IngressRoute, reads: RecordedReads): readonly Service[] {
+  const proxies = proxiesAmong(servicesWithAnyLabel(traefikLabel, reads), portOf(route), { reads });
+  return [...new Set(proxies.map(({ service }) => service))];
+}

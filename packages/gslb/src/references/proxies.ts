@@ -1,0 +1,132 @@
+import { objectKey, type KubeObject, type LoadBalancerIngress, type Service } from "@meridian/kube";
+import { getOrInsert } from "@meridian/runtime/internal";
+import type { ProxyPort } from "../decide/gslb-snapshot.ts";
+import { readyEndpoints } from "../decide/health/health.ts";
+import type { Gslb } from "../resources/gslb.ts";
+import { serviceObjects } from "../resources/object-kind.ts";
+import { servicesAt } from "./exposed-services.ts";
+import { teardownOf, type Frontend } from "./kinds/reference-kind.ts";
+import type { RecordedReads } from "./reference-source.ts";
+import { slicesServing, targetPorts, type ServicePort } from "./service-ports.ts";
+
+/** The Service port through which a host's traffic reaches a proxy. */
+export interface Proxy {
+  readonly service: Service;
+  readonly port: ServicePort;
+}
+
+const httpPort: ProxyPort = { protocol: "TCP", numbers: [80, 443] };
+const httpsPort: ProxyPort = { protocol: "TCP", numbers: [443, 80] };
+
+/** The port of a kind that names none. A host with a certificate is reached on 443, and any other on 80. */
+export function webPort({ hasTls }: { readonly hasTls: boolean }): ProxyPort {
+  return hasTls ? httpsPort : httpPort;
+}
+
+/**
+ * Picks the proxies among Services that may share an address with unrelated ones. The first rule that matches decides.
+ *
+ * @param known the keys of Services that were identified before
+ */
+export function proxiesAmong(
+  services: readonly Service[],
+  { protocol, numbers, names = [], mayBeTargetPort = false }: ProxyPort,
+  { reads, known = [] }: { readonly reads: RecordedReads; readonly known?: readonly string[] },
+): readonly Proxy[] {
+  const candidates = services.flatMap((service) =>
+    (service.spec?.ports ?? []).flatMap((port) =>
+      (port.protocol ?? "TCP") === protocol ? [{ service, port }] : [],
+    ),
+  );
+  const targetsOf = ({ service, port }: Proxy): readonly number[] =>
+    targetPorts(port, reads.slicesOf(objectKey(service.metadata), "readiness"));
+  const rules: ((proxy: Proxy) => boolean)[] = [
+    ({ port }) => names.includes(port.name ?? ""),
+    ...numbers.map(
+      (number) =>
+        ({ port }: Proxy) =>
+          port.port === number,
+    ),
+  ];
+  if (mayBeTargetPort)
+    rules.push(
+      (proxy) => targetsOf(proxy).some((target) => numbers.includes(target)),
+      // Without Pods, nothing says which number a named target port stands for.
+      (proxy) =>
+        targetsOf(proxy).length === 0 &&
+        (httpPort.numbers.includes(proxy.port.port) || known.includes(objectKey(proxy.service.metadata))),
+    );
+  for (const rule of rules) {
+    const matching = candidates.filter(rule);
+    if (matching.length > 0) return matching;
+  }
+  return [];
+}
+
+/** Why none of these proxies serves. `undefined` if one may, or if there are none. */
+export function proxyOutage(proxies: readonly Proxy[], reads: RecordedReads): string | undefined {
+  if (proxies.length === 0 || !proxies.every((proxy) => isDown(proxy, reads))) return undefined;
+  return keysOf(proxies)
+    .map((key) => `the proxy's Service ${key} has no ready endpoint`)
+    .join("; ");
+}
+
+function isDown({ service, port }: Proxy, reads: RecordedReads): boolean {
+  const slices = reads.slicesOf(objectKey(service.metadata), "readiness");
+  // A Service without selector and endpoints can be served by other means, such as eBPF.
+  const isTracked =
+    Object.keys(service.spec?.selector ?? {}).length > 0
+      ? slices.length > 0
+      : slices.some(({ endpoints }) => (endpoints ?? []).length > 0);
+  return (
+    isTracked && slicesServing(service, slices, [port.name ?? ""]).every((each) => readyEndpoints(each) === 0)
+  );
+}
+
+export function keysOf(proxies: readonly Proxy[]): readonly string[] {
+  return [...new Set(proxies.map(({ service }) => objectKey(service.metadata)))];
+}
+
+export interface ProxyAddresses {
+  readonly gateway?: string;
+  readonly addresses: readonly LoadBalancerIngress[];
+  readonly port: ProxyPort;
+}
+
+/**
+ * Finds the Services of a proxy, and whether all are down. Controllers publish the addresses of their own Service. When
+ * their last Pod stops, some leave the addresses and others clear them, so the Gslb's status remembers the Services.
+ */
+export function proxyState(
+  { gateway, addresses, port }: ProxyAddresses,
+  { status }: Gslb,
+  reads: RecordedReads,
+): Pick<Frontend, "port" | "proxyOutage" | "proxies"> {
+  const known = (status?.proxies ?? []).flatMap((proxy) => (proxy.gateway === gateway ? proxy.service : []));
+  const candidates =
+    addresses.length > 0
+      ? addresses.map((address) => servicesAt(address, reads))
+      : [known.flatMap((key) => reads.get(serviceObjects, key) ?? [])];
+  const found = candidates.map((services) => proxiesAmong(services, port, { reads, known }));
+  const isIdentified = found.every((proxies) => proxies.length > 0);
+  const proxies = found.flat();
+  return {
+    port,
+    proxies: keysOf(proxies),
+    proxyOutage: isIdentified ? proxyOutage(proxies, reads) : undefined,
+  };
+}
+
+/** The frontend of a kind whose hosts are served on port 80 or 443, at the addresses in its status. */
+export function webFrontends(
+  object: KubeObject,
+  addresses: readonly LoadBalancerIngress[],
+  { gslb, reads }: { readonly gslb: Gslb; readonly reads: RecordedReads },
+): (host: { readonly hasTls: boolean }) => Frontend {
+  const frontends = new Map<ProxyPort, Frontend>();
+  const outage = teardownOf(object, addresses);
+  return (host) => {
+    const port = webPort(host);
+    return getOrInsert(frontends, port, () => ({ ...proxyState({ addresses, port }, gslb, reads), outage }));
+  };
+}
