@@ -13,6 +13,7 @@ import { withCommands } from "./harness/with-commands.ts";
 type Fault =
   | "an unreachable peer"
   | "a cut link"
+  | "a lost witness"
   | "a peer that fails every five minutes"
   | "a check that is not enabled"
   | "a host without healthy targets"
@@ -34,6 +35,7 @@ type Fault =
 const cases: readonly (readonly [fault: Fault, alert: string, minutes: readonly number[]])[] = [
   ["an unreachable peer", "MeridianPeerDown", [23, 59]],
   ["a cut link", "MeridianPeerRelayed", [26, 59]],
+  ["a lost witness", "MeridianWitnessDown", [26, 59]],
   ["a peer that fails every five minutes", "MeridianPeerFlapping", [31, 59]],
   ["a host without healthy targets", "MeridianHostUnanswered", [22, 59]],
   ["a host on its fallback addresses", "MeridianAllClustersDown", [22, 59]],
@@ -116,6 +118,11 @@ async function scrapesOf(fault: Fault): Promise<readonly string[]> {
     },
     get isVouching() {
       return present !== "a dead operator";
+    },
+    get witnesses() {
+      return [
+        { server: "203.0.113.5:53", ...(present === "a lost witness" && { failure: "it does not respond" }) },
+      ];
     },
     get hasLostApiServer() {
       return present === "a lost API server";

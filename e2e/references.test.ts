@@ -291,6 +291,30 @@ spec:
     }
   });
 
+  test("an IngressRoute and an HTTPProxy that their published CRDs accept fail over and back", async () => {
+    const specs = {
+      "traefik.io/v1alpha1 IngressRoute": (name: string) =>
+        `{ routes: [{ match: "Host(\`${hostOf(name)}\`)", kind: Rule, services: [{ name: ${name}, port: 9898 }] }] }`,
+      "projectcontour.io/v1 HTTPProxy": (name: string) =>
+        `{ virtualhost: { fqdn: ${hostOf(name)} }, routes: [{ services: [{ name: ${name}, port: 9898 }] }] }`,
+    };
+    for (const cluster of clusters) await install(cluster, [definitions.traefik, definitions.contour]);
+    for (const [type, specOf] of Object.entries(specs)) {
+      const [apiVersion = "", kind = ""] = type.split(" ");
+      const name = kind.toLowerCase();
+      const object = `\n{ apiVersion: ${apiVersion}, kind: ${kind}, metadata: { name: ${name}, namespace: e2e }, spec: ${specOf(name)} }\n---`;
+      const ref = `resourceRef: { apiVersion: ${apiVersion}, kind: ${kind}, name: ${name} }`;
+      for (const cluster of clusters)
+        await apply(
+          cluster,
+          backendManifest(name) +
+            object +
+            gslb(name, ref, `{ k8gb.io/exposed-ip-addresses: ${exposed[cluster]} }`),
+        );
+      await failsOver(name);
+    }
+  });
+
   test("a CRD can be deleted and reinstalled while the operator runs", async () => {
     const name = "comes-and-goes";
     const ref = `resourceRef: { apiVersion: ${gatewayApi}/v1, kind: GRPCRoute, name: ${name} }`;

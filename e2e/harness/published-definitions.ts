@@ -10,6 +10,8 @@ export interface PublishedDefinitions {
   /** The Gateway API's experimental channel, which serves every version of every route. */
   readonly gatewayApi: readonly string[];
   readonly istio: string;
+  readonly traefik: string;
+  readonly contour: string;
 }
 
 /**
@@ -17,12 +19,18 @@ export interface PublishedDefinitions {
  */
 export async function definitionsAbsence(): Promise<string | undefined> {
   if (process.env["CI"] === "true" || (await installed("go"))) return undefined;
-  return "needs Go to fetch the Gateway API and Istio CRDs";
+  return "needs Go to fetch third-party CRDs";
 }
 
 /** Downloads the Go modules that contain the CRDs, at the versions in `e2e/peers/definitions`. Go caches them. */
 export async function publishedDefinitions(): Promise<PublishedDefinitions> {
-  const [gatewayApi, istio] = await Promise.all(["sigs.k8s.io/gateway-api", "istio.io/api"].map(folderOf));
+  const modules = [
+    "sigs.k8s.io/gateway-api",
+    "istio.io/api",
+    "github.com/traefik/traefik/v3",
+    "github.com/projectcontour/contour",
+  ];
+  const [gatewayApi, istio, traefik, contour] = await Promise.all(modules.map(folderOf));
   const channel = path.join(gatewayApi!, "config/crd/experimental");
   const names = (await readdir(channel)).filter((name) =>
     /^gateway\.networking\.k8s\.io_[a-z]+\.yaml$/.test(name),
@@ -30,6 +38,11 @@ export async function publishedDefinitions(): Promise<PublishedDefinitions> {
   return {
     gatewayApi: names.toSorted().map((name) => path.join(channel, name)),
     istio: path.join(istio!, "kubernetes/customresourcedefinitions.gen.yaml"),
+    traefik: path.join(
+      traefik!,
+      "docs/content/reference/dynamic-configuration/kubernetes-crd-definition-v1.yml",
+    ),
+    contour: path.join(contour!, "examples/contour/01-crds.yaml"),
   };
 }
 

@@ -116,14 +116,25 @@ const traceTable = `table ip trace {
 `;
 
 /** Drops the packets between some addresses and one of the router's TCP ports, in both directions, until disposed. */
-export async function blockPort(port: string, addresses: readonly string[]): Promise<AsyncDisposable> {
-  const table = `table ip block-${port}-${addresses.join("-")}`;
+export function blockPort(port: string, addresses: readonly string[]): Promise<AsyncDisposable> {
   const set = `{ ${addresses.join(", ")} }`;
-  const stdin = `${table} {
-    chain in { type filter hook input priority 0; ip saddr ${set} tcp dport ${port} drop; }
-    chain out { type filter hook output priority 0; ip daddr ${set} tcp sport ${port} drop; }
-  }\n`;
-  await output("nft", ["-f", "-"], { stdin });
+  return dropAtRouter({
+    input: `ip saddr ${set} tcp dport ${port}`,
+    output: `ip daddr ${set} tcp sport ${port}`,
+  });
+}
+
+let dropTables = 0;
+
+/** Drops the packets that match an nftables expression at each of the router's hooks, until disposed. */
+export async function dropAtRouter(
+  matches: Partial<Record<"input" | "forward" | "output", string>>,
+): Promise<AsyncDisposable> {
+  const table = `table ip drop${dropTables++}`;
+  const chains = Object.entries(matches).map(
+    ([hook, match]) => `chain at-${hook} { type filter hook ${hook} priority 0; ${match} drop; }`,
+  );
+  await output("nft", ["-f", "-"], { stdin: `${table} {\n${chains.join("\n")}\n}\n` });
   return { [Symbol.asyncDispose]: async () => void (await output("nft", [`delete ${table}`])) };
 }
 

@@ -3,6 +3,8 @@ module meridian.test/peers/definitions
 go 1.26.8
 
 require (
+	github.com/projectcontour/contour v1.33.8
+	github.com/traefik/traefik/v3 v3.7.13
 	istio.io/api v1.32.0
 	sigs.k8s.io/gateway-api v1.6.3
 )
