@@ -160,10 +160,7 @@ if (await enterSandbox())
     test("dropping the packets to a load balancer address fails a host over if it is checked from outside", async () => {
       await annotate("meridian/health-check-from-outside=true");
       const explain = ["explain", hostOf("ingress")];
-      await untilPrinted(
-        explain,
-        /1\.80 from outside: no majority sees it fail \(us: passing, witness \S+ passing\)/,
-      );
+      await untilPrinted(explain, /1\.80 from outside: no failure \(us: passing, witness \S+ passing\)/);
       {
         await using _ = await dropAtRouter({ forward: `ip daddr ${euApp}`, output: `ip daddr ${euApp}` });
         await untilAnswered(usApp, ["ingress"]);

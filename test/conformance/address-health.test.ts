@@ -263,6 +263,7 @@ const scalings = {
   "Pods that fail after a scale-up": ["rr", "rruuuuuu", "rrrrrrrr", "!rrruuuuu", "!restart", "rrrruuuu"],
   "old Pods that fail during a scale-up": ["rrrr", "rrrruuuu", "!ruuuuuuu"],
   "replacements that do not start": ["rrrr", "rttt", "!rtttuuu", "!r---uuu"],
+  "a dip during a scale-up": ["rrrr", "rrrruuuuuuuu", "!ruuuuuuuuuuu", "rrrruuuuuuuu"],
   "a scale-down and a scale-up": ["rrrrrr", "rrtttt", "rr", "rruuuu"],
   "a recovery from no Pods": ["rrrr", "!", "!uuuu", "!ruuu", "rruu"],
 };

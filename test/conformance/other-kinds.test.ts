@@ -223,3 +223,16 @@ test("HTTPProxy: the addresses are those in its status, and Envoy's Service is c
   await fixture.setReady("envoy", false);
   await assertOutcome(fixture, "reported", dataPlaneDown);
 });
+
+test("IngressRoute: a labelled Service in another namespace does not replace Traefik's", async () => {
+  await fixture.setReady("traefik", true);
+  await fixture.patch(ingressRoutes, "found", { spec: { entryPoints: ["web"] } });
+  await fixture.create(namespaceType, "tenant");
+  const spec = { externalIPs: ["192.0.2.66"], ports: [{ name: "web", port: 9999 }] };
+  await fixture.create(serviceType, "traefik", {
+    namespace: "tenant",
+    labels: { "app.kubernetes.io/name": "traefik" },
+    spec,
+  });
+  await assertOutcome(fixture, "found", ["data 192.0.2.63", "ExposedAddressesUnresolved", /tenant\/traefik/]);
+});

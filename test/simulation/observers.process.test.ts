@@ -82,6 +82,16 @@ await runThenReport([
     },
   },
   {
+    name: "a withdrawal outlasts an announced restart of the only observer",
+    async run() {
+      const fleet = await withDeadLoadBalancer(pair);
+      await fleet.stop("us");
+      await stays(fleet, us, 15_000);
+      await fleet.start("us");
+      await stays(fleet, us, 15_000);
+    },
+  },
+  {
     name: "a withdrawn address returns when no other remains, and when it passes again",
     async run() {
       const fleet = await withDeadLoadBalancer(pair);

@@ -10,7 +10,7 @@ import { checkText, type HealthCheck } from "./health/health-check-settings.ts";
 import type { HealthHistory } from "./health/health-history.ts";
 import { healthHistory, withHealthLabels } from "./health/health-labels.ts";
 import { hostHealth, type BackendHealth, type HostHealth } from "./health/health.ts";
-import { baselineOf, withMinimum } from "./health/min-ready.ts";
+import { withMinimum } from "./health/min-ready.ts";
 import { isWithdrawnEverywhere, withOutsideVerdicts } from "./health/outside-verdicts.ts";
 import type { HostPlan } from "./host-plan.ts";
 import {
@@ -110,19 +110,14 @@ export function planHost(server: Server, context: HostContext): PlannedHost {
 function planService(
   { ports, ...service }: ServiceRef,
   history: HealthHistory,
-  { backend, policy, before }: HostContext,
+  { backend, policy }: HostContext,
 ): HostPlan["services"][number] {
   // Under the policy All, each port must have endpoints, so the one with the fewest decides.
   const portSets = policy?.healthPolicy === "All" && ports ? ports.map((port) => [port]) : [ports];
   const state = portSets
     .map((each) => backend({ ...service, ...(each && { ports: each }) }))
     .reduce((a, b) => (b.readyEndpoints < a.readyEndpoints ? b : a));
-  if (policy?.minReady === undefined) return { ...service, ...state };
-  const last = before?.services.find(
-    (each) => each.name === service.name && each.namespace === service.namespace,
-  );
-  const previous = last === undefined ? history.baselines.get(objectKey(service)) : baselineOf(last);
-  return { ...service, ...withMinimum(state, policy.minReady, previous) };
+  return { ...service, ...withMinimum(state, policy?.minReady, history.baselines.get(objectKey(service))) };
 }
 
 /** Applies the outside observers' verdicts, which depend on the other clusters. It replaces those of an earlier plan. */

@@ -44,21 +44,28 @@ export class ObserverLink {
     this.#polledAtMs = this.#clock.monotonicMs();
     const report = await this.reader.read(request).finally(() => (this.#isPolling = false));
     request.signal.throwIfAborted();
-    if (typeof report === "string") return this.fail(report);
+    if (typeof report === "string") return void (this.failure = report);
+    // The fault that made the last poll fail may have made probes fail too.
+    if (this.failure !== undefined) this.#probes?.forgetNewFailures(this.observed ?? []);
+    else if (!deepEqual(verdicts, this.observed)) this.observed = verdicts;
     this.failure = undefined;
     this.#succeededAtMs = this.#clock.monotonicMs();
     this.#probes?.set(report.candidates);
-    if (!deepEqual(verdicts, this.observed)) this.observed = verdicts;
   }
 
-  /** Stops probing, and so forgets the failures that the same fault may have caused. */
-  fail(reason: string): void {
-    this.failure = reason;
-    this.#probes?.set([]);
+  /** Keeps both sides' verdicts through the peer's announced restart, and for their usual lifetime afterwards. */
+  renew(): void {
+    this.#succeededAtMs = this.#clock.monotonicMs();
+    this.reader.renew();
   }
 
   expire(): void {
     this.reader.expire();
-    if (this.isLost) this.observed = undefined;
+    if (this.isLost) this.stopObserving();
+  }
+
+  stopObserving(): void {
+    this.observed = undefined;
+    this.#probes?.set([]);
   }
 }

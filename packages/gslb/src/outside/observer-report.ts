@@ -5,7 +5,7 @@ import { healthCheckSchema, type HealthCheck } from "../decide/health/health-che
 import { checkFailures, type Observation } from "../decide/health/health-check-state.ts";
 import { canonicalName } from "../names/dns-name.ts";
 import { stringsOf } from "../protocol/txt-data.ts";
-import { objectOf, parseJson, strings } from "../resources/stored-json.ts";
+import { objectOf, parseJson, strings, type Schema } from "../resources/stored-json.ts";
 
 /** What one replica or witness reports about one zone, to those that have the peer key. */
 export interface ObserverReport {
@@ -24,7 +24,7 @@ export interface Candidate {
   readonly namespace: string;
   readonly check: HealthCheck;
   readonly addresses: readonly string[];
-  /** Those that the cluster has found a majority to see fail. */
+  /** The addresses that a majority of the observers report as failing. */
   readonly failing: readonly string[];
 }
 
@@ -52,18 +52,21 @@ export function reportOrigin(zone: string): string {
 
 const name = v.pipe(v.string(), v.regex(/^[\x21-\x7e]{1,253}$/));
 
+export const candidateSchema: Schema<Candidate> = objectOf<Candidate>({
+  host: name,
+  namespace: name,
+  check: healthCheckSchema,
+  addresses: v.pipe(
+    strings,
+    v.check((addresses) => addresses.length > 0),
+  ),
+  failing: strings,
+});
+
 const reportSchema = objectOf<ObserverReport>({
   process: name,
   candidates: v.pipe(
-    v.array(
-      objectOf<Candidate>({
-        host: name,
-        namespace: name,
-        check: healthCheckSchema,
-        addresses: strings,
-        failing: strings,
-      }),
-    ),
+    v.array(candidateSchema),
     v.check((all) => all.reduce((sum, { addresses }) => sum + addresses.length, 0) <= candidateAddressesMax),
   ),
   observed: v.array(

@@ -1,10 +1,11 @@
 import { deepEqual, parseObjectKey } from "@meridian/kube";
+import * as v from "valibot";
 import type { HealthCheck } from "../decide/health/health-check-settings.ts";
 import type { HostCheck } from "../decide/health/health-check-plan.ts";
 import type { HostPlan } from "../decide/host-plan.ts";
 import { canonicalName } from "../names/dns-name.ts";
 import { groupBy } from "../text/group-by.ts";
-import { candidateAddressesMax, type Candidate } from "./observer-report.ts";
+import { candidateAddressesMax, candidateSchema, type Candidate } from "./observer-report.ts";
 
 interface ZoneCandidate extends Candidate {
   readonly zone: string;
@@ -35,7 +36,8 @@ export class OwnCandidates {
 
   /** @returns whether the Gslb's candidates have changed */
   set(key: string, hosts: CheckedHosts): boolean {
-    const candidates = candidatesOf(key, hosts);
+    // One invalid candidate, such as one without addresses, would make the observers reject the whole report.
+    const candidates = candidatesOf(key, hosts).filter((candidate) => v.is(candidateSchema, candidate));
     if (deepEqual(candidates, this.#requested.get(key) ?? [])) return false;
     if (candidates.length === 0) this.#requested.delete(key);
     else this.#requested.set(key, candidates);
@@ -97,7 +99,7 @@ function candidatesOf(key: string, hosts: CheckedHosts): readonly ZoneCandidate[
 /** The check that observers run. */
 function outsideCheck({ settings, addresses }: HostCheck): HealthCheck {
   const { http, proxyProtocol, isFromOutside: _always, ...common } = settings;
-  // A probe that stays in the cluster needs the header that the load balancer adds to the others.
+  // If the local probe bypasses the load balancer, its header replaces the one that the load balancer adds.
   const needsHeader =
     proxyProtocol !== undefined && !addresses.some(({ staysInCluster = false }) => staysInCluster);
   const check = { ...common, ...(needsHeader && { proxyProtocol }) };

@@ -39,6 +39,24 @@ export class PeerProbes {
       );
   }
 
+  /** Restarts the probes of the addresses that have begun to fail since these verdicts. */
+  forgetNewFailures(published: readonly ObservedAddress[]): void {
+    const failingIn = (verdicts: readonly ObservedAddress[]): ReadonlySet<string> =>
+      new Set(
+        verdicts.flatMap(({ host, address, state }) => (state === "failing" ? `${host} ${address}` : [])),
+      );
+    const [before, now] = [failingIn(published), failingIn(this.verdicts())];
+    const isTrusted = (id: string): boolean => before.has(id) || !now.has(id);
+    const all = this.#candidates;
+    this.set(
+      all.map((each) => ({
+        ...each,
+        addresses: each.addresses.filter((address) => isTrusted(`${each.host} ${address}`)),
+      })),
+    );
+    this.set(all);
+  }
+
   verdicts(): readonly ObservedAddress[] {
     return this.#candidates.flatMap(({ host, namespace, check, addresses }) => {
       const verdictOf = this.#checks.verdictsOf(this.#keyOf(namespace));

@@ -23,8 +23,8 @@ export interface ReportRequest {
  */
 export const reportLifetimeMs = 10_000;
 const transferTimeoutMs = 5_000;
-/** Far more than a report of the largest size needs. */
-const recordsMax = 1_000;
+/** Enough for a report of the largest size, even if it does not compress. */
+const recordsMax = 3_000;
 
 /** Reads the reports of one peer's replicas, or of one witness, for one zone. */
 export class ReportReader {
@@ -46,6 +46,11 @@ export class ReportReader {
     return [...this.#known.values()].map(({ report }) => report);
   }
 
+  /** Restarts the lifetime of every report. */
+  renew(): void {
+    for (const known of this.#known.values()) known.readAtMs = this.#options.clock.monotonicMs();
+  }
+
   /** Drops outdated reports. */
   expire(): void {
     const nowMs = this.#options.clock.monotonicMs();
@@ -57,10 +62,10 @@ export class ReportReader {
   async read(request: ReportRequest): Promise<ObserverReport | string> {
     const { clock, dnsClient, deadlineMs } = this.#options;
     const verdict = await dnsClient.query({ ...request, name: this.#origin, type: "SOA", deadlineMs });
-    if (verdict.state === "unreachable") return "it does not respond, or has another key";
+    if (verdict.state === "unreachable") return "it does not respond, or uses a different peer key";
     const serial = serialIn(verdict);
     if (verdict.state !== "answered" || serial === undefined)
-      return "it has another key, or does not serve the zone";
+      return "it uses a different peer key, or does not serve the zone";
     const known = [...this.#known.values()].find((each) => each.serial === serial);
     if (known === undefined) return this.#transfer({ ...request, servers: [verdict.server] });
     known.readAtMs = clock.monotonicMs();

@@ -27,7 +27,7 @@ export interface ZoneObserverOptions extends ReportReaderOptions {
   readonly tasks: TaskScope;
 }
 
-/** The second applies while no cluster has candidates. */
+/** `idle` applies while no cluster has candidates. */
 export const pollIntervalsMs = { active: 500, idle: 2_000 } as const;
 
 /** Exchanges candidates and observations with the peers and witnesses of one zone. */
@@ -74,9 +74,10 @@ export class ZoneObserver {
     for (const counterpart of counterparts) {
       const { name, servers, isRestarting } = counterpart;
       const { link, tasks } = getOrInsert(this.#links, name, () => this.#open(counterpart));
-      if (!isRestarting) link.expire();
-      if (key === undefined) link.fail("this cluster has no peer key");
-      else if (servers.length === 0) link.fail("it cannot be queried directly");
+      if (isRestarting) link.renew();
+      else link.expire();
+      if (key === undefined) link.failure = "this cluster has no peer key";
+      else if (servers.length === 0) link.failure = "it cannot be queried directly";
       else if (link.isDue(intervalMs))
         tasks.start("read an observer's report", (signal) =>
           link.poll({ servers, key, signal }).then(onResult),
@@ -84,7 +85,7 @@ export class ZoneObserver {
     }
   }
 
-  /** Rebuilds the report and the table if their inputs have changed. @returns the candidates' hosts whose results may have */
+  /** Rebuilds the report and the table if their inputs have changed. @returns the candidates' hosts whose observations may have changed */
   update(candidates: readonly Candidate[]): readonly string[] {
     const { self, process } = this.#options;
     const links = [...this.#links].map(([name, { link }]) => ({ name, link }));
@@ -127,7 +128,7 @@ export class ZoneObserver {
   #close(name: string): void {
     const { link, tasks } = this.#links.get(name)!;
     tasks.abort(new Error("the observer was removed"));
-    link.fail("it was removed");
+    link.stopObserving();
     this.#links.delete(name);
   }
 }
@@ -135,7 +136,7 @@ export class ZoneObserver {
 /** No response from any address of several clusters points to this process's own egress, such as a policy that allows only DNS. */
 function reachesNothing(observed: readonly ObservedCluster[]): boolean {
   const probed = observed
-    .map(({ addresses }) => addresses.filter(({ state }) => state !== "notAllowed"))
+    .map(({ addresses }) => addresses.filter(({ state }) => state === "passing" || state === "failing"))
     .filter((addresses) => addresses.length > 0);
   return probed.length > 1 && probed.flat().every(({ cause }) => cause === "no response");
 }

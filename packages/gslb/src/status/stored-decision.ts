@@ -173,6 +173,7 @@ const checkSchema = objectOf<HostCheck>({
     }),
   ),
   hadCertificate: v.optional(v.boolean()),
+  certificateRequest: v.optional(v.picklist(["solving", "requested"])),
 });
 
 const localSchema = objectOf<LocalRecord>({

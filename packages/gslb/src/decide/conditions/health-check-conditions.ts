@@ -40,10 +40,7 @@ export function healthChecksPassing(hosts: readonly HostPlan[]): ConditionOutcom
       reason: "AwaitingCertificate",
       message: `the ${checkText(settings)} fails at ${waiting}, but is not applied before the host's first certificate, so that an HTTP-01 challenge can succeed; check the certificate's issuer`,
     });
-  const unobserved = named(
-    ({ outside, awaitsCertificate }) =>
-      awaitsCertificate !== true && outside?.observations?.some(isVote) === false,
-  );
+  const unobserved = named(({ outside }) => outside?.observations?.some(isVote) === false);
   if (unobserved !== "")
     problems.push({
       reason: "NoObservers",

@@ -32,9 +32,9 @@ export function isProbed({ state }: CheckedAddress): boolean {
 /** The observers' result, and what each of them sees. */
 export function outsideVerdictText({ observations, isFailing, isWithdrawn }: OutsideVerdict): string {
   if (observations?.length === 0) return "no observer";
-  const result = isFailing
-    ? `failing${isWithdrawn ? "" : ", but kept because no other address would remain"}`
-    : "no majority sees it fail";
+  const hasFailure = observations?.some(({ state }) => state === "failing") === true;
+  const kept = isWithdrawn ? "" : ", but kept because no other address would remain";
+  const result = isFailing ? `failing${kept}` : hasFailure ? "not withdrawn" : "no failure";
   return `${result} (${observations?.map(observationText).join(", ") ?? "waiting for the observers"})`;
 }
 

@@ -4,7 +4,7 @@ import { findCondition } from "@meridian/kube";
 import { conditionSummary, host, now, server, view } from "../../testdata/gslb-plans.ts";
 import { checkAnnotations, type CheckSample } from "../../testdata/health-check-samples.ts";
 import type { GslbSnapshot } from "../gslb-snapshot.ts";
-import type { CheckVerdict } from "./health-check-state.ts";
+import type { CheckVerdict, Observation } from "./health-check-state.ts";
 import { planGslb, type GslbPlan } from "../plan-gslb.ts";
 
 const [first, second, peer] = ["192.0.2.1", "192.0.2.2", "198.51.100.1"];
@@ -198,4 +198,38 @@ test("an HTTPS check does not withdraw a host that is waiting for its first cert
     [waiting, ...others].map((each) => targets(each)[0]),
     [both, both, "", "", ""],
   );
+});
+
+/** Plans a host that this cluster does not probe, and whose addresses the observer us judges. */
+function observed(
+  verdictOf: (address: string) => Omit<Observation, "observer">,
+  given: Given = {},
+): GslbPlan {
+  return plan({
+    sample: { protocol: "https", "from-outside": "true" },
+    checks: undefined,
+    observations: () => ({
+      of: (geoTag, address) => (geoTag === "eu" ? [{ observer: "us", ...verdictOf(address) }] : []),
+      isReportedFailing: () => false,
+    }),
+    ...given,
+  });
+}
+
+test("outside observers do not block a first certificate either, until one of them has verified it", () => {
+  const probes = { inCluster: new Set<string>(), certificate: () => "requested" as const };
+  const rejected = () => ({ state: "failing", cause: "certificate not accepted" }) as const;
+  const waiting = observed(rejected, { probes });
+  assert.equal(conditionSummary(waiting, "HealthChecksPassing"), "False AwaitingCertificate");
+  const verified = observed(() => ({ state: "passing" }), { probes, before: waiting });
+  assert.deepEqual(
+    [waiting, observed(rejected, { probes, before: verified })].map((each) => targets(each)[0]),
+    [both, ""],
+  );
+});
+
+test("outside observers do not withdraw the only IPv6 address of a host", () => {
+  const exposed = { targets: { A: [first, second], AAAA: ["2001:db8::1"] }, source: "test" };
+  const result = observed((address) => ({ state: address === first ? "passing" : "failing" }), { exposed });
+  assert.equal(targets(result)[0], `2001:db8::1 ${first}`);
 });

@@ -20,17 +20,21 @@ export interface HostCheck {
   readonly addresses: readonly CheckedAddress[];
   /** True once a probe has verified the host's certificate. */
   readonly hadCertificate?: boolean;
+  /** Set until then, if a certificate may be on its way. */
+  readonly certificateRequest?: CertificateRequest;
 }
 
 /** Returns the current verdict on an address, or `undefined` if it may be checked but is not being probed yet. */
 export type CheckVerdicts = (host: string, address: string, check?: HealthCheck) => CheckVerdict | undefined;
 
+/** `solving`: an HTTP-01 solver exists for the host. `requested`: the object asks an issuer for a certificate. */
+export type CertificateRequest = "solving" | "requested";
+
 /** What the cluster's objects say about a Gslb's probes. */
 export interface ProbeFacts {
   /** The addresses that kube-proxy handles on the node. */
   readonly inCluster: ReadonlySet<string>;
-  /** `solving`: an HTTP-01 solver exists for the host. `requested`: the object asks an issuer for a certificate. */
-  readonly certificate: (host: string) => "solving" | "requested" | undefined;
+  readonly certificate: (host: string) => CertificateRequest | undefined;
 }
 
 export function planCheck(
@@ -57,11 +61,18 @@ export function planCheck(
   if (check.http?.verifyCertificate !== true) return { settings, addresses };
   if (history.hadCertificate || addresses.some(hasVerifiedCertificate))
     return { settings, addresses, hadCertificate: true };
-  const request = probes?.certificate(host);
-  return { settings, addresses: addresses.map((address) => untilFirstCertificate(address, request)) };
+  const certificateRequest = probes?.certificate(host);
+  if (certificateRequest === undefined) return { settings, addresses };
+  const untilCertificate = (checked: CheckedAddress): CheckedAddress => {
+    const { cause: _cause, ...rest } = checked;
+    return isExcused(checked, certificateRequest)
+      ? { ...rest, state: "unknown", awaitsCertificate: true }
+      : checked;
+  };
+  return { settings, addresses: addresses.map(untilCertificate), certificateRequest };
 }
 
-function hasVerifiedCertificate({ state, cause }: CheckVerdict): boolean {
+export function hasVerifiedCertificate({ state, cause }: CheckVerdict): boolean {
   return (
     state === "passing" ||
     cause === "unexpected status code" ||
@@ -71,16 +82,11 @@ function hasVerifiedCertificate({ state, cause }: CheckVerdict): boolean {
 }
 
 /** A withdrawn address cannot answer the challenge for its first certificate. Some proxies refuse TLS until they have one. */
-function untilFirstCertificate(
-  checked: CheckedAddress,
-  request: ReturnType<ProbeFacts["certificate"]>,
-): CheckedAddress {
-  const { cause, ...rest } = checked;
-  const isExcused =
-    request === "solving" || (request === "requested" && cause === "certificate not accepted");
-  return checked.state === "failing" && isExcused
-    ? { ...rest, state: "unknown", awaitsCertificate: true }
-    : checked;
+export function isExcused({ state, cause }: CheckVerdict, request: CertificateRequest | undefined): boolean {
+  return (
+    state === "failing" &&
+    (request === "solving" || (request === "requested" && cause === "certificate not accepted"))
+  );
 }
 
 /** The addresses that fail this cluster's own probes. */

@@ -10,7 +10,7 @@ import { headersRule, parseHeaders } from "./request-headers.ts";
 const protocols = ["http", "https", "tcp", "grpc", "grpcs"] as const;
 type ProtocolName = (typeof protocols)[number];
 
-/** What lets a tenant send or learn more than a plain request does. The administrator must allow each. */
+/** Probe options that the administrator must allow, because they let a tenant send or learn more. */
 export const restrictedOptions = ["headers", "body", "proxy-protocol"] as const;
 export type RestrictedOption = (typeof restrictedOptions)[number];
 

@@ -43,7 +43,7 @@ export interface Observation {
   readonly cause?: CheckFailure;
 }
 
-/** What the outside observers make of one address. */
+/** The outside observers' combined verdict on one address. */
 export interface OutsideVerdict {
   /** Sorted by observer. Absent while the operator starts, when the stored verdict holds. */
   readonly observations?: readonly Observation[];

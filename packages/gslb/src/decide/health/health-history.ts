@@ -1,6 +1,6 @@
 import type { CheckVerdict } from "./health-check-state.ts";
 
-/** What a host's health depends on from the past. The labels of its records keep it across a restart. */
+/** The persisted health state of a host. The labels of its records keep it across a restart. */
 export interface HealthHistory {
   /** The addresses that fail this cluster's probes. */
   readonly failures: ReadonlyMap<string, CheckVerdict>;
@@ -8,7 +8,7 @@ export interface HealthHistory {
   readonly isFailingEverywhere: boolean;
   /** The addresses that a majority of the outside observers see fail. */
   readonly outsideFailures: ReadonlySet<string>;
-  /** Whether there are such addresses, and none is published. */
+  /** Whether the observers have withdrawn all addresses. */
   readonly isWithdrawnEverywhere: boolean;
   readonly hadCertificate: boolean;
   /** See `BackendState.baseline`. By the Service's `namespace/name`. */

@@ -4,10 +4,12 @@ import type { StoredHost } from "../host-records.ts";
 import type { HostCheck } from "./health-check-plan.ts";
 import { checkFailures, type CheckVerdict } from "./health-check-state.ts";
 import type { HealthHistory } from "./health-history.ts";
+import { isWithdrawnEverywhere } from "./outside-verdicts.ts";
 
 const prefixes = {
   failure: "failing-",
   outsideFailure: "outside-failing-",
+  outsideWithdrawal: "withdrawn-from-outside",
   baseline: "min-ready-baseline-",
   certificate: "certificate-verified",
 } as const;
@@ -39,7 +41,7 @@ export function healthHistory({ answers, published }: StoredHost): HealthHistory
     failures: new Map(failures),
     isFailingEverywhere: failures.length > 0 && published.length === 0,
     outsideFailures,
-    isWithdrawnEverywhere: outsideFailures.size > 0 && published.length === 0,
+    isWithdrawnEverywhere: under(prefixes.outsideWithdrawal).length > 0,
     hadCertificate: under(prefixes.certificate).length > 0,
     baselines: new Map(
       under(prefixes.baseline).flatMap(([key, value]) => (/^\d+$/.test(value) ? [[key, Number(value)]] : [])),
@@ -70,10 +72,11 @@ export function withHealthLabels(
     if (state === "failing") current.push([`${prefixes.failure}${address}`, cause]);
     if (outside?.isFailing === true) current.push([`${prefixes.outsideFailure}${address}`, "true"]);
   }
+  if (check && isWithdrawnEverywhere(check.addresses)) current.push([prefixes.outsideWithdrawal, "true"]);
   if (check?.hadCertificate === true) current.push([prefixes.certificate, "true"]);
   // A load balancer that is being replaced has no address for a while, and the next one must still pass first.
   if (check?.addresses.length === 0)
-    current.push(...healthLabels(stored.answers).filter(([name]) => name.includes(prefixes.failure)));
+    current.push(...healthLabels(stored.answers).filter(([name]) => !name.startsWith(prefixes.baseline)));
   if (current.length === 0 && healthLabels(records).length === 0) return records;
   return records.map((record) => {
     if (canonicalName(record.dnsName ?? "") !== canonicalName(host)) return record;

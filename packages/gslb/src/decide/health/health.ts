@@ -10,7 +10,7 @@ export interface BackendState {
   /** Set if only some of the endpoints are ready. Terminating ones are not counted. */
   readonly unreadyEndpoints?: number;
   readonly terminatingEndpoints?: number;
-  /** The number of endpoints that a percentage refers to, if that is not the current one. See `withMinimum`. */
+  /** The number of endpoints that a percentage in `meridian/min-ready` refers to at most. See `withMinimum`. */
   readonly baseline?: number;
   /** Set if the Service is unhealthy only because it has fewer ready endpoints than this. */
   readonly requiredEndpoints?: number;

@@ -18,11 +18,11 @@ function parseMinReady(text: string): MinReady | undefined {
 }
 
 /**
- * Applies the minimum to a Service. While it is healthy, a percentage refers to the most endpoints that have been ready
- * at once, so that Pods from a scale-up count only once they are ready. Replacements count at once, because the Pods
- * that they replace are still terminating when they appear.
+ * Applies the minimum to a Service. A percentage refers to the most endpoints that have been ready at once, so that Pods
+ * from a scale-up count only once they are ready. Replacements count at once, because the Pods that they replace are
+ * still terminating when they appear.
  *
- * @param previous that number of endpoints in the previous plan, if the Service was healthy then
+ * @param previous the `baseline` of the previous result
  */
 export function withMinimum(
   backend: BackendState,
@@ -30,23 +30,16 @@ export function withMinimum(
   previous: number | undefined,
 ): BackendState {
   const { state, readyEndpoints: ready, unreadyEndpoints = 0, terminatingEndpoints = 0 } = backend;
-  if (minReady === undefined || state !== "healthy") return backend;
+  if (minReady === undefined) return backend;
+  const isShare = minReady.unit === "percent";
+  if (state !== "healthy")
+    return isShare && previous !== undefined ? { ...backend, baseline: previous } : backend;
   const all = ready + unreadyEndpoints;
-  const baseline =
-    previous === undefined || minReady.unit !== "percent"
-      ? all
-      : Math.min(all + terminatingEndpoints, Math.max(previous, ready));
-  if (ready < requiredEndpoints(minReady, Math.min(baseline, all)))
-    return { ...backend, state: "unhealthy", requiredEndpoints: requiredEndpoints(minReady, all) };
-  return baseline === all ? backend : { ...backend, baseline };
-}
-
-/** The argument `previous` of `withMinimum`, from the result that it gave. */
-export function baselineOf({
-  state,
-  baseline,
-  readyEndpoints,
-  unreadyEndpoints = 0,
-}: BackendState): number | undefined {
-  return state === "healthy" ? (baseline ?? readyEndpoints + unreadyEndpoints) : undefined;
+  const baseline = Math.min(all + terminatingEndpoints, Math.max(previous ?? all, ready));
+  const required = requiredEndpoints(minReady, Math.min(baseline, all));
+  return {
+    ...backend,
+    ...(isShare && { baseline }),
+    ...(ready < required && { state: "unhealthy", requiredEndpoints: required }),
+  };
 }

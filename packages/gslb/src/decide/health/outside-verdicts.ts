@@ -1,6 +1,12 @@
-import { familyOf } from "../../names/address-family.ts";
+import { addressFamilies, familyOf, type AddressFamily } from "../../names/address-family.ts";
 import { usableTargets, type PeerView } from "../peer-view.ts";
-import { decisiveAddresses, type CheckedAddress, type HostCheck } from "./health-check-plan.ts";
+import {
+  decisiveAddresses,
+  hasVerifiedCertificate,
+  isExcused,
+  type CheckedAddress,
+  type HostCheck,
+} from "./health-check-plan.ts";
 import type { Observation } from "./health-check-state.ts";
 import type { HealthHistory } from "./health-history.ts";
 
@@ -44,21 +50,37 @@ interface OutsideFacts {
 
 /** Adds the outside verdicts to a check. Every cluster applies this to the same observations, each for its own addresses. */
 export function withOutsideVerdicts(check: HostCheck, facts: OutsideFacts): HostCheck {
-  const { self, observed, history } = facts;
-  const addresses = check.addresses.map((checked): CheckedAddress => {
-    const isObserved = observed !== undefined && checked.awaitsCertificate !== true;
-    const observations = isObserved ? observed.of(self, checked.address) : [];
-    const wasFailing = history.isWithdrawnEverywhere || history.outsideFailures.has(checked.address);
-    const isFailing = isFailingByMajority(observations, wasFailing);
-    return {
-      ...checked,
-      outside: { ...(observations && { observations }), isFailing, isWithdrawn: isFailing },
-    };
-  });
-  if (!isWithdrawnEverywhere(addresses) || remainsElsewhere(addresses, facts)) return { ...check, addresses };
+  const judged = check.addresses.map((checked) => judge(checked, check, facts));
+  const kept = addressFamilies.filter((family) => !remainsAnywhere(family, judged, facts));
+  const addresses = judged.map((each) =>
+    kept.includes(familyOf(each.address)!)
+      ? { ...each, outside: { ...each.outside!, isWithdrawn: false } }
+      : each,
+  );
+  // With headers, the observers only connect.
+  const { verifyCertificate = false, headers } = check.settings.http ?? {};
+  const isVerified =
+    verifyCertificate &&
+    headers === undefined &&
+    addresses.some(({ outside }) => outside?.observations?.some(hasVerifiedCertificate));
+  return { ...check, addresses, ...(isVerified && { hadCertificate: true }) };
+}
+
+function judge(
+  checked: CheckedAddress,
+  { certificateRequest }: HostCheck,
+  { self, observed, history }: OutsideFacts,
+): CheckedAddress {
+  const observations = observed === undefined ? [] : observed.of(self, checked.address);
+  const wasFailing = history.isWithdrawnEverywhere || history.outsideFailures.has(checked.address);
+  const counted = observations?.map((each): Observation =>
+    isExcused(each, certificateRequest) ? { ...each, state: "passing" } : each,
+  );
+  const isFailing = isFailingByMajority(counted, wasFailing);
   return {
-    ...check,
-    addresses: addresses.map((each) => ({ ...each, outside: { ...each.outside!, isWithdrawn: false } })),
+    ...checked,
+    ...(!isFailing && isFailingByMajority(observations, wasFailing) && { awaitsCertificate: true }),
+    outside: { ...(observations && { observations }), isFailing, isWithdrawn: isFailing },
   };
 }
 
@@ -71,11 +93,14 @@ export function isWithdrawnEverywhere(addresses: readonly CheckedAddress[]): boo
   return observed.length > 0 && observed.every(({ outside }) => outside?.isWithdrawn === true);
 }
 
-function remainsElsewhere(
-  own: readonly CheckedAddress[],
+/** Whether the withdrawals leave an address of a family in some cluster. */
+function remainsAnywhere(
+  family: AddressFamily,
+  addresses: readonly CheckedAddress[],
   { observed, views, history }: OutsideFacts,
 ): boolean {
-  const family = familyOf(decisiveAddresses(own)[0]!.address);
+  const own = addresses.filter(({ address }) => familyOf(address) === family);
+  if (!isWithdrawnEverywhere(own)) return true;
   return views.some((view) => {
     if (view.family !== family) return false;
     // At startup, the previous result holds until the peer's targets are known.

@@ -35,7 +35,7 @@ export function routeFault(
 
 /**
  * `ResolvedRefs=False` does not say which reference failed. A rule is broken for certain only if it depends on every
- * reference that may be the one.
+ * reference that may have failed.
  */
 function breaksMainRule(route: Route, reads: RecordedReads): boolean {
   const all = route.spec?.rules ?? [];

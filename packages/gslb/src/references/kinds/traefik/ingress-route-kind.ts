@@ -43,7 +43,8 @@ function ingressRouteRouting(route: IngressRoute, gslb: Gslb, reads: RecordedRea
   if (walk.isPending) return { is: "pending" };
 
   const port = portOf(route);
-  const proxies = proxiesAmong(traefikServices(route, reads), port, { reads });
+  const services = traefikServices(route, reads);
+  const proxies = isInOneNamespace(services) ? proxiesAmong(services, port, { reads }) : [];
   const frontend = { port, proxies: keysOf(proxies), proxyOutage: proxyOutage(proxies, reads) };
   const named = rules.flatMap(({ hosts, backends }) => hosts.map((host) => ({ host, backends, frontend })));
   if (named.length > 0) return routed(named, walk.problems);
@@ -60,7 +61,13 @@ function portOf({ spec }: IngressRoute): ProxyPort {
   return { ...webPort({ hasTls: spec?.tls !== undefined }), names: spec?.entryPoints ?? [] };
 }
 
+/** Anyone can set the label, so ports choose only among the Services of one namespace. */
 function traefikServices(route: IngressRoute, reads: RecordedReads): readonly Service[] {
-  const proxies = proxiesAmong(servicesWithAnyLabel(traefikLabel, reads), portOf(route), { reads });
-  return [...new Set(proxies.map(({ service }) => service))];
+  const labelled = servicesWithAnyLabel(traefikLabel, reads);
+  if (!isInOneNamespace(labelled)) return labelled;
+  return [...new Set(proxiesAmong(labelled, portOf(route), { reads }).map(({ service }) => service))];
+}
+
+function isInOneNamespace(services: readonly Service[]): boolean {
+  return services.every(({ metadata }) => metadata.namespace === services[0]?.metadata.namespace);
 }

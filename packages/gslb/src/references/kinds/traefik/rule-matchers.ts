@@ -4,8 +4,8 @@ export interface Matcher {
   readonly values: readonly string[];
 }
 
-/** A string in backticks or double quotes, a word, or one of `!`, `(` and `)`. */
-const token = /`([^`]*)`|"((?:[^"\\]|\\.)*)"|[A-Za-z]+|[!()]/g;
+/** A string in backticks or double quotes, a word, or one of `!`, `(` and `)`. Requiring the closing quote would take quadratic time. */
+const token = /`([^`]*)`|"((?:[^"\\]|\\.)*)"?|[A-Za-z]+|[!()]/g;
 
 /** The matchers that a rule requires. Negated ones are left out, and `&&` is not told from `||`. */
 export function ruleMatchers(rule: string): readonly Matcher[] {
