@@ -35,7 +35,6 @@ type Fault =
 const cases: readonly (readonly [fault: Fault, alert: string, minutes: readonly number[]])[] = [
   ["an unreachable peer", "MeridianPeerDown", [23, 59]],
   ["a cut link", "MeridianPeerRelayed", [26, 59]],
-  ["a lost witness", "MeridianWitnessDown", [26, 59]],
   ["a peer that fails every five minutes", "MeridianPeerFlapping", [31, 59]],
   ["a host without healthy targets", "MeridianHostUnanswered", [22, 59]],
   ["a host on its fallback addresses", "MeridianAllClustersDown", [22, 59]],
@@ -44,6 +43,7 @@ const cases: readonly (readonly [fault: Fault, alert: string, minutes: readonly 
   ["a peer with another policy", "MeridianPoliciesDiffer", [36, 59]],
   ["a peer that answers NXDOMAIN", "MeridianAnswersDiffer", [23, 59]],
   ["a check that is not enabled", "MeridianHealthCheckNotRun", [36, 59]],
+  ["a lost witness", "MeridianWitnessDown", [26, 59]],
   ["a parent that rejects updates", "MeridianDelegationFails", [41, 59]],
   ["a dead operator", "MeridianOperatorDead", [21, 59]],
   ["a lost API server", "MeridianApiServerLost", [22, 59]],

@@ -112,7 +112,10 @@ describe("the rendered chart", { skip }, () => {
       assert.deepEqual(find("CustomResourceDefinition", metadata.name).spec, spec);
     const { namespace, ...clusterWide } = operatorPermissions("k8gb");
     assert.deepEqual(find("Role").rules, namespace);
-    const { rules } = (await render({ openshift: { enabled: true } })).find("ClusterRole");
+    const enabled = { enabled: true };
+    const { rules } = (await render({ openshift: enabled, traefik: enabled, contour: enabled })).find(
+      "ClusterRole",
+    );
     assert.deepEqual(rules, Object.values(clusterWide).flat());
   });
 

@@ -103,6 +103,16 @@ test("an address without a Service is reported as not checked", async () => {
   await assertOutcome(fixture, "cloud", [served, "ResolvedRefs", /the proxy at 192\.0\.2\.1 is not checked/]);
 });
 
+test("a proxy without EndpointSlices is reported as not checked", async () => {
+  await createLoadBalancer("sliceless", "192.0.2.29", [{ port: 80 }]);
+  await createIngress("untracked", { addresses: ["192.0.2.29"] });
+  await assertOutcome(fixture, "untracked", [
+    "data 192.0.2.29",
+    "ResolvedRefs",
+    /192\.0\.2\.29 is not checked/,
+  ]);
+});
+
 for (const [index, other] of [
   { port: 443, protocol: "UDP" },
   { port: 80, protocol: "UDP" },

@@ -105,6 +105,25 @@ await runThenReport([
     },
   },
   {
+    name: "a witness with wrong or swapped cluster addresses is reported as down",
+    async run() {
+      const fleet = await ObservedFleet.open(1, witnessed);
+      const gauge = async () =>
+        (await fleet.registries.get("eu")!.getSingleMetric("meridian_witness_up")!.get()).values[0]!.value;
+      const cases = [
+        [() => "10.7.7.7", 0],
+        [undefined, 1],
+        [(tag: string) => (tag === "eu" ? "10.1.0.1" : "10.0.0.1"), 0],
+      ] as const;
+      for (const [serverOf, expected] of cases) {
+        fleet.killWitness();
+        await fleet.startWitness(serverOf);
+        await stays(fleet, `${eu},${us}`, 25_000);
+        assert.equal(await gauge(), expected);
+      }
+    },
+  },
+  {
     name: "a cluster without the peer key observes nobody",
     async run() {
       const fleet = await ObservedFleet.open(1, { ...pair, keyless: ["us"] });

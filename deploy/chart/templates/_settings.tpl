@@ -51,8 +51,8 @@ MERIDIAN_BUDGET_{{ $variable }}: {{ int . | quote }}
 {{- if (.healthChecks).networks }}
 MERIDIAN_HEALTH_CHECK_NETWORKS: {{ join "," .healthChecks.networks | quote }}
 MERIDIAN_HEALTH_CHECK_CONCURRENCY: {{ int .healthChecks.concurrency | default "" | quote }}
-MERIDIAN_HEALTH_CHECK_ALLOW: {{ join "," .healthChecks.allow | quote }}
 {{- end }}
+MERIDIAN_HEALTH_CHECK_ALLOW: {{ join "," (.healthChecks).allow | quote }}
 MERIDIAN_WITNESSES: {{ join "," .witnesses | quote }}
 MERIDIAN_DNS_ADDRESSES: {{ join "," .dnsAddresses | quote }}
 {{- /* Under the deprecated name too, so that a pinned older image does not silently stop requiring the key. */}}

@@ -47,7 +47,7 @@ export function witnessProblems(clusters: readonly ClusterFacts[]): readonly Pro
     reason: "WitnessUnreachable",
     message: `${listed(group.map(({ name }) => name))} cannot use the witness ${group[0].server}: ${group[0].failure}`,
     remedy:
-      "Check that the witness runs with the peer key and every zone, and that its port is reachable over UDP and TCP.",
+      "Check the witness's key, --zones and --peers, and that it and the clusters reach each other over UDP and TCP.",
   }));
 }
 
@@ -59,7 +59,11 @@ function linkFault(peer: PeerLinkState): PeerFault | undefined {
     return { severity: "error", reason: "PeerUnreachable", text: `cannot reach ${geoTag}`, cause, remedy };
   }
   if (via !== undefined)
-    return warning("PeerRelayed", `can reach ${geoTag} only through ${via}`, networkRemedy);
+    return warning(
+      "PeerRelayed",
+      `can reach ${geoTag} only through ${via}`,
+      "Check the network path between the two clusters, for UDP and TCP.",
+    );
   if (transferFailure === undefined) return undefined;
   const text = `cannot transfer zones from ${geoTag}: ${transferFailure}`;
   if (peer.oversized === true)

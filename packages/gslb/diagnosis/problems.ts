@@ -22,6 +22,7 @@ const gslbRemedies = new Map([
   ["WriteRefused", "Check the operator's RBAC permissions, admission policies and quotas."],
   ["TooLarge", "Split the hosts across several Gslbs."],
   ["Healthy", "Check the readiness of the Pods behind these Services, and the load balancer's address."],
+  ["HealthCheckFailing", "Check the load balancer, the application and the check's annotations."],
   [
     "HealthChecksPassing",
     "Check the load balancer, the check's annotations and MERIDIAN_HEALTH_CHECK_NETWORKS.",
@@ -120,7 +121,13 @@ export function gslbProblems(
     const more = group.length > 1 ? ` (and ${counted(group.length - 1, "more Gslb")})` : "";
     const isSplit = type === "AnswersAgree";
     const { text, remedy } = isSplit ? differenceIn(message) : { text: message };
-    const cause = reason === "WriteRefused" && isTooLarge(message) ? "TooLarge" : reason;
+    const failsCheck = faults.some((each) => each.gslb === gslb && each.reason === "HealthCheckFailing");
+    const cause =
+      reason === "WriteRefused" && isTooLarge(message)
+        ? "TooLarge"
+        : type === "Healthy" && failsCheck
+          ? "HealthCheckFailing"
+          : reason;
     return {
       severity: isSplit ? "error" : "warning",
       reason: isSplit && !isGeoTagConflict({ cause: reason }) ? "AnswersDiffer" : reason,

@@ -88,11 +88,12 @@ export class ObservedFleet extends SimulatedFleet {
     this.#witness!.crash("process");
   }
 
-  async startWitness(): Promise<void> {
+  /** @param serverOf the address that its settings give for a cluster */
+  async startWitness(serverOf: (tag: string) => string = (tag) => this.#serverOf(tag)): Promise<void> {
     const node = this.#witness!;
     const config = parseWitnessConfig({
       MERIDIAN_WITNESS_ZONES: zoneName,
-      MERIDIAN_PEERS: this.layout.tags.map((tag) => `${tag}=${this.#serverOf(tag)}`).join(),
+      MERIDIAN_PEERS: this.layout.tags.map((tag) => `${tag}=${serverOf(tag)}`).join(),
       MERIDIAN_HEALTH_CHECK_NETWORKS: networks,
     }) as WitnessConfig;
     const listen = [{ address: witnessAddress, port: 53 }];

@@ -139,6 +139,7 @@ export function createSources(runtime: Runtime, options: OperatorOptions, tasks:
   const checks = new HealthChecks(runtime, checkOptions);
   const outside = new OutsideChecks(runtime, {
     self: geoTag,
+    isWitness: false,
     zones: () => servedZones.zones,
     peers,
     witnesses: config.witnesses ?? [],

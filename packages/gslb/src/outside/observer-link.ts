@@ -17,17 +17,27 @@ export class ObserverLink {
   #isPolling = false;
   #polledAtMs = -Infinity;
   #succeededAtMs: number;
+  /** When the counterpart last reached this process, as far as its reports say. */
+  #reachedAtMs: number;
 
   constructor(clock: Clock, reader: ReportReader, probes: PeerProbes | undefined) {
     this.#clock = clock;
     this.reader = reader;
     this.#probes = probes;
-    this.#succeededAtMs = clock.monotonicMs();
+    this.#succeededAtMs = this.#reachedAtMs = clock.monotonicMs();
   }
 
   /** Whether no poll has succeeded for as long as a report counts. */
   get isLost(): boolean {
     return this.#clock.monotonicMs() - this.#succeededAtMs > reportLifetimeMs;
+  }
+
+  /** Why the link has been unusable for as long as a report counts, if it has. */
+  get lastingFailure(): string | undefined {
+    if (this.isLost) return this.failure;
+    return this.#succeededAtMs - this.#reachedAtMs > reportLifetimeMs
+      ? "it does not reach this cluster at the address in its --peers"
+      : undefined;
   }
 
   isDue(intervalMs: number): boolean {
@@ -38,7 +48,7 @@ export class ObserverLink {
    * Reads the report. A verdict is published only after a poll that began after it has succeeded. That shows that this
    * process could still reach something outside its cluster, so broken egress never yields a failing verdict.
    */
-  async poll(request: ReportRequest): Promise<void> {
+  async poll(request: ReportRequest, self: string): Promise<void> {
     const verdicts = this.#probes?.verdicts();
     this.#isPolling = true;
     this.#polledAtMs = this.#clock.monotonicMs();
@@ -50,12 +60,13 @@ export class ObserverLink {
     else if (!deepEqual(verdicts, this.observed)) this.observed = verdicts;
     this.failure = undefined;
     this.#succeededAtMs = this.#clock.monotonicMs();
+    if (report.reaches?.includes(self.toLowerCase()) !== false) this.#reachedAtMs = this.#succeededAtMs;
     this.#probes?.set(report.candidates);
   }
 
   /** Keeps both sides' verdicts through the peer's announced restart, and for their usual lifetime afterwards. */
   renew(): void {
-    this.#succeededAtMs = this.#clock.monotonicMs();
+    this.#succeededAtMs = this.#reachedAtMs = this.#clock.monotonicMs();
     this.reader.renew();
   }
 

@@ -11,6 +11,10 @@ import { objectOf, parseJson, strings, type Schema } from "../resources/stored-j
 export interface ObserverReport {
   /** Tells the replicas of a cluster apart. */
   readonly process: string;
+  /** Lowercase. Absent for a witness. */
+  readonly geoTag?: string;
+  /** Only for a witness: the lowercase geo tags of the clusters that it reaches. */
+  readonly reaches?: readonly string[];
   /** The addresses that the others should probe. */
   readonly candidates: readonly Candidate[];
   /** One entry for each cluster whose candidates it currently reads. */
@@ -65,6 +69,8 @@ export const candidateSchema: Schema<Candidate> = objectOf<Candidate>({
 
 const reportSchema = objectOf<ObserverReport>({
   process: name,
+  geoTag: v.optional(name),
+  reaches: v.optional(v.array(name)),
   candidates: v.pipe(
     v.array(candidateSchema),
     v.check((all) => all.reduce((sum, { addresses }) => sum + addresses.length, 0) <= candidateAddressesMax),

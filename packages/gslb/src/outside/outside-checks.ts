@@ -18,6 +18,7 @@ import { pollIntervalsMs, ZoneObserver, type Counterpart } from "./zone-observer
 export interface OutsideChecksOptions {
   /** This cluster's geo tag. */
   readonly self: string;
+  readonly isWitness: boolean;
   readonly zones: () => readonly string[];
   readonly peers: Pick<Peers, "key" | "sessions">;
   readonly witnesses: readonly Endpoint[];
@@ -42,7 +43,7 @@ const settleMs = 3 * pollIntervalsMs.idle;
 export class OutsideChecks extends EventEmitter<{ change: [host: string] }> {
   /** For `Authority.onSignedQuery`. */
   readonly intercept: RequestInterceptor;
-  readonly #runtime: Pick<Runtime, "clock" | "random">;
+  readonly #runtime: Pick<Runtime, "clock" | "random" | "log">;
   readonly #options: OutsideChecksOptions;
   readonly #zones = new Map<string, ZoneObserver>();
   readonly #candidates = new OwnCandidates((host) => this.emit("change", host));
@@ -52,7 +53,7 @@ export class OutsideChecks extends EventEmitter<{ change: [host: string] }> {
   /** Whether the observers have had time to report since polling began. Until then, the stored verdicts hold. */
   #isSettled = false;
 
-  constructor(runtime: Pick<Runtime, "clock" | "random">, options: OutsideChecksOptions) {
+  constructor(runtime: Pick<Runtime, "clock" | "random" | "log">, options: OutsideChecksOptions) {
     super();
     this.#runtime = runtime;
     this.#options = options;
@@ -152,14 +153,14 @@ export class OutsideChecks extends EventEmitter<{ change: [host: string] }> {
   }
 
   #observerOf(zone: string): ZoneObserver | undefined {
-    const { clock, random } = this.#runtime;
+    const { clock, random, log } = this.#runtime;
     const { transfers } = this.#options;
     if (transfers === undefined) return undefined;
     const process = (this.#process ??= random.uint32().toString(36));
     return getOrInsert(
       this.#zones,
       zone,
-      () => new ZoneObserver(zone, { ...this.#options, clock, transfers, process }),
+      () => new ZoneObserver(zone, { ...this.#options, clock, log, transfers, process }),
     );
   }
 

@@ -15,6 +15,8 @@ export interface ReportRequest {
   readonly servers: readonly Endpoint[];
   readonly key: TsigKey;
   readonly signal: AbortSignal;
+  /** The lowercase geo tag of the cluster that should answer. Absent for a witness. */
+  readonly geoTag: string | undefined;
 }
 
 /**
@@ -61,7 +63,15 @@ export class ReportReader {
   /** Queries the serial, and transfers the report if it is new. @returns the report, or why it cannot be read */
   async read(request: ReportRequest): Promise<ObserverReport | string> {
     const { clock, dnsClient, deadlineMs } = this.#options;
-    const verdict = await dnsClient.query({ ...request, name: this.#origin, type: "SOA", deadlineMs });
+    const { servers, key, signal } = request;
+    const verdict = await dnsClient.query({
+      servers,
+      key,
+      signal,
+      name: this.#origin,
+      type: "SOA",
+      deadlineMs,
+    });
     if (verdict.state === "unreachable") return "it does not respond, or uses a different peer key";
     const serial = serialIn(verdict);
     if (verdict.state !== "answered" || serial === undefined)
@@ -72,7 +82,7 @@ export class ReportReader {
     return known.report;
   }
 
-  async #transfer({ servers, key, signal }: ReportRequest): Promise<ObserverReport | string> {
+  async #transfer({ servers, key, signal, geoTag }: ReportRequest): Promise<ObserverReport | string> {
     const { clock, transfers } = this.#options;
     using abort = new ChildAbort(signal);
     const cancel = clock.after(transferTimeoutMs, () => abort.end());
@@ -85,6 +95,8 @@ export class ReportReader {
     if (result?.kind !== "whole") return "zone transfers over TCP fail";
     const report = parseReportRecords(result.sets);
     if (report === undefined) return "its report is invalid";
+    if (report.geoTag !== geoTag)
+      return `its address belongs to ${report.geoTag === undefined ? "a witness" : `the cluster ${report.geoTag}`}`;
     this.#known.set(report.process, { serial: result.soa.serial, report, readAtMs: clock.monotonicMs() });
     return report;
   }

@@ -1,5 +1,5 @@
 import type { TsigKey } from "@meridian/dns";
-import type { Endpoint } from "@meridian/runtime";
+import type { Endpoint, Logger } from "@meridian/runtime";
 import { getOrInsert } from "@meridian/runtime/internal";
 import type { HealthChecks } from "../checks/health-checks.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
@@ -22,7 +22,9 @@ export interface Counterpart {
 export interface ZoneObserverOptions extends ReportReaderOptions {
   /** This cluster's geo tag. */
   readonly self: string;
+  readonly isWitness: boolean;
   readonly process: string;
+  readonly log: Logger;
   readonly checks: HealthChecks;
   readonly tasks: TaskScope;
 }
@@ -35,6 +37,8 @@ export class ZoneObserver {
   readonly #zone: string;
   readonly #options: ZoneObserverOptions;
   readonly #links = new Map<string, { readonly link: ObserverLink; readonly tasks: TaskScope }>();
+  /** The failures that were last logged, by counterpart. */
+  readonly #logged = new Map<string, string | undefined>();
   #report: ObserverReport;
   #table = new ObservationTable(new Map());
   /** What `#report` and `#table` were built from. */
@@ -44,7 +48,7 @@ export class ZoneObserver {
   constructor(zone: string, options: ZoneObserverOptions) {
     this.#zone = zone;
     this.#options = options;
-    this.#report = { process: options.process, candidates: [], observed: [] };
+    this.#report = { ...this.#identity, candidates: [], observed: [] };
   }
 
   /** This process's report. It is the same object while it is unchanged, and so is `table`. */
@@ -56,10 +60,9 @@ export class ZoneObserver {
     return this.#table;
   }
 
-  /** Why a counterpart has not been read for some time, if it has not. */
+  /** Why a counterpart has been unusable for some time, if it has. */
   failureOf(name: string): string | undefined {
-    const link = this.#links.get(name)?.link;
-    return link?.isLost === true ? link.failure : undefined;
+    return this.#links.get(name)?.link.lastingFailure;
   }
 
   /** Starts the polls that are due, and drops what has expired. */
@@ -72,7 +75,8 @@ export class ZoneObserver {
     const intervalMs =
       (isActive ? pollIntervalsMs.active : pollIntervalsMs.idle) - pollIntervalsMs.active / 2;
     for (const counterpart of counterparts) {
-      const { name, servers, isRestarting } = counterpart;
+      const { name, isWitness, servers, isRestarting } = counterpart;
+      const geoTag = isWitness ? undefined : name.toLowerCase();
       const { link, tasks } = getOrInsert(this.#links, name, () => this.#open(counterpart));
       if (isRestarting) link.renew();
       else link.expire();
@@ -80,22 +84,32 @@ export class ZoneObserver {
       else if (servers.length === 0) link.failure = "it cannot be queried directly";
       else if (link.isDue(intervalMs))
         tasks.start("read an observer's report", (signal) =>
-          link.poll({ servers, key, signal }).then(onResult),
+          link.poll({ servers, key, signal, geoTag }, this.#options.self).then(onResult),
         );
+      // A cluster's trouble with a peer is logged by its peer session.
+      if (isWitness || this.#options.isWitness) this.#logFailure(name);
     }
   }
 
   /** Rebuilds the report and the table if their inputs have changed. @returns the candidates' hosts whose observations may have changed */
   update(candidates: readonly Candidate[]): readonly string[] {
-    const { self, process } = this.#options;
+    const { self, isWitness } = this.#options;
     const links = [...this.#links].map(([name, { link }]) => ({ name, link }));
-    const reportInputs = [candidates, ...links.map(({ link }) => link.observed)];
+    const reaches = isWitness
+      ? links.flatMap(({ name, link }) => (link.isLost ? [] : name.toLowerCase()))
+      : undefined;
+    const reportInputs = [candidates, reaches?.join(), ...links.map(({ link }) => link.observed)];
     if (!areSame(reportInputs, this.#reportInputs)) {
       const observed = links.flatMap(({ name, link: { observed: addresses } }) =>
         addresses === undefined ? [] : [{ geoTag: name.toLowerCase(), addresses }],
       );
       this.#reportInputs = reportInputs;
-      this.#report = { process, candidates, observed: reachesNothing(observed) ? [] : observed };
+      this.#report = {
+        ...this.#identity,
+        ...(reaches && { reaches }),
+        candidates,
+        observed: reachesNothing(observed) ? [] : observed,
+      };
     }
     const reports = new Map([
       [self, [this.#report]],
@@ -115,6 +129,22 @@ export class ZoneObserver {
     for (const name of this.#links.keys()) this.#close(name);
   }
 
+  get #identity(): Pick<ObserverReport, "process" | "geoTag"> {
+    const { self, isWitness, process } = this.#options;
+    return isWitness ? { process } : { process, geoTag: self.toLowerCase() };
+  }
+
+  #logFailure(name: string): void {
+    const problem = this.failureOf(name);
+    if (problem === this.#logged.get(name)) return;
+    this.#logged.set(name, problem);
+    const { log, isWitness } = this.#options;
+    const fields = { zone: this.#zone, peer: name };
+    const subject = isWitness ? "a cluster" : "a witness";
+    if (problem === undefined) log.info(`${subject} is usable again`, fields);
+    else log.warn(`${subject} is unusable`, { ...fields, problem });
+  }
+
   #open({ name, isWitness }: Counterpart): { readonly link: ObserverLink; readonly tasks: TaskScope } {
     const { clock, checks, tasks } = this.#options;
     const probes =
@@ -130,6 +160,7 @@ export class ZoneObserver {
     tasks.abort(new Error("the observer was removed"));
     link.stopObserving();
     this.#links.delete(name);
+    this.#logged.delete(name);
   }
 }
 

@@ -71,15 +71,20 @@ export function proxyOutage(proxies: readonly Proxy[], reads: RecordedReads): st
     .join("; ");
 }
 
-function isDown({ service, port }: Proxy, reads: RecordedReads): boolean {
+/** Whether EndpointSlices describe the proxy. A Service without them can be served by other means, such as eBPF. */
+export function isTracked({ service }: Proxy, reads: RecordedReads): boolean {
   const slices = reads.slicesOf(objectKey(service.metadata), "readiness");
-  // A Service without selector and endpoints can be served by other means, such as eBPF.
-  const isTracked =
-    Object.keys(service.spec?.selector ?? {}).length > 0
-      ? slices.length > 0
-      : slices.some(({ endpoints }) => (endpoints ?? []).length > 0);
+  return Object.keys(service.spec?.selector ?? {}).length > 0
+    ? slices.length > 0
+    : slices.some(({ endpoints }) => (endpoints ?? []).length > 0);
+}
+
+function isDown(proxy: Proxy, reads: RecordedReads): boolean {
+  const { service, port } = proxy;
+  const slices = reads.slicesOf(objectKey(service.metadata), "readiness");
   return (
-    isTracked && slicesServing(service, slices, [port.name ?? ""]).every((each) => readyEndpoints(each) === 0)
+    isTracked(proxy, reads) &&
+    slicesServing(service, slices, [port.name ?? ""]).every((each) => readyEndpoints(each) === 0)
   );
 }
 

@@ -96,6 +96,7 @@ export async function startWitness(
   closing.defer(async () => relay[Symbol.dispose]());
   const outside = new OutsideChecks(runtime, {
     self,
+    isWitness: true,
     zones: () => config.zones,
     peers,
     witnesses: [],

@@ -82,9 +82,13 @@ export function inputRows(explanation: Explanation): readonly Row[] {
   if (explanation.local !== undefined) {
     const { targets, published, source, object = source } = explanation.local;
     const addresses = addressesText([...targets.A, ...targets.AAAA]);
+    const withdrawn = (explanation.health?.check?.addresses ?? []).flatMap(({ address, state, outside }) =>
+      state === "failing" || outside?.isWithdrawn === true ? address : [],
+    );
+    const except = published && withdrawn.length > 0 ? `, except ${withdrawn.join(" ")}` : "";
     rows.push([
       "local",
-      `${addresses} from ${object}, ${published ? "published" : "not published"} to peers`,
+      `${addresses} from ${object}, ${published ? "published" : "not published"} to peers${except}`,
     ]);
   }
   return rows;
@@ -113,7 +117,14 @@ function checkRows({ health }: Explanation): readonly Row[] {
   }
   if (proxyProtocol !== undefined) parts.push(`PROXY protocol ${proxyProtocol}`);
   parts.push(`every ${intervalSeconds} s`, `timeout ${timeoutSeconds} s`, `rise ${rise}`, `fall ${fall}`);
-  return [parts.join(", "), ...health.check.addresses.flatMap(addressLines)].map((text) => ["check", text]);
+  const isTcpOutside = http?.headers !== undefined && health.check.settings.isFromOutside === true;
+  const notes = isTcpOutside
+    ? ["observers only connect over TCP, because header values stay in the cluster"]
+    : [];
+  return [parts.join(", "), ...notes, ...health.check.addresses.flatMap(addressLines)].map((text) => [
+    "check",
+    text,
+  ]);
 }
 
 function serviceText(service: NonNullable<Explanation["health"]>["services"][number]): string {

@@ -70,7 +70,7 @@ export async function probeZone(options: DnsOptions, target: ZoneTarget): Promis
   const preferred = [...withRole("parent"), ...withRole("resolver")];
   const upstream = preferred.length > 0 ? preferred : withRole("both");
   const delegation = await readDelegation(options, target, upstream);
-  const port = target.port ?? upstream[0]?.endpoint.port ?? 53;
+  const port = target.port ?? (upstream[0] ?? startingPoints[0])?.endpoint.port ?? 53;
   const nameServers = await Promise.all(
     serversToProbe({ target, startingPoints, delegation }, port).map((server) =>
       probeServer(options, zone, server),

@@ -91,7 +91,7 @@ async function readKeys(file: string): Promise<readonly TsigKey[]> {
   const invalid = (problem: string): MeridianError =>
     new MeridianError(
       "BadFile",
-      `--key-file ${file}: ${problem}; use the file that the clusters have as their peer key`,
+      `--key-file ${file} must be the file that the clusters have as their peer key: ${problem}`,
     );
   let keys: readonly TsigKey[];
   try {

@@ -44,7 +44,7 @@ export function healthChecksPassing(hosts: readonly HostPlan[]): ConditionOutcom
   if (unobserved !== "")
     problems.push({
       reason: "NoObservers",
-      message: `no peer or witness probes ${unobserved}; each needs the peer key, a direct connection to this cluster, and the addresses in its own ${networksSetting}`,
+      message: `no peer or witness probes ${unobserved}; each needs the peer key, a direct connection to this cluster, and the addresses in its own ${networksSetting}${settings.proxyProtocol === undefined ? "" : ", and must allow proxy-protocol in MERIDIAN_HEALTH_CHECK_ALLOW"}`,
     });
   const [first] = problems;
   if (first !== undefined)

@@ -4,7 +4,7 @@ import { familyOf } from "../../names/address-family.ts";
 import { healthCheckAnnotations } from "../../resources/gslb-annotations.ts";
 import { truncatedList } from "../../text/phrases.ts";
 import { servicesAt } from "../exposed-services.ts";
-import { proxiesAmong, proxyOutage } from "../proxies.ts";
+import { isTracked, proxiesAmong, proxyOutage } from "../proxies.ts";
 import type { RecordedReads } from "../reference-source.ts";
 import { objectSource } from "./exposed-addresses.ts";
 
@@ -81,8 +81,10 @@ function judge(
     const services = servicesAt(hostname === undefined ? { ip } : { ip, hostname }, reads);
     const proxies = dataPlane.ports.flatMap((port) => proxiesAmong(services, port, { reads, known }));
     const why = proxies.length > 0 ? proxyOutage(proxies, reads) : host.outage;
+    const isChecked =
+      proxies.length > 0 ? proxies.every((each) => isTracked(each, reads)) : leadsToKnownProxy;
     if (why !== undefined) down.set(ip, why);
-    else if (proxies.length === 0 && !leadsToKnownProxy) unchecked.push(hostname ?? ip);
+    else if (!isChecked) unchecked.push(hostname ?? ip);
   }
   if (down.size === 0) return { unchecked };
   // Most clients have no IPv6, so IPv6 addresses alone must not keep a dual-stack cluster in use.
@@ -94,5 +96,5 @@ function judge(
 }
 
 function uncheckedText(addresses: readonly string[]): string {
-  return `the proxy at ${truncatedList(addresses, addressesNamedMax)} is not checked, because no Service has that address and the host's port; ${healthCheckAnnotations.protocol} can probe it`;
+  return `the proxy at ${truncatedList(addresses, addressesNamedMax)} is not checked, because no Service with EndpointSlices has that address and the host's port; only an active check (${healthCheckAnnotations.protocol}) covers it`;
 }
