@@ -14,6 +14,7 @@ export type {
   /** @deprecated Use `NotifyHandler`. */
   NotifyHandler as TakeNotify,
 } from "./server/authority.ts";
+export type { AddressTraffic } from "./server/answer-samples.ts";
 export type { AuthorityCounters } from "./server/answer-counters.ts";
 export { PublicationLease } from "./server/publication-lease.ts";
 export { CookieSecrets } from "./server/cookie-secrets.ts";

@@ -7,10 +7,12 @@ import {
 } from "@meridian/runtime";
 import type { GeoState } from "../geo/geo-state.ts";
 import { headerOctets, rcode } from "../message/header.ts";
+import { typeA, typeAaaa } from "../message/type-numbers.ts";
 import { ReservedNameMatcher } from "../name/reserved-names.ts";
 import type { ZoneSigner } from "../zone/zone-signer.ts";
 import { ZoneView } from "../zone/zone-view.ts";
 import { counter, counterSlot, countTag, typeCounter } from "./answer-counters.ts";
+import { AnswerSampler } from "./answer-samples.ts";
 import { AnswerSigning } from "./answer-signing.ts";
 import { ChaosZone } from "./chaos-zone.ts";
 import { CookieSecrets } from "./cookie-secrets.ts";
@@ -62,6 +64,7 @@ export class AnswerCore {
   /** Like `answer`, but never rate limits or defers. Use it for authenticated messages. */
   readonly answerExempt: AnswerDatagram;
   readonly #counters: Float64Array;
+  readonly #sampler: AnswerSampler;
   readonly #main: MainThread | undefined;
   readonly #zones: ZoneIndex;
   readonly #query: Query;
@@ -82,6 +85,7 @@ export class AnswerCore {
     const fastRandom = new FastRandom(random);
     this.#main = options.main;
     this.#counters = counterSlot(shared.counters, options.slot);
+    this.#sampler = new AnswerSampler(this.#counters);
     this.#zones = new ZoneIndex(seed);
     this.#query = new Query(seed, settings);
     this.#order = new RecordOrder(fastRandom);
@@ -254,6 +258,8 @@ export class AnswerCore {
     if (query.hasQuestion) this.#counters[typeCounter(query.type)]!++;
     this.#counters[counter.rcodes + (code > 15 ? code : response.rcode)]!++;
     if (response.isDrawn && response.answers > 0) countTag(this.#counters, response.drawnTag);
+    if (this.#lookup.isClientName && (query.type === typeA || query.type === typeAaaa))
+      this.#sampler.add(response, query.type);
     return response.finish(query);
   }
 

@@ -20,7 +20,7 @@ export interface AuthorityCounters {
   readonly rcodes: Float64Array;
 }
 
-/** Indexes within a thread's counter slot. `types`, `rcodes` and `tags` each start a range. */
+/** Indexes within a thread's counter slot. `types`, `rcodes`, `tags` and `samples` each start a range. */
 export const counter = {
   queries: 0,
   dropped: 1,
@@ -31,8 +31,11 @@ export const counter = {
   cookiesBad: 6,
   untagged: 7,
   types: 8,
+  addressQueries: 30,
+  addressAnswers: 31,
   rcodes: 32,
   tags: 64,
+  samples: 128,
 } as const;
 /** Capacity of the table of (tag ID, count) pairs, which uses linear probing. */
 const tagsMax = 32;

@@ -15,6 +15,7 @@ import {
   sumTag,
   type AuthorityCounters,
 } from "./answer-counters.ts";
+import { addressTrafficReader, type AddressTraffic } from "./answer-samples.ts";
 import { CookieSecrets } from "./cookie-secrets.ts";
 import type { RequestInterceptor, RequestPipeline } from "./dns-request.ts";
 import { readNotifySoa } from "./notify-soa.ts";
@@ -185,6 +186,11 @@ export class Authority {
   /** The counters of all threads that answer queries. */
   get counters(): AuthorityCounters {
     return sumCounters(this.#counters);
+  }
+
+  /** Returns a function that reads the A and AAAA traffic since its last call. */
+  addressTraffic(): () => AddressTraffic {
+    return addressTrafficReader(this.#counters);
   }
 
   /** The requests that the request pipeline rejected, by TSIG error. */

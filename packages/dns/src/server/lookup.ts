@@ -54,6 +54,8 @@ export class Lookup {
   /** The response class and name hash that select the `RateLimit` account. */
   limitClass: number = responseClass.positive;
   limitHash = 0;
+  /** Whether the name is in a zone, and is not one of its `ReservedNames`. */
+  isClientName = false;
 
   constructor({
     zones,
@@ -78,6 +80,7 @@ export class Lookup {
     this.read.begin();
     this.limitClass = responseClass.positive;
     this.limitHash = 0;
+    this.isClientName = false;
   }
 
   /**
@@ -95,7 +98,8 @@ export class Lookup {
     this.limitHash = query.name.hashes[0]!;
     this.read.enter(view);
     if (!view.ready) return false;
-    if (view.reserved.matches(query.name) && this.#lease?.isOver === true) return false;
+    this.isClientName = !view.reserved.matches(query.name);
+    if (!this.isClientName && this.#lease?.isOver === true) return false;
     response.authoritative = true;
     let current: ZoneView | undefined = view;
     while (this.#step(current)) {

@@ -58,6 +58,11 @@ export class Response implements UnsignedAnswer {
     this.#order = order;
   }
 
+  /** The offset of the answer section. */
+  get questionEnd(): number {
+    return this.#questionEnd;
+  }
+
   begin(output: Uint8Array): void {
     if (output !== this.output) {
       this.output = output;

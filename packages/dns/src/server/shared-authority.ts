@@ -46,4 +46,4 @@ export interface AnswerSettings {
 /** Slot 0 is the main thread's. Each of up to 64 sockets has two, because its threads overlap during a restart. */
 export const counterSlots = 129;
 /** The number of 8-byte counters in a slot. */
-export const counterNumbers = 128;
+export const counterNumbers = 256;
