@@ -136,6 +136,8 @@ const layers = {
     "standing",
     "fleet",
     "reconcile",
+    "grace",
+    "history",
     "acme",
     "agreement",
     "observability",

@@ -94,6 +94,8 @@ meridian:
   shutdownDelaySeconds: 35
   # How long peers keep this cluster's targets after its last Pod announces a shutdown, up to 300. 0 announces none.
   restartWindowSeconds: 30
+  # How long the hosts of a deleted Gslb are still answered, up to 604800. The annotation meridian/deletion-grace overrides it.
+  deletionGraceSeconds: 0
   # Maximum age of the snapshot from which a container restarts during an API server outage. 0 keeps no snapshot.
   snapshotMaxAgeSeconds: 3600
   budget:

@@ -39,6 +39,11 @@ const sections: Readonly<Record<string, readonly Row[]>> = {
       "The number or share of a Service's endpoints that must be ready, such as `3` or `50%`.",
     ],
     [
+      "meridian/deletion-grace",
+      "Gslb, annotated Ingress",
+      "How long the hosts are [still answered after the Gslb is deleted](../guards.md#keep-answering-after-a-deletion), such as `30m`. `0` overrides the fleet's default.",
+    ],
+    [
       "meridian/health-check",
       "Gslb, annotated Ingress",
       "`http`, `https`, `grpc`, `grpcs` or `tcp`. Probes this cluster's addresses, and withdraws those that fail. See [Health checks](../health-checks.md).",
@@ -183,6 +188,21 @@ const sections: Readonly<Record<string, readonly Row[]>> = {
       "meridian/decisions",
       "DNSEndpoint",
       "The inputs of the decision behind each host's records, as JSON. See [Published state](../published-state.md).",
+    ],
+    [
+      "meridian/deleted-gslb, meridian/deleted-at, meridian/answered-until",
+      "DNSEndpoint",
+      "The deleted Gslb whose answers the object shows, and the start and end of its [grace period](../guards.md).",
+    ],
+    [
+      "meridian/drained-by, meridian/drained-at",
+      "ConfigMap",
+      "Who made a [drain](../drain.md#the-configmap) with `meridian drain`, and when.",
+    ],
+    [
+      "meridian/deletion-grace",
+      "ConfigMap",
+      "As a label, marks the operator's store of the Gslbs that have a grace period.",
     ],
     [
       "meridian/delegated",

@@ -92,6 +92,18 @@ export const events: readonly (readonly [reason: string, type: string, object: s
     "The drain has no effect: a field is invalid, the cluster is unknown, the peer key is missing, or the size limit is reached.",
   ],
   [
+    "HostRemoved",
+    "Warning",
+    "ZoneDelegation",
+    "Hosts have stopped being served. If the zone is gone too, the event is on the ConfigMap `meridian-history`.",
+  ],
+  [
+    "GraceNotStored",
+    "Warning",
+    "Gslb",
+    "The Gslb does not fit into the store of deletion grace periods, so its period would not survive a restart.",
+  ],
+  [
     "DrainIncomplete",
     "Warning",
     "ConfigMap",

@@ -31,6 +31,8 @@ export const settingNotes: Readonly<Record<string, string>> = {
     "Applies to applications and to the DNS server. A Gslb's address [annotations](annotations.md) take precedence.",
   MERIDIAN_ADDRESS_GRACE_SECONDS:
     "Applies while the referenced object still exists. 0 withdraws the address at once.",
+  MERIDIAN_DELETION_GRACE_SECONDS:
+    "The default of the annotation `meridian/deletion-grace`. See [Guard against mistakes](../guards.md).",
   MERIDIAN_LEADER_ELECTION:
     "Every replica answers DNS and maintains the delegation. The holder of the Lease `meridian-operator` writes Gslb statuses and DNSEndpoints.",
   MERIDIAN_LEASE_SECONDS:

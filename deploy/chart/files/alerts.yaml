@@ -38,6 +38,13 @@ groups:
           summary: "Host {{ $labels.host }} has no addresses"
           description: No reachable cluster is healthy for this host. Run kubectl describe gslb -n {{ $labels.namespace }} {{ $labels.name }} in each cluster.
           runbook_url: "docs/runbook.md#meridianhostunanswered"
+      - alert: MeridianHostRemoved
+        expr: meridian_host_removed_timestamp_seconds
+        labels: { severity: warning }
+        annotations:
+          summary: "Host {{ $labels.host }} is no longer served"
+          description: Its last Gslb or rule was deleted, so clients get NXDOMAIN. If that was a mistake, apply the manifests again. The alert ends after an hour.
+          runbook_url: "docs/runbook.md#meridianhostremoved"
       - alert: MeridianAllClustersDown
         expr: meridian_gslb_fallback_addresses
         for: 1m
@@ -117,6 +124,14 @@ groups:
           summary: A Meridian replica cannot reach the API server
           description: It uses the last known health of this cluster's applications. If only some replicas fire, check their nodes.
           runbook_url: "docs/runbook.md#meridianapiserverlost"
+      - alert: MeridianCrdMissing
+        expr: meridian_operator_missing_crd == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "The CRD {{ $labels.crd }} has been deleted"
+          description: Its objects are gone, and the operator cannot store its results. Restore it with meridian crds | kubectl apply -f -.
+          runbook_url: "docs/runbook.md#meridiancrdmissing"
       - alert: MeridianReplicaMuted
         expr: meridian_operator_muted == 1
         for: 1m

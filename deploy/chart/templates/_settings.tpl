@@ -38,6 +38,7 @@ COREDNS_SERVICE_TYPE: {{ quote .Values.coredns.serviceType }}
 {{- /* Also with one replica, because a rollout runs two. */}}
 MERIDIAN_LEADER_ELECTION: "true"
 MERIDIAN_SHUTDOWN_DELAY_SECONDS: {{ int .shutdownDelaySeconds | quote }}
+MERIDIAN_DELETION_GRACE_SECONDS: {{ int .deletionGraceSeconds | default "" | quote }}
 {{- /* 0 turns these off. They are absent after helm upgrade --reuse-values, which must keep the defaults. */}}
 MERIDIAN_HEARTBEAT_MS: {{ kindIs "invalid" .heartbeatMs | ternary "" (int .heartbeatMs) | quote }}
 MERIDIAN_RESTART_WINDOW_SECONDS: {{ kindIs "invalid" .restartWindowSeconds | ternary "" (int .restartWindowSeconds) | quote }}

@@ -23,7 +23,7 @@ rules:
     verbs: [get, list, watch]
   - apiGroups: [""]
     resources: [configmaps]
-    resourceNames: [meridian-fleet-state]
+    resourceNames: [meridian-fleet-state, meridian-history, meridian-traffic]
     verbs: [get, list, watch]
   - apiGroups: [coordination.k8s.io]
     resources: [leases]

@@ -4,6 +4,8 @@ import type {
   FailbackPreview,
   Fleet,
   FleetChange,
+  FleetHistory,
+  HistoryQuery,
   HostDetail,
   HostRow,
   Timeline,
@@ -31,6 +33,8 @@ export interface ConsoleBackend {
     subscribe(listener: (change: FleetChange) => void): () => void;
     host(name: string): Promise<HostDetail>;
     timeline(name: string): Promise<Timeline>;
+    /** Without it, the history is empty. */
+    history?(query: HistoryQuery): FleetHistory;
   };
   query(query: DnsQuery): Promise<readonly DnsAnswer[]>;
   preview(change: DrainChange): DrainPreview;

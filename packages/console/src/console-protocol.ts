@@ -5,6 +5,7 @@ import type {
   DrainPreview,
   FailbackPreview,
   Fleet,
+  FleetHistory,
   HostDetail,
   HostRow,
   Timeline,
@@ -15,6 +16,11 @@ export interface ConsoleRoutes {
   "GET api/host": {
     request: { readonly name: string };
     response: HostDetail & { readonly timeline: Timeline };
+  };
+  /** The last `hours`, for one host or for all. `now` is the server's time, in milliseconds since the epoch. */
+  "GET api/history": {
+    request: { readonly hours: string; readonly host?: string };
+    response: FleetHistory & { readonly now: number };
   };
   "POST api/query": { request: DnsQuery; response: { readonly answers: readonly DnsAnswer[] } };
   "POST api/drain-preview": { request: DrainChange; response: DrainPreview };

@@ -1,5 +1,7 @@
 import type { ZoneDelegation } from "../src/resources/zone-delegation.ts";
 import type { ClusterState } from "../src/state/cluster-state.ts";
+import type { StoredEntry } from "../src/state/stored-history.ts";
+import type { StoredSample } from "../src/state/stored-traffic.ts";
 import type { Cluster, Problem } from "./fleet-model.ts";
 import type { GslbFault, LocalHost } from "./local-hosts.ts";
 
@@ -11,6 +13,9 @@ export interface ClusterFacts extends Pick<
   /** Set if the geo tag is unknown, so that `name` is the context's. */
   readonly isNamedByContext?: boolean;
   readonly published?: ClusterState;
+  /** Its recorded changes, or why there are none. Absent if the cluster was not read. */
+  readonly history?: readonly StoredEntry[] | string;
+  readonly traffic?: readonly StoredSample[];
   /** Whether its API server responds, even if the operator is down. */
   readonly isConnected: boolean;
   /** Whether the Gslbs of all namespaces were read, so that a host that was not found does not exist. */

@@ -10,7 +10,7 @@ import { groupBy } from "../src/text/group-by.ts";
 import { counted } from "../src/text/phrases.ts";
 import type { ClusterFacts } from "./cluster-facts.ts";
 import type { HostRow, Problem } from "./fleet-model.ts";
-import { sumOf } from "./shares.ts";
+import { sumOf } from "../src/decide/answer-shares.ts";
 
 /** A difference with its hosts, as an operator reports it or as the rows show it. */
 interface Observed extends Omit<PeerDifference, "peer"> {

@@ -4,7 +4,7 @@ import type { Drain } from "../src/decide/traffic/traffic-state.ts";
 import { ignoredDrainText } from "../src/fleet/drain-events.ts";
 import { canonicalName } from "../src/names/dns-name.ts";
 import { isSameTag } from "../src/names/geo-tag.ts";
-import { counted, listed, listedAre } from "../src/text/phrases.ts";
+import { counted, listed, listedAre, truncatedList } from "../src/text/phrases.ts";
 import type { ClusterFacts, KnownClusters } from "./cluster-facts.ts";
 import type { DrainChange, DrainPreview, HostStay } from "./fleet-model.ts";
 import type { Answer } from "./host-answers.ts";
@@ -24,10 +24,16 @@ export function drainPreview(
     decide: (answer) => decisionAfter(answer, change, clusters),
     stay: (each) => stayOf(each, change),
   });
+  const isStranded = (each: readonly Forecast[]): boolean =>
+    each.some((one) => leavesOnlyDrained(one, cluster));
+  const stranded =
+    change.action === "drain" ? [...forecasts].flatMap(([host, each]) => (isStranded(each) ? host : [])) : [];
   return {
     summary: previewSummary(`${change.action}ing ${cluster}`, effect),
     ...effect,
+    ...(stranded.length > 0 && { stranded }),
     warnings: [
+      ...strandedWarning(stranded),
       ...(change.action === "drain" ? returnWarnings([...forecasts.values()]) : []),
       ...warningsOf(change, clusters, new Set(forecasts.keys())),
       ...warnings,
@@ -38,6 +44,18 @@ export function drainPreview(
 /** Uses the record's own drains, because reading the cluster's state needs another permission. */
 function drainedIn({ local }: Answer): readonly string[] {
   return local.record!.deferrals.flatMap(({ geoTag, rule }) => (rule === "Drained" ? [geoTag] : []));
+}
+
+/** Whether the drained cluster gets traffic now, and only drained clusters would get it afterwards. */
+function leavesOnlyDrained({ from, after }: Forecast, cluster: string): boolean {
+  return from.has(cluster) && after.reasons.some(({ picked, rule }) => picked && rule === "Drained");
+}
+
+function strandedWarning(hosts: readonly string[]): readonly string[] {
+  if (hosts.length === 0) return [];
+  return [
+    `a drained cluster would keep getting the traffic of ${truncatedList(hosts, 3)}, because the others are drained, are unhealthy or lack the records`,
+  ];
 }
 
 /** Names the drained clusters that would get traffic again. */

@@ -31,9 +31,19 @@ export interface Fleet {
   readonly drains: readonly FleetDrain[];
   /** The running failback delays. Absent if there are none. */
   readonly delays?: readonly FleetDelay[];
+  /** The hosts that stopped being served in the last 24 hours and have not returned, newest first. Absent if there are none. */
+  readonly removed?: readonly RemovedHosts[];
   /** Errors first. A problem that many hosts have appears once. */
   readonly problems: readonly Problem[];
   readonly hosts: Readonly<Record<HostState | "total", number>>;
+}
+
+/** Hosts that stopped being served together. */
+export interface RemovedHosts {
+  readonly at: string;
+  /** Up to 5 of the hosts, and how many there are. */
+  readonly hosts: readonly string[];
+  readonly hostCount: number;
 }
 
 /** One cluster of a fleet. */
@@ -86,6 +96,9 @@ export interface FleetDrain {
   readonly hosts?: readonly string[];
   readonly until?: string;
   readonly reason?: string;
+  /** Who made it, and when. Known only if the cluster that stores it was read. */
+  readonly by?: string;
+  readonly since?: string;
   /** Such as `ConfigMap k8gb/meridian-drain-eu in cluster us`. */
   readonly source: string;
 }
@@ -115,6 +128,10 @@ export interface Problem {
   readonly cluster?: string;
   readonly message: string;
   readonly remedy: string;
+  /** When it began, if a cluster has recorded that. */
+  readonly since?: string;
+  /** The reason of another problem of the same cluster, of which this one is a part. It is not counted in the summary. */
+  readonly partOf?: string;
   /** Up to 5 of the affected hosts, and how many there are. */
   readonly hosts?: readonly string[];
   readonly hostCount?: number;
@@ -127,7 +144,7 @@ export interface Problem {
  *
  * - `down`: no cluster is healthy.
  * - `split`: clusters give different answers, or one lacks the host.
- * - `degraded`: a cluster that has the host is unhealthy or unreachable, or a Gslb has a problem.
+ * - `degraded`: a cluster that has the host is unhealthy or unreachable, a Gslb has a problem, or a drained cluster gets traffic.
  * - `diverted`: a drain, a failback delay or flap damping keeps a healthy cluster out.
  */
 export type HostState = "down" | "split" | "degraded" | "diverted" | "ok";
@@ -153,6 +170,8 @@ export interface HostRow {
   readonly noRecords?: true;
   /** Set if the host is `down`, and a cluster has ready endpoints but fewer than `meridian/min-ready` requires. */
   readonly belowMinReady?: true;
+  /** The drained clusters that get its traffic, because no other cluster can. Absent if there are none. */
+  readonly drainedServing?: readonly string[];
   /** The running failback delays. Absent if there are none. */
   readonly delays?: readonly HostDelay[];
   /** What its passing health checks may be missing. Absent if nothing. */
@@ -277,6 +296,8 @@ export interface DrainPreview {
   readonly stays: readonly HostStay[];
   /** Each cluster's share of all answers, now and afterwards. */
   readonly shares: readonly { readonly cluster: string; readonly before: number; readonly after: number }[];
+  /** The hosts that a drain would leave with only drained or unhealthy clusters. Absent if there are none. */
+  readonly stranded?: readonly string[];
   /** Why the preview may be incomplete, and which clusters would ignore the change. */
   readonly warnings: readonly string[];
 }

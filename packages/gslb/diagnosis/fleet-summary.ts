@@ -1,15 +1,18 @@
 import { formatTime } from "@meridian/kube";
 import { omitUndefined } from "../src/resources/omit-undefined.ts";
 import type { PeerLinkState } from "../src/state/cluster-state.ts";
+import { removalAlertMs } from "../src/state/stored-history.ts";
 import { groupBy } from "../src/text/group-by.ts";
 import { counted, listed, listedAre } from "../src/text/phrases.ts";
 import { freshest, type ClusterFacts, type KnownClusters } from "./cluster-facts.ts";
 import { fleetDelays } from "./failback-delays.ts";
 import { flappingClusters } from "./flapping.ts";
+import { recentlyRemoved } from "./fleet-history.ts";
 import type { Cluster, Fleet, FleetDrain, HostRow, Link } from "./fleet-model.ts";
 import { knownServers, serversByZone } from "./known-servers.ts";
+import { asOneOutage, withStartTime } from "./problem-details.ts";
 import { fleetProblems } from "./problems.ts";
-import { fleetShares } from "./shares.ts";
+import { fleetShares } from "../src/decide/answer-shares.ts";
 
 /** From worst to best. A link is as bad as in its worst zone. */
 const linkStates: readonly Link["state"][] = ["down", "relayed", "flapping", "unknown", "up"];
@@ -51,6 +54,13 @@ export function fleetSummary(
   const hosts = { total: rows.length, down: 0, split: 0, degraded: 0, diverted: 0, ok: 0 };
   for (const { state } of rows) hosts[state] += 1;
   const delays = fleetDelays(rows);
+  const removed = recentlyRemoved(facts, () => rows.flatMap(({ host, stale }) => (stale ? [] : host)), now);
+  const links = facts.flatMap(linksOf);
+  const all = [...facts, ...unmatched];
+  const problems = fleetProblems(all, rows, {
+    flapping,
+    removed: removed.filter(({ at }) => Date.parse(at) > now - removalAlertMs),
+  });
   const fleet = {
     clusters,
     ...(unmatched.length > 0 && {
@@ -60,10 +70,14 @@ export function fleetSummary(
         ...omitUndefined({ stateReason }),
       })),
     }),
-    links: facts.flatMap(linksOf),
+    links,
     drains,
     ...(delays.length > 0 && { delays }),
-    problems: fleetProblems([...facts, ...unmatched], rows, flapping),
+    ...(removed.length > 0 && { removed }),
+    problems: asOneOutage(
+      problems.map((problem) => withStartTime(problem, all)),
+      links,
+    ),
     hosts,
   };
   return { summary: summaryText(fleet), ...fleet };
@@ -131,10 +145,16 @@ function fleetDrains(facts: readonly ClusterFacts[], now: number): readonly Flee
     JSON.stringify([geoTag, hosts, until, storedIn ?? source]),
   )
     .map(([{ drain, isOwn }]): FleetDrain => {
-      const { geoTag, hosts, until, source, storedIn, reason } = drain;
+      const { geoTag, hosts, until, source, storedIn, reason, by, since } = drain;
       return {
         cluster: geoTag,
-        ...omitUndefined({ hosts, until: until === undefined ? undefined : formatTime(until), reason }),
+        ...omitUndefined({
+          hosts,
+          until: until === undefined ? undefined : formatTime(until),
+          reason,
+          by,
+          since: since === undefined ? undefined : formatTime(since),
+        }),
         source: isOwn ? `${source} in cluster ${storedIn}` : source,
       };
     })
@@ -162,15 +182,19 @@ function summaryText(fleet: Omit<Fleet, "summary">): string {
   const partitioned = reporting.length > 1 && known.every(({ state }) => state === "down") ? reporting : [];
   const serving = clusters.filter((cluster) => cluster.hosts.answered > 0).length;
   const subject = `${serving === clusters.length ? "" : `${serving} of `}${counted(clusters.length, "cluster")}`;
+  const isPartOfOutage = (name: string): boolean =>
+    problems.some(({ cluster, partOf }) => cluster === name && partOf);
+  const problemCount = problems.filter(({ partOf }) => partOf === undefined).length;
+  const removedCount = problems.find(({ reason }) => reason === "HostRemoved")?.hostCount;
   const failed = [
     ...clusters.filter(({ duplicateOf }) => duplicateOf === undefined),
     ...unmatchedContexts.map((each) => ({ ...each, name: `context ${each.name}` })),
   ]
-    .filter(({ state }) => state === "failed")
+    .filter(({ name, state }) => state === "failed" && !isPartOfOutage(name))
     .map(({ name }) => name);
   const notCurrent = [
     ...(failed.length === 0 ? [] : [`${listed(failed)} cannot be read`]),
-    ...clustersThatAre("stale", ({ state }) => state === "stale"),
+    ...clustersThatAre("stale", ({ name, state }) => state === "stale" && !isPartOfOutage(name)),
   ];
   const isCurrent = clusters.some(({ state }) => state === "reachable");
   const parts = [
@@ -180,12 +204,15 @@ function summaryText(fleet: Omit<Fleet, "summary">): string {
       difference?.cause === "DuplicateGeoTag" ? [`two clusters have the geo tag ${difference.geoTag}`] : [],
     ),
     ...(hosts.down > 0 ? [`${counted(hosts.down, "host")} ${hosts.down === 1 ? "is" : "are"} down`] : []),
+    ...(removedCount
+      ? [`${counted(removedCount, "host")} ${removedCount === 1 ? "was" : "were"} recently removed`]
+      : []),
     ...(partitioned.length === 0 ? [] : [`${listed(partitioned)} cannot reach each other`]),
     ...clustersThatAre("unreachable", (cluster) => isCutOff(cluster) && !partitioned.includes(cluster.name)),
     ...clustersThatAre("drained", ({ drained }) => drained === "all"),
     ...clustersThatAre("partly drained", ({ drained }) => drained === "some"),
     ...clustersThatAre("flapping", ({ flapping }) => flapping === true),
-    problems.length === 0 ? "no problems" : counted(problems.length, "problem"),
+    problemCount === 0 ? "no problems" : counted(problemCount, "problem"),
   ];
   const lead = isCurrent ? "" : `No cluster has current data: ${notCurrent.join("; ")}. Last known: `;
   return `${lead}${parts.join("; ")}.`;

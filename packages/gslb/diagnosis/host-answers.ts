@@ -1,11 +1,11 @@
+import type { Picks } from "../src/decide/answer-shares.ts";
 import { answeredClusters } from "../src/decide/strategy.ts";
 import { hasTargets, type FamilyTargets } from "../src/names/address-family.ts";
 import { groupBy } from "../src/text/group-by.ts";
 import { freshest, type ClusterFacts } from "./cluster-facts.ts";
 import type { LocalHost } from "./local-hosts.ts";
 
-/** The addresses in an answer, by the cluster that they lead to. */
-export type Picks = ReadonlyMap<string, FamilyTargets>;
+export type { Picks };
 
 /** The key in `Picks` for addresses whose cluster is unknown. Dropping them would inflate the other shares. */
 export const unknownCluster = "";

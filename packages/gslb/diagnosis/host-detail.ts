@@ -1,7 +1,8 @@
-import { objectKey } from "@meridian/kube";
+import { formatTime, objectKey } from "@meridian/kube";
 import { nxdomainClusters } from "../src/decide/difference.ts";
 import { canonicalName, zoneOf } from "../src/names/dns-name.ts";
 import { omitUndefined } from "../src/resources/omit-undefined.ts";
+import { removalsSince } from "../src/state/stored-history.ts";
 import { overBudgetHint } from "../src/text/over-budget.ts";
 import { oversizedPeerHint } from "../src/text/oversized-peer.ts";
 import { listed, listedAre, truncatedList } from "../src/text/phrases.ts";
@@ -11,6 +12,7 @@ import type { HostDetail, HostInCluster, HostRow } from "./fleet-model.ts";
 import { answersFor, staleAdvice, staleSources } from "./host-answers.ts";
 import { hostChain } from "./host-chain.ts";
 import { hostHeadline } from "./host-headline.ts";
+import { withStartTime } from "./problem-details.ts";
 import { gslbProblems, hostProblems, worstFirst } from "./problems.ts";
 import { publishedExplanation, type EndpointCounts } from "./published-explanation.ts";
 
@@ -52,7 +54,14 @@ export function hostDetail(host: string, facts: readonly ClusterFacts[], request
   const common = { host, ...hostHeadline(subject, explanations), clusters };
   if (row === undefined) {
     const knownHosts = [...request.hosts].sort().slice(0, knownHostsMax);
-    return { ...common, reason: commonProblem(clusters) ?? common.reason, problems: [], knownHosts };
+    const removedAt = Math.max(
+      ...facts.map(
+        ({ history }) => (typeof history === "object" ? removalsSince(history, 0).get(host) : 0) ?? 0,
+      ),
+    );
+    const reason = commonProblem(clusters) ?? common.reason;
+    const removal = removedAt > 0 ? `; it was removed at ${formatTime(removedAt)}` : "";
+    return { ...common, reason: reason + removal, problems: [], knownHosts };
   }
   const differences = differenceProblems([row]);
   const faults = answers.flatMap(({ cluster, local }) =>
@@ -68,7 +77,9 @@ export function hostDetail(host: string, facts: readonly ClusterFacts[], request
     ...common,
     ...(lacking.length > 0 && { answer: `${common.answer}, but is NXDOMAIN in ${listed(lacking)}` }),
     row,
-    problems: worstFirst([...hostProblems([row]), ...differences, ...faults]),
+    problems: worstFirst([...hostProblems([row]), ...differences, ...faults]).map((problem) =>
+      withStartTime(problem, facts),
+    ),
   };
   const stale = staleSources(answers);
   if (stale.length === 0) return detail;

@@ -5,7 +5,7 @@ import { groupBy } from "../src/text/group-by.ts";
 import { listed, listedAre } from "../src/text/phrases.ts";
 import type { AnswerGroup, HostDetail, PublishedExplanation } from "./fleet-model.ts";
 import { pickedClusters, picksByOwner, unknownCluster, type Picks } from "./host-answers.ts";
-import { answeredPicks } from "./shares.ts";
+import { answeredPicks } from "../src/decide/answer-shares.ts";
 
 /** One cluster's explanation of a host. */
 export interface ClusterExplanation {

@@ -13,7 +13,7 @@ import type { HostRole, HostRow } from "./fleet-model.ts";
 import { answersFor, unknownCluster, type Answer } from "./host-answers.ts";
 import { hostDifferences } from "./host-differences.ts";
 import { reportedDifference, type LocalHost } from "./local-hosts.ts";
-import { sharesOf } from "./shares.ts";
+import { sharesOf } from "../src/decide/answer-shares.ts";
 
 /** Gslb conditions that a row's note omits, because its roles show the same per host. */
 const shownAsRoles = ["Healthy", "PeersReachable", "PeersCarry", "AnswersAgree"];
@@ -28,15 +28,28 @@ export function hostRow(host: string, clusters: readonly ClusterFacts[]): HostRo
   const isBelowMinReady = answers.some(({ local }) => isMinReadyCause(local.record?.local?.cause));
   const delays = hostDelays(answers);
   const notes = checkNotes(answers);
+  const drainedServing = Object.keys(shares).filter((name) =>
+    answers.some(({ local }) =>
+      local.decision?.reasons.some(
+        ({ geoTag, picked, rule }) => geoTag === name && picked && rule === "Drained",
+      ),
+    ),
+  );
   return {
     host,
     state,
     strategy: strategyText(answers.find(({ local }) => local.policy)?.local.policy),
     roles: Object.fromEntries(roles),
     shares,
+    ...(drainedServing.length > 0 && { drainedServing }),
     ...(delays.length > 0 && { delays }),
     ...(notes.length > 0 && { checkNotes: notes }),
     ...why,
+    ...(drainedServing.length > 0 &&
+      (state === "ok" || state === "diverted") && {
+        state: "degraded",
+        note: `${listedAre(drainedServing)} drained but serving`,
+      }),
     ...(state === "down" && isBelowMinReady && { belowMinReady: true }),
     ...(answers[0]!.cluster.state !== "reachable" && { stale: true }),
   };

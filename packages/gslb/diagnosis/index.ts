@@ -6,6 +6,8 @@
  */
 
 export type * from "./fleet-model.ts";
+export type * from "./history-model.ts";
+export { moveText } from "./history-text.ts";
 export type { Difference, DifferenceCause, PeerDifference } from "../src/decide/difference.ts";
 export { groupBy } from "../src/text/group-by.ts";
 export { hostHeadline } from "./host-headline.ts";

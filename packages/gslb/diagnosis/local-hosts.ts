@@ -1,4 +1,4 @@
-import { findCondition, objectKey, type Condition } from "@meridian/kube";
+import { findCondition, objectKey, parseObjectKey, type Condition } from "@meridian/kube";
 import { needsAttention } from "../src/decide/conditions/condition-types.ts";
 import { decisionOf, type DecisionRecord } from "../src/decide/decision-record.ts";
 import { parseGslbPolicy } from "../src/decide/gslb-policy.ts";
@@ -9,6 +9,7 @@ import { splitFamilies, type FamilyTargets } from "../src/names/address-family.t
 import { canonicalName } from "../src/names/dns-name.ts";
 import type { PublishedPolicy } from "../src/policy/published-policy.ts";
 import { addressObject } from "../src/references/reference-target.ts";
+import { deletedGslbIn } from "../src/resources/deleted-gslb.ts";
 import type { DnsEndpoint } from "../src/resources/dns-endpoint.ts";
 import type { ServiceHealthPolicy, Gslb } from "../src/resources/gslb.ts";
 import { parseDecisions } from "../src/status/decision-annotation.ts";
@@ -51,6 +52,7 @@ export interface GslbFault extends Pick<Condition, "type" | "status" | "reason" 
   /** `namespace/name` */
   readonly gslb: string;
   readonly hosts: readonly string[];
+  readonly since?: string;
 }
 
 /** The hosts and faults of one Gslb. */
@@ -90,8 +92,11 @@ export function localHosts(
   const services = byHost(servers.map((server) => [server.host ?? "", server.services]));
   // Without a DNSEndpoint, the Gslb's status is the only source of the answer.
   const statusAnswers = byHost(endpoint === undefined ? Object.entries(status?.healthyRecords ?? {}) : []);
-  const faults = gslb === undefined ? [] : faultsOf(gslb, healths);
-  const { namespace = "", name = "" } = (gslb ?? endpoint)?.metadata ?? {};
+  const deleted = deletedGslbIn(endpoint);
+  const faults = gslb ? faultsOf(gslb, healths) : deleted ? [graceFault(deleted, [...records.keys()])] : [];
+  const { namespace = "", name = "" } = deleted
+    ? parseObjectKey(deleted.key)
+    : ((gslb ?? endpoint)?.metadata ?? {});
   const writtenAt = endpoint && lastWriteOf(endpoint);
   const hosts = [...records].map(([host, record]): LocalHost => {
     const local = record?.local;
@@ -145,6 +150,22 @@ function healthOf(reported: string | undefined, published: readonly string[]): H
   return reported === "Healthy" || reported === "NotFound" ? reported : "Unhealthy";
 }
 
+function graceFault(
+  { key, deletedAt, until }: NonNullable<ReturnType<typeof deletedGslbIn>>,
+  hosts: readonly string[],
+): GslbFault {
+  const message = `it was deleted, and its grace period ends at ${until}`;
+  return {
+    gslb: key,
+    type: "DeletionGrace",
+    status: "True",
+    reason: "DeletionGrace",
+    message,
+    hosts,
+    since: deletedAt,
+  };
+}
+
 function faultsOf({ metadata, status }: Gslb, healths: ReadonlyMap<string, string>): readonly GslbFault[] {
   const gslb = objectKey(metadata);
   const hosts = [...healths.keys()];
@@ -156,17 +177,20 @@ function faultsOf({ metadata, status }: Gslb, healths: ReadonlyMap<string, strin
       ? []
       : [{ gslb, type: "Healthy", status: "False", reason: "Unhealthy", message, hosts: unhealthy }];
   }
-  return status.conditions.filter(needsAttention).map(({ type, status: value, reason, message }) => ({
-    gslb,
-    type,
-    status: value,
-    reason,
-    message,
-    hosts:
-      type === "AnswersAgree"
-        ? hostsIn(message, hosts)
-        : type === "Healthy" && unhealthy.length > 0
-          ? unhealthy
-          : hosts,
-  }));
+  return status.conditions
+    .filter(needsAttention)
+    .map(({ type, status: value, reason, message, lastTransitionTime }) => ({
+      gslb,
+      since: lastTransitionTime,
+      type,
+      status: value,
+      reason,
+      message,
+      hosts:
+        type === "AnswersAgree"
+          ? hostsIn(message, hosts)
+          : type === "Healthy" && unhealthy.length > 0
+            ? unhealthy
+            : hosts,
+    }));
 }

@@ -1,6 +1,7 @@
 import { needsAttention } from "../src/decide/conditions/condition-types.ts";
 import { isGeoTagConflict, namedHostsMax } from "../src/decide/difference.ts";
 import { minReadyAnnotation } from "../src/resources/gslb-annotations.ts";
+import { omitUndefined } from "../src/resources/omit-undefined.ts";
 import { groupBy } from "../src/text/group-by.ts";
 import { counted } from "../src/text/phrases.ts";
 import { differenceIn, isTooLarge } from "../src/text/stored-messages.ts";
@@ -8,7 +9,7 @@ import { budgetProblems } from "./budget-problems.ts";
 import type { ClusterFacts } from "./cluster-facts.ts";
 import { differenceProblems, geoTagProblems } from "./difference-problems.ts";
 import { flappingProblem } from "./flapping.ts";
-import type { HostRow, Problem } from "./fleet-model.ts";
+import type { HostRow, Problem, RemovedHosts } from "./fleet-model.ts";
 import type { GslbFault } from "./local-hosts.ts";
 import { networkRemedy, peerProblems, witnessProblems } from "./peer-problems.ts";
 import { replicaProblems } from "./replica-problems.ts";
@@ -20,6 +21,10 @@ const gslbRemedies = new Map([
   ["ResolvedRefs", "Create or correct the object that the message names, or spec.resourceRef."],
   ["Programmed", "Delete or correct the conflicting DNSEndpoint."],
   ["WriteRefused", "Check the operator's RBAC permissions, admission policies and quotas."],
+  [
+    "DeletionGrace",
+    'Apply the Gslb again. If the deletion was intended, wait, or run "meridian end-grace HOST".',
+  ],
   ["TooLarge", "Split the hosts across several Gslbs."],
   ["Healthy", "Check the readiness of the Pods behind these Services, and the load balancer's address."],
   ["HealthCheckFailing", "Check the load balancer, the application and the check's annotations."],
@@ -40,11 +45,13 @@ const zoneRemedies = new Map([
 ]);
 const otherRemedy = "See docs/reference/conditions.md.";
 
-/** The problems that follow from the hosts' rows. */
-const hostChecks: readonly (Omit<Problem, "message"> & {
+/** A problem that follows from the hosts' rows. */
+interface HostCheck extends Omit<Problem, "message"> {
   readonly text: string;
   readonly affects: (row: HostRow) => boolean;
-})[] = [
+}
+
+const hostChecks: readonly HostCheck[] = [
   {
     affects: ({ state, noRecords }) => state === "down" && noRecords === true,
     text: "no cluster has records",
@@ -76,7 +83,7 @@ export function worstFirst(problems: readonly Problem[]): readonly Problem[] {
 export function fleetProblems(
   clusters: readonly ClusterFacts[],
   rows: readonly HostRow[],
-  flapping: readonly string[],
+  { flapping, removed }: { readonly flapping: readonly string[]; readonly removed: readonly RemovedHosts[] },
 ): readonly Problem[] {
   const current = clusters.filter(({ state }) => state === "reachable");
   const own = clusters.flatMap(({ problems }) => problems);
@@ -91,6 +98,7 @@ export function fleetProblems(
     ...own.filter(({ reason }) => reason === "DuplicateGeoTag"),
     ...geoTagProblems(current, own),
     ...hostProblems(rows),
+    ...removalProblems(removed),
     ...own.filter(({ reason }) => reason !== "DuplicateGeoTag"),
     ...peerProblems(current),
     ...witnessProblems(current),
@@ -103,11 +111,38 @@ export function fleetProblems(
 }
 
 export function hostProblems(rows: readonly HostRow[]): readonly Problem[] {
-  return hostChecks.flatMap(({ affects, text, ...problem }) => {
+  const drained = [...new Set(rows.flatMap(({ drainedServing = [] }) => drainedServing))].sort();
+  const drainChecks = drained.map((cluster): HostCheck => ({
+    affects: ({ drainedServing }) => drainedServing?.includes(cluster) === true,
+    text: `${cluster} is drained but gets traffic`,
+    severity: "warning",
+    reason: "DrainedClusterServing",
+    cluster,
+    remedy: `Undrain or repair another cluster before you take ${cluster} down.`,
+  }));
+  return [...hostChecks, ...drainChecks].flatMap(({ affects, text, ...problem }) => {
     const hosts = rows.filter(affects).map(({ host }) => host);
     const subject = hosts.length === 1 ? hosts[0] : counted(hosts.length, "host");
     return hosts.length === 0 ? [] : [{ ...problem, message: `${text} for ${subject}`, ...sample(hosts) }];
   });
+}
+
+function removalProblems(removed: readonly RemovedHosts[]): readonly Problem[] {
+  if (removed.length === 0) return [];
+  const hosts = removed.flatMap((each) => each.hosts).slice(0, namedHostsMax);
+  const hostCount = removed.reduce((sum, each) => sum + each.hostCount, 0);
+  return [
+    {
+      severity: "warning",
+      reason: "HostRemoved",
+      message: `${hostCount === 1 ? `${hosts[0]} is` : `${counted(hostCount, "host")} are`} no longer served`,
+      remedy:
+        "If that was a mistake, apply the manifests again. This warning ends an hour after the removal.",
+      since: removed.at(-1)!.at,
+      hosts,
+      hostCount,
+    },
+  ];
 }
 
 /** One problem per reason. `PeersReachable` is skipped if the published links already show it. */
@@ -134,6 +169,7 @@ export function gslbProblems(
       cluster: name,
       message: `Gslb ${gslb} in ${name}: ${text}${more}`,
       remedy: remedy ?? gslbRemedies.get(cause) ?? gslbRemedies.get(type) ?? otherRemedy,
+      ...omitUndefined({ since: group.flatMap(({ since }) => since || []).sort()[0] }),
       ...sample(group.flatMap(({ hosts }) => hosts)),
     };
   });
@@ -143,12 +179,13 @@ function zoneProblems({ name, published, zoneDelegations }: ClusterFacts): reado
   return zoneDelegations.flatMap(({ metadata, status }) =>
     (status?.conditions ?? [])
       .filter((each) => needsAttention(each) && (published === undefined || each.type !== "PeersReachable"))
-      .map(({ type, status: value, reason, message }) => ({
+      .map(({ type, status: value, reason, message, lastTransitionTime: since }) => ({
         severity: value === "False" && type !== "PeersReachable" ? "error" : "warning",
         reason,
         cluster: name,
         message: `ZoneDelegation ${metadata.name} in ${name}: ${message}`,
         remedy: zoneRemedies.get(type) ?? otherRemedy,
+        since,
       })),
   );
 }

@@ -12,7 +12,7 @@ import {
   type Answer,
   type Picks,
 } from "./host-answers.ts";
-import { answeredPicks, fleetShares, sharesOf, weightsOf } from "./shares.ts";
+import { answeredPicks, fleetShares, sharesOf, weightsOf } from "../src/decide/answer-shares.ts";
 
 /** A change to the inputs of the clusters' decisions, such as a drain. */
 export interface TrafficChange {

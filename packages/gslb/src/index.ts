@@ -64,6 +64,7 @@ export type {
   Diagnosis,
   ReadCluster,
 } from "../diagnosis/reader/fleet-reader.ts";
+export type * from "../diagnosis/plan/plan-model.ts";
 export type { ClusterSource, ReaderRuntime } from "../diagnosis/reader/cluster-watch.ts";
 export type { Denial } from "../diagnosis/reader/collection.ts";
 export type { OperatorLiveness } from "../diagnosis/reader/lease-monitor.ts";

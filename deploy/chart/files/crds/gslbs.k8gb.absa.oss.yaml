@@ -312,6 +312,10 @@ spec:
                 hosts:
                   type: string
                   description: The hosts of the Gslb, separated by commas.
+                answeredFrom:
+                  type: string
+                  description: The geo tags of the clusters that the hosts are answered from,
+                    separated by commas.
                 loadBalancer:
                   type: object
                   description: Where clients reach the hosts in this cluster.

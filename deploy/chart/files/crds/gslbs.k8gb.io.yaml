@@ -36,6 +36,10 @@ spec:
           type: string
           jsonPath: .status.conditions[?(@.type=="ResolvedRefs")].status
           priority: 1
+        - name: answeredFrom
+          type: string
+          jsonPath: .status.answeredFrom
+          priority: 1
         - name: Healthy
           type: string
           jsonPath: .status.conditions[?(@.type=="Healthy")].status
@@ -328,6 +332,10 @@ spec:
                 hosts:
                   type: string
                   description: The hosts of the Gslb, separated by commas.
+                answeredFrom:
+                  type: string
+                  description: The geo tags of the clusters that the hosts are answered from,
+                    separated by commas.
                 loadBalancer:
                   type: object
                   description: Where clients reach the hosts in this cluster.

@@ -24,6 +24,8 @@ import { FleetUpdates } from "./fleet-updates.ts";
 /** The maximum size of a request body, to pass to `serveHttp`. */
 export const consoleBodyBytesMax: number = 64 * 1024;
 
+const hoursMax = 365 * 24;
+
 /** Options of `startConsoleServer`. */
 export interface ConsoleServerOptions {
   readonly backend: ConsoleBackend;
@@ -77,7 +79,7 @@ export function startConsoleServer(
       if (path === "api/fault") await refreshFaults();
       return respondJson(200, result);
     }
-    if (path !== "api/events" && path !== "api/host") return respondError(404, "not found");
+    if (!["api/events", "api/host", "api/history"].includes(path)) return respondError(404, "not found");
     if (request.method !== "GET") return respondError(405, "method not allowed; use GET");
     // A reconnecting EventSource repeats its URL, so the header is the newer of the two.
     if (path === "api/events")
@@ -85,6 +87,16 @@ export function startConsoleServer(
         request.signal,
         request.headers["last-event-id"] ?? query.get("after") ?? undefined,
       );
+    if (path === "api/history") {
+      const [hours, now] = [Number(query.get("hours") ?? 1), runtime.clock.now()];
+      if (!(hours > 0 && hours <= hoursMax))
+        return respondError(400, `hours must be above 0, and at most ${hoursMax}`);
+      const history = view.history?.({
+        since: now - hours * 3_600_000,
+        host: query.get("host") ?? undefined,
+      });
+      return respondJson(200, { entries: [], traffic: [], missing: [], ...history, now });
+    }
     const name = query.get("name") ?? "";
     if (name === "") return respondError(400, "name is required");
     const [detail, timeline] = await Promise.all([view.host(name), view.timeline(name)]);

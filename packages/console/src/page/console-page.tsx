@@ -88,7 +88,7 @@ function View({ live, route }: { readonly live: LiveFleet; readonly route: Route
   const { faults, fleet, revision, rows } = live;
   const host = printable(route.params.get("name") ?? "");
   if (fleet === undefined) return <h1>Reading the clusters…</h1>;
-  if (route.path === "/") return <FleetView fleet={fleet} faults={faults} rows={rows} />;
+  if (route.path === "/") return <FleetView fleet={fleet} faults={faults} rows={rows} revision={revision} />;
   if (route.path === "/hosts") return <HostsView fleet={fleet} rows={rows} route={route} />;
   if (route.path === "/host" && host)
     return <HostView key={host} name={host} drains={fleet.drains} faults={faults} revision={revision} />;

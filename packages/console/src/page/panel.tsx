@@ -1,16 +1,26 @@
 import { useId, type ReactNode } from "react";
 
 export function Panel({
+  action,
   children,
   title,
 }: {
   readonly title: string;
+  /** Shown beside the title. */
+  readonly action?: ReactNode;
   readonly children: ReactNode;
 }): ReactNode {
   const id = useId();
   return (
     <section className="card" aria-labelledby={id}>
-      <h2 id={id}>{title}</h2>
+      {action === undefined ? (
+        <h2 id={id}>{title}</h2>
+      ) : (
+        <div className="spread">
+          <h2 id={id}>{title}</h2>
+          {action}
+        </div>
+      )}
       {children}
     </section>
   );

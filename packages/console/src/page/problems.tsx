@@ -1,30 +1,47 @@
 import type { Problem } from "@meridian/gslb/diagnosis";
 import type { ReactNode } from "react";
-import { number } from "./format.ts";
+import { fullTime, number } from "./format.ts";
 import { hostUrl } from "./route.ts";
 import { Sign } from "./status.tsx";
 
 const shownMax = 5;
 
 /** Problems with their remedies. All but the first few are folded. */
-export function Problems({ problems }: { readonly problems: readonly Problem[] }): ReactNode {
-  const items = problems.map(({ hostCount, hosts, message, remedy, severity }, index) => (
-    <li key={index} className="signed">
-      <Sign of={[severity, severity]} />
-      <div>
-        <p>{message}</p>
-        {hosts !== undefined && <HostLinks hosts={hosts} total={hostCount} />}
-        <p className="note">{remedy}</p>
-      </div>
-    </li>
-  ));
+export function Problems({
+  problems,
+  unfolded = shownMax,
+}: {
+  readonly problems: readonly Problem[];
+  readonly unfolded?: number;
+}): ReactNode {
+  const partsOf = ({ cluster, reason }: Problem): readonly Problem[] =>
+    problems.filter((each) => each.partOf === reason && each.cluster === cluster);
+  const items = problems
+    .filter(({ partOf }) => partOf === undefined)
+    .map((problem) => ({ ...problem, parts: partsOf(problem) }))
+    .map(({ hostCount, hosts, message, parts, remedy, severity, since }, index) => (
+      <li key={index} className="signed">
+        <Sign of={[severity, severity]} />
+        <div>
+          <p>{message}</p>
+          {hosts !== undefined && <HostLinks hosts={hosts} total={hostCount} />}
+          {parts.map((part) => (
+            <p key={part.message}>{part.message}</p>
+          ))}
+          <p className="note">
+            {since !== undefined && <time dateTime={since}>Since {fullTime(since)}. </time>}
+            {remedy}
+          </p>
+        </div>
+      </li>
+    ));
   return (
     <>
-      <ul className="items">{items.slice(0, shownMax)}</ul>
-      {items.length > shownMax && (
+      <ul className="items">{items.slice(0, unfolded)}</ul>
+      {items.length > unfolded && (
         <details>
-          <summary>{items.length - shownMax} more</summary>
-          <ul className="items">{items.slice(shownMax)}</ul>
+          <summary>{items.length - unfolded} more</summary>
+          <ul className="items">{items.slice(unfolded)}</ul>
         </details>
       )}
     </>

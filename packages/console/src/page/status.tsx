@@ -38,6 +38,11 @@ export const roleLabels: Readonly<Record<HostRole, Label>> = {
   unknown: ["unknown", "Unknown"],
 };
 
+/** Serving a host that is split is no sign of health. */
+export function roleLabel(role: HostRole, state: HostState | undefined): Label {
+  return role === "serving" && state === "split" ? ["warning", "Serving"] : roleLabels[role];
+}
+
 export const dataLabels: Readonly<Record<Cluster["state"], Label>> = {
   reachable: ["ok", "Current"],
   stale: ["warning", "Stale"],
@@ -63,7 +68,7 @@ export function clusterLabel(
   const inbound = links.filter((link) => link.to === name && link.state !== "unknown");
   const unhealthy = hosts.declared - hosts.healthy;
   if (inbound.length > 0 && inbound.every((link) => link.state === "down")) return roleLabels.unreachable;
-  if (drained === "all") return share > 0 ? ["paused", "Drained, still serving"] : roleLabels.drained;
+  if (drained === "all") return share > 0 ? ["warning", "Drained, still serving"] : roleLabels.drained;
   if (flapping) return linkLabels.flapping;
   if (state !== "reachable") return dataLabels[state];
   if (unhealthy > 0) return [hosts.healthy === 0 ? "error" : "warning", `${number(unhealthy)} unhealthy`];

@@ -3,6 +3,7 @@ import { configMapType, type ConfigMap, type KubeObject, type ResourceType } fro
 import type { DnsEndpoint } from "../../src/resources/dns-endpoint.ts";
 import type { Gslb } from "../../src/resources/gslb.ts";
 import { isMigrated } from "../../src/resources/legacy-gslb.ts";
+import { kindName } from "../../src/resources/object-kind.ts";
 import { omitUndefined } from "../../src/resources/omit-undefined.ts";
 import {
   dnsEndpointType,
@@ -12,6 +13,8 @@ import {
 } from "../../src/resources/resource-types.ts";
 import type { ZoneDelegation } from "../../src/resources/zone-delegation.ts";
 import { fleetStateName } from "../../src/state/cluster-state.ts";
+import { historyName } from "../../src/state/stored-history.ts";
+import { trafficName } from "../../src/state/stored-traffic.ts";
 import { Collection } from "./collection.ts";
 import { soleNamespace, type OperatorSearch } from "./operator-namespace.ts";
 
@@ -33,6 +36,9 @@ export class ClusterObjects {
   readonly zoneDelegations: Collection<ZoneDelegation>;
   /** Selects the ConfigMap `meridian-fleet-state`. Absent if there are several, or if RBAC hides where it is. */
   readonly state: Collection<ConfigMap> | undefined;
+  /** Select the ConfigMaps `meridian-history` and `meridian-traffic`. Absent if the operator's namespace is unknown. */
+  readonly history: Collection<ConfigMap> | undefined;
+  readonly traffic: Collection<ConfigMap> | undefined;
   readonly #changedKeys = new Set<string>();
 
   constructor(runtime: InformerRuntime, { client, search, onChange }: ClusterObjectsOptions) {
@@ -58,18 +64,30 @@ export class ClusterObjects {
     this.zoneDelegations = new Collection(runtime, { ...optional, type: zoneDelegationType });
     // Until an operator has started, all namespaces are watched for its state.
     const awaitsOperator = search.found.length === 0 && search.searched === undefined;
-    if (this.namespace !== undefined || awaitsOperator)
-      this.state = new Collection(runtime, {
+    const configMap = (name: string): Collection<ConfigMap> =>
+      new Collection(runtime, {
         ...optional,
         type: configMapType,
-        fieldSelector: `metadata.name=${fleetStateName}`,
+        fieldSelector: `metadata.name=${name}`,
         ...omitUndefined({ namespace: this.namespace }),
       });
+    if (this.namespace !== undefined || awaitsOperator) this.state = configMap(fleetStateName);
+    if (this.namespace !== undefined)
+      [this.history, this.traffic] = [configMap(historyName), configMap(trafficName)];
   }
 
   get collections(): readonly Pick<Collection<KubeObject>, "run" | "ready">[] {
-    const { gslbs, legacyGslbs, endpoints, zoneDelegations, state } = this;
-    return [gslbs, legacyGslbs, endpoints, zoneDelegations, ...(state ? [state] : [])];
+    const { gslbs, legacyGslbs, endpoints, zoneDelegations, state, history, traffic } = this;
+    return [gslbs, legacyGslbs, endpoints, zoneDelegations, state, history, traffic].filter(
+      (each) => each !== undefined,
+    );
+  }
+
+  /** The names of the CRDs that Meridian's operator needs, and that the API server does not serve. */
+  get missingCrds(): readonly string[] {
+    return [this.endpoints, this.gslbs, this.zoneDelegations].flatMap(({ isMissing, type }) =>
+      isMissing ? kindName(type) : [],
+    );
   }
 
   /** The ConfigMap `meridian-fleet-state`. */

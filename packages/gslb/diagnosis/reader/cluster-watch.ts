@@ -234,7 +234,13 @@ export class ClusterWatch {
     await this.lease.poll(client, namespace ?? defaultOperatorNamespace, request);
     const { liveness, isAwaitingRenewal, isDenied } = this.lease;
     const failures = this.partialFailures.map(({ message }) => message);
-    const poll = JSON.stringify([liveness?.alive, liveness?.holder, isDenied, failures]);
+    const poll = JSON.stringify([
+      liveness?.alive,
+      liveness?.holder,
+      isDenied,
+      failures,
+      this.#objects?.missingCrds,
+    ]);
     if (poll !== this.#lastPoll || wasAwaiting !== isAwaitingRenewal) this.#onChange();
     this.#lastPoll = poll;
   }

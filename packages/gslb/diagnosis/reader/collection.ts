@@ -46,6 +46,7 @@ export class Collection<T extends KubeObject> {
   /** Whether only the context's namespace is listed. */
   #isNarrowed = false;
   #failure: ApiError | undefined;
+  #isNotFound = false;
 
   constructor(runtime: InformerRuntime, options: CollectionOptions) {
     this.#runtime = runtime;
@@ -55,6 +56,15 @@ export class Collection<T extends KubeObject> {
 
   get isListed(): boolean {
     return this.#informer?.hasSynced === true;
+  }
+
+  get type(): ResourceType {
+    return this.#options.type;
+  }
+
+  /** Whether the API server does not serve the resource. */
+  get isMissing(): boolean {
+    return this.#isNotFound && this.#informer?.connected !== true;
   }
 
   /** The server error that keeps an optional collection from being listed or watched. */
@@ -99,9 +109,10 @@ export class Collection<T extends KubeObject> {
       ...(this.#options.keepsManagedFields !== true && { transform: dropManagedFields }),
       onFailure: (error, { kind }) => {
         const isListed = informer.hasSynced;
-        const before = this.#failure;
+        const [before, wasNotFound] = [this.#failure, this.#isNotFound];
+        this.#isNotFound = isNotFound(error);
         this.#failure = isOptional && isServerError(error) ? error : undefined;
-        if (before?.message !== this.#failure?.message) onChange();
+        if (before?.message !== this.#failure?.message || wasNotFound !== this.#isNotFound) onChange();
         if (isApiError(error) && isForbidden(error)) {
           const isRepeated = this.#denials.has(error.verb) && !isListed;
           this.#denials.set(error.verb, { verb: error.verb, resource: error.resource });
@@ -122,6 +133,7 @@ export class Collection<T extends KubeObject> {
     this.#informer = informer;
     void informer.addHandler({ onKey: ({ key }) => onChange(key) }).synced.then(() => {
       this.#failure = undefined;
+      this.#isNotFound = false;
       this.#setReady();
       onChange();
     });

@@ -21,10 +21,13 @@ import type {
   HostRow,
   Timeline,
 } from "../fleet-model.ts";
+import { fleetHistory } from "../fleet-history.ts";
 import { fleetSummary } from "../fleet-summary.ts";
+import type { FleetHistory, HistoryQuery } from "../history-model.ts";
 import { hostDetail } from "../host-detail.ts";
 import { hostRow } from "../host-row.ts";
 import { knownServers } from "../known-servers.ts";
+import type { ManifestPlan, PlanRequest } from "../plan/plan-model.ts";
 import { compareRows } from "../row-order.ts";
 import { ClusterWatch, type ClusterSource, type ReaderRuntime } from "./cluster-watch.ts";
 import type { Denial } from "./collection.ts";
@@ -45,9 +48,13 @@ export interface Diagnosis {
   host(name: string): Promise<HostDetail>;
   /** Lists the Events of the host's Gslbs. */
   timeline(name: string): Promise<Timeline>;
+  /** What the clusters have recorded about the past. */
+  history(query?: HistoryQuery): FleetHistory;
   preview(change: DrainChange): DrainPreview;
   /** @param hosts default: all */
   previewFailback(hosts?: readonly string[]): FailbackPreview;
+  /** Compares manifests with the clusters. It lists the objects that they refer to, and changes nothing. */
+  plan(request: PlanRequest): Promise<ManifestPlan>;
   /** The objects behind the model, for the clusters that have been read. */
   clusters(): readonly ReadCluster[];
 }
@@ -84,6 +91,7 @@ export interface FleetReaderOptions {
 const batchMs = 100;
 /** How often recent differences are checked for having become lasting. */
 const agingMs = 2_000;
+const removalAgingMs = 60_000;
 const timelineMax = 200;
 
 /** Reads a fleet once. The clients must stay open while `host` or `timeline` is used. */
@@ -144,8 +152,9 @@ export class FleetReader implements Diagnosis {
         if (isSettled || this.#options.live) this.#update();
         if (isSettled) this.#setSettled();
         if (this.#options.live) await this.#runtime.clock.sleep(batchMs, signal).catch(() => {});
-        const isAging = this.#ages.recent.length > 0;
-        const cancel = isAging ? this.#runtime.clock.after(agingMs, () => this.#wakeup.wake()) : undefined;
+        const waitMs = this.#ages.recent.length > 0 ? agingMs : this.#fleet.removed && removalAgingMs;
+        const cancel =
+          waitMs === undefined ? undefined : this.#runtime.clock.after(waitMs, () => this.#wakeup.wake());
         await this.#wakeup.wait(signal);
         cancel?.();
       }
@@ -195,12 +204,29 @@ export class FleetReader implements Diagnosis {
     return { entries: entries.slice(0, timelineMax), missing };
   }
 
+  history(query: HistoryQuery = {}): FleetHistory {
+    // A name that a wildcard covers has the wildcard's history, unless it has its own.
+    const own = fleetHistory(this.#facts, query);
+    if (query.host === undefined || own.entries.length > 0) return own;
+    return fleetHistory(this.#facts, { ...query, host: this.#matchingHost(query.host) });
+  }
+
   preview(change: DrainChange): DrainPreview {
     return drainPreview(change, this.#facts, this.#rows.keys());
   }
 
   previewFailback(hosts?: readonly string[]): FailbackPreview {
     return failbackPreview(hosts, this.#facts, this.#rows.keys());
+  }
+
+  async plan(request: PlanRequest): Promise<ManifestPlan> {
+    // Loaded lazily, because its schema validation is large.
+    const { planManifests } = await import("../plan/plan-manifests.ts");
+    const clusters = this.clusters().flatMap(({ name, client, gslbs }) => {
+      const facts = this.#facts.clusters.find((each) => each.name === name);
+      return facts?.state === "reachable" ? { facts, client, gslbs } : [];
+    });
+    return planManifests(request, { clusters, facts: this.#facts, clock: this.#runtime.clock });
   }
 
   clusters(): readonly ReadCluster[] {

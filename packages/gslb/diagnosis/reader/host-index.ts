@@ -1,6 +1,7 @@
 import { controllerOf } from "@meridian/kube";
 import type { Logger } from "@meridian/runtime";
 import { canonicalName } from "../../src/names/dns-name.ts";
+import { deletedGslbIn } from "../../src/resources/deleted-gslb.ts";
 import { isLocalDnsEndpoint, type DnsEndpoint } from "../../src/resources/dns-endpoint.ts";
 import { isGslbReference } from "../../src/resources/owner.ts";
 import { parseDecisions } from "../../src/status/decision-annotation.ts";
@@ -90,7 +91,11 @@ export class HostIndex {
     this.#builtFrom = { objects, hasDecisions };
     return [...keys].flatMap((key) => {
       const endpoint = objects.endpoints.get(key);
-      const served = endpoint && isLocalDnsEndpoint(endpoint) ? endpoint : undefined;
+      // After a rollback, nothing answers for a deleted Gslb.
+      const served =
+        endpoint && (isLocalDnsEndpoint(endpoint) || (hasDecisions && deletedGslbIn(endpoint)))
+          ? endpoint
+          : undefined;
       this.#ignored.delete(key);
       try {
         if (!hasDecisions && served && parseDecisions(served) !== "missing") this.#ignored.add(key);

@@ -2,6 +2,7 @@ import { ControllerError, isApiError } from "@meridian/controller";
 import { messageOf } from "@meridian/runtime";
 import { fleetStateName } from "../../src/state/cluster-state.ts";
 import { operatorLeaseName } from "../../src/state/leader-lease.ts";
+import { listedAre } from "../../src/text/phrases.ts";
 import type { ClusterFacts } from "../cluster-facts.ts";
 import type { Problem } from "../fleet-model.ts";
 import type { ClusterWatch } from "./cluster-watch.ts";
@@ -11,7 +12,7 @@ const viewerRemedy = "Ask for the chart's viewer ClusterRole.";
 
 type ReadStatus = Pick<ClusterFacts, "state" | "stateReason"> & { readonly problem?: Problem };
 
-type BrokenReason = "ClusterUnreadable" | "ClusterStale" | "OperatorDown";
+type BrokenReason = "ClusterUnreadable" | "ClusterStale" | "OperatorDown" | "CrdMissing";
 
 /** The status of a cluster whose data is missing or stale. */
 export function brokenStatus(
@@ -34,7 +35,7 @@ export function brokenStatus(
  */
 export function readStatusOf(watch: ClusterWatch, subject: string, denied: readonly Denial[]): ReadStatus {
   const { objects, failure, liveness } = watch;
-  const broken = (reason: BrokenReason, stateReason: string, remedy: string): ReadStatus =>
+  const broken = (reason: BrokenReason, stateReason: string, remedy: string): Required<ReadStatus> =>
     brokenStatus(subject, { reason, stateReason, remedy });
   if (failure !== undefined)
     return broken(
@@ -45,14 +46,26 @@ export function readStatusOf(watch: ClusterWatch, subject: string, denied: reado
   if (objects === undefined) return { state: "connecting", stateReason: "it has not been read yet" };
   if (!objects.hasCrds && watch.published === undefined && denied.length > 0)
     return broken("ClusterUnreadable", deniedText(denied), viewerRemedy);
-  if (liveness?.alive === false)
+  // k8gb needs other CRDs.
+  const missingCrds = watch.published === undefined ? [] : objects.missingCrds;
+  // An uninstall may remove all of them, but one that is missing keeps an operator from starting.
+  if (missingCrds.length > 0 && (liveness?.alive !== false || objects.hasCrds))
     return broken(
+      "CrdMissing",
+      `the ${missingCrds.length === 1 ? "CRD" : "CRDs"} ${listedAre(missingCrds)} missing`,
+      'Restore the CRDs with "meridian crds | kubectl apply -f -", and apply any Gslbs that were deleted with them.',
+    );
+  if (liveness?.alive === false) {
+    const since = liveness.renewTime.replace(/\.\d+/, "");
+    const { problem, ...status } = broken(
       "OperatorDown",
       liveness.holder === ""
         ? "its operator has stopped"
-        : `its operator has not renewed its Lease since ${liveness.renewTime.replace(/\.\d+/, "")}`,
+        : `its operator has not renewed its Lease since ${since}`,
       `Check the operator's Pods and logs. After a rollback to k8gb or an older version, delete the Lease ${operatorLeaseName} and the ConfigMap ${fleetStateName}.`,
     );
+    return { ...status, problem: { ...problem, ...(since !== "" && { since }) } };
+  }
   if (watch.isAwaitingRenewal)
     return {
       state: "stale",

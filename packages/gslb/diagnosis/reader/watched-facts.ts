@@ -6,6 +6,7 @@ import type { ClusterFacts } from "../cluster-facts.ts";
 import type { ClusterWatch } from "./cluster-watch.ts";
 import type { Denial } from "./collection.ts";
 import { isWrongNamespace, readStatusOf, setupProblems } from "./read-problems.ts";
+import { recordedHistory } from "./recorded-history.ts";
 
 /** A cluster's facts, with the watch that they come from. */
 export interface WatchedFacts extends ClusterFacts {
@@ -58,6 +59,7 @@ export function watchedFacts(watch: ClusterWatch, isLive: boolean): WatchedFacts
     ...readStatus,
     detail: detailOf(watch),
     ...omitUndefined({ published, namespace: objects?.namespace ?? source.namespace }),
+    ...recordedHistory(watch),
     isConnected: objects !== undefined && watch.failure === undefined,
     isComplete: objects?.hasCrds === true && objects.legacyGslbs.failure === undefined && !areHostsHidden,
     peersWithoutDrains: stored?.peersWithoutDrains ?? [],

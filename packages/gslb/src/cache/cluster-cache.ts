@@ -11,11 +11,10 @@ import {
 } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
 import type { CacheBudget } from "./budget/cache-budget.ts";
-import { countEndpoints, terminatingEndpoints } from "../decide/health/health.ts";
 import type { BackendState, ServiceRef } from "../decide/gslb-snapshot.ts";
+import { backendState } from "../references/backend-state.ts";
 import { exposedServiceKeys } from "../references/exposed-services.ts";
 import type { CacheState, ReferenceSource } from "../references/reference-source.ts";
-import { slicesServing } from "../references/service-ports.ts";
 import type { DnsEndpoint } from "../resources/dns-endpoint.ts";
 import type { Gslb } from "../resources/gslb.ts";
 import { legacyGslbs } from "../resources/legacy-gslb.ts";
@@ -25,6 +24,7 @@ import type { ZoneDelegation } from "../resources/zone-delegation.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 import { EffectiveGslbs } from "./effective-gslbs.ts";
 import { trimService, trimEndpointSlice, serviceKeyOf } from "./cache-transforms.ts";
+import { GslbsWithGrace } from "./gslbs-with-grace.ts";
 import { OptionalInformers } from "./optional-informers.ts";
 import type { OptionalInformer } from "./optional-informer.ts";
 
@@ -33,6 +33,8 @@ export interface ClusterCacheOptions {
   readonly tasks: TaskScope;
   /** Default: every object is cached. */
   readonly budget?: CacheBudget | undefined;
+  /** `MERIDIAN_DELETION_GRACE_SECONDS` */
+  readonly deletionGraceSeconds?: number | undefined;
 }
 
 const byService = "service";
@@ -40,8 +42,8 @@ const byExposure = "exposure";
 
 /** The informer caches for everything that the operator reads from its cluster. */
 export class ClusterCache implements ReferenceSource {
-  /** The Gslbs in effect, from both API groups. */
-  readonly gslbs: EffectiveGslbs;
+  /** The Gslbs in effect, from both API groups, and those in their deletion grace period. */
+  readonly gslbs: GslbsWithGrace;
   readonly canonicalGslbs: Informer<Gslb>;
   readonly legacyGslbs: OptionalInformer<Gslb>;
   readonly zones: Informer<ZoneDelegation>;
@@ -55,7 +57,7 @@ export class ClusterCache implements ReferenceSource {
 
   constructor(
     runtime: Pick<Runtime, "clock" | "random" | "log">,
-    { client, tasks, budget }: ClusterCacheOptions,
+    { client, tasks, budget, deletionGraceSeconds = 0 }: ClusterCacheOptions,
   ) {
     this.budget = budget;
     this.optional = new OptionalInformers(runtime, { client, tasks, budget });
@@ -66,7 +68,12 @@ export class ClusterCache implements ReferenceSource {
       budget?.informer({ client, type, transform }) ?? new Informer<T>(runtime, { client, type, transform });
     this.canonicalGslbs = informer<Gslb>(gslbType, dropManagedFields);
     this.legacyGslbs = this.optional.of(legacyGslbs);
-    this.gslbs = new EffectiveGslbs({ canonical: this.canonicalGslbs, legacy: this.legacyGslbs });
+    this.gslbs = new GslbsWithGrace(runtime.clock, {
+      existing: new EffectiveGslbs({ canonical: this.canonicalGslbs, legacy: this.legacyGslbs }),
+      hasEndpoint: (key) => this.endpoints.lister.has(key),
+      defaultSeconds: deletionGraceSeconds,
+      signal: tasks.signal,
+    });
     this.zones = new Informer<ZoneDelegation>(runtime, { client, type: zoneDelegationType });
     this.endpoints = informer<DnsEndpoint>(dnsEndpointType, dropManagedFields);
     this.ingresses = informer<Ingress>(ingressType, dropManagedFields);
@@ -84,6 +91,12 @@ export class ClusterCache implements ReferenceSource {
     return [this.canonicalGslbs, this.zones, this.endpoints, this.ingresses, this.services, this.slices];
   }
 
+  /** The names of the operator's own CRDs that have been deleted. Empty if RBAC forbids listing CRDs. */
+  get missingCrds(): readonly string[] {
+    const names = [this.endpoints, this.canonicalGslbs, this.zones].map(({ type }) => kindName(type));
+    return names.filter((name) => this.optional.lacksCrd(name));
+  }
+
   /** Starts the informers, and resolves when all but the optional ones have synced. */
   async start(tasks: TaskScope): Promise<void> {
     this.optional.start();
@@ -92,21 +105,9 @@ export class ClusterCache implements ReferenceSource {
     await Promise.all(this.#required.map((informer) => informer.synced));
   }
 
-  /** A Service's health: whether it exists, and whether one of the ports in use has a ready endpoint. */
   backend({ namespace, name, ports }: ServiceRef): BackendState {
     const key = `${namespace}/${name}`;
-    const service = this.services.lister.get(key);
-    if (service === undefined) return { state: "notFound", readyEndpoints: 0 };
-    const slices = slicesServing(service, this.slicesOf(key), ports);
-    const { ready, all } = countEndpoints(slices);
-    if (ready === 0) return { state: "unhealthy", readyEndpoints: 0 };
-    const terminating = terminatingEndpoints(slices);
-    return {
-      state: "healthy",
-      readyEndpoints: ready,
-      ...(all > ready && { unreadyEndpoints: all - ready }),
-      ...(terminating > 0 && { terminatingEndpoints: terminating }),
-    };
+    return backendState(this.services.lister.get(key), this.slicesOf(key), ports);
   }
 
   slicesOf(serviceKey: string): readonly EndpointSlice[] {

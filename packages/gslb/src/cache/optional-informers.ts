@@ -73,6 +73,11 @@ export class OptionalInformers {
     return this.#informers.size;
   }
 
+  /** Whether a CRD is known not to exist. */
+  lacksCrd(name: string): boolean {
+    return this.#crds.hasSynced && !this.#crds.lister.has(name);
+  }
+
   /** Returns the informer for a kind, and starts it in a microtask if it is new. Add handlers synchronously. */
   of<T extends KubeObject>(kind: ObjectKind<T>): OptionalInformer<T> {
     const name = kindName(kind);

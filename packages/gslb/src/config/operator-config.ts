@@ -1,6 +1,7 @@
 import { validateDns1123Label } from "@meridian/kube";
 import { parseChoice, type Endpoint } from "@meridian/runtime";
 import type { AnswerModes } from "../decide/answer-modes.ts";
+import { deletionGraceSecondsMax } from "../decide/deletion-grace.ts";
 import { ttlSecondsMax } from "../decide/gslb-policy.ts";
 import { familyOf } from "../names/address-family.ts";
 import { defaultNameServerPrefix } from "../names/zone-names.ts";
@@ -76,6 +77,8 @@ export interface OperatorConfig {
   readonly healthChecks?: HealthCheckConfig;
   /** `MERIDIAN_ADDRESS_GRACE_SECONDS`: how long addresses are kept after an existing object stops reporting any. */
   readonly addressGraceSeconds: number;
+  /** `MERIDIAN_DELETION_GRACE_SECONDS`: the default of the annotation `meridian/deletion-grace`. Absent if it is 0. */
+  readonly deletionGraceSeconds?: number;
   /** `MERIDIAN_PEER_AUTH`: whether peers must authenticate with the fleet's TSIG key. */
   readonly peerProof: "preferred" | "required";
   /** `MERIDIAN_ACME_NAMESPACES`: the namespaces, besides the operator's, that may write ACME challenges for any host. */
@@ -187,6 +190,7 @@ export function parseOperatorConfig(
       min: 0,
       max: 86_400,
     }),
+    ...parseDeletionGrace(reader),
     peerDeadlineMs: reader.integer("MERIDIAN_PEER_DEADLINE_MS", {
       fallback: deadlineMs,
       min: 100,
@@ -360,4 +364,10 @@ function parseAcmeNamespaces(reader: EnvironmentReader): readonly string[] {
   if (namespaces.some((namespace) => validateDns1123Label(namespace).length > 0))
     reader.refuse(variable, "be a comma-separated list of namespace names, for example cert-manager");
   return namespaces;
+}
+
+function parseDeletionGrace(reader: EnvironmentReader): Pick<OperatorConfig, "deletionGraceSeconds"> {
+  const range = { fallback: 0, min: 0, max: deletionGraceSecondsMax };
+  const deletionGraceSeconds = reader.integer("MERIDIAN_DELETION_GRACE_SECONDS", range);
+  return deletionGraceSeconds > 0 ? { deletionGraceSeconds } : {};
 }

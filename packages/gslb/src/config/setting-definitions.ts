@@ -55,6 +55,13 @@ const groups: Readonly<Record<string, readonly Row[]>> = {
       "Grace period before a removed load balancer address is withdrawn",
       "300",
     ],
+    [
+      "MERIDIAN_DELETION_GRACE_SECONDS",
+      "deletion-grace-seconds",
+      "SECONDS",
+      "How long the hosts of a deleted Gslb are still answered",
+      "0",
+    ],
     ["POD_NAMESPACE", "pod-namespace", "NAMESPACE", "Namespace of the operator's own objects", "k8gb"],
     [
       "MERIDIAN_LEADER_ELECTION",

@@ -7,6 +7,7 @@ import { policyFrom, type PublishedPolicy, type SharedFields } from "../policy/p
 import { strategyTable } from "../policy/strategy-table.ts";
 import { weightMax, weightsAnnotation, weightsFrom } from "../policy/weights.ts";
 import type { Gslb, ServiceHealthPolicy } from "../resources/gslb.ts";
+import { readDeletionGrace } from "./deletion-grace.ts";
 import { readHealthCheck, type HealthCheck } from "./health/health-check-settings.ts";
 import type { MinReady } from "./health/health.ts";
 import { readMinReady } from "./health/min-ready.ts";
@@ -97,6 +98,8 @@ export function parseGslbPolicy(gslb: Gslb, geoTags: readonly string[] = []): Pa
   }
   if (published === undefined || problems.length > 0) return { problems };
   const minReady = readMinReady(reader);
+  // Only validated here. It applies to an invalid spec too.
+  readDeletionGrace(reader);
   const policy: GslbPolicy = {
     ...published,
     healthPolicy: spec.serviceHealthPolicy === "All" ? "All" : "Any",

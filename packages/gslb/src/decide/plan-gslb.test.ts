@@ -30,6 +30,7 @@ test("a healthy primary publishes localtargets, then the host with its local tar
       healthyRecords: { [host]: ["192.0.2.2", "192.0.2.1"] },
       serviceHealth: { [host]: "Healthy" },
       hosts: host,
+      answeredFrom: "eu",
       loadBalancer: { exposedIps: ["192.0.2.2", "192.0.2.1"] },
       servers: [server(host)],
       conditions: undefined,

@@ -6,6 +6,7 @@ import { balancedHostProblem, isLocalTargetsName } from "../protocol/local-targe
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import type { GslbStatus } from "../resources/gslb.ts";
 import { finish, type Steps } from "../tasks/steps.ts";
+import { answeredPicks, weightsOf } from "./answer-shares.ts";
 import { withAliases, withConditions } from "./conditions/condition-types.ts";
 import { diverted } from "./conditions/diverted.ts";
 import { gslbConditions, missingGslbGraceEnd } from "./conditions/gslb-conditions.ts";
@@ -18,6 +19,7 @@ import type { HostPlan, RefusedHost } from "./host-plan.ts";
 import { allDownModeOf, storedHosts, type StoredHost } from "./host-records.ts";
 import { nextOutageReportAt, peerHasGslb } from "./peer-view.ts";
 import { answerHost, planHost, type AnswerInputs, type PlannedHost } from "./plan-host.ts";
+import { answeredClusters } from "./strategy.ts";
 
 /** The desired records and status of a Gslb, with the decisions behind them. */
 export interface GslbPlan {
@@ -115,12 +117,14 @@ export function* planInSteps(
   // No records are served if another owner controls the DNSEndpoint.
   const healthy = snapshot.endpointProblem === undefined ? healthyRecords(records, snapshot) : {};
   yield;
+  const answeredFrom = written && answeringClusters(hosts, snapshot, policy);
   const proxies = reference.kind === "resolved" ? reference.proxies : gslb.status?.proxies;
   const status: GslbStatus = {
     geoTag: snapshot.geoTag,
     healthyRecords: healthy,
     serviceHealth: Object.fromEntries(hosts.map((host) => [host.host, host.health])),
     hosts: hosts.map((host) => host.host).join(", "),
+    ...(answeredFrom && { answeredFrom }),
     loadBalancer: { exposedIps: exposedIps(snapshot, hosts) },
     servers: hosts.map(({ host, services, outage }) => ({
       host,
@@ -203,6 +207,21 @@ function keptConditions(
     ],
   ]);
   return gslb.status?.conditions?.filter(({ type }) => isKept.get(type) ?? true);
+}
+
+/** While an answer is held, the previous value stays, so that a restart writes no status. */
+function answeringClusters(
+  hosts: readonly HostPlan[],
+  { gslb }: GslbSnapshot,
+  { policy }: ParsedPolicy,
+): string | undefined {
+  if (hosts.some(({ held }) => held)) return gslb.status?.answeredFrom;
+  const geoTags = new Set<string>();
+  for (const { decision } of hosts) {
+    const picks = answeredPicks(answeredClusters(decision!), weightsOf({ policy, decision }));
+    for (const geoTag of picks.keys()) geoTags.add(geoTag);
+  }
+  return [...geoTags].sort().join(", ");
 }
 
 /** After a failed lookup the hosts stay claimed as they last were, so that peers can still serve them. */

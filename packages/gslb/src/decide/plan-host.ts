@@ -3,6 +3,7 @@ import { noTargets, withoutAddresses, type FamilyTargets } from "../names/addres
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import { minReadyAnnotation } from "../resources/gslb-annotations.ts";
 import { decideHost } from "./decide-host.ts";
+import { peerWithLiveGslb } from "./deletion-grace.ts";
 import type { GslbPolicy } from "./gslb-policy.ts";
 import type { GslbSnapshot, Server, ServiceRef } from "./gslb-snapshot.ts";
 import { failsEverywhere, planCheck, withoutFailing, type HostCheck } from "./health/health-check-plan.ts";
@@ -73,7 +74,9 @@ export function planHost(server: Server, context: HostContext): PlannedHost {
   if (server.isServedWithoutService === true) states.push("healthy");
   let health: HostHealth = hostHealth(policy?.healthPolicy ?? "Any", states);
   if (outage !== undefined) health = "Unhealthy";
-  if (context.isGone) health = "NotFound";
+  const livePeer = peerWithLiveGslb(host, snapshot);
+  const isGone = context.isGone || livePeer !== undefined;
+  if (isGone) health = "NotFound";
   const check =
     healthCheck === undefined || context.isGone
       ? undefined
@@ -96,9 +99,12 @@ export function planHost(server: Server, context: HostContext): PlannedHost {
     ...(unverifiable && { unverifiable }),
     ...(check && { check }),
     ...(failsCheck && { failsCheck }),
-    ...(context.isGone && { isGone: true }),
+    ...(isGone && { isGone }),
   };
-  const cause = unhealthyCause(local, context);
+  const cause =
+    livePeer === undefined
+      ? unhealthyCause(local, context)
+      : `its Gslb was deleted, and ${livePeer} still has one`;
   return answerHost(cause === undefined ? local : { ...local, cause }, {
     snapshot,
     policy,

@@ -34,8 +34,8 @@ export async function applyConfiguredZones(options: ConfiguredZonesOptions): Pro
       if (present === undefined) await create(zone, options);
       else await update(present, zone, options);
     } catch (error) {
-      // Another writer was faster. The next call sees its result.
-      if (!isAlreadyExists(error) && !isStaleWrite(error)) throw error;
+      // Another writer was faster. The next call sees its result. A create that is not found lacks its CRD, and is retried.
+      if (!(present === undefined ? isAlreadyExists(error) : isStaleWrite(error))) throw error;
     }
   }
 }

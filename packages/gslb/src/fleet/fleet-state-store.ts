@@ -22,6 +22,7 @@ import {
 } from "../state/cluster-state.ts";
 import { isWriteRejected } from "../status/api-errors.ts";
 import { RetryingWriter } from "../tasks/retrying-writer.ts";
+import { TokenBucket } from "../tasks/token-bucket.ts";
 import { fleetStateConfigMap, parseFleetState } from "./fleet-state-object.ts";
 import type { TrafficTracker, ZoneStatus } from "./traffic-tracker.ts";
 
@@ -40,9 +41,8 @@ export interface FleetStateStoreOptions {
 
 /** The state is sampled, because some of it changes without an event. */
 const sampleMs = 1_000;
-/** A token bucket limits the writes that a flapping peer or a competing writer causes. */
-const burst = 10;
-const refillMs = 10_000;
+/** Limits the writes that a flapping peer or a competing writer causes. */
+const writeLimit = { burst: 10, refillMs: 10_000 };
 
 /**
  * Writes the ConfigMap `meridian-fleet-state`. It publishes the `ClusterState`, and persists the peers' drains, so that
@@ -52,6 +52,7 @@ export class FleetStateStore {
   readonly #runtime: Pick<Runtime, "clock" | "log" | "random">;
   readonly #options: FleetStateStoreOptions;
   readonly #writer: RetryingWriter;
+  readonly #tokens: TokenBucket;
   /** The data that was last loaded or written. `undefined` if the next sample must be written. */
   #stored: ConfigMap["data"];
   /** The data that the API server returned for `#stored`. It differs if admission control changed or rejected a part. */
@@ -60,14 +61,13 @@ export class FleetStateStore {
   #observed: ConfigMap["data"];
   /** The state that was last loaded or written. */
   #published: ClusterState | undefined;
-  /** When the token bucket is full again, in monotonic milliseconds. */
-  #refilledAtMs = 0;
   #cancelSample: (() => void) | undefined;
   #resourceVersion: string | undefined;
 
   constructor(runtime: Pick<Runtime, "clock" | "log" | "random">, options: FleetStateStoreOptions) {
     this.#runtime = runtime;
     this.#options = options;
+    this.#tokens = new TokenBucket(runtime.clock, writeLimit);
     this.#writer = new RetryingWriter(runtime.clock, {
       firstRetryMs: 500,
       retryMsMax: 60_000,
@@ -168,7 +168,7 @@ export class FleetStateStore {
     if (isIntact && deepEqual(desired.data, this.#stored)) return;
     // A change in the persisted part is never rate limited, because a restart needs it.
     const { [clusterStateKey]: _published, ...persistedBefore } = this.#stored ?? {};
-    if (deepEqual(persisted.data, persistedBefore) && !this.#takeToken()) return;
+    if (deepEqual(persisted.data, persistedBefore) && !this.#tokens.take()) return;
     // A write that fails may still have been applied.
     this.#stored = this.#observed = undefined;
     const write = (object: ConfigMap) => createOrUpdate(client, configMapType, { desired: object, signal });
@@ -187,14 +187,6 @@ export class FleetStateStore {
     this.#accepted = object.data;
     this.#resourceVersion = object.metadata.resourceVersion;
     this.#published = described;
-  }
-
-  #takeToken(): boolean {
-    const nowMs = this.#runtime.clock.monotonicMs();
-    const refilledAtMs = Math.max(this.#refilledAtMs, nowMs) + refillMs;
-    if (refilledAtMs > nowMs + burst * refillMs) return false;
-    this.#refilledAtMs = refilledAtMs;
-    return true;
   }
 }
 

@@ -3,7 +3,7 @@ import { parseChoice } from "@meridian/runtime";
 import type { Drain } from "../decide/traffic/traffic-state.ts";
 import { peerKeyName } from "../keys/peer-key.ts";
 import { drainBytes, drainBytesMax } from "../protocol/cluster-report.ts";
-import { isDrainConfigMap, parseDrain } from "../reports/drain-object.ts";
+import { drainAuthor, isDrainConfigMap, parseDrain } from "../reports/drain-object.ts";
 import { oldestFirst } from "../reports/request-fields.ts";
 
 /** What one drain ConfigMap of this cluster currently does. */
@@ -60,5 +60,5 @@ function evaluate(object: ConfigMap, { geoTag: self, geoTags, hasPeerKey, now }:
     );
   const source = `ConfigMap ${objectKey(object.metadata)}`;
   const reason = spec.reason?.slice(0, reasonLengthMax);
-  return { object, state: "active", drain: { geoTag, hosts, until, source, reason } };
+  return { object, state: "active", drain: { geoTag, hosts, until, source, reason, ...drainAuthor(object) } };
 }

@@ -94,6 +94,24 @@ export const fleetMetrics: ScrapedMetrics = {
     labelNames: ["reason"],
     collect: ({ replicaFaults }, add) => replicaFaults?.forEach(({ reason }) => add({ reason }, 1)),
   },
+  meridian_operator_missing_crd: {
+    help: "1 for each CustomResourceDefinition that the operator needs and that has been deleted.",
+    labelNames: ["crd"],
+    collect: ({ missingCrds }, add) => missingCrds?.forEach((crd) => add({ crd }, 1)),
+  },
+  meridian_host_removed_timestamp_seconds: {
+    help: "Unix time at which a host stopped being served. Present for an hour or until the host returns, for up to 100 hosts.",
+    labelNames: ["host"],
+    collect: ({ removedHosts }, add) =>
+      removedHosts?.slice(-100).forEach(([host, at]) => add({ host }, at / 1000)),
+  },
+  meridian_answers_total: {
+    help: "A and AAAA responses to clients, by the cluster that they lead to. The split is sampled, and a response with several clusters counts for one.",
+    labelNames: ["geotag"],
+    collect({ answers = [] }, add) {
+      for (const [geotag, count] of answers) add({ geotag }, count);
+    },
+  },
   meridian_witness_up: {
     help: "0 if a witness has not answered this replica with the peer key for 10 s, otherwise 1.",
     labelNames: ["witness"],

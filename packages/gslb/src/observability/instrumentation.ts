@@ -12,6 +12,8 @@ import { readyEndpoints } from "../decide/health/health.ts";
 import type { GslbPlan } from "../decide/plan-gslb.ts";
 import type { WapiCall } from "../delegation/providers/infoblox/wapi-client.ts";
 import type { TrafficTracker } from "../fleet/traffic-tracker.ts";
+import type { HistoryRecorder } from "../history/history-recorder.ts";
+import type { TrafficMeter } from "../history/traffic-meter.ts";
 import type { Peers } from "../peers/peers.ts";
 import type { ZonePublisher } from "../publish/zone-publisher.ts";
 import type { GslbController } from "../reconcile/gslb-controller.ts";
@@ -41,7 +43,11 @@ export interface ObservedParts {
   readonly apiContact?: Pick<ApiContact, "state">;
   readonly replicaSurvey?: Pick<ReplicaSurvey, "faults">;
   readonly budget?: Pick<BudgetLedger, "reading"> | undefined;
-  readonly cache?: Pick<ClusterCache, "budget">;
+  readonly cache?: Pick<ClusterCache, "budget" | "missingCrds">;
+  readonly history?: {
+    readonly recorder: Pick<HistoryRecorder, "removed">;
+    readonly meter: Pick<TrafficMeter, "totals">;
+  };
   readonly authority?: Pick<Authority, "isMuted">;
 }
 
@@ -148,6 +154,15 @@ export class Instrumentation implements GslbObserver {
       },
       get budget() {
         return parts.budget?.reading;
+      },
+      get missingCrds() {
+        return parts.cache?.missingCrds ?? [];
+      },
+      get removedHosts() {
+        return parts.history?.recorder.removed ?? [];
+      },
+      get answers() {
+        return parts.history?.meter.totals ?? [];
       },
       get isMuted() {
         return parts.authority?.isMuted === true;

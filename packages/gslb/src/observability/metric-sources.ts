@@ -44,6 +44,12 @@ export interface BalancerReadings {
   readonly differences?: Iterable<readonly [zone: string, differences: readonly PeerDifference[]]>;
   readonly challenges?: readonly ExplainedChallenge[];
   readonly witnesses?: readonly WitnessState[];
+  /** The names of the operator's own CRDs that do not exist. */
+  readonly missingCrds?: readonly string[];
+  /** The hosts that were removed in the last hour and have not returned, with the time in wall-clock milliseconds. */
+  readonly removedHosts?: readonly (readonly [host: string, at: number])[];
+  /** How many of this replica's responses have led to each cluster. */
+  readonly answers?: Iterable<readonly [geoTag: string, count: number]>;
   readonly delegations: Iterable<DelegationCounts>;
   readonly probes?: ProbeCounts;
   /** Whether the operator holds its lease on the DNS server. If not, this cluster's targets are withheld from peers. */

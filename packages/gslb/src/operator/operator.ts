@@ -80,7 +80,11 @@ export function startOperator(runtime: Runtime, options: OperatorOptions): Opera
     waitAtMost(
       runtime,
       { ms: drainMs, signal: tasks.signal },
-      Promise.all([parts.gslbs.drain(), parts.standingStore.drain()]),
+      Promise.all([
+        parts.gslbs.drain(),
+        parts.standingStore.drain(),
+        parts.history.store.drain(tasks.signal).catch(() => {}),
+      ]),
     ).catch(() => {});
   return {
     ready,

@@ -5,6 +5,7 @@ import { BudgetLedger } from "../budget/budget-ledger.ts";
 import { CacheBudget } from "../cache/budget/cache-budget.ts";
 import { ClusterCache } from "../cache/cluster-cache.ts";
 import { ConfigMapWatcher, type ConfigMapWatcherOptions } from "../cache/config-map-watcher.ts";
+import { graceLabel } from "../cache/grace-record.ts";
 import { HealthChecks } from "../checks/health-checks.ts";
 import { pollingIntervalMs } from "../config/operator-config.ts";
 import { EdgeServers } from "../delegation/discovery/edge-servers.ts";
@@ -13,6 +14,7 @@ import { ZoneMembers } from "../delegation/discovery/zone-members.ts";
 import { ServedZones } from "../delegation/served-zones.ts";
 import { TrafficTracker } from "../fleet/traffic-tracker.ts";
 import { GeoLoader } from "../geoip/geo-loader.ts";
+import { GraceStore } from "../grace/grace-store.ts";
 import { KeyWatcher } from "../keys/key-watcher.ts";
 import { OutsideChecks } from "../outside/outside-checks.ts";
 import type { PeerSession } from "../peers/peer-session.ts";
@@ -60,6 +62,8 @@ export interface Sources {
   readonly query: PeerClocksOptions["query"];
   readonly drains: ConfigMapWatcher;
   readonly failbackWatcher: ConfigMapWatcher;
+  readonly graceWatcher: ConfigMapWatcher;
+  readonly graceStore: GraceStore;
   readonly clocks: PeerClocks;
   readonly standingStore: StandingStore;
   readonly hostStates: HostStates;
@@ -87,13 +91,23 @@ export function createSources(runtime: Runtime, options: OperatorOptions, tasks:
     config.budget && new CacheBudget(runtime, { limits: config.budget, exemptNamespace: namespace, events });
   const budget = config.budget && new BudgetLedger(runtime, config.budget);
   cacheBudget?.on("charge", (bytes) => budget?.setCacheBytes(bytes));
-  const cache = new ClusterCache(runtime, { client, tasks, budget: cacheBudget });
+  const { deletionGraceSeconds } = config;
+  const cache = new ClusterCache(runtime, { client, tasks, budget: cacheBudget, deletionGraceSeconds });
   const watchConfigMaps = (selector: ConfigMapWatcherOptions["selector"]): ConfigMapWatcher =>
     new ConfigMapWatcher(runtime, { client, namespace, selector });
   const election = config.leaderElection
     ? { client, namespace, candidate: leaseCandidate(geoTag, options.hostname) }
     : undefined;
   const leadership = new Leadership(runtime, { election });
+  const graceWatcher = watchConfigMaps({ labelSelector: graceLabel });
+  const graceStore = new GraceStore(runtime, {
+    client,
+    namespace,
+    gslbs: cache.gslbs,
+    watcher: graceWatcher,
+    leadership,
+    events,
+  });
   const keys = new KeyWatcher(runtime, { client, namespace, events });
   const { openFile, lastGoodGeo: lastGood, resolveHost, transfers } = options;
   const geo = new GeoLoader(runtime, {
@@ -221,6 +235,8 @@ export function createSources(runtime: Runtime, options: OperatorOptions, tasks:
     query,
     drains,
     failbackWatcher,
+    graceWatcher,
+    graceStore,
     clocks,
     standingStore,
     hostStates,

@@ -55,6 +55,8 @@ export async function startUp(
   await waitForFirstPlans(runtime, parts, config);
   startServing(parts);
   parts.fleetReporting.start();
+  parts.history.start();
+  parts.tasks.start("store deletion grace periods", (signal) => parts.graceStore.run(signal));
   parts.watchSiblings();
   parts.tasks.start("outside checks", (signal) => parts.outside.run(signal));
   parts.tasks.start("publish and compare answers", (signal) => parts.answerMonitor.run(signal));
@@ -125,10 +127,11 @@ async function loadKeys(
 
 /** Loads this cluster's standing and requests, and its peers' last drains. If RBAC forbids it, the operator starts without them. */
 async function loadFleetState(runtime: Runtime, parts: OperatorParts): Promise<void> {
-  const { tasks, drains, failbackWatcher, standingStore, fleetReporting } = parts;
+  const { tasks, drains, failbackWatcher, graceWatcher, standingStore, fleetReporting } = parts;
   const { signal } = tasks;
   tasks.start("watch drains", () => drains.run(signal));
   tasks.start("watch failback requests", () => failbackWatcher.run(signal));
+  tasks.start("watch deletion grace periods", () => graceWatcher.run(signal));
   tasks.start("store the standing", () => standingStore.run(signal));
   await parts.snapshot.load(fleetReporting.store, (step) =>
     retry(runtime, step, () => fleetReporting.store.load(step).catch(ignoreForbidden)),
@@ -136,7 +139,7 @@ async function loadFleetState(runtime: Runtime, parts: OperatorParts): Promise<v
   await waitAtMost(
     runtime,
     { ms: stepTimeoutMs, signal },
-    Promise.all([drains.loaded, failbackWatcher.loaded, standingStore.loaded]),
+    Promise.all([drains.loaded, failbackWatcher.loaded, graceWatcher.loaded, standingStore.loaded]),
   );
   tasks.start("track the standing", () => parts.standings.run(signal));
 }

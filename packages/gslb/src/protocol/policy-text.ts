@@ -39,5 +39,7 @@ export function parsePublishedPolicy(data: string, ttlSeconds: number): Publishe
 /** The first string of a peer's policy that this version cannot apply, such as `strategy=latency`. */
 export function unsupportedSetting(data: string): string | undefined {
   const applied = stringsOf(publishedPolicyText(parsePublishedPolicy(data, 0)));
-  return stringsOf(data).find((part) => !applied.includes(part) && !/^(?:namespace|host)=/.test(part));
+  return stringsOf(data).find(
+    (part) => !applied.includes(part) && !/^(?:namespace|host|deleted)=/.test(part),
+  );
 }

@@ -84,3 +84,14 @@ export function publishedNamespace(policyText: string): string | undefined {
 export function withoutNamespace(policyText: string): string {
   return policyText.replace(namespacePattern, "");
 }
+
+const deletedMark = ' "deleted=1"';
+
+/** Marks the policy of a Gslb that is in its deletion grace period. */
+export function withDeletedMark(policyText: string): string {
+  return policyText + deletedMark;
+}
+
+export function isOfDeletedGslb(policyText: string): boolean {
+  return policyText.includes(deletedMark);
+}

@@ -2,7 +2,8 @@ import type { Lister } from "@meridian/controller";
 import { controllerOf, objectKey } from "@meridian/kube";
 import { parseGslbPolicy, type GslbPolicy } from "../decide/gslb-policy.ts";
 import { publishedPolicyText } from "../protocol/policy-text.ts";
-import { withNamespace } from "../protocol/published-host.ts";
+import { withDeletedMark, withNamespace } from "../protocol/published-host.ts";
+import { graceOf } from "../resources/deleted-gslb.ts";
 import { isLocalDnsEndpoint, type DnsEndpoint, type DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import type { Gslb } from "../resources/gslb.ts";
 import { isGslbReference, isPredecessor } from "../resources/owner.ts";
@@ -53,7 +54,8 @@ export function gslbRecordSource(
   records: readonly DnsEndpointRecord[],
   policy: GslbPolicy | undefined = parseGslbPolicy(gslb).policy,
 ): RecordSource {
-  const policyText = withNamespace(publishedPolicyText(policy), gslb.metadata.namespace ?? "");
+  const text = withNamespace(publishedPolicyText(policy), gslb.metadata.namespace ?? "");
+  const policyText = graceOf(gslb) === undefined ? text : withDeletedMark(text);
   const since = gslb.metadata.creationTimestamp ?? "";
   return { key: objectKey(gslb.metadata), since, isOwn: true, records, policyText };
 }

@@ -3,6 +3,7 @@ import { Controller, type ControllerMeter, type Lister } from "@meridian/control
 import { deepEqual, objectKey } from "@meridian/kube";
 import { silentTracer, type Runtime, type Span, type Tracer } from "@meridian/runtime";
 import { serversOf, type GslbAdmission, type OverBudget } from "../budget/gslb-admission.ts";
+import type { GslbsWithGrace } from "../cache/gslbs-with-grace.ts";
 import { parseGslbPolicy } from "../decide/gslb-policy.ts";
 import type { GslbSnapshot } from "../decide/gslb-snapshot.ts";
 import { storedHosts } from "../decide/host-records.ts";
@@ -19,6 +20,7 @@ import { gslbRecordSource, type IndexedEndpoint } from "../publish/indexed-endpo
 import { UpdateQueue } from "../publish/update-queue.ts";
 import type { ReferenceSource } from "../references/reference-source.ts";
 import { resolveReference, type ResolvedReference } from "../references/resolve-reference.ts";
+import { graceOf } from "../resources/deleted-gslb.ts";
 import type { DnsEndpoint, DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import type { Gslb, GslbServer } from "../resources/gslb.ts";
 import type { HostStates } from "../standing/host-states.ts";
@@ -38,7 +40,11 @@ export interface GslbControllerOptions {
   readonly client: GslbWriterOptions["client"];
   readonly cache: GslbWriterOptions["cache"] &
     EmbeddedIngressOptions["cache"] &
-    ReferenceSource & { readonly gslbs: { readonly lister: Pick<Lister<Gslb>, "keys" | "list"> } };
+    ReferenceSource & {
+      readonly gslbs: Partial<Pick<GslbsWithGrace, "setStatus">> & {
+        readonly lister: Pick<Lister<Gslb>, "keys" | "list">;
+      };
+    };
   readonly events: GslbWriterOptions["events"];
   readonly snapshots: SnapshotBuilder;
   readonly peers: Pick<Peers, "addHost" | "removeHost">;
@@ -269,8 +275,9 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
         remaining.delete(key);
         this.#outdated.delete(key);
         await this.#scheduler.run(key, () => {
-          if (changed.delete(key)) return this.#reconcile(key);
           const latest = this.#plans.get(key);
+          // A deleted Gslb's own health depends on its peers.
+          if (changed.delete(key) || graceOf(latest?.gslb) !== undefined) return this.#reconcile(key);
           if (latest === undefined || this.#waitsForSlices(key)) return;
           this.#perform(key, latest.plan.hosts.length, this.#answer(key, latest));
         });
@@ -412,7 +419,11 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
     // The zone publisher reads the plan when the scheduler's batch ends.
     const latest = { gslb, plan, exposed: snapshot.exposed, at: snapshot.now };
     this.#plans.set(key, { ...latest, records: plan.records });
-    this.#writer.write({ ...latest, span }, before);
+    if (graceOf(gslb) === undefined) this.#writer.write({ ...latest, span }, before);
+    else {
+      this.#writer.forget(key);
+      this.#options.cache.gslbs.setStatus?.(key, plan.status);
+    }
     if (plan.afterMs !== undefined)
       this.controller.enqueueAfter(key, startedMs + plan.afterMs - this.#clock.monotonicMs());
   }
@@ -454,7 +465,7 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
   /** A terminating Gslb releases its hosts once its DNSEndpoint is garbage collected, even if finalizers remain. */
   #activeGslb(key: string): Gslb | undefined {
     const gslb = this.#writer.get(key);
-    const isDeleted = gslb?.metadata.deletionTimestamp !== undefined;
+    const isDeleted = gslb?.metadata.deletionTimestamp !== undefined && graceOf(gslb) === undefined;
     return isDeleted && this.#options.cache.endpoints.lister.get(key) === undefined ? undefined : gslb;
   }
 
@@ -464,6 +475,7 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
     return this.claims.set(objectKey(gslb.metadata), {
       since: gslb.metadata.creationTimestamp ?? "",
       isCanary: resolved.outcome.kind === "resolved" && resolved.outcome.isCanary === true,
+      ...(graceOf(gslb) && { isDeleted: true }),
       hosts: hostsOf(serversOf(gslb, resolved)),
       held: hostsOf((gslb.status ?? this.#latest(gslb)?.plan.status)?.servers ?? []),
     });

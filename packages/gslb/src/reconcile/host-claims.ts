@@ -5,6 +5,8 @@ export interface HostClaim {
   readonly since: string;
   /** A canary yields to every other claim, whatever its age. */
   readonly isCanary?: boolean;
+  /** A Gslb in its deletion grace period yields even to a canary. */
+  readonly isDeleted?: boolean;
   readonly hosts: readonly string[];
   /** The hosts that the Gslb already owns, according to its status. */
   readonly held: readonly string[];
@@ -14,6 +16,7 @@ interface Claimant {
   readonly key: string;
   readonly since: string;
   readonly isCanary: boolean;
+  readonly isDeleted: boolean;
   readonly isHolding: boolean;
 }
 
@@ -37,14 +40,16 @@ export class HostClaims {
     const text = JSON.stringify(claim);
     const before = this.#claims.get(key);
     if (before?.text === text) return affected;
-    const { since, isCanary = false } = claim;
+    const { since, isCanary = false, isDeleted = false } = claim;
     const hosts = new Set(claim.hosts.map(canonicalName));
     const held = new Set(claim.held.map(canonicalName));
     for (const host of new Set([...(before?.hosts ?? []), ...hosts])) {
       const isHolding = held.has(host);
       this.#change(host, affected, (claimants) => {
         const others = claimants.filter((each) => each.key !== key);
-        return hosts.has(host) ? [...others, { key, since, isCanary, isHolding }].sort(byRank) : others;
+        return hosts.has(host)
+          ? [...others, { key, since, isCanary, isDeleted, isHolding }].sort(byRank)
+          : others;
       });
     }
     if (hosts.size === 0) this.#claims.delete(key);
@@ -80,6 +85,7 @@ export class HostClaims {
 }
 
 function byRank(a: Claimant, b: Claimant): number {
+  if (a.isDeleted !== b.isDeleted) return a.isDeleted ? 1 : -1;
   if (a.isCanary !== b.isCanary) return a.isCanary ? 1 : -1;
   if (a.since !== b.since) return a.since < b.since ? -1 : 1;
   if (a.isHolding !== b.isHolding) return a.isHolding ? -1 : 1;

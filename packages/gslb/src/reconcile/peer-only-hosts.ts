@@ -107,6 +107,16 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
     return this.#hosts.keys();
   }
 
+  /** The keys of the DNSEndpoints that hold the hosts. */
+  get keys(): Iterable<string> {
+    return this.#shards.keys();
+  }
+
+  /** The hosts of one of those DNSEndpoints, apart from those that a local Gslb is taking over. */
+  hostsOf(key: string): readonly string[] {
+    return [...this.#shards.hostsOf(key)].filter((host) => !this.#localHosts.has(host));
+  }
+
   /** Increases whenever `hosts` changes. */
   get revision(): number {
     return this.#revision;

@@ -18,6 +18,7 @@ import { exposedAddresses } from "../references/addresses/exposed-addresses.ts";
 import { hostAddresses } from "../references/addresses/host-addresses.ts";
 import { probeFacts } from "../references/probe-facts.ts";
 import type { ResolvedReference } from "../references/resolve-reference.ts";
+import { graceOf } from "../resources/deleted-gslb.ts";
 import type { Gslb } from "../resources/gslb.ts";
 import { endpointProblem } from "../status/desired-dns-endpoint.ts";
 import type { HostClaims } from "./host-claims.ts";
@@ -144,7 +145,7 @@ export class SnapshotBuilder {
         isBalanced: (hostname) => state.claims.holder(hostname) !== undefined,
         before: state.previousExposed,
         published: (host) => (storedHost ??= storedHosts(state.stored ?? []))(host).published,
-        graceMs: addressGraceSeconds * 1000,
+        graceMs: graceOf(gslb) === undefined ? addressGraceSeconds * 1000 : 0,
         clock: this.#clock,
       }),
     );

@@ -1,5 +1,7 @@
 import { objectKey, type Ingress, type KubeObject } from "@meridian/kube";
 import type { ReferenceFailure, ReferenceOutcome } from "../decide/gslb-snapshot.ts";
+import { canonicalName } from "../names/dns-name.ts";
+import { graceOf } from "../resources/deleted-gslb.ts";
 import { ignoreDataPlaneAnnotation, isAnnotationTrue } from "../resources/gslb-annotations.ts";
 import type { Gslb } from "../resources/gslb.ts";
 import { embeddedRouting } from "./kinds/ingress/embedded-routing.ts";
@@ -86,7 +88,11 @@ export function resolveReference(gslb: Gslb, source: ReferenceSource): ResolvedR
 function outcomeOf(routing: Routing, gslb: Gslb, reads: RecordedReads): ResolvedReference["outcome"] {
   if (routing.is === "pending") return { kind: "pending" };
   if (routing.is === "missing") return { kind: "failed", ...routing.why };
-  const { servers, notes, proxies, ...list } = serverList(routing.hosts, gslb, reads);
+  const grace = graceOf(gslb);
+  const hosts = grace
+    ? routing.hosts.filter(({ host }) => grace.hosts.has(canonicalName(host)))
+    : routing.hosts;
+  const { servers, notes, proxies, ...list } = serverList(hosts, gslb, reads);
   const problems = [...routing.problems, ...list.problems];
   const warnings = misplacedAnnotations(gslb, reads.annotated);
   return {

@@ -7,6 +7,10 @@ import { distinctHosts, hasRequestLabel, readFields, readHosts, shown } from "./
 /** The label of a ConfigMap in the operator's namespace that drains a cluster. */
 export const drainLabel = "meridian/drain";
 
+/** Annotations, because released versions ignore a drain that has an unknown field. */
+const authorAnnotations = { by: "meridian/drained-by", since: "meridian/drained-at" };
+const authorLengthMax = 100;
+
 /** The content of a drain's ConfigMap. */
 export interface DrainSpec {
   /** The geo tag of the drained cluster. Case does not matter. */
@@ -43,6 +47,28 @@ export function drainConfigMap({ cluster, until, hosts, reason }: DrainSpec, nam
       reason,
     }),
   };
+}
+
+/** Records who makes a drain, and when in wall-clock milliseconds. */
+export function withDrainAuthor(
+  object: ConfigMap,
+  { by, since }: { readonly by: string; readonly since: number },
+): ConfigMap {
+  const annotations = {
+    ...object.metadata.annotations,
+    [authorAnnotations.by]: by,
+    [authorAnnotations.since]: formatTime(since),
+  };
+  return { ...object, metadata: { ...object.metadata, annotations } };
+}
+
+/** Who made a drain and when. A ConfigMap that was written by other means has only its creation time. */
+export function drainAuthor({ metadata }: ConfigMap): { readonly by?: string; readonly since?: number } {
+  const { annotations = {}, creationTimestamp = "" } = metadata;
+  return omitUndefined({
+    by: annotations[authorAnnotations.by]?.slice(0, authorLengthMax) || undefined,
+    since: parseTime(annotations[authorAnnotations.since] ?? "") ?? parseTime(creationTimestamp),
+  });
 }
 
 /** Whether a ConfigMap has the label with any value but `false`, and is not being deleted. */

@@ -26,7 +26,7 @@ test("the four CRDs have k8gb's names and printer columns", () => {
     (spec.versions[0]!.additionalPrinterColumns ?? []).map(({ name }) => name).join(),
   ]);
   assert.deepEqual(reported, [
-    ["gslbs.k8gb.io", "Namespaced", "", "strategy,geoTag,hosts,Accepted,ResolvedRefs,Healthy"],
+    ["gslbs.k8gb.io", "Namespaced", "", "strategy,geoTag,hosts,Accepted,ResolvedRefs,answeredFrom,Healthy"],
     ["gslbs.k8gb.absa.oss", "Namespaced", "", "strategy,geoTag,hosts,Healthy"],
     ["zonedelegations.k8gb.io", "Cluster", "zd", "LoadBalancedZone,ParentZone,NegTTL"],
     ["dnsendpoints.externaldns.k8s.io", "Namespaced", "", ""],

@@ -14,6 +14,8 @@ export const ignoreDataPlaneAnnotation = "meridian/ignore-data-plane-status";
 const booleanAnnotations = [assumeHealthyAnnotation, ignoreDataPlaneAnnotation];
 /** The number or percentage of a Service's endpoints that must be ready. */
 export const minReadyAnnotation = "meridian/min-ready";
+/** How long the hosts are still answered after the Gslb is deleted. */
+export const deletionGraceAnnotation = "meridian/deletion-grace";
 /** An active check of this cluster's own addresses. `protocol` turns it on. */
 export const healthCheckAnnotations = {
   protocol: "meridian/health-check",
@@ -75,6 +77,7 @@ export const localAnnotations: readonly string[] = [
   hostnameAnnotation,
   ...booleanAnnotations,
   minReadyAnnotation,
+  deletionGraceAnnotation,
   ...Object.values(healthCheckAnnotations),
 ];
 

@@ -177,6 +177,7 @@ const status: StructuralSchema = {
     },
     geoTag: text("The geo tag of this cluster."),
     hosts: text("The hosts of the Gslb, separated by commas."),
+    answeredFrom: text("The geo tags of the clusters that the hosts are answered from, separated by commas."),
     loadBalancer: {
       type: "object",
       description: "Where clients reach the hosts in this cluster.",
@@ -264,7 +265,11 @@ export const gslbDefinition: CustomResourceDefinition = definition(
     description: "A Gslb balances the hosts of an Ingress, Service or route across clusters through DNS.",
   },
   { strategy, serviceHealthPolicy, resourceRef, ingress },
-  [conditionColumn("Accepted", { priority: 1 }), conditionColumn("ResolvedRefs", { priority: 1 })],
+  [
+    conditionColumn("Accepted", { priority: 1 }),
+    conditionColumn("ResolvedRefs", { priority: 1 }),
+    { name: "answeredFrom", type: "string", jsonPath: ".status.answeredFrom", priority: 1 },
+  ],
 );
 
 /** The legacy group's CRD, which has no `serviceHealthPolicy`. */

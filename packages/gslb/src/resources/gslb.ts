@@ -71,6 +71,8 @@ export interface GslbStatus {
   readonly serviceHealth: Readonly<Record<string, string>>;
   /** Hosts in server order, joined with a comma and a space. */
   readonly hosts?: string;
+  /** The geo tags of the clusters that any host is answered from, joined like `hosts`. Absent if there are none. */
+  readonly answeredFrom?: string;
   readonly loadBalancer?: { readonly exposedIps?: readonly string[] };
   readonly servers?: readonly GslbServer[];
   readonly proxies?: readonly GslbProxy[];

@@ -3,14 +3,22 @@ import * as v from "valibot";
 import type { OverBudgetObject } from "../config/budget-config.ts";
 import type { PeerDifference } from "../decide/difference.ts";
 import type { Drain } from "../decide/traffic/traffic-state.ts";
-import { finite, objectOf, parseDocument, strings, time, type Unreadable } from "../resources/stored-json.ts";
+import {
+  finite,
+  objectOf,
+  parseDocument,
+  recordOf,
+  strings,
+  time,
+  type Unreadable,
+} from "../resources/stored-json.ts";
 
 /** The name of the ConfigMap in which the operator stores what it knows about its fleet. */
 export const fleetStateName = "meridian-fleet-state";
 /** The key of the `ClusterState` in that ConfigMap. */
 export const clusterStateKey = "state.json";
 
-/** What the leading operator publishes about its cluster. It has no timestamps or counters, so it rarely changes. */
+/** What the leading operator publishes about its cluster. It has no counters, so it rarely changes. */
 export interface ClusterState {
   readonly geoTag: string;
   /** The operator's version, if its program reports one. */
@@ -30,6 +38,10 @@ export interface ClusterState {
   readonly overBudget?: readonly OverBudgetObject[];
   /** Absent if none is configured. */
   readonly witnesses?: readonly WitnessState[];
+  /** The operator's own CRDs that have been deleted. Absent if there are none. */
+  readonly missingCrds?: readonly string[];
+  /** When each of the faults above began, in wall-clock milliseconds, by its reason and geo tag. Absent if there are none. */
+  readonly since?: Readonly<Record<string, number>>;
 }
 
 /** How this cluster reaches a witness. */
@@ -134,6 +146,8 @@ const stateSchema = objectOf<ClusterState>({
   witnesses: v.optional(
     v.array(objectOf<WitnessState>({ server: v.string(), failure: v.optional(v.string()) })),
   ),
+  missingCrds: v.optional(strings),
+  since: v.optional(recordOf(time)),
   zones: v.array(
     objectOf<ZoneState>({
       zone: v.string(),
@@ -177,6 +191,8 @@ const stateSchema = objectOf<ClusterState>({
           source: v.string(),
           storedIn: v.optional(v.string()),
           reason: v.optional(v.string()),
+          by: v.optional(v.string()),
+          since: v.optional(time),
         }),
       ),
     }),

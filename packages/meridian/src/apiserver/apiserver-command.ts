@@ -1,16 +1,14 @@
 import { ClosingStack } from "@meridian/runtime";
-import { commandGroups, type Command } from "../cli/command.ts";
+import { commandSummaries } from "../cli/command-summaries.ts";
+import type { Command } from "../cli/command.ts";
 import { backgroundControllers, parseApiserverOptions } from "./apiserver-options.ts";
 import { etcdCompactionOption, etcdOptions } from "./etcd-options.ts";
 import { networkOptions } from "./network-options.ts";
 import { storageOption } from "./storage-option.ts";
 
 export const apiserverCommand: Command = {
-  words: ["apiserver"],
-  positionals: [],
+  ...commandSummaries.apiserver,
   server: true,
-  group: commandGroups.standalone,
-  summary: "Run the Kubernetes-compatible API server",
   usage: ["--data DIR [OPTIONS]", "--ephemeral [OPTIONS]"],
   details: [
     "Serves HTTPS with a certificate from its own CA. When it is ready, it prints its URL and the path of an " +

@@ -1,14 +1,12 @@
 import { resolve } from "node:path";
-import { commandGroups, lastText, type Command } from "../cli/command.ts";
+import { commandSummaries } from "../cli/command-summaries.ts";
+import { lastText, type Command } from "../cli/command.ts";
 import { OptionReader } from "../cli/option-values.ts";
 import { etcdOptions, parseEtcdFlags } from "./etcd-options.ts";
 import { parseStorageKind, storageOption } from "./storage-option.ts";
 
 export const migrateCommand: Command = {
-  words: ["apiserver", "migrate"],
-  positionals: [],
-  group: commandGroups.standalone,
-  summary: "Copy a stopped API server's objects to etcd",
+  ...commandSummaries["apiserver migrate"],
   usage: ["--data DIR --etcd-servers URLS [OPTIONS]"],
   details: [
     "Copies all objects to an empty etcd prefix, and keeps them in the data folder too. If the command is " +

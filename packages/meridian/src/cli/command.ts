@@ -35,7 +35,14 @@ export interface Invocation {
   readonly text: ReadonlyMap<string, readonly string[]>;
   readonly switches: ReadonlySet<string>;
   readonly positionals: readonly string[];
+  /** Whether the program runs as `kubectl meridian`. */
+  readonly isPlugin?: boolean;
+  /** From the saved fleet. */
+  readonly operatorNamespace?: string;
 }
+
+/** What `meridian --help` shows of a command. */
+export type CommandSummary = Pick<Command, "words" | "positionals" | "group" | "summary" | "internal">;
 
 export interface Command {
   /** The words that name it: `["demo", "failover"]`. */

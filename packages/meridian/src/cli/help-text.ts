@@ -1,5 +1,5 @@
-import { groupBy } from "@meridian/gslb/diagnosis";
-import type { Command, CommandExample, OptionDefinition } from "./command.ts";
+import { groupBy } from "@meridian/gslb/internal/group-by";
+import type { Command, CommandExample, CommandSummary, OptionDefinition } from "./command.ts";
 
 /** Fixed, not the terminal's width, because docs/reference/commands.md embeds the help. */
 export const helpWidth = 100;
@@ -16,12 +16,12 @@ export const overviewExamples: readonly CommandExample[] = [
 ];
 
 /** The words of a command: `demo failover`. */
-export function commandName(command: Command): string {
+export function commandName(command: CommandSummary): string {
   return command.words.join(" ");
 }
 
 /** The text of `meridian --help`. */
-export function overviewHelp(commands: readonly Command[]): string {
+export function overviewHelp(commands: readonly CommandSummary[]): string {
   return joinSections([
     ["Meridian is a global load balancer for Kubernetes over DNS, compatible with k8gb."],
     section("Usage", ["  meridian COMMAND [OPTIONS]"]),
@@ -77,18 +77,18 @@ export function commandHelp(command: Command, commands: readonly Command[]): str
 
 type Row = readonly [term: string, text: string];
 
-function commandRow(command: Command): Row {
+function commandRow(command: CommandSummary): Row {
   return [[commandName(command), ...command.positionals].join(" "), command.summary];
 }
 
 /** Groups appear in the order of their first command, and each command comes before its subcommands. */
-function commandSections(commands: readonly Command[]): string[][] {
+function commandSections(commands: readonly CommandSummary[]): string[][] {
   const listed = commands.filter((command) => command.internal !== true);
   const sorted = groupBy(listed, ({ words }) => words[0] ?? "").flatMap((family) =>
     family.toSorted((a, b) => a.words.length - b.words.length),
   );
   const width = termWidth(sorted.map(commandRow));
-  const titleOf = ({ group = "Commands" }: Command): string => group;
+  const titleOf = ({ group = "Commands" }: CommandSummary): string => group;
   return groupBy(sorted, titleOf).map((members) =>
     section(titleOf(members[0]), columns(members.map(commandRow), width)),
   );

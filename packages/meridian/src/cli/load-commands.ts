@@ -1,6 +1,6 @@
 import type { Command } from "./command.ts";
 
-/** Every command by its first word, in the order of the help. */
+/** Every command by its first word. */
 const loaders: readonly (readonly [string, () => Promise<Command>])[] = [
   ["up", async () => (await import("../playground/commands/up.ts")).upCommand],
   ["status", async () => (await import("../diagnosis/status-command.ts")).statusCommand],
@@ -14,6 +14,13 @@ const loaders: readonly (readonly [string, () => Promise<Command>])[] = [
   ["drain", async () => (await import("../drain/drain-commands.ts")).drainCommand],
   ["undrain", async () => (await import("../drain/drain-commands.ts")).undrainCommand],
   ["failback", async () => (await import("../failback/failback-command.ts")).failbackCommand],
+  ["hosts", async () => (await import("../diagnosis/hosts-command.ts")).hostsCommand],
+  ["history", async () => (await import("../diagnosis/history-command.ts")).historyCommand],
+  ["plan", async () => (await import("../plan/plan-command.ts")).planCommand],
+  ["end-grace", async () => (await import("../grace/end-grace-command.ts")).endGraceCommand],
+  ["fleet", async () => (await import("../fleets/fleet-commands.ts")).fleetSaveCommand],
+  ["fleet", async () => (await import("../fleets/fleet-commands.ts")).fleetListCommand],
+  ["fleet", async () => (await import("../fleets/fleet-commands.ts")).fleetDeleteCommand],
   ["crds", async () => (await import("../operator/crds-command.ts")).crdsCommand],
   ["types", async () => (await import("../crds/types-command.ts")).typesCommand],
   // Subcommands come before their parent command, because the first match wins.
@@ -24,6 +31,10 @@ const loaders: readonly (readonly [string, () => Promise<Command>])[] = [
   ["apiserver", async () => (await import("../apiserver/apiserver-command.ts")).apiserverCommand],
   ["witness", async () => (await import("../witness/witness-command.ts")).witnessCommand],
   ["lab", async () => (await import("../lab/lab-command.ts")).labCommand],
+  [
+    "completion",
+    async () => (await import("./completion-command.ts")).completionCommand(() => loadCommands(undefined)),
+  ],
   ["cluster", async () => (await import("../playground/commands/child-commands.ts")).clusterCommand],
   ["parent", async () => (await import("../playground/commands/child-commands.ts")).parentCommand],
 ];

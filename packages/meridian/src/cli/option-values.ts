@@ -1,6 +1,10 @@
+import { parseGoDuration } from "@meridian/kube";
 import { parseChoice, parseNumber } from "@meridian/runtime";
 import { MeridianError } from "../meridian-error.ts";
 import { lastText, type Invocation } from "./command.ts";
+
+const dayMs = 86_400_000;
+const daysMax = 365;
 
 /** Collects all errors in a command line, so that the user can fix them in one go. */
 export class OptionReader {
@@ -14,6 +18,20 @@ export class OptionReader {
     if (value === undefined)
       this.problem(`--${name} ${text}: must be a whole number from ${range.min} to ${range.max}`);
     return value;
+  }
+
+  /** Reads a duration in milliseconds: Go's notation, as in kubectl, which may start with a number of days. */
+  duration(invocation: Invocation, name: string): number | undefined {
+    const text = lastText(invocation, name);
+    if (text === undefined) return undefined;
+    const [, days = "0", rest = ""] =
+      /^(?:(\d+)d)?([^-]*)$/.exec(text.replaceAll(/\s/g, "").toLowerCase()) ?? [];
+    const ms = Number(days) * dayMs + (rest === "" ? 0 : Number(parseGoDuration(rest)) / 1e6);
+    if (ms >= 1000 && ms <= daysMax * dayMs) return ms;
+    this.problem(
+      `--${name} ${JSON.stringify(text)}: must be a duration with a unit, from 1s to ${daysMax}d, for example 90s, 30m, 1h30m or 2d`,
+    );
+    return undefined;
   }
 
   /** Parses a value of the option `name`. Returns `undefined` if it is absent or not one of `values`. */

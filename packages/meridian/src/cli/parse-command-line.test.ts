@@ -99,3 +99,12 @@ for (const argv of ["demo failover --help", "demo failover -h", "help demo failo
     assert.match(line.text, /Usage:\n {2}meridian demo failover HOST \[OPTIONS\]\n\nMore\./);
   });
 }
+
+test("a mistyped command or option gets a suggestion, unless nothing is similar", async () => {
+  const all = await loadCommands(undefined);
+  const hints = ["stauts", "histroy", "dns chek", "drain eu --strcit", "kubernetes"].map((text) => {
+    const line = parseCommandLine(text.split(" "), all);
+    return line.kind === "invalid" && /"(.*)"/.exec(line.hint ?? "")?.[1];
+  });
+  assert.deepEqual(hints, ["status", "history", "check", "--strict", undefined]);
+});

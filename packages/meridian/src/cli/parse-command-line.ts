@@ -1,5 +1,6 @@
 import { parseArgs } from "node:util";
 import { messageOf } from "@meridian/runtime";
+import { suggestion } from "./closest-word.ts";
 import type { Command, Invocation } from "./command.ts";
 import { commandHelp, commandName, overviewHelp, prefixHelp } from "./help-text.ts";
 
@@ -7,11 +8,16 @@ export type CommandLine =
   | { readonly kind: "run"; readonly command: Command; readonly invocation: Invocation }
   | { readonly kind: "help"; readonly text: string }
   | { readonly kind: "version" }
-  | { readonly kind: "invalid"; readonly message: string };
+  | {
+      readonly kind: "invalid";
+      readonly message: string;
+      /** A line to append, if a similar word exists. */
+      readonly hint?: string;
+    };
 
 /** Whether the arguments ask for the version, which needs no command. */
 export function asksForVersion([first]: readonly string[]): boolean {
-  return first === "--version" || first === "-v";
+  return first === "--version" || first === "-v" || first === "version";
 }
 
 /** Parses the arguments after `meridian`. Unknown commands and options are usage errors. */
@@ -31,7 +37,7 @@ export function parseCommandLine(argv: readonly string[], commands: readonly Com
     const isHelp = helpAsked ? words.length === 1 : words[1] === "--help" || words[1] === "-h";
     return below.length > 0 && isHelp
       ? { kind: "help", text: prefixHelp(words[0] ?? "", below) }
-      : { kind: "invalid", message: unknownCommand(words, commands) };
+      : unknownCommand(words, commands);
   }
   if (helpAsked) return { kind: "help", text: commandHelp(command, commands) };
   const rest = argv.slice(command.words.length);
@@ -40,17 +46,19 @@ export function parseCommandLine(argv: readonly string[], commands: readonly Com
     .flatMap((other) => other.words[command.words.length] ?? []);
   if (subcommands.length > 0 && rest[0]?.startsWith("-") === false) {
     const problem = `unknown subcommand "${rest[0]}"\nAvailable subcommands: ${subcommands.join(", ")}`;
-    return { kind: "invalid", message: usageError(command, problem) };
+    return { kind: "invalid", message: usageError(command, problem), hint: suggestion(rest[0], subcommands) };
   }
   return parseOptions(command, rest, commands);
 }
 
-function unknownCommand(words: readonly string[], commands: readonly Command[]): string {
+function unknownCommand(words: readonly string[], commands: readonly Command[]): CommandLine {
   const known = commands.filter((command) => command.internal !== true);
   const deeper = known.filter((command) => command.words.length > 1 && command.words[0] === words[0]);
   const given = words.slice(0, deeper.length > 0 ? 2 : 1).join(" ");
-  const available = (deeper.length > 0 ? deeper : known).map(commandName).join(", ");
-  return `meridian: unknown command "${given}"\nAvailable commands: ${available}`;
+  const names = (deeper.length > 0 ? deeper : known).map(commandName);
+  const available = names.join(", ");
+  const message = `meridian: unknown command "${given}"\nAvailable commands: ${available}`;
+  return { kind: "invalid", message, hint: suggestion(given, names) };
 }
 
 function parseOptions(command: Command, rest: readonly string[], commands: readonly Command[]): CommandLine {
@@ -70,7 +78,16 @@ function parseOptions(command: Command, rest: readonly string[], commands: reado
   try {
     parsed = parseArgs({ args: [...rest], options, allowPositionals: true, strict: true });
   } catch (error) {
-    return { kind: "invalid", message: usageError(command, optionProblem(messageOf(error))) };
+    const problem = optionProblem(messageOf(error));
+    const [, unknown] = /^unknown option (--.+)/.exec(problem) ?? [];
+    const hint =
+      unknown === undefined
+        ? ""
+        : suggestion(
+            unknown,
+            Object.keys(options).map((name) => `--${name}`),
+          );
+    return { kind: "invalid", message: usageError(command, problem), hint };
   }
   if (parsed.values["help"] === true) return { kind: "help", text: commandHelp(command, commands) };
   const text = new Map<string, readonly string[]>();

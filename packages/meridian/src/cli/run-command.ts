@@ -1,6 +1,9 @@
+import { basename } from "node:path";
 import { printable } from "@meridian/runtime/internal";
+import { selectFleet } from "../fleets/select-fleet.ts";
 import { exitCodeOf, MeridianError } from "../meridian-error.ts";
 import { asMeridianError } from "./as-meridian-error.ts";
+import { lastText } from "./command.ts";
 import { loadCommands } from "./load-commands.ts";
 import { logFailure } from "./log-failure.ts";
 import { asksForVersion, parseCommandLine } from "./parse-command-line.ts";
@@ -38,13 +41,21 @@ async function run(argv: readonly string[]): Promise<number> {
       process.stdout.write(`${programVersion.version}\n`);
       return 0;
     case "invalid":
-      process.stderr.write(`${line.message.split("\n").map(printable).join("\n")}\n`);
+      process.stderr.write(`${(line.message + (line.hint ?? "")).split("\n").map(printable).join("\n")}\n`);
       return 2;
     case "run": {
-      const { command, invocation } = line;
-      const terminal = processTerminal(command.internal === true);
+      const { command } = line;
+      const has = (option: string): boolean => command.options.some(({ name }) => name === option);
+      const isJson = lastText(line.invocation, "output")?.trim().toLowerCase() === "json";
+      const terminal = processTerminal(command.internal === true, has("output") && !isJson);
+      // kubectl runs a plugin under the name of its link.
+      const isPlugin = basename(process.argv[1] ?? "").startsWith("kubectl-");
+      const invocation = { ...line.invocation, isPlugin };
       try {
-        return await command.run(invocation, terminal);
+        return await command.run(
+          has("fleet") ? await selectFleet(invocation, terminal) : invocation,
+          terminal,
+        );
       } catch (error) {
         await reportFailure(asMeridianError(error), { terminal, server: command.server === true });
         return exitCodeOf(error);

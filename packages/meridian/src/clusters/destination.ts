@@ -14,13 +14,21 @@ export type Destination =
     };
 
 /** A paragraph for the help of every command that has `destinationOptions`. */
-export const destinationText =
-  "Uses the playground unless --kubeconfig, --context or --namespace is given. $KUBECONFIG alone does not select a real cluster.";
+export const destinationText: string =
+  "Uses the playground unless --fleet, --kubeconfig, --context or --namespace is given. $KUBECONFIG alone does not select a real cluster. " +
+  'As "kubectl meridian", it uses the current context instead.';
 
 const group = "Options that select real clusters instead of the playground";
 
 export const destinationOptions: readonly OptionDefinition[] = [
   dataOption,
+  {
+    name: "fleet",
+    value: "NAME",
+    group,
+    help: 'Contexts that "meridian fleet save" has stored',
+    default: "$MERIDIAN_FLEET",
+  },
   {
     name: "kubeconfig",
     value: "FILE",
@@ -38,6 +46,7 @@ export const destinationOptions: readonly OptionDefinition[] = [
   },
   {
     name: "namespace",
+    short: "n",
     value: "NAME",
     group,
     help: "Namespace of the operator",
@@ -47,7 +56,8 @@ export const destinationOptions: readonly OptionDefinition[] = [
 
 export function readDestination(invocation: Invocation, reader: OptionReader): Destination {
   const given = ["kubeconfig", "context", "namespace"].filter((name) => invocation.text.has(name));
-  if (given.length === 0) return { kind: "playground", folder: dataFolder(invocation) };
+  const isPlayground = invocation.isPlugin !== true || invocation.text.has(dataOption.name);
+  if (given.length === 0 && isPlayground) return { kind: "playground", folder: dataFolder(invocation) };
   if (invocation.text.has(dataOption.name))
     reader.problem(`--data selects the playground and --${given[0]} a real cluster; use only one of them`);
   // An unset variable in a script must not select the current context.
@@ -58,6 +68,11 @@ export function readDestination(invocation: Invocation, reader: OptionReader): D
     kind: "clusters",
     kubeconfig: lastText(invocation, "kubeconfig"),
     contexts: [...new Set(invocation.text.get("context"))],
-    namespace: lastText(invocation, "namespace")?.trim(),
+    namespace: lastText(invocation, "namespace")?.trim() ?? invocation.operatorNamespace,
   };
+}
+
+/** For a command whose `--namespace` is that of applications. The operator's namespace is then always searched for. */
+export function withoutNamespace(invocation: Invocation): Invocation {
+  return { ...invocation, text: new Map([...invocation.text].filter(([name]) => name !== "namespace")) };
 }

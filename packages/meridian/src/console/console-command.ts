@@ -1,6 +1,7 @@
 import { untilAborted } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
-import { commandGroups, lastText, type Command } from "../cli/command.ts";
+import { commandSummaries } from "../cli/command-summaries.ts";
+import { lastText, type Command } from "../cli/command.ts";
 import { parseEndpoint } from "../cli/endpoint-option.ts";
 import { OptionReader } from "../cli/option-values.ts";
 import { destinationOptions, destinationText, readDestination } from "../clusters/destination.ts";
@@ -12,10 +13,7 @@ import { isLoopback } from "./loopback.ts";
 const listenDefault = "127.0.0.1:0";
 
 export const consoleCommand: Command = {
-  words: ["console"],
-  positionals: [],
-  group: commandGroups.cluster,
-  summary: "Serve a web console that shows where traffic goes, why, and what is broken",
+  ...commandSummaries.console,
   details: [
     "Serves the console on loopback and prints its URL. It reads and drains the clusters with your credentials, so " +
       "the URL contains a token that is new for each run; do not share it. Runs until Ctrl-C or SIGTERM.",

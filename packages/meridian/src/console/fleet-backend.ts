@@ -5,6 +5,7 @@ import type { FleetReader } from "@meridian/gslb";
 import { canonicalName, hostNameProblem } from "@meridian/gslb/decide";
 import type { Clock } from "@meridian/runtime";
 import { OptionReader } from "../cli/option-values.ts";
+import { capturingTerminal } from "../cli/output-option.ts";
 import type { OpenedClusters } from "../clusters/open-clusters.ts";
 import { dnsServerOf, queryCluster } from "../clusters/query-cluster.ts";
 import { drain, undrain, type DrainSession } from "../drain/drain-actions.ts";
@@ -25,13 +26,8 @@ export interface BackendParts {
 export function fleetBackend({ clock, opened, view, dnsClient, faults }: BackendParts): ConsoleBackend {
   const captureOutput = (action: (session: DrainSession) => Promise<boolean>): Promise<ActionResult> =>
     actOnDrains(clock, opened, async (fleet) => {
-      const messages: string[] = [];
-      const warnings: string[] = [];
-      const terminal = {
-        print: (line: string) => void (line !== "" && messages.push(line)),
-        printError: (line: string) => void warnings.push(line.replace(/^(warning|meridian): /, "")),
-      };
-      return { done: await action({ fleet, terminal, now: clock.now() }), messages, warnings };
+      const { terminal, output } = capturingTerminal();
+      return { done: await action({ fleet, terminal, now: clock.now() }), ...output };
     });
   return {
     view,

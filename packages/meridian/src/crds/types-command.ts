@@ -1,11 +1,9 @@
-import { commandGroups, lastText, type Command } from "../cli/command.ts";
+import { commandSummaries } from "../cli/command-summaries.ts";
+import { lastText, type Command } from "../cli/command.ts";
 import { printDocument } from "../cli/terminal.ts";
 
 export const typesCommand: Command = {
-  words: ["types"],
-  positionals: ["PATH..."],
-  group: commandGroups.cluster,
-  summary: "Generate TypeScript types from CustomResourceDefinitions",
+  ...commandSummaries.types,
   details: [
     "Reads CRDs from YAML or JSON files, from folders, or from standard input if PATH is -. Writes a module to " +
       "standard output, with a type and a ResourceType constant for each served version.",

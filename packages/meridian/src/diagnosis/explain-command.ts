@@ -3,7 +3,8 @@ import { DnsClient } from "@meridian/dns";
 import { canonicalName } from "@meridian/gslb/decide";
 import { silentLogger, type Endpoint } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
-import { commandGroups, lastText, type Command } from "../cli/command.ts";
+import { commandSummaries } from "../cli/command-summaries.ts";
+import { lastText, type Command } from "../cli/command.ts";
 import { jsonLines } from "../cli/json-lines.ts";
 import { OptionReader } from "../cli/option-values.ts";
 import { outputOption, readOutput } from "../cli/output-option.ts";
@@ -15,10 +16,7 @@ import { explanationText, unknownHostText } from "./explanation-text.ts";
 import { readHostReport, type HostReport, type HostRequest, type ServedAnswer } from "./host-report.ts";
 
 export const explainCommand: Command = {
-  words: ["explain"],
-  positionals: ["HOST"],
-  group: commandGroups.cluster,
-  summary: "Show how the clusters answer for a host, and why",
+  ...commandSummaries.explain,
   details: [
     "Prints the host's answer and its reason, then the decision, Gslb, backend health and addresses, once for all " +
       "clusters that agree. It needs only read access to the API servers.",

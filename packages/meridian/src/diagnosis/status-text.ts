@@ -5,6 +5,7 @@ import {
   type FleetDelay,
   type FleetDrain,
   type Problem,
+  type RemovedHosts,
 } from "@meridian/gslb/diagnosis";
 import { textTable } from "../cli/text-table.ts";
 import { hostsText, sampleText } from "../drain/drain-text.ts";
@@ -22,6 +23,7 @@ export function statusText(fleet: Fleet, servers: readonly ServerStatus[] | unde
     fleet.problems.flatMap(problemLines),
     drainLines(fleet.drains),
     delayLines(fleet.delays ?? []),
+    removalLines(fleet.removed ?? []),
   ];
   return sections.flatMap((lines) => (lines.length === 0 ? [] : ["", ...lines])).slice(1);
 }
@@ -104,25 +106,29 @@ function problemLines({
   remedy,
   hosts = [],
   hostCount = 0,
+  since,
 }: Problem): readonly string[] {
   return [
     `${severity}: ${message} (${reason})`,
     ...(hosts.length === 0 ? [] : [`  hosts: ${sampleText(hosts, hostCount)}`]),
+    ...(since === undefined ? [] : [`  since: ${since}`]),
     `  fix: ${remedy}`,
   ];
 }
 
 function drainLines(drains: readonly FleetDrain[]): readonly string[] {
-  const rows = drains.map(({ cluster, hosts, until = "no expiry", source, reason = "" }) => [
+  const rows = drains.map(({ cluster, hosts, until = "no expiry", source, reason = "", by, since }) => [
     `drain/${cluster}`,
     hostsText(hosts),
     until,
     source,
+    since ?? "-",
+    by ?? "-",
     reason,
   ]);
   return rows.length === 0
     ? []
-    : textTable([["DRAIN", "HOSTS", "UNTIL", "STORED AS", "REASON"], ...rows], "");
+    : textTable([["DRAIN", "HOSTS", "UNTIL", "STORED AS", "SINCE", "BY", "REASON"], ...rows], "");
 }
 
 function delayLines(delays: readonly FleetDelay[]): readonly string[] {
@@ -136,4 +142,9 @@ function delayLines(delays: readonly FleetDelay[]): readonly string[] {
     ...textTable([["FAILBACK DELAY", "HOSTS", "UNTIL"], ...rows], ""),
     'To end a delay now, run "meridian failback HOST".',
   ];
+}
+
+function removalLines(removed: readonly RemovedHosts[]): readonly string[] {
+  const rows = removed.slice(0, 10).map(({ at, hosts, hostCount }) => [at, sampleText(hosts, hostCount)]);
+  return rows.length === 0 ? [] : ["Recently removed:", ...textTable(rows, "  ")];
 }

@@ -2,16 +2,14 @@ import { parse } from "node:path";
 import { DnsService, type DnsSettings } from "@meridian/dns/service";
 import { messageOf, untilAborted, type Logger, type Runtime } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
-import { commandGroups, type Command } from "../cli/command.ts";
+import { commandSummaries } from "../cli/command-summaries.ts";
+import type { Command } from "../cli/command.ts";
 import type { Terminal } from "../cli/terminal.ts";
 import { pinoLogger } from "../pino-logger.ts";
 import { parseDnsOptions, servingOptions, zoneOptions, type ReadDnsSettings } from "./dns-options.ts";
 
 export const dnsCommand: Command = {
-  words: ["dns"],
-  positionals: [],
-  group: commandGroups.standalone,
-  summary: "Run the authoritative DNS server without Kubernetes",
+  ...commandSummaries.dns,
   usage: ["--config FILE [OPTIONS]", "--zone-file FILE --listen ADDR:PORT [OPTIONS]"],
   details: [
     "Serves zones over UDP and TCP until Ctrl-C or SIGTERM. Zone transfers, dynamic updates, DNSSEC and TLS are " +

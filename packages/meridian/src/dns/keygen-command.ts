@@ -3,7 +3,8 @@ import { join } from "node:path";
 import { foldNameText, generateKey, keyToFiles } from "@meridian/dns";
 import { tsigKeyText, tsigSecretBytes, type TsigKeyAlgorithm } from "@meridian/dns/service/node";
 import { systemCodeOf } from "@meridian/runtime";
-import { commandGroups, lastText, type Command } from "../cli/command.ts";
+import { commandSummaries } from "../cli/command-summaries.ts";
+import { lastText, type Command } from "../cli/command.ts";
 import { OptionReader } from "../cli/option-values.ts";
 import { printDocument, type Terminal } from "../cli/terminal.ts";
 import { MeridianError } from "../meridian-error.ts";
@@ -12,10 +13,7 @@ import { dnsRuntime } from "./dns-command.ts";
 const algorithms = Object.keys(tsigSecretBytes) as TsigKeyAlgorithm[];
 
 export const dnsKeygenCommand: Command = {
-  words: ["dns", "keygen"],
-  positionals: [],
-  group: commandGroups.standalone,
-  summary: "Generate a DNSSEC or TSIG key",
+  ...commandSummaries["dns keygen"],
   usage: ["--zone NAME [--folder DIR] [--zsk]", "--tsig NAME [--algorithm NAME]"],
   details: [
     "With --zone, writes an ECDSA P-256 key pair as .key and .private files in BIND's format, and prints their " +

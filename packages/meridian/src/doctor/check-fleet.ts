@@ -56,6 +56,8 @@ export function checkFleet(fleet: Fleet, dnsResults: readonly Result[]): readonl
   );
   const isReported = ({ severity, reason, hosts = [], hostCount }: Problem): boolean =>
     checkedElsewhere.has(reason) ||
+    // Nothing is left to check, and the removal may be intended.
+    reason === "HostRemoved" ||
     (reason === "AnswersDiffer" &&
       (severity !== "error" || hosts.some((host) => differing.includes(host)))) ||
     (hostDownReasons.has(reason) && hostCount === hosts.length && hosts.every((host) => down.has(host)));

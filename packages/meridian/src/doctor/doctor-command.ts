@@ -2,7 +2,8 @@ import { setMaxListeners } from "node:events";
 import { DnsClient } from "@meridian/dns";
 import { ClosingStack, silentLogger } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
-import { commandGroups, type Command } from "../cli/command.ts";
+import { commandSummaries } from "../cli/command-summaries.ts";
+import type { Command } from "../cli/command.ts";
 import { jsonLines } from "../cli/json-lines.ts";
 import { openClusters } from "../clusters/open-clusters.ts";
 import { doctorOptions, parseDoctorOptions } from "./doctor-options.ts";
@@ -14,10 +15,7 @@ import { reportLines } from "./report.ts";
 const otherSourcePorts = 5;
 
 export const doctorCommand: Command = {
-  words: ["doctor"],
-  positionals: [],
-  group: commandGroups.cluster,
-  summary: "Check the path from the parent zone to the Pods",
+  ...commandSummaries.doctor,
   details: [
     "Checks the delegation, every name server, the hosts' answers, the operators and their peers. Each finding says what to do, and a check that cannot run is listed as skipped. Nothing is changed.",
     "Checks the playground by default, and real clusters with --kubeconfig or --context. With --zone and no cluster, it uses only DNS, which also works for k8gb.",

@@ -10,6 +10,7 @@ import {
   type DrainSpec,
 } from "@meridian/gslb";
 import { canonicalName, isSameTag } from "@meridian/gslb/decide";
+import { withDrainAuthor } from "@meridian/gslb/internal/commands";
 import { configMapType, type ConfigMap } from "@meridian/kube";
 import { parseChoice } from "@meridian/runtime";
 import type { Terminal } from "../cli/terminal.ts";
@@ -25,6 +26,7 @@ import {
   type StoredDrain,
 } from "./drain-store.ts";
 import { hostsText, untilText } from "./drain-text.ts";
+import { userOf } from "./drain-user.ts";
 
 export interface DrainSession {
   readonly fleet: DrainFleet;
@@ -41,7 +43,10 @@ export async function drain(request: DrainSpec, session: DrainSession): Promise<
   const store = fleet.stores.find(({ geoTag }) => geoTag === cluster) ?? firstStore(fleet);
   const { client, namespace } = store;
   const scopes = hosts?.map((host) => [host]) ?? [undefined];
-  const objects = scopes.map((scope) => drainConfigMap({ ...request, cluster, hosts: scope }, namespace));
+  const author = { by: await userOf(client), since: now };
+  const objects = scopes.map((scope) =>
+    withDrainAuthor(drainConfigMap({ ...request, cluster, hosts: scope }, namespace), author),
+  );
   checkAccepted(objects, store, session);
 
   // A context's name is rarely its geo tag, so any unreachable one may be the drained cluster's.
@@ -108,7 +113,8 @@ export async function undrain(scope: DrainScope, session: DrainSession): Promise
   return true;
 }
 
-function knownCluster(cluster: string, { geoTags }: DrainFleet): string {
+/** @throws MeridianError `Usage` */
+export function knownCluster(cluster: string, { geoTags }: DrainFleet): string {
   const known = geoTags === undefined ? cluster : parseChoice(cluster, geoTags);
   if (known !== undefined) return known;
   throw new MeridianError("Usage", `CLUSTER ${cluster}: must be one of ${geoTags?.join(", ")}`);
@@ -148,7 +154,8 @@ function hasName(objects: readonly ConfigMap[], { metadata: { name } }: ConfigMa
 
 function replaced(current: ConfigMap, { metadata, data = {} }: ConfigMap): ConfigMap {
   const labels = { ...current.metadata.labels, ...metadata.labels };
-  return { ...current, metadata: { ...current.metadata, labels }, data };
+  const annotations = { ...current.metadata.annotations, ...metadata.annotations };
+  return { ...current, metadata: { ...current.metadata, labels, annotations }, data };
 }
 
 async function remove({ store, object, place }: StoredDrain, { terminal }: DrainSession): Promise<void> {

@@ -1,12 +1,8 @@
 import type { DrainScope } from "@meridian/console";
 import { balancedHostProblem, canonicalName, isGeoTag } from "@meridian/gslb/decide";
-import { parseGoDuration } from "@meridian/kube";
 import { splitList } from "@meridian/runtime";
-import { lastText, type Invocation } from "../cli/command.ts";
+import type { Invocation } from "../cli/command.ts";
 import type { OptionReader } from "../cli/option-values.ts";
-
-const dayMs = 86_400_000;
-const daysMax = 365;
 
 /** The cluster and hosts that a command applies to, with the hosts in canonical form. */
 export function readScope(invocation: Invocation, reader: OptionReader): DrainScope {
@@ -30,21 +26,30 @@ export function readHosts(given: readonly string[], source: string, reader: Opti
   return hosts;
 }
 
-/** Reads `--for` in milliseconds: a Kubernetes duration, which may start with a number of days. */
+/** The value of `--for`, in milliseconds. */
 export function readDuration(invocation: Invocation, reader: OptionReader): number | undefined {
-  const text = lastText(invocation, "for");
-  if (text === undefined) return undefined;
-  const [, days = "0", rest = ""] =
-    /^(?:(\d+)d)?([^-]*)$/.exec(text.replaceAll(/\s/g, "").toLowerCase()) ?? [];
-  const ms = Number(days) * dayMs + (rest === "" ? 0 : Number(parseGoDuration(rest)) / 1e6);
-  if (ms >= 1000 && ms <= daysMax * dayMs) return ms;
-  reader.problem(
-    `--for ${JSON.stringify(text)}: must be a duration with a unit, from 1s to ${daysMax}d, for example 90s, 30m, 1h30m or 2d`,
-  );
-  return undefined;
+  return reader.duration(invocation, "for");
 }
 
 /** When a drain that starts now ends, rounded up to the whole second that is stored. */
 export function expiryOf(durationMs: number | undefined, now: number): number | undefined {
   return durationMs === undefined ? undefined : Math.ceil((now + durationMs) / 1000) * 1000;
+}
+
+/** The hosts of `HOST...`, or `undefined` for `--all`. */
+export function readHostArguments(
+  { positionals, switches }: Invocation,
+  reader: OptionReader,
+): readonly string[] | undefined {
+  if (switches.has("all")) {
+    if (positionals.length > 0) reader.problem("HOST and --all are both given; use only one of them");
+    return undefined;
+  }
+  const hosts = readHosts(
+    positionals.flatMap((text) => splitList(text)),
+    "HOST",
+    reader,
+  );
+  if (hosts.length === 0) reader.problem("missing argument HOST; name a host, or use --all");
+  return hosts;
 }

@@ -1,12 +1,10 @@
 import { drainConfigMap, localDrains, readFleet, type Diagnosis } from "@meridian/gslb";
 import { percent, type DrainChange, type DrainPreview } from "@meridian/gslb/diagnosis";
-import { parseChoice, silentLogger } from "@meridian/runtime";
-import { nodeRuntime } from "@meridian/runtime/node";
+import { parseChoice, type Runtime } from "@meridian/runtime";
 import type { Terminal } from "../cli/terminal.ts";
 import { textTable } from "../cli/text-table.ts";
 import { clusterSources } from "../clusters/cluster-sources.ts";
-import type { Destination } from "../clusters/destination.ts";
-import { openClusters } from "../clusters/open-clusters.ts";
+import type { OpenedClusters } from "../clusters/open-clusters.ts";
 import { MeridianError } from "../meridian-error.ts";
 
 /** The hosts listed per outcome. */
@@ -15,11 +13,16 @@ const hostsMax = 20;
 /** Prints what a drain or an undrain would do. It only reads, so it needs no permission to store a drain. */
 export async function dryRun(
   change: DrainChange,
-  destination: Destination,
-  terminal: Pick<Terminal, "print" | "printError" | "stopping">,
-): Promise<void> {
-  const runtime = nodeRuntime({ dataFolder: ".", log: silentLogger });
-  await using opened = await openClusters(runtime, destination, terminal);
+  {
+    runtime,
+    opened,
+    terminal,
+  }: {
+    readonly runtime: Runtime;
+    readonly opened: OpenedClusters;
+    readonly terminal: Pick<Terminal, "print" | "printError">;
+  },
+): Promise<DrainPreview> {
   const view = await readFleet(runtime, clusterSources(opened));
   const preview = checkedPreview(view, change, runtime.clock.now());
   const hasNoHost = change.hosts !== undefined && preview.moves.length + preview.stays.length === 0;
@@ -30,6 +33,7 @@ export async function dryRun(
       "RequestFailed",
       "nothing to preview; check the spelling of --host, and name a wildcard host as *.DOMAIN",
     );
+  return preview;
 }
 
 /** @throws MeridianError if no cluster could be read, or if the command itself would refuse the change */

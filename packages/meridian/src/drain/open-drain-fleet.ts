@@ -1,14 +1,6 @@
 import { isApiError, type RequestOptions } from "@meridian/controller";
-import { silentLogger, type Clock, type Runtime } from "@meridian/runtime";
-import { nodeRuntime } from "@meridian/runtime/node";
-import type { Destination } from "../clusters/destination.ts";
-import {
-  openClusters,
-  openPlayground,
-  type LoginTerminal,
-  type OpenedCluster,
-  type OpenedClusters,
-} from "../clusters/open-clusters.ts";
+import type { Clock, Runtime } from "@meridian/runtime";
+import { openPlayground, type OpenedCluster, type OpenedClusters } from "../clusters/open-clusters.ts";
 import { operatorNamespace } from "../clusters/operator-namespace.ts";
 import { MeridianError } from "../meridian-error.ts";
 import type { FleetFile } from "../playground/fleet-file.ts";
@@ -17,17 +9,6 @@ import { readStore, type DrainFleet, type DrainStore } from "./drain-store.ts";
 
 /** How long to wait for the other API servers once one has responded. Short, because a drain is urgent when a cluster is down. */
 const graceMs = 3_000;
-
-/** Connects to the destination and runs `action`. @throws MeridianError, ControllerError */
-export async function withDrainFleet<T>(
-  destination: Destination,
-  terminal: LoginTerminal,
-  action: (fleet: DrainFleet, runtime: Runtime) => Promise<T>,
-): Promise<T> {
-  const runtime = nodeRuntime({ dataFolder: ".", log: silentLogger });
-  await using opened = await openClusters(runtime, destination, terminal);
-  return await actOnDrains(runtime.clock, opened, (fleet) => action(fleet, runtime));
-}
 
 /** Reads the clusters' drains and runs `action`. @throws MeridianError with the remedy for a failed request */
 export async function actOnDrains<T>(

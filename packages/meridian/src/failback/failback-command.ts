@@ -1,21 +1,20 @@
 import { readFleet } from "@meridian/gslb";
-import { silentLogger, splitList } from "@meridian/runtime";
+import { silentLogger } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
-import { commandGroups, lastText, type Command, type Invocation } from "../cli/command.ts";
+import { commandSummaries } from "../cli/command-summaries.ts";
+import { lastText, type Command } from "../cli/command.ts";
 import { OptionReader } from "../cli/option-values.ts";
+import { outputOption, readOutput, reported } from "../cli/output-option.ts";
 import { clusterSources } from "../clusters/cluster-sources.ts";
 import { destinationOptions, destinationText, readDestination } from "../clusters/destination.ts";
 import { openClusters } from "../clusters/open-clusters.ts";
-import { readHosts } from "../drain/drain-options.ts";
+import { readHostArguments } from "../drain/drain-options.ts";
 import { actOnDrains } from "../drain/open-drain-fleet.ts";
 import { failback, printDryRun } from "./failback-actions.ts";
 
 export const failbackCommand: Command = {
-  words: ["failback"],
-  positionals: ["[HOST...]"],
+  ...commandSummaries.failback,
   usage: ["HOST... [OPTIONS]", "--all [OPTIONS]"],
-  group: commandGroups.cluster,
-  summary: "End failback delays now",
   details: [
     "Ends the running failback delays of the hosts in every cluster, so that traffic returns to the recovered cluster. " +
       "The request is stored as a ConfigMap in the operator's namespace, in the waiting cluster if possible. It applies " +
@@ -41,11 +40,13 @@ export const failbackCommand: Command = {
     { name: "all", help: "End the delays of all hosts" },
     { name: "reason", value: "TEXT", help: "Note to store with the request" },
     { name: "dry-run", help: "Show which hosts would move, and change nothing" },
+    outputOption,
     ...destinationOptions,
   ],
   async run(invocation, terminal) {
     const reader = new OptionReader();
-    const hosts = readFailbackHosts(invocation, reader);
+    const hosts = readHostArguments(invocation, reader);
+    const output = readOutput(invocation, reader);
     const destination = readDestination(invocation, reader);
     reader.finish();
     const runtime = nodeRuntime({ dataFolder: ".", log: silentLogger });
@@ -53,29 +54,14 @@ export const failbackCommand: Command = {
     await using opened = await openClusters(runtime, destination, terminal);
     const view = await readFleet(runtime, clusterSources(opened));
     const spec = { hosts, reason: lastText(invocation, "reason") };
-    if (invocation.switches.has("dry-run")) printDryRun(hosts, view, { terminal, now: clock.now() });
-    else
-      await actOnDrains(clock, opened, (fleet) =>
-        failback(spec, view, { fleet, terminal, now: clock.now() }),
-      );
+    await reported(output, terminal, async (out) => {
+      if (invocation.switches.has("dry-run")) printDryRun(hosts, view, { terminal: out, now: clock.now() });
+      else
+        await actOnDrains(clock, opened, (fleet) =>
+          failback(spec, view, { fleet, terminal: out, now: clock.now() }),
+        );
+      return view.previewFailback(hosts);
+    });
     return 0;
   },
 };
-
-/** `undefined` for `--all`. */
-function readFailbackHosts(
-  { positionals, switches }: Invocation,
-  reader: OptionReader,
-): readonly string[] | undefined {
-  if (switches.has("all")) {
-    if (positionals.length > 0) reader.problem("HOST and --all are both given; use only one of them");
-    return undefined;
-  }
-  const hosts = readHosts(
-    positionals.flatMap((text) => splitList(text)),
-    "HOST",
-    reader,
-  );
-  if (hosts.length === 0) reader.problem("missing argument HOST; name a host, or use --all");
-  return hosts;
-}

@@ -1,5 +1,6 @@
 import { untilAborted, formatEndpoint, type Endpoint } from "@meridian/runtime";
-import { commandGroups, lastText, type Command } from "../cli/command.ts";
+import { commandSummaries } from "../cli/command-summaries.ts";
+import { lastText, type Command } from "../cli/command.ts";
 import { parseEndpoint } from "../cli/endpoint-option.ts";
 import { OptionReader } from "../cli/option-values.ts";
 import { MeridianError } from "../meridian-error.ts";
@@ -9,10 +10,7 @@ import { labEndpoint } from "./lab-listen.ts";
 const listenDefault = formatEndpoint(labEndpoint);
 
 export const labCommand: Command = {
-  words: ["lab"],
-  positionals: [],
-  group: commandGroups.standalone,
-  summary: "Serve the informer lab, an interactive demo of Kubernetes informers",
+  ...commandSummaries.lab,
   details: [
     "The lab is a web page that shows how informer caches follow an API server. It uses its own in-memory API " +
       "server and needs no cluster. There is no authentication: anyone who can reach the address can use the page. " +

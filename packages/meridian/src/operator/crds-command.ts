@@ -1,14 +1,12 @@
 import { customResourceDefinitions } from "@meridian/gslb";
 import { stringify } from "yaml";
-import { commandGroups, type Command } from "../cli/command.ts";
+import { commandSummaries } from "../cli/command-summaries.ts";
+import type { Command } from "../cli/command.ts";
 import { printDocument } from "../cli/terminal.ts";
 import { defaultCrds } from "./default-crds.ts";
 
 export const crdsCommand: Command = {
-  words: ["crds"],
-  positionals: [],
-  group: commandGroups.cluster,
-  summary: "Print the CustomResourceDefinitions that the operator needs",
+  ...commandSummaries.crds,
   details: ["Writes YAML to standard output. A cluster that already has k8gb's CRDs can keep them."],
   examples: [
     {

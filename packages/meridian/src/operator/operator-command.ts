@@ -1,13 +1,11 @@
 import { ClosingStack } from "@meridian/runtime";
-import { commandGroups, type Command } from "../cli/command.ts";
+import { commandSummaries } from "../cli/command-summaries.ts";
+import type { Command } from "../cli/command.ts";
 import { operatorOptions, parseOperatorOptions } from "./operator-command-options.ts";
 
 export const operatorCommand: Command = {
-  words: ["operator"],
-  positionals: [],
+  ...commandSummaries.operator,
   server: true,
-  group: commandGroups.cluster,
-  summary: "Run the operator and DNS server against an existing cluster",
   details: [
     "Replaces both k8gb's operator and its CoreDNS. This is the command that the Helm chart runs. It runs until " +
       "Ctrl-C or SIGTERM.",

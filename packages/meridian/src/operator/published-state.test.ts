@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { KubeClient } from "@meridian/controller";
+import { Informer, type KubeClient } from "@meridian/controller";
 import {
   dnsEndpointType,
   drainConfigMap,
@@ -225,11 +225,24 @@ test("decisions and links follow the fleet, and cost few writes", async (t) => {
     };
     await flap(8);
     const before = await writes();
+    const updates = new Map<string | undefined, number>();
+    const stopping = new AbortController();
+    const informer = new Informer(fleet.nodes.get("eu")!.runtime, {
+      client: fleet.clusters.get("eu")!.client,
+      type: configMapType,
+    });
+    informer.addHandler({
+      onUpdate: (_old, { metadata: { name } }) => void updates.set(name, (updates.get(name) ?? 0) + 1),
+    });
+    void informer.run(stopping.signal);
     await flap(4);
+    stopping.abort();
     const after = await writes();
+    const history = updates.get("meridian-history")!;
+    assert.ok(history <= 4, `${history} writes of the history`);
     assert.equal((await linksOf(fleet, "eu"))["za"]?.flapping, true);
     assert.equal(after[0] - before[0], 0);
-    assert.ok(after[1] - before[1] <= 4, String(after[1] - before[1]));
+    assert.ok(after[1] - before[1] - history <= 4, String(after[1] - before[1]));
   });
 });
 

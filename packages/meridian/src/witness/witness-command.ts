@@ -1,4 +1,5 @@
-import { commandGroups, type Command, type OptionDefinition } from "../cli/command.ts";
+import { commandSummaries } from "../cli/command-summaries.ts";
+import type { Command, OptionDefinition } from "../cli/command.ts";
 
 const options: readonly OptionDefinition[] = [
   {
@@ -48,11 +49,8 @@ const options: readonly OptionDefinition[] = [
 ];
 
 export const witnessCommand: Command = {
-  words: ["witness"],
-  positionals: [],
+  ...commandSummaries.witness,
   server: true,
-  group: commandGroups.standalone,
-  summary: "Run a witness at a third site, so that a cut link moves no traffic",
   usage: ["--zones ZONES --peers PEERS --key-file FILE [OPTIONS]"],
   details: [
     "Relays each cluster's targets to the clusters that cannot reach it, and probes their addresses from outside. It " +

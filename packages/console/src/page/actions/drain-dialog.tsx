@@ -37,7 +37,7 @@ export function DrainDialog({
     >
       {action === "drain" && (
         <div className="row">
-          <Select label="Duration" name="duration" options={durations} defaultValue="" />
+          <Select label="Duration" name="duration" options={durations} defaultValue="2h" />
           <Input label="Reason (optional)" name="reason" />
         </div>
       )}

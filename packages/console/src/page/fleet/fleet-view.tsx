@@ -3,7 +3,8 @@ import { useMemo, type ReactNode } from "react";
 import type { Fault } from "../../console-protocol.ts";
 import { DrainButton } from "../actions/drain-button.tsx";
 import { Playground } from "../actions/playground.tsx";
-import { number, time } from "../format.ts";
+import { fullTime, number, time } from "../format.ts";
+import { HistoryPanel } from "../history/history-panel.tsx";
 import { Panel, RowHeader, Table } from "../panel.tsx";
 import { HostLinks, Problems } from "../problems.tsx";
 import { clusterLabel, dataLabels, hostLabels, Sign, Status, type Label } from "../status.tsx";
@@ -15,6 +16,7 @@ export function FleetView(props: {
   readonly fleet: Fleet;
   readonly faults: readonly Fault[] | undefined;
   readonly rows: ReadonlyMap<string, HostRow>;
+  readonly revision: number;
 }): ReactNode {
   const { faults, fleet } = props;
   const hosts = useMemo(() => [...props.rows.keys()].toSorted(), [props.rows]);
@@ -39,6 +41,7 @@ export function FleetView(props: {
           </p>
         </div>
       </div>
+      <HistoryPanel fleet={fleet} revision={props.revision} />
       <div className="columns">
         <div>
           <Panel title="Who reaches whom">
@@ -54,6 +57,7 @@ export function FleetView(props: {
               <Problems problems={fleet.problems} />
             )}
           </Panel>
+          <Removed {...fleet} />
           <Drains {...fleet} />
           {faults !== undefined && (
             <Playground faults={faults} clusters={fleet.clusters.map(({ name }) => name)} hosts={hosts} />
@@ -130,12 +134,31 @@ function contextsText({ contexts, name, presumedContext }: Cluster): string {
   return contexts.every((context) => context === name) ? "" : contexts.join(", ");
 }
 
+function Removed({ removed }: Fleet): ReactNode {
+  return (
+    removed && (
+      <Panel title="Recently removed">
+        <ul className="items">
+          {removed.slice(0, 5).map(({ at, hosts, hostCount }) => (
+            <li key={`${at} ${hosts[0]}`}>
+              <HostLinks hosts={hosts} total={hostCount} />
+              <time className="note" dateTime={at}>
+                {fullTime(at)}
+              </time>
+            </li>
+          ))}
+        </ul>
+      </Panel>
+    )
+  );
+}
+
 function Drains({ drains }: Fleet): ReactNode {
   return (
     <Panel title="Drains">
       {drains.length === 0 && <p className="note">None.</p>}
       <ul className="items">
-        {drains.map(({ cluster, hosts, reason, source, until }, index) => (
+        {drains.map(({ by, cluster, hosts, reason, since, source, until }, index) => (
           <li key={`${source} ${index}`} className="spread">
             <div>
               <p>
@@ -145,7 +168,9 @@ function Drains({ drains }: Fleet): ReactNode {
                 {reason && `: ${reason}`}
               </p>
               {hosts !== undefined && <HostLinks hosts={hosts} />}
-              <p className="note">{source}</p>
+              <p className="note">
+                {[by && `by ${by}`, since && `since ${fullTime(since)}`, source].filter(Boolean).join(" · ")}
+              </p>
             </div>
             <DrainButton action="undrain" cluster={cluster} hosts={hosts} />
           </li>

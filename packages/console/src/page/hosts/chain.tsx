@@ -7,7 +7,7 @@ import {
 } from "@meridian/gslb/diagnosis";
 import type { ReactNode } from "react";
 import { Panel } from "../panel.tsx";
-import { dataLabels, Sign, Status } from "../status.tsx";
+import { dataLabels, Sign, Status, type Tone } from "../status.tsx";
 
 const stages: readonly ChainStep["stage"][] = [
   "endpoints",
@@ -20,7 +20,8 @@ const stages: readonly ChainStep["stage"][] = [
 const detailsMax = 3;
 
 /** The steps from a host's endpoints to its answer, once for each group of clusters that give the same answer. */
-export function Chains({ clusters, groups }: HostDetail): ReactNode {
+export function Chains({ clusters: given, groups, row }: HostDetail): ReactNode {
+  const clusters = row?.state === "split" ? given.map(withoutGreen) : given;
   const groupOf = ({ cluster, state }: HostInCluster): AnswerGroup | undefined =>
     state === "reachable" ? groups.find((group) => group.clusters.includes(cluster)) : undefined;
   // A cluster without a group gets its own chain. The space keeps its key apart from a group's.
@@ -32,6 +33,16 @@ export function Chains({ clusters, groups }: HostDetail): ReactNode {
       ))}
     </Panel>
   );
+}
+
+/** On a split host, each cluster's steps can be right and the result still wrong. */
+function withoutGreen(cluster: HostInCluster): HostInCluster {
+  const stateOf = ({ stage, state }: ChainStep): Tone =>
+    state !== "ok" ? state : stage === "answer" ? "warning" : "idle";
+  return {
+    ...cluster,
+    chain: cluster.chain.map((step) => ({ ...step, state: stateOf(step) as ChainStep["state"] })),
+  };
 }
 
 function Chain(props: {

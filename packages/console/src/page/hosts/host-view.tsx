@@ -6,9 +6,11 @@ import { FailbackPanel } from "../actions/failback.tsx";
 import { Playground } from "../actions/playground.tsx";
 import { useLive } from "../data/api.ts";
 import { ShareBar } from "../fleet/share-bar.tsx";
+import { HostHistory } from "../history/history-panel.tsx";
 import { ErrorNotice, Panel, RowHeader, Table } from "../panel.tsx";
 import { Problems } from "../problems.tsx";
-import { dataLabels, hostLabels, roleLabels, Sign, Status } from "../status.tsx";
+import { dataLabels, hostLabels, roleLabel, roleLabels, Sign, Status } from "../status.tsx";
+import { Answers, shortHeadline } from "./answers.tsx";
 import { Chains } from "./chain.tsx";
 import { QueryBox } from "./query-box.tsx";
 import { Events } from "./timeline.tsx";
@@ -28,20 +30,24 @@ export function HostView({ drains, faults, name, revision }: HostViewProps): Rea
       <>
         <h1>{name}</h1>
         <ErrorNotice>{error ?? detail?.answer}</ErrorNotice>
+        {detail !== undefined && <p>Reason: {detail.reason}</p>}
         <p>{(error ?? detail) ? <a href="#/hosts">Search all hosts</a> : "Loading…"}</p>
+        {detail !== undefined && <HostHistory host={name} revision={revision} />}
       </>
     );
   }
-  const { answer, clusters, host, problems, reason, row } = detail;
+  const { answer, clusters, groups, host, problems, reason, row } = detail;
   const [tone, state] = hostLabels[row.state];
   return (
-    <>
+    <div className="view" data-state={row.state}>
       <ErrorNotice>{error && `This page is stale. ${error}`}</ErrorNotice>
       <div className="verdict signed" data-tone={tone}>
         <Sign of={[tone, state]} />
         <div aria-live="polite">
-          <h1>{answer}</h1>
-          {reason !== "" && <p className="lead">Reason: {reason}</p>}
+          <h1 title={answer}>
+            {name}: {shortHeadline(detail).replace(/^./, (first) => first.toLowerCase())}
+          </h1>
+          {reason !== "" && <p className={groups.length > 1 ? "note" : "lead"}>Reason: {reason}</p>}
           <p className="note">
             {[
               state,
@@ -55,15 +61,17 @@ export function HostView({ drains, faults, name, revision }: HostViewProps): Rea
       </div>
       <div className="columns">
         <div>
+          <Answers {...detail} />
           {row.delays !== undefined && <FailbackPanel host={host} delays={row.delays} />}
           <Traffic {...detail} drains={drains} />
           {problems.length > 0 && (
             <Panel title="Problems">
-              <Problems problems={problems.map(({ hosts: _thisHost, ...problem }) => problem)} />
+              <Problems unfolded={2} problems={problems.map(({ hosts: _thisHost, ...problem }) => problem)} />
             </Panel>
           )}
         </div>
         <div>
+          <HostHistory host={host} revision={revision} />
           <QueryBox host={name} />
           {faults !== undefined && (
             <Playground faults={faults} clusters={clusters.map(({ cluster }) => cluster)} hosts={[host]} />
@@ -72,7 +80,7 @@ export function HostView({ drains, faults, name, revision }: HostViewProps): Rea
       </div>
       <Chains {...detail} />
       <Events {...detail.timeline} />
-    </>
+    </div>
   );
 }
 
@@ -93,7 +101,7 @@ function Traffic(props: HostDetail & Pick<HostViewProps, "drains">): ReactNode {
                 <ShareBar share={row?.shares[cluster] ?? 0} />
               </td>
               <td className="statuses">
-                <Status of={roleLabels[role]} />{" "}
+                <Status of={roleLabel(role, row?.state)} />{" "}
                 {drain && role !== "drained" && <Status of={roleLabels.drained} />}{" "}
                 {state === "stale" && <Status of={dataLabels.stale} />}
               </td>

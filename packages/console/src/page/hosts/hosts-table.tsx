@@ -10,7 +10,7 @@ import {
 import { useVirtualizer } from "@tanstack/react-virtual";
 import { useEffect, useMemo, useRef, type CSSProperties, type ReactNode } from "react";
 import { hostUrl } from "../route.ts";
-import { hostLabels, roleLabels, Status } from "../status.tsx";
+import { hostLabels, roleLabel, Status } from "../status.tsx";
 
 /** Must match the height of `.hosts tr`. */
 const rowHeight = 36;
@@ -41,7 +41,7 @@ function columnsOf(clusters: readonly Cluster[]) {
         header: state === "stale" ? `${name} (stale)` : name,
         cell({ getValue, row: { original: row } }) {
           const role = row.roles[name] ?? "unknown";
-          const [tone, text] = roleLabels[role];
+          const [tone, text] = roleLabel(role, row.state);
           const share = getValue() > 0 ? percent(getValue()) : "";
           return <Status of={[tone, role === "serving" && share ? share : `${text} ${share}`]} />;
         },

@@ -1,6 +1,6 @@
 import type { Timeline, TimelineEntry } from "@meridian/gslb/diagnosis";
 import type { ReactNode } from "react";
-import { time } from "../format.ts";
+import { fullTime, time } from "../format.ts";
 import { Panel } from "../panel.tsx";
 import { Status } from "../status.tsx";
 import { changesOf } from "./timeline-changes.ts";
@@ -8,7 +8,7 @@ import { changesOf } from "./timeline-changes.ts";
 /** A host's Kubernetes Events from all clusters, newest first. */
 export function Events({ entries, missing }: Timeline): ReactNode {
   return (
-    <Panel title="Timeline">
+    <Panel title="Kubernetes events">
       {missing.map(({ cluster, reason }) => (
         <p key={cluster} className="note">
           <Status of={["warning", `No events from ${cluster}:`]} /> {reason}
@@ -36,14 +36,24 @@ function Change({ entries }: { readonly entries: readonly TimelineEntry[] }): Re
   const { what, why } = change ?? { what: message };
   return (
     <li>
-      <time dateTime={at}>{time(at)}</time>
+      <time dateTime={at}>{fullTime(at)}</time>
       <div>
         <p>
-          <Status of={[type === "Warning" ? "warning" : "idle", reason]} /> in {cluster}:{" "}
-          <strong>{what}</strong>
+          <Status
+            of={[
+              type === "Warning" ? "warning" : "idle",
+              reason === "ClustersChanged" ? "Traffic moved" : reason,
+            ]}
+          />{" "}
+          in {cluster}: <strong>{what}</strong>
           {count > 1 && ` (${count} times)`}
         </p>
-        {why !== undefined && <p className="note">{why}</p>}
+        {why !== undefined && (
+          <details className="note">
+            <summary>Why</summary>
+            {why}
+          </details>
+        )}
         {others.length > 0 && (
           <details className="note">
             <summary>Also in {others.map((other) => other.cluster).join(", ")}</summary>

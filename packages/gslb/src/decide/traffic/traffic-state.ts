@@ -15,6 +15,9 @@ export interface Drain {
   readonly storedIn?: string | undefined;
   /** The start of its ConfigMap's `reason`, which only the cluster that stores it knows. */
   readonly reason?: string | undefined;
+  /** Who made it, and when in wall-clock milliseconds. Like `reason`, they are known only where it is stored. */
+  readonly by?: string | undefined;
+  readonly since?: number | undefined;
 }
 
 /** Something that concerns all of this cluster's hosts with a failback delay. Each applies it once, by its number. */

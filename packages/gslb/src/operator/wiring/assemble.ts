@@ -10,6 +10,7 @@ import type { OperatorOptions } from "../options.ts";
 import { createSources, type Sources } from "../sources.ts";
 import { assembleDelegation, type Delegation } from "./delegation.ts";
 import { assembleFleetReporting, type FleetReporting } from "./fleet.ts";
+import { assembleHistory, type History } from "./history.ts";
 import { assembleSigning, type Signing } from "./keys.ts";
 import { assembleMigration, type Migration } from "./migration.ts";
 import { assemblePublisher } from "./publish.ts";
@@ -33,6 +34,7 @@ export interface OperatorParts extends Sources, Reconcilers, Replicas {
   readonly signing: Signing;
   readonly publisher: ZonePublisher;
   readonly fleetReporting: FleetReporting;
+  readonly history: History;
   readonly delegation: Delegation;
   readonly answerMonitor: AnswerMonitor;
   readonly watchdog: Watchdog;
@@ -118,6 +120,7 @@ export function assembleOperator(
     signing,
     publisher,
     fleetReporting,
+    history: assembleHistory(runtime, options, { ...sources, ...reconcilers, tasks, publisher }),
     delegation,
     answerMonitor,
     watchdog,

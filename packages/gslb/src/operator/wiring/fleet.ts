@@ -8,6 +8,7 @@ import { ReportPublisher } from "../../fleet/report-publisher.ts";
 import type { ZonePublisher } from "../../publish/zone-publisher.ts";
 import type { GslbController } from "../../reconcile/gslb-controller.ts";
 import type { ReplicaSurvey } from "../../replicas/replica-survey.ts";
+import { withFaultTimes } from "../../state/fault-times.ts";
 import type { TaskScope } from "../../tasks/task-scope.ts";
 import { describeCluster } from "../describe-cluster.ts";
 import type { OperatorOptions } from "../options.ts";
@@ -44,6 +45,7 @@ export function assembleFleetReporting(
   const { fleet, reports, peers, gslbs, events, leadership, tasks } = inputs;
   const { geoTag, podNamespace: namespace } = config;
   new ReportPublisher(inputs);
+  let loggedCrds: readonly string[] = [];
   const store = new FleetStateStore(runtime, {
     ...inputs,
     client,
@@ -52,11 +54,19 @@ export function assembleFleetReporting(
     describe(before) {
       const replicaFaults =
         inputs.replicaSurvey.faults ?? (config.leaderElection ? before?.replicaFaults : undefined) ?? [];
-      return {
+      const { missingCrds } = inputs.cache;
+      if (missingCrds.join() !== loggedCrds.join() && missingCrds.length > 0)
+        runtime.log.error('CRDs have been deleted; restore them with "meridian crds | kubectl apply -f -"', {
+          missingCrds,
+        });
+      loggedCrds = missingCrds;
+      const state = {
         ...describeCluster(options, inputs, before),
         ...(replicaFaults.length > 0 && { replicaFaults }),
         ...(config.witnesses && { witnesses: inputs.outside.witnesses }),
+        ...(missingCrds.length > 0 && { missingCrds }),
       };
+      return withFaultTimes(state, before, runtime.clock.now());
     },
   });
   let isStarted = false;

@@ -114,6 +114,7 @@ function subscribe({ gslbs, peerOnlyHosts }: Reconcilers, inputs: Inputs): void 
     }
     hosts.forEach(replan);
   });
+  inputs.cache.gslbs.on("change", (key) => gslbs.controller.enqueue(key));
   inputs.members.on("change", () => gslbs.enqueueAll());
   inputs.servedZones.on("change", () => {
     gslbs.enqueueAll();

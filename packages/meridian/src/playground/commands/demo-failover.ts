@@ -3,7 +3,8 @@ import { DnsClient } from "@meridian/dns";
 import { endpointSliceType, ingressType, isNotFound, type EndpointSlice, type Ingress } from "@meridian/kube";
 import { ClosingStack, silentLogger, type Endpoint, type Runtime } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
-import { commandGroups, type Command } from "../../cli/command.ts";
+import { commandSummaries } from "../../cli/command-summaries.ts";
+import type { Command } from "../../cli/command.ts";
 import type { Terminal } from "../../cli/terminal.ts";
 import { MeridianError } from "../../meridian-error.ts";
 import type { FleetFile } from "../fleet-file.ts";
@@ -17,10 +18,7 @@ const pauseMs = 2_000;
 const application = { namespace: "demo", name: "failover" };
 
 export const demoFailoverCommand: Command = {
-  words: ["demo", "failover"],
-  positionals: [],
-  group: commandGroups.playground,
-  summary: "Trigger a failover and measure how fast DNS answers change",
+  ...commandSummaries["demo failover"],
   details: [
     "Marks the endpoints of the example Service demo/failover not ready in the first cluster, and prints the " +
       "milliseconds until each cluster's DNS server answers with the other clusters' addresses. It then restores " +

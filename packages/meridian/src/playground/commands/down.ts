@@ -1,6 +1,7 @@
 import { silentLogger } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
-import { commandGroups, type Command } from "../../cli/command.ts";
+import { commandSummaries } from "../../cli/command-summaries.ts";
+import type { Command } from "../../cli/command.ts";
 import { isAlive, lockHolder } from "../../data-folder/folder-lock.ts";
 import { MeridianError } from "../../meridian-error.ts";
 import { dataArgument, dataFolder, dataOption } from "./data-option.ts";
@@ -9,10 +10,7 @@ const timeoutMs = 20_000;
 const pollMs = 50;
 
 export const downCommand: Command = {
-  words: ["down"],
-  positionals: [],
-  group: commandGroups.playground,
-  summary: "Stop the playground",
+  ...commandSummaries.down,
   details: ['Sends SIGTERM to "meridian up" and waits for it to exit. The data folder is kept.'],
   examples: [
     { description: "Stop the playground in ./.meridian", command: "meridian down" },

@@ -1,12 +1,10 @@
-import { commandGroups, type Command } from "../../cli/command.ts";
+import { commandSummaries } from "../../cli/command-summaries.ts";
+import type { Command } from "../../cli/command.ts";
 import { openFleet } from "../open-fleet.ts";
 import { dataFolder, dataOption } from "./data-option.ts";
 
 export const startCommand: Command = {
-  words: ["start"],
-  positionals: [],
-  group: commandGroups.playground,
-  summary: "Restart playground processes that have exited",
+  ...commandSummaries.start,
   details: [
     'Use it to bring back a cluster that you killed under "meridian up --no-restart". Without that option, ' +
       'processes restart automatically and this command only skips the backoff. It returns at once; run "meridian ' +

@@ -3,7 +3,8 @@ import { ClosingStack, untilAborted, type Runtime } from "@meridian/runtime";
 import { tryParseJson } from "@meridian/runtime/internal";
 import { nodeRuntime } from "@meridian/runtime/node";
 import { storageOption } from "../../apiserver/storage-option.ts";
-import { commandGroups, type Command, type Invocation } from "../../cli/command.ts";
+import { commandSummaries } from "../../cli/command-summaries.ts";
+import type { Command, Invocation } from "../../cli/command.ts";
 import type { Terminal } from "../../cli/terminal.ts";
 import { FolderLock } from "../../data-folder/folder-lock.ts";
 import { readTextIfPresent, replacePrivateFile } from "../../data-folder/private-file.ts";
@@ -19,10 +20,7 @@ import { parseUpOptions, type UpOptions } from "./up-options.ts";
 import { upReport } from "./up-report.ts";
 
 export const upCommand: Command = {
-  words: ["up"],
-  positionals: [],
-  group: commandGroups.playground,
-  summary: "Start a playground of several clusters on this machine",
+  ...commandSummaries.up,
   details: [
     "Each cluster is one process with a Kubernetes-compatible API server, the operator and its DNS server. A " +
       "parent DNS server delegates cloud.example.com to all clusters. The command applies the example manifests and " +

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { sharesOf } from "./shares.ts";
+import { sharesOf } from "./answer-shares.ts";
 
 const picks = new Map([
   ["eu", { A: ["192.0.2.1"], AAAA: [] }],

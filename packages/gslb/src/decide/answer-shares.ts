@@ -1,9 +1,11 @@
-import { weightGroups, weightLabels, type WeightGroup } from "../src/decide/weight-labels.ts";
-import { addressFamilies, hasTargets, type FamilyTargets } from "../src/names/address-family.ts";
-import { parametersOf } from "../src/policy/strategy-table.ts";
-import type { HostRow } from "./fleet-model.ts";
-import type { Picks } from "./host-answers.ts";
-import type { LocalHost } from "./local-hosts.ts";
+import { addressFamilies, hasTargets, type FamilyTargets } from "../names/address-family.ts";
+import type { PublishedPolicy } from "../policy/published-policy.ts";
+import { parametersOf } from "../policy/strategy-table.ts";
+import type { Decision } from "./strategy.ts";
+import { weightGroups, weightLabels, type WeightGroup } from "./weight-labels.ts";
+
+/** The addresses in an answer, by the cluster that they lead to. */
+export type Picks = ReadonlyMap<string, FamilyTargets>;
 
 /** A cluster's name, and its fraction of some answers. */
 type Share = readonly [cluster: string, fraction: number];
@@ -23,7 +25,10 @@ export function sharesOf(
 
 type Weights = Readonly<Record<string, number>>;
 
-type WeightFacts = Pick<LocalHost, "policy"> & Partial<Pick<LocalHost, "decision">>;
+interface WeightFacts {
+  readonly policy: PublishedPolicy | undefined;
+  readonly decision?: Decision | undefined;
+}
 
 /** The weights that the DNS server applies. It applies none to the last healthy targets. */
 export function weightsOf({ policy, decision }: WeightFacts): Weights | undefined {
@@ -54,7 +59,9 @@ function groupsOf(picks: Picks, weights: Weights, family: keyof FamilyTargets): 
 }
 
 /** Each cluster's mean share of the given hosts. */
-export function fleetShares(byHost: readonly HostRow["shares"][]): ReadonlyMap<string, number> {
+export function fleetShares(
+  byHost: readonly Readonly<Record<string, number>>[],
+): ReadonlyMap<string, number> {
   return new Map(meanShares(byHost.map((shares) => Object.entries(shares))));
 }
 

@@ -1,0 +1,5 @@
+// For Meridian's commands. These exports need Node.js, and can change in any release.
+
+export { checkManifests } from "./plan/check-manifests.ts";
+export { graceData, graceEnd, graceLabel, parseGraceRecords } from "../src/cache/grace-record.ts";
+export { withDrainAuthor } from "../src/reports/drain-object.ts";

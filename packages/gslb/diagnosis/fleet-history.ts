@@ -1,0 +1,170 @@
+import { formatTime } from "@meridian/kube";
+import { getOrInsert } from "@meridian/runtime/internal";
+import { namedHostsMax } from "../src/decide/difference.ts";
+import { canonicalName } from "../src/names/dns-name.ts";
+import { omitUndefined } from "../src/resources/omit-undefined.ts";
+import { hostsOfMove, type StoredEntry, type StoredMove } from "../src/state/stored-history.ts";
+import { groupBy } from "../src/text/group-by.ts";
+import type { ClusterFacts, KnownClusters } from "./cluster-facts.ts";
+import type { RemovedHosts } from "./fleet-model.ts";
+import type {
+  FleetHistory,
+  HistoryEntry,
+  HistoryMove,
+  HistoryQuery,
+  TrafficMinute,
+} from "./history-model.ts";
+import { entryText } from "./history-text.ts";
+
+/** An entry, with the cluster that recorded it. */
+type Report = StoredEntry & { readonly reporter: string };
+type Reports = readonly [Report, ...Report[]];
+
+/** Clusters that record the same cause within this time have seen one event. It allows for polling and for clock skew. */
+const sameEventMs = 45_000;
+const removalsShownMs = 86_400_000;
+
+export function fleetHistory({ clusters, unmatched }: KnownClusters, query: HistoryQuery): FleetHistory {
+  const { since = -Infinity } = query;
+  const events = mergedReports(clusters);
+  const sharesBefore = events.findLast(([{ at }]) => at < since)?.at(-1)!.shares;
+  return {
+    entries: events.flatMap((reports) => (reports[0].at < since ? [] : (entryOf(reports, query) ?? []))),
+    ...omitUndefined({ sharesBefore }),
+    traffic: trafficOf(clusters).filter(({ at }) => Date.parse(at) >= since),
+    missing: [...clusters, ...unmatched].flatMap(({ name, history, stateReason = "it has not been read" }) =>
+      typeof history === "object" ? [] : { cluster: name, reason: history ?? stateReason },
+    ),
+  };
+}
+
+/** The hosts that were removed in the last day and that no cluster serves now, newest first. */
+export function recentlyRemoved(
+  clusters: readonly ClusterFacts[],
+  served: () => Iterable<string>,
+  now: number,
+): readonly RemovedHosts[] {
+  const removals = mergedReports(
+    clusters,
+    ({ cause, at }) => cause === "HostRemoved" && at > now - removalsShownMs,
+  );
+  const excluded = new Set(removals.length === 0 ? [] : served());
+  return removals.toReversed().flatMap((reports) => {
+    const known = new Set(reports.flatMap(({ moves }) => moves.flatMap(hostsOfMove)));
+    const hosts = [...known].filter((host) => !excluded.has(host)).sort();
+    for (const host of hosts) excluded.add(host);
+    // Hosts whose names are no longer recorded count as removed, unless all named ones have returned.
+    const unnamed = Math.max(0, ...reports.map((report) => hostCountOf(report.moves) - known.size));
+    if (hosts.length === 0) return [];
+    return {
+      at: formatTime(reports[0].at),
+      hosts: hosts.slice(0, namedHostsMax),
+      hostCount: hosts.length + unnamed,
+    };
+  });
+}
+
+/** Groups the entries in which different clusters record one event. Oldest first. */
+function mergedReports(
+  clusters: readonly ClusterFacts[],
+  isWanted: (entry: StoredEntry) => boolean = () => true,
+): readonly Reports[] {
+  const all = clusters
+    .flatMap(({ name, history }) =>
+      typeof history === "object"
+        ? history.filter(isWanted).map((entry) => ({ ...entry, reporter: name }))
+        : [],
+    )
+    .sort((a, b) => a.at - b.at);
+  const events: [Report, ...Report[]][] = [];
+  /** The last event that each cluster has joined about a subject. Its later entries must not join an earlier one. */
+  const joined = new Map<string, number>();
+  let oldest = 0;
+  for (const report of all) {
+    while (oldest < events.length && report.at - events[oldest]![0].at > sameEventMs) oldest += 1;
+    const id = `${report.reporter} ${report.cluster ?? report.cause}`;
+    let index = Math.max(oldest, (joined.get(id) ?? -1) + 1);
+    while (index < events.length && !isSameEvent(events[index]![0], report)) index += 1;
+    if (index < events.length) events[index]!.push(report);
+    else index = events.push([report]) - 1;
+    joined.set(id, index);
+  }
+  return events;
+}
+
+function isSameEvent(a: Report, b: Report): boolean {
+  if (a.cause !== b.cause || a.cluster !== b.cluster || a.reporter === b.reporter) return false;
+  const [hostsA, hostsB] = [a, b].map(({ moves }) => moves.flatMap(({ hosts }) => hosts));
+  const isSampled = [...a.moves, ...b.moves].some(({ hosts, hostCount }) => hostCount > hosts.length);
+  return (
+    isSampled ||
+    hostsA!.length === 0 ||
+    hostsB!.length === 0 ||
+    hostsA!.some((host) => hostsB!.includes(host))
+  );
+}
+
+/** `undefined` if the event does not concern the requested host. */
+function entryOf(reports: Reports, query: HistoryQuery): HistoryEntry | undefined {
+  const [{ at, cause, cluster }] = reports;
+  const fullest = reports.reduce((a, b) => (hostCountOf(b.moves) > hostCountOf(a.moves) ? b : a));
+  // Clusters learn of a new or removed host one after another, so their moves differ without meaning a split.
+  const sources = cause === "HostAdded" || cause === "HostRemoved" ? [fullest] : reports;
+  const found = (query.host === undefined ? sources : reports).flatMap(({ moves }) =>
+    moves.flatMap((move) => movesFor(move, query)),
+  );
+  const moves = groupBy(found, ({ from, to }) => `${from.join()} ${to.join()}`)
+    .map((same) => same.reduce((a, b) => (b.hostCount > a.hostCount ? b : a)))
+    .slice(0, query.host !== undefined && sources !== reports ? 1 : undefined);
+  const scope = reports.find((report) => report.scope)?.scope;
+  if (query.host !== undefined && moves.length === 0) {
+    const isRequest = cause === "Drained" || cause === "Undrained" || cause === "FailbackRequested";
+    if (!isRequest || scope?.includes(canonicalName(query.host)) !== true) return undefined;
+  }
+  const details = omitUndefined({
+    cluster,
+    by: reports.find((report) => report.by)?.by,
+    note: reports.find((report) => report.note)?.note,
+  });
+  const hostCount = hostCountOf(query.host === undefined ? fullest.moves : moves);
+  return {
+    at: new Date(at).toISOString(),
+    cause,
+    ...details,
+    text: entryText({ ...fullest, ...details, ...omitUndefined({ scope }) }, hostCount),
+    moves,
+    shares: reports.at(-1)!.shares,
+    reports: reports.map((report) => ({ cluster: report.reporter, at: new Date(report.at).toISOString() })),
+  };
+}
+
+function movesFor(move: StoredMove, { host, listsAllHosts = false }: HistoryQuery): readonly HistoryMove[] {
+  const { from, to, hostCount } = move;
+  if (host === undefined)
+    return [{ from, to, hosts: listsAllHosts ? hostsOfMove(move) : move.hosts, hostCount }];
+  const name = canonicalName(host);
+  const hosts = hostsOfMove(move);
+  if (hosts.includes(name)) return [{ from, to, hosts: [name], hostCount: 1 }];
+  return hosts.length < hostCount ? [{ from, to, hosts: [], hostCount, isUncertain: true }] : [];
+}
+
+function hostCountOf(moves: readonly Pick<StoredMove, "hostCount">[]): number {
+  return moves.reduce((sum, { hostCount }) => sum + hostCount, 0);
+}
+
+function trafficOf(clusters: readonly ClusterFacts[]): readonly TrafficMinute[] {
+  const minutes = new Map<number, { queries: number; readonly answers: Map<string, number> }>();
+  for (const { at, queries, answers } of clusters.flatMap(({ traffic = [] }) => traffic)) {
+    const minute = getOrInsert(minutes, at, () => ({ queries: 0, answers: new Map<string, number>() }));
+    minute.queries += queries;
+    for (const [name, count] of Object.entries(answers))
+      minute.answers.set(name, (minute.answers.get(name) ?? 0) + count);
+  }
+  return [...minutes]
+    .sort(([a], [b]) => a - b)
+    .map(([at, { queries, answers }]) => ({
+      at: formatTime(at),
+      queries,
+      answers: Object.fromEntries(answers),
+    }));
+}

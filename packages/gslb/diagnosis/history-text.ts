@@ -1,0 +1,42 @@
+import type { HistoryCause, StoredEntry } from "../src/state/stored-history.ts";
+import { counted, listed, truncatedList } from "../src/text/phrases.ts";
+import type { HistoryEntry, HistoryMove } from "./history-model.ts";
+
+const texts: Readonly<Record<HistoryCause, (cluster: string, hosts: string) => string>> = {
+  Unreachable: (cluster) => `${cluster} became unreachable`,
+  Reachable: (cluster) => `${cluster} is reachable again`,
+  Unhealthy: (cluster) => `${cluster} became unhealthy`,
+  Healthy: (cluster) => `${cluster} became healthy`,
+  Drained: (cluster) => `${cluster} was drained`,
+  Undrained: (cluster) => `The drain of ${cluster} ended`,
+  Flapping: (cluster) => `${cluster} is avoided because it keeps failing`,
+  FailbackRequested: () => "A failback was requested",
+  Failback: (cluster) => `Traffic returned to ${cluster}`,
+  PolicyChanged: () => "A policy changed",
+  AddressesChanged: (cluster) => `The addresses of ${cluster} changed`,
+  GslbCreated: (cluster) => `${cluster} got a Gslb`,
+  GslbDeleted: (cluster) => `A Gslb was deleted in ${cluster}`,
+  DeletionGrace: (cluster) => `A Gslb was deleted in ${cluster}, and its grace period began`,
+  HostAdded: (_, hosts) => `${hosts} added`,
+  HostRemoved: (_, hosts) => `${hosts} removed`,
+  Started: (cluster) => `The operator of ${cluster} started`,
+};
+
+/** An entry's headline. */
+export function entryText(
+  { cause, cluster = "", scope, by }: Omit<StoredEntry, "moves">,
+  hostCount: number,
+): string {
+  const hosts = `${counted(hostCount, "host")} ${hostCount === 1 ? "was" : "were"}`;
+  const text = Object.hasOwn(texts, cause) ? texts[cause](cluster, hosts) : `${cause} ${cluster}`.trim();
+  return `${text}${scope === undefined ? "" : ` for ${truncatedList(scope, 2)}`}${by === undefined ? "" : ` by ${by}`}`;
+}
+
+/** What happened to a move's hosts, such as "eu → us". */
+export function moveText({ from, to }: HistoryMove, { cause }: Pick<HistoryEntry, "cause">): string {
+  const clusters = (names: readonly string[]): string => listed(names) || "no healthy cluster";
+  if (cause === "HostRemoved")
+    return from.length === 0 ? "no longer served" : `was served from ${listed(from)}`;
+  if (cause === "HostAdded") return to.length === 0 ? "no healthy cluster yet" : `served from ${listed(to)}`;
+  return from.join() === to.join() ? `still ${clusters(to)}` : `${clusters(from)} → ${clusters(to)}`;
+}

@@ -1,0 +1,146 @@
+import { absentIfNotFound, type EventRecorder, type KubeClient } from "@meridian/controller";
+import { configMapType, deepEqual, objectKey, utf8Length, type ConfigMap } from "@meridian/kube";
+import type { Runtime } from "@meridian/runtime";
+import { getOrInsert } from "@meridian/runtime/internal";
+import type { ConfigMapWatcher } from "../cache/config-map-watcher.ts";
+import {
+  graceData,
+  graceLabel,
+  graceShardBytesMax,
+  parseGraceRecords,
+  type GraceRecord,
+} from "../cache/grace-record.ts";
+import type { GslbsWithGrace } from "../cache/gslbs-with-grace.ts";
+import { textHash } from "../decide/text-hash.ts";
+import type { Leadership } from "../replicas/leadership.ts";
+import { RetryingWriter } from "../tasks/retrying-writer.ts";
+
+export interface GraceStoreOptions {
+  readonly client: Pick<KubeClient, "create" | "update" | "delete">;
+  readonly namespace: string;
+  readonly gslbs: GslbsWithGrace;
+  /** Selects `graceLabel`. */
+  readonly watcher: ConfigMapWatcher;
+  readonly leadership: Leadership;
+  readonly events: Pick<EventRecorder, "record">;
+}
+
+const shards = 32;
+/** The pause after each write, which batches the changes of many Gslbs. */
+const pauseMs = 250;
+
+/**
+ * Stores the Gslbs that have a deletion grace period in the ConfigMaps `meridian-grace-N`. They are stored while they still
+ * exist, so that a deletion is covered even if no operator runs.
+ */
+export class GraceStore {
+  readonly #runtime: Pick<Runtime, "clock" | "log">;
+  readonly #options: GraceStoreOptions;
+  readonly #writer: RetryingWriter;
+  /** The keys of the Gslbs, by the name of their ConfigMap. */
+  readonly #keys = new Map<string, Set<string>>();
+  /** The resource version that was last adopted, by the name of the ConfigMap. */
+  readonly #adopted = new Map<string, string | undefined>();
+  /** The records that did not fit, and have been reported. */
+  readonly #refused = new WeakSet<GraceRecord>();
+  #isLoaded = false;
+
+  constructor(runtime: Pick<Runtime, "clock" | "log">, options: GraceStoreOptions) {
+    const { gslbs, watcher, leadership } = options;
+    this.#runtime = runtime;
+    this.#options = options;
+    this.#writer = new RetryingWriter(runtime.clock, {
+      firstRetryMs: 500,
+      retryMsMax: 60_000,
+      write: (name, signal) => this.#write(name, signal),
+      onFailure: (configMap, error) =>
+        runtime.log.warn("failed to store Gslbs for their deletion grace period; retrying", {
+          configMap,
+          error,
+        }),
+    });
+    gslbs.on("record", (key) => {
+      const name = `meridian-grace-${textHash(key) % shards}`;
+      const keys = getOrInsert(this.#keys, name, () => new Set<string>());
+      if (gslbs.records.has(key)) keys.add(key);
+      else keys.delete(key);
+      this.#writer.enqueue(name);
+    });
+    watcher.on("change", () => this.#adopt());
+    leadership.on("elected", () => {
+      for (const name of [...this.#keys.keys(), ...this.#adopted.keys()]) this.#writer.enqueue(name);
+    });
+  }
+
+  /** Writes until the signal aborts. */
+  run(signal: AbortSignal): Promise<void> {
+    return this.#writer.run(signal);
+  }
+
+  #adopt(): void {
+    const { gslbs, watcher } = this.#options;
+    const removed = new Set(this.#adopted.keys());
+    for (const object of watcher.objects) {
+      const { name = "", resourceVersion } = object.metadata;
+      removed.delete(name);
+      if (!/^meridian-grace-\d+$/.test(name) || this.#adopted.get(name) === resourceVersion) continue;
+      this.#adopted.set(name, resourceVersion);
+      const records = parseGraceRecords(object);
+      if (typeof records === "string")
+        this.#runtime.log.warn("ignoring unreadable deletion grace periods", {
+          configMap: name,
+          problem: records,
+        });
+      else for (const record of records) gslbs.adopt(record, !this.#isLoaded);
+      this.#writer.enqueue(name);
+    }
+    for (const name of removed) {
+      this.#adopted.delete(name);
+      this.#writer.enqueue(name);
+    }
+    this.#isLoaded = true;
+  }
+
+  /** Writes only over the version that was adopted, so that it never undoes `meridian end-grace`. */
+  async #write(name: string, signal: AbortSignal): Promise<void> {
+    const { client, namespace, watcher, leadership } = this.#options;
+    if (!leadership.isLeading || !this.#isLoaded) return;
+    this.#adopt();
+    const current = watcher.objects.find(({ metadata }) => metadata.name === name);
+    const records = this.#fitting(name);
+    const data = records.length === 0 ? undefined : graceData(records);
+    if (deepEqual(data, current?.data) || (current && parseGraceRecords(current) === "newer")) return;
+    const metadata = { namespace, name, labels: { [graceLabel]: "true" } };
+    if (data === undefined)
+      await absentIfNotFound(client.delete(configMapType, { namespace, name }, { signal }));
+    else if (current !== undefined)
+      await client.update<ConfigMap>(configMapType, { ...current, data }, { signal });
+    else
+      await client.create<ConfigMap>(
+        configMapType,
+        { apiVersion: "v1", kind: "ConfigMap", metadata, data },
+        { signal },
+      );
+    await this.#runtime.clock.sleep(pauseMs, signal);
+  }
+
+  /** The smallest records go first, so that a large Gslb cannot displace others. */
+  #fitting(name: string): readonly GraceRecord[] {
+    const { gslbs, events } = this.#options;
+    const sized = [...(this.#keys.get(name) ?? [])].sort().map((key) => {
+      const record = gslbs.records.get(key)!;
+      return { record, bytes: utf8Length(JSON.stringify(record)) + 1 };
+    });
+    let total = 0;
+    return sized
+      .sort((a, b) => a.bytes - b.bytes)
+      .flatMap(({ record, bytes }) => {
+        if ((total += bytes) <= graceShardBytesMax) return record;
+        const gslb = this.#refused.has(record) ? undefined : gslbs.lister.get(objectKey(record));
+        const message = `the ConfigMap ${name} is full, so the deletion grace period of this Gslb would not survive a restart; split its hosts across several Gslbs`;
+        if (gslb !== undefined) events.record(gslb, { type: "Warning", reason: "GraceNotStored", message });
+        this.#refused.add(record);
+        return [];
+      });
+  }
+}

@@ -1,0 +1,103 @@
+import { sharesOf } from "../decide/answer-shares.ts";
+import type { HostPlan } from "../decide/host-plan.ts";
+import { peerHasGslb } from "../decide/peer-view.ts";
+import { answeredClusters, type Decision, type ReasonRule } from "../decide/strategy.ts";
+import { textHash } from "../decide/text-hash.ts";
+import type { FamilyTargets } from "../names/address-family.ts";
+import type { PublishedPolicy } from "../policy/published-policy.ts";
+import type { HistoryCause } from "../state/stored-history.ts";
+
+type Standing = "healthy" | "unhealthy" | "unreachable" | "absent" | "drained" | "flapping" | "delayed";
+
+/** What is remembered of a host's answer, to tell how the next one differs. */
+export interface AnswerState {
+  /** By geo tag. */
+  readonly standings: ReadonlyMap<string, Standing>;
+  /** A hash of the addresses of each cluster that the strategy picked. */
+  readonly picked: ReadonlyMap<string, number>;
+  /** A hash of the addresses that the all-down policy answers with. */
+  readonly fallback: number | undefined;
+  readonly shares: Readonly<Record<string, number>>;
+}
+
+export interface AnswerFacts extends Pick<HostPlan, "views"> {
+  readonly decision: Decision;
+  readonly policy: PublishedPolicy | undefined;
+  /** This cluster's geo tag, if it has no Gslb for the host. */
+  readonly absent?: string | undefined;
+}
+
+const standingsByRule: Partial<Record<ReasonRule, Standing>> = {
+  LocalUnhealthy: "unhealthy",
+  LocalWithoutAddress: "unhealthy",
+  PeerEmpty: "unhealthy",
+  PeerUnreachable: "unreachable",
+  PeerUnknown: "unreachable",
+  Drained: "drained",
+  Flapping: "flapping",
+  FailbackDelay: "delayed",
+};
+
+/** The cause of a change into each standing, and of the return from it. */
+const causes: Readonly<
+  Record<Exclude<Standing, "healthy">, readonly [into: HistoryCause, back: HistoryCause]>
+> = {
+  unhealthy: ["Unhealthy", "Healthy"],
+  unreachable: ["Unreachable", "Reachable"],
+  absent: ["GslbDeleted", "GslbCreated"],
+  drained: ["Drained", "Undrained"],
+  flapping: ["Flapping", "Failback"],
+  delayed: ["Healthy", "Failback"],
+};
+
+export function answerState({ decision, policy, views, absent }: AnswerFacts): AnswerState {
+  const hashOf = ({ A, AAAA }: FamilyTargets): number => textHash([...A, ...AAAA].sort().join());
+  const lacksGslb = (tag: string): boolean =>
+    tag === absent || views.some((view) => view.geoTag === tag && peerHasGslb(view) === false);
+  return {
+    standings: new Map(
+      decision.reasons.map(({ geoTag, rule }) => {
+        const standing = standingsByRule[rule] ?? "healthy";
+        return [geoTag, standing === "unhealthy" && lacksGslb(geoTag) ? "absent" : standing];
+      }),
+    ),
+    picked: new Map([...decision.targets].map(([geoTag, targets]) => [geoTag, hashOf(targets)])),
+    fallback: decision.fallback && hashOf(decision.fallback.targets),
+    shares: sharesOf([{ picks: answeredClusters(decision), local: { policy, decision } }]),
+  };
+}
+
+/** Equal for equal states, so that hosts can share one. */
+export function stateId({ standings, picked, fallback, shares }: AnswerState): string {
+  return JSON.stringify([[...standings], [...picked], fallback, shares]);
+}
+
+/** The healthy clusters that get a share of the answers. */
+export function answeredFrom({ picked, shares }: AnswerState): readonly string[] {
+  const isUsed =
+    Object.keys(shares).length === 0 ? () => true : (geoTag: string) => Object.hasOwn(shares, geoTag);
+  return [...picked.keys()].filter(isUsed);
+}
+
+/** Why an answer has changed, or `undefined` if it has not. */
+export function changeCause(
+  before: AnswerState,
+  after: AnswerState,
+): { readonly cause: HistoryCause; readonly cluster?: string } | undefined {
+  const left = [...before.picked.keys()].filter((geoTag) => !after.picked.has(geoTag));
+  const entered = [...after.picked.keys()].filter((geoTag) => !before.picked.has(geoTag));
+  if (left.length + entered.length === 0) {
+    const cluster = [...after.picked].find(([geoTag, hash]) => before.picked.get(geoTag) !== hash)?.[0];
+    if (cluster !== undefined) return { cause: "AddressesChanged", cluster };
+    const isSame =
+      before.fallback === after.fallback && JSON.stringify(before.shares) === JSON.stringify(after.shares);
+    return isSame ? undefined : { cause: "PolicyChanged" };
+  }
+  for (const cluster of [...left, ...entered]) {
+    const [was = "absent", is = "absent"] = [before, after].map(({ standings }) => standings.get(cluster));
+    if (was === is) continue;
+    const isWorse = is !== "healthy" && (left.includes(cluster) || was === "healthy");
+    return { cause: isWorse ? causes[is][0] : causes[was as keyof typeof causes][1], cluster };
+  }
+  return { cause: "PolicyChanged" };
+}

@@ -1,0 +1,224 @@
+import { EventEmitter } from "node:events";
+import { deepEqual } from "@meridian/kube";
+import { Wakeup, type Clock } from "@meridian/runtime";
+import type { GslbsWithGrace } from "../cache/gslbs-with-grace.ts";
+import type { GslbPlan } from "../decide/plan-gslb.ts";
+import type { TrafficTracker } from "../fleet/traffic-tracker.ts";
+import type { Peers } from "../peers/peers.ts";
+import type { ZonePublisher } from "../publish/zone-publisher.ts";
+import type { GslbController } from "../reconcile/gslb-controller.ts";
+import type { PeerOnlyHosts } from "../reconcile/peer-only-hosts.ts";
+import {
+  packHosts,
+  removalAlertMs,
+  removalsSince,
+  unpackHosts,
+  type StoredHistory,
+} from "../state/stored-history.ts";
+import { AddressOwners } from "./address-owners.ts";
+import { clusterFacts, factChanges, type ClusterFact } from "./cluster-facts.ts";
+import { HistoryLog, type Change } from "./history-log.ts";
+import { hostsOfPlan, peerOnlyHostsOf } from "./planned-hosts.ts";
+import { ServedHosts } from "./served-hosts.ts";
+
+export interface HistoryRecorderOptions {
+  readonly geoTag: string;
+  readonly cache: { readonly gslbs: Pick<GslbsWithGrace, "records"> };
+  readonly gslbs: GslbController;
+  readonly peerOnlyHosts: PeerOnlyHosts;
+  readonly fleet: TrafficTracker;
+  readonly peers: Peers;
+  readonly publisher: Pick<ZonePublisher, "zoneOf">;
+}
+
+/** A Gslb's plan at some time. Without one, the key is that of a deleted Gslb or of a peer-only DNSEndpoint. */
+interface Noted {
+  readonly at: number;
+  readonly plan: GslbPlan | undefined;
+  readonly isDeleted: boolean;
+}
+
+/** The pause between rounds, and while a burst of answers needs the CPU. */
+const pauseMs = 250;
+const batchSize = 100;
+/** How many plans of one Gslb wait to be read. */
+const notedMax = 4;
+/** How long a zone may lag behind the plans. */
+const lagMsMax = 30_000;
+const packedHostsBytesMax = 256 * 1024;
+
+/** Compares each plan with the last one, and logs the differences. A plan is only noted when it is made, and read later. */
+export class HistoryRecorder extends EventEmitter<{ change: []; removed: [hosts: readonly string[]] }> {
+  /** Resolves when the first plans have been read. */
+  readonly started: Promise<void>;
+  readonly owners: AddressOwners = new AddressOwners();
+  readonly #clock: Clock;
+  readonly #options: HistoryRecorderOptions;
+  readonly #log = new HistoryLog();
+  readonly #hosts: ServedHosts;
+  readonly #noted = new Map<string, Noted[]>();
+  readonly #read = new WeakSet<GslbPlan>();
+  readonly #hostsByKey = new Map<string, readonly string[]>();
+  /** When each host was dropped from a plan. It may be moving to another. */
+  readonly #missing = new Map<string, number>();
+  readonly #wakeup = new Wakeup();
+  #facts: ReadonlyMap<string, ClusterFact> = new Map();
+  /** What held at startup, until it has been compared with the stored record. */
+  #initial:
+    | {
+        readonly at: number;
+        readonly hosts: readonly string[];
+        readonly facts: ReadonlyMap<string, ClusterFact>;
+      }
+    | undefined;
+  #packedHosts: string | undefined;
+  #setStarted = (): void => {};
+
+  constructor(clock: Clock, options: HistoryRecorderOptions) {
+    super();
+    this.#clock = clock;
+    this.#options = options;
+    this.#hosts = new ServedHosts(options.geoTag);
+    this.started = new Promise((resolve) => (this.#setStarted = resolve));
+  }
+
+  /** The hosts that were removed recently and have not returned, with the time in wall-clock milliseconds. */
+  get removed(): readonly (readonly [host: string, at: number])[] {
+    const removals = removalsSince(this.#log.entries, this.#clock.now() - removalAlertMs);
+    return [...removals].filter(([host]) => !this.#hosts.has(host));
+  }
+
+  /** The record to store. */
+  get history(): StoredHistory {
+    const hosts = (this.#packedHosts ??= packHosts(this.#hosts.names.toSorted()));
+    return {
+      writtenAt: this.#clock.now(),
+      entries: this.#log.entries,
+      ...(hosts.length <= packedHostsBytesMax && { hosts }),
+      facts: [...this.#facts.keys()].sort(),
+    };
+  }
+
+  /** Adds what is stored. The first call also records what has changed while this replica was not running. */
+  continueFrom(stored: StoredHistory | undefined): void {
+    if (stored !== undefined) this.#log.continueFrom(stored);
+    const initial = this.#initial;
+    if (initial === undefined) return;
+    this.#initial = undefined;
+    const { at } = initial;
+    // Another replica has kept running, and has recorded it all.
+    if (stored !== undefined && stored.writtenAt > at) return;
+    for (const fact of factChanges(stored?.facts ?? [], initial.facts)) this.#add(fact, at);
+    const before = new Set(unpackHosts(stored?.hosts) ?? initial.hosts);
+    for (const host of initial.hosts) if (!before.delete(host)) this.#add(this.#hosts.added(host), at);
+    for (const host of before) if (!this.#hosts.has(host)) this.#missing.set(host, at);
+    this.#checkMissing();
+    if (
+      !deepEqual(this.#log.entries.at(-1)?.shares ?? {}, this.#hosts.shares) ||
+      (!stored && initial.hosts.length > 0)
+    )
+      this.#add({ cause: "Started", cluster: this.#options.geoTag }, this.#clock.now());
+    this.#wakeup.wake();
+  }
+
+  /** Runs until the signal aborts. Call it once the zones are served. */
+  async run(signal: AbortSignal): Promise<void> {
+    const { gslbs, peerOnlyHosts, fleet, peers } = this.#options;
+    const [at, facts] = [this.#clock.now(), clusterFacts(fleet, peers)];
+    const note = (key: string): void => this.#note(key);
+    this.#facts = facts;
+    fleet.on("refresh", () => this.#updateFacts());
+    for (const key of [...gslbs.plans.keys(), ...peerOnlyHosts.keys]) note(key);
+    const first = this.#takeNoted();
+    gslbs.on("records", note);
+    peerOnlyHosts.on("records", note);
+    await this.#readAll(first, { signal, isLogged: false });
+    this.#initial = { at, facts, hosts: this.#hosts.names };
+    this.#setStarted();
+    for (;;) {
+      if (this.#noted.size + this.#missing.size === 0) await this.#wakeup.wait(signal);
+      await this.#clock.sleep(pauseMs, signal);
+      await this.catchUp(signal);
+    }
+  }
+
+  /** Reads the plans that are waiting. */
+  async catchUp(signal: AbortSignal): Promise<void> {
+    this.#updateFacts();
+    await this.#readAll(this.#takeNoted(), { signal, isLogged: true });
+    this.#checkMissing();
+  }
+
+  #note(key: string): void {
+    const { gslbs, cache } = this.#options;
+    const plan = gslbs.plans.get(key)?.plan;
+    const noted = this.#noted.get(key) ?? [];
+    if (plan === undefined ? noted.length > 0 && noted.at(-1)!.plan === undefined : this.#read.has(plan))
+      return;
+    if (plan !== undefined) this.#read.add(plan);
+    const isDeleted = cache.gslbs.records.get(key)?.deletedAt !== undefined;
+    this.#noted.set(key, [...noted.slice(0, notedMax - 1), { at: this.#clock.now(), plan, isDeleted }]);
+    this.#wakeup.wake();
+  }
+
+  /** Oldest first. */
+  #takeNoted(): (Noted & { readonly key: string })[] {
+    const all = [...this.#noted].flatMap(([key, noted]) => noted.map((each) => ({ key, ...each })));
+    this.#noted.clear();
+    return all.sort((a, b) => a.at - b.at);
+  }
+
+  async #readAll(
+    all: readonly (Noted & { readonly key: string })[],
+    { signal, isLogged }: { readonly signal: AbortSignal; readonly isLogged: boolean },
+  ): Promise<void> {
+    const { gslbs, peerOnlyHosts } = this.#options;
+    let count = 0;
+    for (const { key, at, plan, isDeleted } of all) {
+      const hosts = new Set<string>();
+      for (const seen of plan === undefined
+        ? peerOnlyHostsOf(key, peerOnlyHosts)
+        : hostsOfPlan(plan, isDeleted)) {
+        hosts.add(seen.host);
+        this.#missing.delete(seen.host);
+        if (seen.decision !== undefined) this.owners.add(seen.decision);
+        for (const change of this.#hosts.set(seen)) if (isLogged) this.#add(change, at);
+        if (++count % batchSize === 0) await this.#clock.sleep(gslbs.isInBurst ? pauseMs : 0, signal);
+      }
+      for (const host of this.#hostsByKey.get(key) ?? []) if (!hosts.has(host)) this.#missing.set(host, at);
+      if (hosts.size === 0) this.#hostsByKey.delete(key);
+      else this.#hostsByKey.set(key, [...hosts]);
+    }
+  }
+
+  /** A host is removed once the zone lacks it. One that a plain DNSEndpoint has taken over is only forgotten. */
+  #checkMissing(): void {
+    const { publisher, gslbs, peerOnlyHosts } = this.#options;
+    const now = this.#clock.now();
+    const removed: string[] = [];
+    for (const [host, at] of this.#missing) {
+      const isServed = (publisher.zoneOf(host)?.recordSetsOf(host).length ?? 0) > 0;
+      if (isServed && Math.abs(now - at) < lagMsMax) continue;
+      this.#missing.delete(host);
+      if (isServed && (gslbs.claims.holder(host) !== undefined || peerOnlyHosts.has(host))) continue;
+      const change = this.#hosts.remove(host);
+      this.#packedHosts = undefined;
+      if (isServed) continue;
+      this.#add(change, at);
+      removed.push(host);
+    }
+    if (removed.length > 0) this.emit("removed", removed.sort());
+  }
+
+  #updateFacts(): void {
+    const before = this.#facts.keys();
+    this.#facts = clusterFacts(this.#options.fleet, this.#options.peers);
+    for (const fact of factChanges(before, this.#facts)) this.#add(fact, this.#clock.now());
+  }
+
+  #add(change: Omit<Change, "at" | "shares">, at: number): void {
+    if (change.cause === "HostAdded") this.#packedHosts = undefined;
+    this.#log.add({ at: Math.round(at), ...change, shares: this.#hosts.shares });
+    this.emit("change");
+  }
+}

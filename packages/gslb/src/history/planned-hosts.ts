@@ -1,0 +1,31 @@
+import { decisionOf } from "../decide/decision-record.ts";
+import type { GslbPlan } from "../decide/plan-gslb.ts";
+import { canonicalName } from "../names/dns-name.ts";
+import type { PeerOnlyHosts } from "../reconcile/peer-only-hosts.ts";
+import { answerState } from "./answer-change.ts";
+import type { SeenHost } from "./served-hosts.ts";
+
+/** The hosts that a Gslb's plan serves. Lazy, so that a large Gslb is read in batches. */
+export function* hostsOfPlan(plan: GslbPlan, isDeleted: boolean): IterableIterator<SeenHost> {
+  if (plan.records === undefined) return;
+  const { policy } = plan.policy;
+  for (const { host: name, decision, views, held, cause } of plan.hosts) {
+    const host = canonicalName(name);
+    const state = decision === undefined || held ? undefined : answerState({ decision, policy, views });
+    if (plan.recordRefusals?.has(host) !== true) yield { host, decision, state, cause, isDeleted };
+  }
+}
+
+/** The hosts of a peer-only DNSEndpoint. Empty for any other key. */
+export function* peerOnlyHostsOf(key: string, hosts: PeerOnlyHosts): IterableIterator<SeenHost> {
+  for (const host of hosts.hostsOf(key)) {
+    const record = hosts.decision(host);
+    const decision = record?.held === false ? decisionOf(record) : undefined;
+    yield {
+      host,
+      decision,
+      state:
+        decision && answerState({ ...record!, policy: record!.policy, decision, absent: record!.geoTag }),
+    };
+  }
+}

@@ -1,0 +1,23 @@
+import type { EndpointSlice, Service } from "@meridian/kube";
+import type { BackendState, ServiceRef } from "../decide/gslb-snapshot.ts";
+import { countEndpoints, terminatingEndpoints } from "../decide/health/health.ts";
+import { slicesServing } from "./service-ports.ts";
+
+/** A Service's health: whether it exists, and whether one of the ports in use has a ready endpoint. */
+export function backendState(
+  service: Service | undefined,
+  allSlices: readonly EndpointSlice[],
+  ports: ServiceRef["ports"],
+): BackendState {
+  if (service === undefined) return { state: "notFound", readyEndpoints: 0 };
+  const slices = slicesServing(service, allSlices, ports);
+  const { ready, all } = countEndpoints(slices);
+  if (ready === 0) return { state: "unhealthy", readyEndpoints: 0 };
+  const terminating = terminatingEndpoints(slices);
+  return {
+    state: "healthy",
+    readyEndpoints: ready,
+    ...(all > ready && { unreadyEndpoints: all - ready }),
+    ...(terminating > 0 && { terminatingEndpoints: terminating }),
+  };
+}

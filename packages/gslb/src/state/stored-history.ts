@@ -1,0 +1,154 @@
+import { deflateSync, inflateSync } from "node:zlib";
+import type { ConfigMap } from "@meridian/kube";
+import * as v from "valibot";
+import {
+  finite,
+  objectOf,
+  parseDocument,
+  recordOf,
+  strings,
+  time,
+  type Unreadable,
+} from "../resources/stored-json.ts";
+
+/** The name of the ConfigMap in which the operator records what has changed. */
+export const historyName = "meridian-history";
+const dataKey = "history.json";
+
+/** How long a removed host is reported as a problem. */
+export const removalAlertMs: number = 3_600_000;
+
+/**
+ * Why answers changed, or what happened to a cluster. Later versions may add causes.
+ *
+ * - `Failback`: a failback delay or flap damping has ended.
+ * - `GslbCreated`, `GslbDeleted`: in one cluster, for a host that stays.
+ * - `DeletionGrace`: a host's Gslb was deleted, and it is answered until its grace period ends.
+ * - `Started`: an operator has started with other shares than were last recorded.
+ */
+export type HistoryCause =
+  | "Unreachable"
+  | "Reachable"
+  | "Unhealthy"
+  | "Healthy"
+  | "Drained"
+  | "Undrained"
+  | "Flapping"
+  | "FailbackRequested"
+  | "Failback"
+  | "PolicyChanged"
+  | "AddressesChanged"
+  | "GslbCreated"
+  | "GslbDeleted"
+  | "DeletionGrace"
+  | "HostAdded"
+  | "HostRemoved"
+  | "Started";
+
+/** One cause, with everything that it changed. */
+export interface StoredEntry {
+  /** Wall-clock milliseconds. */
+  readonly at: number;
+  readonly cause: HistoryCause;
+  /** The cluster that the cause concerns. */
+  readonly cluster?: string;
+  /** Who made a drain. */
+  readonly by?: string;
+  readonly note?: string;
+  /** The hosts that a drain or a failback request names. */
+  readonly scope?: readonly string[];
+  readonly moves: readonly StoredMove[];
+  /** Each cluster's expected fraction of all answers afterwards. */
+  readonly shares: Readonly<Record<string, number>>;
+}
+
+/** Hosts that were answered from the clusters `from`, and then from `to`. */
+export interface StoredMove {
+  readonly from: readonly string[];
+  readonly to: readonly string[];
+  /** The first few, sorted. */
+  readonly hosts: readonly string[];
+  readonly hostCount: number;
+  /** All of them, from `packHosts`. Absent if `hosts` is complete, or if the record ran out of room. */
+  readonly packed?: string;
+}
+
+export interface StoredHistory {
+  /** When it was written. A replica that takes over adds what it has seen since. */
+  readonly writtenAt: number;
+  /** Oldest first. */
+  readonly entries: readonly StoredEntry[];
+  /** The served hosts, from `packHosts`, so that a removal is noticed after a restart. Absent if they do not fit. */
+  readonly hosts?: string;
+  /** The IDs of the drains, failback requests and lost peers, for the same purpose. */
+  readonly facts: readonly string[];
+}
+
+const document = {
+  format: 1,
+  bytesMax: 900 * 1024,
+  schema: objectOf<StoredHistory>({
+    writtenAt: time,
+    hosts: v.optional(v.string()),
+    facts: strings,
+    entries: v.array(
+      objectOf<StoredEntry>({
+        at: time,
+        cause: v.custom<HistoryCause>((cause) => typeof cause === "string"),
+        cluster: v.optional(v.string()),
+        by: v.optional(v.string()),
+        note: v.optional(v.string()),
+        scope: v.optional(strings),
+        shares: recordOf(finite),
+        moves: v.array(
+          objectOf<StoredMove>({
+            from: strings,
+            to: strings,
+            hosts: strings,
+            hostCount: finite,
+            packed: v.optional(v.string()),
+          }),
+        ),
+      }),
+    ),
+  }),
+};
+
+export function parseHistory(object: Pick<ConfigMap, "data"> | undefined): StoredHistory | Unreadable {
+  return parseDocument(object?.data?.[dataKey], document);
+}
+
+export function historyData(history: StoredHistory): Readonly<Record<string, string>> {
+  return { [dataKey]: JSON.stringify({ format: document.format, ...history }) };
+}
+
+const unpackedBytesMax = 16 * 2 ** 20;
+
+/** One host per line, compressed with zlib and encoded in base 64. */
+export function packHosts(hosts: readonly string[]): string {
+  return deflateSync(hosts.join("\n"), { level: 3 }).toString("base64");
+}
+
+/** `undefined` if the text is absent or damaged. */
+export function unpackHosts(packed: string | undefined): readonly string[] | undefined {
+  if (packed === undefined) return undefined;
+  try {
+    const text = inflateSync(Buffer.from(packed, "base64"), { maxOutputLength: unpackedBytesMax }).toString();
+    return text === "" ? [] : text.split("\n");
+  } catch {
+    return undefined;
+  }
+}
+
+/** All hosts of a move that are still known. */
+export function hostsOfMove({ hosts, packed }: StoredMove): readonly string[] {
+  return unpackHosts(packed) ?? hosts;
+}
+
+/** The hosts that were removed after a time, with the time of each one's last removal. */
+export function removalsSince(entries: readonly StoredEntry[], since: number): ReadonlyMap<string, number> {
+  const removals = entries.filter(({ cause, at }) => cause === "HostRemoved" && at > since);
+  return new Map(
+    removals.flatMap(({ at, moves }) => moves.flatMap(hostsOfMove).map((host) => [host, at] as const)),
+  );
+}

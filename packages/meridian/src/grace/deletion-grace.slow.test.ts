@@ -1,0 +1,148 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { dnsEndpointType, gslbType, type Gslb } from "@meridian/gslb";
+import { configMapType, ingressType } from "@meridian/kube";
+import { readStore } from "../drain/drain-store.ts";
+import { DrainTestFleet, zone } from "../testdata/drain-fleet.ts";
+import { main, openReaderFleet, reasons } from "../testdata/reader-fleet.ts";
+import { endGrace } from "./end-grace.ts";
+
+const grace = { "meridian/deletion-grace": "5m" };
+const ref = { namespace: "demo", name: "main" };
+
+function prune(fleet: DrainTestFleet, tags: readonly string[], options = {}): Promise<unknown> {
+  return fleet.complete(
+    Promise.all(tags.map((tag) => fleet.clusters.get(tag)!.client.delete(gslbType, ref, options))),
+  );
+}
+
+async function end(fleet: DrainTestFleet, tag: string): Promise<readonly string[]> {
+  const store = await fleet.complete(readStore(fleet.clusters.get(tag)!.client, "k8gb", {}));
+  return (await fleet.complete(endGrace(store, { hosts: [main], now: fleet.now }))).map(({ gslb }) => gslb);
+}
+
+async function leftovers(fleet: DrainTestFleet, tag: string): Promise<readonly string[]> {
+  const { client } = fleet.clusters.get(tag)!;
+  const lists = await fleet.complete(
+    Promise.all([configMapType, dnsEndpointType].map((type) => client.list(type, { namespace: "k8gb" }))),
+  );
+  return lists.flatMap(({ items }) =>
+    items.flatMap(({ metadata: { name = "" } }) => (/grace|deleted/.test(name) ? name : [])),
+  );
+}
+
+for (const kind of ["keyed", "keyless"] as const)
+  for (const propagationPolicy of ["Background", "Foreground"])
+    test(`a pruned host is answered by its health until the period ends, also across a crash (${kind}, ${propagationPolicy})`, async () => {
+      const { fleet, read } = await openReaderFleet({ eu: kind, us: kind }, grace);
+      const seen = await fleet.answersDuring("main", async () => {
+        await prune(fleet, ["eu", "us"], { propagationPolicy });
+        await fleet.pass(10_000);
+      });
+      assert.ok(!seen.includes(""), seen.join());
+      assert.deepEqual(fleet.answers("main"), ["eu"]);
+      assert.deepEqual(
+        (await fleet.complete(fleet.clusters.get("eu")!.client.list(gslbType))).items.length,
+        1,
+      );
+      const view = await read();
+      assert.deepEqual(reasons(view), ["DeletionGrace eu", "DeletionGrace us"]);
+      assert.match((await fleet.complete(view.host(main))).answer, /is answered from eu/);
+
+      fleet.kill("eu");
+      await fleet.start("eu");
+      await fleet.pass(35_000);
+      assert.deepEqual(fleet.answers("main"), ["eu"]);
+      await fleet.setReady("eu", "main", false);
+      await fleet.pass(3_000);
+      assert.deepEqual(fleet.answers("main"), ["us"]);
+
+      await fleet.pass(240_000);
+      assert.deepEqual(fleet.answers("main"), ["us"]);
+      await fleet.pass(25_000);
+      assert.deepEqual(
+        [fleet.answers("main"), reasons(await read()), await leftovers(fleet, "eu")],
+        [[""], ["HostRemoved"], []],
+      );
+    });
+
+test("deleting a Gslb in one cluster still moves its traffic, and the last deletion keeps the host", async () => {
+  const fleet = await DrainTestFleet.open({ eu: "keyed", us: "keyed" }, grace);
+  await prune(fleet, ["eu"]);
+  await fleet.pass(2_000);
+  assert.deepEqual(fleet.answers("main"), ["us"]);
+  const seen = await fleet.answersDuring("main", async () => {
+    await prune(fleet, ["us"]);
+    await fleet.pass(2_000);
+  });
+  assert.deepEqual([seen, fleet.answers("main")], [["eu", "us"], ["eu"]]);
+});
+
+test("the period ends at once in every replica, and stays ended after a restart", async () => {
+  const fleet = await DrainTestFleet.open({ eu: "keyed", us: "static", eu2: "replica" }, grace);
+  assert.deepEqual(await end(fleet, "eu"), []);
+  await prune(fleet, ["eu"]);
+  await fleet.pass(2_000);
+  assert.deepEqual(fleet.answers("main"), ["eu"]);
+  assert.deepEqual(await end(fleet, "eu"), ["demo/main"]);
+  await fleet.pass(1_000);
+  assert.deepEqual(fleet.answers("main"), [""]);
+  await fleet.restart("eu2");
+  await fleet.pass(10_000);
+  assert.deepEqual(fleet.answers("main"), [""]);
+});
+
+test("the fleet's default covers a deletion while no operator runs, unless the annotation is 0", async () => {
+  const fleet = await DrainTestFleet.open(
+    { eu: "keyed", us: "static" },
+    { "meridian/deletion-grace": "0" },
+    { eu: { MERIDIAN_DELETION_GRACE_SECONDS: "600" } },
+  );
+  const { client, operator } = fleet.clusters.get("eu")!;
+  await fleet.complete(operator.stop());
+  for (const name of ["app", "main"]) await fleet.complete(client.delete(gslbType, { ...ref, name }));
+  await fleet.pass(2_000);
+  await fleet.restart("eu");
+  await fleet.pass(5_000);
+  assert.deepEqual([fleet.answers("app"), fleet.answers("main")], [["eu"], [""]]);
+});
+
+test("a deleted Gslb follows its Ingress, but gains no host from it", async () => {
+  const fleet = await DrainTestFleet.open({ eu: "keyed", us: "static" }, grace);
+  const { client } = fleet.clusters.get("eu")!;
+  await prune(fleet, ["eu"]);
+  const { spec } = await fleet.complete(client.get(ingressType, ref));
+  const rules = [...spec!.rules!, { ...spec!.rules![0], host: `new.${zone}` }];
+  await fleet.complete(client.patch(ingressType, ref, { type: "merge", body: { spec: { rules } } }));
+  await fleet.pass(2_000);
+  assert.deepEqual([fleet.answers("main"), fleet.answers("new")], [["eu"], [""]]);
+  await fleet.complete(client.delete(ingressType, ref));
+  await fleet.pass(2_000);
+  assert.deepEqual(fleet.answers("main"), [""]);
+});
+
+for (const name of ["main", "renamed"])
+  test(`a new Gslb named ${name} takes the host over without a gap`, async () => {
+    const { fleet, read, all } = await openReaderFleet({ eu: "keyed", us: "keyed" }, grace);
+    await prune(fleet, ["eu", "us"]);
+    await fleet.pass(5_000);
+    const seen = await fleet.answersDuring("main", async () => {
+      for (const [index, { client }] of all.entries()) {
+        const spec = {
+          strategy: { type: "roundRobin" },
+          resourceRef: { apiVersion: "networking.k8s.io/v1", kind: "Ingress", name: "main" },
+        };
+        const metadata = {
+          namespace: "demo",
+          name,
+          annotations: { "k8gb.io/exposed-ip-addresses": `192.0.2.${index + 1}` },
+        };
+        await fleet.complete(
+          client.create<Gslb>(gslbType, { apiVersion: "k8gb.io/v1beta1", kind: "Gslb", metadata, spec }),
+        );
+      }
+      await fleet.pass(20_000);
+    });
+    assert.ok(!seen.includes(""), seen.join());
+    assert.deepEqual([fleet.answers("main"), reasons(await read())], [["eu+us"], []]);
+  });

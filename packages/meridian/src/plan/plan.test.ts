@@ -1,0 +1,154 @@
+import assert from "node:assert/strict";
+import { before, test } from "node:test";
+import type { Diagnosis, PlanRequest } from "@meridian/gslb";
+import { checkManifests } from "@meridian/gslb/internal/commands";
+import { zone } from "../testdata/drain-fleet.ts";
+import { openReaderFleet, type ReaderFleet } from "../testdata/reader-fleet.ts";
+import { parseManifestFile } from "./read-manifests.ts";
+
+const parse = (text: string) => parseManifestFile(Buffer.from(text), { name: "a.yaml", namespace: "demo" });
+
+function gslb({
+  name = "main",
+  strategy = "type: failover, primaryGeoTag: eu",
+  annotations = "",
+  ref = name,
+  more = "",
+}: Record<string, string> = {}): string {
+  return `---
+apiVersion: k8gb.io/v1beta1
+kind: Gslb
+metadata: { name: ${name}, annotations: { ${annotations} } }
+spec: { strategy: { ${strategy} }, resourceRef: { apiVersion: networking.k8s.io/v1, kind: Ingress, name: ${ref} }, ${more} }
+`;
+}
+
+function ingress({
+  name = "main",
+  host = `main.${zone}`,
+  service = "main",
+  annotations = "",
+}: Record<string, string> = {}): string {
+  return `---
+apiVersion: networking.k8s.io/v1
+kind: Ingress
+metadata: { name: ${name}, annotations: { ${annotations} } }
+spec: { rules: [{ host: ${host}, http: { paths: [{ path: /, pathType: Prefix, backend: { service: { name: ${service}, port: { number: 80 } } } }] } }] }
+`;
+}
+
+function findings(text: string): string {
+  const parsed = parse(text);
+  return [...parsed.findings, ...checkManifests(parsed.manifests).findings]
+    .map(({ severity, message }) => `${severity}: ${message}`)
+    .join("\n");
+}
+
+const mistakes: readonly (readonly [string, RegExp])[] = [
+  [gslb({ strategy: "type: Failover" }), /^error: spec.strategy.type is "Failover"/],
+  [gslb({ strategy: "type: failover" }), /^warning: spec.strategy.primaryGeoTag is not set/],
+  [gslb({ strategy: "type: geoip, dnsTtlSeconds: long" }), /^error: spec.strategy.dnsTtlSeconds: /],
+  [gslb({ more: "stratgy: {}" }), /^error: spec.stratgy is an unknown field/],
+  [gslb({ annotations: "meridian/min-ready: 3" }), /^error: annotation meridian\/min-ready must be a string/],
+  [
+    gslb({ annotations: "meridian/deletion-grace: soon" }),
+    /^error: annotation meridian\/deletion-grace is ignored/,
+  ],
+  [
+    gslb({ annotations: "meridian/failbak-delay: 5m" }),
+    /^error: annotation meridian\/failbak-delay is unknown/,
+  ],
+  [gslb({ annotations: "k8gb.io/exposed-ip-addresses: 192.0.2" }), /^error: .*exposed-ip-addresses/],
+  [gslb().replace("v1beta1", "v1"), /^error: apiVersion is k8gb.io\/v1; it must be/],
+  [gslb().replace("kind: Ingress", "kind: Pod"), /^error: .*Pod not supported/],
+  [
+    gslb() + gslb({ name: "other", ref: "main" }) + ingress(),
+    /^error: host main\..* is also used by Gslb demo\/main/,
+  ],
+  [ingress({ annotations: "k8gb.io/strategy: failover" }), /^error: .*requires k8gb.io\/primary-geotag/],
+  [
+    ingress({ annotations: "meridian/min-ready: '2'" }),
+    /^warning: this Ingress has no annotation k8gb.io\/strategy/,
+  ],
+  ["kind: Gslb\nmetadata: {}", /^error: apiVersion or metadata.name is missing/],
+  ["a: [", /^error: /],
+];
+for (const [index, [text, expected]] of mistakes.entries())
+  test(`offline mistake ${index + 1}: ${expected.source}`, () => assert.match(findings(text), expected));
+
+test("valid manifests have no findings, however they are saved", () => {
+  const text = `${gslb()}---\n# Source: empty.yaml\n---\nreplicas: 3\n${ingress()}`;
+  const list = JSON.stringify({
+    apiVersion: "v1",
+    kind: "List",
+    items: parse(text).manifests.map(({ object }) => object),
+  });
+  for (const saved of [
+    text,
+    `\uFEFF${text.replaceAll("\n", "\r\n")}`,
+    list,
+    text.replaceAll("annotations: {  }", "annotations: null"),
+  ])
+    assert.deepEqual([findings(saved), checkManifests(parse(saved).manifests).gslbs.size], ["", 1]);
+});
+
+let world: ReaderFleet;
+let view: Diagnosis;
+before(async () => {
+  world = await openReaderFleet({ eu: "keyed", us: "keyed" });
+  view = await world.read();
+});
+
+async function plan(
+  text: string,
+  options: Omit<PlanRequest, "manifests"> = {},
+  from = view,
+): Promise<readonly string[]> {
+  const result = await world.fleet.complete(from.plan({ manifests: parse(text).manifests, ...options }));
+  return [
+    ...result.hosts.map(({ host, change, to }) =>
+      `${host.split(".")[0]} ${change} ${Object.keys(to).sort().join("+")}`.trim(),
+    ),
+    ...result.policyDifferences.map(({ setting, values }) => `${setting} ${JSON.stringify(values)}`),
+    ...result.findings.map(({ message }) => message.split(";")[0]!),
+  ];
+}
+
+test("an Ingress that changes its host or backend changes the answers", async () => {
+  assert.deepEqual(await plan(ingress()), []);
+  assert.deepEqual(await plan(ingress({ host: `new.${zone}` })), ["main vanish", "new appear eu"]);
+  assert.deepEqual(await plan(ingress({ service: "absent" }), { applyTo: ["eu"] }), ["main move us"]);
+});
+
+test("a policy that reaches only some clusters differs, also from a cluster without a context", async () => {
+  const text = gslb({
+    strategy: "type: failover, primaryGeoTag: us",
+    annotations: "k8gb.io/exposed-ip-addresses: 192.0.2.1",
+  });
+  const difference = 'primaryGeoTag {"eu":"us","us":"eu"}';
+  assert.deepEqual(await plan(text, { applyTo: ["eu"] }), ["main move eu+us", difference]);
+  assert.deepEqual(await plan(text, {}, await world.read(world.all.slice(0, 1))), [
+    "main move us",
+    difference,
+  ]);
+});
+
+test("a prune removes a host only if no cluster keeps it", async () => {
+  assert.deepEqual(await plan(ingress(), { prunedNamespaces: ["demo"] }), ["app vanish", "main vanish"]);
+  assert.deepEqual(await plan(ingress(), { prunedNamespaces: ["demo"], applyTo: ["eu"] }), [
+    "app move us",
+    "main move us",
+  ]);
+});
+
+test("mistakes that depend on the clusters are found", async () => {
+  const other = gslb({ name: "other", strategy: "type: roundRobin, weight: { mars: 1 }" });
+  const result = await plan(
+    other + ingress({ name: "other", host: "a.example.net" }) + gslb({ name: "twin", ref: "app" }),
+  );
+  assert.deepEqual(result, [
+    `host a.example.net is not in a delegated zone (${zone})`,
+    "spec.strategy.weight.mars is ignored because mars is not a known cluster (eu, us)",
+    `host app.${zone} is also used by Gslb demo/app`,
+  ]);
+});
