@@ -21,6 +21,8 @@ type Fault =
   | "a peer with another policy"
   | "a peer that answers NXDOMAIN"
   | "a failover"
+  | "a removed host"
+  | "a deleted CRD"
   | "a host outside the zones"
   | "a parent that rejects updates"
   | "a dead operator"
@@ -37,6 +39,7 @@ const cases: readonly (readonly [fault: Fault, alert: string, minutes: readonly 
   ["a cut link", "MeridianPeerRelayed", [26, 59]],
   ["a peer that fails every five minutes", "MeridianPeerFlapping", [31, 59]],
   ["a host without healthy targets", "MeridianHostUnanswered", [22, 59]],
+  ["a removed host", "MeridianHostRemoved", [20, 59]],
   ["a host on its fallback addresses", "MeridianAllClustersDown", [22, 59]],
   ["a failover", "MeridianFailover", [21, 28]],
   ["a host outside the zones", "MeridianGslbBroken", [26, 59]],
@@ -47,6 +50,7 @@ const cases: readonly (readonly [fault: Fault, alert: string, minutes: readonly 
   ["a parent that rejects updates", "MeridianDelegationFails", [41, 59]],
   ["a dead operator", "MeridianOperatorDead", [21, 59]],
   ["a lost API server", "MeridianApiServerLost", [22, 59]],
+  ["a deleted CRD", "MeridianCrdMissing", [22, 59]],
   ["an outdated replica", "MeridianReplicaMuted", [22, 59]],
   ["a nearly used budget", "MeridianBudgetNearlyUsed", [26, 59]],
   ["an object over the budget", "MeridianOverBudget", [26, 59]],
@@ -126,6 +130,12 @@ async function scrapesOf(fault: Fault): Promise<readonly string[]> {
     },
     get hasLostApiServer() {
       return present === "a lost API server";
+    },
+    get removedHosts() {
+      return present === "a removed host" ? [[`old.${zone}`, 1_000] as const] : [];
+    },
+    get missingCrds() {
+      return present === "a deleted CRD" ? ["dnsendpoints.externaldns.k8s.io"] : [];
     },
     get isMuted() {
       return present === "an outdated replica";

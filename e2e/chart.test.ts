@@ -125,7 +125,7 @@ describe("the rendered chart", { skip }, () => {
     const core = rules.filter(({ apiGroups }) => apiGroups.includes(""));
     assert.deepEqual(
       core.map(({ resources, resourceNames }) => [resources, resourceNames]),
-      [[["configmaps"], [fleetStateName]]],
+      [[["configmaps"], [fleetStateName, "meridian-history", "meridian-traffic"]]],
     );
   });
 

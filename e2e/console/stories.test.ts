@@ -49,7 +49,9 @@ if (await enterNamespace()) {
       await reads(page.getByRole("row").nth(1), new RegExp(`^${host} Degraded Unhealthy 50% 50% failover`));
       await visit.assertAccessible();
       await visit.follow(host);
-      await reads(visit.heading, "198.51.100.1");
+      await reads(visit.heading, "answered from us and za");
+      await reads(visit.region("Who answers what"), "198.51.100.1");
+      await reads(visit.region("What changed").getByRole("listitem").first(), "eu became unhealthy");
       // The clusters agree, so there is one chain, which names them only where they differ.
       await reads(
         page.getByRole("article", { name: "eu, us, za" }),
@@ -57,14 +59,14 @@ if (await enterNamespace()) {
       );
       assert.equal(await page.getByRole("article").count(), 1);
       await reads(
-        visit.region("Timeline").getByRole("listitem").first(),
+        visit.region("Kubernetes events").getByRole("listitem").first(),
         /from us, za instead of eu .* Also in \w+, \w+$/,
       );
-      await reads(visit.region("Timeline"), "no ready endpoint");
+      await reads(visit.region("Kubernetes events"), "no ready endpoint");
       await visit.assertAccessible();
 
       await visit.press(`Undo ${host} is failing in eu`);
-      await reads(visit.heading, "192.0.2.1");
+      await reads(visit.region("Who answers what"), "192.0.2.1");
     });
 
     test("a drain is previewed and confirmed by keyboard, and its reason stays text", async () => {
