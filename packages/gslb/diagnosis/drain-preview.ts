@@ -17,15 +17,19 @@ export function drainPreview(
   hosts: Iterable<string>,
 ): DrainPreview {
   const { clusters } = facts;
-  const cluster = clusters.find(({ name }) => isSameTag(name, given.cluster))?.name ?? given.cluster;
-  const change = { ...given, cluster, hosts: given.hosts?.map(canonicalName) };
+  const canonical = ({ cluster: tag, hosts: own }: Pick<DrainChange, "cluster" | "hosts">) => ({
+    cluster: clusters.find(({ name }) => isSameTag(name, tag))?.name ?? tag,
+    hosts: own?.map(canonicalName),
+  });
+  const change = { ...given, ...canonical(given), stored: given.stored?.map(canonical) ?? [] };
+  const { cluster } = change;
   const { forecasts, warnings, ...effect } = trafficPreview(facts, hosts, {
     hosts: change.hosts && new Set(change.hosts),
     decide: (answer) => decisionAfter(answer, change, clusters),
     stay: (each) => stayOf(each, change),
   });
   const isStranded = (each: readonly Forecast[]): boolean =>
-    each.some((one) => leavesOnlyDrained(one, cluster));
+    each.some((one) => leavesOnlyDrained(one, change));
   const stranded =
     change.action === "drain" ? [...forecasts].flatMap(([host, each]) => (isStranded(each) ? host : [])) : [];
   return {
@@ -46,9 +50,19 @@ function drainedIn({ local }: Answer): readonly string[] {
   return local.record!.deferrals.flatMap(({ geoTag, rule }) => (rule === "Drained" ? [geoTag] : []));
 }
 
+/** The drains in a host's record, and the stored ones that it does not show yet. */
+function drainsInForce(answer: Answer, { stored = [] }: DrainChange): readonly Drain[] {
+  const host = canonicalName(answer.local.record!.host);
+  const pending = stored.flatMap(({ cluster, hosts }) => ((hosts?.includes(host) ?? true) ? cluster : []));
+  return [...drainedIn(answer), ...pending].map((geoTag) => ({ geoTag, source: "" }));
+}
+
 /** Whether the drained cluster gets traffic now, and only drained clusters would get it afterwards. */
-function leavesOnlyDrained({ from, after }: Forecast, cluster: string): boolean {
-  return from.has(cluster) && after.reasons.some(({ picked, rule }) => picked && rule === "Drained");
+function leavesOnlyDrained({ answer, after }: Forecast, change: DrainChange): boolean {
+  const before = decisionOf(answer.local.record!, drainsInForce(answer, change));
+  const getsTraffic =
+    before?.reasons.some(({ picked, geoTag }) => picked && geoTag === change.cluster) === true;
+  return getsTraffic && after.reasons.some(({ picked, rule }) => picked && rule === "Drained");
 }
 
 function strandedWarning(hosts: readonly string[]): readonly string[] {
@@ -88,7 +102,7 @@ function decisionAfter(
     clusters.some(({ name, isConnected }) => isConnected && name === (drain.storedIn ?? cluster.name));
   const next =
     change.action === "drain"
-      ? [...drainedIn(answer), change.cluster].map((geoTag) => ({ geoTag, source: "" }))
+      ? [...drainsInForce(answer, change), { geoTag: change.cluster, source: "" }]
       : drains!.filter((drain) => !isRemoved(drain));
   return decisionOf(local.record!, next);
 }

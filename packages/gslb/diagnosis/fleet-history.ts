@@ -44,24 +44,30 @@ export function recentlyRemoved(
   served: () => Iterable<string>,
   now: number,
 ): readonly RemovedHosts[] {
-  const removals = mergedReports(
+  const events = mergedReports(
     clusters,
-    ({ cause, at }) => cause === "HostRemoved" && at > now - removalsShownMs,
+    ({ cause, at }) => (cause === "HostRemoved" || cause === "HostAdded") && at > now - removalsShownMs,
   );
-  const excluded = new Set(removals.length === 0 ? [] : served());
-  return removals.toReversed().flatMap((reports) => {
-    const known = new Set(reports.flatMap(({ moves }) => moves.flatMap(hostsOfMove)));
-    const hosts = [...known].filter((host) => !excluded.has(host)).sort();
-    for (const host of hosts) excluded.add(host);
-    // Hosts whose names are no longer recorded count as removed, unless all named ones have returned.
-    const unnamed = Math.max(0, ...reports.map((report) => hostCountOf(report.moves) - known.size));
-    if (hosts.length === 0) return [];
-    return {
-      at: formatTime(reports[0].at),
-      hosts: hosts.slice(0, namedHostsMax),
-      hostCount: hosts.length + unnamed,
-    };
-  });
+  const first = events.findIndex(([{ cause }]) => cause === "HostRemoved");
+  if (first < 0) return [];
+  const excluded = new Set(served());
+  // A later addition counts too, because a cluster's hosts are unknown while its data is stale.
+  return events
+    .slice(first)
+    .reverse()
+    .flatMap((reports) => {
+      const known = new Set(reports.flatMap(({ moves }) => moves.flatMap(hostsOfMove)));
+      const hosts = [...known].filter((host) => !excluded.has(host)).sort();
+      for (const host of hosts) excluded.add(host);
+      // Hosts whose names are no longer recorded count as removed, unless all named ones have returned.
+      const unnamed = Math.max(0, ...reports.map((report) => hostCountOf(report.moves) - known.size));
+      if (hosts.length === 0 || reports[0].cause === "HostAdded") return [];
+      return {
+        at: formatTime(reports[0].at),
+        hosts: hosts.slice(0, namedHostsMax),
+        hostCount: hosts.length + unnamed,
+      };
+    });
 }
 
 /** Groups the entries in which different clusters record one event. Oldest first. */

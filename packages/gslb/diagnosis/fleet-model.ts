@@ -285,6 +285,8 @@ export interface DrainChange {
   readonly cluster: string;
   /** Default: all hosts. */
   readonly hosts?: readonly string[] | undefined;
+  /** The unexpired drains that are stored already. The operators may not have published their effect yet. */
+  readonly stored?: readonly Pick<DrainChange, "cluster" | "hosts">[];
 }
 
 /** What a drain or an undrain would do. */

@@ -1,5 +1,5 @@
 import type { HistoryCause, StoredEntry } from "../src/state/stored-history.ts";
-import { counted, listed, truncatedList } from "../src/text/phrases.ts";
+import { counted, listed } from "../src/text/phrases.ts";
 import type { HistoryEntry, HistoryMove } from "./history-model.ts";
 
 const texts: Readonly<Record<HistoryCause, (cluster: string, hosts: string) => string>> = {
@@ -14,9 +14,12 @@ const texts: Readonly<Record<HistoryCause, (cluster: string, hosts: string) => s
   Failback: (cluster) => `Traffic returned to ${cluster}`,
   PolicyChanged: () => "A policy changed",
   AddressesChanged: (cluster) => `The addresses of ${cluster} changed`,
-  GslbCreated: (cluster) => `${cluster} got a Gslb`,
+  GslbCreated: (cluster) => `A Gslb was created in ${cluster}`,
   GslbDeleted: (cluster) => `A Gslb was deleted in ${cluster}`,
   DeletionGrace: (cluster) => `A Gslb was deleted in ${cluster}, and its grace period began`,
+  GraceWithdrawn: (cluster) => `${cluster} stopped serving from its deleted Gslb`,
+  GraceServing: (cluster) => `${cluster} serves from its deleted Gslb`,
+  GraceEnded: (cluster) => `A deletion grace period ended in ${cluster}`,
   HostAdded: (_, hosts) => `${hosts} added`,
   HostRemoved: (_, hosts) => `${hosts} removed`,
   Started: (cluster) => `The operator of ${cluster} started`,
@@ -29,7 +32,12 @@ export function entryText(
 ): string {
   const hosts = `${counted(hostCount, "host")} ${hostCount === 1 ? "was" : "were"}`;
   const text = Object.hasOwn(texts, cause) ? texts[cause](cluster, hosts) : `${cause} ${cluster}`.trim();
-  return `${text}${scope === undefined ? "" : ` for ${truncatedList(scope, 2)}`}${by === undefined ? "" : ` by ${by}`}`;
+  return `${text}${scope === undefined ? "" : ` for ${scopeText(scope)}`}${by === undefined ? "" : ` by ${by}`}`;
+}
+
+/** Gives no count, because a long scope is stored only in part. */
+function scopeText(hosts: readonly string[]): string {
+  return listed(hosts.length > 2 ? [...hosts.slice(0, 2), "other hosts"] : hosts);
 }
 
 /** What happened to a move's hosts, such as "eu → us". */

@@ -5,8 +5,6 @@ import { groupBy } from "../src/text/group-by.ts";
 import { freshest, type ClusterFacts } from "./cluster-facts.ts";
 import type { LocalHost } from "./local-hosts.ts";
 
-export type { Picks };
-
 /** The key in `Picks` for addresses whose cluster is unknown. Dropping them would inflate the other shares. */
 export const unknownCluster = "";
 

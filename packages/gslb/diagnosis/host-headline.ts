@@ -4,8 +4,8 @@ import { strategyKind } from "../src/policy/strategy-table.ts";
 import { groupBy } from "../src/text/group-by.ts";
 import { listed, listedAre } from "../src/text/phrases.ts";
 import type { AnswerGroup, HostDetail, PublishedExplanation } from "./fleet-model.ts";
-import { pickedClusters, picksByOwner, unknownCluster, type Picks } from "./host-answers.ts";
-import { answeredPicks } from "../src/decide/answer-shares.ts";
+import { pickedClusters, picksByOwner, unknownCluster } from "./host-answers.ts";
+import { answeredPicks, type Picks } from "../src/decide/answer-shares.ts";
 
 /** One cluster's explanation of a host. */
 export interface ClusterExplanation {

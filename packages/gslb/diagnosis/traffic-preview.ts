@@ -10,9 +10,8 @@ import {
   staleAdvice,
   staleSources,
   type Answer,
-  type Picks,
 } from "./host-answers.ts";
-import { answeredPicks, fleetShares, sharesOf, weightsOf } from "../src/decide/answer-shares.ts";
+import { answeredPicks, fleetShares, sharesOf, weightsOf, type Picks } from "../src/decide/answer-shares.ts";
 
 /** A change to the inputs of the clusters' decisions, such as a drain. */
 export interface TrafficChange {

@@ -11,14 +11,18 @@ import { getOrInsert } from "@meridian/runtime/internal";
 import { overriddenPrimaryWarnings, parseGslbPolicy } from "../../src/decide/gslb-policy.ts";
 import { annotatedIngress } from "../../src/ingresses/annotated-ingress.ts";
 import { canonicalName } from "../../src/names/dns-name.ts";
-import { unknownAnnotations } from "../../src/policy/known-annotations.ts";
+import { reconciledAnnotations, unknownAnnotations } from "../../src/policy/known-annotations.ts";
 import { balancedHostProblem } from "../../src/protocol/local-targets-name.ts";
 import { exposedAddresses } from "../../src/references/addresses/exposed-addresses.ts";
 import { addressesFrom } from "../../src/references/kinds/reference-kind.ts";
 import { resolveReference } from "../../src/references/resolve-reference.ts";
 import { referenceTarget } from "../../src/references/reference-target.ts";
 import { embeddedIngress } from "../../src/resources/embedded-ingress.ts";
-import { booleanAnnotationProblems, ownAnnotations } from "../../src/resources/gslb-annotations.ts";
+import {
+  booleanAnnotationProblems,
+  k8gbAnnotations,
+  ownAnnotations,
+} from "../../src/resources/gslb-annotations.ts";
 import { gslbDefinition, legacyGslbDefinition } from "../../src/resources/gslb-crd.ts";
 import type { Gslb } from "../../src/resources/gslb.ts";
 import type { ManifestFinding, PlanManifest } from "./plan-model.ts";
@@ -35,6 +39,8 @@ export interface CheckedManifests {
   readonly findings: readonly ManifestFinding[];
   /** The Gslbs that the API server would accept, by `namespace/name`. */
   readonly gslbs: ReadonlyMap<string, ManifestGslb>;
+  /** How many others it would reject. */
+  readonly rejected: number;
 }
 
 const definitions = [gslbDefinition, legacyGslbDefinition];
@@ -52,9 +58,12 @@ export function checkManifests(manifests: readonly PlanManifest[]): CheckedManif
     findings.push(...messages.map((message) => findingIn(source, severity, message)));
     return messages.length > 0;
   };
-  for (const source of manifests.filter(({ object }) => object.kind === "Gslb")) {
+  const given = manifests.filter(({ object }) => object.kind.toLowerCase() === "gslb");
+  const accepted = given.filter((source) => !report(source, "error", rejections(source.object)));
+  for (const source of [...accepted, ...manifests.filter(({ object }) => isOfKind(object, ingressType))])
+    report(source, "error", misnamedSettings(source.object));
+  for (const source of accepted) {
     const key = objectKey(source.object.metadata);
-    if (report(source, "error", rejections(source.object))) continue;
     const earlier = gslbs.get(key)?.source.origin;
     if (earlier !== undefined)
       report(source, "warning", [`it replaces the one in ${earlier}; keep only one of them`]);
@@ -86,7 +95,7 @@ export function checkManifests(manifests: readonly PlanManifest[]): CheckedManif
     report(source, "error", [...settingProblems(gslb), ...hostProblems]);
     report(source, "warning", [...strategyWarnings(gslb), ...warnings]);
   }
-  return { findings, gslbs };
+  return { findings, gslbs, rejected: given.length - accepted.length };
 }
 
 export function findingIn(
@@ -111,6 +120,7 @@ export function withEmbeddedIngresses(
 
 /** Why the API server would reject a Gslb. */
 function rejections(object: KubeObject): readonly string[] {
+  if (object.kind !== "Gslb") return [`kind is ${object.kind}; it must be Gslb`];
   const apiVersions = definitions.map(({ spec }) => `${spec.group}/${spec.versions[0]!.name}`);
   const definition = definitions[apiVersions.indexOf(object.apiVersion)];
   if (definition === undefined) return [`apiVersion is ${object.apiVersion}; it must be ${apiVersions[0]}`];
@@ -135,6 +145,25 @@ function metadataProblems({ metadata }: KubeObject): readonly string[] {
   return Object.entries(metadata.annotations ?? {}).flatMap(([name, value]) =>
     typeof value === "string" ? [] : `annotation ${name} must be a string; put its value in quotes`,
   );
+}
+
+/** Settings with the wrong prefix, or among the labels, which the operator does not notice. */
+function misnamedSettings({ metadata: { annotations = {}, labels = {} } }: KubeObject): readonly string[] {
+  const known = [...reconciledAnnotations, ...k8gbAnnotations];
+  const intended = (name: string): string | undefined =>
+    /^(meridian|k8gb)\b/i.test(name)
+      ? known.find((each) => each.split("/")[1] === name.split("/")[1])
+      : undefined;
+  return [
+    ...Object.keys(annotations).flatMap((name) =>
+      known.includes(name) || !intended(name)
+        ? []
+        : `annotation ${name} is ignored; rename it to ${intended(name)}`,
+    ),
+    ...Object.keys(labels).flatMap((name) =>
+      known.includes(name) ? `label ${name} is ignored; move it to the annotations` : [],
+    ),
+  ];
 }
 
 /** The settings that the operator would refuse or ignore. */

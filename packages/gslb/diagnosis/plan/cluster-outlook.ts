@@ -114,13 +114,16 @@ export async function clusterOutlook(cluster: PlannedCluster, context: Context):
   };
 }
 
-/** A generated Gslb goes with its Ingress, which is not pruned. */
+/** Whether a Gslb is deleted, unless the manifests bring it back. A generated one goes with its Ingress. */
 function isPruned({ metadata }: Gslb, { request }: Context): boolean {
+  if (request.prunedNamespaces?.includes(metadata.namespace ?? "") === true) return true;
   const isGenerated = metadata.ownerReferences?.some(({ kind }) => kind === "Ingress") === true;
-  if (!isGenerated) return request.prunedNamespaces?.includes(metadata.namespace ?? "") === true;
   // The operator deletes it if the Ingress loses its annotation, and generates it again otherwise.
-  return request.manifests.some(
-    ({ object }) => object.kind === "Ingress" && objectKey(object.metadata) === objectKey(metadata),
+  return (
+    isGenerated &&
+    request.manifests.some(
+      ({ object }) => object.kind === "Ingress" && objectKey(object.metadata) === objectKey(metadata),
+    )
   );
 }
 

@@ -107,6 +107,7 @@ function hostChange(comparison: HostComparison, now: number): PlannedHostChange 
   if (exists(before) !== exists(after))
     return { host, change: exists(after) ? "appear" : "vanish", ...shares };
   if (deepEqual(from, to)) return undefined;
+  if (to.addresses.length === 0) return { host, change: "fail", ...shares };
   const isMove = Object.keys(from.shares).sort().join() !== Object.keys(to.shares).sort().join();
   return { host, change: isMove ? "move" : "change", ...shares };
 }

@@ -31,8 +31,8 @@ export interface ManifestFinding {
 /** What applying manifests would do to one host. */
 export interface PlannedHostChange {
   readonly host: string;
-  /** `change`: the same clusters are answered, with other shares or addresses. */
-  readonly change: "appear" | "vanish" | "move" | "change";
+  /** `fail`: no cluster is healthy any more. `change`: the same clusters are answered, with other shares or addresses. */
+  readonly change: "appear" | "vanish" | "fail" | "move" | "change";
   /** Each cluster's expected share of the host's answers, now and afterwards. */
   readonly from: Readonly<Record<string, number>>;
   readonly to: Readonly<Record<string, number>>;

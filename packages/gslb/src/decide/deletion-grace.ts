@@ -1,8 +1,10 @@
+import { isSameTag } from "../names/geo-tag.ts";
 import { parseSeconds, type AnnotationReader } from "../policy/annotation-reader.ts";
 import { isOfDeletedGslb } from "../protocol/published-host.ts";
 import { graceOf } from "../resources/deleted-gslb.ts";
 import { deletionGraceAnnotation } from "../resources/gslb-annotations.ts";
 import type { GslbSnapshot } from "./gslb-snapshot.ts";
+import { activeDrains, steadyTraffic } from "./traffic/traffic-state.ts";
 
 export const deletionGraceSecondsMax: number = 7 * 86_400;
 
@@ -13,15 +15,20 @@ export function readDeletionGrace(reader: AnnotationReader): number | undefined 
 }
 
 /**
- * For a deleted Gslb, a peer that serves the host from a Gslb that exists. The deleted one then stands by, so that deleting a
- * Gslb in one cluster still moves its traffic.
+ * For a deleted Gslb, a healthy and undrained peer that serves the host from a Gslb that exists. This cluster then withdraws
+ * its addresses, so that deleting a Gslb in one cluster still moves its traffic.
  */
 export function peerWithLiveGslb(
   host: string,
-  { gslb, views }: Pick<GslbSnapshot, "gslb" | "views">,
+  zone: string,
+  { gslb, views, fleet, now }: Pick<GslbSnapshot, "gslb" | "views" | "fleet" | "now">,
 ): string | undefined {
   if (graceOf(gslb) === undefined) return undefined;
-  return views(host).find(
-    ({ state, policyText }) => state === "fresh" && policyText !== undefined && !isOfDeletedGslb(policyText),
-  )?.geoTag;
+  const drains = activeDrains(fleet?.(zone) ?? steadyTraffic, host, now);
+  return views(host)
+    .filter(({ geoTag }) => !drains.some((drain) => isSameTag(drain.geoTag, geoTag)))
+    .find(
+      ({ state, policyText }) =>
+        state === "fresh" && policyText !== undefined && !isOfDeletedGslb(policyText),
+    )?.geoTag;
 }

@@ -74,7 +74,7 @@ export function planHost(server: Server, context: HostContext): PlannedHost {
   if (server.isServedWithoutService === true) states.push("healthy");
   let health: HostHealth = hostHealth(policy?.healthPolicy ?? "Any", states);
   if (outage !== undefined) health = "Unhealthy";
-  const livePeer = peerWithLiveGslb(host, snapshot);
+  const livePeer = peerWithLiveGslb(host, zone, snapshot);
   const isGone = context.isGone || livePeer !== undefined;
   if (isGone) health = "NotFound";
   const check =

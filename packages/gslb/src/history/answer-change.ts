@@ -5,6 +5,7 @@ import { answeredClusters, type Decision, type ReasonRule } from "../decide/stra
 import { textHash } from "../decide/text-hash.ts";
 import type { FamilyTargets } from "../names/address-family.ts";
 import type { PublishedPolicy } from "../policy/published-policy.ts";
+import { isOfDeletedGslb } from "../protocol/published-host.ts";
 import type { HistoryCause } from "../state/stored-history.ts";
 
 type Standing = "healthy" | "unhealthy" | "unreachable" | "absent" | "drained" | "flapping" | "delayed";
@@ -13,6 +14,8 @@ type Standing = "healthy" | "unhealthy" | "unreachable" | "absent" | "drained" |
 export interface AnswerState {
   /** By geo tag. */
   readonly standings: ReadonlyMap<string, Standing>;
+  /** The clusters whose Gslb is in its deletion grace period. */
+  readonly deleted: readonly string[];
   /** A hash of the addresses of each cluster that the strategy picked. */
   readonly picked: ReadonlyMap<string, number>;
   /** A hash of the addresses that the all-down policy answers with. */
@@ -25,6 +28,8 @@ export interface AnswerFacts extends Pick<HostPlan, "views"> {
   readonly policy: PublishedPolicy | undefined;
   /** This cluster's geo tag, if it has no Gslb for the host. */
   readonly absent?: string | undefined;
+  /** This cluster's geo tag, if its Gslb is in its deletion grace period. */
+  readonly deleted?: string | undefined;
 }
 
 const standingsByRule: Partial<Record<ReasonRule, Standing>> = {
@@ -50,11 +55,15 @@ const causes: Readonly<
   delayed: ["Healthy", "Failback"],
 };
 
-export function answerState({ decision, policy, views, absent }: AnswerFacts): AnswerState {
+export function answerState({ decision, policy, views, absent, deleted }: AnswerFacts): AnswerState {
   const hashOf = ({ A, AAAA }: FamilyTargets): number => textHash([...A, ...AAAA].sort().join());
   const lacksGslb = (tag: string): boolean =>
     tag === absent || views.some((view) => view.geoTag === tag && peerHasGslb(view) === false);
+  const isDeleted = (tag: string): boolean =>
+    tag === deleted ||
+    views.some(({ geoTag, policyText }) => geoTag === tag && isOfDeletedGslb(policyText ?? ""));
   return {
+    deleted: decision.reasons.flatMap(({ geoTag }) => (isDeleted(geoTag) ? geoTag : [])),
     standings: new Map(
       decision.reasons.map(({ geoTag, rule }) => {
         const standing = standingsByRule[rule] ?? "healthy";
@@ -68,8 +77,8 @@ export function answerState({ decision, policy, views, absent }: AnswerFacts): A
 }
 
 /** Equal for equal states, so that hosts can share one. */
-export function stateId({ standings, picked, fallback, shares }: AnswerState): string {
-  return JSON.stringify([[...standings], [...picked], fallback, shares]);
+export function stateId({ standings, deleted, picked, fallback, shares }: AnswerState): string {
+  return JSON.stringify([[...standings], deleted, [...picked], fallback, shares]);
 }
 
 /** The healthy clusters that get a share of the answers. */
@@ -91,13 +100,26 @@ export function changeCause(
     if (cluster !== undefined) return { cause: "AddressesChanged", cluster };
     const isSame =
       before.fallback === after.fallback && JSON.stringify(before.shares) === JSON.stringify(after.shares);
-    return isSame ? undefined : { cause: "PolicyChanged" };
+    if (isSame) return undefined;
   }
-  for (const cluster of [...left, ...entered]) {
+  // A cluster that stays can be the cause too: draining the last one brings the other drained ones back.
+  for (const cluster of new Set([...left, ...entered, ...after.picked.keys()])) {
     const [was = "absent", is = "absent"] = [before, after].map(({ standings }) => standings.get(cluster));
     if (was === is) continue;
     const isWorse = is !== "healthy" && (left.includes(cluster) || was === "healthy");
-    return { cause: isWorse ? causes[is][0] : causes[was as keyof typeof causes][1], cluster };
+    const cause = isWorse ? causes[is][0] : causes[was as keyof typeof causes][1];
+    const [wasDeleted, isDeleted] = [before.deleted.includes(cluster), after.deleted.includes(cluster)];
+    return { cause: causeInGrace(cause, { wasDeleted, isDeleted }), cluster };
   }
   return { cause: "PolicyChanged" };
+}
+
+/** A cluster with a deleted Gslb also withdraws its addresses while it is healthy, so health is not given as the cause. */
+function causeInGrace(
+  cause: HistoryCause,
+  { wasDeleted, isDeleted }: { readonly wasDeleted: boolean; readonly isDeleted: boolean },
+): HistoryCause {
+  if (cause === "Unhealthy" && isDeleted) return wasDeleted ? "GraceWithdrawn" : "DeletionGrace";
+  if (cause === "Healthy" && wasDeleted) return isDeleted ? "GraceServing" : "GslbCreated";
+  return cause === "GslbDeleted" && wasDeleted ? "GraceEnded" : cause;
 }

@@ -43,5 +43,42 @@ test("the record stays within its size, and a flapping host does not push an out
   const outages = stored.entries
     .filter(({ cause }) => cause === "Unreachable")
     .map(({ moves }) => hostsOfMove(moves[0]!).length);
-  assert.deepEqual([stored.entries.length, outages.length, outages[0], outages.at(-1)], [270, 20, 10, 1_000]);
+  assert.deepEqual([stored.entries.length, outages.length, outages[0], outages.at(-1)], [220, 20, 10, 1_000]);
+});
+
+test("a drain of several hosts is one entry, and another person's drain is another", () => {
+  const log = new HistoryLog();
+  const drain = { at: 0, cause: "Drained", cluster: "eu", shares: {} } as const;
+  for (const host of ["a", "b"]) log.add({ ...drain, by: "ops", note: "upgrade", scope: [host] });
+  for (const host of ["a", "b"]) log.add(change(1, "Drained", host));
+  log.add({ ...drain, at: 2, by: "dev", scope: ["c"] });
+  assert.deepEqual(
+    log.entries.map(({ by, note, scope, moves }) => [by, note, scope, moves.flatMap(hostsOfMove)]),
+    [
+      ["ops", "upgrade", ["a", "b"], ["a", "b"]],
+      ["dev", undefined, ["c"], []],
+    ],
+  );
+});
+
+test("an entry keeps a note only while it holds for all its hosts", () => {
+  const log = new HistoryLog();
+  const notes = ["no backend", "no backend", "check fails", "no backend"].map((note, index) => {
+    log.add({ ...change(index, "Unhealthy", `app-${index}`), note });
+    return log.entries.map((entry) => entry.note);
+  });
+  assert.deepEqual(notes, [["no backend"], ["no backend"], [undefined], [undefined]]);
+});
+
+test("a flapping link does not push a removal out", () => {
+  const log = new HistoryLog();
+  log.add(change(0, "HostRemoved", "a"));
+  for (let index = 1; index < 600; index += 1)
+    log.add({
+      at: index * 10_000,
+      cause: index % 2 ? "Unreachable" : "Reachable",
+      cluster: "us",
+      shares: {},
+    });
+  assert.deepEqual([log.entries.length, log.entries[0]!.cause], [201, "HostRemoved"]);
 });

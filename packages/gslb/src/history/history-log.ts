@@ -2,6 +2,7 @@ import { utf8Length } from "@meridian/kube";
 import { omitUndefined } from "../resources/omit-undefined.ts";
 import {
   packHosts,
+  scopeMax,
   type HistoryCause,
   type StoredEntry,
   type StoredHistory,
@@ -14,10 +15,14 @@ export interface Change extends Omit<StoredEntry, "moves"> {
   readonly move?: Pick<StoredMove, "from" | "to"> & { readonly host: string };
 }
 
+type Head = Omit<StoredEntry, "moves">;
+
 /** An entry that further changes with the same cause may join. */
 interface OpenEntry {
-  head: Omit<StoredEntry, "moves">;
+  head: Head;
   lastAt: number;
+  /** Whether the cause itself has been recorded, such as a drain, and not only its moves. */
+  hasFact: boolean;
   /** The moves by host. A change to a cluster as a whole has its subject here too, without a move. */
   readonly subjects: Map<string, Change["move"]>;
   /** The stored form of the moves, until they change. */
@@ -29,18 +34,17 @@ const gapMs = 15_000;
 const openMs = 120_000;
 const namedHostsMax = 10;
 const noteLengthMax = 200;
-/** Counted apart from the others, so that one flapping application cannot push them out. */
-const majorCauses: ReadonlySet<HistoryCause> = new Set([
-  "Unreachable",
-  "Reachable",
-  "Drained",
-  "Undrained",
-  "FailbackRequested",
-  "DeletionGrace",
-  "HostRemoved",
-]);
-/** For the major causes, and again for the others. */
-const limits = { entries: 250, bytes: 128 * 1024, packedBytes: 128 * 1024 };
+/** Each kind has its own limits, so that a flapping application or link cannot push out the other kinds. */
+const kinds: Readonly<Partial<Record<HistoryCause, "peer" | "request">>> = {
+  Unreachable: "peer",
+  Reachable: "peer",
+  Drained: "request",
+  Undrained: "request",
+  FailbackRequested: "request",
+  DeletionGrace: "request",
+  HostRemoved: "request",
+};
+const limits = { entries: 200, bytes: 96 * 1024, packedBytes: 96 * 1024 };
 
 /** Groups changes into entries by their cause, and keeps the newest entries that fit. */
 export class HistoryLog {
@@ -53,8 +57,8 @@ export class HistoryLog {
   }
 
   add({ move, note, ...change }: Change): void {
-    const { at, cause, cluster, shares } = change;
-    const subject = move?.host ?? `cluster ${cluster}`;
+    const { at, cause, cluster, shares, scope = [] } = change;
+    const subject = move?.host ?? `cluster ${cluster} ${scope.join()}`;
     const head = { ...change, ...omitUndefined({ note: note?.slice(0, noteLengthMax) }) };
     this.close(at);
     // An entry that is older than the subject's last change would put its changes out of order.
@@ -63,13 +67,17 @@ export class HistoryLog {
     );
     // A new host reaches the clusters one after another, which is still its addition.
     const addition = cause === "GslbCreated" && latest?.head.cause === "HostAdded" ? latest : undefined;
-    const joinable = addition ?? (latest?.subjects.has(subject) === false ? latest : undefined);
+    const fits =
+      latest?.subjects.has(subject) === false && (move !== undefined || isSameRequest(latest, head));
+    const joinable = addition ?? (fits ? latest : undefined);
     const entry =
       joinable !== undefined && isOpen(joinable, at)
         ? joinable
-        : { head, lastAt: at, subjects: new Map(), stored: undefined };
+        : { head, lastAt: at, subjects: new Map(), hasFact: false, stored: undefined };
     if (entry !== joinable) this.#open.push(entry);
-    entry.head = { ...entry.head, ...(move === undefined && head), at: Math.min(at, entry.head.at) };
+    const joined = move === undefined ? withFact(entry.head, head) : withMove(entry, head);
+    entry.head = { ...joined, at: Math.min(at, entry.head.at) };
+    entry.hasFact ||= move === undefined;
     entry.lastAt = Math.max(at, entry.lastAt);
     entry.subjects.set(subject, move && entry === addition ? { ...move, from: [] } : move);
     entry.stored = undefined;
@@ -89,6 +97,23 @@ export class HistoryLog {
     this.#closed = [...entries, ...this.#closed.filter(({ at }) => at > writtenAt)];
     this.#open = this.#open.filter(({ head }) => head.at > writtenAt);
   }
+}
+
+/** `drain --host` stores one drain for each host, all with the same author and reason. */
+function isSameRequest({ head, hasFact }: OpenEntry, fact: Head): boolean {
+  const haveScopes = head.scope !== undefined && fact.scope !== undefined;
+  return !hasFact || (haveScopes && head.by === fact.by && head.note === fact.note);
+}
+
+function withFact(head: Head, fact: Head): Head {
+  const scope = fact.scope && [...new Set([...(head.scope ?? []), ...fact.scope])].slice(0, scopeMax);
+  return { ...head, ...fact, ...omitUndefined({ scope }) };
+}
+
+/** A note about one host's move is dropped when it does not hold for the next host. */
+function withMove({ head, hasFact }: OpenEntry, move: Head): Head {
+  const { note, ...rest } = head;
+  return hasFact || note === move.note ? head : rest;
 }
 
 function isOpen({ head, lastAt }: OpenEntry, now: number): boolean {
@@ -112,10 +137,10 @@ function storedEntry(entry: OpenEntry): StoredEntry {
 
 /** Older entries first lose their full lists of hosts, and are then dropped. */
 function bounded(entries: readonly StoredEntry[]): readonly StoredEntry[] {
-  const [major, minor] = [{ ...limits }, { ...limits }];
+  const rooms = { peer: { ...limits }, request: { ...limits }, other: { ...limits } };
   const newestFirst = entries.toSorted((a, b) => a.at - b.at).reverse();
   const kept = newestFirst.flatMap((entry) => {
-    const room = majorCauses.has(entry.cause) ? major : minor;
+    const room = rooms[kinds[entry.cause] ?? "other"];
     const brief = { ...entry, moves: entry.moves.map(({ packed: _packed, ...move }) => move) };
     const bytes = utf8Length(JSON.stringify(brief));
     if (room.entries === 0 || bytes > room.bytes) return [];

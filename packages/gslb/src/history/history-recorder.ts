@@ -16,7 +16,7 @@ import {
   type StoredHistory,
 } from "../state/stored-history.ts";
 import { AddressOwners } from "./address-owners.ts";
-import { clusterFacts, factChanges, type ClusterFact } from "./cluster-facts.ts";
+import { fleetFacts, factChanges, type FleetFact } from "./fleet-facts.ts";
 import { HistoryLog, type Change } from "./history-log.ts";
 import { hostsOfPlan, peerOnlyHostsOf } from "./planned-hosts.ts";
 import { ServedHosts } from "./served-hosts.ts";
@@ -47,7 +47,7 @@ const notedMax = 4;
 const lagMsMax = 30_000;
 const packedHostsBytesMax = 256 * 1024;
 
-/** Compares each plan with the last one, and logs the differences. A plan is only noted when it is made, and read later. */
+/** Compares each plan with the last one, and logs the differences. Plans are queued and compared later, so recording never delays an answer. */
 export class HistoryRecorder extends EventEmitter<{ change: []; removed: [hosts: readonly string[]] }> {
   /** Resolves when the first plans have been read. */
   readonly started: Promise<void>;
@@ -62,13 +62,13 @@ export class HistoryRecorder extends EventEmitter<{ change: []; removed: [hosts:
   /** When each host was dropped from a plan. It may be moving to another. */
   readonly #missing = new Map<string, number>();
   readonly #wakeup = new Wakeup();
-  #facts: ReadonlyMap<string, ClusterFact> = new Map();
+  #facts: ReadonlyMap<string, FleetFact> = new Map();
   /** What held at startup, until it has been compared with the stored record. */
   #initial:
     | {
         readonly at: number;
         readonly hosts: readonly string[];
-        readonly facts: ReadonlyMap<string, ClusterFact>;
+        readonly facts: ReadonlyMap<string, FleetFact>;
       }
     | undefined;
   #packedHosts: string | undefined;
@@ -113,10 +113,9 @@ export class HistoryRecorder extends EventEmitter<{ change: []; removed: [hosts:
     for (const host of initial.hosts) if (!before.delete(host)) this.#add(this.#hosts.added(host), at);
     for (const host of before) if (!this.#hosts.has(host)) this.#missing.set(host, at);
     this.#checkMissing();
-    if (
-      !deepEqual(this.#log.entries.at(-1)?.shares ?? {}, this.#hosts.shares) ||
-      (!stored && initial.hosts.length > 0)
-    )
+    const isFirstRecord = stored === undefined && initial.hosts.length > 0;
+    const hasOtherShares = !deepEqual(this.#log.entries.at(-1)?.shares ?? {}, this.#hosts.shares);
+    if (isFirstRecord || hasOtherShares)
       this.#add({ cause: "Started", cluster: this.#options.geoTag }, this.#clock.now());
     this.#wakeup.wake();
   }
@@ -124,7 +123,7 @@ export class HistoryRecorder extends EventEmitter<{ change: []; removed: [hosts:
   /** Runs until the signal aborts. Call it once the zones are served. */
   async run(signal: AbortSignal): Promise<void> {
     const { gslbs, peerOnlyHosts, fleet, peers } = this.#options;
-    const [at, facts] = [this.#clock.now(), clusterFacts(fleet, peers)];
+    const [at, facts] = [this.#clock.now(), fleetFacts(fleet, peers)];
     const note = (key: string): void => this.#note(key);
     this.#facts = facts;
     fleet.on("refresh", () => this.#updateFacts());
@@ -172,13 +171,13 @@ export class HistoryRecorder extends EventEmitter<{ change: []; removed: [hosts:
     all: readonly (Noted & { readonly key: string })[],
     { signal, isLogged }: { readonly signal: AbortSignal; readonly isLogged: boolean },
   ): Promise<void> {
-    const { gslbs, peerOnlyHosts } = this.#options;
+    const { geoTag, gslbs, peerOnlyHosts } = this.#options;
     let count = 0;
     for (const { key, at, plan, isDeleted } of all) {
       const hosts = new Set<string>();
       for (const seen of plan === undefined
         ? peerOnlyHostsOf(key, peerOnlyHosts)
-        : hostsOfPlan(plan, isDeleted)) {
+        : hostsOfPlan(plan, { geoTag, isDeleted })) {
         hosts.add(seen.host);
         this.#missing.delete(seen.host);
         if (seen.decision !== undefined) this.owners.add(seen.decision);
@@ -212,7 +211,7 @@ export class HistoryRecorder extends EventEmitter<{ change: []; removed: [hosts:
 
   #updateFacts(): void {
     const before = this.#facts.keys();
-    this.#facts = clusterFacts(this.#options.fleet, this.#options.peers);
+    this.#facts = fleetFacts(this.#options.fleet, this.#options.peers);
     for (const fact of factChanges(before, this.#facts)) this.#add(fact, this.#clock.now());
   }
 

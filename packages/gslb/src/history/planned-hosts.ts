@@ -6,12 +6,17 @@ import { answerState } from "./answer-change.ts";
 import type { SeenHost } from "./served-hosts.ts";
 
 /** The hosts that a Gslb's plan serves. Lazy, so that a large Gslb is read in batches. */
-export function* hostsOfPlan(plan: GslbPlan, isDeleted: boolean): IterableIterator<SeenHost> {
+export function* hostsOfPlan(
+  plan: GslbPlan,
+  { geoTag, isDeleted }: { readonly geoTag: string; readonly isDeleted: boolean },
+): IterableIterator<SeenHost> {
   if (plan.records === undefined) return;
   const { policy } = plan.policy;
+  const deleted = isDeleted ? geoTag : undefined;
   for (const { host: name, decision, views, held, cause } of plan.hosts) {
     const host = canonicalName(name);
-    const state = decision === undefined || held ? undefined : answerState({ decision, policy, views });
+    const state =
+      decision === undefined || held ? undefined : answerState({ decision, policy, views, deleted });
     if (plan.recordRefusals?.has(host) !== true) yield { host, decision, state, cause, isDeleted };
   }
 }

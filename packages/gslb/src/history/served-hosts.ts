@@ -16,7 +16,13 @@ export interface SeenHost {
 
 type HostChange = Omit<Change, "at" | "shares">;
 
-const unknown: AnswerState = { standings: new Map(), picked: new Map(), fallback: undefined, shares: {} };
+const unknown: AnswerState = {
+  standings: new Map(),
+  deleted: [],
+  picked: new Map(),
+  fallback: undefined,
+  shares: {},
+};
 /** Shares are summed as integers, so that adding and subtracting them leaves no error. */
 const scale = 10_000;
 
@@ -72,7 +78,8 @@ export class ServedHosts {
       return [{ cause: "GslbCreated", cluster: this.#self, move }];
     const change = before === unknown ? undefined : changeCause(before, after);
     if (change === undefined) return [];
-    const hasNote = cause !== undefined && change.cause === "Unhealthy" && change.cluster === this.#self;
+    const isFailure = change.cause === "Unhealthy" || change.cause === "GraceWithdrawn";
+    const hasNote = cause !== undefined && isFailure && change.cluster === this.#self;
     return [{ ...change, ...(hasNote && { note: cause }), move }];
   }
 

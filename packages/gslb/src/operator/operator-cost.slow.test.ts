@@ -136,9 +136,9 @@ test("one of 10,000 Gslbs failing causes one reconcile, one DNSEndpoint and stat
     api.truth.put(slice(4711, [ready, ready]));
     await api.clock.advance(20_000);
     assert.equal(await costs.takeReconciles(), 1);
-    // The Gslb write is its status, and the ConfigMap holds the local view's serial.
+    // The Gslb write is its status, and the ConfigMaps hold the local view's serial and the history.
     const writes = costs.takeWrites().filter((kind) => kind !== "Event");
-    assert.deepEqual(writes, ["ConfigMap", "DNSEndpoint", "Gslb"]);
+    assert.deepEqual(writes, ["ConfigMap", "ConfigMap", "DNSEndpoint", "Gslb"]);
     const zones = costs.takeDeltas().map((delta) => delta.split(" ")[0]);
     // The live zone holds the tree of answer digests, in which a root, a branch and a leaf change.
     assert.deepEqual(zones, [liveName, liveName, liveName, viewName, zoneName]);

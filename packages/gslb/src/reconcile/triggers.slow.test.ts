@@ -53,6 +53,7 @@ const service = (name: string, fields: Fields = {}): KubeObject =>
     status: { loadBalancer: { ingress: [{ ip: "192.0.2.7" }] } },
     ...fields,
   });
+const istioAddress = { loadBalancer: { ingress: [{ ip: "192.0.2.6" }] } };
 const slice = (
   of: string,
   number: number,
@@ -151,7 +152,7 @@ function fill({ truth, define }: GslbFixture): void {
       },
     }),
     object(`${istio} Gateway`, "edge", { spec: { selector: { app: "gateway" } } }),
-    service("istio", { namespace: "istio-ingress", labels: { app: "gateway" } }),
+    service("istio", { namespace: "istio-ingress", labels: { app: "gateway" }, status: istioAddress }),
     gslb("mesh", { apiVersion: "networking.istio.io/v1beta1", kind: "VirtualService", name: "mesh" }),
     gslb("missing", { ...toIngress, name: "missing" }),
   ];
@@ -249,6 +250,11 @@ const changes: readonly Change[] = [
       namespace: "istio-ingress",
       status: { loadBalancer: { ingress: [{ ip: "192.0.2.8" }] } },
     }),
+    reconciles: ["mesh"],
+  },
+  {
+    name: "another Service gets the address of an Istio Gateway",
+    change: put(service("s-twin-new", { status: istioAddress })),
     reconciles: ["mesh"],
   },
   {

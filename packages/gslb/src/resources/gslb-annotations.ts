@@ -81,7 +81,7 @@ export const localAnnotations: readonly string[] = [
   ...Object.values(healthCheckAnnotations),
 ];
 
-const k8gbAnnotations: readonly string[] = [
+export const k8gbAnnotations: readonly string[] = [
   ...localAnnotations.filter((name) => name.startsWith("k8gb.io/")),
   strategyAnnotation,
   primaryAnnotation,

@@ -18,12 +18,17 @@ const dataKey = "history.json";
 /** How long a removed host is reported as a problem. */
 export const removalAlertMs: number = 3_600_000;
 
+/** How many hosts an entry's `scope` names. */
+export const scopeMax = 10;
+
 /**
  * Why answers changed, or what happened to a cluster. Later versions may add causes.
  *
  * - `Failback`: a failback delay or flap damping has ended.
  * - `GslbCreated`, `GslbDeleted`: in one cluster, for a host that stays.
  * - `DeletionGrace`: a host's Gslb was deleted, and it is answered until its grace period ends.
+ * - `GraceWithdrawn`, `GraceServing`: a cluster in a grace period has withdrawn its addresses, or publishes them again.
+ * - `GraceEnded`: in one cluster, for a host that stays.
  * - `Started`: an operator has started with other shares than were last recorded.
  */
 export type HistoryCause =
@@ -41,6 +46,9 @@ export type HistoryCause =
   | "GslbCreated"
   | "GslbDeleted"
   | "DeletionGrace"
+  | "GraceWithdrawn"
+  | "GraceServing"
+  | "GraceEnded"
   | "HostAdded"
   | "HostRemoved"
   | "Started";
@@ -55,7 +63,7 @@ export interface StoredEntry {
   /** Who made a drain. */
   readonly by?: string;
   readonly note?: string;
-  /** The hosts that a drain or a failback request names. */
+  /** The first `scopeMax` hosts that a drain or a failback request names. */
   readonly scope?: readonly string[];
   readonly moves: readonly StoredMove[];
   /** Each cluster's expected fraction of all answers afterwards. */

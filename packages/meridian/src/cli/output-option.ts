@@ -15,6 +15,11 @@ export function readOutput(invocation: Invocation, reader: OptionReader): "text"
   return reader.oneOf(lastText(invocation, outputOption.name), "output", ["text", "json"]) ?? "text";
 }
 
+/** For code that runs before the command has validated its options. */
+export function asksForJson(invocation: Invocation): boolean {
+  return lastText(invocation, outputOption.name)?.trim().toLowerCase() === "json";
+}
+
 /** What an action has printed. */
 export interface CapturedOutput {
   readonly messages: readonly string[];

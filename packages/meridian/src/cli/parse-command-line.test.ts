@@ -58,6 +58,16 @@ for (const { argv, expected } of mistakes) {
   });
 }
 
+test("options with values may come before the command", () => {
+  const parsed = ["up --port 3", "--port 3 up", "--port=3 up"].map((argv) =>
+    parseCommandLine(argv.split(" "), commands),
+  );
+  assert.deepEqual(
+    parsed.map((line) => line.kind === "run" && line.invocation.text.get("port")),
+    [["3"], ["3"], ["3"]],
+  );
+});
+
 test("a misspelled subcommand is reported with the available ones, before its options are parsed", async () => {
   const line = parseCommandLine(["dns", "chek", "--zone", "example.com"], await loadCommands("dns"));
   assert(line.kind === "invalid");

@@ -21,7 +21,8 @@ export function asksForVersion([first]: readonly string[]): boolean {
 }
 
 /** Parses the arguments after `meridian`. Unknown commands and options are usage errors. */
-export function parseCommandLine(argv: readonly string[], commands: readonly Command[]): CommandLine {
+export function parseCommandLine(given: readonly string[], commands: readonly Command[]): CommandLine {
+  const argv = withCommandFirst(given, commands);
   const first = argv[0];
   if (asksForVersion(argv)) return { kind: "version" };
   const helpAsked = first === undefined || first === "--help" || first === "-h" || first === "help";
@@ -49,6 +50,15 @@ export function parseCommandLine(argv: readonly string[], commands: readonly Com
     return { kind: "invalid", message: usageError(command, problem), hint: suggestion(rest[0], subcommands) };
   }
   return parseOptions(command, rest, commands);
+}
+
+/** Moves options with values behind the command that follows them, as in `meridian --context eu status`. */
+function withCommandFirst(argv: readonly string[], commands: readonly Command[]): readonly string[] {
+  let start = 0;
+  while (/^--?(?!(h|help|v|version)$)\w/.test(argv[start] ?? "")) start += argv[start]!.includes("=") ? 1 : 2;
+  const rest = argv.slice(start);
+  const isCommand = commands.some(({ words }) => words.every((word, at) => rest[at] === word));
+  return isCommand ? [...rest, ...argv.slice(0, start)] : argv;
 }
 
 function unknownCommand(words: readonly string[], commands: readonly Command[]): CommandLine {

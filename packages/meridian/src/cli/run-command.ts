@@ -3,9 +3,9 @@ import { printable } from "@meridian/runtime/internal";
 import { selectFleet } from "../fleets/select-fleet.ts";
 import { exitCodeOf, MeridianError } from "../meridian-error.ts";
 import { asMeridianError } from "./as-meridian-error.ts";
-import { lastText } from "./command.ts";
 import { loadCommands } from "./load-commands.ts";
 import { logFailure } from "./log-failure.ts";
+import { asksForJson } from "./output-option.ts";
 import { asksForVersion, parseCommandLine } from "./parse-command-line.ts";
 import { programVersion } from "./program-version.ts";
 import { processTerminal, type Terminal } from "./terminal.ts";
@@ -46,8 +46,10 @@ async function run(argv: readonly string[]): Promise<number> {
     case "run": {
       const { command } = line;
       const has = (option: string): boolean => command.options.some(({ name }) => name === option);
-      const isJson = lastText(line.invocation, "output")?.trim().toLowerCase() === "json";
-      const terminal = processTerminal(command.internal === true, has("output") && !isJson);
+      const terminal = processTerminal(
+        command.internal === true,
+        has("output") && !asksForJson(line.invocation),
+      );
       // kubectl runs a plugin under the name of its link.
       const isPlugin = basename(process.argv[1] ?? "").startsWith("kubectl-");
       const invocation = { ...line.invocation, isPlugin };

@@ -101,7 +101,13 @@ test("the live reader follows a failover, a drain and a cluster's outage, and ag
     /^2 of 3 clusters serve 3 hosts; 1 host is down; eu is drained; \d problems\.$/,
   );
   assert.deepEqual(reader.fleet().drains, [
-    { cluster: "eu", reason: "x".repeat(200), source: "ConfigMap k8gb/meridian-drain-eu in cluster us" },
+    {
+      cluster: "eu",
+      reason: "x".repeat(200),
+      source: "ConfigMap k8gb/meridian-drain-eu in cluster us",
+      by: "admin",
+      since: "2026-01-01T00:02:04Z",
+    },
   ]);
   assert.equal(reasons(reader)[0], "NoHealthyCluster");
   assert.equal(rowOf(reader, app).state, "diverted");
@@ -110,7 +116,7 @@ test("the live reader follows a failover, a drain and a cluster's outage, and ag
     fleet.clusters.get("us")!.client.delete(gslbType, { namespace: "demo", name: "solo" }),
   );
   await settle(60_000);
-  assert.equal(reader.fleet().summary, "3 clusters serve 3 hosts; no problems.");
+  assert.equal(reader.fleet().summary, "3 clusters serve 3 hosts; 1 host was recently removed; 1 problem.");
 
   const onlyEu = await watch([all[0]!]);
   fleet.kill("eu");
@@ -192,9 +198,14 @@ test("a preview equals what the operators answer after the drain or undrain", as
       hosts: [`solo.${zone}`],
     },
   ]);
+  const stored = [{ cluster: "EU" }, { cluster: "za", hosts: [main] }];
+  assert.deepEqual(reader.preview({ action: "drain", cluster: "us", hosts: [main], stored }).stranded, [
+    main,
+  ]);
   await check({ action: "drain", cluster: "eu" });
   await check({ action: "drain", cluster: "za", hosts: [main] });
   assert.deepEqual(reader.preview({ action: "drain", cluster: "us", hosts: [main] }).warnings, [
+    `a drained cluster would keep getting the traffic of ${main}, because the others are drained, are unhealthy or lack the records`,
     "eu is drained but would get traffic again for 1 host, because no healthy, undrained cluster would be left",
   ]);
   await check({ action: "drain", cluster: "us" });

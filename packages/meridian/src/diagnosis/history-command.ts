@@ -9,6 +9,7 @@ import {
 } from "@meridian/gslb/diagnosis";
 import { silentLogger } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
+import { suggestion } from "../cli/closest-word.ts";
 import { commandSummaries } from "../cli/command-summaries.ts";
 import { lastText, type Command } from "../cli/command.ts";
 import { jsonLines } from "../cli/json-lines.ts";
@@ -76,6 +77,11 @@ export const historyCommand: Command = {
     const lines = history.entries.length === 0 ? [none] : history.entries.flatMap(entryLines);
     for (const line of output === "json" ? jsonLines(history) : lines) terminal.print(line);
     for (const warning of warningsOf(history)) terminal.printError(warning);
+    const served = view.rows().map((row) => row.host);
+    if (host !== undefined && history.entries.length === 0 && !served.includes(host))
+      terminal.printError(
+        `warning: no cluster serves ${host}${suggestion(host, served).replace("\n", ". ")}`,
+      );
     return 0;
   },
 };

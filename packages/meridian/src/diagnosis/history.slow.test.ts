@@ -238,3 +238,57 @@ for (const name of ["dnsendpoints.externaldns.k8s.io", "zonedelegations.k8gb.io"
       assert.equal(view.fleet().summary, "2 clusters serve 2 hosts; no problems.");
     assert.equal((await fleet.complete(client.list(zoneDelegationType))).items.length, 1);
   });
+
+test("draining the last cluster is the cause of the others' return", async () => {
+  const { fleet, read } = await openReaderFleet({ eu: "keyed", us: "keyed" });
+  await fleet.drain("eu", { cluster: "eu" });
+  await fleet.pass(3_000);
+  const since = fleet.now;
+  await fleet.drain("us", { cluster: "us" });
+  await fleet.pass(3_000);
+  await fleet.undrain("eu", { cluster: "eu" });
+  await fleet.pass(3_000);
+  assert.deepEqual(changes(await read(), since, app), [
+    "Drained us: us>eu+us app",
+    "Undrained eu: eu+us>eu app",
+  ]);
+});
+
+test("a grace period is not recorded as a change of health", async () => {
+  const { fleet, read, all } = await openReaderFleet(
+    { eu: "keyed", us: "keyed" },
+    { "meridian/deletion-grace": "5m" },
+  );
+  const since = fleet.now;
+  for (const { client } of all) {
+    await fleet.complete(client.delete(gslbType, { namespace: "demo", name: "main" }));
+    await fleet.pass(60_000);
+  }
+  await fleet.pass(200_000);
+  assert.deepEqual(changes(await read(), since), [
+    "DeletionGrace eu: eu>us main",
+    "DeletionGrace us: us>us main",
+    "GraceServing eu: us>eu main",
+    "GraceEnded eu: eu>us main",
+  ]);
+});
+
+test("a host that has returned is not listed as removed while the data is stale", async () => {
+  const world = await openReaderFleet({ eu: "keyed", us: "keyed" });
+  const { fleet, read, all } = world;
+  for (const step of [() => fleet.addHost("eu", "solo"), () => fleet.addHost("us", "solo")]) await step();
+  await fleet.pass(3_000);
+  const stored = await fleet.complete(all[0]!.client.get(gslbType, { namespace: "demo", name: "solo" }));
+  await deleteGslb(world, "solo");
+  await fleet.pass(5_000);
+  assert.equal((await read()).fleet().removed?.length, 1);
+  const metadata = { namespace: "demo", name: "solo", annotations: stored.metadata.annotations ?? {} };
+  await fleet.complete(all[0]!.client.create(gslbType, { ...stored, metadata }));
+  await fleet.pass(5_000);
+  for (const { client } of all)
+    await fleet.complete(
+      client.delete(customResourceDefinitionType, { name: "dnsendpoints.externaldns.k8s.io" }),
+    );
+  await fleet.pass(5_000);
+  assert.equal((await read()).fleet().removed, undefined);
+});

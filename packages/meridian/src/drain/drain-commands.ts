@@ -8,8 +8,9 @@ import { outputOption, readOutput, reported } from "../cli/output-option.ts";
 import { destinationOptions, destinationText, readDestination } from "../clusters/destination.ts";
 import { openClusters } from "../clusters/open-clusters.ts";
 import { drain, knownCluster, undrain, type DrainSession } from "./drain-actions.ts";
-import { guardDrain, previewOrReason } from "./drain-guard.ts";
+import { guardDrain, viewOrReason } from "./drain-guard.ts";
 import { expiryOf, readDuration, readScope } from "./drain-options.ts";
+import { isActive, storedDrains } from "./drain-store.ts";
 import { dryRun } from "./dry-run.ts";
 import { actOnDrains } from "./open-drain-fleet.ts";
 
@@ -76,11 +77,15 @@ export const drainCommand: Command = {
       await guardDrain(preview, { ...guard, printError() {}, confirm: undefined });
       return 0;
     }
-    const previewing = previewOrReason(runtime, opened, change);
+    const reading = viewOrReason(runtime, opened);
     await reported(output, terminal, (out) =>
       actOnDrains(runtime.clock, opened, async (fleet) => {
         const cluster = knownCluster(scope.cluster, fleet);
-        const preview = await previewing;
+        const view = await reading;
+        const stored = storedDrains(fleet).flatMap((each) =>
+          isActive(each, runtime.clock.now()) ? each.spec : [],
+        );
+        const preview = typeof view === "string" ? view : view.preview({ ...change, stored });
         const distinct = withoutRepeats(out);
         await guardDrain(preview, { ...guard, printError: distinct.printError });
         const now = runtime.clock.now();

@@ -61,9 +61,10 @@ export const fleetSaveCommand: Command = {
     reader.finish();
     const file = fleetsFile(terminal.environment);
     const fleet = { contexts, ...(path && { kubeconfig: resolve(path) }), ...(namespace && { namespace }) };
-    await writeFleets(file, new Map(await readFleets(file)).set(name, fleet));
+    const saved = await readFleets(file);
+    await writeFleets(file, new Map(saved).set(name, fleet));
     terminal.print(
-      `Saved the fleet ${name}: ${contexts.join(", ")}. Use it with --fleet ${name}, or set MERIDIAN_FLEET=${name}.`,
+      `${saved.has(name) ? "Replaced" : "Saved"} the fleet ${name}: ${contexts.join(", ")}. Use it with --fleet ${name}, or set MERIDIAN_FLEET=${name}.`,
     );
     return 0;
   },

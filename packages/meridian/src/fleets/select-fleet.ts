@@ -1,4 +1,5 @@
 import { lastText, type Invocation } from "../cli/command.ts";
+import { asksForJson } from "../cli/output-option.ts";
 import type { Terminal } from "../cli/terminal.ts";
 import { MeridianError } from "../meridian-error.ts";
 
@@ -25,7 +26,7 @@ export async function selectFleet(invocation: Invocation, terminal: Terminal): P
     option === undefined ? "MERIDIAN_FLEET" : "--fleet",
   );
   const line = `Fleet ${name}: ${contexts.join(", ")}`;
-  if (lastText(invocation, "output")?.trim().toLowerCase() === "json") terminal.printError(line);
+  if (asksForJson(invocation)) terminal.printError(line);
   else terminal.print(line);
   const text = new Map(invocation.text).set("fleet", [name]).set("context", contexts);
   if (kubeconfig !== undefined) text.set("kubeconfig", [kubeconfig]);

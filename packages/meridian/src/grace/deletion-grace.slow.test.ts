@@ -18,7 +18,9 @@ function prune(fleet: DrainTestFleet, tags: readonly string[], options = {}): Pr
 
 async function end(fleet: DrainTestFleet, tag: string): Promise<readonly string[]> {
   const store = await fleet.complete(readStore(fleet.clusters.get(tag)!.client, "k8gb", {}));
-  return (await fleet.complete(endGrace(store, { hosts: [main], now: fleet.now }))).map(({ gslb }) => gslb);
+  return (await fleet.complete(endGrace(store, { hosts: [main], now: fleet.now, warn: assert.fail }))).map(
+    ({ gslb }) => gslb,
+  );
 }
 
 async function leftovers(fleet: DrainTestFleet, tag: string): Promise<readonly string[]> {
@@ -76,6 +78,29 @@ test("deleting a Gslb in one cluster still moves its traffic, and the last delet
     await fleet.pass(2_000);
   });
   assert.deepEqual([seen, fleet.answers("main")], [["eu", "us"], ["eu"]]);
+});
+
+test("a deleted Gslb does not give way to a drained or unhealthy peer", async () => {
+  const fleet = await DrainTestFleet.open({ eu: "keyed", us: "keyed" }, grace);
+  const answersAfter = async (change: Promise<unknown>) => {
+    await change;
+    await fleet.pass(3_000);
+    return fleet.answers("main");
+  };
+  await answersAfter(fleet.drain("us", { cluster: "us" }));
+  assert.deepEqual(await answersAfter(prune(fleet, ["eu"])), ["eu"]);
+  assert.deepEqual(await answersAfter(fleet.undrain("us", { cluster: "us" })), ["us"]);
+  assert.deepEqual(await answersAfter(fleet.setReady("us", "main", false)), ["eu"]);
+});
+
+test("a period can be ended before the operator has stored the deletion", async () => {
+  const fleet = await DrainTestFleet.open({ eu: "keyed", us: "static" }, grace);
+  await fleet.complete(fleet.clusters.get("eu")!.operator.stop());
+  await prune(fleet, ["eu"]);
+  assert.deepEqual(await end(fleet, "eu"), ["demo/main"]);
+  await fleet.restart("eu");
+  await fleet.pass(5_000);
+  assert.deepEqual(fleet.answers("main"), [""]);
 });
 
 test("the period ends at once in every replica, and stays ended after a restart", async () => {

@@ -45,9 +45,9 @@ export const endGraceCommand: Command = {
     await using opened = await openClusters(runtime, destination, terminal);
     const { done } = await reported(output, terminal, (out) =>
       actOnDrains(runtime.clock, opened, async ({ stores, geoTags = [], unreachable }) => {
-        const ended = (
-          await Promise.all(stores.map((store) => endGrace(store, { hosts, now: runtime.clock.now() })))
-        ).flat();
+        const warn = (message: string): void => out.printError(`warning: ${message}`);
+        const request = { hosts, now: runtime.clock.now(), warn };
+        const ended = (await Promise.all(stores.map((store) => endGrace(store, request)))).flat();
         for (const { cluster, gslb, hosts: own } of ended)
           out.print(
             `Ended the grace period of Gslb ${gslb} in ${cluster}: ${sampleText(own.slice(0, 5), own.length)}`,
@@ -56,9 +56,7 @@ export const endGraceCommand: Command = {
           out.print(`No grace period is running${hosts ? ` for ${hosts.join(", ")}` : ""}.`);
         const others = geoTags.filter((tag) => !stores.some(({ geoTag }) => geoTag === tag));
         if (others.length > 0)
-          out.printError(
-            `warning: a period in ${others.join(", ")} would go on; run this command against that cluster too`,
-          );
+          warn(`grace periods in ${others.join(", ")} were not ended; run this command there too`);
         return { done: unreachable.length === 0, ended };
       }),
     );

@@ -19,7 +19,7 @@ import { openClusters } from "../clusters/open-clusters.ts";
 import { problemExitCode } from "../diagnosis/exit-codes.ts";
 import { checkReadable } from "../drain/dry-run.ts";
 import { MeridianError } from "../meridian-error.ts";
-import { planReport, planText } from "./plan-text.ts";
+import { isOutage, planReport, planText } from "./plan-text.ts";
 import { readManifests } from "./read-manifests.ts";
 
 const group = "Options that compare the manifests with clusters";
@@ -41,7 +41,8 @@ export const planCommand: Command = {
   exitCodes: {
     0: "The manifests are valid; hosts may appear or move",
     1: "A manifest has an error, or a file or cluster could not be read",
-    [problemExitCode]: "A host would vanish, or a policy would differ between clusters",
+    [problemExitCode]:
+      "A host would vanish or lose its last healthy cluster, or a policy would differ between clusters",
   },
   docs: ["docs/guards.md"],
   options: [
@@ -71,7 +72,11 @@ export const planCommand: Command = {
       help: "Cluster that would get the manifests",
       default: "all",
     },
-    { name: "prune", group, help: "Assume that other Gslbs in the manifests' namespaces are deleted" },
+    {
+      name: "prune",
+      group,
+      help: "Assume that other Gslbs and annotated Ingresses in the manifests' namespaces are deleted",
+    },
   ],
   async run(invocation, terminal) {
     const reader = new OptionReader();
@@ -100,13 +105,14 @@ export const planCommand: Command = {
       destination === undefined
         ? { clusters: [], findings: checked.findings, hosts: [], policyDifferences: [], warnings: [] }
         : await compare(manifests, { invocation, destination, terminal });
-    const report = planReport({ ...plan, findings: [...findings, ...plan.findings] }, checked.gslbs.size);
+    const report = planReport(
+      { ...plan, findings: [...findings, ...plan.findings] },
+      checked.gslbs.size + checked.rejected,
+    );
     for (const line of output === "json" ? jsonLines(report) : planText(report)) terminal.print(line);
     if (output === "text") for (const warning of report.warnings) terminal.printError(`warning: ${warning}`);
     if (!report.valid) return 1;
-    return report.policyDifferences.length > 0 || report.hosts.some(({ change }) => change === "vanish")
-      ? problemExitCode
-      : 0;
+    return report.policyDifferences.length > 0 || report.hosts.some(isOutage) ? problemExitCode : 0;
   },
 };
 
@@ -137,12 +143,25 @@ async function compare(
       "RequestFailed",
       `cannot plan for ${broken.name}: ${broken.stateReason}; omit its context, or choose other clusters with --apply-to`,
     );
-  const namespaces = manifests.map(
-    ({ object: { kind, metadata } }) => (kind === "Namespace" ? metadata.name : metadata.namespace) ?? "",
-  );
   return await view.plan({
     manifests,
     applyTo,
-    prunedNamespaces: invocation.switches.has("prune") ? [...new Set(namespaces)] : [],
+    prunedNamespaces: invocation.switches.has("prune") ? [...new Set(manifests.flatMap(namespaceOf))] : [],
   });
+}
+
+/** Other kinds may be cluster-scoped, and then have a namespace only because it is the default. */
+const applicationKinds = new Set([
+  "Gslb",
+  "Ingress",
+  "Service",
+  "Deployment",
+  "StatefulSet",
+  "DaemonSet",
+  "ConfigMap",
+]);
+
+function namespaceOf({ object: { kind, metadata } }: PlanManifest): readonly string[] {
+  if (kind === "Namespace") return [metadata.name ?? ""];
+  return applicationKinds.has(kind) ? [metadata.namespace ?? ""] : [];
 }

@@ -15,6 +15,10 @@ export interface PlanReport extends ManifestPlan {
 
 const rowsMax = 200;
 
+export function isOutage({ change }: ManifestPlan["hosts"][number]): boolean {
+  return change === "vanish" || change === "fail";
+}
+
 export function planReport(plan: ManifestPlan, gslbs: number): PlanReport {
   const { findings, hosts, clusters, policyDifferences } = plan;
   const errors = findings.filter(({ severity }) => severity === "error").length;
@@ -22,7 +26,7 @@ export function planReport(plan: ManifestPlan, gslbs: number): PlanReport {
     errors === 0 ? "no errors" : counted(errors, "error"),
     ...(findings.length > errors ? [counted(findings.length - errors, "warning")] : []),
   ];
-  const changes = (["vanish", "move", "change", "appear"] as const).flatMap((change) => {
+  const changes = (["vanish", "fail", "move", "change", "appear"] as const).flatMap((change) => {
     const count = hosts.filter((host) => host.change === change).length;
     return count === 0 ? [] : `${counted(count, "host")} would ${change}`;
   });
@@ -41,7 +45,7 @@ export function planReport(plan: ManifestPlan, gslbs: number): PlanReport {
 
 export function planText({ summary, findings, hosts, policyDifferences }: PlanReport): readonly string[] {
   const rows = hosts
-    .toSorted((a, b) => Number(b.change === "vanish") - Number(a.change === "vanish"))
+    .toSorted((a, b) => Number(isOutage(b)) - Number(isOutage(a)))
     .slice(0, rowsMax)
     .map(({ host, change, from, to }) => [host, change, sharesText(from), sharesText(to)]);
   const more = hosts.length > rowsMax ? [`and ${hosts.length - rowsMax} more; -o json lists all`] : [];

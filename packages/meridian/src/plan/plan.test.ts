@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { before, test } from "node:test";
 import type { Diagnosis, PlanRequest } from "@meridian/gslb";
 import { checkManifests } from "@meridian/gslb/internal/commands";
+import { ingressType } from "@meridian/kube";
 import { zone } from "../testdata/drain-fleet.ts";
 import { openReaderFleet, type ReaderFleet } from "../testdata/reader-fleet.ts";
 import { parseManifestFile } from "./read-manifests.ts";
@@ -48,6 +49,19 @@ const mistakes: readonly (readonly [string, RegExp])[] = [
   [gslb({ strategy: "type: Failover" }), /^error: spec.strategy.type is "Failover"/],
   [gslb({ strategy: "type: failover" }), /^warning: spec.strategy.primaryGeoTag is not set/],
   [gslb({ strategy: "type: geoip, dnsTtlSeconds: long" }), /^error: spec.strategy.dnsTtlSeconds: /],
+  [gslb().replace("Gslb", "GSLB"), /^error: kind is GSLB; it must be Gslb/],
+  [
+    gslb({ annotations: "meridian.io/deletion-grace: 5m" }),
+    /^error: .* rename it to meridian\/deletion-grace$/,
+  ],
+  [
+    ingress({ annotations: "k8gb.io/deletion-grace: 5m" }),
+    /^error: .* rename it to meridian\/deletion-grace$/,
+  ],
+  [
+    gslb({ annotations: "meridian/deletion-grace: 5m" }).replace("annotations", "labels"),
+    /^error: label .* is ignored/,
+  ],
   [gslb({ more: "stratgy: {}" }), /^error: spec.stratgy is an unknown field/],
   [gslb({ annotations: "meridian/min-ready: 3" }), /^error: annotation meridian\/min-ready must be a string/],
   [
@@ -118,6 +132,7 @@ test("an Ingress that changes its host or backend changes the answers", async ()
   assert.deepEqual(await plan(ingress()), []);
   assert.deepEqual(await plan(ingress({ host: `new.${zone}` })), ["main vanish", "new appear eu"]);
   assert.deepEqual(await plan(ingress({ service: "absent" }), { applyTo: ["eu"] }), ["main move us"]);
+  assert.deepEqual(await plan(ingress({ service: "absent" })), ["main fail"]);
 });
 
 test("a policy that reaches only some clusters differs, also from a cluster without a context", async () => {
@@ -139,6 +154,23 @@ test("a prune removes a host only if no cluster keeps it", async () => {
     "app move us",
     "main move us",
   ]);
+});
+
+test("a prune removes the host of an annotated Ingress that the manifests lack", async () => {
+  const { fleet, read } = await openReaderFleet({ eu: "keyed", us: "static" });
+  const text = ingress({ name: "shop", host: `shop.${zone}`, annotations: "k8gb.io/strategy: roundRobin" });
+  await fleet.complete(
+    fleet.clusters.get("eu")!.client.create(ingressType, parse(text).manifests[0]!.object),
+  );
+  await fleet.pass(5_000);
+  const from = await read();
+  const vanishing = async (kept: string) => {
+    const { hosts } = await fleet.complete(
+      from.plan({ manifests: parse(kept).manifests, prunedNamespaces: ["demo"] }),
+    );
+    return hosts.some(({ host, change }) => host === `shop.${zone}` && change === "vanish");
+  };
+  assert.deepEqual([await vanishing(text), await vanishing(ingress())], [false, true]);
 });
 
 test("mistakes that depend on the clusters are found", async () => {

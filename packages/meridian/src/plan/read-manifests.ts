@@ -61,7 +61,8 @@ async function reading<T>(path: string, work: Promise<T>): Promise<T> {
   try {
     return await work;
   } catch (cause) {
-    const problem = cause instanceof RangeError ? messageOf(cause) : systemCodeOf(cause);
+    const code = cause instanceof RangeError ? messageOf(cause) : systemCodeOf(cause);
+    const problem = code === "ENOENT" ? "no such file or folder" : code;
     throw new MeridianError("BadFile", `--filename ${path}: cannot be read (${problem})`, { cause });
   }
 }

@@ -16,6 +16,9 @@ const tones: Partial<Record<HistoryCause, Tone>> = {
   HostRemoved: "error",
   Flapping: "warning",
   DeletionGrace: "warning",
+  GraceWithdrawn: "warning",
+  GraceServing: "warning",
+  GraceEnded: "warning",
   GslbDeleted: "warning",
   Drained: "paused",
 };

@@ -27,6 +27,7 @@ interface Inputs extends Sources, Reconcilers {
 }
 
 const namedHostsMax = 3;
+const leaderlessMsMax = 60_000;
 
 export function assembleHistory(
   runtime: Runtime,
@@ -41,6 +42,8 @@ export function assembleHistory(
   const meter = new TrafficMeter(runtime, { client, namespace, authority, hostname, clusterOf });
   const graceEndpoints = new GraceEndpoints(runtime, { ...inputs, client, namespace });
 
+  // There may be no leader to record a removal, for example while a restarted replica waits for the Lease.
+  let unrecorded: { readonly record: () => void; readonly at: number } | undefined;
   recorder.on("removed", (hosts) => {
     const names = truncatedList(hosts, namedHostsMax);
     runtime.log.warn("hosts are no longer served", { hosts: names, count: hosts.length });
@@ -52,7 +55,14 @@ export function assembleHistory(
       metadata: { namespace, name: historyName },
     };
     const message = `${geoTag} has stopped serving ${counted(hosts.length, "host")}: ${names}`;
-    if (leadership.isLeading) events.record(subject, { type: "Warning", reason: "HostRemoved", message });
+    const record = (): void => events.record(subject, { type: "Warning", reason: "HostRemoved", message });
+    if (leadership.isLeading) record();
+    else unrecorded = { record, at: runtime.clock.now() };
+  });
+  leadership.on("elected", () => {
+    if (unrecorded !== undefined && runtime.clock.now() - unrecorded.at < leaderlessMsMax)
+      unrecorded.record();
+    unrecorded = undefined;
   });
 
   return {

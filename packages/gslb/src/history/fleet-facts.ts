@@ -1,21 +1,20 @@
 import type { TrafficTracker } from "../fleet/traffic-tracker.ts";
 import type { Peers } from "../peers/peers.ts";
 import { omitUndefined } from "../resources/omit-undefined.ts";
-import type { HistoryCause, StoredEntry } from "../state/stored-history.ts";
+import { scopeMax, type HistoryCause, type StoredEntry } from "../state/stored-history.ts";
 
 /** The start of a drain, a failback request or the loss of a peer. */
-export type ClusterFact = Pick<StoredEntry, "cause" | "cluster" | "by" | "note" | "scope">;
+export type FleetFact = Pick<StoredEntry, "cause" | "cluster" | "by" | "note" | "scope">;
 
-const scopeMax = 10;
 const endCauses: Readonly<Record<string, HistoryCause>> = { Unreachable: "Reachable", Drained: "Undrained" };
 
 /** The facts that hold now, by an ID that has the cause, the cluster and the hosts. */
-export function clusterFacts(
+export function fleetFacts(
   fleet: Pick<TrafficTracker, "zones" | "failbacks">,
   peers: Pick<Peers, "sessions">,
-): ReadonlyMap<string, ClusterFact> {
-  const facts = new Map<string, ClusterFact>();
-  const add = (fact: ClusterFact, instance = ""): void => {
+): ReadonlyMap<string, FleetFact> {
+  const facts = new Map<string, FleetFact>();
+  const add = (fact: FleetFact, instance = ""): void => {
     const { cause, cluster = "", scope = [] } = fact;
     const id = [cause, cluster, scope.join(), instance].join(" ");
     facts.set(id, { ...facts.get(id), ...fact });
@@ -37,10 +36,10 @@ export function clusterFacts(
 /** What happened between two sets of facts. */
 export function factChanges(
   before: Iterable<string>,
-  after: ReadonlyMap<string, ClusterFact>,
-): readonly ClusterFact[] {
+  after: ReadonlyMap<string, FleetFact>,
+): readonly FleetFact[] {
   const known = new Set(before);
-  const ended = [...known].flatMap((id): ClusterFact[] => {
+  const ended = [...known].flatMap((id): FleetFact[] => {
     const [start = "", cluster = "", scope = ""] = id.split(" ");
     const cause = after.has(id) ? undefined : endCauses[start];
     return cause === undefined ? [] : [{ cause, cluster, ...(scope !== "" && { scope: scope.split(",") }) }];
