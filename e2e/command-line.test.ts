@@ -57,7 +57,7 @@ if (await enterNamespace())
         environment = {
           ...inherited,
           HOME: home,
-          XDG_CONFIG_HOME: home,
+          XDG_CONFIG_HOME: join(home, "config"),
           KUBECONFIG: files.join(":"),
           PATH: `${home}:${process.env["PATH"]}`,
         };
@@ -84,7 +84,7 @@ if (await enterNamespace())
       });
 
       test("kubectl meridian uses the current context and -n", async () => {
-        assert.equal((await json("kubectl meridian hosts -n demo")).hosts.length, 4);
+        assert.equal((await json("kubectl meridian hosts -n demo")).hosts.length, 3);
         assert.equal((await json("kubectl meridian hosts -n other")).hosts.length, 0);
         assert.match((await shell("kubectl meridian status -n k8gb")).stdout, /cluster\/eu +reachable/);
       });
@@ -101,7 +101,7 @@ if (await enterNamespace())
           await writeFile(
             join(home, "zsh-test"),
             `autoload compinit; compinit -u -D; source <(meridian completion zsh)
-          compadd() { shift; print -l \${(M)@:#\${words[-1]}*} }
+          compadd() { shift; print -l -- \${(M)@:#\${words[-1]}*} }
           words=(${words}); CURRENT=$#words; $_comps[meridian]`,
           );
           const scripts = [

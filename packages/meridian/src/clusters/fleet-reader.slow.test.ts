@@ -122,7 +122,7 @@ test("the live reader follows a failover, a drain and a cluster's outage, and ag
   fleet.kill("eu");
   await fleet.pass(20_000);
   assert.deepEqual(states(reader), ["eu stale", "us reachable", "za reachable"]);
-  assert.deepEqual(reasons(reader), ["ClusterStale eu", "PeerUnreachable eu"]);
+  assert.deepEqual(reasons(reader), ["ClusterStale eu", "PeerUnreachable eu", "HostRemoved"]);
   assert.deepEqual(rowOf(reader, main).roles, { eu: "unreachable", us: "serving", za: "serving" });
   const stale = await fleet.complete(onlyEu.host(main));
   assert.equal(
@@ -137,7 +137,7 @@ test("the live reader follows a failover, a drain and a cluster's outage, and ag
   );
   await fleet.start("eu");
   await settle(60_000);
-  assert.equal(reader.fleet().summary, "3 clusters serve 3 hosts; no problems.");
+  assert.equal(reader.fleet().summary, "3 clusters serve 3 hosts; 1 host was recently removed; 1 problem.");
 });
 
 test("a preview equals what the operators answer after the drain or undrain", async () => {

@@ -1,4 +1,4 @@
-import { groupBy, percent, type Cluster, type FleetHistory } from "@meridian/gslb/diagnosis";
+import { percent, type Cluster, type FleetHistory } from "@meridian/gslb/diagnosis";
 import type { ReactNode } from "react";
 import { toneOf } from "./changes.tsx";
 import { position, rateSteps, shareSteps, totalOf, type Span, type Step } from "./chart-data.ts";
@@ -10,8 +10,8 @@ interface ChartProps extends Span {
 
 /** The number of series colours in history.css. */
 const colours = 6;
-/** Changes that are closer than this fraction of the width share a mark. */
-const markWidth = 1 / 14;
+/** Changes that are closer than this fraction of the width share a mark. It leaves room for a label on a phone. */
+const markWidth = 1 / 6;
 
 const offset = (fraction: number): string => `${(100 * fraction).toFixed(2)}%`;
 const rateText = (rate: number): string =>
@@ -45,7 +45,7 @@ export function TrafficChart({ clusters, history, ...span }: ChartProps): ReactN
         ))}
       </p>
       <div className="marks" aria-hidden="true">
-        {groupBy(marks, ({ at }) => String(Math.floor((1 - at) / markWidth))).map((group) => {
+        {grouped(marks).map((group) => {
           const { at, entry, index } = group.at(-1)!;
           const worst = group.find((each) => toneOf(each.entry) === "error")?.entry ?? entry;
           return (
@@ -53,10 +53,10 @@ export function TrafficChart({ clusters, history, ...span }: ChartProps): ReactN
               key={index}
               className="mark"
               data-tone={toneOf(worst)}
-              style={{ left: offset(at) }}
+              style={{ left: offset(Math.max(at, markWidth)) }}
               title={group.map((each) => each.entry.text).join("\n")}
             >
-              {group.length > 1 && `${group[0].index + 1}–`}
+              {group.length > 1 && `${group[0]!.index + 1}–`}
               {index + 1}
             </span>
           );
@@ -83,6 +83,18 @@ export function TrafficChart({ clusters, history, ...span }: ChartProps): ReactN
       </figcaption>
     </figure>
   );
+}
+
+/** Groups marks from the newest, so that the last marks of two groups are at least `markWidth` apart. */
+function grouped<T extends { readonly at: number }>(marks: readonly T[]): readonly (readonly T[])[] {
+  const groups: T[][] = [];
+  for (const mark of marks.toReversed()) {
+    const [newer] = groups;
+    if (newer !== undefined && newer.at(-1)!.at - Math.max(mark.at, markWidth) < markWidth)
+      newer.unshift(mark);
+    else groups.unshift([mark]);
+  }
+  return groups;
 }
 
 /** Stacks each step's values from the bottom. */
