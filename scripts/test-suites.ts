@@ -27,7 +27,6 @@ export const startFirst: readonly string[] = [
   "e2e/controller-conformance.test.ts",
   "e2e/package.test.ts",
   "e2e/manual.test.ts",
-  "e2e/game-day.test.ts",
   "e2e/zone-delegations.test.ts",
   "e2e/copy-soak.test.ts",
 ];

@@ -77,7 +77,7 @@ export const drainCommand: Command = {
       await guardDrain(preview, { ...guard, printError() {}, confirm: undefined });
       return 0;
     }
-    const reading = viewOrReason(runtime, opened);
+    const reading = viewOrReason(runtime, opened, guard);
     await reported(output, terminal, (out) =>
       actOnDrains(runtime.clock, opened, async (fleet) => {
         const cluster = knownCluster(scope.cluster, fleet);

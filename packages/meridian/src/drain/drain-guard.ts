@@ -8,13 +8,21 @@ import { MeridianError } from "../meridian-error.ts";
 import { sampleText } from "./drain-text.ts";
 import { checkReadable } from "./dry-run.ts";
 
-/** Short, because a drain is urgent when a cluster is down. */
+/** Short, because a drain is urgent when a cluster is down. `--strict` waits longer, because it needs the preview. */
 const readTimeoutMs = 3_000;
 
 /** The fleet for a drain's preview, or why there is none. Never rejects, because draining needs no permission to read Gslbs. */
-export async function viewOrReason(runtime: Runtime, opened: OpenedClusters): Promise<Diagnosis | string> {
+export async function viewOrReason(
+  runtime: Runtime,
+  opened: OpenedClusters,
+  { isStrict }: Pick<DrainGuard, "isStrict">,
+): Promise<Diagnosis | string> {
   try {
-    const view = await readFleet(runtime, clusterSources(opened), { timeoutMs: readTimeoutMs });
+    const view = await readFleet(
+      runtime,
+      clusterSources(opened),
+      isStrict ? {} : { timeoutMs: readTimeoutMs },
+    );
     checkReadable(view);
     return view;
   } catch (error) {
