@@ -154,12 +154,14 @@ if (await enterSandbox())
         await visit.assertAccessible();
 
         await visit.follow(hosts[0]!);
-        await reads(visit.heading, `is answered from us: ${usApp}`);
+        await reads(visit.heading, "answered from us");
+        await reads(visit.region("Who answers what"), `us 100% ${usApp}`);
         await reads(
           page.getByRole("article", { name: "eu, us" }),
           /eu: 0 ready endpoints .* us: 1 ready endpoint/,
         );
-        await reads(visit.region("Timeline"), "is answered from us instead of eu");
+        await reads(visit.region("Kubernetes events"), "is answered from us instead of eu");
+        await reads(visit.region("What changed"), "eu became unhealthy");
         await visit.press("Query");
         await reads(
           visit.region("Query"),
@@ -168,7 +170,8 @@ if (await enterSandbox())
         await visit.assertAccessible();
         await setHealthy(eu, true);
         await fleet.untilResolved(euApp);
-        await reads(visit.heading, `is answered from eu: ${euApp}`);
+        await reads(visit.heading, "answered from eu");
+        await reads(visit.region("Who answers what"), `eu 100% ${euApp}`);
 
         await visit.press("Drain eu");
         await reads(page.getByRole("dialog"), "1 host from eu to us");
