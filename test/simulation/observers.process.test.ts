@@ -58,7 +58,7 @@ await runThenReport([
         watch(fleet, forMs, () =>
           assert.equal(fleet.records("eu", "localtargets-app.cloud.example.com").join(), eu),
         );
-      for (const forMs of [1_000, 2_500, 4_000]) {
+      for (const forMs of [1_000, 1_100, 1_300, 1_500, 2_500, 4_000]) {
         fleet.cut("eu", "us");
         await staysPublished(forMs);
         fleet.simulation.heal();

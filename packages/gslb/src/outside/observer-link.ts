@@ -19,6 +19,8 @@ export class ObserverLink {
   #succeededAtMs: number;
   /** When the counterpart last reached this process, as far as its reports say. */
   #reachedAtMs: number;
+  /** After a failed or delayed poll, when the probes that the same fault may have hit will have ended. */
+  #distrustUntilMs: number | undefined;
 
   constructor(clock: Clock, reader: ReportReader, probes: PeerProbes | undefined) {
     this.#clock = clock;
@@ -55,11 +57,15 @@ export class ObserverLink {
     const report = await this.reader.read(request).finally(() => (this.#isPolling = false));
     request.signal.throwIfAborted();
     if (typeof report === "string") return void (this.failure = report);
-    // The fault that made the last poll fail may have made probes fail too.
-    if (this.failure !== undefined) this.#probes?.forgetNewFailures(this.observed ?? []);
-    else if (!deepEqual(verdicts, this.observed)) this.observed = verdicts;
+    const nowMs = this.#clock.monotonicMs();
+    if (this.failure !== undefined || this.reader.wasDelayed)
+      this.#distrustUntilMs = nowMs + (this.#probes?.timeoutMs ?? 0);
+    if (this.#distrustUntilMs !== undefined) {
+      this.#probes?.forgetNewFailures(this.observed ?? []);
+      if (nowMs >= this.#distrustUntilMs) this.#distrustUntilMs = undefined;
+    } else if (!deepEqual(verdicts, this.observed)) this.observed = verdicts;
     this.failure = undefined;
-    this.#succeededAtMs = this.#clock.monotonicMs();
+    this.#succeededAtMs = nowMs;
     if (report.reaches?.includes(self.toLowerCase()) !== false) this.#reachedAtMs = this.#succeededAtMs;
     this.#probes?.set(report.candidates);
   }

@@ -17,6 +17,11 @@ export class PeerProbes {
     this.#zone = zone;
   }
 
+  /** How long a probe can be in flight. */
+  get timeoutMs(): number {
+    return this.#candidates.reduce((most, { check }) => Math.max(most, check.timeoutSeconds * 1000), 0);
+  }
+
   /** Probes exactly these candidates. */
   set(candidates: readonly Candidate[]): void {
     const before = this.#candidates;

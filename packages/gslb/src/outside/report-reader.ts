@@ -25,11 +25,15 @@ export interface ReportRequest {
  */
 export const reportLifetimeMs = 10_000;
 const transferTimeoutMs = 5_000;
+const jitterMs = 100;
 /** Enough for a report of the largest size, even if it does not compress. */
 const recordsMax = 3_000;
 
 /** Reads the reports of one peer's replicas, or of one witness, for one zone. */
 export class ReportReader {
+  /** Whether the last query took much longer than the one before, as it does when packets are lost. */
+  wasDelayed = false;
+  #queryMs = Infinity;
   readonly #origin: string;
   readonly #options: ReportReaderOptions;
   /** By process. */
@@ -64,6 +68,7 @@ export class ReportReader {
   async read(request: ReportRequest): Promise<ObserverReport | string> {
     const { clock, dnsClient, deadlineMs } = this.#options;
     const { servers, key, signal } = request;
+    const startMs = clock.monotonicMs();
     const verdict = await dnsClient.query({
       servers,
       key,
@@ -72,6 +77,9 @@ export class ReportReader {
       type: "SOA",
       deadlineMs,
     });
+    const queryMs = clock.monotonicMs() - startMs;
+    this.wasDelayed = queryMs > 2 * this.#queryMs + jitterMs;
+    this.#queryMs = queryMs;
     if (verdict.state === "unreachable") return "it does not respond, or uses a different peer key";
     const serial = serialIn(verdict);
     if (verdict.state !== "answered" || serial === undefined)
