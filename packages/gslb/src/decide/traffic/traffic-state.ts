@@ -9,6 +9,8 @@ export interface Drain {
   readonly hosts?: readonly string[] | undefined;
   /** When the drain expires, in wall-clock milliseconds. Default: never. */
   readonly until?: number | undefined;
+  /** During a gradual move: the percentage of its usual traffic that the cluster gets, from 1 to 99. */
+  readonly share?: number | undefined;
   /** Where it is stored, such as `ConfigMap k8gb/drain-eu` or `a ConfigMap in cluster us`. */
   readonly source: string;
   /** The geo tag of the cluster that stores it. */
