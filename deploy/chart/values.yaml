@@ -96,6 +96,8 @@ meridian:
   restartWindowSeconds: 30
   # How long the hosts of a deleted Gslb are still answered, up to 604800. The annotation meridian/deletion-grace overrides it.
   deletionGraceSeconds: 0
+  # The addresses to answer with, such as "public" or "10.0.0.0/8,!10.9.0.0/16". The annotation meridian/address-filter overrides it.
+  addressFilter: ""
   # Maximum age of the snapshot from which a container restarts during an API server outage. 0 keeps no snapshot.
   snapshotMaxAgeSeconds: 3600
   budget:
@@ -135,6 +137,11 @@ meridian:
   tcp: ""
   # Networks of load balancers that send PROXY protocol v2 headers. Must not include Meridian's own Pods.
   proxies: []
+  internalClients:
+    # Networks of the clients that get internal answers. Needs externalTrafficPolicy Local, or proxies.
+    networks: []
+    # Networks of resolvers that serve both internal and external clients, and send EDNS Client Subnet.
+    resolvers: []
   healthChecks:
     # The networks in which this cluster may probe its own and its peers' addresses; see docs/health-checks.md. Empty disables checks.
     networks: []

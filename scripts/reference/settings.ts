@@ -33,6 +33,11 @@ export const settingNotes: Readonly<Record<string, string>> = {
     "Applies while the referenced object still exists. 0 withdraws the address at once.",
   MERIDIAN_DELETION_GRACE_SECONDS:
     "The default of the annotation `meridian/deletion-grace`. See [Guard against mistakes](../guards.md).",
+  MERIDIAN_ADDRESS_FILTER: "The default of the [annotation](annotations.md) `meridian/address-filter`.",
+  MERIDIAN_INTERNAL_NETWORKS:
+    "A query from these networks is internal, unless it has a client subnet outside them. Do not include a load balancer or forwarder that hides the addresses of external clients.",
+  MERIDIAN_INTERNAL_RESOLVERS:
+    "Their queries are internal only with a client subnet inside `MERIDIAN_INTERNAL_NETWORKS`. They must not forward a client subnet that an external client supplies.",
   MERIDIAN_LEADER_ELECTION:
     "Every replica answers DNS and maintains the delegation. The holder of the Lease `meridian-operator` writes Gslb statuses and DNSEndpoints.",
   MERIDIAN_LEASE_SECONDS:

@@ -39,6 +39,7 @@ COREDNS_SERVICE_TYPE: {{ quote .Values.coredns.serviceType }}
 MERIDIAN_LEADER_ELECTION: "true"
 MERIDIAN_SHUTDOWN_DELAY_SECONDS: {{ int .shutdownDelaySeconds | quote }}
 MERIDIAN_DELETION_GRACE_SECONDS: {{ int .deletionGraceSeconds | default "" | quote }}
+MERIDIAN_ADDRESS_FILTER: {{ .addressFilter | default "" | quote }}
 {{- /* 0 turns these off. They are absent after helm upgrade --reuse-values, which must keep the defaults. */}}
 MERIDIAN_HEARTBEAT_MS: {{ kindIs "invalid" .heartbeatMs | ternary "" (int .heartbeatMs) | quote }}
 MERIDIAN_RESTART_WINDOW_SECONDS: {{ kindIs "invalid" .restartWindowSeconds | ternary "" (int .restartWindowSeconds) | quote }}
@@ -68,6 +69,11 @@ MERIDIAN_RATE_LIMIT: {{ quote .rateLimit }}
 {{- else if $isBehindSnat }}
 MERIDIAN_RATE_LIMIT: "off"
 {{- end }}
+{{- if and $isBehindSnat (.internalClients).networks }}
+{{- fail "meridian.internalClients needs the clients' addresses, or external clients could get internal answers. Set coredns.service.externalTrafficPolicy to Local, or meridian.proxies." }}
+{{- end }}
+MERIDIAN_INTERNAL_NETWORKS: {{ join "," (.internalClients).networks | quote }}
+MERIDIAN_INTERNAL_RESOLVERS: {{ join "," (.internalClients).resolvers | quote }}
 {{- $tcp := list .tcp }}
 {{- if and $isBehindSnat (not (contains "connectionsPerClientMax" .tcp)) }}
 {{- $tcp = append $tcp "connectionsPerClientMax=1000000" }}

@@ -36,6 +36,8 @@ export function buildPolicyTail(writer: TailWriter, setAt: number, set: WireSet)
       return flags | buildOrder(writer, set, policy.groups);
     case "geo":
       return flags | buildGeo(writer, set, policy.groups);
+    case "split":
+      return flags;
   }
 }
 

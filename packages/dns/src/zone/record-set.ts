@@ -1,4 +1,4 @@
-/** How the records of an RRset are selected and ordered for each response. */
+/** How the records of an RRset are selected and ordered for each response. Policies nest up to 8 levels deep. */
 export type AnswerPolicy =
   /** All records, in the order given. */
   | { readonly kind: "fixed" }
@@ -20,8 +20,25 @@ export type AnswerPolicy =
    * The records near the client, in the order given, or all records if the client's location is unknown or none match.
    * With `groups`, the first of the location's tags that has records is used. Without them, the records' own addresses
    * are located and matched against the client on the first field that gives any match, as in k8gb.
+   *
+   * With `weights`, only one group's selected records are returned. It is drawn as for `weighted`, among the groups
+   * that have a selected record. Records in no group form a group with weight 0.
    */
-  | { readonly kind: "geo"; readonly groups?: readonly GeoGroup[] };
+  | {
+      readonly kind: "geo";
+      readonly groups?: readonly GeoGroup[];
+      readonly weights?: readonly WeightedGroup[];
+    }
+  /**
+   * The authority's `internalClients` get `internal`, and everyone else gets the set's own data by `policy`. Both
+   * policies default to `fixed`. An audience without data gets NODATA. Only for A and AAAA, and only as the outermost
+   * policy. Zone transfers contain the set's own data.
+   */
+  | {
+      readonly kind: "split";
+      readonly internal: { readonly data: readonly string[]; readonly policy?: AnswerPolicy };
+      readonly policy?: AnswerPolicy;
+    };
 
 /** The records for one location. */
 export interface GeoGroup {
@@ -38,6 +55,11 @@ export interface WeightedGroup {
   readonly tag?: string;
   /** RDATA in presentation format. A group without data is ignored. */
   readonly data: readonly string[];
+  /**
+   * How the group is answered once it is drawn. Only for `weighted`. Defaults to `rotate`. A group with a policy is not
+   * counted under `tag`; a draw within that policy is counted instead.
+   */
+  readonly policy?: AnswerPolicy;
 }
 
 /** An RRset: the records of one owner name and type, in presentation format. */

@@ -24,23 +24,23 @@ export interface DnsServerConfig {
 export function parseDnsServerConfig(reader: EnvironmentReader): DnsServerConfig {
   // YAML 1.1 parsers, Helm's among them, turn an unquoted `off` into `false`.
   const isUnlimited = parseChoice(reader.text("MERIDIAN_RATE_LIMIT"), ["off", "false", "no"]) !== undefined;
-  const proxies = reader.list("MERIDIAN_PROXIES", "10.0.0.0/24");
-  for (const proxy of proxies.filter((text) => typeof networkFromText(text) === "string"))
-    reader.refuse(
-      "MERIDIAN_PROXIES",
-      "be a comma-separated list of networks, for example 10.0.0.0/24",
-      proxy,
-    );
   return {
     rateLimit: isUnlimited ? "off" : parseOptions(reader, "MERIDIAN_RATE_LIMIT", rateLimitRanges),
     tcp: parseOptions(reader, "MERIDIAN_TCP", tcpLimitRanges),
-    proxies,
+    proxies: parseNetworks(reader, "MERIDIAN_PROXIES"),
     shutdownDelaySeconds: reader.integer("MERIDIAN_SHUTDOWN_DELAY_SECONDS", {
       fallback: 5,
       min: 0,
       max: 3_600,
     }),
   };
+}
+
+export function parseNetworks(reader: EnvironmentReader, variable: string): readonly string[] {
+  const networks = reader.list(variable, "10.0.0.0/24");
+  for (const network of networks.filter((text) => typeof networkFromText(text) === "string"))
+    reader.refuse(variable, "be a comma-separated list of networks, for example 10.0.0.0/24", network);
+  return networks;
 }
 
 /** Reads `name=value,...`. */

@@ -32,6 +32,7 @@ test("Configuration: a minimal environment gives the defaults, and parsing is re
     edgeDnsServers: [{ host: "local.test", port: 53 }],
     exposedAddresses: [],
     dnsAddresses: [],
+    internalClients: { networks: [], resolvers: [] },
     dnsServer: { rateLimit: {}, tcp: {}, proxies: [], shutdownDelaySeconds: 5 },
     dnsServiceType: "ClusterIP",
     nameServerPrefix: "gslb-ns-",

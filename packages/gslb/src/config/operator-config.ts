@@ -6,7 +6,7 @@ import { ttlSecondsMax } from "../decide/gslb-policy.ts";
 import { familyOf } from "../names/address-family.ts";
 import { defaultNameServerPrefix } from "../names/zone-names.ts";
 import { parseBudgetConfig, type BudgetConfig } from "./budget-config.ts";
-import { parseDnsServerConfig, type DnsServerConfig } from "./dns-server-config.ts";
+import { parseDnsServerConfig, parseNetworks, type DnsServerConfig } from "./dns-server-config.ts";
 import { parseDnsZones, type ConfiguredZone } from "./dns-zones.ts";
 import {
   EnvironmentReader,
@@ -79,6 +79,10 @@ export interface OperatorConfig {
   readonly addressGraceSeconds: number;
   /** `MERIDIAN_DELETION_GRACE_SECONDS`: the default of the annotation `meridian/deletion-grace`. Absent if it is 0. */
   readonly deletionGraceSeconds?: number;
+  /** `MERIDIAN_ADDRESS_FILTER`: the default of the annotation `meridian/address-filter`. */
+  readonly addressFilter?: readonly string[] | undefined;
+  /** `MERIDIAN_INTERNAL_NETWORKS` and `MERIDIAN_INTERNAL_RESOLVERS`: who gets internal answers. Read at start-up. */
+  readonly internalClients: { readonly networks: readonly string[]; readonly resolvers: readonly string[] };
   /** `MERIDIAN_PEER_AUTH`: whether peers must authenticate with the fleet's TSIG key. */
   readonly peerProof: "preferred" | "required";
   /** `MERIDIAN_ACME_NAMESPACES`: the namespaces, besides the operator's, that may write ACME challenges for any host. */
@@ -191,6 +195,8 @@ export function parseOperatorConfig(
       max: 86_400,
     }),
     ...parseDeletionGrace(reader),
+    ...parseDefaultAddressFilter(reader),
+    internalClients: parseInternalClients(reader),
     peerDeadlineMs: reader.integer("MERIDIAN_PEER_DEADLINE_MS", {
       fallback: deadlineMs,
       min: 100,
@@ -370,4 +376,21 @@ function parseDeletionGrace(reader: EnvironmentReader): Pick<OperatorConfig, "de
   const range = { fallback: 0, min: 0, max: deletionGraceSecondsMax };
   const deletionGraceSeconds = reader.integer("MERIDIAN_DELETION_GRACE_SECONDS", range);
   return deletionGraceSeconds > 0 ? { deletionGraceSeconds } : {};
+}
+
+function parseDefaultAddressFilter(reader: EnvironmentReader): Pick<OperatorConfig, "addressFilter"> {
+  const variable = "MERIDIAN_ADDRESS_FILTER";
+  if (!reader.isSet(variable)) return {};
+  return { addressFilter: reader.list(variable, "public") };
+}
+
+function parseInternalClients(reader: EnvironmentReader): OperatorConfig["internalClients"] {
+  const networks = parseNetworks(reader, "MERIDIAN_INTERNAL_NETWORKS");
+  const resolvers = parseNetworks(reader, "MERIDIAN_INTERNAL_RESOLVERS");
+  if (networks.length === 0 && resolvers.length > 0)
+    reader.refuse(
+      "MERIDIAN_INTERNAL_NETWORKS",
+      "list the internal clients' networks when MERIDIAN_INTERNAL_RESOLVERS is set, for example 10.0.0.0/8",
+    );
+  return { networks, resolvers };
 }

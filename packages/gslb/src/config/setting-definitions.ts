@@ -62,6 +62,12 @@ const groups: Readonly<Record<string, readonly Row[]>> = {
       "How long the hosts of a deleted Gslb are still answered",
       "0",
     ],
+    [
+      "MERIDIAN_ADDRESS_FILTER",
+      "address-filter",
+      "FILTER",
+      "Addresses to answer with: networks, !network, public or private",
+    ],
     ["POD_NAMESPACE", "pod-namespace", "NAMESPACE", "Namespace of the operator's own objects", "k8gb"],
     [
       "MERIDIAN_LEADER_ELECTION",
@@ -219,6 +225,18 @@ const groups: Readonly<Record<string, readonly Row[]>> = {
       "proxies",
       "NETWORKS",
       "Networks of load balancers that send PROXY protocol v2 headers",
+    ],
+    [
+      "MERIDIAN_INTERNAL_NETWORKS",
+      "internal-networks",
+      "NETWORKS",
+      "Networks of the clients that get internal answers",
+    ],
+    [
+      "MERIDIAN_INTERNAL_RESOLVERS",
+      "internal-resolvers",
+      "NETWORKS",
+      "Networks of resolvers that serve both internal and external clients",
     ],
     [
       "MERIDIAN_SHUTDOWN_DELAY_SECONDS",

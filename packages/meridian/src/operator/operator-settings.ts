@@ -38,6 +38,8 @@ export function settingsNeedingRestart(before: OperatorConfig, after: OperatorCo
     ...(["rateLimit", "tcp", "proxies", "shutdownDelaySeconds"] as const).map(
       (name) => [name, before.dnsServer?.[name], after.dnsServer?.[name]] as const,
     ),
+    ["internalNetworks", before.internalClients.networks, after.internalClients.networks],
+    ["internalResolvers", before.internalClients.resolvers, after.internalClients.resolvers],
     ["tracing", before.tracing, after.tracing],
     ["log", before.log, after.log],
   ] as const;

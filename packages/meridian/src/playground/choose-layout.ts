@@ -76,7 +76,9 @@ function* candidates(request: LayoutRequest): Generator<Addressing> {
       yield { kind: "single-address", offset: step * singleAddressStep };
     return;
   }
-  for (let network = networkMin; network <= networkMax; network++) yield { kind: "own-addresses", network };
+  // 127.0.20.* and 127.0.21.* are the internal clients and resolver of `operatorEnvironment`.
+  for (let network = networkMin; network <= networkMax; network++)
+    if (network !== 20 && network !== 21) yield { kind: "own-addresses", network };
 }
 
 interface Occupied {
