@@ -188,6 +188,7 @@ const stateSchema = objectOf<ClusterState>({
           geoTag: v.string(),
           hosts: v.optional(strings),
           until: v.optional(time),
+          share: v.optional(finite),
           source: v.string(),
           storedIn: v.optional(v.string()),
           reason: v.optional(v.string()),
