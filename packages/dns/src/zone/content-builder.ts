@@ -95,7 +95,9 @@ export class ContentBuilder {
   }
 
   push(word: number): void {
-    this.words[this.#take(1)] = word;
+    // `#take` may replace `words`.
+    const at = this.#take(1);
+    this.words[at] = word;
   }
 
   pushOctets(octets: Uint8Array): void {
