@@ -307,6 +307,13 @@ describe("the rendered chart", { skip }, () => {
       assert.deepEqual((await render(values)).config.dnsServer?.rateLimit, expected, values);
   });
 
+  test("passes on the internal clients and the address filter", async () => {
+    const internalClients = { networks: ["10.0.0.0/8", "fd00::/8"], resolvers: ["192.0.2.1"] };
+    const meridian = { internalClients, addressFilter: "public" };
+    const { config } = await render({ meridian, coredns: { serviceType: "LoadBalancer" } });
+    assert.deepEqual([config.internalClients, config.addressFilter], [internalClients, ["public"]]);
+  });
+
   test("lets extraEnv override requirePeerKey under either name", async () => {
     for (const name of ["MERIDIAN_PEER_AUTH", "MERIDIAN_PEER_PROOF"]) {
       const extraEnv = [{ name, value: "preferred" }];
@@ -380,6 +387,7 @@ describe("the rendered chart", { skip }, () => {
     ["meridian: { restartWindowSeconds: 301 }", /restartWindowSeconds/],
     ["meridian: { healthChecks: { networks: [example.com] } }", /networks/],
     ["meridian: { splitService: true }", /splitService needs coredns.serviceType=LoadBalancer/],
+    ["meridian: { internalClients: { networks: [10.0.0.0/8] } }", /needs the clients' addresses/],
     ["meridian: { replica: 3 }", /replica.* not allowed/],
     ["meridian: { peerKey: c2VjcmV0 }", /^(?![^]*c2VjcmV0)[^]*pass it with --set-file/],
     ["{ extdns: { enabled: true }, infoblox: { enabled: true } }", /only one provider/],

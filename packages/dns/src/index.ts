@@ -25,6 +25,7 @@ export type {
 } from "./server/cookie-secrets.ts";
 export { AnswerCore } from "./server/answer-core.ts";
 export type { AnswerCoreOptions } from "./server/answer-core.ts";
+export type { InternalClients } from "./server/audience.ts";
 export type { AnswerSettings, SharedAuthority, SharedZone } from "./server/shared-authority.ts";
 export { serveDns } from "./server/serve-dns.ts";
 export type { DnsServer, DnsServerCounters, ServeDnsOptions } from "./server/serve-dns.ts";

@@ -95,6 +95,12 @@ export class GeoSelector {
     return choice;
   }
 
+  /** The scope that any selection for this address has. */
+  scopeOf({ octets, at, octetCount }: GeoAddress): number {
+    this.#locate(octets, at, octetCount);
+    return this.#depth;
+  }
+
   /** Whether an address has a tag or a field value. A record without either is never preferred for any client. */
   isLocated({ octets, at, octetCount }: GeoAddress): boolean {
     const location = this.#locate(octets, at, octetCount);

@@ -12,6 +12,11 @@ export class TrieBuilder {
   #nodes: Int32Array = new Int32Array(1024);
   #count = 0;
 
+  /** One pair of references per node. Unlike the result of `freeze`, it includes unreachable nodes. */
+  get nodes(): Int32Array {
+    return this.#nodes;
+  }
+
   /** Creates a node, or returns the leaf if both children are the same leaf. */
   node(zero: TrieReference, one: TrieReference): TrieReference {
     if (zero === one && zero < 0) return zero;

@@ -3,7 +3,7 @@ import { LookupName } from "../name/lookup-name.ts";
 import { targetsAt } from "../zone/content-reader.ts";
 import { questionNameAt } from "../zone/owner-pointer.ts";
 import { topmostCutOrDname } from "../zone/zone-cuts.ts";
-import { header, node as nodeWord } from "../zone/zone-layout.ts";
+import { header, node as nodeWord, setFlag } from "../zone/zone-layout.ts";
 import type { ZoneView } from "../zone/zone-view.ts";
 import type { Response } from "./response.ts";
 
@@ -96,8 +96,8 @@ export class AdditionalAddresses {
     const isPointable = owner < 0x4000;
     response.ownerAt = isPointable ? owner : questionNameAt;
     const { at, additional } = response;
-    const first = view.findSet(content, typeA);
-    const second = view.findSet(content, typeAaaa);
+    const first = this.#find(view, content, typeA);
+    const second = this.#find(view, content, typeAaaa);
     const isWritten =
       (first === 0 || response.write(view, first, "additional") >= 0) &&
       (second === 0 || response.write(view, second, "additional") >= 0) &&
@@ -106,6 +106,14 @@ export class AdditionalAddresses {
     response.at = at;
     response.additional = additional;
     return false;
+  }
+
+  /** Omits a `split` set, so that the resolver queries it and caches it with its own scope. Glue cannot be omitted. */
+  #find(view: ZoneView, content: number, type: number): number {
+    const set = view.findSet(content, type);
+    return set !== 0 && (view.words[set]! & setFlag.split) !== 0 && this.#response.outcome !== "referral"
+      ? 0
+      : set;
   }
 }
 

@@ -14,6 +14,7 @@ import { ZoneView } from "../zone/zone-view.ts";
 import { counter, counterSlot, countTag, typeCounter } from "./answer-counters.ts";
 import { AnswerSampler } from "./answer-samples.ts";
 import { AnswerSigning } from "./answer-signing.ts";
+import { Audience } from "./audience.ts";
 import { ChaosZone } from "./chaos-zone.ts";
 import { CookieSecrets } from "./cookie-secrets.ts";
 import { FastRandom } from "./fast-random.ts";
@@ -88,7 +89,7 @@ export class AnswerCore {
     this.#sampler = new AnswerSampler(this.#counters);
     this.#zones = new ZoneIndex(seed);
     this.#query = new Query(seed, settings);
-    this.#order = new RecordOrder(fastRandom);
+    this.#order = new RecordOrder(fastRandom, new Audience(settings.internalClients));
     this.#response = new Response(fastRandom, this.#order);
     const { cookies, lease } = shared;
     this.#lookup = new Lookup({

@@ -16,6 +16,7 @@ import {
   type AuthorityCounters,
 } from "./answer-counters.ts";
 import { addressTrafficReader, type AddressTraffic } from "./answer-samples.ts";
+import type { InternalClients } from "./audience.ts";
 import { CookieSecrets } from "./cookie-secrets.ts";
 import type { RequestInterceptor, RequestPipeline } from "./dns-request.ts";
 import { readNotifySoa } from "./notify-soa.ts";
@@ -72,6 +73,8 @@ export interface AuthorityOptions {
   readonly rateLimit?: RateLimit | false | undefined;
   /** The location data for `geo` policies. */
   readonly geo?: GeoState;
+  /** Who gets the internal side of `split` policies. Default: nobody. An invalid network throws `BadRecord`. */
+  readonly internalClients?: InternalClients | undefined;
   /** For zones that declare none; `{}` reserves nothing. Default: `localtargets-` and `_localtargets`, as in 0.2.0. */
   readonly reservedNames?: ReservedNames;
 }
@@ -133,7 +136,7 @@ export class Authority {
   #generation = 0;
 
   constructor(options: AuthorityOptions) {
-    const { random, clock, version, serverId, rateLimit } = options;
+    const { random, clock, version, serverId, rateLimit, internalClients } = options;
     this.#seed = random.uint32() | 0;
     this.onNotify = options.onNotify;
     this.#reservedNames = options.reservedNames ?? { prefix: "localtargets-", label: "_localtargets" };
@@ -148,6 +151,7 @@ export class Authority {
       udpPayloadBytesMax: Math.min(udpOctetsMax, Math.max(udpOctetsMin, options.udpPayloadBytesMax ?? 1232)),
       ...(version === undefined ? {} : { version }),
       ...(serverId === undefined ? {} : { serverId }),
+      ...(internalClients === undefined ? {} : { internalClients }),
       tcpIdleMs: 30_000,
       badCookie: options.badCookie ?? "answer",
       ednsSubnet: options.ednsSubnet ?? true,
@@ -172,6 +176,11 @@ export class Authority {
   /** The seed of the name hash. Zones that are loaded with it need no rehashing when they are served. */
   get hashSeed(): number {
     return this.#seed;
+  }
+
+  /** Whether any client can get internal answers. */
+  get hasInternalClients(): boolean {
+    return (this.#settings.internalClients?.networks?.length ?? 0) > 0;
   }
 
   /** While this is set, every thread drops all messages. */

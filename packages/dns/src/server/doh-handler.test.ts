@@ -21,13 +21,18 @@ const pipeline: RequestPipeline = { handle: ({ message }) => answersOf((message[
 
 function send(
   request: Partial<HttpRequest>,
-  options: { readonly requests?: RequestPipeline; readonly deferring?: boolean } = {},
+  options: {
+    readonly requests?: RequestPipeline;
+    readonly deferring?: boolean;
+    readonly isPrivate?: boolean;
+  } = {},
 ): Promise<HttpResponse> {
   const handler = dohHandler({
     answer: options.deferring === true ? () => -1 : authority.answer,
     requests: () => options.requests,
     path: "/dns-query",
     onQuestion: () => {},
+    isPrivate: options.isPrivate === true,
   });
   return handler({
     method: "GET",
@@ -98,4 +103,9 @@ test("deferred requests go to the pipeline, which must yield exactly one respons
   }
   assert.deepEqual(statuses, [400, 200, 400]);
   assert.equal((await send(asked(1), { deferring: true })).status, 400);
+});
+
+test("shared HTTP caches must not store the responses of a server with internal clients", async () => {
+  const response = await send(get(question("p.test", "SOA")), { isPrivate: true });
+  assert.match(String(response.headers?.["cache-control"]), /^private, max-age=\d+$/);
 });

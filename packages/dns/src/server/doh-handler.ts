@@ -25,13 +25,21 @@ export interface DohHandlerOptions {
   /** Such as `/dns-query`. */
   readonly path: string;
   readonly onQuestion: () => void;
+  /** Forbids shared HTTP caches, which could pass an internal answer on to an external client (RFC 8484 §5.1). */
+  readonly isPrivate?: boolean;
 }
 
 /**
  * Serves DNS over HTTPS (RFC 8484): GET with `?dns=`, and POST. It uses the same answer function as the other
  * transports, so the same messages are refused.
  */
-export function dohHandler({ answer, requests, path, onQuestion }: DohHandlerOptions): HttpHandler {
+export function dohHandler({
+  answer,
+  requests,
+  path,
+  onQuestion,
+  isPrivate = false,
+}: DohHandlerOptions): HttpHandler {
   const output = new Uint8Array(answerOctetsMax);
   let pending = 0;
 
@@ -49,7 +57,9 @@ export function dohHandler({ answer, requests, path, onQuestion }: DohHandlerOpt
           return failure(400, "multi-message responses are not supported over HTTPS; use TCP or TLS");
         only = part;
       }
-      return only === undefined ? failure(400, "the message is not a DNS query") : dnsResponse(only);
+      return only === undefined
+        ? failure(400, "the message is not a DNS query")
+        : dnsResponse(only, isPrivate);
     } finally {
       pending--;
     }
@@ -64,7 +74,7 @@ export function dohHandler({ answer, requests, path, onQuestion }: DohHandlerOpt
     if (length === deferred) return answerDeferred(message, request);
     // UDP would drop this message, but an HTTP client needs a response.
     if (length === 0) return failure(400, "the message is not a DNS query");
-    return dnsResponse(output.slice(0, length));
+    return dnsResponse(output.slice(0, length), isPrivate);
   };
 }
 
@@ -92,13 +102,13 @@ function messageOfQuery(query: string): Uint8Array | HttpResponse {
   return message.length < headerOctets ? failure(400, "the message is shorter than a DNS header") : message;
 }
 
-function dnsResponse(message: Uint8Array): HttpResponse {
+function dnsResponse(message: Uint8Array, isPrivate: boolean): HttpResponse {
   return {
     status: 200,
     headers: {
       "content-type": mediaType,
       "content-length": String(message.length),
-      "cache-control": cacheControlOf(message),
+      "cache-control": `${isPrivate ? "private, " : ""}${cacheControlOf(message)}`,
     },
     body: message,
   };

@@ -163,7 +163,9 @@ export class Lookup {
    * of the response would also apply to the alias. RFC 7871 §7.2.1 advises leaving such chains to the resolver.
    */
   #needsSeparateQuery(words: Int32Array, set: number): boolean {
-    return this.#bySubnet && !this.#chain.isAtQuestion && (words[set]! & setFlag.geo) !== 0;
+    return (
+      this.#bySubnet && !this.#chain.isAtQuestion && (words[set]! & (setFlag.located | setFlag.split)) !== 0
+    );
   }
 
   #answerNoData(view: ZoneView): false {
@@ -171,18 +173,21 @@ export class Lookup {
     return this.#writeSoa(view, responseClass.nodata);
   }
 
-  #answer(view: ZoneView, set: number): false {
-    if (this.#needsSeparateQuery(view.words, set)) {
+  #answer(view: ZoneView, found: number): false {
+    const { words } = view;
+    if (this.#needsSeparateQuery(words, found)) {
       this.#response.outcome = "elsewhere";
       return false;
     }
+    const set = this.#response.forAudience(words, found);
+    if (set !== found && words[set + setWord.extent] === 0) return this.#answerNoData(view);
     const base = this.#write(view, set, "answer");
     if (base < 0) {
       if (this.#allowsPartialAnswer(view, set)) this.#response.writePart(view, set);
       return false;
     }
     const { written } = this.#response;
-    if ((view.words[written]! & setFlag.targets) !== 0 && this.#type !== typeCname)
+    if ((words[written]! & setFlag.targets) !== 0 && this.#type !== typeCname)
       this.#addresses.add(view, written, base);
     return false;
   }
@@ -201,10 +206,12 @@ export class Lookup {
     let smallest = 0;
     let at = content + contentWord.sets;
     for (let index = 0; index < count; index++) {
-      const extent = words[at + setWord.extent]!;
+      const set = this.#response.forAudience(words, at);
+      const extent = words[set + setWord.extent]!;
       if (extent >>> 16 !== 0) {
-        if (this.#overTcp) this.#write(view, at, "answer");
-        if (smallest === 0 || (extent & 0xffff) < (words[smallest + setWord.extent]! & 0xffff)) smallest = at;
+        if (this.#overTcp) this.#write(view, set, "answer");
+        if (smallest === 0 || (extent & 0xffff) < (words[smallest + setWord.extent]! & 0xffff))
+          smallest = set;
       }
       at += words[at + setWord.size]!;
     }

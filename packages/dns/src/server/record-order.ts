@@ -1,11 +1,12 @@
 import type { DatagramClient } from "@meridian/runtime";
 import { GeoClient } from "../geo/geo-client.ts";
-import { GeoSelector, type GeoSet } from "../geo/geo-selector.ts";
+import { GeoSelector, type GeoChoice, type GeoSet } from "../geo/geo-selector.ts";
 import type { GeoState } from "../geo/geo-state.ts";
 import { typeA, typeAaaa } from "../message/type-numbers.ts";
-import { choiceAt } from "../zone/content-reader.ts";
-import { set as setWord, setFlag } from "../zone/zone-layout.ts";
+import { choiceAt, sideOf } from "../zone/content-reader.ts";
+import { set as setWord, setFlag, uncounted } from "../zone/zone-layout.ts";
 import type { ZoneView } from "../zone/zone-view.ts";
+import type { Audience } from "./audience.ts";
 import type { FastRandom } from "./fast-random.ts";
 import type { Query } from "./query.ts";
 
@@ -13,14 +14,19 @@ import type { Query } from "./query.ts";
 const recordsMax = 8192;
 const headOctets = 12;
 
-/** Selects and orders the records of RRsets with a `geo` or `weightedOrder` policy. Does not allocate. */
+/** Selects and orders the records of RRsets with a `geo`, `weightedOrder` or `split` policy. Does not allocate. */
 export class RecordOrder {
   /** The first `count` are the records to write, in order. */
   readonly indexes: Uint16Array = new Uint16Array(recordsMax);
   count = 0;
   /** The ECS scope prefix length if the answer depends on the client subnet, otherwise 0 (RFC 7871 §7.2.1). */
   scope = 0;
+  /** The `geoTagId` of the group that `arrange` drew, or `uncounted`. */
+  drawnTag: number = uncounted;
   readonly #random: FastRandom;
+  readonly #audience: Audience;
+  /** 1 for each record that the location selected, while a group is drawn. */
+  readonly #isSelected: Uint8Array = new Uint8Array(recordsMax);
   readonly #selector = new GeoSelector();
   readonly #client = new GeoClient();
   readonly #weights: Int32Array = new Int32Array(recordsMax);
@@ -38,7 +44,8 @@ export class RecordOrder {
   #query: Query | undefined;
   #from: DatagramClient | undefined;
 
-  constructor(random: FastRandom) {
+  constructor(random: FastRandom, audience: Audience) {
+    this.#audience = audience;
     this.#random = random;
   }
 
@@ -53,7 +60,23 @@ export class RecordOrder {
     this.scope = 0;
   }
 
+  /** Returns the client's side of a `split` set, which may be empty. Any other set is returned unchanged. */
+  forAudience(words: Int32Array, set: number): number {
+    if ((words[set]! & setFlag.split) === 0) return set;
+    const isInternal = this.#audience.isInternal(this.#query!, this.#from!);
+    if (this.#audience.scope > this.scope) this.scope = this.#audience.scope;
+    return sideOf(words, set, isInternal);
+  }
+
+  /** Limits the scope to the client's location, without selecting records. */
+  scopeToLocation(): void {
+    const client = this.#client;
+    client.read(this.#query!, this.#from!);
+    if (client.bySubnet) this.scope = Math.max(this.scope, this.#selector.scopeOf(client));
+  }
+
   arrange(view: ZoneView, set: number): void {
+    this.drawnTag = uncounted;
     if ((view.words[set]! & setFlag.geo) !== 0) this.#selectByLocation(view, set);
     else this.#drawOrder(view.words, set);
   }
@@ -74,9 +97,45 @@ export class RecordOrder {
     geo.stride = words[set + setWord.tail]! >>> 16;
     geo.octetCount = type === typeA ? 4 : type === typeAaaa ? 16 : 0;
     const choice = this.#selector.select(geo, client);
+    if (client.bySubnet && choice.scope > this.scope) this.scope = choice.scope;
+    const groupsAt = tail + 1 + geo.count;
+    if (words[groupsAt] !== 0) return this.#drawSelected(words, groupsAt, choice);
     for (let index = 0; index < choice.count; index++) this.indexes[index] = choice.indexes[index]!;
     this.count = choice.count;
-    if (client.bySubnet && choice.scope > this.scope) this.scope = choice.scope;
+  }
+
+  /** Draws one of the weighted groups that have a selected record, and keeps its selected records. */
+  #drawSelected(words: Int32Array, groupsAt: number, { indexes, count }: GeoChoice): void {
+    const isSelected = this.#isSelected;
+    const sums = this.#weights;
+    const groups = this.#groups;
+    for (let index = 0; index < count; index++) isSelected[indexes[index]!] = 1;
+    const recordCount = this.#set.count;
+    let found = 0;
+    let total = 0;
+    for (let left = Math.min(words[groupsAt]!, recordsMax), at = groupsAt + 1; left > 0; left--) {
+      const end = at + 3 + Math.min(words[at + 2]! & 0xffff, recordCount);
+      let member = at + 3;
+      while (member < end && isSelected[words[member]!] !== 1) member++;
+      if (member < end) {
+        groups[found] = at;
+        sums[found++] = total += words[at]!;
+      }
+      at = end;
+    }
+    let group = 0;
+    if (found > 1) {
+      const drawn = this.#random.below(total > 0 ? total : found);
+      if (total > 0) while (group < found - 1 && drawn >= sums[group]!) group++;
+      else group = drawn;
+    }
+    const at = groups[group]!;
+    this.drawnTag = words[at + 1]!;
+    this.count = 0;
+    const end = at + 3 + Math.min(words[at + 2]! & 0xffff, recordCount);
+    for (let member = at + 3; member < end; member++)
+      if (isSelected[words[member]!] === 1) this.indexes[this.count++] = words[member]!;
+    for (let index = 0; index < count; index++) isSelected[indexes[index]!] = 0;
   }
 
   /** Samples groups without replacement, each with probability weight / remaining weight. Weight 0 comes last. */

@@ -1,8 +1,8 @@
 import { headerOctets } from "../message/header.ts";
 import { skipName } from "../message/wire-name.ts";
-import { choiceAt, tailAt } from "../zone/content-reader.ts";
+import { choiceAt, sideOf, tailAt } from "../zone/content-reader.ts";
 import { questionNameAt } from "../zone/owner-pointer.ts";
-import { set as setWord, setFlag, tailored } from "../zone/zone-layout.ts";
+import { policyDepthMax, set as setWord, setFlag, tailored, uncounted } from "../zone/zone-layout.ts";
 import type { AnswerOutcome, UnsignedAnswer } from "../zone/zone-signer.ts";
 import type { ZoneView } from "../zone/zone-view.ts";
 import type { FastRandom } from "./fast-random.ts";
@@ -103,8 +103,14 @@ export class Response implements UnsignedAnswer {
     this.#questions = 1;
   }
 
+  /** See `RecordOrder.forAudience`. */
+  forAudience(words: Int32Array, set: number): number {
+    return this.#order.forAudience(words, set);
+  }
+
   /**
-   * Writes an RRset, using the owner name at `ownerAt` and the origin at `originAt`.
+   * Writes an RRset, using the owner name at `ownerAt` and the origin at `originAt`. Of a `split` set it writes the
+   * external side, so internal records appear only if the caller passes the result of `forAudience`.
    *
    * @returns the offset of the RRset, or -1 if it does not fit
    */
@@ -113,9 +119,9 @@ export class Response implements UnsignedAnswer {
     let set = given;
     let info = words[set]!;
     if ((info & tailored) !== 0) {
-      if ((info & setFlag.choice) === 0) return this.#writeOrdered(view, set, section);
-      set = this.#draw(words, set);
+      set = this.#resolve(words, set);
       info = words[set]!;
+      if ((info & tailored) !== 0) return this.#writeOrdered(view, set, section);
     }
     const extent = words[set + setWord.extent]!;
     const length = extent & 0xffff;
@@ -298,14 +304,30 @@ export class Response implements UnsignedAnswer {
     }
   }
 
+  /** Descends through weighted groups to the set whose records are written. */
+  #resolve(words: Int32Array, given: number): number {
+    let set = (words[given]! & setFlag.split) === 0 ? given : sideOf(words, given, false);
+    const located = words[set]! & setFlag.located;
+    for (let depth = 0; depth < policyDepthMax && (words[set]! & setFlag.choice) !== 0; depth++)
+      set = this.#draw(words, set);
+    // With scope 0, a resolver would give this group to all its clients, and so exceed the group's share.
+    if (located !== 0 && (words[set]! & setFlag.geo) === 0) this.#order.scopeToLocation();
+    return set;
+  }
+
+  #countDraw(tag: number): void {
+    if (tag === uncounted) return;
+    this.isDrawn = true;
+    this.drawnTag = tag;
+  }
+
   #draw(words: Int32Array, set: number): number {
     const table = choiceAt(words, set);
     const count = words[table]!;
     const drawn = this.#random.below(words[table + 3 * count - 2]!);
     let group = table + 1;
     while (group < table + 3 * count - 2 && drawn >= words[group]!) group += 3;
-    this.isDrawn = true;
-    this.drawnTag = words[group + 2]!;
+    this.#countDraw(words[group + 2]!);
     return set + words[group + 1]!;
   }
 
@@ -313,6 +335,7 @@ export class Response implements UnsignedAnswer {
   #writeOrdered(view: ZoneView, set: number, section: Section): number {
     const order = this.#order;
     order.arrange(view, set);
+    this.#countDraw(order.drawnTag);
     const { indexes, count } = order;
     const { octets, words } = view;
     const { output, at } = this;

@@ -177,6 +177,7 @@ class DnsListeners {
             requests: () => this.#options.authority.requests,
             path: https!.path ?? "/dns-query",
             onQuestion: () => this.counters.httpsQuestions++,
+            isPrivate: this.#options.authority.hasInternalClients,
           }),
           bodyBytesMax: dohQuestionOctetsMax,
           connectionsMax: httpConnectionsMax,

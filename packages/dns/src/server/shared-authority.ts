@@ -1,5 +1,6 @@
 import type { GeoState } from "../geo/geo-state.ts";
 import type { ReservedNames } from "../name/reserved-names.ts";
+import type { InternalClients } from "./audience.ts";
 import type { SharedRateLimit } from "./rate-limit.ts";
 
 /** The state that an authority answers from, in shared memory. It can be sent to a worker thread. */
@@ -41,6 +42,7 @@ export interface AnswerSettings {
   readonly noCookieOctetsMax: number;
   /** Whether EDNS Client Subnet (RFC 7871) is used and echoed. */
   readonly ednsSubnet: boolean;
+  readonly internalClients?: InternalClients;
 }
 
 /** Slot 0 is the main thread's. Each of up to 64 sockets has two, because its threads overlap during a restart. */

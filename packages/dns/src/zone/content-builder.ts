@@ -17,7 +17,7 @@ import {
 } from "../message/type-numbers.ts";
 import { isAtOrBelow, type Name } from "../name/name.ts";
 import { ownerPointer } from "./owner-pointer.ts";
-import { buildPolicyTail } from "./policy-tail.ts";
+import { buildPolicyTail, checkPolicy } from "./policy-tail.ts";
 import type { AnswerPolicy } from "./record-set.ts";
 import { recordTtl, type WireSet } from "./wire-set.ts";
 import { content, contentFlag, set as setWord, setFlag } from "./zone-layout.ts";
@@ -56,7 +56,8 @@ export class ContentBuilder {
 
   /** Appends an RRset. @throws DnsError `TooLarge` or `BadRecord`, after which `begin` must be called again */
   add(set: WireSet): void {
-    this.#addSet(set, this.#origin);
+    checkPolicy(set.type, set.policy);
+    this.#addSet(set, false);
     this.words[content.info]!++;
     if (set.rdatas.length > 0) this.words[content.info]! |= flagOf(set.type);
     if (set.type !== typeNsec3 && set.type !== typeRrsig) this.words[content.info]! |= contentFlag.visible;
@@ -72,10 +73,10 @@ export class ContentBuilder {
     return this.words.slice(0, this.length);
   }
 
-  /** Appends a weighted group as a nested set in another set's tail, and returns its word index. */
+  /** Appends a weighted group or one side of a split to another set's tail, and returns its word index. */
   addNestedSet(set: WireSet): number {
     const at = this.length;
-    this.#addSet(set, this.#origin);
+    this.#addSet(set, true);
     return at;
   }
 
@@ -105,7 +106,8 @@ export class ContentBuilder {
     this.octets.set(octets, at * 4);
   }
 
-  #addSet({ type, ttl, rdatas, policy }: WireSet, origin: Name): void {
+  #addSet({ type, ttl, rdatas, policy }: WireSet, isNested: boolean): void {
+    const origin = this.#origin;
     let octetsMax = 0;
     for (const rdata of rdatas) octetsMax += headOctets + rdata.length;
     const at = this.#take(setWord.body + ((octetsMax + 3) >>> 2));
@@ -142,7 +144,7 @@ export class ContentBuilder {
     if (stride === 0 && rdatas.length > 0) flags |= this.#writeStarts(starts);
     if (patches.length > 0) flags |= this.#writePatches(patches);
     if (targets.length > 0) flags |= this.#writeTargets(targets);
-    flags |= buildPolicyTail(this, at, { type, ttl, rdatas, policy });
+    flags |= buildPolicyTail(this, { setAt: at, set: { type, ttl, rdatas, policy }, isNested });
     this.words[at + setWord.info] = type | flags;
     this.words[at + setWord.size] = this.length - at;
   }

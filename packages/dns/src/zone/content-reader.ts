@@ -56,6 +56,16 @@ export function choiceAt(words: Int32Array, at: number): number {
   return policy + 1 + ((words[policy]! + 3) >>> 2);
 }
 
+/** Word index of the set that a `split` set has for one audience. */
+export function sideOf(words: Int32Array, at: number, isInternal: boolean): number {
+  return at + words[choiceAt(words, at) + (isInternal ? 1 : 0)]!;
+}
+
+/** Whether a set has records for any client. */
+export function hasRecords(words: Int32Array, at: number): boolean {
+  return words[at + setWord.extent]! >>> 16 !== 0 || (words[at + setWord.info]! & setFlag.split) !== 0;
+}
+
 function policyAt(words: Int32Array, at: number): number {
   let tail = targetsAt(words, at);
   if ((words[at + setWord.info]! & setFlag.targets) === 0) return tail;

@@ -24,7 +24,7 @@ import {
 } from "../name/name.ts";
 import type { ContentBuilder } from "./content-builder.ts";
 import type { RecordSet } from "./record-set.ts";
-import { joinSets, wireSetFromText, type WireSet } from "./wire-set.ts";
+import { hasData, joinSets, wireSetFromText, type WireSet } from "./wire-set.ts";
 
 /** The reason why a zone rejects an RRset. */
 export interface RecordProblem {
@@ -198,7 +198,7 @@ function conflictOf(
     return "the apex cannot be a CNAME (RFC 1034 §3.6.2); use A and AAAA, or HTTPS";
   if (isSingleton && set.rdatas.length > 1)
     return `a name can have only one ${typeToText(type)} record; remove the others`;
-  const coexists = (other: WireSet): boolean => other !== set && other.rdatas.length > 0;
+  const coexists = (other: WireSet): boolean => other !== set && hasData(other);
   // DNSSEC records may coexist with a CNAME (RFC 4035 §2.5). `signatureProblem` checks them.
   if (type === typeCname && sets.some((other) => coexists(other) && !signatureTypes.has(other.type)))
     return "a CNAME cannot coexist with other records (RFC 1034 §3.6.2); remove the CNAME or the other records";

@@ -31,8 +31,8 @@ export type AnswerPolicy =
     }
   /**
    * The authority's `internalClients` get `internal`, and everyone else gets the set's own data by `policy`. Both
-   * policies default to `fixed`. An audience without data gets NODATA. Only for A and AAAA, and only as the outermost
-   * policy. Zone transfers contain the set's own data.
+   * policies default to `fixed`. An audience without data gets NODATA. It must be the outermost policy, and is not
+   * allowed for CNAME, DNAME, NS or DS. Zone transfers and glue contain the set's own data.
    */
   | {
       readonly kind: "split";

@@ -44,6 +44,11 @@ export function recordTtl({ type, ttl }: Pick<WireSet, "type" | "ttl">, rdata: U
   return (rdata[4]! & 0x7f) * 0x100_0000 + ((rdata[5]! << 16) | (rdata[6]! << 8) | rdata[7]!);
 }
 
+/** Whether a set has records for any client. */
+export function hasData({ rdatas, policy }: WireSet): boolean {
+  return rdatas.length > 0 || (policy.kind === "split" && policy.internal.data.length > 0);
+}
+
 /** Merges two RRsets of one type, dropping duplicates and using the lower TTL (RFC 2181 §5.2). */
 export function joinSets(left: WireSet, right: WireSet): WireSet {
   return {

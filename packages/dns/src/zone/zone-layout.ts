@@ -124,15 +124,28 @@ export const setFlag = {
   patched: 0x8_0000,
   /** A count, then per target a word with its body offset (low 16 bits) and length (high 16 bits), and its name. */
   targets: 0x10_0000,
-  /** A length, then the policy as JSON, for `recordSets`. */
+  /** A length, then the policy as JSON, for `recordSets`. A nested set has length 0. */
   policy: 0x100_0000,
-  /** A count, then three words per group: the cumulative weight, the word offset of its set, and its tag ID. */
+  /** A count, then three words per group: the cumulative weight, the word offset of its set, and its tag ID or `uncounted`. */
   choice: 0x20_0000,
   /** A count, then per group its weight, its record count, and one word per record with the record's index. */
   order: 0x40_0000,
-  /** A word that is 1 if records are selected by tag, then the tag ID of each record. */
+  /**
+   * A word that is 1 if records are selected by tag, then the tag ID of each record. Then a count of weighted groups, and
+   * per group its weight, its tag ID, its record count, and one word per record with the record's index.
+   */
   geo: 0x80_0000,
+  /** The word offsets of the external set and the internal set. The body holds the external records, and may be empty. */
+  split: 0x200_0000,
+  /** Has no part of its own. This set or one nested in it is selected by the client's location. */
+  located: 0x400_0000,
 } as const;
 
 /** Flags of the sets whose records are selected or ordered per response, other than by rotation. */
-export const tailored: number = setFlag.choice | setFlag.order | setFlag.geo;
+export const tailored: number = setFlag.choice | setFlag.order | setFlag.geo | setFlag.split;
+
+/** The most levels of nested policies. */
+export const policyDepthMax = 8;
+
+/** The tag ID of a weighted group that has its own policy. */
+export const uncounted = -1;

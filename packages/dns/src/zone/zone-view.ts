@@ -1,7 +1,7 @@
 import { LookupName } from "../name/lookup-name.ts";
 import type { Name } from "../name/name.ts";
 import { ReservedNameMatcher } from "../name/reserved-names.ts";
-import { readSet, type SetMemory } from "./content-reader.ts";
+import { hasRecords, readSet, type SetMemory } from "./content-reader.ts";
 import { content, header, node as nodeWord, segmentBits, set as setWord } from "./zone-layout.ts";
 import type { ZoneSigner } from "./zone-signer.ts";
 
@@ -90,7 +90,8 @@ export class ZoneView implements SetMemory {
     const contentAt = words[node + nodeWord.content]!;
     const count = contentAt === 0 ? 0 : words[contentAt + content.info]! & 0xffff;
     for (let index = 0, at = contentAt + content.sets; index < count; index++) {
-      if (words[at + setWord.extent]! >>> 16 !== 0) types.push(words[at + setWord.info]! & 0xffff);
+      // Both audiences' types, or a resolver could deny one of them from a cached NSEC record (RFC 8198).
+      if (hasRecords(words, at)) types.push(words[at + setWord.info]! & 0xffff);
       at += words[at + setWord.size]!;
     }
     return types;
@@ -161,8 +162,7 @@ export class ZoneView implements SetMemory {
     const count = words[contentAt + content.info]! & 0xffff;
     let at = contentAt + content.sets;
     for (let index = 0; index < count; index++) {
-      if ((words[at + setWord.info]! & 0xffff) === type && words[at + setWord.extent]! >>> 16 !== 0)
-        return at;
+      if ((words[at + setWord.info]! & 0xffff) === type && hasRecords(words, at)) return at;
       at += words[at + setWord.size]!;
     }
     return 0;

@@ -486,3 +486,23 @@ test("a problem names variable, value and rule, and never a password", () => {
     /^NS_RECORD_TTL is "x"; it must be a whole number from 1 to \d+, for example 30$/,
   );
 });
+
+test("internal clients and the default address filter are validated", () => {
+  const parse = (more: Record<string, string>): ReturnType<typeof parseOperatorConfig> =>
+    parseOperatorConfig({ CLUSTER_GEO_TAG: "eu", EDGE_DNS_SERVERS: "192.0.2.53", ...more });
+  const { config } = parse({
+    MERIDIAN_INTERNAL_NETWORKS: "10.0.0.0/8, fd00::/8",
+    MERIDIAN_INTERNAL_RESOLVERS: "192.0.2.1",
+    MERIDIAN_ADDRESS_FILTER: "public",
+  });
+  assert.deepEqual(config?.internalClients, {
+    networks: ["10.0.0.0/8", "fd00::/8"],
+    resolvers: ["192.0.2.1"],
+  });
+  assert.deepEqual(config.addressFilter, ["public"]);
+  for (const [variable, value, message] of [
+    ["MERIDIAN_INTERNAL_NETWORKS", "10.0.0.1/8", /list of networks/],
+    ["MERIDIAN_INTERNAL_RESOLVERS", "192.0.2.1", /^MERIDIAN_INTERNAL_NETWORKS is not set/],
+  ] as const)
+    assert.match(parse({ [variable]: value }).problems![0]!.message, message);
+});

@@ -99,6 +99,7 @@ export async function startBalancer(
     random: runtime.random,
     clock: runtime.clock,
     rateLimit: rateLimit !== "off" && RateLimit.create({ ...rateLimit, seed: runtime.random.uint32() }),
+    internalClients: config.internalClients,
   });
   authority.isMuted = options.startsMuted === true;
   const keyring = new TsigKeyring();
