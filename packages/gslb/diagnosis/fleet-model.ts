@@ -154,7 +154,15 @@ export type HostState = "down" | "split" | "degraded" | "diverted" | "ok";
  * flap damping, and `absent` has no Gslb for the host.
  */
 export type HostRole =
-  "serving" | "standby" | "drained" | "deferred" | "unhealthy" | "unreachable" | "absent" | "unknown";
+  | "serving"
+  | "standby"
+  | "excluded"
+  | "drained"
+  | "deferred"
+  | "unhealthy"
+  | "unreachable"
+  | "absent"
+  | "unknown";
 
 /** One line of the hosts table. */
 export interface HostRow {

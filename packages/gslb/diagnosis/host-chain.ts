@@ -1,7 +1,7 @@
 import type { ExplainedPeer } from "../src/decide/explanation.ts";
 import { addressLines } from "../src/decide/health/check-text.ts";
+import { fallbackClause } from "../src/decide/strategy.ts";
 import { hasTargets, type FamilyTargets } from "../src/names/address-family.ts";
-import { fallbackNames } from "../src/policy/when-all-down.ts";
 import { counted, listed } from "../src/text/phrases.ts";
 import type { ChainStep, PublishedExplanation } from "./fleet-model.ts";
 
@@ -86,8 +86,9 @@ function whyNoTargets({ views }: ExplainedPeer): string {
 
 function decisionSteps({ decision, strategy }: PublishedExplanation): readonly ChainStep[] {
   if (decision === undefined) return [];
-  const { picked, reasons, held, fallback } = decision;
-  const allDown = fallback === undefined ? "" : `, so the ${fallbackNames[fallback]} are answered`;
+  const { picked, reasons, held, fallback, fallbackName } = decision;
+  const allDown =
+    fallback === undefined ? "" : `, so ${fallbackClause({ mode: fallback, name: fallbackName })}`;
   return [
     {
       stage: "decision",
@@ -99,13 +100,18 @@ function decisionSteps({ decision, strategy }: PublishedExplanation): readonly C
 }
 
 function answerStep({ dns, decision }: PublishedExplanation): ChainStep {
-  const records = dns.flatMap((each) => each.records);
+  const { fallbackName, internalTargets } = decision ?? {};
+  const records =
+    fallbackName === undefined ? dns.flatMap((each) => each.records) : [`CNAME ${fallbackName}`];
   const ttl = dns.find((each) => each.ttl !== undefined)?.ttl;
   return {
     stage: "answer",
     state: records.length === 0 ? "error" : decision?.fallback === undefined ? "ok" : "warning",
     text: records.join(", ") || "no addresses",
-    details: ttl === undefined ? [] : [`TTL ${ttl} s`],
+    details: [
+      ...(ttl === undefined ? [] : [`TTL ${ttl} s`]),
+      ...(internalTargets ? [`internal clients get ${addressText(internalTargets)}`] : []),
+    ],
   };
 }
 

@@ -1,5 +1,5 @@
 import { fallbackText, type Reason, type ReasonRule } from "../src/decide/strategy.ts";
-import { hasTargets, noTargets, type FamilyTargets } from "../src/names/address-family.ts";
+import { addressesOf, hasTargets, noTargets, type FamilyTargets } from "../src/names/address-family.ts";
 import { strategyKind } from "../src/policy/strategy-table.ts";
 import { groupBy } from "../src/text/group-by.ts";
 import { listed, listedAre } from "../src/text/phrases.ts";
@@ -88,10 +88,6 @@ function namedClusters(picks: readonly Picks[]): readonly string[] {
   return pickedClusters(picks).filter((name) => name !== unknownCluster);
 }
 
-function addressesOf({ A, AAAA }: FamilyTargets): readonly string[] {
-  return [...A, ...AAAA];
-}
-
 /** A cluster's own reason is preferred, because only it knows why it is unhealthy. */
 function reasonsOf(members: readonly ClusterExplanation[]): readonly Reason[] {
   const all = members.flatMap(({ explanation: { geoTag, decision } }) =>
@@ -111,7 +107,12 @@ function answerText(
   members: readonly ClusterExplanation[],
   all: readonly ClusterExplanation[],
 ): string {
-  if (!hasTargets(targets)) return "is answered with no addresses";
+  const { fallbackName, internalTargets = noTargets, held } = members[0]?.explanation.decision ?? {};
+  if (fallbackName !== undefined && !held) return `is answered with a CNAME to ${fallbackName}`;
+  if (!hasTargets(targets))
+    return hasTargets(internalTargets)
+      ? `is answered only for internal clients: ${addressesOf(internalTargets).join(", ")}`
+      : "is answered with no addresses";
   const candidates = members.map((member) => picksOf(member, all));
   const answered = members.map(({ explanation: { decision, strategy } }, at) =>
     answeredPicks(candidates[at]!, decision?.fallback === "last-healthy" ? undefined : strategy?.weight),
@@ -163,15 +164,20 @@ function reasonText(
     .filter(({ geoTag, rule }) => !routineRules.includes(rule) && (geoTag === primary || !hasNoGslb(geoTag)))
     .map(({ geoTag, text }) => (geoTag === primary ? `the primary ${text}` : text));
   if (decision.fallback !== undefined)
-    return [fallbackText({ mode: decision.fallback, targets: decision.targets }), ...causes].join("; ");
+    return [fallbackText({ mode: decision.fallback, name: decision.fallbackName }), ...causes].join("; ");
   if (picked.length === 0) return causes.length === 0 ? "no cluster is healthy" : causes.join("; ");
-  if (reasons.some(({ rule }) => rule === "Primary")) return `${primary} is healthy and is the primary`;
+  const hasGroup = strategy?.failoverOrder?.[0]?.includes("+") === true;
+  if (!hasGroup && reasons.some(({ rule }) => rule === "Primary"))
+    return `${primary} is healthy and is the primary`;
   if (causes.length > 0) return causes.join("; ");
+  if (hasGroup)
+    return `${listedAre(picked)} healthy and in the first priority group, and the addresses are ${selectionText(strategy)}`;
   if (primary !== undefined) return reasons.find((each) => each.picked)!.text;
   return `every cluster with this host is healthy, and the addresses are ${selectionText(strategy)}`;
 }
 
 function selectionText(strategy: PublishedExplanation["strategy"]): string {
-  if (strategyKind(strategy?.type)?.usesLocation) return "chosen by the client's location";
+  if (strategyKind(strategy?.type)?.usesLocation)
+    return `chosen by the client's location${strategy?.weight ? ", then by weight" : ""}`;
   return strategy?.weight ? "chosen by weight" : "rotated";
 }

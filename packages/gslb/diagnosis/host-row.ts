@@ -3,7 +3,6 @@ import { nxdomainClusters } from "../src/decide/difference.ts";
 import type { Reason } from "../src/decide/strategy.ts";
 import { hasTargets, noTargets } from "../src/names/address-family.ts";
 import type { PublishedPolicy } from "../src/policy/published-policy.ts";
-import { parametersOf } from "../src/policy/strategy-table.ts";
 import { listed, listedAre } from "../src/text/phrases.ts";
 import { isMinReadyCause } from "../src/text/stored-messages.ts";
 import type { ClusterFacts } from "./cluster-facts.ts";
@@ -31,7 +30,8 @@ export function hostRow(host: string, clusters: readonly ClusterFacts[]): HostRo
   const drainedServing = Object.keys(shares).filter((name) =>
     answers.some(({ local }) =>
       local.decision?.reasons.some(
-        ({ geoTag, picked, rule }) => geoTag === name && picked && rule === "Drained",
+        ({ geoTag, picked, rule, share }) =>
+          geoTag === name && picked && rule === "Drained" && share === undefined,
       ),
     ),
   );
@@ -63,10 +63,14 @@ function roleOf({ name, state, detail, isComplete }: ClusterFacts, answers: read
   const knowsAllHosts = isComplete && state === "reachable" && detail !== "none";
   const hasNoGslb = own === undefined ? knowsAllHosts : own.health === undefined;
   if (hasNoGslb) return "absent";
-  if (own !== undefined && (own.health !== "Healthy" || !own.isPublished)) return "unhealthy";
   const locals = answers.map(({ local }) => local);
   const reasonIn = (local: LocalHost | undefined): Reason | undefined =>
     local?.decision?.reasons.find(({ geoTag }) => geoTag === name);
+  if (reasonIn(own)?.rule === "Excluded") return "excluded";
+  // With internal answers, a cluster that has only private addresses publishes none.
+  const offersTargets =
+    own?.isPublished === true || (own?.decision?.external !== undefined && hasTargets(own.exposed));
+  if (own !== undefined && (own.health !== "Healthy" || !offersTargets)) return "unhealthy";
   // The cluster's own decision is preferred to a peer's.
   const reason = reasonIn(own) ?? reasonIn(locals.find(reasonIn));
   if (reason === undefined) return own === undefined ? "unknown" : "standby";
@@ -82,8 +86,10 @@ function stateOf(
   roles: readonly (readonly [string, HostRole])[],
   clusters: readonly ClusterFacts[],
 ): Pick<HostRow, "state" | "note" | "noRecords" | "differences"> {
-  const isServed = ({ local: { answer, isAllDown } }: Answer): boolean =>
-    answer !== undefined && hasTargets(answer) && !isAllDown;
+  const isServed = ({ local: { answer, isAllDown, decision }, picks }: Answer): boolean =>
+    answer !== undefined &&
+    (hasTargets(answer) || (decision?.external !== undefined && picks.size > 0)) &&
+    !isAllDown;
   const fault = answers.flatMap(({ cluster, local }) =>
     local.faults.flatMap(({ type, reason }) =>
       shownAsRoles.includes(type) ? [] : [`${reason} in ${cluster.name}`],
@@ -112,7 +118,10 @@ function stateOf(
       return names.length === 0 ? [] : [`${listedAre(names)} ${role}`];
     });
   const broken = [...notes("unhealthy", "unreachable"), ...(fault === undefined ? [] : [fault])];
-  const avoided = notes("drained", "deferred");
+  const moving = answers[0]!.local.decision?.reasons.flatMap(({ geoTag, share }) =>
+    share === undefined ? [] : `${geoTag} gets ${share}% of its usual traffic`,
+  );
+  const avoided = [...notes("drained", "deferred"), ...(moving ?? [])];
   if (broken.length + avoided.length === 0) return { state: "ok" };
   return { state: broken.length > 0 ? "degraded" : "diverted", note: [...broken, ...avoided].join("; ") };
 }
@@ -120,5 +129,7 @@ function stateOf(
 function strategyText(policy: PublishedPolicy | undefined): string {
   if (policy === undefined) return "";
   const { strategy } = policy;
-  return Object.keys(parametersOf(strategy).weight ?? {}).length > 0 ? "weighted" : strategy.type;
+  return strategy.type === "roundRobin" && Object.keys(strategy.weight ?? {}).length > 0
+    ? "weighted"
+    : strategy.type;
 }

@@ -1,7 +1,7 @@
 // For Meridian's other packages, including the console's page. These exports can change in any release.
 
 export { printable } from "@meridian/runtime/internal";
-export { fallbackNames } from "./policy/when-all-down.ts";
+export { fallbackClause } from "./decide/strategy.ts";
 export { delayEnd, durationText } from "./text/phrases.ts";
 export { describeSettings, policyAnnotations } from "./policy/policy-table.ts";
 export { strategyKind } from "./policy/strategy-table.ts";

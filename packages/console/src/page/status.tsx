@@ -31,6 +31,7 @@ export const roleLabels: Readonly<Record<HostRole, Label>> = {
   serving: ["ok", "Serving"],
   standby: ["idle", "Standby"],
   drained: ["paused", "Drained"],
+  excluded: ["idle", "Excluded"],
   deferred: ["paused", "Deferred"],
   unhealthy: ["error", "Unhealthy"],
   unreachable: ["error", "Unreachable"],

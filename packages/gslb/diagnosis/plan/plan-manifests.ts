@@ -133,10 +133,10 @@ function answersOf(
       deferrals: present?.record?.deferrals,
       now,
     });
-    return { picks: answeredPicks(decision.targets, weightsOf({ policy })), local: { policy } };
+    return { picks: decision.targets, local: { policy, decision } };
   });
-  const addresses = answers.flatMap(({ picks }) =>
-    [...picks.values()].flatMap(({ A, AAAA }) => [...A, ...AAAA]),
+  const addresses = answers.flatMap(({ picks, local }) =>
+    [...answeredPicks(picks, weightsOf(local)).values()].flatMap(({ A, AAAA }) => [...A, ...AAAA]),
   );
   return { shares: sharesOf(answers), addresses: [...new Set(addresses)].sort() };
 }

@@ -5,6 +5,7 @@ import type { ReasonRule } from "./strategy.ts";
  *
  * - `serving`: it is in the answer.
  * - `standby`: it is healthy, but another cluster was picked.
+ * - `excluded`: it is not among the host's eligible clusters.
  * - `drained`: a drain keeps it out.
  * - `delayed`: it is healthy again, but its failback delay has not passed.
  * - `flapping`: it is reachable again, but has failed too often.
@@ -13,7 +14,15 @@ import type { ReasonRule } from "./strategy.ts";
  * - `unknown`: it has not been queried yet.
  */
 export type AnswerRole =
-  "serving" | "standby" | "drained" | "delayed" | "flapping" | "unhealthy" | "unreachable" | "unknown";
+  | "serving"
+  | "standby"
+  | "excluded"
+  | "drained"
+  | "delayed"
+  | "flapping"
+  | "unhealthy"
+  | "unreachable"
+  | "unknown";
 
 const roles: Readonly<Record<ReasonRule, AnswerRole>> = {
   LocalHealthy: "standby",
@@ -22,6 +31,8 @@ const roles: Readonly<Record<ReasonRule, AnswerRole>> = {
   Primary: "standby",
   NotPrimary: "standby",
   PrimaryUnavailable: "standby",
+  SlowStart: "standby",
+  Excluded: "excluded",
   Drained: "drained",
   FailbackDelay: "delayed",
   Flapping: "flapping",

@@ -1,6 +1,5 @@
 import { addressFamilies, hasTargets, type FamilyTargets } from "../names/address-family.ts";
 import type { PublishedPolicy } from "../policy/published-policy.ts";
-import { parametersOf } from "../policy/strategy-table.ts";
 import type { Decision } from "./strategy.ts";
 import { weightGroups, weightLabels, type WeightGroup } from "./weight-labels.ts";
 
@@ -19,7 +18,16 @@ export function sharesOf(
 ): Readonly<Record<string, number>> {
   const byServer = answers
     .filter(({ picks }) => picks.size > 0)
-    .map(({ picks, local }) => fractions(picks, weightsOf(local)));
+    .map(({ picks, local }) => {
+      // A held answer has other picks than the decision.
+      const { steps, targets } = local.decision ?? {};
+      return (steps && picks === targets ? steps : [{ percent: 100, targets: picks }]).flatMap((step) =>
+        fractions(step.targets, weightsOf(local)).map(([name, part]): Share => [
+          name,
+          (part * step.percent) / 100,
+        ]),
+      );
+    });
   return Object.fromEntries(meanShares(byServer).filter(([, share]) => share > 0));
 }
 
@@ -33,7 +41,7 @@ interface WeightFacts {
 /** The weights that the DNS server applies. It applies none to the last healthy targets. */
 export function weightsOf({ policy, decision }: WeightFacts): Weights | undefined {
   if (decision?.fallback?.mode === "last-healthy") return undefined;
-  return parametersOf(policy?.strategy).weight;
+  return policy?.strategy.weight;
 }
 
 /** Leaves out the addresses that the DNS server never returns: those with weight 0, unless their whole family has it. */

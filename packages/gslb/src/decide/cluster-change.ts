@@ -1,6 +1,7 @@
+import { rankOf } from "../policy/strategy-table.ts";
 import type { Strategy } from "../policy/strategy-type.ts";
 import type { GslbPlan } from "./plan-gslb.ts";
-import { preferredClusters, rankOf, type Decision } from "./strategy.ts";
+import { preferredClusters, type Decision } from "./strategy.ts";
 
 /** Why the set of clusters in a host's answer changed. Used as a metric label, so the set of values is closed. */
 export type ChangeCause =
@@ -36,7 +37,11 @@ export function clusterChanges(
     if (from.join() === to.join()) continue;
     const removed = decision.reasons.filter(({ geoTag }) => from.includes(geoTag) && !to.includes(geoTag));
     // A drain is planned, so it must not raise the failover alert.
-    const isDrain = to.length > 0 && removed.length > 0 && removed.every(({ rule }) => rule === "Drained");
+    const losing =
+      removed.length > 0
+        ? removed
+        : decision.reasons.filter(({ geoTag, share }) => share && from.includes(geoTag));
+    const isDrain = to.length > 0 && losing.length > 0 && losing.every(({ rule }) => rule === "Drained");
     changes.push({ host, from, to, cause: isDrain ? "drained" : causeOf(from, to, strategy), decision });
   }
   return changes;
@@ -49,10 +54,9 @@ function causeOf(
 ): ChangeCause {
   if (to.length === 0) return "emptied";
   if (from.length === 0) return "revived";
-  const demotion =
-    strategy === undefined
-      ? 0
-      : rankOf(strategy, to[0]!) - Math.min(...from.map((tag) => rankOf(strategy, tag)));
+  const bestRank = (tags: readonly string[]): number =>
+    Math.min(...tags.map((tag) => (strategy ? rankOf(strategy, tag) : 0)));
+  const demotion = bestRank(to) - bestRank(from);
   if (demotion !== 0) return demotion > 0 ? "failover" : "failback";
   if (from.every((tag) => to.includes(tag))) return "joined";
   return to.every((tag) => from.includes(tag)) ? "left" : "moved";

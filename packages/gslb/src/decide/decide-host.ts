@@ -1,9 +1,12 @@
+import { noTargets } from "../names/address-family.ts";
+import { isEligible } from "../policy/only-clusters.ts";
 import type { PublishedPolicy } from "../policy/published-policy.ts";
 import { hasHostReport, hostReportText } from "../protocol/host-report.ts";
+import type { ReportCipher } from "../protocol/sealed-report.ts";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
+import { candidatesOf } from "./candidates.ts";
 import type { PeerView } from "./peer-view.ts";
 import {
-  candidatesOf,
   decide,
   preferredClusters,
   type DecideInput,
@@ -15,9 +18,11 @@ import { fallbackOf } from "./traffic/all-down.ts";
 import { failbackLabels } from "./traffic/failback-labels.ts";
 import { failbackDeferrals, fleetDeferrals, waitDeadlines } from "./traffic/failback.ts";
 import { afterDecision, reportOf, stateOf, withStandings } from "./traffic/host-standings.ts";
-import { membersOf, type Member } from "./traffic/members.ts";
+import { membersOf, selfIn, type Member } from "./traffic/members.ts";
+import { sealedReportText, withPrivateTargets } from "./traffic/private-targets.ts";
 import { droppedPeers, withoutDropped } from "./traffic/retained-targets.ts";
-import { previousAnswer } from "./traffic/standing-facts.ts";
+import { slowStartDeadlines, slowStartDeferrals, withSlowStart } from "./traffic/slow-start.ts";
+import { limited, previousAnswer } from "./traffic/standing-facts.ts";
 import { whileDeleted, type HostState } from "./traffic/standing.ts";
 import type { TrafficState } from "./traffic/traffic-state.ts";
 
@@ -30,6 +35,8 @@ export interface HostFacts {
   /** With the split-brain threshold applied. */
   readonly views: readonly PeerView[];
   readonly fleet: TrafficState;
+  /** Absent without the peer key. */
+  readonly cipher?: ReportCipher | undefined;
   /** The `state` of the previous decision. */
   readonly state?: HostState | undefined;
   /** The host's previous address records. */
@@ -58,13 +65,17 @@ export interface HostDecision {
   readonly deadlines: readonly number[];
 }
 
-/** Applies drains, flap damping, the failback delay and the all-down policy to a host's strategy. */
+/** Applies drains, flap damping, the failback delay, the slow start and the all-down policy to a host's strategy. */
 export function decideHost(facts: HostFacts): HostDecision {
-  const { policy, self, local, views, now } = facts;
+  const { host, policy, self, now } = facts;
   const { strategy, splitBrainThresholdSeconds } = policy;
+  const views =
+    strategy.hasInternalAnswers === true ? withPrivateTargets(host, facts.views, facts.cipher) : facts.views;
+  // An excluded cluster offers no addresses to its peers' all-down policies either.
+  const local = isEligible(strategy, self) ? facts.local : { ...facts.local, addresses: noTargets };
   const input: DecideInput = { strategy, self, local, peers: views, splitBrainThresholdSeconds, now };
   const deferrals = fleetDeferrals(facts);
-  if (hasHostReport(policy)) return decideWithStandings(facts, { ...input, deferrals });
+  if (hasHostReport(policy)) return decideWithStandings({ ...facts, local }, { ...input, deferrals });
   const fallback = fallbackOf(policy, { views, members: [], deferrals });
   const decision = decide({ ...input, deferrals, fallback });
   return { decision, views, deferrals, standing: {}, labels: {}, deadlines: endsOf(deferrals) };
@@ -84,14 +95,22 @@ function decideWithStandings(
   ];
 
   const before = withStandings(membersOf(candidatesOf(agreed), agreed), facts);
-  const picked = preferredClusters(decide({ ...agreed, deferrals: deferralsOf(before) }));
-  const members = afterDecision({ members: before, picked, previous: previousAnswer(facts.stored) }, facts);
+  // A gradual drain counts only once it is complete. Otherwise its first step would end a wait, and move all traffic.
+  const complete = deferralsOf(before).filter(({ share }) => share === undefined);
+  const picked = preferredClusters(decide({ ...agreed, deferrals: complete }));
+  const members = withSlowStart(
+    afterDecision({ members: before, picked, previous: previousAnswer(facts.stored) }, facts),
+    facts,
+  );
 
-  const deferrals = deferralsOf(members);
+  const deferrals = [...deferralsOf(members), ...slowStartDeferrals(members, facts)];
   const fallback = picked.length === 0 ? fallbackOf(policy, { views, members, deferrals }) : undefined;
   const state = stateOf(members, facts);
   const dropped = policy.splitBrainThresholdSeconds > 0 ? droppedPeers(seen) : [];
   const report = { ...(state && whileDeleted(state, reportOf(members))), dropped };
+  const targets = selfIn(members).serves ? limited(facts.local.targets) : noTargets;
+  const openText = state !== undefined || dropped.length > 0 ? hostReportText(host, report) : undefined;
+  const isSealed = policy.strategy.hasInternalAnswers === true;
   const delaySeconds = policy.failbackDelaySeconds;
   return {
     decision: decide({ ...agreed, deferrals, fallback }),
@@ -99,10 +118,14 @@ function decideWithStandings(
     deferrals,
     standing: {
       state,
-      reportText: state !== undefined || dropped.length > 0 ? hostReportText(host, report) : undefined,
+      reportText: isSealed ? sealedReportText(host, { ...report, targets }, facts.cipher) : openText,
     },
     labels: delaySeconds === undefined ? {} : failbackLabels(members, delaySeconds),
-    deadlines: [...endsOf(input.deferrals), ...waitDeadlines(members, policy).filter((at) => at > now)],
+    deadlines: [
+      ...endsOf(input.deferrals),
+      ...waitDeadlines(members, policy).filter((at) => at > now),
+      ...slowStartDeadlines(members, facts),
+    ],
   };
 }
 

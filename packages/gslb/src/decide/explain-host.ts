@@ -1,6 +1,7 @@
 import { formatTime, type Condition } from "@meridian/kube";
 import { settingsOf, type PublishedPolicy } from "../policy/published-policy.ts";
 import { omitUndefined } from "../resources/omit-undefined.ts";
+import { internalTargets } from "./answer-labels.ts";
 import { needsAttention } from "./conditions/condition-types.ts";
 import { decisionOf, type DecisionRecord, type LocalRecord } from "./decision-record.ts";
 import type { ExplainedPeer, Explanation } from "./explanation.ts";
@@ -79,9 +80,10 @@ function explainedDecision(record: DecisionRecord): Explanation["decision"] {
   return (
     decision && {
       picked: [...decision.targets.keys()],
-      targets: answeredTargets(decision),
+      targets: answeredTargets(decision.external ?? decision),
+      ...(decision.external && { internalTargets: internalTargets(decision) }),
       reasons: decision.reasons,
-      ...omitUndefined({ fallback: decision.fallback?.mode }),
+      ...omitUndefined({ fallback: decision.fallback?.mode, fallbackName: decision.fallback?.name }),
       held: record.held,
       at: formatTime(record.at),
     }

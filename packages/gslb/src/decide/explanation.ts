@@ -48,9 +48,13 @@ export interface Explanation<Service = ExplainedService> {
     /** Geo tags in the answer, sorted. */
     readonly picked: readonly string[];
     readonly targets: FamilyTargets;
+    /** With internal answers: what internal clients get. `targets` is then for all others. */
+    readonly internalTargets?: FamilyTargets;
     readonly reasons: readonly Reason[];
     /** Set if no cluster is healthy and `targets` come from the all-down policy. */
     readonly fallback?: WhenAllDown["mode"];
+    /** Set if the all-down policy answers with a CNAME to this name. */
+    readonly fallbackName?: string;
     /** True while the stored answer is served instead: from startup until every peer has been queried. */
     readonly held: boolean;
     /** When the decision was made. */

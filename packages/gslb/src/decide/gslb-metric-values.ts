@@ -1,3 +1,4 @@
+import { rankOf } from "../policy/strategy-table.ts";
 import type { Strategy } from "../policy/strategy-type.ts";
 import type { HostHealth } from "./health/health.ts";
 import { allDownModeOf } from "./host-records.ts";
@@ -52,8 +53,7 @@ function answeredByStatus(
 ): GslbMetricValues["answered"] {
   const strategy = policy.policy?.strategy;
   if (strategy === undefined) return undefined;
-  const suffix =
-    strategy.type !== "failover" ? "" : strategy.primaryGeoTag === self ? "_primary" : "_secondary";
+  const suffix = strategy.type !== "failover" ? "" : rankOf(strategy, self) === 0 ? "_primary" : "_secondary";
   const byStatus = new Map(hostHealths.map((health) => [`${health}${suffix}`, 0]));
   const down = new Set(
     records.flatMap((record) => (allDownModeOf(record) === undefined ? [] : [record.dnsName])),

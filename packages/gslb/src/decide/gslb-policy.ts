@@ -1,8 +1,9 @@
 import { isSameTag } from "../names/geo-tag.ts";
 import { AnnotationReader } from "../policy/annotation-reader.ts";
-import { failoverOrderAnnotation } from "../policy/failover-order.ts";
-import type { SpecSettings } from "../policy/policy-setting.ts";
-import { readSettings } from "../policy/policy-table.ts";
+import { failoverOrderAnnotation, tagsIn } from "../policy/failover-order.ts";
+import { onlyClustersAnnotation } from "../policy/only-clusters.ts";
+import type { InheritedSettings, SpecSettings } from "../policy/policy-setting.ts";
+import { readSettings, type TableFields } from "../policy/policy-table.ts";
 import { policyFrom, type PublishedPolicy, type SharedFields } from "../policy/published-policy.ts";
 import { strategyTable } from "../policy/strategy-table.ts";
 import { weightMax, weightsAnnotation, weightsFrom } from "../policy/weights.ts";
@@ -50,7 +51,11 @@ export type ParsedPolicy =
  *
  * @param geoTags the known clusters, whose spelling replaces that in annotations
  */
-export function parseGslbPolicy(gslb: Gslb, geoTags: readonly string[] = []): ParsedPolicy {
+export function parseGslbPolicy(
+  gslb: Gslb,
+  geoTags: readonly string[] = [],
+  inherited: InheritedSettings = {},
+): ParsedPolicy {
   const problems: PolicyProblem[] = [];
   const problem = (field: string, message: string): void => {
     problems.push({ field: `spec.strategy.${field}`, message: `spec.strategy.${field} ${message}` });
@@ -88,7 +93,7 @@ export function parseGslbPolicy(gslb: Gslb, geoTags: readonly string[] = []): Pa
     splitBrainThresholdSeconds: threshold,
     ...weightsFrom(weights),
   };
-  const published = policyFrom(readSettings(reader, inSpec, geoTags));
+  const published = policyFrom(readSettings(reader, inSpec, { ...inherited, geoTags }));
   if (published === undefined) {
     const types = Object.keys(strategyTable);
     problem(
@@ -109,8 +114,14 @@ export function parseGslbPolicy(gslb: Gslb, geoTags: readonly string[] = []): Pa
   return reader.problems.length === 0 ? { policy } : { policy, ignored: reader.problems };
 }
 
+/** The annotations of a Gslb whose spec is invalid. Those that keep addresses out of answers still apply. */
+export function annotatedSettings({ metadata }: Gslb, inherited: InheritedSettings): TableFields {
+  const spec = { type: "", dnsTtlSeconds: 0, splitBrainThresholdSeconds: 0 };
+  return readSettings(new AnnotationReader(metadata.annotations), spec, inherited);
+}
+
 /**
- * Reports unknown clusters in the weights or the failover order. They do not invalidate the policy, because a cluster
+ * Reports unknown clusters in the eligible set, the failover order or the weights. They do not invalidate the policy, because a cluster
  * may join or leave the fleet before or after the Gslbs that name it are updated.
  *
  * @param fleet the geo tags of all clusters, including this one, and whether other clusters may join
@@ -120,19 +131,23 @@ export function unknownClusterProblems(
   fleet: { readonly geoTags: readonly string[]; readonly isFleetOpen?: boolean; readonly gslb?: Gslb },
 ): readonly string[] {
   const { geoTags, isFleetOpen = false, gslb } = fleet;
-  if (strategy.type === "geoip" || isFleetOpen) return [];
-  const isFailover = strategy.type === "failover";
-  const tags = isFailover ? (strategy.order ?? []) : Object.keys(strategy.weight ?? {});
-  const place = (tag: string): string =>
-    !isFailover && areWeightsInSpec(gslb)
-      ? `spec.strategy.weight.${tag}`
-      : `${tag} in annotation ${isFailover ? failoverOrderAnnotation : weightsAnnotation}`;
-  return tags
-    .filter((tag) => !geoTags.includes(tag))
-    .map(
-      (tag) =>
-        `${place(tag)} is ignored because ${tag} is not a known cluster (${geoTags.join(", ")}); remove ${isFailover ? "it" : "the weight"}, or add the cluster to EXT_GSLB_CLUSTERS_GEO_TAGS`,
-    );
+  if (isFleetOpen) return [];
+  const unknown = (tags: readonly string[], place: (tag: string) => string, item = "it"): readonly string[] =>
+    tags
+      .filter((tag) => !geoTags.includes(tag))
+      .map(
+        (tag) =>
+          `${place(tag)} is ignored because ${tag} is not a known cluster (${geoTags.join(", ")}); remove ${item}, or add the cluster to EXT_GSLB_CLUSTERS_GEO_TAGS`,
+      );
+  const inAnnotation = (name: string) => (tag: string) => `${tag} in annotation ${name}`;
+  const inWeights = areWeightsInSpec(gslb)
+    ? (tag: string) => `spec.strategy.weight.${tag}`
+    : inAnnotation(weightsAnnotation);
+  return [
+    ...unknown(strategy.onlyClusters ?? [], inAnnotation(onlyClustersAnnotation)),
+    ...unknown(strategy.order?.flatMap(tagsIn) ?? [], inAnnotation(failoverOrderAnnotation)),
+    ...unknown(Object.keys(strategy.weight ?? {}), inWeights, "the weight"),
+  ];
 }
 
 /**
@@ -162,9 +177,11 @@ export function overriddenPrimaryWarnings(
   gslb: Gslb,
 ): readonly string[] {
   const primary = gslb.spec?.strategy?.primaryGeoTag ?? "";
-  if (strategy.type !== "failover" || primary === "" || isSameTag(primary, strategy.primaryGeoTag)) return [];
+  const first = strategy.order?.[0];
+  if (strategy.type !== "failover" || primary === "" || first === undefined) return [];
+  if (tagsIn(first).some((tag) => isSameTag(tag, primary))) return [];
   return [
-    `annotation ${failoverOrderAnnotation} starts with ${strategy.primaryGeoTag} and overrides spec.strategy.primaryGeoTag ${primary}, which k8gb peers follow; make the two agree`,
+    `annotation ${failoverOrderAnnotation} starts with ${first} and overrides spec.strategy.primaryGeoTag ${primary}, which k8gb peers follow; make the two agree`,
   ];
 }
 
@@ -176,12 +193,15 @@ export function ineffectiveStrategy(
 ): { readonly reason: string; readonly message: string } | undefined {
   const [warning] = policyWarnings({ strategy }, geoTags);
   if (warning !== undefined) return { reason: "NoPrimary", message: warning };
-  if (strategy.type === "failover" && strategy.order?.some((tag) => geoTags.includes(tag)) === false)
+  if (
+    strategy.type === "failover" &&
+    strategy.order?.flatMap(tagsIn).some((tag) => geoTags.includes(tag)) === false
+  )
     return {
       reason: "NoPrimary",
       message: `annotation ${failoverOrderAnnotation} names no known cluster, so failover acts like roundRobin; list some of ${geoTags.join(", ")}`,
     };
-  const weights = strategy.type === "roundRobin" ? strategy.weight : undefined;
+  const weights = strategy.weight;
   if (weights === undefined || geoTags.some((tag) => (weights[tag] ?? 0) > 0)) return undefined;
   const [source, kind] = areWeightsInSpec(gslb)
     ? ["spec.strategy.weight", "field"]

@@ -1,4 +1,5 @@
 import type { AddressFamily, FamilyTargets } from "../names/address-family.ts";
+import type { ReportCipher } from "../protocol/sealed-report.ts";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import type { Gslb, GslbProxy } from "../resources/gslb.ts";
 import type { Difference } from "./difference.ts";
@@ -178,6 +179,12 @@ export interface GslbSnapshot {
   readonly fleet?: ((zone: string) => TrafficState) | undefined;
   /** Returns what this cluster has stored about a host. Default: nothing. */
   readonly hostState?: ((host: string) => HostState | undefined) | undefined;
+  /** Absent without the peer key. */
+  readonly cipher?: ReportCipher | undefined;
+  /** Why no client would get private addresses from this cluster, if that is known. */
+  readonly internalAnswersProblem?: "NoPeerKey" | "NoInternalNetworks" | undefined;
+  /** `MERIDIAN_ADDRESS_FILTER` */
+  readonly addressFilter?: readonly string[] | undefined;
   /** The verdicts of this Gslb's active checks. Default: checks are disabled. */
   readonly checks?: CheckVerdicts | undefined;
   readonly probes?: ProbeFacts | undefined;
@@ -192,6 +199,8 @@ export interface GslbSnapshot {
   /** Why some hosts or addresses have been left out of `reference` and `exposed`. */
   readonly overBudget?: string | undefined;
   readonly recordRefusals?: readonly RecordRefusal[] | undefined;
+  /** The hosts that cannot have a CNAME record, because they have other records. */
+  readonly aliasRefusals?: readonly RecordRefusal[] | undefined;
   /** Returns the lasting differences from peers' answers for a host, or `undefined` if they have not been compared yet. */
   readonly differences?: ((host: string, zone: string) => readonly Difference[] | undefined) | undefined;
   /** Absent if the state of the location data is unknown. */

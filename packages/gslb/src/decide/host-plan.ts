@@ -1,4 +1,5 @@
 import type { FamilyTargets } from "../names/address-family.ts";
+import type { Selection } from "../policy/strategy-type.ts";
 import type { HostStanding } from "./decide-host.ts";
 import type { BackendState, ServiceRef } from "./gslb-snapshot.ts";
 import type { HostCheck } from "./health/health-check-plan.ts";
@@ -18,6 +19,12 @@ export interface HostPlan {
   readonly unverifiable?: readonly string[];
   /** The addresses of this cluster, whether it is healthy or not. */
   readonly exposed: FamilyTargets;
+  /** The addresses that are not in `exposed` because the address filter rejects them. */
+  readonly filteredOut?: readonly string[];
+  /** Why the host's fallback name is not used. */
+  readonly aliasProblem?: string;
+  /** Set if the spec is invalid, so that there is no policy to read them from. */
+  readonly safeguards?: Selection;
   /** The active check of `exposed`, if the Gslb has one. */
   readonly check?: HostCheck;
   /** True if the host is unhealthy only because every probed address, or every IPv4 one, fails the check. */

@@ -1,7 +1,18 @@
 import { hasTargets, type AddressFamily, type FamilyTargets } from "../names/address-family.ts";
 import { canonicalName } from "../names/dns-name.ts";
+import { tagsIn } from "../policy/failover-order.ts";
+import { fallbackNameOf } from "../policy/when-all-down.ts";
 import { localTargetsName } from "../protocol/local-targets-name.ts";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
+import { omitUndefined } from "../resources/omit-undefined.ts";
+import {
+  fallbackNameLabel,
+  internalLabel,
+  onlyClustersLabel,
+  partLabels,
+  rotateLabel,
+  withoutAddressLabels,
+} from "./answer-labels.ts";
 import type { GslbPolicy } from "./gslb-policy.ts";
 import type { PeerView } from "./peer-view.ts";
 import { answeredClusters, answeredTargets, type Decision } from "./strategy.ts";
@@ -35,26 +46,45 @@ export function decidedRecords(
   },
 ): readonly DnsEndpointRecord[] {
   const { published, decision, zone, labels } = outcome;
-  const answered = answeredTargets(decision);
-  const weights = policy.strategy.type === "roundRobin" ? (policy.strategy.weight ?? {}) : {};
-  const { fallback } = decision;
-  const weighted = fallback?.mode === "last-healthy" ? decision.targets : answeredClusters(decision);
-  const records = [...localTargetsRecords({ host, zone }, policy.ttlSeconds, published)];
-  for (const family of familiesToWrite(answered)) {
-    records.push({
-      dnsName: host,
-      recordType: family,
-      recordTTL: policy.ttlSeconds,
-      targets: answered[family],
-      labels: {
-        strategy: policy.strategyName,
-        ...weightLabels(weights, weighted, family),
-        ...labels,
-        ...(fallback && { [allDownLabel]: fallback.mode }),
-      },
-    });
-  }
-  return inWrittenOrder(records);
+  const { fallback, external = decision } = decision;
+  const answered = answeredTargets(external);
+  const weighted =
+    fallback?.mode === "last-healthy"
+      ? decision.targets
+      : new Map([...external.targets, ...answeredClusters(decision)]);
+  const record = (recordType: string, targets: readonly string[], own: object = {}): DnsEndpointRecord => ({
+    dnsName: host,
+    recordType,
+    recordTTL: policy.ttlSeconds,
+    targets,
+    labels: {
+      strategy: policy.strategyName,
+      ...own,
+      ...policyLabels(policy),
+      ...labels,
+      ...(fallback && { [allDownLabel]: fallback.mode }),
+    },
+  });
+  const hasIpv6 = answered.AAAA.length > 0 || answeredTargets(decision).AAAA.length > 0;
+  const answers =
+    fallback?.name === undefined
+      ? familiesToWrite(hasIpv6).map((family) =>
+          record(family, answered[family], {
+            ...weightLabels(policy.strategy.weight ?? {}, weighted, family),
+            ...partLabels(decision, family),
+          }),
+        )
+      : [record("CNAME", [fallback.name])];
+  return inWrittenOrder([...localTargetsRecords({ host, zone }, policy.ttlSeconds, published), ...answers]);
+}
+
+function policyLabels({ strategy, whenAllDown }: GslbPolicy): Readonly<Record<string, string>> {
+  const hasGroup = strategy.order?.some((group) => tagsIn(group).length > 1) === true;
+  return omitUndefined({
+    [rotateLabel]: hasGroup ? "true" : undefined,
+    [onlyClustersLabel]: strategy.onlyClusters?.join(),
+    [fallbackNameLabel]: fallbackNameOf(whenAllDown),
+  });
 }
 
 /** Builds the `localtargets-` records through which peers learn this cluster's targets. Empty if it has none. */
@@ -64,7 +94,7 @@ export function localTargetsRecords(
   published: FamilyTargets,
 ): readonly DnsEndpointRecord[] {
   if (!hasTargets(published)) return [];
-  return familiesToWrite(published).map((family) => ({
+  return familiesToWrite(published.AAAA.length > 0).map((family) => ({
     dnsName: localTargetsName(host, zone),
     recordType: family,
     recordTTL: ttlSeconds,
@@ -72,8 +102,8 @@ export function localTargetsRecords(
   }));
 }
 
-function familiesToWrite(targets: FamilyTargets): readonly AddressFamily[] {
-  return targets.AAAA.length > 0 ? writtenFamilies : ["A"];
+function familiesToWrite(hasIpv6: boolean): readonly AddressFamily[] {
+  return hasIpv6 ? writtenFamilies : ["A"];
 }
 
 /** Stably sorts one host's records by family, in the same order as `decidedRecords`. */
@@ -117,11 +147,16 @@ export function storedHosts(records: readonly DnsEndpointRecord[]): (host: strin
  * decision can be made.
  *
  * @param alive this cluster's current targets; empty if it is unhealthy
+ * @param hidden its addresses that internal clients may have been given, although they were not published
  */
-export function heldRecords(stored: StoredHost, alive: FamilyTargets): readonly DnsEndpointRecord[] {
+export function heldRecords(
+  stored: StoredHost,
+  alive: FamilyTargets,
+  hidden: readonly string[] = [],
+): readonly DnsEndpointRecord[] {
   const living = new Set([...alive.A, ...alive.AAAA]);
-  const dead = new Set(stored.published.filter((target) => !living.has(target)));
-  return withoutTargets(stored.answers, (target) => dead.has(target));
+  const dead = new Set([...stored.published, ...hidden].filter((target) => !living.has(target)));
+  return stored.answers.map((record) => withoutTargets(record, (target) => dead.has(target)));
 }
 
 /**
@@ -135,26 +170,25 @@ export function withoutWithdrawnTargets(
   if (by.views.some(({ state, targets }) => state !== "empty" && targets.length === 0)) return records;
   const named = by.views.flatMap(({ targets }) => targets);
   const current = new Set([...by.published.A, ...by.published.AAAA, ...named]);
-  return withoutTargets(records, (target) => !current.has(target));
+  return records.map((record) => withoutTargets(record, (target) => !current.has(target)));
 }
 
-function withoutTargets(
-  records: readonly DnsEndpointRecord[],
+export function withoutTargets(
+  record: DnsEndpointRecord,
   shouldRemove: (target: string) => boolean,
-): readonly DnsEndpointRecord[] {
-  return records.map((record) => {
-    const removed = new Set((record.targets ?? []).filter(shouldRemove));
-    if (removed.size === 0) return record;
-    const { labels, ...rest } = record;
-    const kept = Object.entries(labels ?? {}).filter(([, value]) => !removed.has(value));
-    return {
-      ...rest,
-      targets: (record.targets ?? []).filter((target) => !removed.has(target)),
-      ...(labels === undefined ? {} : { labels: Object.fromEntries(kept) }),
-    };
-  });
+): DnsEndpointRecord {
+  const { labels } = record;
+  const targets = record.targets ?? [];
+  if (!targets.some(shouldRemove) && labels?.[internalLabel] === undefined) return record;
+  return {
+    ...record,
+    targets: targets.filter((target) => !shouldRemove(target)),
+    ...(labels && { labels: withoutAddressLabels(labels, shouldRemove) }),
+  };
 }
 
 export function haveTargets(records: readonly DnsEndpointRecord[]): boolean {
-  return records.some((record) => (record.targets ?? []).length > 0);
+  return records.some(
+    (record) => (record.targets ?? []).length > 0 || Boolean(record.labels?.[internalLabel]),
+  );
 }

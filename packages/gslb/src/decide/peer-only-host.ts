@@ -1,10 +1,13 @@
 import { noTargets } from "../names/address-family.ts";
 import type { PublishedPolicy } from "../policy/published-policy.ts";
+import type { ReportCipher } from "../protocol/sealed-report.ts";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import { decideHost, type HostStanding } from "./decide-host.ts";
 import { withoutGslb, type DecisionRecord } from "./decision-record.ts";
+import { fallbackNameProblem, withoutAlias } from "./fallback-name.ts";
 import { decidedRecords, haveTargets, heldRecords, storedHosts } from "./host-records.ts";
 import { expiresAt, nextOutageReportAt, viewAt, type PeerView } from "./peer-view.ts";
+import { withSafeguards } from "./safeguards.ts";
 import type { HostState } from "./traffic/standing.ts";
 import { steadyTraffic, type TrafficState } from "./traffic/traffic-state.ts";
 
@@ -17,6 +20,8 @@ export interface PeerOnlyHostSnapshot {
   /** This cluster's view of each peer's targets, for both families. */
   readonly views: readonly PeerView[];
   readonly fleet?: TrafficState | undefined;
+  readonly zone?: string | undefined;
+  readonly cipher?: ReportCipher | undefined;
   readonly state?: HostState | undefined;
   readonly stored: readonly DnsEndpointRecord[];
   /** Wall-clock milliseconds. */
@@ -46,11 +51,16 @@ const defaultPolicy: PublishedPolicy = {
 export function planPeerOnlyHost(snapshot: PeerOnlyHostSnapshot): PeerOnlyHostPlan {
   const { host, policy = defaultPolicy, geoTag, fleet = steadyTraffic, state, stored, now } = snapshot;
   const threshold = policy.splitBrainThresholdSeconds;
-  const held = heldRecords(storedHosts(stored)(host), noTargets);
+  const held = withSafeguards(heldRecords(storedHosts(stored)(host), noTargets), policy.strategy, {
+    published: noTargets,
+    views: snapshot.views,
+  });
+  const allowsAlias = fallbackNameProblem(policy, { host, zone: snapshot.zone }) === undefined;
   const { decision, views, deferrals, standing, labels, deadlines } = decideHost({
     host,
-    policy,
+    policy: allowsAlias ? policy : withoutAlias(policy),
     self: geoTag,
+    cipher: snapshot.cipher,
     local: withoutGslb,
     views: snapshot.views.map((view) => viewAt(view, threshold, now)),
     fleet,

@@ -36,6 +36,8 @@ export interface PeerView {
   readonly policyTtl?: number;
   /** The `HostReport` that the peer publishes for the host, as TXT data. */
   readonly reportText?: string;
+  /** Set once the report's sealed part has been opened. See `withPrivateTargets`. */
+  readonly isSealed?: boolean;
   /** The last result in human-readable form, such as `NXDOMAIN` or `SERVFAIL from 192.0.2.1:53`. */
   readonly verdict: string;
 }

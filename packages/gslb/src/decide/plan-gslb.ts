@@ -1,17 +1,20 @@
 import type { Condition } from "@meridian/kube";
 import { splitFamilies, type FamilyTargets } from "../names/address-family.ts";
 import { canonicalName, zoneOf } from "../names/dns-name.ts";
+import { addressTest } from "../policy/address-filter.ts";
 import { AnnotationReader } from "../policy/annotation-reader.ts";
+import { settingsOf } from "../policy/published-policy.ts";
 import { balancedHostProblem, isLocalTargetsName } from "../protocol/local-targets-name.ts";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import type { GslbStatus } from "../resources/gslb.ts";
 import { finish, type Steps } from "../tasks/steps.ts";
+import { storedOnlyClusters } from "./answer-labels.ts";
 import { answeredPicks, weightsOf } from "./answer-shares.ts";
 import { withAliases, withConditions } from "./conditions/condition-types.ts";
 import { diverted } from "./conditions/diverted.ts";
 import { gslbConditions, missingGslbGraceEnd } from "./conditions/gslb-conditions.ts";
 import { policyDifference, type PolicyDifference } from "./conditions/policies-agree.ts";
-import { parseGslbPolicy, type ParsedPolicy } from "./gslb-policy.ts";
+import { annotatedSettings, parseGslbPolicy, type ParsedPolicy } from "./gslb-policy.ts";
 import type { BackendState, ExposedOutcome, GslbSnapshot, Server } from "./gslb-snapshot.ts";
 import { readHealthCheck } from "./health/health-check-settings.ts";
 import { healthHistory } from "./health/health-labels.ts";
@@ -63,7 +66,13 @@ export function* planInSteps(
   onHost: HostListener,
 ): Steps<GslbPlan> {
   const { gslb, reference, now } = snapshot;
-  const policy = parseGslbPolicy(gslb, snapshot.geoTags);
+  const inherited = {
+    addressFilter: snapshot.addressFilter,
+    onlyClusters: storedOnlyClusters(snapshot.stored),
+  };
+  const policy = parseGslbPolicy(gslb, snapshot.geoTags, inherited);
+  const settings =
+    policy.policy === undefined ? annotatedSettings(gslb, inherited) : settingsOf(policy.policy);
   const servers = reference.kind === "resolved" ? reference.servers : lastServers(snapshot);
   const stored = storedHosts(snapshot.stored ?? []);
   yield;
@@ -75,6 +84,7 @@ export function* planInSteps(
   // The check does not depend on the spec, so an invalid spec does not bring a failing address back.
   const healthCheck =
     policy.policy?.healthCheck ?? readHealthCheck(new AnnotationReader(gslb.metadata.annotations));
+  const passesFilter = settings.addressFilter && addressTest(settings.addressFilter);
   const previous = new Map(before?.hosts.map((host) => [host.host, host]));
   const planned: PlannedHost[] = [];
   for (const { server, zone } of accepted) {
@@ -82,6 +92,8 @@ export function* planInSteps(
       snapshot,
       policy: policy.policy,
       healthCheck,
+      settings,
+      passesFilter,
       zone,
       exposed: addresses(server.host),
       stored,

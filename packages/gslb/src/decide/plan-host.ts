@@ -1,9 +1,22 @@
 import { objectKey } from "@meridian/kube";
-import { noTargets, withoutAddresses, type FamilyTargets } from "../names/address-family.ts";
+import {
+  addressesOf,
+  filterTargets,
+  hasTargets,
+  noTargets,
+  publicTargets,
+  withoutAddresses,
+  type FamilyTargets,
+} from "../names/address-family.ts";
+import { canonicalName } from "../names/dns-name.ts";
+import { internalAnswersAnnotation } from "../policy/internal-answers.ts";
+import type { TableFields } from "../policy/policy-table.ts";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import { minReadyAnnotation } from "../resources/gslb-annotations.ts";
+import { truncatedList } from "../text/phrases.ts";
 import { decideHost } from "./decide-host.ts";
 import { peerWithLiveGslb } from "./deletion-grace.ts";
+import { fallbackNameProblem, withoutAlias } from "./fallback-name.ts";
 import type { GslbPolicy } from "./gslb-policy.ts";
 import type { GslbSnapshot, Server, ServiceRef } from "./gslb-snapshot.ts";
 import { failsEverywhere, planCheck, withoutFailing, type HostCheck } from "./health/health-check-plan.ts";
@@ -24,12 +37,16 @@ import {
   type StoredHost,
 } from "./host-records.ts";
 import { expiresAt, viewAt } from "./peer-view.ts";
+import { publishable, withSafeguards } from "./safeguards.ts";
 import { steadyTraffic } from "./traffic/traffic-state.ts";
 
 export interface HostContext {
   readonly snapshot: GslbSnapshot;
   readonly policy: GslbPolicy | undefined;
   readonly healthCheck: HealthCheck | undefined;
+  /** Read from the annotations even if the spec is invalid. */
+  readonly settings: TableFields;
+  readonly passesFilter: ((address: string) => boolean) | undefined;
   readonly zone: string;
   readonly exposed: FamilyTargets;
   readonly stored: (host: string) => StoredHost;
@@ -45,7 +62,7 @@ type LocalHost = Omit<HostPlan, "published" | "views" | "deferrals" | "standing"
 /** The part of a snapshot that changes when a peer fails or a cluster is drained. */
 export type AnswerInputs = Pick<
   GslbSnapshot,
-  "geoTag" | "views" | "fleet" | "hostState" | "observations" | "now"
+  "geoTag" | "views" | "fleet" | "hostState" | "cipher" | "observations" | "now"
 >;
 
 interface AnswerContext {
@@ -66,7 +83,13 @@ export interface PlannedHost {
 export function planHost(server: Server, context: HostContext): PlannedHost {
   const { snapshot, policy, healthCheck, zone } = context;
   const { host, outage, unverifiable, downAddresses = {} } = server;
-  const exposed = withoutAddresses(context.exposed, Object.keys(downAddresses));
+  const { exposed, filteredOut, emptyCause } = chosenAddresses(
+    withoutAddresses(context.exposed, Object.keys(downAddresses)),
+    context,
+  );
+  const aliasProblem =
+    fallbackNameProblem(policy, { host, zone }) ??
+    snapshot.aliasRefusals?.find(({ name }) => name === canonicalName(host))?.message;
   const stored = context.stored(host);
   const history = healthHistory(stored);
   const services = server.services.map((service) => planService(service, history, context));
@@ -95,6 +118,9 @@ export function planHost(server: Server, context: HostContext): PlannedHost {
     health,
     services,
     exposed,
+    ...(filteredOut.length > 0 && { filteredOut }),
+    ...(aliasProblem && { aliasProblem }),
+    ...(policy === undefined && { safeguards: context.settings }),
     ...(outage && { outage }),
     ...(unverifiable && { unverifiable }),
     ...(check && { check }),
@@ -103,7 +129,9 @@ export function planHost(server: Server, context: HostContext): PlannedHost {
   };
   const cause =
     livePeer === undefined
-      ? unhealthyCause(local, context)
+      ? health === "Healthy"
+        ? emptyCause
+        : unhealthyCause(local, context)
       : `its Gslb was deleted, and ${livePeer} still has one`;
   return answerHost(cause === undefined ? local : { ...local, cause }, {
     snapshot,
@@ -111,6 +139,27 @@ export function planHost(server: Server, context: HostContext): PlannedHost {
     stored,
     before: context.before,
   });
+}
+
+/** Applies the address filter. Without the peer key, a host with internal answers cannot use private addresses either. */
+function chosenAddresses(
+  all: FamilyTargets,
+  { settings, passesFilter, snapshot }: HostContext,
+): {
+  readonly exposed: FamilyTargets;
+  readonly filteredOut: readonly string[];
+  readonly emptyCause?: string;
+} {
+  const passing = passesFilter === undefined ? all : filterTargets(all, passesFilter);
+  const lacksKey = settings.hasInternalAnswers === true && snapshot.internalAnswersProblem === "NoPeerKey";
+  const exposed = lacksKey ? publicTargets(passing) : passing;
+  const filteredOut =
+    passesFilter === undefined ? [] : addressesOf(all).filter((each) => !passesFilter(each));
+  if (hasTargets(exposed) || !hasTargets(all)) return { exposed, filteredOut };
+  const emptyCause = hasTargets(passing)
+    ? `only private addresses, and ${internalAnswersAnnotation} needs the peer key to use them`
+    : `no address that passes the address filter ${settings.addressFilter?.join()} (it has ${truncatedList(filteredOut, 3)})`;
+  return { exposed, filteredOut, emptyCause };
 }
 
 function planService(
@@ -155,8 +204,11 @@ export function answerHost(planned: LocalHost, context: AnswerContext): PlannedH
   const local = judgeFromOutside(planned, views, context);
   const { host, zone, health, cause } = local;
   const usable = withoutFailing(local.exposed, local.check);
-  const published = health === "Healthy" ? usable : noTargets;
-  const held = heldRecords(stored, published);
+  const safeguards = policy?.strategy ?? local.safeguards ?? {};
+  const healthy = health === "Healthy" ? usable : noTargets;
+  const published = publishable(healthy, safeguards, snapshot.geoTag);
+  const hidden = safeguards.hasInternalAnswers === true ? addressesOf(local.exposed) : [];
+  const held = withSafeguards(heldRecords(stored, healthy, hidden), safeguards, { published, views });
   if (policy === undefined) {
     // Without a valid strategy, keep serving the previous answer, minus the targets that are down.
     const ttlSeconds = stored.answers[0]?.recordTTL ?? 0;
@@ -171,7 +223,7 @@ export function answerHost(planned: LocalHost, context: AnswerContext): PlannedH
 
   const { labels, deadlines, ...decided } = decideHost({
     host,
-    policy,
+    policy: local.aliasProblem === undefined ? policy : withoutAlias(policy),
     self: snapshot.geoTag,
     local: {
       healthy: health === "Healthy",
@@ -182,12 +234,13 @@ export function answerHost(planned: LocalHost, context: AnswerContext): PlannedH
     },
     views,
     fleet: snapshot.fleet?.(zone) ?? steadyTraffic,
+    cipher: snapshot.cipher,
     state: snapshot.hostState?.(host),
     stored: stored.answers,
     now: snapshot.now,
   });
   const { decision } = decided;
-  const expiries = [...views.flatMap((view) => expiresAt(view, threshold) ?? []), ...deadlines];
+  const expiries = [...decided.views.flatMap((view) => expiresAt(view, threshold) ?? []), ...deadlines];
   // Serve a non-empty stored answer until every peer has been queried, so that a restart does not cause a failover.
   // A new host's first answers are not worth keeping, because they were planned without some peers too.
   const wasProvisional = before !== undefined && !before.held && hasUnknown(before.views);
@@ -208,10 +261,9 @@ function hasUnknown(views: HostPlan["views"]): boolean {
 
 /** Why a host is unhealthy, unless the cause is simply that it has no healthy backend. */
 function unhealthyCause(
-  { health, services, outage, unverifiable, check, failsCheck }: LocalHost,
+  { services, outage, unverifiable, check, failsCheck }: LocalHost,
   { isGone }: HostContext,
 ): string | undefined {
-  if (health === "Healthy") return undefined;
   if (failsCheck === true && check !== undefined)
     return `every ${failingScope(check)}address fails the ${checkText(check.settings)}`;
   if (isGone) return "the referenced object does not exist";

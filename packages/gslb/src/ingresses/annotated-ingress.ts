@@ -7,7 +7,7 @@ import {
   type Ingress,
 } from "@meridian/kube";
 import { defaultTtlSeconds } from "../decide/gslb-policy.ts";
-import { failoverOrderAnnotation, parseFailoverOrder } from "../policy/failover-order.ts";
+import { failoverOrderAnnotation, parseFailoverOrder, tagsIn } from "../policy/failover-order.ts";
 import { strategyKind } from "../policy/strategy-table.ts";
 import { referenceTarget } from "../references/reference-target.ts";
 import {
@@ -47,7 +47,9 @@ export function annotatedIngress(ingress: Ingress, current?: Gslb): AnnotatedIng
   const needsPrimary = strategyKind(type)?.needsPrimary === true;
   const order = needsPrimary ? (annotations[failoverOrderAnnotation]?.trim() ?? "") : "";
   const first =
-    order === "" ? "" : (parseFailoverOrder(order)?.[0] ?? current?.spec?.strategy?.primaryGeoTag ?? "");
+    order === ""
+      ? ""
+      : (parseFailoverOrder(order)?.flatMap(tagsIn)[0] ?? current?.spec?.strategy?.primaryGeoTag ?? "");
   const primaryGeoTag = annotations[primaryAnnotation]?.trim() || first;
   const problems: string[] = [];
   // An invalid order is reported on the Gslb, whose hosts keep answering.

@@ -1,4 +1,5 @@
-import { formatIpAddress, isIpv4, isIpv6, parseIpAddress } from "@meridian/kube";
+import { cidrContains, formatIpAddress, isIpv4, isIpv6, parseCidr, parseIpAddress } from "@meridian/kube";
+import { unmapIpv4 } from "@meridian/runtime/internal";
 import { objectOf, strings, type Schema } from "../resources/stored-json.ts";
 
 /** An address record type. Each family is queried, published and answered separately. */
@@ -24,8 +25,41 @@ export function hasTargets(targets: FamilyTargets): boolean {
 export function withoutAddresses(targets: FamilyTargets, addresses: readonly string[]): FamilyTargets {
   if (addresses.length === 0) return targets;
   const removed = new Set(addresses);
-  const isKept = (address: string): boolean => !removed.has(address);
-  return { A: targets.A.filter(isKept), AAAA: targets.AAAA.filter(isKept) };
+  return filterTargets(targets, (address) => !removed.has(address));
+}
+
+export function filterTargets(
+  { A, AAAA }: FamilyTargets,
+  isKept: (address: string) => boolean,
+): FamilyTargets {
+  return { A: A.filter(isKept), AAAA: AAAA.filter(isKept) };
+}
+
+/** The addresses of both families, IPv4 first. */
+export function addressesOf({ A, AAAA }: FamilyTargets): readonly string[] {
+  return [...A, ...AAAA];
+}
+
+/** RFC 1918, shared address space (RFC 6598), unique local (RFC 4193), link-local and loopback addresses. */
+const privateNetworks = [
+  "10.0.0.0/8",
+  "172.16.0.0/12",
+  "192.168.0.0/16",
+  "100.64.0.0/10",
+  "fc00::/7",
+  "169.254.0.0/16",
+  "fe80::/10",
+  "127.0.0.0/8",
+  "::1/128",
+].map((text) => parseCidr(text)!);
+
+export function isPrivateAddress(address: string): boolean {
+  const bytes = parseIpAddress(address);
+  return bytes !== undefined && privateNetworks.some((network) => cidrContains(network, unmapIpv4(bytes)));
+}
+
+export function publicTargets(targets: FamilyTargets): FamilyTargets {
+  return filterTargets(targets, (address) => !isPrivateAddress(address));
 }
 
 /** The family of an IP address, or `undefined` if the text is not an IP address. */

@@ -3,7 +3,7 @@ import type { Logger } from "@meridian/runtime";
 import { clusterChanges, reportedHostsMax } from "../decide/cluster-change.ts";
 import type { GslbPlan } from "../decide/plan-gslb.ts";
 import { answeredTargets } from "../decide/strategy.ts";
-import { parametersOf } from "../policy/strategy-table.ts";
+import { rankOf } from "../policy/strategy-table.ts";
 
 /** Logs Gslb decisions with k8gb's messages, which users search for. Only changes are logged. */
 export class GslbLog {
@@ -51,7 +51,7 @@ export class GslbLog {
 
   #logFailover(plan: GslbPlan, fields: Readonly<Record<string, unknown>>): void {
     const strategy = plan.policy.policy?.strategy;
-    const isPrimary = parametersOf(strategy).primaryGeoTag === this.#geoTag;
+    const isPrimary = strategy !== undefined && rankOf(strategy, this.#geoTag) === 0;
     const role = isPrimary ? "primary" : "secondary";
     this.#log.info(
       isPrimary

@@ -2,6 +2,7 @@ import type { KubeClient } from "@meridian/controller";
 import { isAlreadyExists, isForbidden, isNotFound, namespaceType, type Namespace } from "@meridian/kube";
 import { whileWaiting, type Runtime } from "@meridian/runtime";
 import { demandOf } from "../budget/endpoint-admission.ts";
+import { delaySecondsOf } from "../decide/traffic/failback.ts";
 import { withStoredSpelling } from "../config/dns-zones.ts";
 import type { OperatorConfig } from "../config/operator-config.ts";
 import { applyConfiguredZones, isDelegationOf } from "../delegation/configured-zones.ts";
@@ -322,7 +323,7 @@ async function waitForPeers(
   const holdsDelayedHost = (): boolean =>
     [...gslbs.plans.values()].some(
       ({ plan: { policy, hosts } }) =>
-        policy.policy?.failbackDelaySeconds !== undefined && hosts.some(({ held }) => held),
+        delaySecondsOf(policy.policy) !== undefined && hosts.some(({ held }) => held),
     );
   const outageKnown = gslbs.controller
     .idle()

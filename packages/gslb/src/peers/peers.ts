@@ -4,6 +4,7 @@ import type { Endpoint, Runtime } from "@meridian/runtime";
 import { peerKey, peerKeyName } from "../keys/peer-key.ts";
 import { canonicalName, zoneOf } from "../names/dns-name.ts";
 import { geoTagOfNameServer, zoneOfLocalTargetsZone, type ZonePair } from "../names/zone-names.ts";
+import { reportCipher, type ReportCipher } from "../protocol/sealed-report.ts";
 import type { SessionEvent, SharedSessionOptions } from "./peer-session-options.ts";
 import { PeerSession } from "./peer-session.ts";
 import { witnessName } from "./relay/relay-protocol.ts";
@@ -22,6 +23,8 @@ interface PeersEvents extends Record<Exclude<SessionEvent, "declaredHostsChange"
   unknownPeer: [zone: string, nameServer: string];
   /** A peer has left the zone, or changed its Gslb hosts or their strategies. */
   declaredHostsChange: [zone: string];
+  /** The peer key has been added, replaced or removed. */
+  keyChange: [];
 }
 
 export class Peers extends EventEmitter<PeersEvents> {
@@ -35,6 +38,7 @@ export class Peers extends EventEmitter<PeersEvents> {
   readonly #lingering = new Map<string, symbol>();
 
   #key: TsigKey | undefined;
+  #cipher: ReportCipher | undefined;
 
   constructor(runtime: Pick<Runtime, "clock" | "random" | "log">, options: PeersOptions) {
     super();
@@ -120,9 +124,18 @@ export class Peers extends EventEmitter<PeersEvents> {
 
   /** Selects the `meridian-peers` key from all configured TSIG keys and passes it to the sessions. */
   setKeys(keys: readonly TsigKey[]): void {
+    const before = this.#key;
     this.#key = peerKey(keys);
     for (const { sessions } of this.#zones.values())
       for (const session of sessions.values()) session.setKey(this.#key);
+    if (before?.secret.join() === this.#key?.secret.join()) return;
+    this.#cipher = this.#key && reportCipher(this.#key.secret);
+    this.emit("keyChange");
+  }
+
+  /** Seals and opens host reports with the peer key. */
+  get cipher(): ReportCipher | undefined {
+    return this.#cipher;
   }
 
   /** Resolves once every peer's view has been transferred or found not to be transferable; at once without a key. */

@@ -4,6 +4,13 @@ import { healthCheckAnnotations } from "../resources/gslb-annotations.ts";
 
 const shownLengthMax = 80;
 
+interface Safeguard<T> {
+  readonly rule: string;
+  readonly parse: (text: string) => T | undefined;
+  readonly safe: T;
+  readonly effect: string;
+}
+
 /**
  * Reads optional annotations and collects their errors. An invalid annotation is ignored, so its host keeps answering.
  * A blank value, which is what a template leaves behind, counts as unset.
@@ -18,7 +25,17 @@ export class AnnotationReader {
   }
 
   has(name: string): boolean {
-    return (this.#annotations[name] ?? "").trim() !== "";
+    return this.text(name) !== "";
+  }
+
+  /** Unlike `has`, this is true for a blank value. */
+  isSet(name: string): boolean {
+    return this.#annotations[name] !== undefined;
+  }
+
+  /** The trimmed value, which is empty if the annotation is absent. */
+  text(name: string): string {
+    return (this.#annotations[name] ?? "").trim();
   }
 
   /**
@@ -27,14 +44,28 @@ export class AnnotationReader {
    */
   read<T>(name: string, rule: string, parse: (text: string) => T | undefined): T | undefined {
     if (!this.has(name)) return undefined;
-    const text = this.#annotations[name]!.trim();
-    const value = parse(text);
+    const value = parse(this.text(name));
+    if (value === undefined) this.forbid(name, `it is ${this.#shown(name)}; it must be ${rule}`);
+    return value;
+  }
+
+  /**
+   * Reads an annotation that keeps traffic or addresses from going somewhere. A mistake must not lift it, so an invalid
+   * or blank value is replaced by `safe`, whose `effect` is reported.
+   */
+  readSafeguard<T>(name: string, { rule, parse, safe, effect }: Safeguard<T>): T | undefined {
+    if (!this.isSet(name)) return undefined;
+    const value = parse(this.text(name));
     if (value !== undefined) return value;
-    const shown = text.length > shownLengthMax ? `${text.slice(0, shownLengthMax)}...` : text;
+    this.problems.push(`annotation ${name} is ${this.#shown(name)}, so ${effect}; it must be ${rule}`);
+    return safe;
+  }
+
+  #shown(name: string): string {
     // Request headers often hold a credential.
-    const state = name === healthCheckAnnotations.headers ? "invalid" : JSON.stringify(shown);
-    this.problems.push(`annotation ${name} is ignored because it is ${state}; it must be ${rule}`);
-    return undefined;
+    if (name === healthCheckAnnotations.headers) return "invalid";
+    const text = this.text(name);
+    return JSON.stringify(text.length > shownLengthMax ? `${text.slice(0, shownLengthMax)}...` : text);
   }
 
   /** Reports the annotation if it is present. `why` completes the sentence "it is ignored because ...". */

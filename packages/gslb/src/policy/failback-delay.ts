@@ -2,6 +2,7 @@ import { parseChoice, parseNumber } from "@meridian/runtime";
 import * as v from "valibot";
 import { finite } from "../resources/stored-json.ts";
 import { parseSeconds } from "./annotation-reader.ts";
+import { canHavePriorities, requiresFailover } from "./failover-order.ts";
 import type { PolicySetting } from "./policy-setting.ts";
 
 interface Fields {
@@ -18,9 +19,12 @@ export const failbackDelay: PolicySetting<Fields> = {
     [annotation]:
       "How long a recovered cluster must stay healthy before traffic fails back to it, such as `5m`, or `manual`.",
   },
-  requires: "failover",
   schemas: { failbackDelaySeconds: v.optional(finite), isFailbackManual: v.optional(v.boolean()) },
-  read(reader) {
+  read(reader, { spec }) {
+    if (!canHavePriorities(reader, spec.type)) {
+      reader.forbid(annotation, requiresFailover(spec.type));
+      return {};
+    }
     const delay = reader.read(
       annotation,
       "whole seconds up to 24h, for example 90s or 5m, or manual",

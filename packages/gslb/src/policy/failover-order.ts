@@ -1,23 +1,29 @@
 import * as v from "valibot";
 import { strings } from "../resources/stored-json.ts";
+import type { AnnotationReader } from "./annotation-reader.ts";
 import type { PolicySetting } from "./policy-setting.ts";
-import { areDistinctTags, listOf } from "./setting-values.ts";
+import { areDistinctTags, listItemsMax, listOf, txtValueLengthMax } from "./setting-values.ts";
 
 export const failoverOrderAnnotation = "meridian/failover-order";
 
 export const failoverOrder: PolicySetting<{ readonly failoverOrder?: readonly string[] }> = {
   annotations: {
     [failoverOrderAnnotation]:
-      "Comma-separated geo tags, most preferred first. With `failover`, only the first healthy one is answered.",
+      "Comma-separated geo tags, most preferred first. Only the first healthy one is answered. `eu+us` is a group that serves together.",
   },
-  requires: "failover",
   schemas: { failoverOrder: v.optional(strings) },
-  read(reader, { spelled }) {
-    const rule = "a comma-separated list of distinct geo tags, for example eu,za,us";
-    const order = reader.read(failoverOrderAnnotation, rule, parseFailoverOrder)?.map(spelled);
-    return order === undefined ? {} : { primaryGeoTag: order[0]!, failoverOrder: order };
+  read(reader, { spec, spelled }) {
+    if (!canHavePriorities(reader, spec.type)) {
+      reader.forbid(failoverOrderAnnotation, requiresFailover(spec.type));
+      return {};
+    }
+    const rule = "a comma-separated list of distinct geo tags, for example eu,za,us or eu+us,za";
+    const order = reader
+      .read(failoverOrderAnnotation, rule, parseFailoverOrder)
+      ?.map((group) => tagsIn(group).map(spelled).sort().join("+"));
+    return order === undefined ? {} : { primaryGeoTag: tagsIn(order[0]!)[0]!, failoverOrder: order };
   },
-  encode: ({ failoverOrder: order = [] }) => order.map((tag) => `order=${tag}`),
+  encode: ({ failoverOrder: order = [] }) => order.map((group) => `order=${group}`),
   decode(valuesOf) {
     const order = parseFailoverOrder(valuesOf("order").join());
     return order === undefined ? {} : { failoverOrder: order };
@@ -26,7 +32,29 @@ export const failoverOrder: PolicySetting<{ readonly failoverOrder?: readonly st
   describe: ({ failoverOrder: order }) => order && { text: `order ${order.join(" ")}` },
 };
 
+/** An order without a group would leave `roundRobin` and `geoip` nothing to choose from. */
+export function canHavePriorities(reader: AnnotationReader, strategy: string): boolean {
+  return strategy === "failover" || reader.text(failoverOrderAnnotation).includes("+");
+}
+
+/** Completes the sentence "it is ignored because ...". */
+export function requiresFailover(strategy: string): string {
+  return `it requires the strategy failover, not ${strategy}; remove it or change the strategy`;
+}
+
+/** The groups, most preferred first. Each is a geo tag, or several that are joined with `+`. */
 export function parseFailoverOrder(text: string): readonly string[] | undefined {
-  const tags = listOf(text);
-  return tags !== undefined && areDistinctTags(tags) ? tags : undefined;
+  const groups = listOf(
+    text
+      .split("+")
+      .map((part) => part.trim())
+      .join("+"),
+  );
+  const tags = groups?.flatMap(tagsIn) ?? [];
+  const fits = tags.length <= listItemsMax && groups?.every(({ length }) => length <= txtValueLengthMax);
+  return fits === true && areDistinctTags(tags) ? groups : undefined;
+}
+
+export function tagsIn(group: string): readonly string[] {
+  return group.split("+");
 }

@@ -1,6 +1,5 @@
 import type { FieldSchemas } from "../resources/stored-json.ts";
 import type { AnnotationReader } from "./annotation-reader.ts";
-import type { Strategy } from "./strategy-type.ts";
 
 /** The settings in k8gb's `spec.strategy`, with defaults applied. */
 export interface SpecSettings {
@@ -15,8 +14,6 @@ export interface SpecSettings {
 export interface PolicySetting<Fields> {
   /** Each annotation, with its description for the reference page. */
   readonly annotations: Readonly<Record<string, string>>;
-  /** With any other strategy, the annotations are reported and ignored. */
-  readonly requires?: Strategy["type"];
   /** Checks the fields in a stored decision. */
   readonly schemas: FieldSchemas<Fields>;
   /** Parses the annotations, which may override the spec. */
@@ -35,6 +32,15 @@ export interface ReadContext {
   readonly spec: SpecSettings;
   /** Returns a known cluster's geo tag in its own case. */
   readonly spelled: (geoTag: string) => string;
+  readonly inherited: InheritedSettings;
+}
+
+/** The values that apply in place of a missing or invalid annotation. */
+export interface InheritedSettings {
+  /** The operator's default. */
+  readonly addressFilter?: readonly string[] | undefined;
+  /** The last valid value. */
+  readonly onlyClusters?: readonly string[] | undefined;
 }
 
 export interface SettingText {

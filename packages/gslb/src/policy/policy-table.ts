@@ -1,17 +1,34 @@
 import { isSameTag } from "../names/geo-tag.ts";
+import { addressFilter } from "./address-filter.ts";
 import type { AnnotationReader } from "./annotation-reader.ts";
 import { failbackDelay } from "./failback-delay.ts";
 import { failoverOrder } from "./failover-order.ts";
-import type { PolicySetting, SettingText, SpecSettings } from "./policy-setting.ts";
+import { internalAnswers } from "./internal-answers.ts";
+import { onlyClusters } from "./only-clusters.ts";
+import type { InheritedSettings, PolicySetting, SettingText, SpecSettings } from "./policy-setting.ts";
+import { slowStart } from "./slow-start.ts";
 import { weights } from "./weights.ts";
 import { whenAllDown } from "./when-all-down.ts";
 
 /** The order is that of the strings in a host's TXT record, so add new rows at the end. */
-const rows: readonly [typeof weights, typeof failoverOrder, typeof failbackDelay, typeof whenAllDown] = [
+const rows: readonly [
+  typeof weights,
+  typeof failoverOrder,
+  typeof failbackDelay,
+  typeof whenAllDown,
+  typeof onlyClusters,
+  typeof addressFilter,
+  typeof internalAnswers,
+  typeof slowStart,
+] = [
   weights,
   failoverOrder,
   failbackDelay,
   whenAllDown,
+  onlyClusters,
+  addressFilter,
+  internalAnswers,
+  slowStart,
 ];
 
 type FieldsOf<Rows> = Rows extends readonly [PolicySetting<infer Fields>, ...infer Rest]
@@ -36,24 +53,14 @@ export function policyAnnotations(): Readonly<Record<string, string>> {
   return fromRows<Record<string, string>>((row) => row.annotations);
 }
 
-/** @param geoTags the known clusters, which an annotation may name in any case */
+/** `geoTags` are the known clusters, which an annotation may name in any case. */
 export function readSettings(
   reader: AnnotationReader,
   spec: SpecSettings,
-  geoTags: readonly string[],
+  { geoTags = [], ...inherited }: InheritedSettings & { readonly geoTags?: readonly string[] },
 ): PolicySettings {
   const spelled = (tag: string): string => geoTags.find((known) => isSameTag(known, tag)) ?? tag;
-  const annotated = fromRows<TableFields>((row) => {
-    const { requires = spec.type } = row;
-    if (requires === spec.type) return row.read(reader, { spec, spelled });
-    for (const name of Object.keys(row.annotations))
-      reader.forbid(
-        name,
-        `it requires the strategy ${requires}, not ${spec.type}; remove it or change the strategy`,
-      );
-    return {};
-  });
-  return { ...spec, ...annotated };
+  return { ...spec, ...fromRows<TableFields>((row) => row.read(reader, { spec, spelled, inherited })) };
 }
 
 /** Every value under the name that users write. */

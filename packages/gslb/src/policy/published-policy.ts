@@ -1,7 +1,7 @@
 import * as v from "valibot";
 import { finite, objectOf, type FieldSchemas, type Schema } from "../resources/stored-json.ts";
 import { fromRows, type PolicySettings, type TableFields } from "./policy-table.ts";
-import { parametersOf, strategyKind, strategyTable, type StrategyParameters } from "./strategy-table.ts";
+import { parametersOf, strategyFrom, strategySchema, type StrategyParameters } from "./strategy-table.ts";
 import type { Strategy } from "./strategy-type.ts";
 
 /** The table's fields that are not part of the strategy. */
@@ -20,7 +20,7 @@ const tableSchemas = fromRows<FieldSchemas<TableFields>>((row) => row.schemas);
 const fieldNames = Object.keys(tableSchemas) as readonly (keyof TableFields)[];
 
 export const policySchema: Schema<PublishedPolicy> = objectOf<PublishedPolicy>({
-  strategy: v.union(Object.values(strategyTable).map(({ schema }) => schema)),
+  strategy: strategySchema,
   strategyName: v.string(),
   ttlSeconds: finite,
   splitBrainThresholdSeconds: finite,
@@ -30,8 +30,8 @@ export const policySchema: Schema<PublishedPolicy> = objectOf<PublishedPolicy>({
 /** `undefined` if the strategy is unknown. */
 export function policyFrom(settings: PolicySettings): PublishedPolicy | undefined {
   const { type: strategyName, dnsTtlSeconds: ttlSeconds, splitBrainThresholdSeconds } = settings;
-  const { weight: _weight, failoverOrder: _order, ...shared } = tableFieldsOf(settings);
-  const strategy = strategyKind(strategyName)?.create(settings);
+  const strategy = strategyFrom(strategyName, settings);
+  const shared = tableFieldsOf(settings, parametersOf(strategy));
   return strategy && { strategy, strategyName, ttlSeconds, splitBrainThresholdSeconds, ...shared };
 }
 
@@ -52,7 +52,7 @@ export function publishedPart(policy: PublishedPolicy): PublishedPolicy {
   return { strategy, strategyName, ttlSeconds, splitBrainThresholdSeconds, ...tableFieldsOf(policy) };
 }
 
-function tableFieldsOf(source: TableFields): TableFields {
-  const present = fieldNames.filter((name) => source[name] !== undefined);
+function tableFieldsOf(source: TableFields, without: StrategyParameters = {}): TableFields {
+  const present = fieldNames.filter((name) => source[name] !== undefined && !(name in without));
   return Object.fromEntries(present.map((name) => [name, source[name]]));
 }

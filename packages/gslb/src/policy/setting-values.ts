@@ -3,8 +3,8 @@ import { isGeoTag } from "../names/geo-tag.ts";
 /** Keeps the policy that is published for each host small. */
 export const listItemsMax = 64;
 
-/** A TXT string holds at most 255 octets. A longer value than this cannot be a real geo tag. */
-const valueLengthMax = 200;
+/** A TXT string holds at most 255 octets, including its key. */
+export const txtValueLengthMax = 200;
 
 /** Splits at commas and whitespace. Brackets, quotes and dashes are dropped, so a YAML or JSON list in a string works. */
 export function listOf(text: string): readonly string[] | undefined {
@@ -22,7 +22,7 @@ export function areDistinctTags(tags: readonly string[]): boolean {
 /** Escapes a geo tag for a TXT string. The spec may hold any text. */
 export function encodeTag(text: string): string {
   const value = encodeURIComponent(text);
-  return value.length > valueLengthMax ? "" : value;
+  return value.length > txtValueLengthMax ? "" : value;
 }
 
 export function decodeTag(text: string): string {

@@ -1,10 +1,19 @@
-/** How a host's clusters are chosen. `geoip` decides like `roundRobin`; the DNS server applies locations per query. */
-export type Strategy =
-  | { readonly type: "roundRobin"; readonly weight?: Readonly<Record<string, number>> }
-  | { readonly type: "geoip" }
-  | {
-      readonly type: "failover";
-      readonly primaryGeoTag: string;
-      /** Geo tags in order of preference, starting with the primary. Unlisted clusters come last, together. */
-      readonly order?: readonly string[];
-    };
+/** The rules that narrow a host's clusters down to an answer, in the order in which they apply. */
+export interface Selection {
+  /** The eligible clusters. Default: all. */
+  readonly onlyClusters?: readonly string[];
+  /** Priority groups such as `eu+us`, most preferred first. Unlisted clusters come last, together. */
+  readonly order?: readonly string[];
+  /** Applied by the DNS server for each query, after the client's location. */
+  readonly weight?: Readonly<Record<string, number>>;
+  /** Whether the private addresses of the chosen clusters are only for internal clients. */
+  readonly hasInternalAnswers?: boolean;
+}
+
+/** A preset of the selection: `failover` has its primary as the default order, and `geoip` adds the client's location. */
+export type Strategy = Selection &
+  (
+    | { readonly type: "roundRobin" }
+    | { readonly type: "geoip" }
+    | { readonly type: "failover"; readonly primaryGeoTag: string }
+  );

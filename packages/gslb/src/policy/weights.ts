@@ -12,9 +12,8 @@ export const weightMax = 1000;
 export const weights: PolicySetting<Fields> = {
   annotations: {
     [weightsAnnotation]:
-      "Weights for `roundRobin`, such as `eu=5,us=3`, unless `spec.strategy.weight` is set.",
+      "Weights among the chosen clusters, such as `eu=5,us=3`, unless `spec.strategy.weight` is set.",
   },
-  requires: "roundRobin",
   schemas: { weight: v.optional(recordOf(finite)) },
   read(reader, { spec, spelled }) {
     if (spec.weight !== undefined) {

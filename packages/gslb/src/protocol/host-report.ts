@@ -1,5 +1,11 @@
 import { createHash } from "node:crypto";
-import { isUnconnectable, splitFamilies, type FamilyTargets } from "../names/address-family.ts";
+import {
+  addressesOf,
+  isUnconnectable,
+  noTargets,
+  splitFamilies,
+  type FamilyTargets,
+} from "../names/address-family.ts";
 import { canonicalName } from "../names/dns-name.ts";
 import { isGeoTag } from "../names/geo-tag.ts";
 import type { PublishedPolicy } from "../policy/published-policy.ts";
@@ -9,10 +15,12 @@ export const phases = ["steady", "failed", "waiting"] as const;
 
 /** The part of a `Standing` that peers read. */
 export interface PublishedStanding {
-  /** Only for a host with a failback delay. */
+  /** Only for a host with a failback delay or a slow start. */
   readonly phase?: (typeof phases)[number] | undefined;
   /** When the wait began, in wall-clock milliseconds. */
   readonly since?: number | undefined;
+  /** During its slow start: the percentage of its usual traffic that the cluster gets. */
+  readonly share?: number | undefined;
   /** Only for `last-healthy`. A logical clock: the cluster that served last has the highest value. See `nextServed`. */
   readonly served?: number | undefined;
   /** For `last-healthy` and `all`: the cluster's addresses, healthy or not. */
@@ -31,6 +39,8 @@ export interface HostReport extends PublishedStanding {
   readonly dropped?: readonly string[] | undefined;
   /** The peers that it holds back because they cannot say so themselves, each with the start of its wait, or 0 if failed. */
   readonly waits?: Readonly<Record<string, number>> | undefined;
+  /** Only in the sealed part: its healthy addresses, including the private ones. */
+  readonly targets?: FamilyTargets | undefined;
 }
 
 const labelPrefix = "host-";
@@ -38,8 +48,14 @@ const labelPrefix = "host-";
 /** Whether clusters publish a `HostReport` for a host with this policy. */
 export function hasHostReport(policy: PublishedPolicy | undefined): boolean {
   if (policy === undefined) return false;
-  const { failbackDelaySeconds, splitBrainThresholdSeconds } = policy;
-  return failbackDelaySeconds !== undefined || splitBrainThresholdSeconds > 0 || needsAddresses(policy);
+  const { failbackDelaySeconds, slowStartSeconds, splitBrainThresholdSeconds, strategy } = policy;
+  const hasPhases = (failbackDelaySeconds ?? slowStartSeconds) !== undefined;
+  return (
+    hasPhases ||
+    splitBrainThresholdSeconds > 0 ||
+    needsAddresses(policy) ||
+    strategy.hasInternalAnswers === true
+  );
 }
 
 /** Whether the all-down policy answers with the addresses of unhealthy clusters. */
@@ -63,11 +79,13 @@ export function hostReportText(host: string, report: HostReport): string {
     `host=${canonicalName(host)}`,
     phase && `phase=${phase}`,
     since !== undefined && `since=${seconds(since)}`,
+    report.share !== undefined && `share=${report.share}`,
     served !== undefined && `served=${served}`,
     isHealthy === true && "healthy",
     report.isDeleted === true && "deleted",
     lacksBackend === true && "backend=missing",
-    ...[...(addresses?.A ?? []), ...(addresses?.AAAA ?? [])].map((address) => `address=${address}`),
+    ...addressesOf(addresses ?? noTargets).map((address) => `address=${address}`),
+    ...addressesOf(report.targets ?? noTargets).map((address) => `target=${address}`),
     ...dropped.map((geoTag) => `dropped=${geoTag}`),
     ...Object.entries(waits).map(([geoTag, start]) => `waits=${geoTag}:${seconds(start)}`),
   ];
@@ -83,7 +101,10 @@ export function reportedHost(text: string): string | undefined {
 export function parseHostReport(text: string): HostReport {
   const parts = stringsOf(text);
   const values = (key: string): readonly string[] => valuesOf(parts, key);
+  const addresses = (key: string): FamilyTargets =>
+    splitFamilies(values(key).filter((address) => !isUnconnectable(address))).targets;
   const since = wholeNumber(values("since")[0]);
+  const share = wholeNumber(values("share")[0]) ?? 0;
   const waits = values("waits").flatMap((value): [string, number][] => {
     const [geoTag = "", startText] = value.split(":");
     const start = wholeNumber(startText);
@@ -95,7 +116,9 @@ export function parseHostReport(text: string): HostReport {
     served: wholeNumber(values("served")[0]),
     isHealthy: parts.includes("healthy") || undefined,
     ...(parts.includes("deleted") && { isDeleted: true }),
-    addresses: splitFamilies(values("address").filter((address) => !isUnconnectable(address))).targets,
+    ...(share > 0 && share < 100 && { share }),
+    addresses: addresses("address"),
+    ...(values("target").length > 0 && { targets: addresses("target") }),
     lacksBackend: values("backend").includes("missing") || undefined,
     dropped: values("dropped"),
     waits: Object.fromEntries(waits),

@@ -1,5 +1,6 @@
 import type { Lister } from "@meridian/controller";
 import { controllerOf, objectKey } from "@meridian/kube";
+import { storedOnlyClusters } from "../decide/answer-labels.ts";
 import { parseGslbPolicy, type GslbPolicy } from "../decide/gslb-policy.ts";
 import { publishedPolicyText } from "../protocol/policy-text.ts";
 import { withDeletedMark, withNamespace } from "../protocol/published-host.ts";
@@ -52,7 +53,8 @@ export function readIndexedEndpoint(key: string, cache: EndpointCache): IndexedE
 export function gslbRecordSource(
   gslb: Gslb,
   records: readonly DnsEndpointRecord[],
-  policy: GslbPolicy | undefined = parseGslbPolicy(gslb).policy,
+  policy: GslbPolicy | undefined = parseGslbPolicy(gslb, [], { onlyClusters: storedOnlyClusters(records) })
+    .policy,
 ): RecordSource {
   const text = withNamespace(publishedPolicyText(policy), gslb.metadata.namespace ?? "");
   const policyText = graceOf(gslb) === undefined ? text : withDeletedMark(text);

@@ -1,5 +1,6 @@
-import { textToTxtData, type AnswerPolicy, type RecordSet } from "@meridian/dns";
+import { textToTxtData, type AnswerPolicy, type RecordSet, type WeightedGroup } from "@meridian/dns";
 import { isIpv4, isIpv6 } from "@meridian/kube";
+import { internalLabel, partsIn, rotateLabel, sharesLabel } from "../decide/answer-labels.ts";
 import type { AnswerModes } from "../decide/answer-modes.ts";
 import { weightGroups } from "../decide/weight-labels.ts";
 import { strategyKind } from "../policy/strategy-table.ts";
@@ -30,25 +31,47 @@ export function toRecordSet(
   return { set: { name: input.name, type: input.type, ttl: input.ttl, data, policy }, refused };
 }
 
-/**
- * Derives the answer policy from the labels, which are all that the DNS server knows about strategies: by client
- * location for geoip, by weight if there are weight labels, rotating for roundRobin, and otherwise in fixed order.
- */
+/** Derives the answer policy from the labels, which are all that the DNS server knows about strategies. */
 function answerPolicy(
-  input: MergedRecords,
+  { type, labels }: MergedRecords,
   targets: readonly string[],
+  modes: AnswerModes,
+): AnswerPolicy {
+  if (type !== "A" && type !== "AAAA") return { kind: "fixed" };
+  const groupsIn = (label: string): readonly WeightedGroup[] | undefined =>
+    partsIn(labels, label)?.map((part) => {
+      const data = part.targets.filter((target) => isValidTarget(type, target));
+      return { weight: part.percent, data, policy: policyOf(data, labels, modes) };
+    });
+  const shares = groupsIn(sharesLabel);
+  const policy: AnswerPolicy = shares?.length
+    ? { kind: "weighted", groups: shares }
+    : policyOf(targets, labels, modes);
+  const groups = groupsIn(internalLabel);
+  if (groups === undefined) return policy;
+  const data = [...new Set(groups.flatMap((group) => group.data))];
+  const internal = {
+    data,
+    policy: groups.length === 1 ? groups[0]!.policy! : { kind: "weighted" as const, groups },
+  };
+  return { kind: "split", internal, policy };
+}
+
+/** By client location for geoip, then by weight if there are weight labels. Otherwise rotating, or in fixed order. */
+function policyOf(
+  targets: readonly string[],
+  labels: MergedRecords["labels"],
   { weights }: AnswerModes,
 ): AnswerPolicy {
-  if (input.type !== "A" && input.type !== "AAAA") return { kind: "fixed" };
-  const strategy = input.labels["strategy"]?.toLowerCase();
-  if (strategyKind(strategy)?.usesLocation) return { kind: "geo" };
-  const groups = weightGroups(input.labels, targets);
-  if (groups !== undefined)
-    return {
-      kind: weights === "choice" ? "weighted" : "weightedOrder",
-      groups: groups.map(({ geoTag: tag, weight, targets: data }) => ({ weight, tag, data })),
-    };
-  return strategy === "roundrobin" ? { kind: "rotate" } : { kind: "fixed" };
+  const strategy = labels["strategy"]?.toLowerCase();
+  const groups = weightGroups(labels, targets)?.map(({ geoTag: tag, weight, targets: data }) => ({
+    weight,
+    tag,
+    data,
+  }));
+  if (strategyKind(strategy)?.usesLocation) return { kind: "geo", ...(groups && { weights: groups }) };
+  if (groups !== undefined) return { kind: weights === "choice" ? "weighted" : "weightedOrder", groups };
+  return strategy === "roundrobin" || rotateLabel in labels ? { kind: "rotate" } : { kind: "fixed" };
 }
 
 function isValidTarget(type: string, target: string): boolean {

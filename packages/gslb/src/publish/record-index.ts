@@ -1,7 +1,9 @@
 import type { RecordSet } from "@meridian/dns";
 import { deepEqual } from "@meridian/kube";
+import { fallbackNameLabel } from "../decide/answer-labels.ts";
 import { defaultAnswerModes, type AnswerModes } from "../decide/answer-modes.ts";
 import { isInZone } from "../names/dns-name.ts";
+import { fallbackNameAnnotation } from "../policy/when-all-down.ts";
 import { isLocalTargetsName } from "../protocol/local-targets-name.ts";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import { canonicalOwner, canonicalType } from "./canonical-text.ts";
@@ -24,6 +26,8 @@ export interface RecordSource {
 export interface EndpointProblem {
   readonly key: string;
   readonly message: string;
+  /** Set if the records are served, and only the host's fallback name is refused. */
+  readonly about?: "fallbackName";
 }
 
 /** `name` and `type` are canonical. */
@@ -102,8 +106,7 @@ export class RecordIndex {
     /** Set if the name is a host of a local Gslb: its policy as TXT data, and the TTL of its answers. */
     readonly declared: { readonly policyText: string; readonly ttl: number } | undefined;
   } {
-    const claims = [...(this.#names.get(name) ?? [])].sort(byAge);
-    const problems: EndpointProblem[] = [];
+    const { claims, problems } = withoutRefusedAlias([...(this.#names.get(name) ?? [])].sort(byAge));
     const winners = new Map<string, Claim>();
     for (const claim of claims) {
       const problem = this.#coverProblem(claim, origin) ?? claimProblem(claim, winners);
@@ -117,7 +120,11 @@ export class RecordIndex {
       // Peers treat NODATA and NXDOMAIN alike for `localtargets-` names. Only the host itself must keep existing.
       if (set.data.length > 0 || !isLocalTargetsName(name)) sets.push(set);
     }
-    return { sets, problems, declared: declaredPolicy(winners.get("A") ?? winners.get("AAAA")) };
+    return {
+      sets,
+      problems,
+      declared: declaredPolicy(winners.get("A") ?? winners.get("AAAA") ?? winners.get("CNAME")),
+    };
   }
 
   /** The keys of the objects that define a name, optionally with a given type, oldest first. */
@@ -305,6 +312,23 @@ function sameClaim(a: Claim, b: Claim): boolean {
 function byAge(a: Claim, b: Claim): number {
   if (a.since !== b.since) return a.since < b.since ? -1 : 1;
   return a.key < b.key ? -1 : a.key > b.key ? 1 : 0;
+}
+
+/** A host with other records cannot become a CNAME. They stay, whichever is older, and the host has no addresses instead. */
+function withoutRefusedAlias(claims: readonly Claim[]): {
+  claims: readonly Claim[];
+  problems: EndpointProblem[];
+} {
+  const host = claims.find(({ labels }) => labels[fallbackNameLabel] !== undefined);
+  const other = host && claims.find(({ type }) => !["A", "AAAA", "CNAME"].includes(type));
+  if (host === undefined || other === undefined) return { claims, problems: [] };
+  const message = `annotation ${fallbackNameAnnotation} is ignored for ${host.name} because a CNAME cannot coexist with the ${other.type} record in DNSEndpoint ${other.key}; remove that record, or use meridian/fallback-addresses`;
+  return {
+    claims: claims.map((claim) =>
+      claim === host && claim.type === "CNAME" ? { ...claim, type: "A", targets: [] } : claim,
+    ),
+    problems: [{ key: host.key, message, about: "fallbackName" }],
+  };
 }
 
 function claimProblem(claim: Claim, winners: ReadonlyMap<string, Claim>): string | undefined {

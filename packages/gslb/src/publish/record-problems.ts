@@ -8,33 +8,33 @@ interface RecordProblemsEvents {
 
 /** The records that are currently left out of the zones, by the DNSEndpoint or Gslb that they belong to. */
 export class RecordProblems extends EventEmitter<RecordProblemsEvents> {
-  /** Messages by object key and then by DNS name. */
-  readonly #byKey = new Map<string, Map<string, string>>();
+  /** By object key and then by DNS name. */
+  readonly #byKey = new Map<string, Map<string, EndpointProblem>>();
   /** The keys that have an entry for each name. */
   readonly #byName = new Map<string, readonly string[]>();
 
   set(name: string, problems: readonly EndpointProblem[]): void {
-    const messages = new Map(problems.map(({ key, message }) => [key, message]));
-    const changed = [...new Set([...(this.#byName.get(name) ?? []), ...messages.keys()])].filter(
-      (key) => this.#byKey.get(key)?.get(name) !== messages.get(key),
+    const current = new Map(problems.map((problem) => [problem.key, problem]));
+    const changed = [...new Set([...(this.#byName.get(name) ?? []), ...current.keys()])].filter(
+      (key) => this.#byKey.get(key)?.get(name)?.message !== current.get(key)?.message,
     );
     for (const key of changed) {
-      const names = this.#byKey.get(key) ?? new Map<string, string>();
-      const message = messages.get(key);
-      if (message === undefined) names.delete(name);
-      else names.set(name, message);
+      const names = this.#byKey.get(key) ?? new Map<string, EndpointProblem>();
+      const problem = current.get(key);
+      if (problem === undefined) names.delete(name);
+      else names.set(name, problem);
       if (names.size === 0) this.#byKey.delete(key);
       else this.#byKey.set(key, names);
     }
-    if (messages.size === 0) this.#byName.delete(name);
-    else this.#byName.set(name, [...messages.keys()]);
+    if (current.size === 0) this.#byName.delete(name);
+    else this.#byName.set(name, [...current.keys()]);
     for (const key of changed) this.emit("change", key);
   }
 
-  /** The problems of one object, sorted by name so that every replica reports the same. */
-  of(key: string): readonly RecordRefusal[] {
+  /** The problems of one object, or those of its fallback names, sorted by name so that every replica reports the same. */
+  of(key: string, about?: EndpointProblem["about"]): readonly RecordRefusal[] {
     return [...(this.#byKey.get(key) ?? [])]
-      .map(([name, message]) => ({ name, message }))
+      .flatMap(([name, problem]) => (problem.about === about ? { name, message: problem.message } : []))
       .sort((a, b) => (a.name < b.name ? -1 : 1));
   }
 }

@@ -54,15 +54,17 @@ export class PeerDeclarations {
     return this.#options.peers.sessions(zone).some(({ transferredView }) => transferredView.declares(host));
   }
 
-  /** Looks up a host's policy at the first peer, by geo tag, that publishes one. Every cluster then picks the same. */
+  /**
+   * Looks up a host's policy at the first peer, by geo tag, that publishes one. Every cluster then picks the same. A policy
+   * with safeguards comes first, because older versions publish none.
+   */
   policies(zone: string): (host: string) => PublishedPolicy | undefined {
     const sessions = this.#options.peers.sessions(zone).toSorted((a, b) => (a.geoTag < b.geoTag ? -1 : 1));
     return (host) => {
-      for (const { transferredView } of sessions) {
-        const policy = transferredView.policy(host);
-        if (policy !== undefined) return policy;
-      }
-      return undefined;
+      const policies = sessions.flatMap(({ transferredView }) => transferredView.policy(host) ?? []);
+      return (
+        policies.find(({ strategy }) => strategy.onlyClusters ?? strategy.hasInternalAnswers) ?? policies[0]
+      );
     };
   }
 

@@ -10,6 +10,7 @@ import { canonicalName, zoneOf } from "../names/dns-name.ts";
 import type { PeerViews } from "../peers/peer-views.ts";
 import type { Peers } from "../peers/peers.ts";
 import { hasHostReport } from "../protocol/host-report.ts";
+import type { ReportCipher } from "../protocol/sealed-report.ts";
 import type { IndexedEndpoint } from "../publish/indexed-endpoint.ts";
 import type { DnsEndpoint, DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import type { HostStates } from "../standing/host-states.ts";
@@ -28,6 +29,7 @@ export interface PeerOnlyHostsOptions extends PeerDeclarationsOptions, PeerOnlyS
   readonly peers: Pick<Peers, "addHost" | "removeHost" | "sessions">;
   readonly views: Pick<PeerViews, "of">;
   readonly fleet?: (zone: string) => TrafficState;
+  readonly cipher?: () => ReportCipher | undefined;
   readonly hostStates?: Pick<HostStates, "get" | "set" | "release">;
   /** Default: there is no memory budget. */
   readonly admission?: Pick<PeerOnlyAdmission, "admit" | "setStored"> | undefined;
@@ -319,6 +321,8 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
       host,
       policy: known.policy,
       geoTag: this.#options.geoTag,
+      zone: known.zone,
+      cipher: this.#options.cipher?.(),
       fleet: this.#options.fleet?.(known.zone),
       state: this.#options.hostStates?.get(host),
       stored: known.records,

@@ -44,6 +44,10 @@ export interface SnapshotSources {
   readonly zones: () => readonly string[];
   /** The records of a Gslb that the DNS server does not serve. */
   readonly recordRefusals?: (key: string) => readonly RecordRefusal[];
+  readonly aliasRefusals?: (key: string) => readonly RecordRefusal[];
+  readonly cipher?: () => GslbSnapshot["cipher"];
+  readonly internalAnswersProblem?: () => GslbSnapshot["internalAnswersProblem"];
+  readonly addressFilter?: GslbSnapshot["addressFilter"];
   /** The location data that the DNS server has loaded. */
   readonly geo?: () => GeoAvailability | undefined;
 }
@@ -102,6 +106,10 @@ export class SnapshotBuilder {
         problem === undefined ? undefined : { reason: "DNSEndpointNotOwned", message: problem },
       endpointRefusal: state.endpointRefusal,
       recordRefusals: sources.recordRefusals?.(key),
+      aliasRefusals: sources.aliasRefusals?.(key),
+      cipher: sources.cipher?.(),
+      internalAnswersProblem: sources.internalAnswersProblem?.(),
+      addressFilter: sources.addressFilter,
       differences: sources.differences,
       geo: sources.geo?.(),
       now: this.#clock.now(),
@@ -115,6 +123,7 @@ export class SnapshotBuilder {
       views: (host) => views.of(host),
       fleet,
       hostState,
+      cipher: this.#sources.cipher?.(),
       observations,
       now: this.#clock.now(),
     };

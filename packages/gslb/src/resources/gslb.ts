@@ -109,6 +109,7 @@ export interface GslbServer {
  * - `GeoReady` (`geoip` only): the DNS server has location data.
  * - `StrategyEffective` (added when it first becomes False): the strategy does not degrade to plain round robin.
  * - `PoliciesAgree` (added when it first becomes False): peers that publish a policy for the hosts have this one.
+ * - `PeersEnforcePolicy` (added when it first becomes False): no peer publishes addresses that the annotations rule out.
  * - `AnswersAgree` (added when it first becomes False): peers that publish their answers give the same ones.
  * - `Diverted` (present only while True): a drain, a delay or the all-down policy shapes an answer.
  */
@@ -124,6 +125,7 @@ export type GslbConditionType =
   | "GeoReady"
   | "StrategyEffective"
   | "PoliciesAgree"
+  | "PeersEnforcePolicy"
   | "AnswersAgree"
   | "Diverted";
 

@@ -1,6 +1,7 @@
 import { EventEmitter } from "node:events";
 import type { Clock } from "@meridian/runtime";
 import type { HostStanding } from "../decide/decide-host.ts";
+import { delaySecondsOf } from "../decide/traffic/failback.ts";
 import { whileDeleted, type HostState } from "../decide/traffic/standing.ts";
 import { canonicalName } from "../names/dns-name.ts";
 import type { PublishedPolicy } from "../policy/published-policy.ts";
@@ -57,7 +58,7 @@ export class HostStates extends EventEmitter<HostStatesEvents> {
     const name = canonicalName(host);
     const stored = state && { ...state, isOverruled: undefined };
     this.#store.set("host", name, stored);
-    this.#setDelay(name, policy?.failbackDelaySeconds);
+    this.#setDelay(name, delaySecondsOf(policy));
     if (reportText === this.#reports.get(name)) return;
     if (reportText === undefined) this.#reports.delete(name);
     else this.#reports.set(name, reportText);

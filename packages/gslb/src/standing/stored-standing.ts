@@ -19,6 +19,8 @@ const standingSchema = objectOf<PeerStanding>({
   phase: v.optional(v.picklist(phases)),
   since: v.optional(time),
   reapplyBy: v.optional(time),
+  slowStartAt: v.optional(time),
+  share: v.optional(finite),
   served: v.optional(finite),
   addresses: v.optional(targetsSchema),
   lacksBackend: v.optional(v.boolean()),

@@ -20,7 +20,7 @@ import { deferralRules, type Deferral, type Fallback } from "../decide/strategy.
 import { addressFamilies, targetsSchema } from "../names/address-family.ts";
 import { policySchema, publishedPart } from "../policy/published-policy.ts";
 import { omitUndefined } from "../resources/omit-undefined.ts";
-import { objectOf, recordOf, strings, time, type Schema } from "../resources/stored-json.ts";
+import { finite, objectOf, recordOf, strings, time, type Schema } from "../resources/stored-json.ts";
 
 /** A `DecisionRecord` as it is stored: without what the whole annotation shares, and without anything volatile. */
 export interface StoredDecision extends Omit<DecisionRecord, "host" | "geoTag" | "at" | "views"> {
@@ -220,6 +220,7 @@ export const decisionSchema: Schema<StoredDecision> = objectOf<StoredDecision>({
       rule: v.picklist(deferralRules),
       text: v.string(),
       until: v.optional(time),
+      share: v.optional(finite),
     }),
   ),
   fallback: v.optional(
@@ -227,6 +228,7 @@ export const decisionSchema: Schema<StoredDecision> = objectOf<StoredDecision>({
       mode: v.picklist(["last-healthy", "all", "fallback"]),
       targets: targetsSchema,
       clusters: v.optional(recordOf(targetsSchema)),
+      name: v.optional(v.string()),
     }),
   ),
   held: v.boolean(),

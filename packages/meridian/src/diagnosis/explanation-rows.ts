@@ -4,7 +4,7 @@ import {
   addressLines,
   describeSettings,
   durationText,
-  fallbackNames,
+  fallbackClause,
   strategyKind,
 } from "@meridian/gslb/internal";
 
@@ -21,10 +21,12 @@ export function decisionRows(explanation: Explanation, now: number): readonly Ro
   const rows: Row[] = [];
   if (explanation.problem !== undefined) rows.push(["problem", explanation.problem]);
   if (explanation.decision !== undefined) {
-    const { picked, targets, fallback, held, at } = explanation.decision;
+    const { picked, targets, internalTargets, fallback, fallbackName: name, held, at } = explanation.decision;
     const addresses = addressesText([...targets.A, ...targets.AAAA]);
     const allDown =
-      fallback === undefined ? "" : `, so the ${fallbackNames[fallback]} are answered: ${addresses}`;
+      fallback === undefined
+        ? ""
+        : `, so ${fallbackClause({ mode: fallback, name })}${name === undefined ? `: ${addresses}` : ""}`;
     const result =
       picked.length === 0 ? `no healthy cluster${allDown}` : `${picked.join(", ")}: ${addresses}`;
     const notes = [
@@ -35,6 +37,11 @@ export function decisionRows(explanation: Explanation, now: number): readonly Ro
     const label =
       isWeighted(explanation) || strategyKind(strategy?.type)?.usesLocation ? "candidates" : "decision";
     rows.push([label, notes.length === 0 ? result : `${result} (${notes.join(", ")})`]);
+    if (internalTargets !== undefined)
+      rows.push([
+        "internal",
+        `clients in the internal networks get ${addressesText([...internalTargets.A, ...internalTargets.AAAA])}`,
+      ]);
     for (const reason of explanation.decision.reasons) {
       const left =
         reason.until === undefined ? "" : ` (${durationText(Date.parse(reason.until) - now)} left)`;

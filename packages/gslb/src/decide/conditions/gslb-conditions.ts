@@ -1,5 +1,7 @@
 import { findCondition, objectKey } from "@meridian/kube";
-import { hasTargets } from "../../names/address-family.ts";
+import { addressesOf, hasTargets, isPrivateAddress } from "../../names/address-family.ts";
+import { addressFilterAnnotation } from "../../policy/address-filter.ts";
+import { internalAnswersAnnotation } from "../../policy/internal-answers.ts";
 import { unknownAnnotations } from "../../policy/known-annotations.ts";
 import type { DnsEndpointRecord } from "../../resources/dns-endpoint.ts";
 import { assumeHealthyAnnotation, minReadyAnnotation } from "../../resources/gslb-annotations.ts";
@@ -10,6 +12,7 @@ import {
   overriddenPrimaryWarnings,
   policyWarnings,
   unknownClusterProblems,
+  type GslbPolicy,
   type ParsedPolicy,
 } from "../gslb-policy.ts";
 import type { ExposedOutcome, GslbSnapshot } from "../gslb-snapshot.ts";
@@ -20,6 +23,7 @@ import { answersAgree } from "./answers-agree.ts";
 import { outcome, satisfied, type ConditionOutcome } from "./condition-types.ts";
 import { diverted } from "./diverted.ts";
 import { failingText, healthChecksPassing } from "./health-check-conditions.ts";
+import { peersEnforcePolicy } from "./peers-enforce-policy.ts";
 import { policiesAgree, type PolicyDifference } from "./policies-agree.ts";
 
 export interface ConditionFacts {
@@ -59,11 +63,12 @@ const conditions: readonly ((facts: ConditionFacts) => ConditionOutcome | undefi
   strategyEffective,
   ({ policy, policyDifference, hosts, snapshot }) =>
     policy.policy && policiesAgree(policyDifference, hosts, snapshot),
+  ({ policy, hosts, snapshot }) => policy.policy && peersEnforcePolicy(policy.policy, hosts, snapshot),
   ({ hosts, snapshot }) => answersAgree(hosts, snapshot),
   ({ hosts }) => diverted(hosts),
 ];
 
-function accepted({ snapshot, policy, refused, hostCount }: ConditionFacts): ConditionOutcome {
+function accepted({ snapshot, policy, hosts, refused, hostCount }: ConditionFacts): ConditionOutcome {
   if (policy.problems !== undefined) {
     const message = policy.problems.map((problem) => problem.message).join("; ");
     return outcome("Accepted", "False", { reason: "InvalidSpec", message });
@@ -80,9 +85,10 @@ function accepted({ snapshot, policy, refused, hostCount }: ConditionFacts): Con
     ),
     ...(snapshot.reference.kind === "resolved" ? (snapshot.reference.warnings ?? []) : []),
   ];
-  if (policy.ignored !== undefined) {
+  const ignored = [...(policy.ignored ?? []), ...hosts.flatMap(({ aliasProblem }) => aliasProblem ?? [])];
+  if (ignored.length > 0) {
     // A misspelled annotation often makes another one invalid.
-    const message = [...policy.ignored, ...ineffective].join("; ");
+    const message = [...ignored, ...ineffective].join("; ");
     return outcome("Accepted", "False", { reason: "InvalidAnnotation", message });
   }
   const unknown = unknownClusterProblems(policy.policy, snapshot);
@@ -96,11 +102,27 @@ function accepted({ snapshot, policy, refused, hostCount }: ConditionFacts): Con
   const warnings = [
     ...policyWarnings(policy.policy, snapshot.geoTags),
     ...overriddenPrimaryWarnings(policy.policy, snapshot.gslb),
+    ...mixedAddressWarnings(policy.policy, hosts),
     ...ineffective,
   ];
   if (warnings.length === 0)
     return satisfied("Accepted", "the spec is valid and there are no host conflicts");
   return outcome("Accepted", "True", { reason: "AcceptedWithWarnings", message: warnings.join("; ") });
+}
+
+function mixedAddressWarnings(
+  { addressFilter, strategy }: GslbPolicy,
+  hosts: readonly HostPlan[],
+): readonly string[] {
+  if (addressFilter !== undefined || strategy.hasInternalAnswers === true) return [];
+  const mixed = hosts.find(({ exposed }) => {
+    const addresses = addressesOf(exposed);
+    return addresses.length > 1 && addresses.some(isPrivateAddress) && !addresses.every(isPrivateAddress);
+  });
+  if (mixed === undefined) return [];
+  return [
+    `${mixed.host} has both private and public addresses, and every client gets both; set ${addressFilterAnnotation} to public or private, or ${internalAnswersAnnotation} to true`,
+  ];
 }
 
 function resolvedRefs({ snapshot, exposed, hosts }: ConditionFacts): ConditionOutcome {
@@ -152,12 +174,14 @@ function healthy({ snapshot, exposed, hosts, policy }: ConditionFacts): Conditio
   const unhealthy = hosts
     .filter((host) => host.health !== "Healthy")
     .map((host) => unhealthyMessage(host, policy.policy?.minReady));
-  const unaddressed = hosts
-    .filter((host) => host.health === "Healthy" && !hasTargets(host.exposed))
-    .map((host) => `${host.host} has healthy backends but no address`);
+  const lacking = hosts.filter((host) => host.health === "Healthy" && !hasTargets(host.exposed));
+  const unaddressed = lacking.map(
+    ({ host, cause = "no address" }) => `${host} has healthy backends but ${cause}`,
+  );
   const causes = exposed.flatMap(({ problem }) => problem ?? []);
   const defaultCause = `${snapshot.exposed.source} has no address in its status; check its ingress or load balancer controller, or annotate the Gslb with k8gb.io/exposed-ip-addresses`;
-  if (unaddressed.length > 0) unaddressed.push(...(causes.length > 0 ? causes : [defaultCause]));
+  if (lacking.some(({ cause }) => cause === undefined))
+    unaddressed.push(...(causes.length > 0 ? causes : [defaultCause]));
   if (unhealthy.length + unaddressed.length === 0)
     return satisfied("Healthy", "all hosts are healthy in this cluster");
   const reason =
@@ -289,6 +313,12 @@ function geoReady({ snapshot: { geo }, policy, hosts }: ConditionFacts): Conditi
 }
 
 function strategyEffective({ snapshot, policy: { policy } }: ConditionFacts): ConditionOutcome | undefined {
+  const reason = policy?.strategy.hasInternalAnswers === true ? snapshot.internalAnswersProblem : undefined;
+  if (reason !== undefined) {
+    const fix = reason === "NoPeerKey" ? "install the peer key" : "set MERIDIAN_INTERNAL_NETWORKS";
+    const message = `annotation ${internalAnswersAnnotation} hides the private addresses, but no client gets them; ${fix}`;
+    return outcome("StrategyEffective", "False", { reason, message });
+  }
   const problem = policy && ineffectiveStrategy(policy, snapshot.geoTags, snapshot.gslb);
   if (problem !== undefined) return outcome("StrategyEffective", "False", problem);
   const previous = findCondition(snapshot.gslb.status?.conditions, "StrategyEffective");

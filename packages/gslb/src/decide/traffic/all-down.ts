@@ -1,4 +1,5 @@
 import { addressFamilies, hasTargets, noTargets, type FamilyTargets } from "../../names/address-family.ts";
+import { isEligible } from "../../policy/only-clusters.ts";
 import type { PublishedPolicy } from "../../policy/published-policy.ts";
 import type { PeerView } from "../peer-view.ts";
 import { answeredTargets, decide, type Deferral, type Fallback } from "../strategy.ts";
@@ -48,9 +49,14 @@ export function fallbackOf(
   const isKnown = views.every(({ state }) => state !== "unknown");
   if (whenAllDown === undefined || !isKnown) return undefined;
   const { mode } = whenAllDown;
-  if (mode === "fallback") return { mode, targets: whenAllDown.addresses };
+  if (mode === "fallback") {
+    const { name, addresses } = whenAllDown;
+    return name !== undefined ? { mode, targets: noTargets, name } : { mode, targets: addresses };
+  }
 
-  const addressed = members.filter(({ standing }) => hasTargets(standing.addresses ?? noTargets));
+  const addressed = members.filter(
+    ({ geoTag, standing }) => isEligible(strategy, geoTag) && hasTargets(standing.addresses ?? noTargets),
+  );
   const eligible =
     mode === "all"
       ? addressed.filter(({ contact }) => contact !== "lost")

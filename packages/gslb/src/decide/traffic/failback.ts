@@ -1,5 +1,6 @@
 import { canonicalName } from "../../names/dns-name.ts";
 import { isSameTag } from "../../names/geo-tag.ts";
+import { isEligible } from "../../policy/only-clusters.ts";
 import type { PublishedPolicy } from "../../policy/published-policy.ts";
 import type { Deferral } from "../strategy.ts";
 import { mayServeUnseen, selfIn, type Member } from "./members.ts";
@@ -20,10 +21,16 @@ export const simultaneousMs = 2_000;
 /** How long a waiting cluster can serve in place of a standby whose Gslb was deleted, before that counts as a failback. */
 export const reapplyMs = 30_000;
 
-/** `Infinity` if the failback is manual, and `undefined` if there is no delay. */
-export function delayMsOf({ failbackDelaySeconds, isFailbackManual }: PublishedPolicy): number | undefined {
-  if (failbackDelaySeconds === undefined) return undefined;
-  return isFailbackManual === true ? Infinity : failbackDelaySeconds * 1000;
+/** How long a recovered cluster waits. A slow start follows a wait, so it has a nominal one if there is no failback delay. */
+export function delaySecondsOf(policy: PublishedPolicy | undefined): number | undefined {
+  return policy?.failbackDelaySeconds ?? (policy?.slowStartSeconds === undefined ? undefined : 1);
+}
+
+/** `Infinity` if the failback is manual, and `undefined` if a recovered cluster does not wait. */
+export function delayMsOf(policy: PublishedPolicy): number | undefined {
+  const seconds = delaySecondsOf(policy);
+  if (seconds === undefined) return undefined;
+  return policy.isFailbackManual === true ? Infinity : seconds * 1000;
 }
 
 /** The clusters that are drained or flapping. Both are used only after those that wait for a failback. */
@@ -80,7 +87,7 @@ export function afterRecreation(
  */
 export function failbackDeferrals(members: readonly Member[], facts: FailbackFacts): readonly Deferral[] {
   const { policy } = facts;
-  if (delayMsOf(policy) === undefined) return [];
+  if (policy.failbackDelaySeconds === undefined) return [];
   const waits = (member: Member): boolean => isWaiting(member.standing) || waitsElsewhere(member, members);
   const isHeldBack = (member: Member): boolean => waits(member) || isReturning(member, facts);
   const healthy = members.filter(({ serves }) => serves);
@@ -177,6 +184,7 @@ function mayServeElsewhere(
   outcome: Outcome & { readonly since: number },
   facts: FailbackFacts,
 ): boolean {
+  if (!isEligible(facts.policy.strategy, other.geoTag)) return false;
   if (other.serves && isReturning(other, facts)) return true;
   if (!mayServeUnseen(other)) return false;
   const lostAt = facts.fleet.isolatedSince?.[other.geoTag];
@@ -191,12 +199,20 @@ function cameFromReachable({ members, picked, previous }: Outcome): boolean {
 }
 
 /** Whether a cluster would get the traffic of another that drops out, before any that is waiting. */
-function takesTraffic(member: Member, facts: FailbackFacts): boolean {
-  const isDeferred = fleetDeferrals(facts).some(({ geoTag }) => geoTag === member.geoTag);
-  return (member.serves || mayServeUnseen(member)) && !isWaiting(member.standing) && !isDeferred;
+export function takesTraffic(member: Member, facts: FailbackFacts): boolean {
+  const isDeferred = fleetDeferrals(facts).some(
+    ({ geoTag, share }) => geoTag === member.geoTag && share === undefined,
+  );
+  return (
+    isEligible(facts.policy.strategy, member.geoTag) &&
+    (member.serves || mayServeUnseen(member)) &&
+    !isWaiting(member.standing) &&
+    !isDeferred
+  );
 }
 
-function isReturning({ geoTag, contact }: Member, { policy, fleet }: FailbackFacts): boolean {
+/** Whether a peer is back from an outage that its standing does not reflect yet. */
+export function isReturning({ geoTag, contact }: Member, { policy, fleet }: FailbackFacts): boolean {
   const outageSeconds = fleet.returning?.[geoTag];
   return (
     contact === "reachable" &&

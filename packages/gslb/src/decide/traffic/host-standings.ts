@@ -54,8 +54,8 @@ export function stateOf(members: readonly Member[], facts: StandingFacts): HostS
   if (delayMsOf(policy) === undefined && !needsAddresses(policy)) return undefined;
   if (!areAllKnown(members) && (state === undefined || readFailbackLabels(facts.stored)?.isLegacy === true))
     return state;
-  const { phase, since, served, reapplyBy } = selfIn(members).standing;
-  const own = omitUndefined({ phase, since, served, reapplyBy });
+  const { phase, since, served, reapplyBy, slowStartAt } = selfIn(members).standing;
+  const own = omitUndefined({ phase, since, served, reapplyBy, slowStartAt });
   const peers = members.flatMap(({ geoTag, contact, standing }) => {
     const isKept = standing.isObserved === true || contact === "lost" || contact === "unknown";
     const { isObserved: _, ...known } = omitUndefined(standing);

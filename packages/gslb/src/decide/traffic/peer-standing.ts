@@ -38,11 +38,12 @@ export function peerStanding(peer: Member, context: StandingContext, facts: Stan
 }
 
 function publishedStanding({ geoTag }: Member, report: HostReport, facts: StandingFacts): Standing {
-  const { phase, since, served, addresses = noTargets, lacksBackend } = report;
+  const { phase, since, served, share, addresses = noTargets, lacksBackend } = report;
   return {
     phase,
     since: since && onOwnClock(since, geoTag, facts),
     served,
+    ...(share !== undefined && { share }),
     addresses: hasTargets(addresses) ? limited(addresses) : undefined,
     lacksBackend,
   };

@@ -13,6 +13,8 @@ import type { HostReport, PublishedStanding } from "../../protocol/host-report.t
 export interface Standing extends PublishedStanding {
   /** Not published. The wait goes on if a standby's deleted Gslb is applied again by this time, in wall-clock milliseconds. */
   readonly reapplyBy?: number | undefined;
+  /** Not published. When its slow start began, in wall-clock milliseconds. */
+  readonly slowStartAt?: number | undefined;
 }
 
 /** What a cluster stores about a host. It outlives the Gslb. */

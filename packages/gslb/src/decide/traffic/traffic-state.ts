@@ -68,9 +68,15 @@ export function activeDrains({ drains }: TrafficState, host: string, now: number
   );
 }
 
-export function drainDeferral({ geoTag, until, source }: Drain): Deferral {
+export function drainDeferral({ geoTag, until, source, share }: Drain): Deferral {
   const end = until === undefined ? "" : ` until ${formatTime(until)}`;
-  return { geoTag, rule: "Drained", text: `is drained by ${source}${end}`, until };
+  return {
+    geoTag,
+    rule: "Drained",
+    text: `is ${share === undefined ? "" : "partly "}drained by ${source}${end}`,
+    until,
+    ...(share !== undefined && { share }),
+  };
 }
 
 /** @deprecated Use `TrafficState`. */

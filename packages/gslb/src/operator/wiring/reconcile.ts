@@ -46,6 +46,7 @@ export function assembleReconcilers(runtime: Runtime, options: Options, inputs: 
     peers,
     views,
     fleet,
+    cipher: () => peers.cipher,
     hostStates,
     endpoints: cache.endpoints.lister,
     zones,
@@ -73,6 +74,13 @@ export function assembleReconcilers(runtime: Runtime, options: Options, inputs: 
     zones,
     geo: () => geo.availability && { ...geo.availability, isLocated: (address) => geo.isLocated(address) },
     recordRefusals: (key) => recordProblems.of(key),
+    aliasRefusals: (key) => recordProblems.of(key, "fallbackName"),
+    cipher: () => peers.cipher,
+    internalAnswersProblem() {
+      if (peers.key === undefined) return "NoPeerKey";
+      return config.internalClients?.networks.length ? undefined : "NoInternalNetworks";
+    },
+    addressFilter: config.addressFilter,
     differences: (host, zone) => inputs.differences.ofHost(host, zone),
   });
   const gslbs = new GslbController(runtime, {
@@ -116,10 +124,12 @@ function subscribe({ gslbs, peerOnlyHosts }: Reconcilers, inputs: Inputs): void 
   });
   inputs.cache.gslbs.on("change", (key) => gslbs.controller.enqueue(key));
   inputs.members.on("change", () => gslbs.enqueueAll());
-  inputs.servedZones.on("change", () => {
+  const replanAll = (): void => {
     gslbs.enqueueAll();
     peerOnlyHosts.touchAll();
-  });
+  };
+  inputs.servedZones.on("change", replanAll);
+  inputs.peers.on("keyChange", replanAll);
   inputs.addresses.on("change", (key) => {
     if (key !== ownAddressKey) gslbs.controller.enqueue(key);
   });

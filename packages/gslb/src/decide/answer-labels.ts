@@ -1,0 +1,88 @@
+import { isPrivateAddress, type AddressFamily, type FamilyTargets } from "../names/address-family.ts";
+import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
+import { answeredClusters, answeredTargets, type Decision } from "./strategy.ts";
+
+// A record's targets are all the addresses that anyone may get. These labels tell the DNS server who gets which.
+
+type Labels = Readonly<Record<string, string>>;
+
+/** The addresses of some percentage of the answers. */
+export interface AnswerPart {
+  readonly percent: number;
+  readonly targets: readonly string[];
+}
+
+/** Set during a gradual move, such as `70:192.0.2.1,198.51.100.1 30:198.51.100.1`. */
+export const sharesLabel = "shares";
+/** In the same form, the answers for internal clients. */
+export const internalLabel = "internal";
+/** Set if the clusters of a priority group take turns, although the strategy is not `roundRobin`. */
+export const rotateLabel = "rotate";
+/** The eligible clusters. It keeps the last valid value of the annotation across restarts. */
+export const onlyClustersLabel = "only-clusters";
+/** The name that the host may become an alias of, so that conflicting records are reported before an outage. */
+export const fallbackNameLabel = "fallback-name";
+
+export function partLabels(decision: Decision, family: AddressFamily): Labels {
+  const textOf = (whole: Decision, targetsOf: (step: Decision) => FamilyTargets): string =>
+    partsText(
+      (whole.steps ?? [{ percent: 100, targets: whole.targets }]).map(({ percent, targets }) => ({
+        percent,
+        targets: targetsOf({ ...whole, targets })[family],
+      })),
+    );
+  const { external = decision } = decision;
+  return {
+    ...(external.steps && { [sharesLabel]: textOf(external, answeredTargets) }),
+    ...(decision.external && { [internalLabel]: textOf(decision, internalTargets) }),
+  };
+}
+
+/** What internal clients get: each cluster's private addresses, or its public ones for a family in which it has none. */
+export function internalTargets(decision: Decision): FamilyTargets {
+  if (decision.fallback?.mode === "fallback") return decision.fallback.targets;
+  const of = (family: AddressFamily): readonly string[] =>
+    [...answeredClusters(decision).values()].flatMap(({ [family]: all }) =>
+      all.some(isPrivateAddress) ? all.filter(isPrivateAddress) : all,
+    );
+  return { A: [...new Set(of("A"))], AAAA: [...new Set(of("AAAA"))] };
+}
+
+/** The parts that have addresses. `undefined` if the label is not set. */
+export function partsIn(labels: Labels, name: string): readonly AnswerPart[] | undefined {
+  return labels[name]?.split(" ").flatMap((text) => {
+    const [, percent, targets] = /^(\d{1,3}):(.+)$/.exec(text) ?? [];
+    return targets === undefined ? [] : { percent: Number(percent), targets: targets.split(",") };
+  });
+}
+
+/** Removes addresses from the weight labels and the parts. A label that is left with none goes too. */
+export function withoutAddressLabels(labels: Labels, shouldRemove: (address: string) => boolean): Labels {
+  return Object.fromEntries(
+    Object.entries(labels).flatMap(([name, value]) => {
+      if (name.startsWith("weight-")) return shouldRemove(value) ? [] : [[name, value]];
+      if ((name !== sharesLabel && name !== internalLabel) || value === "") return [[name, value]];
+      const text = partsText(
+        partsIn(labels, name)!.map((part) => ({
+          ...part,
+          targets: part.targets.filter((each) => !shouldRemove(each)),
+        })),
+      );
+      return text === "" ? [] : [[name, text]];
+    }),
+  );
+}
+
+function partsText(parts: readonly AnswerPart[]): string {
+  return parts
+    .flatMap(({ percent, targets }) => (targets.length === 0 ? [] : `${percent}:${targets.join()}`))
+    .join(" ");
+}
+
+/** The last valid set of eligible clusters in a Gslb's records. */
+export function storedOnlyClusters(
+  records: readonly DnsEndpointRecord[] = [],
+): readonly string[] | undefined {
+  const text = records.find(({ labels }) => labels?.[onlyClustersLabel])?.labels?.[onlyClustersLabel];
+  return text?.split(",");
+}
