@@ -195,6 +195,11 @@ const sections: Readonly<Record<string, readonly Row[]>> = {
       "The deleted Gslb whose answers the object shows, and the start and end of its [grace period](../guards.md).",
     ],
     [
+      "meridian/drain-over, meridian/undrain-over, meridian/start-share",
+      "ConfigMap",
+      "A drain's [gradual move](../rules/traffic.md#gradual-moves). You can also set them yourself.",
+    ],
+    [
       "meridian/drained-by, meridian/drained-at",
       "ConfigMap",
       "Who made a [drain](../drain.md#the-configmap) with `meridian drain`, and when.",

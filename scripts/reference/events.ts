@@ -82,7 +82,7 @@ export const events: readonly (readonly [reason: string, type: string, object: s
     "DrainStarted",
     "Normal",
     "ConfigMap",
-    "A [drain](../drain.md) is in effect, or its expiry or hosts have changed. Repeated by each new leader.",
+    "A [drain](../drain.md) is in effect, its expiry or hosts have changed, or its gradual move has started or is complete. Repeated by each new leader.",
   ],
   ["DrainEnded", "Normal", "ConfigMap", "The drain has expired, was removed, or is no longer valid."],
   [
@@ -107,7 +107,7 @@ export const events: readonly (readonly [reason: string, type: string, object: s
     "DrainIncomplete",
     "Warning",
     "ConfigMap",
-    "Some clusters do not follow the drain, or a listed host has no Gslb or is outside the served zones.",
+    "Some clusters do not follow the drain, a listed host has no Gslb or is outside the served zones, or an annotation of its gradual move is invalid.",
   ],
   [
     "FailbackRequested",

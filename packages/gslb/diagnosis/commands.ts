@@ -2,4 +2,5 @@
 
 export { checkManifests } from "./plan/check-manifests.ts";
 export { graceData, graceEnd, graceLabel, parseGraceRecords } from "../src/cache/grace-record.ts";
-export { withDrainAuthor } from "../src/reports/drain-object.ts";
+export { moveStep, moveStepsMax, parseDrainMove, withDrainMove } from "../src/reports/drain-move.ts";
+export { drainAuthor, withDrainAuthor } from "../src/reports/drain-object.ts";

@@ -4,7 +4,7 @@ import type { Drain } from "../src/decide/traffic/traffic-state.ts";
 import { ignoredDrainText } from "../src/fleet/drain-events.ts";
 import { canonicalName } from "../src/names/dns-name.ts";
 import { isSameTag } from "../src/names/geo-tag.ts";
-import { counted, listed, listedAre, truncatedList } from "../src/text/phrases.ts";
+import { counted, durationText, listed, listedAre, truncatedList } from "../src/text/phrases.ts";
 import type { ClusterFacts, KnownClusters } from "./cluster-facts.ts";
 import type { DrainChange, DrainPreview, HostStay } from "./fleet-model.ts";
 import type { Answer } from "./host-answers.ts";
@@ -32,8 +32,9 @@ export function drainPreview(
     each.some((one) => leavesOnlyDrained(one, change));
   const stranded =
     change.action === "drain" ? [...forecasts].flatMap(([host, each]) => (isStranded(each) ? host : [])) : [];
+  const pace = change.overMs === undefined ? "" : ` gradually over ${durationText(change.overMs)}`;
   return {
-    summary: previewSummary(`${change.action}ing ${cluster}`, effect),
+    summary: previewSummary(`${change.action}ing ${cluster}${pace}`, effect),
     ...effect,
     ...(stranded.length > 0 && { stranded }),
     warnings: [

@@ -293,6 +293,8 @@ export interface DrainChange {
   readonly cluster: string;
   /** Default: all hosts. */
   readonly hosts?: readonly string[] | undefined;
+  /** The length of a gradual move. The preview shows its end state. */
+  readonly overMs?: number | undefined;
   /** The unexpired drains that are stored already. The operators may not have published their effect yet. */
   readonly stored?: readonly Pick<DrainChange, "cluster" | "hosts">[];
 }

@@ -47,10 +47,13 @@ export async function exchangeClocks(
   }
 }
 
-/** A peer's drain counts even if it looks expired, because that may be due to the clocks. */
+/**
+ * A peer's drain counts even if it looks expired, because that may be due to the clocks. So does a drain without an expiry:
+ * `undrain --over` gives it one, and a cluster whose clock is ahead must not end it until it has read the author's.
+ */
 function hasTimers({ active, peers, state }: ZoneStatus): boolean {
   const reported = peers.flatMap(({ report, isUp }) =>
     isUp && typeof report === "object" ? report.drains : [],
   );
-  return state.flapping.length > 0 || [...active, ...reported].some(({ until }) => until !== undefined);
+  return state.flapping.length > 0 || active.length + reported.length > 0;
 }

@@ -3,6 +3,7 @@ import { formatTime, objectKey, type ConfigMap } from "@meridian/kube";
 import type { Logger } from "@meridian/runtime";
 import type { Drain } from "../decide/traffic/traffic-state.ts";
 import { zoneOf } from "../names/dns-name.ts";
+import { parseDrainMove } from "../reports/drain-move.ts";
 import type { LocalFailback } from "../reports/failback-object.ts";
 import { truncatedList } from "../text/phrases.ts";
 import type { LocalDrain } from "./local-drains.ts";
@@ -55,10 +56,14 @@ export class DrainEvents {
     const all = [...local.flatMap((each) => this.#eventsOf(each)), ...failbacks.flatMap(failbackEvents)];
     const current = new Map(all.map((event) => [idOf(event), event]));
     for (const { object, reason } of this.#recorded.values()) {
-      const state = local.find((each) => each.object.metadata.uid === object.metadata.uid)?.state;
+      const { state, object: latest = object } =
+        local.find((each) => each.object.metadata.uid === object.metadata.uid) ?? {};
       if (reason !== "DrainStarted" || state === "active") continue;
-      const cause =
-        state === undefined ? "was removed" : state === "expired" ? "has expired" : "is no longer valid";
+      const end =
+        parseDrainMove(latest, Infinity).move.undrainMs === undefined
+          ? "has expired"
+          : "has ended, and the cluster has its full share again";
+      const cause = state === undefined ? "was removed" : state === "expired" ? end : "is no longer valid";
       this.#emit({ object, type: "Normal", reason: "DrainEnded", message: `the drain ${cause}` });
     }
     for (const [id, event] of current) if (!this.#recorded.has(id)) this.#emit(event);
@@ -82,7 +87,7 @@ export class DrainEvents {
       case "active":
         return [
           { object, type: "Normal", reason: "DrainStarted", message: describe(local.drain) },
-          ...this.#warningsOf(local.drain).map((message): DrainEvent => ({
+          ...this.#warningsOf(local.drain, object).map((message): DrainEvent => ({
             object,
             type: "Warning",
             reason: "DrainIncomplete",
@@ -92,11 +97,13 @@ export class DrainEvents {
     }
   }
 
-  /** Why an active drain moves less traffic than it asks for. */
-  #warningsOf({ geoTag, hosts = [] }: Drain): readonly string[] {
+  /** Why an active drain does not move traffic as it asks. */
+  #warningsOf({ geoTag, hosts = [], until }: Drain, object: ConfigMap): readonly string[] {
     const { fleet, isKnownHost } = this.#options;
     const { zones, peersWithoutDrains } = fleet;
-    const warnings: string[] = [];
+    const warnings = parseDrainMove(object, until).problems.map(
+      (problem) => `the drain applies in full, not gradually: ${problem}`,
+    );
     const outside = hosts.filter((host) => zoneOf(host, zones.keys()) === undefined);
     if (outside.length > 0)
       warnings.push(
@@ -151,7 +158,9 @@ function failbackEvents(local: LocalFailback): readonly DrainEvent[] {
   return [{ object, type: "Normal", reason: "FailbackRequested", message }];
 }
 
-function describe({ geoTag, hosts, until }: Drain): string {
+/** Omits the share, so that the steps of a move cause no events. */
+function describe({ geoTag, hosts, until, share, isRising }: Drain): string {
   const scope = hosts === undefined ? "all hosts" : truncatedList(hosts, listedHostsMax);
-  return `${geoTag} is drained for ${scope} until ${until === undefined ? "the drain is removed" : formatTime(until)}`;
+  const state = share === undefined ? "drained" : `being ${isRising ? "undrained" : "drained"} gradually`;
+  return `${geoTag} is ${state} for ${scope} until ${until === undefined ? "the drain is removed" : formatTime(until)}`;
 }

@@ -3,12 +3,18 @@ import { parseChoice } from "@meridian/runtime";
 import type { Drain } from "../decide/traffic/traffic-state.ts";
 import { peerKeyName } from "../keys/peer-key.ts";
 import { drainBytes, drainBytesMax } from "../protocol/cluster-report.ts";
+import { moveStep } from "../reports/drain-move.ts";
 import { drainAuthor, isDrainConfigMap, parseDrain } from "../reports/drain-object.ts";
 import { oldestFirst } from "../reports/request-fields.ts";
 
 /** What one drain ConfigMap of this cluster currently does. */
 export type LocalDrain = { readonly object: ConfigMap } & (
-  | { readonly state: "active"; readonly drain: Drain }
+  | {
+      readonly state: "active";
+      readonly drain: Drain;
+      /** When its share changes next, in wall-clock milliseconds. */
+      readonly nextAt?: number | undefined;
+    }
   | { readonly state: "expired" }
   | { readonly state: "refused"; readonly problem: string }
 );
@@ -60,5 +66,7 @@ function evaluate(object: ConfigMap, { geoTag: self, geoTags, hasPeerKey, now }:
     );
   const source = `ConfigMap ${objectKey(object.metadata)}`;
   const reason = spec.reason?.slice(0, reasonLengthMax);
-  return { object, state: "active", drain: { geoTag, hosts, until, source, reason, ...drainAuthor(object) } };
+  const { nextAt, ...step } = moveStep(object, until, now);
+  const drain = { geoTag, hosts, until, ...step, source, reason, ...drainAuthor(object) };
+  return { object, state: "active", drain, ...(nextAt !== undefined && { nextAt }) };
 }

@@ -118,6 +118,7 @@ export class TrafficTracker extends EventEmitter<TrafficTrackerEvents> {
     const dampings = [...this.#zones.values()].flatMap(({ dampedUntil }) => [...dampedUntil.values()]);
     this.#expiry.set([
       ...drains.map(({ until = Infinity }) => until),
+      ...this.#local.flatMap((each) => (each.state === "active" ? (each.nextAt ?? []) : [])),
       ...dampings.filter((until) => until > now),
     ]);
     for (const [zone, { state }] of this.#zones)

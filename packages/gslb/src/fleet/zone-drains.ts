@@ -3,6 +3,7 @@ import type { Drain } from "../decide/traffic/traffic-state.ts";
 import { isInZone } from "../names/dns-name.ts";
 import { drainBytes, drainBytesMax, type ReportedDrain } from "../protocol/cluster-report.ts";
 import type { PeerReport } from "../reports/peer-reports.ts";
+import { omitUndefined } from "../resources/omit-undefined.ts";
 
 /** The state of one peer of a zone. */
 export interface PeerFacts {
@@ -44,10 +45,11 @@ export function zoneDrains(facts: ZoneFacts): ZoneDrains {
   const remote = peers.flatMap((peer) => drainsOfPeer(peer, facts));
   const all: readonly Drain[] = [
     ...own.map((drain) => ({ ...drain, storedIn: self })),
-    ...remote.map(({ geoTag, hosts, until, from }) => ({
+    ...remote.map(({ geoTag, hosts, until, share, isRising, from }) => ({
       geoTag,
       hosts,
       until,
+      ...omitUndefined({ share, isRising }),
       source: `a ConfigMap in cluster ${from}`,
       storedIn: from,
     })),

@@ -56,6 +56,9 @@ export interface ReportedDrain {
   readonly geoTag: string;
   readonly hosts?: readonly string[] | undefined;
   readonly until?: number | undefined;
+  /** The current step of a gradual move, as in `Drain`. Only the cluster that stores the drain changes it. */
+  readonly share?: number | undefined;
+  readonly isRising?: boolean | undefined;
   /** The cluster that stores the drain. Absent if that is the reporting cluster. */
   readonly from?: string | undefined;
 }
@@ -170,10 +173,11 @@ function numberOf(parts: readonly string[], key: string): number | undefined {
   return /^\d{1,12}$/.test(text) ? Number(text) : undefined;
 }
 
-function drainRecord({ geoTag, hosts = [], until, from }: ReportedDrain): string {
+function drainRecord({ geoTag, hosts = [], until, share, isRising, from }: ReportedDrain): string {
   return txtData([
     `drain=${geoTag}`,
     ...timePart("until", until),
+    ...(share === undefined ? [] : [`share=${share}`, ...(isRising === true ? ["rising"] : [])]),
     ...(from === undefined ? [] : [`from=${from}`]),
     ...hosts.map((host) => `host=${host}`),
   ]);
@@ -189,8 +193,11 @@ function parseDrainRecord(parts: readonly string[]): readonly ReportedDrain[] {
     isGeoTag(from ?? geoTag) &&
     !Number.isNaN(until) &&
     hosts.every((host) => balancedHostProblem(host) === undefined);
+  // A drain with a malformed share applies in full, as it does in released versions.
+  const share = numberOf(parts, "share") ?? 0;
+  const step = share >= 1 && share <= 99 && { share, ...(parts.includes("rising") && { isRising: true }) };
   return isValid
-    ? [{ geoTag, ...omitUndefined({ hosts: hosts.length > 0 ? hosts : undefined, until, from }) }]
+    ? [{ geoTag, ...omitUndefined({ hosts: hosts.length > 0 ? hosts : undefined, until, from }), ...step }]
     : [];
 }
 

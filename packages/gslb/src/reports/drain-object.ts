@@ -8,7 +8,7 @@ import { distinctHosts, hasRequestLabel, readFields, readHosts, shown } from "./
 export const drainLabel = "meridian/drain";
 
 /** Annotations, because released versions ignore a drain that has an unknown field. */
-const authorAnnotations = { by: "meridian/drained-by", since: "meridian/drained-at" };
+export const authorAnnotations = { by: "meridian/drained-by", since: "meridian/drained-at" };
 const authorLengthMax = 100;
 
 /** The content of a drain's ConfigMap. */

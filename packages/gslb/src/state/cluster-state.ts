@@ -189,6 +189,8 @@ const stateSchema = objectOf<ClusterState>({
           hosts: v.optional(strings),
           until: v.optional(time),
           share: v.optional(finite),
+          isRising: v.optional(v.boolean()),
+          moveEnd: v.optional(time),
           source: v.string(),
           storedIn: v.optional(v.string()),
           reason: v.optional(v.string()),

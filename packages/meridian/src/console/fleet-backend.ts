@@ -57,7 +57,7 @@ export function fleetBackend({ clock, opened, view, dnsClient, faults }: Backend
     },
     async undrain(request) {
       const { scope } = parseDrainRequest(request);
-      return await captureOutput((session) => undrain(scope, session));
+      return await captureOutput(async (session) => (await undrain(scope, session)).done);
     },
     failback: {
       preview: ({ host }) => checkedFailback(view, parseHost(host)),

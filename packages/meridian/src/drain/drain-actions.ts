@@ -9,15 +9,16 @@ import {
   type DnsEndpoint,
   type DrainSpec,
 } from "@meridian/gslb";
-import { canonicalName, isSameTag } from "@meridian/gslb/decide";
-import { withDrainAuthor } from "@meridian/gslb/internal/commands";
-import { configMapType, type ConfigMap } from "@meridian/kube";
+import { canonicalName } from "@meridian/gslb/decide";
+import { moveStep, withDrainAuthor, withDrainMove } from "@meridian/gslb/internal/commands";
+import { configMapType, formatTime, type ConfigMap } from "@meridian/kube";
 import { parseChoice } from "@meridian/runtime";
 import type { Terminal } from "../cli/terminal.ts";
 import { MeridianError } from "../meridian-error.ts";
 import {
   drainsElsewhere,
   isActive,
+  overlapping,
   placeOf,
   storedDrains,
   type DrainFleet,
@@ -35,8 +36,16 @@ export interface DrainSession {
   readonly now: number;
 }
 
+/** The value of `--over`. Without it, traffic moves at once. */
+interface Gradual {
+  readonly overMs?: number | undefined;
+}
+
 /** Stores a drain, in the drained cluster if possible. Each host gets its own object, and so its own expiry. */
-export async function drain(request: DrainSpec, session: DrainSession): Promise<void> {
+export async function drain(
+  { overMs, ...request }: DrainSpec & Gradual,
+  session: DrainSession,
+): Promise<readonly StoredDrain[]> {
   const { fleet, terminal, now } = session;
   const { hosts, until } = request;
   const cluster = knownCluster(request.cluster, fleet);
@@ -44,8 +53,15 @@ export async function drain(request: DrainSpec, session: DrainSession): Promise<
   const { client, namespace } = store;
   const scopes = hosts?.map((host) => [host]) ?? [undefined];
   const author = { by: await userOf(client), since: now };
-  const objects = scopes.map((scope) =>
-    withDrainAuthor(drainConfigMap({ ...request, cluster, hosts: scope }, namespace), author),
+  const moves = scopes.map((scope) => {
+    const share = overMs === undefined ? 0 : currentShare(cluster, scope?.[0], session);
+    return share === 0 ? {} : { drainMs: overMs, startShare: share === 100 ? undefined : share };
+  });
+  const objects = scopes.map((scope, index) =>
+    withDrainMove(
+      withDrainAuthor(drainConfigMap({ ...request, cluster, hosts: scope }, namespace), author),
+      moves[index]!,
+    ),
   );
   checkAccepted(objects, store, session);
 
@@ -55,10 +71,23 @@ export async function drain(request: DrainSpec, session: DrainSession): Promise<
     terminal.print(
       `The API server of ${down.join(", ")} is unreachable, so the drain goes through ${store.geoTag ?? "another cluster"}.`,
     );
+  const written: StoredDrain[] = [];
   for (const [index, desired] of objects.entries()) {
-    await createOrUpdate(client, configMapType, { desired, mutate: (current) => replaced(current, desired) });
+    const mutate = (current: ConfigMap): ConfigMap =>
+      withDrainMove(replaced(current, desired), moves[index]!);
+    const { object } = await createOrUpdate(client, configMapType, { desired, mutate });
+    const spec = { ...request, cluster, hosts: scopes[index] };
+    written.push({ store, object, spec, place: placeOf(store, desired) });
+    const { moveEnd } = moveStep(desired, until, now);
     const end = until === undefined ? "it is undrained" : untilText(until);
-    terminal.print(`Drained ${cluster} for ${hostsText(scopes[index])} until ${end}.`);
+    const subject = `${cluster} for ${hostsText(spec.hosts)}`;
+    if (moves[index]!.drainMs === undefined) terminal.print(`Drained ${subject} until ${end}.`);
+    else
+      terminal.print(
+        `Draining ${subject} gradually. It is fully drained from ${formatTime(moveEnd ?? now)} until ${end}.`,
+      );
+    if (overMs !== undefined && moves[index]!.drainMs === undefined)
+      terminal.print("It was already drained, so --over has no effect.");
     terminal.print(`Stored as ${placeOf(store, desired)}.`);
   }
 
@@ -79,11 +108,21 @@ export async function drain(request: DrainSpec, session: DrainSession): Promise<
   const { peersWithoutDrains = [] } = store.state ?? {};
   if (peersWithoutDrains.length > 0)
     terminal.printError(`warning: ${ignoredDrainText(cluster, peersWithoutDrains)}`);
+  if (moves.some(({ drainMs }) => drainMs !== undefined))
+    warnOfOlderVersions([store], "apply the whole drain at once", session);
   if (hosts !== undefined) await warnOfUnknownHosts(hosts, session);
+  return written;
 }
 
-/** Removes a cluster's drains, or some hosts from them. @returns whether nothing in the scope is drained any more */
-export async function undrain(scope: DrainScope, session: DrainSession): Promise<boolean> {
+/**
+ * Removes a cluster's drains, or some hosts from them. A gradual undrain lets them expire instead.
+ *
+ * @returns whether nothing in the scope stays drained, and the drains that are ending gradually
+ */
+export async function undrain(
+  { overMs, ...scope }: DrainScope & Gradual,
+  session: DrainSession,
+): Promise<{ readonly done: boolean; readonly written: readonly StoredDrain[] }> {
   const { fleet, terminal, now } = session;
   const { hosts } = scope;
   const stored = overlapping(storedDrains(fleet), scope, -Infinity);
@@ -91,10 +130,29 @@ export async function undrain(scope: DrainScope, session: DrainSession): Promise
   const cluster = stored.length > 0 ? scope.cluster : knownCluster(scope.cluster, fleet);
   firstStore(fleet);
   const wider = stored.filter(({ spec }) => hosts !== undefined && spec.hosts === undefined);
-  for (const each of stored.filter((candidate) => !wider.includes(candidate))) {
-    const kept = hosts === undefined ? [] : (each.spec.hosts ?? []).filter((host) => !hosts.includes(host));
-    await (kept.length === 0 ? remove(each, session) : narrow(each, kept, session));
+  const changes = stored
+    .filter((candidate) => !wider.includes(candidate))
+    .map((each) => ({
+      each,
+      kept: hosts === undefined ? [] : (each.spec.hosts ?? []).filter((host) => !hosts.includes(host)),
+      isGradual: overMs !== undefined && isInForce(each, now),
+    }));
+  for (const { each, kept, isGradual } of changes)
+    if (isGradual && kept.length > 0)
+      throw new MeridianError(
+        "RequestFailed",
+        `${each.place} also drains ${hostsText(kept)}, and its hosts can only move together; add them with --host, or omit --over`,
+      );
+  const written: StoredDrain[] = [];
+  for (const { each, kept, isGradual } of changes) {
+    if (isGradual) written.push(await endGradually(each, overMs!, session));
+    else await (kept.length === 0 ? remove(each, session) : narrow(each, kept, session));
   }
+  warnOfOlderVersions(
+    written.map(({ store }) => store),
+    `keep ${cluster} fully drained until the move ends`,
+    session,
+  );
 
   const widerActive = overlapping(wider, scope, now);
   const elsewhere = overlapping(drainsElsewhere(fleet), scope, now);
@@ -108,9 +166,77 @@ export async function undrain(scope: DrainScope, session: DrainSession): Promise
     terminal.printError(
       `warning: the API server of ${name} is unreachable or slow, so its drains were not checked`,
     );
-  if (widerActive.length + elsewhere.length > 0) return false;
-  terminal.print(`${cluster} is not drained${hosts === undefined ? "" : ` for ${hostsText(hosts)}`}.`);
-  return true;
+  if (widerActive.length + elsewhere.length > 0) return { done: false, written };
+  if (written.length === 0)
+    terminal.print(`${cluster} is not drained${hosts === undefined ? "" : ` for ${hostsText(hosts)}`}.`);
+  return { done: true, written };
+}
+
+/** Makes the drain expire at the end of the move, which needs no running command and works in released versions too. */
+async function endGradually(
+  stored: StoredDrain,
+  overMs: number,
+  { terminal, now }: DrainSession,
+): Promise<StoredDrain> {
+  const { store, object, spec, place } = stored;
+  const { share, isRising } = moveStep(object, spec.until, now);
+  const start = Math.floor(now / 1000) * 1000;
+  // An undrain must not prolong a drain, but it may slow down an earlier undrain.
+  const until = Math.min(
+    start + Math.ceil(overMs / 1000) * 1000,
+    isRising ? Infinity : (spec.until ?? Infinity),
+  );
+  const ending = { ...spec, until };
+  const desired = withDrainMove(replaced(object, drainConfigMap(ending, store.namespace)), {
+    undrainMs: until - start,
+    startShare: share,
+  });
+  const updated = await store.client.update(configMapType, desired);
+  const why = until < start + overMs ? ", when the drain expires anyway" : "";
+  terminal.print(
+    `Undraining ${spec.cluster} for ${hostsText(spec.hosts)} gradually. It has its full share from ${formatTime(until)}${why}.`,
+  );
+  terminal.print(`Updated ${place}, which has no effect after that.`);
+  return { ...stored, object: updated, spec: ending };
+}
+
+/** The percentage of its usual traffic that the drains leave a cluster for one host, or for the hosts that none names. */
+function currentShare(cluster: string, host: string | undefined, { fleet, now }: DrainSession): number {
+  const stored = storedDrains(fleet)
+    .filter((each) => isInForce(each, now))
+    .map((each) => ({ ...each, share: moveStep(each.object, each.spec.until, now).share }));
+  const drains = overlapping(
+    [...stored, ...drainsElsewhere(fleet)],
+    { cluster, hosts: host === undefined ? [] : [host] },
+    now,
+  );
+  return Math.min(100, ...drains.map(({ share = 0 }) => share));
+}
+
+function isInForce(drain: StoredDrain, now: number): boolean {
+  const { state, objects } = drain.store;
+  if (state === undefined) return isActive(drain, now);
+  return localDrains(objects, { ...state, now }).some(
+    (each) => each.object === drain.object && each.state === "active",
+  );
+}
+
+/** Names the clusters that run 0.2.0, which has drains but neither failback requests nor gradual moves. */
+function warnOfOlderVersions(
+  authors: readonly DrainStore[],
+  effect: string,
+  { terminal }: DrainSession,
+): void {
+  for (const { state } of new Set(authors)) {
+    if (state === undefined) continue;
+    const { geoTag, peersWithoutDrains, peersWithoutFailbacks } = state;
+    const older = peersWithoutFailbacks?.filter((peer) => !peersWithoutDrains.includes(peer));
+    if (older?.length === 0) continue;
+    const who = older === undefined ? "all clusters" : `the DNS servers of ${older.join(", ")}`;
+    terminal.printError(
+      `warning: ${who} ${effect}, because Meridian 0.2.0 has no gradual moves; upgrade ${older?.join(", ") ?? geoTag}`,
+    );
+  }
 }
 
 /** @throws MeridianError `Usage` */
@@ -174,20 +300,6 @@ async function narrow(
     replaced(object, drainConfigMap({ ...spec, hosts }, store.namespace)),
   );
   terminal.print(`Updated ${place}, which still drains ${hostsText(hosts)}.`);
-}
-
-/** The drains of the scope's cluster that affect one of its hosts and last beyond `now`. */
-function overlapping<T extends FoundDrain>(
-  drains: readonly T[],
-  { cluster, hosts }: DrainScope,
-  now: number,
-): readonly T[] {
-  return drains.filter(
-    (each) =>
-      isSameTag(each.spec.cluster, cluster) &&
-      isActive(each, now) &&
-      (each.spec.hosts?.some((host) => hosts?.includes(host) ?? true) ?? true),
-  );
 }
 
 function stillDrained({ spec: { cluster, hosts, until }, place }: FoundDrain): string {

@@ -1,10 +1,13 @@
+import type { DrainScope } from "@meridian/console";
 import { absentIfNotFound, type KubeClient, type RequestOptions } from "@meridian/controller";
 import {
   drainLabel,
   fleetStateName,
   isDrainConfigMap,
+  parseClusterState,
   parseDrain,
   parseFleetState,
+  type ClusterState,
   type DrainSpec,
   type StoredMembership,
 } from "@meridian/gslb";
@@ -18,6 +21,8 @@ export interface DrainStore {
   /** `undefined` if the operator has not written its state. */
   readonly geoTag: string | undefined;
   readonly state: StoredMembership | undefined;
+  /** Absent for released versions. */
+  readonly published?: ClusterState | undefined;
   /** Tells two contexts of one cluster from two clusters with one geo tag. */
   readonly stateUid: string | undefined;
   /** The drain ConfigMaps, valid or not. */
@@ -38,6 +43,8 @@ export interface FoundDrain {
   readonly spec: DrainSpec;
   /** Such as `ConfigMap k8gb/meridian-drain-eu in cluster us`. */
   readonly place: string;
+  /** The last published step of a drain that is stored elsewhere. */
+  readonly share?: number | undefined;
 }
 
 /** A drain that the command can change. */
@@ -60,7 +67,17 @@ export async function readStore(
     client.get<ConfigMap>(configMapType, { namespace, name: fleetStateName }, request),
   );
   const state = object && parseFleetState(object);
-  return { client, namespace, geoTag: state?.geoTag, state, stateUid: object?.metadata.uid, objects };
+  const parsed = parseClusterState(object);
+  const published = typeof parsed === "string" ? undefined : parsed;
+  return {
+    client,
+    namespace,
+    geoTag: state?.geoTag,
+    state,
+    published,
+    stateUid: object?.metadata.uid,
+    objects,
+  };
 }
 
 export function placeOf({ geoTag }: DrainStore, object: ConfigMap): string {
@@ -84,9 +101,10 @@ export function drainsElsewhere({ stores }: DrainFleet): readonly FoundDrain[] {
     [...(state?.reports.values() ?? [])].flatMap((peers) => [...peers]),
   );
   for (const [peer, report] of reports) {
-    for (const { geoTag: cluster, hosts, until, from = peer } of report.drains) {
+    for (const { geoTag: cluster, hosts, until, share, from = peer } of report.drains) {
       const drain = { spec: { cluster, hosts, until }, place: `a ConfigMap in cluster ${from}` };
-      if (!stores.some(({ geoTag = "" }) => isSameTag(geoTag, from))) found.set(JSON.stringify(drain), drain);
+      if (!stores.some(({ geoTag = "" }) => isSameTag(geoTag, from)))
+        found.set(JSON.stringify(drain), { ...drain, ...(share !== undefined && { share }) });
     }
   }
   return [...found.values()];
@@ -94,4 +112,18 @@ export function drainsElsewhere({ stores }: DrainFleet): readonly FoundDrain[] {
 
 export function isActive({ spec: { until = Infinity } }: FoundDrain, now: number): boolean {
   return until > now;
+}
+
+/** The drains of the scope's cluster that affect one of its hosts and last beyond `now`. */
+export function overlapping<T extends FoundDrain>(
+  drains: readonly T[],
+  { cluster, hosts }: DrainScope,
+  now: number,
+): readonly T[] {
+  return drains.filter(
+    (each) =>
+      isSameTag(each.spec.cluster, cluster) &&
+      isActive(each, now) &&
+      (each.spec.hosts?.some((host) => hosts?.includes(host) ?? true) ?? true),
+  );
 }

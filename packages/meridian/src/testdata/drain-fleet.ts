@@ -3,6 +3,7 @@ import { gslbType } from "@meridian/gslb";
 import { seriesEventType } from "@meridian/kube";
 import type { AnswerDatagram } from "@meridian/runtime";
 import { drain, undrain, type DrainSession } from "../drain/drain-actions.ts";
+import type { StoredDrain } from "../drain/drain-store.ts";
 import { realFleet } from "../drain/open-drain-fleet.ts";
 import { createBackend, createGslb, createIngress, setBackendReady } from "./demo-objects.ts";
 import { peerSettings, zone } from "./simulated-cluster.ts";
@@ -152,17 +153,24 @@ export class DrainTestFleet extends SimulatedFleet {
   /** Does what `meridian drain --context <tag>` does. */
   drain(
     tag: string,
-    { forMs, ...scope }: DrainScope & { readonly forMs?: number; readonly reason?: string },
-  ): Promise<void> {
+    {
+      forMs,
+      ...scope
+    }: DrainScope & {
+      readonly forMs?: number;
+      readonly overMs?: number | undefined;
+      readonly reason?: string;
+    },
+  ): Promise<readonly StoredDrain[]> {
     const until = forMs === undefined ? undefined : this.now + forMs;
-    return this.complete(this.#session(tag).then((session) => drain({ ...scope, until }, session)));
+    return this.complete(this.session(tag).then((session) => drain({ ...scope, until }, session)));
   }
 
-  undrain(tag: string, scope: DrainScope): Promise<boolean> {
-    return this.complete(this.#session(tag).then((session) => undrain(scope, session)));
+  async undrain(tag: string, scope: DrainScope & { readonly overMs?: number | undefined }): Promise<boolean> {
+    return (await this.complete(this.session(tag).then((session) => undrain(scope, session)))).done;
   }
 
-  async #session(tag: string): Promise<DrainSession> {
+  async session(tag: string): Promise<DrainSession> {
     const print = (line: string): void => void this.output.push(line);
     const fleet = await realFleet(this.nodes.get(tag)!.runtime.clock, [
       { name: tag, client: this.clusters.get(tag)!.client, namespace: undefined },

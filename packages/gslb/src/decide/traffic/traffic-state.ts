@@ -11,6 +11,10 @@ export interface Drain {
   readonly until?: number | undefined;
   /** During a gradual move: the percentage of its usual traffic that the cluster gets, from 1 to 99. */
   readonly share?: number | undefined;
+  /** Set if the share is rising, as after `undrain --over`. */
+  readonly isRising?: boolean | undefined;
+  /** When the move ends, in wall-clock milliseconds. Known only where the drain is stored. */
+  readonly moveEnd?: number | undefined;
   /** Where it is stored, such as `ConfigMap k8gb/drain-eu` or `a ConfigMap in cluster us`. */
   readonly source: string;
   /** The geo tag of the cluster that stores it. */
