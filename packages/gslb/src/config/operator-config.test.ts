@@ -501,6 +501,7 @@ test("internal clients and the default address filter are validated", () => {
   });
   assert.deepEqual(config.addressFilter, ["public"]);
   for (const [variable, value, message] of [
+    ["MERIDIAN_ADDRESS_FILTER", "external", /must be a comma-separated list of up to/],
     ["MERIDIAN_INTERNAL_NETWORKS", "10.0.0.1/8", /list of networks/],
     ["MERIDIAN_INTERNAL_RESOLVERS", "192.0.2.1", /^MERIDIAN_INTERNAL_NETWORKS is not set/],
   ] as const)

@@ -5,6 +5,7 @@ import { deletionGraceSecondsMax } from "../decide/deletion-grace.ts";
 import { ttlSecondsMax } from "../decide/gslb-policy.ts";
 import { familyOf } from "../names/address-family.ts";
 import { defaultNameServerPrefix } from "../names/zone-names.ts";
+import { addressFilterRule, parseAddressFilter } from "../policy/address-filter.ts";
 import { parseBudgetConfig, type BudgetConfig } from "./budget-config.ts";
 import { parseDnsServerConfig, parseNetworks, type DnsServerConfig } from "./dns-server-config.ts";
 import { parseDnsZones, type ConfiguredZone } from "./dns-zones.ts";
@@ -381,7 +382,9 @@ function parseDeletionGrace(reader: EnvironmentReader): Pick<OperatorConfig, "de
 function parseDefaultAddressFilter(reader: EnvironmentReader): Pick<OperatorConfig, "addressFilter"> {
   const variable = "MERIDIAN_ADDRESS_FILTER";
   if (!reader.isSet(variable)) return {};
-  return { addressFilter: reader.list(variable, "public") };
+  const addressFilter = parseAddressFilter(reader.text(variable));
+  if (addressFilter === undefined) reader.refuse(variable, `be ${addressFilterRule}`);
+  return { addressFilter };
 }
 
 function parseInternalClients(reader: EnvironmentReader): OperatorConfig["internalClients"] {
