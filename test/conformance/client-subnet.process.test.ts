@@ -1,19 +1,25 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import {
+  AnswerSigner,
   Authority,
+  dsToText,
+  generateKey,
   GeoSource,
   serveDns,
   Zone,
+  ZoneKeys,
+  type AnswerPolicy,
   type DnsServer,
   type GeoState,
   type Message,
   type RecordSet,
+  type ZoneSigning,
 } from "@meridian/dns";
 import { silentLogger } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
 import { installed, output } from "../support/command.ts";
-import { datapaths, servedBy, type Datapath } from "../support/datapath.ts";
+import { datapaths, threadsFor, type Datapath } from "../support/datapath.ts";
 import { DnsExchange } from "../support/dns-exchange.ts";
 import { startResolver, type RecursiveResolver } from "./recursive-resolver.ts";
 
@@ -31,7 +37,22 @@ networks:
 `;
 const eu = "192.0.2.1";
 const us = "192.0.2.129";
+const eu2 = "192.0.2.2";
+const secret = "172.16.0.1";
 const runtime = nodeRuntime({ dataFolder: ".", log: silentLogger });
+const key = generateKey(runtime.random, { secureEntryPoint: true, times: { publish: 0, activate: 0 } });
+
+const nearest: AnswerPolicy = {
+  kind: "geo",
+  weights: [eu, eu2, us].map((address) => ({ weight: 1, data: [address] })),
+};
+const steps: AnswerPolicy = {
+  kind: "weighted",
+  groups: [
+    [eu, eu2, us],
+    [eu2, us],
+  ].map((data) => ({ weight: 1, data, policy: nearest })),
+};
 
 /** A server and a resolver that queries it. The resolver is absent if it is not installed. */
 interface Served {
@@ -60,7 +81,10 @@ before(async () => {
 });
 
 async function serve(datapath: Datapath): Promise<Served> {
-  const authority = new Authority(runtime);
+  const authority = new Authority({
+    ...runtime,
+    internalClients: { networks: ["10.1.4.0/22"], resolvers: ["127.0.0.1"] },
+  });
   const zone = new Zone({
     origin: "p.test",
     soa: {
@@ -88,15 +112,25 @@ async function serve(datapath: Datapath): Promise<Served> {
     new Map([
       set("ns.p.test", undefined, ["127.0.0.1"]),
       set("app.p.test", { kind: "geo" }, [eu, us]),
+      set("near.p.test", nearest, [eu, eu2, us]),
+      set("split.p.test", { kind: "split", internal: { data: [secret] }, policy: steps }, [eu, eu2, us]),
+      set("inner.p.test", { kind: "split", internal: { data: [secret] } }, []),
+      set("outer.p.test", { kind: "split", internal: { data: [] } }, [us]),
+      ["alias.p.test", [{ name: "alias.p.test", type: "CNAME", ttl: 300, data: ["split.p.test."] }]],
       set("plain.p.test", undefined, ["192.0.2.7"]),
     ]),
   );
   authority.setZone(zone);
   authority.setGeo(await geoState());
+  const threads = threadsFor(datapath, runtime, authority);
+  const answers = new AnswerSigner({ clock: runtime.clock });
+  const onSigning = (signing: ZoneSigning): void => threads?.sign(signing);
+  // The zone stays signed as long as the test runs.
+  void new ZoneKeys(zone, { keys: { own: [key], foreign: [] } }, { ...runtime, answers, onSigning });
   const server = await serveDns(runtime, {
     authority,
     listen: [{ address: "127.0.0.1", port: 0 }],
-    ...servedBy(datapath, runtime, authority),
+    ...(threads && { serveUdp: threads.serveUdp }),
   });
   const resolver = await startResolver("unbound", {
     zone: "p.test",
@@ -125,12 +159,12 @@ const clients: readonly (readonly [string, string])[] = [
   ["10.1.127.0", eu],
 ];
 
-function question(name: string, subnet: string): Partial<Message> {
+function question(name: string, subnet: string, dnssecOk = false): Partial<Message> {
   const octets = Uint8Array.of(0, 1, 24, 0, ...subnet.split(".").slice(0, 3).map(Number));
   return {
     recursionDesired: true,
     questions: [{ name, type: "A", class: 1 }],
-    edns: { payloadSize: 1232, version: 0, dnssecOk: false, options: [{ code: 8, octets }] },
+    edns: { payloadSize: 1232, version: 0, dnssecOk, options: [{ code: 8, octets }] },
   };
 }
 
@@ -158,6 +192,41 @@ for (const datapath of datapaths) {
       authority.counters.queries <= clients.length,
       `${authority.counters.queries} queries reached the server`,
     );
+  });
+
+  test(`a validating resolver's cache keeps internal and external answers apart (${datapath})`, async (t) => {
+    const { authority, server, resolver } = served.get(datapath)!;
+    if (resolver === undefined) return t.skip("unbound is not installed");
+    const upstream = { zone: "p.test", server: server.local[0]!.port, ds: dsToText("p.test", key) };
+    // The allowed answers for near, split and its alias, inner and outer. Neighbours of 10.1.4.0/22 share its location.
+    const internal = [[eu, eu2], [secret], [secret], [secret], [""]];
+    const external = (near: readonly string[]): (readonly string[])[] => [near, near, near, [""], [us]];
+    const subnets = [
+      ["10.1.4.0", internal],
+      ["10.1.3.0", external([eu, eu2])],
+      ["10.1.8.0", external([eu, eu2])],
+      ["10.9.9.0", external([us])],
+      ["10.1.7.0", internal],
+    ] as const;
+    // Each audience is the first to fill a cache once.
+    for (const order of [subnets, subnets.slice(1)]) {
+      await using validator = (await startResolver("unbound", upstream))!;
+      await using exchange = new DnsExchange(runtime, { address: "127.0.0.1", port: validator.port });
+      for (const [subnet, allowed] of [...order, ...subnets])
+        for (const [index, name] of ["near", "split", "alias", "inner", "outer"].entries()) {
+          const response = await exchange.overUdp(question(`${name}.p.test`, subnet, true));
+          const found = response.answers.flatMap(({ type, data }) => (type === "A" ? data : [])).join();
+          assert.ok(allowed[index]!.includes(found), `${name} for ${subnet}: ${found}`);
+          assert.deepEqual([response.rcode, response.authenticData], [0, true], `${name} for ${subnet}`);
+        }
+      const { queries } = authority.counters;
+      const cached = await exchange.overUdp(question("split.p.test", "10.1.5.0"));
+      assert.deepEqual(
+        [cached.answers[0]?.data, authority.counters.queries],
+        [secret, queries],
+        "a cache hit",
+      );
+    }
   });
 
   test(`dig parses the ECS scopes (${datapath})`, async (t) => {

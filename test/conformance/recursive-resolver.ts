@@ -13,13 +13,20 @@ export interface RecursiveResolver extends AsyncDisposable {
   readonly port: number;
 }
 
+interface Upstream {
+  readonly zone: string;
+  readonly server: number;
+  /** The zone's DS record data. With it, Unbound validates. */
+  readonly ds?: string;
+}
+
 /**
  * Starts a resolver, or returns `undefined` if it is not installed. Unbound sends the client's /24 subnet to the
  * server.
  */
 export async function startResolver(
   kind: ResolverKind,
-  of: { readonly zone: string; readonly server: number },
+  of: Upstream,
 ): Promise<RecursiveResolver | undefined> {
   const folder = await mkdtemp(path.join(tmpdir(), "meridian-resolver-"));
   const port = await freePort();
@@ -44,15 +51,15 @@ export async function startResolver(
   }
 }
 
-const configurations: Readonly<
-  Record<ResolverKind, (place: ResolverPlace, of: { zone: string; server: number }) => string>
-> = {
-  unbound: (place, { zone, server }) =>
+const configurations: Readonly<Record<ResolverKind, (place: ResolverPlace, of: Upstream) => string>> = {
+  unbound: (place, { zone, server, ds }) =>
     unboundConfig(place, {
       zone,
       server: `127.0.0.1@${server}`,
       settings: [
-        'module-config: "subnetcache iterator"',
+        ...(ds === undefined
+          ? ['module-config: "subnetcache iterator"']
+          : ['module-config: "subnetcache validator iterator"', `trust-anchor: "${zone}. DS ${ds}"`]),
         "send-client-subnet: 127.0.0.1",
         "max-client-subnet-ipv4: 24",
       ],
