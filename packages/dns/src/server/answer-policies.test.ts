@@ -130,6 +130,13 @@ for (const [name, policy, percents] of [
     assertShares(serve({ data: all, policy: { kind: "geo", ...policy } }), inEurope, percents);
   });
 
+test("geo weights apply to sets of more than 32 records", () => {
+  const data = Array.from({ length: 70 }, (_, host) => `192.0.2.${host}`);
+  const weights = [31, 32, 69].map((index) => ({ weight: 1, data: [data[index]!] }));
+  const percents = Object.fromEntries(weights.map((group) => [group.data[0]!, 100 / 3]));
+  assertShares(serve({ data, policy: { kind: "geo", weights } }), inEurope, percents);
+});
+
 const steps: AnswerPolicy = {
   kind: "weighted",
   groups: [

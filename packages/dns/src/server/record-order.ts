@@ -25,8 +25,8 @@ export class RecordOrder {
   drawnTag: number = uncounted;
   readonly #random: FastRandom;
   readonly #audience: Audience;
-  /** 1 for each record that the location selected, while a group is drawn. */
-  readonly #isSelected: Uint8Array = new Uint8Array(recordsMax);
+  /** A bitmap of the records that the location selected. */
+  readonly #selected: Int32Array = new Int32Array(recordsMax / 32);
   readonly #selector = new GeoSelector();
   readonly #client = new GeoClient();
   readonly #weights: Int32Array = new Int32Array(recordsMax);
@@ -106,22 +106,25 @@ export class RecordOrder {
 
   /** Draws one of the weighted groups that have a selected record, and keeps its selected records. */
   #drawSelected(words: Int32Array, groupsAt: number, { indexes, count }: GeoChoice): void {
-    const isSelected = this.#isSelected;
+    const selected = this.#selected;
     const sums = this.#weights;
     const groups = this.#groups;
-    for (let index = 0; index < count; index++) isSelected[indexes[index]!] = 1;
-    const recordCount = this.#set.count;
+    const size = (this.#set.count + 31) >>> 5;
+    for (let word = 0; word < size; word++) selected[word] = 0;
+    for (let index = 0; index < count; index++)
+      selected[indexes[index]! >>> 5]! |= 1 << (indexes[index]! & 31);
     let found = 0;
     let total = 0;
-    for (let left = Math.min(words[groupsAt]!, recordsMax), at = groupsAt + 1; left > 0; left--) {
-      const end = at + 3 + Math.min(words[at + 2]! & 0xffff, recordCount);
-      let member = at + 3;
-      while (member < end && isSelected[words[member]!] !== 1) member++;
-      if (member < end) {
-        groups[found] = at;
-        sums[found++] = total += words[at]!;
-      }
-      at = end;
+    for (
+      let left = Math.min(words[groupsAt]!, recordsMax), at = groupsAt + 1;
+      left > 0;
+      left--, at += 2 + size
+    ) {
+      let shared = 0;
+      for (let word = 0; word < size; word++) shared |= selected[word]! & words[at + 2 + word]!;
+      if (shared === 0) continue;
+      groups[found] = at;
+      sums[found++] = total += words[at]!;
     }
     let group = 0;
     if (found > 1) {
@@ -131,11 +134,12 @@ export class RecordOrder {
     }
     const at = groups[group]!;
     this.drawnTag = words[at + 1]!;
-    this.count = 0;
-    const end = at + 3 + Math.min(words[at + 2]! & 0xffff, recordCount);
-    for (let member = at + 3; member < end; member++)
-      if (isSelected[words[member]!] === 1) this.indexes[this.count++] = words[member]!;
-    for (let index = 0; index < count; index++) isSelected[indexes[index]!] = 0;
+    let kept = 0;
+    for (let index = 0; index < count; index++) {
+      const record = indexes[index]!;
+      if (((words[at + 2 + (record >>> 5)]! >>> (record & 31)) & 1) !== 0) this.indexes[kept++] = record;
+    }
+    this.count = kept;
   }
 
   /** Samples groups without replacement, each with probability weight / remaining weight. Weight 0 comes last. */

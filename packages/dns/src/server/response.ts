@@ -342,13 +342,18 @@ export class Response implements UnsignedAnswer {
     const bodyAt = (set + setWord.body) * 4;
     const total = words[set + setWord.extent]! >>> 16;
     const bodyLength = words[set + setWord.extent]! & 0xffff;
+    const target = this.#output;
     let end = at;
     for (let index = 0; index < count; index++) {
       const record = indexes[index]!;
       const from = startOf(view, set, record);
       const to = record + 1 < total ? startOf(view, set, record + 1) : bodyLength;
       if (end + to - from > this.limit) return -1;
-      for (let octet = from; octet < to; octet++) output[end++] = octets[bodyAt + octet]!;
+      // Address records are word-aligned.
+      if (((from | to) & 3) === 0)
+        for (let octet = from; octet < to; octet += 4, end += 4)
+          target.setInt32(end, words[(bodyAt + octet) >>> 2]!, true);
+      else for (let octet = from; octet < to; octet++) output[end++] = octets[bodyAt + octet]!;
     }
     if (this.ownerAt !== questionNameAt) this.#writeOwners(at, end);
     this.at = end;

@@ -164,8 +164,9 @@ function buildGeo(writer: TailWriter, set: WireSet, { groups, weights = [] }: Po
   checkTotal(members.reduce((sum, { weight }) => sum + weight, 0));
   writer.push(members.length);
   for (const { weight, tag, own } of members) {
-    const indexes = keys.flatMap((key, index) => (own.has(key) ? index : []));
-    for (const word of [weight, geoTagId(tag), indexes.length, ...indexes]) writer.push(word);
+    const bitmap = new Int32Array((keys.length + 31) >>> 5);
+    for (const [index, key] of keys.entries()) if (own.has(key)) bitmap[index >>> 5]! |= 1 << (index & 31);
+    for (const word of [weight, geoTagId(tag), ...bitmap]) writer.push(word);
   }
   return setFlag.geo | setFlag.located;
 }

@@ -132,7 +132,7 @@ export const setFlag = {
   order: 0x40_0000,
   /**
    * A word that is 1 if records are selected by tag, then the tag ID of each record. Then a count of weighted groups, and
-   * per group its weight, its tag ID, its record count, and one word per record with the record's index.
+   * per group its weight, its tag ID, and a bitmap of its records in as many words as the set's records need.
    */
   geo: 0x80_0000,
   /** The word offsets of the external set and the internal set. The body holds the external records, and may be empty. */
