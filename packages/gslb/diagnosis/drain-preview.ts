@@ -55,7 +55,11 @@ function drainedIn({ local }: Answer): readonly string[] {
 function drainsInForce(answer: Answer, { stored = [] }: DrainChange): readonly Drain[] {
   const host = canonicalName(answer.local.record!.host);
   const pending = stored.flatMap(({ cluster, hosts }) => ((hosts?.includes(host) ?? true) ? cluster : []));
-  return [...drainedIn(answer), ...pending].map((geoTag) => ({ geoTag, source: "" }));
+  const recorded = answer.local.record!.deferrals.filter(({ rule }) => rule === "Drained");
+  return [
+    ...recorded.map(({ geoTag, share }) => ({ geoTag, share, source: "" })),
+    ...pending.map((geoTag) => ({ geoTag, source: "" })),
+  ];
 }
 
 /** Whether the drained cluster gets traffic now, and only drained clusters would get it afterwards. */
@@ -63,7 +67,10 @@ function leavesOnlyDrained({ answer, after }: Forecast, change: DrainChange): bo
   const before = decisionOf(answer.local.record!, drainsInForce(answer, change));
   const getsTraffic =
     before?.reasons.some(({ picked, geoTag }) => picked && geoTag === change.cluster) === true;
-  return getsTraffic && after.reasons.some(({ picked, rule }) => picked && rule === "Drained");
+  return (
+    getsTraffic &&
+    after.reasons.some(({ picked, rule, share }) => picked && rule === "Drained" && share === undefined)
+  );
 }
 
 function strandedWarning(hosts: readonly string[]): readonly string[] {

@@ -124,7 +124,7 @@ function entryOf(reports: Reports, query: HistoryQuery): HistoryEntry | undefine
     .slice(0, query.host !== undefined && sources !== reports ? 1 : undefined);
   const scope = reports.find((report) => report.scope)?.scope;
   if (query.host !== undefined && moves.length === 0) {
-    const isRequest = cause === "Drained" || cause === "Undrained" || cause === "FailbackRequested";
+    const isRequest = ["Draining", "Drained", "Undraining", "Undrained", "FailbackRequested"].includes(cause);
     if (!isRequest || scope?.includes(canonicalName(query.host)) !== true) return undefined;
   }
   const details = omitUndefined({

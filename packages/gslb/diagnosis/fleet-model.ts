@@ -76,6 +76,8 @@ export interface Cluster {
   readonly hosts: { readonly declared: number; readonly healthy: number; readonly answered: number };
   /** Whether a drain is in force for all hosts, or only for some. */
   readonly drained?: "all" | "some";
+  /** Set while all of those drains are gradual moves, so that it still gets traffic. */
+  readonly moving?: DrainProgress["direction"];
   /** Set if it has had repeated outages, and so gets traffic only if no other cluster is healthy. */
   readonly flapping?: true;
 }
@@ -101,6 +103,17 @@ export interface FleetDrain {
   readonly since?: string;
   /** Such as `ConfigMap k8gb/meridian-drain-eu in cluster us`. */
   readonly source: string;
+  /** Set during a gradual move. */
+  readonly move?: DrainProgress;
+}
+
+/** The current step of a gradual move. */
+export interface DrainProgress {
+  readonly direction: "draining" | "undraining";
+  /** The percentage of its usual traffic that the cluster gets. */
+  readonly percent: number;
+  /** Known only if the cluster that stores the drain was read. */
+  readonly endsAt?: string;
 }
 
 /** A recovered cluster that is waiting for its failback delay to end. */

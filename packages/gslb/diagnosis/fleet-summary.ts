@@ -31,7 +31,10 @@ export function fleetSummary(
   const servers = facts.flatMap(knownServers);
   const clusters = facts.map((cluster): Cluster => {
     const { name, contexts, presumedContext, state, stateReason, detail, namespace, published } = cluster;
-    const drained = drainedHosts(drains.filter((drain) => drain.cluster === name));
+    const own = drains.filter((drain) => drain.cluster === name);
+    const drained = drainedHosts(own);
+    const widest = own.filter(({ hosts }) => drained === "some" || hosts === undefined);
+    const moving = widest.every(({ move }) => move) ? widest[0]?.move?.direction : undefined;
     return {
       name,
       contexts,
@@ -44,6 +47,7 @@ export function fleetSummary(
         namespace,
         version: published?.version,
         drained,
+        moving,
         flapping: flapping.includes(name) || undefined,
       } as const),
       zones: serversByZone(servers.filter(({ geoTag }) => geoTag === name)),
@@ -145,7 +149,9 @@ function fleetDrains(facts: readonly ClusterFacts[], now: number): readonly Flee
     JSON.stringify([geoTag, hosts, until, storedIn ?? source]),
   )
     .map(([{ drain, isOwn }]): FleetDrain => {
-      const { geoTag, hosts, until, source, storedIn, reason, by, since } = drain;
+      const { geoTag, hosts, until, source, storedIn, reason, by, since, share, isRising, moveEnd } = drain;
+      const direction = isRising ? "undraining" : "draining";
+      const end = moveEnd === undefined ? {} : { endsAt: formatTime(moveEnd) };
       return {
         cluster: geoTag,
         ...omitUndefined({
@@ -156,6 +162,7 @@ function fleetDrains(facts: readonly ClusterFacts[], now: number): readonly Flee
           since: since === undefined ? undefined : formatTime(since),
         }),
         source: isOwn ? `${source} in cluster ${storedIn}` : source,
+        ...(share !== undefined && { move: { direction, percent: share, ...end } }),
       };
     })
     .sort((a, b) => a.cluster.localeCompare(b.cluster, "en"));
@@ -209,8 +216,10 @@ function summaryText(fleet: Omit<Fleet, "summary">): string {
       : []),
     ...(partitioned.length === 0 ? [] : [`${listed(partitioned)} cannot reach each other`]),
     ...clustersThatAre("unreachable", (cluster) => isCutOff(cluster) && !partitioned.includes(cluster.name)),
-    ...clustersThatAre("drained", ({ drained }) => drained === "all"),
-    ...clustersThatAre("partly drained", ({ drained }) => drained === "some"),
+    ...clustersThatAre("drained", ({ drained, moving }) => drained === "all" && !moving),
+    ...clustersThatAre("partly drained", ({ drained, moving }) => drained === "some" && !moving),
+    ...clustersThatAre("being drained", ({ moving }) => moving === "draining"),
+    ...clustersThatAre("being undrained", ({ moving }) => moving === "undraining"),
     ...clustersThatAre("flapping", ({ flapping }) => flapping === true),
     problemCount === 0 ? "no problems" : counted(problemCount, "problem"),
   ];

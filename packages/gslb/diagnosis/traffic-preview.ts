@@ -124,8 +124,8 @@ function previewHost(host: string, change: TrafficChange, clusters: readonly Clu
     };
   const forecasts = answers.flatMap((answer) => forecast(answer, change));
   const answersAfter = answers.map((answer) => {
-    const picks = forecasts.find((each) => each.answer === answer)?.after.targets ?? answer.picks;
-    return { ...answer, picks };
+    const decision = forecasts.find((each) => each.answer === answer)?.after;
+    return decision ? { picks: decision.targets, local: { policy: answer.local.policy, decision } } : answer;
   });
   return { ...unchanged, outcome: outcomeOf(forecasts, change), after: sharesOf(answersAfter), forecasts };
 }
@@ -141,10 +141,16 @@ function forecast(answer: Answer, change: TrafficChange): readonly Forecast[] {
 
 function outcomeOf(forecasts: readonly Forecast[], change: TrafficChange): Outcome {
   if (forecasts.length === 0) return { reason: "Unknown", text: "no current decision is published" };
-  const moving = forecasts.filter(({ from, to }) => JSON.stringify([...from]) !== JSON.stringify([...to]));
+  const hasOtherPicks = ({ from, to }: Forecast): boolean =>
+    JSON.stringify([...from]) !== JSON.stringify([...to]);
+  const stepsOf = (decision: Decision | undefined) => decision?.steps?.map(({ percent }) => percent).join();
+  const moving = forecasts.filter(
+    (each) => hasOtherPicks(each) || stepsOf(each.answer.local.decision) !== stepsOf(each.after),
+  );
   if (moving.length === 0) return change.stay(forecasts);
   const oneFamily = moving.flatMap(({ after }) => after.reasons).find(({ family }) => family !== undefined);
   const notes = [
+    ...(moving.some(hasOtherPicks) ? [] : ["in other proportions"]),
     ...(oneFamily
       ? [`${oneFamily.geoTag} is used only for ${oneFamily.family} records, which the others lack`]
       : []),

@@ -62,13 +62,14 @@ export const linkLabels: Readonly<Record<Link["state"], Label>> = {
 
 /** The most important fact about a cluster. */
 export function clusterLabel(
-  { drained, duplicateOf, flapping, hosts, name, share, state }: Cluster,
+  { drained, duplicateOf, flapping, hosts, moving, name, share, state }: Cluster,
   links: readonly Link[],
 ): Label {
   if (duplicateOf !== undefined) return ["error", "Duplicate geo tag"];
   const inbound = links.filter((link) => link.to === name && link.state !== "unknown");
   const unhealthy = hosts.declared - hosts.healthy;
   if (inbound.length > 0 && inbound.every((link) => link.state === "down")) return roleLabels.unreachable;
+  if (drained === "all" && moving) return ["paused", moving === "draining" ? "Draining" : "Undraining"];
   if (drained === "all") return share > 0 ? ["warning", "Drained, still serving"] : roleLabels.drained;
   if (flapping) return linkLabels.flapping;
   if (state !== "reachable") return dataLabels[state];

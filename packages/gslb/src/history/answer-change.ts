@@ -8,7 +8,16 @@ import type { PublishedPolicy } from "../policy/published-policy.ts";
 import { isOfDeletedGslb } from "../protocol/published-host.ts";
 import type { HistoryCause } from "../state/stored-history.ts";
 
-type Standing = "healthy" | "unhealthy" | "unreachable" | "absent" | "drained" | "flapping" | "delayed";
+type Standing =
+  | "healthy"
+  | "unhealthy"
+  | "unreachable"
+  | "absent"
+  | "drained"
+  | "moving"
+  | "flapping"
+  | "delayed"
+  | "starting";
 
 /** What is remembered of a host's answer, to tell how the next one differs. */
 export interface AnswerState {
@@ -21,6 +30,8 @@ export interface AnswerState {
   /** A hash of the addresses that the all-down policy answers with. */
   readonly fallback: number | undefined;
   readonly shares: Readonly<Record<string, number>>;
+  /** The steps of the gradual moves and slow starts, as text. Absent if there are none. */
+  readonly steps?: string | undefined;
 }
 
 export interface AnswerFacts extends Pick<HostPlan, "views"> {
@@ -41,6 +52,7 @@ const standingsByRule: Partial<Record<ReasonRule, Standing>> = {
   Drained: "drained",
   Flapping: "flapping",
   FailbackDelay: "delayed",
+  SlowStart: "starting",
 };
 
 /** The cause of a change into each standing, and of the return from it. */
@@ -51,6 +63,8 @@ const causes: Readonly<
   unreachable: ["Unreachable", "Reachable"],
   absent: ["GslbDeleted", "GslbCreated"],
   drained: ["Drained", "Undrained"],
+  moving: ["Draining", "Undrained"],
+  starting: ["Healthy", "Failback"],
   flapping: ["Flapping", "Failback"],
   delayed: ["Healthy", "Failback"],
 };
@@ -65,20 +79,22 @@ export function answerState({ decision, policy, views, absent, deleted }: Answer
   return {
     deleted: decision.reasons.flatMap(({ geoTag }) => (isDeleted(geoTag) ? geoTag : [])),
     standings: new Map(
-      decision.reasons.map(({ geoTag, rule }) => {
-        const standing = standingsByRule[rule] ?? "healthy";
+      decision.reasons.map(({ geoTag, rule, share }) => {
+        const standing =
+          rule === "Drained" && share !== undefined ? "moving" : (standingsByRule[rule] ?? "healthy");
         return [geoTag, standing === "unhealthy" && lacksGslb(geoTag) ? "absent" : standing];
       }),
     ),
     picked: new Map([...decision.targets].map(([geoTag, targets]) => [geoTag, hashOf(targets)])),
     fallback: decision.fallback && hashOf(decision.fallback.targets),
     shares: sharesOf([{ picks: answeredClusters(decision), local: { policy, decision } }]),
+    steps: decision.steps?.map(({ percent }) => percent).join(),
   };
 }
 
 /** Equal for equal states, so that hosts can share one. */
-export function stateId({ standings, deleted, picked, fallback, shares }: AnswerState): string {
-  return JSON.stringify([[...standings], deleted, [...picked], fallback, shares]);
+export function stateId({ standings, deleted, picked, fallback, shares, steps }: AnswerState): string {
+  return JSON.stringify([[...standings], deleted, [...picked], fallback, shares, steps]);
 }
 
 /** The healthy clusters that get a share of the answers. */
@@ -106,12 +122,16 @@ export function changeCause(
   for (const cluster of new Set([...left, ...entered, ...after.picked.keys()])) {
     const [was = "absent", is = "absent"] = [before, after].map(({ standings }) => standings.get(cluster));
     if (was === is) continue;
+    if (was === "drained" && is === "moving") return { cause: "Undraining", cluster };
+    if (was === "moving" && is === "drained") return { cause: "Drained", cluster };
     const isWorse = is !== "healthy" && (left.includes(cluster) || was === "healthy");
     const cause = isWorse ? causes[is][0] : causes[was as keyof typeof causes][1];
     const [wasDeleted, isDeleted] = [before.deleted.includes(cluster), after.deleted.includes(cluster)];
     return { cause: causeInGrace(cause, { wasDeleted, isDeleted }), cluster };
   }
-  return { cause: "PolicyChanged" };
+  // A move is recorded at its start and end, not at each step.
+  const isStep = left.length + entered.length === 0 && before.steps !== after.steps;
+  return isStep ? undefined : { cause: "PolicyChanged" };
 }
 
 /** A cluster with a deleted Gslb also withdraws its addresses while it is healthy, so health is not given as the cause. */

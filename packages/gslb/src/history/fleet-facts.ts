@@ -1,12 +1,12 @@
 import type { TrafficTracker } from "../fleet/traffic-tracker.ts";
 import type { Peers } from "../peers/peers.ts";
 import { omitUndefined } from "../resources/omit-undefined.ts";
-import { scopeMax, type HistoryCause, type StoredEntry } from "../state/stored-history.ts";
+import { scopeMax, type StoredEntry } from "../state/stored-history.ts";
 
 /** The start of a drain, a failback request or the loss of a peer. */
 export type FleetFact = Pick<StoredEntry, "cause" | "cluster" | "by" | "note" | "scope">;
 
-const endCauses: Readonly<Record<string, HistoryCause>> = { Unreachable: "Reachable", Drained: "Undrained" };
+const drainCauses = ["Draining", "Drained", "Undraining"];
 
 /** The facts that hold now, by an ID that has the cause, the cluster and the hosts. */
 export function fleetFacts(
@@ -22,8 +22,12 @@ export function fleetFacts(
   for (const [zone, { active }] of fleet.zones) {
     for (const { geoTag: cluster, contact, link } of peers.sessions(zone))
       if (!contact.isUp && link.reachability !== "unknown") add({ cause: "Unreachable", cluster });
-    for (const { geoTag: cluster, hosts, by, reason: note } of active)
-      add({ cause: "Drained", cluster, ...omitUndefined({ by, note, scope: hosts?.slice(0, scopeMax) }) });
+    for (const { geoTag: cluster, hosts, by, reason: note, share, isRising } of active) {
+      const cause = share === undefined ? "Drained" : isRising ? "Undraining" : "Draining";
+      // The author and the reason are those of the drain, not of the undrain.
+      const details = isRising ? {} : { by, note };
+      add({ cause, cluster, ...omitUndefined({ ...details, scope: hosts?.slice(0, scopeMax) }) });
+    }
   }
   for (const local of fleet.failbacks) {
     if (local.state === "refused" || local.state === "expired") continue;
@@ -41,8 +45,14 @@ export function factChanges(
   const known = new Set(before);
   const ended = [...known].flatMap((id): FleetFact[] => {
     const [start = "", cluster = "", scope = ""] = id.split(" ");
-    const cause = after.has(id) ? undefined : endCauses[start];
-    return cause === undefined ? [] : [{ cause, cluster, ...(scope !== "" && { scope: scope.split(",") }) }];
+    if (start === "Unreachable") return after.has(id) ? [] : [{ cause: "Reachable", cluster }];
+    // A drain that enters another phase has not ended.
+    if (!drainCauses.includes(start) || drainCauses.some((cause) => after.has(id.replace(start, cause))))
+      return [];
+    return [{ cause: "Undrained", cluster, ...(scope !== "" && { scope: scope.split(",") }) }];
   });
-  return [...ended, ...[...after].flatMap(([id, fact]) => (known.has(id) ? [] : fact))];
+  return [
+    ...new Map(ended.map((fact) => [JSON.stringify(fact), fact])).values(),
+    ...[...after].flatMap(([id, fact]) => (known.has(id) ? [] : fact)),
+  ];
 }

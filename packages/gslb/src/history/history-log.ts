@@ -38,7 +38,9 @@ const noteLengthMax = 200;
 const kinds: Readonly<Partial<Record<HistoryCause, "peer" | "request">>> = {
   Unreachable: "peer",
   Reachable: "peer",
+  Draining: "request",
   Drained: "request",
+  Undraining: "request",
   Undrained: "request",
   FailbackRequested: "request",
   DeletionGrace: "request",

@@ -24,6 +24,7 @@ export const scopeMax = 10;
 /**
  * Why answers changed, or what happened to a cluster. Later versions may add causes.
  *
+ * - `Draining`, `Undraining`: a gradual move has begun. It ends with `Drained` or `Undrained`.
  * - `Failback`: a failback delay or flap damping has ended.
  * - `GslbCreated`, `GslbDeleted`: in one cluster, for a host that stays.
  * - `DeletionGrace`: a host's Gslb was deleted, and it is answered until its grace period ends.
@@ -36,7 +37,9 @@ export type HistoryCause =
   | "Reachable"
   | "Unhealthy"
   | "Healthy"
+  | "Draining"
   | "Drained"
+  | "Undraining"
   | "Undrained"
   | "Flapping"
   | "FailbackRequested"

@@ -84,9 +84,10 @@ function clusterLines(fleet: Fleet): readonly string[] {
 }
 
 function notesOf(cluster: Cluster, fleet: Fleet): readonly string[] {
-  const { state, stateReason, drained, flapping, detail, presumedContext } = cluster;
+  const { state, stateReason, drained, moving, flapping, detail, presumedContext } = cluster;
   const notes: string[] = [];
-  if (drained !== undefined) notes.push(drained === "all" ? "drained" : "drained for some hosts");
+  if (drained !== undefined)
+    notes.push(`${moving ?? "drained"}${drained === "all" ? "" : " for some hosts"}`);
   if (flapping) notes.push("flapping");
   if (detail === "basic") notes.push("publishes no decisions: k8gb or an older version");
   if (state === "unread")
@@ -126,9 +127,21 @@ function drainLines(drains: readonly FleetDrain[]): readonly string[] {
     by ?? "-",
     reason,
   ]);
-  return rows.length === 0
-    ? []
-    : textTable([["DRAIN", "HOSTS", "UNTIL", "STORED AS", "SINCE", "BY", "REASON"], ...rows], "");
+  const moves = drains.flatMap(({ cluster, hosts, move }) =>
+    move === undefined
+      ? []
+      : [[`move/${cluster}`, hostsText(hosts), move.direction, `${move.percent}%`, move.endsAt ?? "-"]],
+  );
+  if (rows.length === 0) return [];
+  return [
+    ...textTable([["DRAIN", "HOSTS", "UNTIL", "STORED AS", "SINCE", "BY", "REASON"], ...rows], ""),
+    ...(moves.length === 0
+      ? []
+      : [
+          "",
+          ...textTable([["GRADUAL MOVE", "HOSTS", "DIRECTION", "OF USUAL TRAFFIC", "ENDS"], ...moves], ""),
+        ]),
+  ];
 }
 
 function delayLines(delays: readonly FleetDelay[]): readonly string[] {

@@ -158,7 +158,7 @@ function Drains({ drains }: Fleet): ReactNode {
     <Panel title="Drains">
       {drains.length === 0 && <p className="note">None.</p>}
       <ul className="items">
-        {drains.map(({ by, cluster, hosts, reason, since, source, until }, index) => (
+        {drains.map(({ by, cluster, hosts, move, reason, since, source, until }, index) => (
           <li key={`${source} ${index}`} className="spread">
             <div>
               <p>
@@ -167,6 +167,12 @@ function Drains({ drains }: Fleet): ReactNode {
                 {until === undefined ? "undrained" : time(until)}
                 {reason && `: ${reason}`}
               </p>
+              {move && (
+                <p>
+                  {move.direction === "draining" ? "Draining" : "Undraining"} gradually: {move.percent}% of
+                  its usual traffic{move.endsAt && `, complete at ${time(move.endsAt)}`}
+                </p>
+              )}
               {hosts !== undefined && <HostLinks hosts={hosts} />}
               <p className="note">
                 {[by && `by ${by}`, since && `since ${fullTime(since)}`, source].filter(Boolean).join(" · ")}

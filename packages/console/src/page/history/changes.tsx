@@ -20,6 +20,7 @@ const tones: Partial<Record<HistoryCause, Tone>> = {
   GraceServing: "warning",
   GraceEnded: "warning",
   GslbDeleted: "warning",
+  Draining: "paused",
   Drained: "paused",
 };
 const shownMax = 100;
