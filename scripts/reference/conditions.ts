@@ -361,7 +361,7 @@ const gslbConditions: readonly Condition[] = [
   {
     type: "StrategyEffective",
     about:
-      "False if the strategy falls back to plain round robin. The condition is absent until that first happens.",
+      "False if the strategy falls back to plain round robin, or internal answers reach no client. The condition is absent until that first happens.",
     reasons: [
       ["StrategyEffective", "True", "The strategy is in effect again."],
       [
@@ -376,6 +376,18 @@ const gslbConditions: readonly Condition[] = [
         "No known cluster has a weight above 0.",
         "Give one a weight, or remove the weights.",
       ],
+      [
+        "NoPeerKey",
+        "False",
+        "The host has internal answers, but this cluster lacks the peer key. All clients get public addresses.",
+        "Install the peer key.",
+      ],
+      [
+        "NoInternalNetworks",
+        "False",
+        "The host has internal answers, but no network is internal. All clients get public addresses.",
+        "Set `meridian.internalClients.networks`.",
+      ],
     ],
   },
   {
@@ -389,6 +401,38 @@ const gslbConditions: readonly Condition[] = [
         "False",
         "A peer has another policy, so answers depend on which cluster is queried. The message names the settings.",
         "Apply the same spec and annotations in every cluster.",
+      ],
+    ],
+  },
+  {
+    type: "PeersEnforcePolicy",
+    about:
+      "False if a peer breaks what a [steering annotation](../steering.md) promises. The condition is absent until that first happens.",
+    reasons: [
+      ["PeersEnforcePolicy", "True", "No peer does so any more."],
+      [
+        "ExcludedClusterPublishes",
+        "False",
+        "An excluded cluster publishes its addresses, so the clusters that do not follow `meridian/only-clusters` answer with them.",
+        "Upgrade that cluster and annotate its Gslb, or delete the Gslb.",
+      ],
+      [
+        "PrivateAddressesPublished",
+        "False",
+        "Anyone can query a peer's private addresses, although the host has internal answers.",
+        "Upgrade that cluster and annotate its Gslb.",
+      ],
+      [
+        "PrivateAddressesUnknown",
+        "False",
+        "A peer exchanges no private addresses, so internal clients may get public ones.",
+        "Give it this version, the peer key and the annotation.",
+      ],
+      [
+        "AddressesNotFiltered",
+        "False",
+        "A peer that runs k8gb or an earlier version publishes addresses that fail this cluster's filter. They are answered.",
+        "Upgrade it, or set `k8gb.io/exposed-ip-addresses` on its Gslb.",
       ],
     ],
   },
@@ -446,6 +490,12 @@ const gslbConditions: readonly Condition[] = [
         "True",
         "A cluster is drained. It is answered only if no other cluster is healthy.",
         "Run `meridian undrain`, or wait until the drain expires.",
+      ],
+      [
+        "SlowStart",
+        "True",
+        "A cluster has recovered, and gets its traffic back step by step.",
+        "Wait, or remove `meridian/slow-start`.",
       ],
       [
         "FailbackDelay",

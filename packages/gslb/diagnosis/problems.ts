@@ -36,6 +36,12 @@ const gslbRemedies = new Map([
   ["PeersCarry", "Create the Gslb in the other cluster, unless this is intended."],
   ["GeoReady", "Configure or correct the GeoIP database or the geo map."],
   ["StrategyEffective", "Set primaryGeoTag or the weights to the geo tags of existing clusters."],
+  ["NoPeerKey", "Install the peer key in every cluster."],
+  ["NoInternalNetworks", "Set meridian.internalClients.networks in the chart."],
+  [
+    "PeersEnforcePolicy",
+    "Upgrade the named cluster and apply the same annotations there, or delete its Gslb.",
+  ],
   ["PoliciesAgree", "Apply the same spec and annotations in every cluster."],
 ]);
 const zoneRemedies = new Map([

@@ -1,6 +1,7 @@
 import type { KubeClient } from "@meridian/controller";
 import { deepEqual, objectKey } from "@meridian/kube";
 import type { Clock } from "@meridian/runtime";
+import { mixedAddressWarnings } from "../../src/decide/conditions/gslb-conditions.ts";
 import { policyWarnings, unknownClusterProblems } from "../../src/decide/gslb-policy.ts";
 import { withoutFailing } from "../../src/decide/health/health-check-plan.ts";
 import { planGslb, type GslbPlan } from "../../src/decide/plan-gslb.ts";
@@ -179,6 +180,7 @@ function planAll(
           ? []
           : `host ${host} is also used by Gslb ${holder}; remove it from one of the two`;
       }),
+      ...plan.hosts.flatMap(({ aliasProblem }) => aliasProblem ?? []),
       ...(policy ? unknownClusterProblems(policy, { geoTags, gslb }) : []),
       ...(policy && gslb.spec?.strategy?.primaryGeoTag ? policyWarnings(policy, geoTags) : []),
     ];
@@ -186,6 +188,7 @@ function planAll(
     plans.set(key, plan);
     problems.set(key, [
       ...errors.map((text) => ["error", text] as const),
+      ...(policy ? mixedAddressWarnings(policy, plan.hosts) : []).map((text) => ["warning", text] as const),
       ...(isMissing ? [["warning", reference.message] as const] : []),
     ]);
   }

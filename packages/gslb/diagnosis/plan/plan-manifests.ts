@@ -4,7 +4,7 @@ import { answeredPicks, sharesOf, weightsOf } from "../../src/decide/answer-shar
 import { withoutGslb } from "../../src/decide/decision-record.ts";
 import { peerHasGslb, usableTargets, type PeerView } from "../../src/decide/peer-view.ts";
 import { decide } from "../../src/decide/strategy.ts";
-import { addressFamilies } from "../../src/names/address-family.ts";
+import { addressFamilies, isPrivateAddress } from "../../src/names/address-family.ts";
 import { comparedSettings } from "../../src/policy/policy-table.ts";
 import { settingsOf } from "../../src/policy/published-policy.ts";
 import { groupBy } from "../../src/text/group-by.ts";
@@ -117,7 +117,11 @@ function answersOf(
   fleet: HostInFleet,
   { host, others }: HostComparison,
   now: number,
-): { readonly shares: PlannedHostChange["to"]; readonly addresses: readonly string[] } {
+): {
+  readonly shares: PlannedHostChange["to"];
+  readonly addresses: readonly string[];
+  readonly isSplit: boolean;
+} {
   const anyPolicy = fleet.find(({ outlook }) => outlook?.policy)?.outlook?.policy;
   const answers = fleet.flatMap(({ facts, outlook }) => {
     const present = facts.host(host);
@@ -138,7 +142,8 @@ function answersOf(
   const addresses = answers.flatMap(({ picks, local }) =>
     [...answeredPicks(picks, weightsOf(local)).values()].flatMap(({ A, AAAA }) => [...A, ...AAAA]),
   );
-  return { shares: sharesOf(answers), addresses: [...new Set(addresses)].sort() };
+  const isSplit = answers.some(({ local }) => local.decision.external) && addresses.some(isPrivateAddress);
+  return { shares: sharesOf(answers), addresses: [...new Set(addresses)].sort(), isSplit };
 }
 
 function viewsOf(geoTag: string, outlook: HostOutlook | undefined): readonly PeerView[] {

@@ -147,7 +147,7 @@ export function storedHosts(records: readonly DnsEndpointRecord[]): (host: strin
  * decision can be made.
  *
  * @param alive this cluster's current targets; empty if it is unhealthy
- * @param hidden its addresses that internal clients may have been given, although they were not published
+ * @param hidden its other addresses that may have been answered, although they were not published
  */
 export function heldRecords(
   stored: StoredHost,

@@ -207,7 +207,10 @@ export function answerHost(planned: LocalHost, context: AnswerContext): PlannedH
   const safeguards = policy?.strategy ?? local.safeguards ?? {};
   const healthy = health === "Healthy" ? usable : noTargets;
   const published = publishable(healthy, safeguards, snapshot.geoTag);
-  const hidden = safeguards.hasInternalAnswers === true ? addressesOf(local.exposed) : [];
+  const hidden = [
+    ...(safeguards.hasInternalAnswers === true ? addressesOf(local.exposed) : []),
+    ...(local.filteredOut ?? []),
+  ];
   const held = withSafeguards(heldRecords(stored, healthy, hidden), safeguards, { published, views });
   if (policy === undefined) {
     // Without a valid strategy, keep serving the previous answer, minus the targets that are down.

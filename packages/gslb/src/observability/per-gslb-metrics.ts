@@ -69,7 +69,7 @@ const families: Readonly<Record<string, Family>> = {
   meridian_gslb_cluster_addresses: [
     "gauge",
     ["host", "geotag", "family", "state"],
-    "Usable addresses of each cluster for a host, by state: serving, standby, drained (also weight 0), recovering (failback delay), flapping, unhealthy, unreachable or unknown (not yet queried).",
+    "Usable addresses of each cluster for a host, by state: serving, standby, excluded, drained (also weight 0), recovering (failback delay), flapping, unhealthy, unreachable or unknown (not yet queried).",
   ],
   meridian_gslb_fallback_addresses: [
     "gauge",

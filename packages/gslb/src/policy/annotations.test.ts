@@ -49,6 +49,17 @@ const valid: readonly (readonly [name: string, values: readonly string[], expect
         },
       },
     ],
+    [
+      "failover-order",
+      ["eu+us,za", "US + eu, za", "- eu+us\n- za\n"],
+      { strategy: { type: "failover", primaryGeoTag: "eu", order: ["eu+us", "za"] } },
+    ],
+    ["slow-start", ["5m", "300"], { slowStartSeconds: 300 }],
+    [
+      "fallback-name",
+      ["sorry.example.net", " Sorry.Example.NET.\n"],
+      { whenAllDown: { mode: "fallback", addresses: { A: [], AAAA: [] }, name: "sorry.example.net" } },
+    ],
     ["min-ready", ["1", " 1\n"], { minReady: { value: 1, unit: "endpoints" } }],
     ["min-ready", ["50%", "50 %"], { minReady: { value: 50, unit: "percent" } }],
   ];
@@ -74,7 +85,10 @@ for (const [name, values, strategy] of [
     "weights",
     ["eu", "eu=", "=5", "eu=1.5", "eu=-1", "eu=1001", "eu=1,eu=2", "eu=1=2", "eu=,us=3", "eu=5,us"],
   ],
-  ["weights", ["eu=1"], failover],
+  ["failover-order", ["eu+", "eu+us,us", "eu++us", "+"]],
+  ["address-filter", ["internal", "10.0.0.0/33", "!!public", "example.com", "!"]],
+  ["fallback-name", ["192.0.2.9", "maintenance", "https://example.net/", "*.example.net", "a.net,b.net"]],
+  ["slow-start", ["soon", "-5s", "25h"]],
   ["weights", ["eu=1"], { ...roundRobin, weight: { eu: 2 } }],
   ["when-all-down", ["last", "fallback"]],
   [

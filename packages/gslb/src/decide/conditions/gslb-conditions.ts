@@ -110,7 +110,7 @@ function accepted({ snapshot, policy, hosts, refused, hostCount }: ConditionFact
   return outcome("Accepted", "True", { reason: "AcceptedWithWarnings", message: warnings.join("; ") });
 }
 
-function mixedAddressWarnings(
+export function mixedAddressWarnings(
   { addressFilter, strategy }: GslbPolicy,
   hosts: readonly HostPlan[],
 ): readonly string[] {
@@ -313,17 +313,24 @@ function geoReady({ snapshot: { geo }, policy, hosts }: ConditionFacts): Conditi
 }
 
 function strategyEffective({ snapshot, policy: { policy } }: ConditionFacts): ConditionOutcome | undefined {
-  const reason = policy?.strategy.hasInternalAnswers === true ? snapshot.internalAnswersProblem : undefined;
-  if (reason !== undefined) {
-    const fix = reason === "NoPeerKey" ? "install the peer key" : "set MERIDIAN_INTERNAL_NETWORKS";
-    const message = `annotation ${internalAnswersAnnotation} hides the private addresses, but no client gets them; ${fix}`;
-    return outcome("StrategyEffective", "False", { reason, message });
-  }
-  const problem = policy && ineffectiveStrategy(policy, snapshot.geoTags, snapshot.gslb);
+  const problem =
+    policy &&
+    (unusedInternalAnswers(policy, snapshot) ?? ineffectiveStrategy(policy, snapshot.geoTags, snapshot.gslb));
   if (problem !== undefined) return outcome("StrategyEffective", "False", problem);
   const previous = findCondition(snapshot.gslb.status?.conditions, "StrategyEffective");
   if (policy === undefined || previous === undefined) return undefined;
   return satisfied("StrategyEffective", "the strategy is in effect");
+}
+
+function unusedInternalAnswers(
+  { strategy }: GslbPolicy,
+  { internalAnswersProblem }: GslbSnapshot,
+): Pick<ConditionOutcome, "reason" | "message"> | undefined {
+  if (strategy.hasInternalAnswers !== true || internalAnswersProblem === undefined) return undefined;
+  const text = `annotation ${internalAnswersAnnotation} hides the private addresses, but no client gets them`;
+  return internalAnswersProblem === "NoPeerKey"
+    ? { reason: "NoPeerKey", message: `${text}; install the peer key` }
+    : { reason: "NoInternalNetworks", message: `${text}; set MERIDIAN_INTERNAL_NETWORKS` };
 }
 
 function programmed({ snapshot, records }: ConditionFacts): ConditionOutcome {
