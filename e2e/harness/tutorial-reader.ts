@@ -7,7 +7,7 @@ import { shownPattern, type TutorialStep } from "./tutorial-steps.ts";
 
 /** Read-only commands. A person would repeat one until a change has arrived, so the reader does too. */
 const repeatable =
-  /^(?:for .*; do )?(?:dig|delv|curl|kubectl .*\b(?:get|describe|events)|meridian (?:explain|status|history|hosts|plan))\b/;
+  /^(?:for .*; do )?(?:dig|query|delv|curl|kubectl .*\b(?:get|describe|events)|meridian (?:explain|status|history|hosts|plan))\b/;
 
 /** Follows the steps of a documentation page in real shells, and compares their output with the page's. */
 export class TutorialReader implements AsyncDisposable {
