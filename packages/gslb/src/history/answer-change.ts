@@ -1,7 +1,7 @@
 import { sharesOf } from "../decide/answer-shares.ts";
 import type { HostPlan } from "../decide/host-plan.ts";
 import { peerHasGslb } from "../decide/peer-view.ts";
-import { answeredClusters, type Decision, type ReasonRule } from "../decide/strategy.ts";
+import { answeredClusters, answeredTargets, type Decision, type ReasonRule } from "../decide/strategy.ts";
 import { textHash } from "../decide/text-hash.ts";
 import type { FamilyTargets } from "../names/address-family.ts";
 import type { PublishedPolicy } from "../policy/published-policy.ts";
@@ -27,8 +27,10 @@ export interface AnswerState {
   readonly deleted: readonly string[];
   /** A hash of the addresses of each cluster that the strategy picked. */
   readonly picked: ReadonlyMap<string, number>;
-  /** A hash of the addresses that the all-down policy answers with. */
+  /** A hash of the addresses or the name that the all-down policy answers with. */
   readonly fallback: number | undefined;
+  /** With internal answers: a hash of the addresses for all other clients. */
+  readonly external?: number | undefined;
   readonly shares: Readonly<Record<string, number>>;
   /** The steps of the gradual moves and slow starts, as text. Absent if there are none. */
   readonly steps?: string | undefined;
@@ -86,15 +88,24 @@ export function answerState({ decision, policy, views, absent, deleted }: Answer
       }),
     ),
     picked: new Map([...decision.targets].map(([geoTag, targets]) => [geoTag, hashOf(targets)])),
-    fallback: decision.fallback && hashOf(decision.fallback.targets),
+    fallback: decision.fallback && hashOf(decision.fallback.targets) + textHash(decision.fallback.name ?? ""),
+    external: decision.external && hashOf(answeredTargets(decision.external)),
     shares: sharesOf([{ picks: answeredClusters(decision), local: { policy, decision } }]),
     steps: decision.steps?.map(({ percent }) => percent).join(),
   };
 }
 
 /** Equal for equal states, so that hosts can share one. */
-export function stateId({ standings, deleted, picked, fallback, shares, steps }: AnswerState): string {
-  return JSON.stringify([[...standings], deleted, [...picked], fallback, shares, steps]);
+export function stateId({
+  standings,
+  deleted,
+  picked,
+  fallback,
+  external,
+  shares,
+  steps,
+}: AnswerState): string {
+  return JSON.stringify([[...standings], deleted, [...picked], fallback, external, shares, steps]);
 }
 
 /** The healthy clusters that get a share of the answers. */
@@ -115,7 +126,9 @@ export function changeCause(
     const cluster = [...after.picked].find(([geoTag, hash]) => before.picked.get(geoTag) !== hash)?.[0];
     if (cluster !== undefined) return { cause: "AddressesChanged", cluster };
     const isSame =
-      before.fallback === after.fallback && JSON.stringify(before.shares) === JSON.stringify(after.shares);
+      before.fallback === after.fallback &&
+      before.external === after.external &&
+      JSON.stringify(before.shares) === JSON.stringify(after.shares);
     if (isSame) return undefined;
   }
   // A cluster that stays can be the cause too: draining the last one brings the other drained ones back.

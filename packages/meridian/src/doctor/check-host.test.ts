@@ -50,6 +50,8 @@ const servfail: Verdict = { state: "refused", rcode: "SERVFAIL", server: endpoin
 
 const cases: readonly (readonly [string, readonly HostResponses[], string])[] = [
   ["another order", [meridian([a, b]), meridian([b, a])], ""],
+  ["a gradual move", [{ ...meridian([a]), isMoving: true }, meridian([b])], ""],
+  ["only internal answers", [meridian([], '"internal=1"'), meridian([], '"internal=1"')], "warning hosts"],
   ["GeoIP", [meridian([a], geoip), meridian([b], geoip)], ""],
   ["weights, which k8gb applies by ordering", [meridian([a], weighted), k8gb([a, b])], ""],
   ["weights, and an empty answer", [meridian([a], weighted), meridian([], weighted)], "error answers"],

@@ -1,4 +1,5 @@
 import { groupBy } from "@meridian/gslb/diagnosis";
+import { dataOf } from "../playground/probe.ts";
 import {
   addressesOf,
   answersDiffer,
@@ -41,17 +42,31 @@ function checkHealth(host: string, responses: readonly HostResponses[]): Result 
   const remedy =
     "Check the Pods' readiness and the Gslb's status in each cluster, or run meridian explain with the host and each --context.";
   const isDeclared = policiesOf(responses).length > 0;
+  const hasSetting = (key: string): boolean =>
+    policiesOf(responses).some((policy) => policy.includes(`"${key}=`));
+  const [alias] = responses.flatMap(({ answer }) => dataOf(answer.A, "CNAME"));
+  if (alias !== undefined && hasSetting("fallback-name"))
+    return warning("hosts", {
+      object: host,
+      message: `no cluster is healthy, so it is an alias of ${alias}`,
+      remedy,
+    });
   if (responses.some(({ answer }) => addressesOf(answer).length > 0)) {
     // With `meridian/when-all-down`, an answer does not prove that a cluster is healthy.
-    const hasFallback = policiesOf(responses).some((policy) => policy.includes('"all-down='));
     const isDown = responses.every(
       ({ localTargets }) => failureOf(localTargets) === undefined && addressesOf(localTargets).length === 0,
     );
-    if (!hasFallback || !isDown) return passed("hosts");
+    if (!hasSetting("all-down") || !isDown) return passed("hosts");
     const message =
       "none of the queried clusters is healthy, so the answer may come from meridian/when-all-down";
     return warning("hosts", { object: host, message, remedy });
   }
+  if (hasSetting("internal"))
+    return warning("hosts", {
+      object: host,
+      message: "has no public addresses; its answers for internal clients were not checked",
+      remedy,
+    });
   const exists =
     isDeclared || responses.some(({ answer: { A } }) => A.state === "answered" && A.outcome !== "nxdomain");
   if (exists)

@@ -18,6 +18,8 @@ export interface HostResponses {
   readonly localTargets: Sample;
   /** The TXT record with the Gslb's policy, which k8gb does not publish. */
   readonly declaration: Verdict | undefined;
+  /** Whether the cluster reports a gradual drain, or a slow start of the host. */
+  readonly isMoving?: boolean;
 }
 
 export interface HostProbe {
@@ -46,8 +48,9 @@ export function policiesOf(responses: readonly HostResponses[]): readonly string
   );
 }
 
-/** Whether each answer is drawn by weight or chosen by location, so that two correct answers can differ. */
+/** Whether each answer is drawn by weight or by the shares of a move, or chosen by location, so that two correct answers can differ. */
 export function variesByQuery(responses: readonly HostResponses[]): boolean {
+  if (responses.some(({ isMoving }) => isMoving)) return true;
   return policiesOf(responses).some((policy) => /"(weight=|strategy=geoip")/.test(policy));
 }
 
@@ -72,10 +75,15 @@ export function answersDiffer(responses: readonly HostResponses[]): boolean {
 /** The servers whose answer depends on the source port, because their replicas disagree. */
 export function splitServers(responses: readonly HostResponses[]): readonly HostResponses[] {
   // A server without the Gslb publishes no policy, but follows that of the others.
-  const declaration = responses.find((each) => variesByQuery([each]))?.declaration;
+  const { declaration, isMoving = false } = responses.find((each) => variesByQuery([each])) ?? {};
   return responses.filter((each) =>
     answersDiffer(
-      [each.answer, ...(each.otherAnswers ?? [])].map((answer) => ({ ...each, answer, declaration })),
+      [each.answer, ...(each.otherAnswers ?? [])].map((answer) => ({
+        ...each,
+        answer,
+        declaration,
+        isMoving,
+      })),
     ),
   );
 }

@@ -1,6 +1,8 @@
 import type { Verdict } from "@meridian/dns";
 import { localTargetsName, publishedName } from "@meridian/gslb/decide";
+import { hostReportLabel, metadataName, reportLabel } from "@meridian/gslb/internal";
 import type { Clock } from "@meridian/runtime";
+import { dataOf } from "../playground/probe.ts";
 import { answersDiffer, splitServers } from "./host-answers.ts";
 import type { HostProbe, HostResponses, Sample } from "./host-answers.ts";
 import type { ServingServer } from "./name-server.ts";
@@ -72,6 +74,20 @@ export async function probeHost(
   );
   const deadline = clock.monotonicMs() + waitMs;
   const differ = (): boolean => answersDiffer(responses) || splitServers(responses).length > 0;
+  if (differ()) {
+    const names = [reportLabel, hostReportLabel(host)].map((label) => metadataName(label, zone));
+    responses = await Promise.all(
+      responses.map(async (each) => {
+        const reports = await Promise.all(names.map((name) => query(each.server, { name, type: "TXT" })));
+        return {
+          ...each,
+          isMoving: reports
+            .flatMap((report) => dataOf(report, "TXT"))
+            .some((text) => text.includes('"share=')),
+        };
+      }),
+    );
+  }
   while (differ() && clock.monotonicMs() < deadline) {
     await clock.sleep(resampleMs, signal);
     responses = await Promise.all(
