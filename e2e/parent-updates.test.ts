@@ -1,5 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
+import { meridianMain } from "../test/support/child-server.ts";
+import { run } from "../test/support/command.ts";
 import { exposedAddress } from "./harness/application.ts";
 import {
   balancedZone,
@@ -159,6 +161,39 @@ function define(): void {
     await fleet.answers(app, [eu, us], ["eu", "us"]);
     await throughout("the delegation stays", () => fleet.delegatesNow(fleetTags), { forMs: 3_000 });
     await fleet.cluster("za").restart();
+    await fleet.answers(app, [eu, us, za]);
+  });
+
+  test("a drained name server leaves both NS sets and keeps its glue, until it is undrained", async () => {
+    const meridian = async (name: string, ...args: readonly string[]): Promise<string> => {
+      const { kubeconfig } = fleet.cluster(name);
+      const { code, stdout, stderr } = await run(process.execPath, [
+        meridianMain,
+        ...args,
+        "--kubeconfig",
+        kubeconfig,
+      ]);
+      assert.equal(code, 0, stdout + stderr);
+      return stdout;
+    };
+    await meridian("eu", "drain", "eu", "--name-server", "--wait");
+    await fleet.delegatesNow(["us", "za"]);
+    assert.deepEqual(await glueOf("eu"), ["10.53.0.1"]);
+    await eventually("no cluster lists eu", async () => {
+      for (const { address } of fleet.clusters.values()) {
+        const { stdout } = await run("dig", [`@${address}`, balancedZone, "NS", "+short"]);
+        assert.deepEqual(stdout.trim().split("\n").sort(), [
+          `${nameServerOf("us")}.`,
+          `${nameServerOf("za")}.`,
+        ]);
+      }
+    });
+    assert.match(await meridian("eu", "status"), /drain\/eu +all hosts, name server/);
+    const checks = ["--server", fleet.parent.address, "--timeout", "1"];
+    assert.match(await meridian("eu", "doctor", ...checks), /it is drained, so the parent zone does not/);
+    assert.match(await meridian("eu", "history"), /The drain of eu includes its name server/);
+    await meridian("eu", "undrain", "eu");
+    await fleet.delegates(fleetTags);
     await fleet.answers(app, [eu, us, za]);
   });
 

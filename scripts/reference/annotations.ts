@@ -195,6 +195,11 @@ const sections: Readonly<Record<string, readonly Row[]>> = {
       "The deleted Gslb whose answers the object shows, and the start and end of its [grace period](../guards.md).",
     ],
     [
+      "meridian/drain-name-server",
+      "ConfigMap",
+      "`true` if a drain [includes the name server](../drain.md#drain-the-name-server-too). You can also set it yourself.",
+    ],
+    [
       "meridian/drain-over, meridian/undrain-over, meridian/start-share",
       "ConfigMap",
       "A drain's [gradual move](../rules/traffic.md#gradual-moves). You can also set them yourself.",

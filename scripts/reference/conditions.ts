@@ -568,6 +568,24 @@ const zoneConditions: readonly Condition[] = [
         "Check the error in the message, the credentials and the network path.",
       ],
       [
+        "NameServerDrained",
+        "True",
+        "This cluster's [name server is drained](../drain.md#drain-the-name-server-too), and the parent zone no longer lists it.",
+        "",
+      ],
+      [
+        "NameServerDraining",
+        "False",
+        "The name server is drained, but the parent zone still lists it.",
+        "Wait for the provider. Without one, remove the NS record by hand.",
+      ],
+      [
+        "NameServerDrainRefused",
+        "False",
+        "The NS record stays, because no other delegated name server answers and is not drained.",
+        "Undrain or repair another cluster. The operator retries.",
+      ],
+      [
         "Withdrawing",
         "False",
         "This cluster's records are being removed from the parent zone.",

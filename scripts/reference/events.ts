@@ -107,7 +107,7 @@ export const events: readonly (readonly [reason: string, type: string, object: s
     "DrainIncomplete",
     "Warning",
     "ConfigMap",
-    "Some clusters do not follow the drain, a listed host has no Gslb or is outside the served zones, or an annotation of its gradual move is invalid.",
+    "Some clusters do not follow the drain, a listed host has no Gslb or is outside the served zones, or one of its annotations is invalid.",
   ],
   [
     "FailbackRequested",

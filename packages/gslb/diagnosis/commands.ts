@@ -3,4 +3,10 @@
 export { checkManifests } from "./plan/check-manifests.ts";
 export { graceData, graceEnd, graceLabel, parseGraceRecords } from "../src/cache/grace-record.ts";
 export { moveStep, moveStepsMax, parseDrainMove, withDrainMove } from "../src/reports/drain-move.ts";
-export { drainAuthor, withDrainAuthor } from "../src/reports/drain-object.ts";
+export { nameServerRefusal } from "../src/delegation/name-server-drain.ts";
+export {
+  drainAuthor,
+  parseNameServerDrain,
+  withDrainAuthor,
+  withNameServerDrain,
+} from "../src/reports/drain-object.ts";

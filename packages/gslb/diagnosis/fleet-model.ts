@@ -98,6 +98,8 @@ export interface FleetDrain {
   readonly hosts?: readonly string[];
   readonly until?: string;
   readonly reason?: string;
+  /** Set if the drain includes the cluster's name server. */
+  readonly nameServer?: boolean;
   /** Who made it, and when. Known only if the cluster that stores it was read. */
   readonly by?: string;
   readonly since?: string;

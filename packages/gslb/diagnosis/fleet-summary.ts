@@ -160,6 +160,7 @@ function fleetDrains(facts: readonly ClusterFacts[], now: number): readonly Flee
           reason,
           by,
           since: since === undefined ? undefined : formatTime(since),
+          nameServer: drain.nameServer,
         }),
         source: isOwn ? `${source} in cluster ${storedIn}` : source,
         ...(share !== undefined && { move: { direction, percent: share, ...end } }),

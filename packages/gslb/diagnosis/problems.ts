@@ -49,6 +49,14 @@ const zoneRemedies = new Map([
   ["Programmed", "Check the DNS provider's settings and this cluster's public DNS address."],
   ["PeersReachable", networkRemedy],
 ]);
+/** The delegation still works in these states. */
+const nameServerRemedies = new Map([
+  [
+    "NameServerDraining",
+    "Keep the cluster running until the parent zone has changed; see docs/rules/delegation.md.",
+  ],
+  ["NameServerDrainRefused", "Undrain or repair another cluster before you take this one down."],
+]);
 const otherRemedy = "See docs/reference/conditions.md.";
 
 /** A problem that follows from the hosts' rows. */
@@ -186,11 +194,14 @@ function zoneProblems({ name, published, zoneDelegations }: ClusterFacts): reado
     (status?.conditions ?? [])
       .filter((each) => needsAttention(each) && (published === undefined || each.type !== "PeersReachable"))
       .map(({ type, status: value, reason, message, lastTransitionTime: since }) => ({
-        severity: value === "False" && type !== "PeersReachable" ? "error" : "warning",
+        severity:
+          value === "False" && type !== "PeersReachable" && !nameServerRemedies.has(reason)
+            ? "error"
+            : "warning",
         reason,
         cluster: name,
         message: `ZoneDelegation ${metadata.name} in ${name}: ${message}`,
-        remedy: zoneRemedies.get(type) ?? otherRemedy,
+        remedy: nameServerRemedies.get(reason) ?? zoneRemedies.get(type) ?? otherRemedy,
         since,
       })),
   );

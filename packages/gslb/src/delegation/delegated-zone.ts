@@ -20,14 +20,18 @@ export interface DelegatedZoneFacts extends FoundFleet {
   readonly config: Pick<OperatorConfig, "geoTag" | "nameServerPrefix" | "nameServerTtlSeconds">;
   readonly peerGeoTags: readonly string[];
   readonly isNameServerShared: boolean;
+  /** The geo tags whose name server is drained. */
+  readonly drained: readonly string[];
 }
 
 /** The delegation to write or withdraw: this cluster's server and every peer that has an address. */
 export function delegatedZone(pair: ZonePair, facts: DelegatedZoneFacts): DelegatedZone {
-  const { config, own, entries, peerGeoTags, isNameServerShared } = facts;
+  const { config, own, entries, peerGeoTags, isNameServerShared, drained } = facts;
   const nameOf = (tag: string): string => canonicalName(nameServerName(pair, tag, config.nameServerPrefix));
   const ownNameServer = nameOf(config.geoTag);
   const present = peerGeoTags.map(nameOf).filter((name) => addressesOf(name, entries).length > 0);
+  const all = [...new Set([ownNameServer, ...present])].sort();
+  const undrained = all.filter((name) => !drained.map(nameOf).includes(name));
   return {
     loadBalancedZone: canonicalName(pair.loadBalancedZone),
     parentZone: canonicalName(pair.parentZone),
@@ -35,7 +39,8 @@ export function delegatedZone(pair: ZonePair, facts: DelegatedZoneFacts): Delega
     ownNameServer,
     ownAddresses: splitFamilies(own.addresses ?? []).targets,
     ...(own.unknownFamily === undefined ? {} : { unknownFamily: own.unknownFamily }),
-    nameServers: [...new Set([ownNameServer, ...present])].sort(),
+    nameServers: undrained.length > 0 ? undrained : [ownNameServer],
+    ...(drained.includes(config.geoTag) && { isDrained: true }),
     isLast: isLastOf(facts),
     isNameServerShared,
   };

@@ -8,6 +8,8 @@ import { delegatedPairs, samePair } from "./delegated-zones-annotation.ts";
 import { dnsServerEntries } from "./discovery/dns-server-entries.ts";
 import type { FleetLookup } from "./discovery/fleet-lookup.ts";
 import type { ZoneMembers } from "./discovery/zone-members.ts";
+import type { ParentDelegation } from "./discovery/parent-delegation.ts";
+import type { NameServerTracker } from "./name-server-tracker.ts";
 import type { DelegatedZone, DelegationProvider } from "./providers/delegation-provider.ts";
 import type { ServedZones } from "./served-zones.ts";
 import { ZoneWithdrawal, type WithdrawalStep } from "./zone-withdrawal.ts";
@@ -17,6 +19,7 @@ export interface ParentWriterOptions {
   readonly provider: DelegationProvider | undefined;
   readonly fleet: Pick<FleetLookup, "delegation" | "peers">;
   readonly members: ZoneMembers;
+  readonly nameServers: Pick<NameServerTracker, "of" | "drained" | "requested">;
   readonly served: Pick<ServedZones, "holder" | "isNameServerShared">;
   readonly config: Pick<OperatorConfig, "geoTag" | "nameServerPrefix" | "nameServerTtlSeconds">;
 }
@@ -62,13 +65,34 @@ export class ParentWriter {
     return [...this.former(zone), ...(zone.spec === undefined ? [] : [zone.spec])];
   }
 
-  /** Writes a delegation or, without a provider, checks whether it exists. */
-  async ensure(pair: ZonePair, found: FoundFleet, signal: AbortSignal): Promise<DelegationOutcome> {
-    const { provider, fleet } = this.#options;
+  /** Writes a delegation or, without a provider, checks whether the parent has it. */
+  async ensure(
+    pair: ZonePair,
+    { found, parent }: { readonly found: FoundFleet; readonly parent: Promise<ParentDelegation> },
+    signal: AbortSignal,
+  ): Promise<DelegationOutcome> {
+    const { config, provider, nameServers } = this.#options;
     const zone = this.#delegated(pair, found);
-    this.#withdrawal?.forget(pair);
+    const outcome = await this.#write(zone, { found, parent }, signal);
+    const { refusal, delegated } = nameServers.of(pair.loadBalancedZone) ?? {};
+    if (outcome.kind !== "delegated" && outcome.kind !== "noProvider") return outcome;
+    const isDelegated = delegated?.includes(config.geoTag) === true;
+    if (zone.isDrained === true) return { kind: "drained", isDelegated, provider: provider?.name, zone };
+    // Without a provider, a missing record is the more urgent problem.
+    const isRefused = refusal !== undefined && (provider !== undefined || isDelegated);
+    const isRequested = nameServers.requested(pair.loadBalancedZone).includes(config.geoTag);
+    return isRefused && isRequested ? { kind: "drainRefused", refusal, zone } : outcome;
+  }
+
+  async #write(
+    zone: DelegatedZone,
+    { found, parent }: { readonly found: FoundFleet; readonly parent: Promise<ParentDelegation> },
+    signal: AbortSignal,
+  ): Promise<DelegationOutcome> {
+    const { provider } = this.#options;
+    this.#withdrawal?.forget(zone);
     if (provider === undefined) {
-      const seen = await fleet.delegation(pair, signal);
+      const seen = await parent;
       const isDelegated = seen.state === "known" && seen.nameServers.includes(zone.ownNameServer);
       return { kind: "noProvider", isDelegated, zone };
     }
@@ -149,10 +173,11 @@ export class ParentWriter {
   }
 
   #delegated(pair: ZonePair, found: FoundFleet): DelegatedZone {
-    const { config, members, served } = this.#options;
+    const { config, members, served, nameServers } = this.#options;
     const peerGeoTags = members.of(pair.loadBalancedZone);
     const isNameServerShared = served.isNameServerShared(pair);
-    return delegatedZone(pair, { ...found, config, peerGeoTags, isNameServerShared });
+    const drained = nameServers.drained(pair.loadBalancedZone);
+    return delegatedZone(pair, { ...found, config, peerGeoTags, isNameServerShared, drained });
   }
 }
 

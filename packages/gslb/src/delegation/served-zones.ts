@@ -106,15 +106,17 @@ export class ServedZones extends EventEmitter<ServedZonesEvents> {
     return true;
   }
 
-  /** Updates a zone's peer sessions and NS set from its members. `withOwn` is false while this cluster withdraws. */
-  setMembers(loadBalancedZone: string, { withOwn }: { readonly withOwn: boolean }): void {
+  /** Updates a zone's peer sessions and NS set from its members, `without` the geo tags that withdraw or are drained. */
+  setMembers(loadBalancedZone: string, without: readonly string[] = []): void {
     const { peers, members, config } = this.#options;
     const pair = this.pair(loadBalancedZone);
     if (pair === undefined) return;
     const tags = members.of(loadBalancedZone);
     peers.setPeers(loadBalancedZone, tags);
-    const all = withOwn || tags.length === 0 ? [config.geoTag, ...tags].sort() : tags;
-    const names = all.map((tag) => nameServerName(pair, tag, config.nameServerPrefix));
+    const listed = [config.geoTag, ...tags].filter((tag) => !without.includes(tag)).sort();
+    const names = (listed.length > 0 ? listed : [config.geoTag]).map((tag) =>
+      nameServerName(pair, tag, config.nameServerPrefix),
+    );
     this.emit("nameServers", loadBalancedZone, names);
   }
 

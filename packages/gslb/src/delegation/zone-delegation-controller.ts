@@ -5,7 +5,7 @@ import {
   type KubeClient,
   type Lister,
 } from "@meridian/controller";
-import { objectKey } from "@meridian/kube";
+import { deepEqual, objectKey } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
 import { CacheLag } from "../cache/cache-lag.ts";
 import type { OperatorConfig } from "../config/operator-config.ts";
@@ -23,7 +23,8 @@ import {
 import { zoneWarning } from "./configured-zones.ts";
 import type { FoundFleet } from "./delegated-zone.ts";
 import { delegatedPairs, samePair } from "./delegated-zones-annotation.ts";
-import { PeerDiscovery, type PeerDiscoveryOptions } from "./discovery/peer-discovery.ts";
+import { PeerDiscovery, type PeerDiscoveryOptions, type PeerReports } from "./discovery/peer-discovery.ts";
+import { NameServerTracker, type NameServerTrackerOptions } from "./name-server-tracker.ts";
 import { ParentWriter, settleMs } from "./parent-writer.ts";
 import type { DelegationProvider } from "./providers/delegation-provider.ts";
 import type { ServedZones } from "./served-zones.ts";
@@ -33,6 +34,7 @@ export interface ZoneDelegationControllerOptions extends PeerDiscoveryOptions {
   readonly client: Pick<KubeClient, "update" | "updateStatus">;
   readonly cache: { readonly zones: { readonly lister: Pick<Lister<ZoneDelegation>, "get" | "list"> } };
   readonly served: ServedZones;
+  readonly drains: NameServerTrackerOptions["drains"];
   readonly events: Pick<EventRecorder, "record">;
   readonly meter?: ControllerMeter | undefined;
   readonly config: OperatorConfig;
@@ -51,6 +53,8 @@ const retryMsMax = 15_000;
 const negativeTtlSeconds = 30;
 /** The delay before looking up a cluster that a peer has just reported. */
 const newPeerDelayMs = 50;
+/** How often the parent and the peers are checked while a name server is drained, and how soon after a change. */
+const drainPollMs = { steady: 5_000, changed: 1_000 };
 
 /**
  * Reconciles ZoneDelegations: serves the zone, discovers every cluster's DNS server, and has the provider write the
@@ -59,6 +63,7 @@ const newPeerDelayMs = 50;
  */
 export class ZoneDelegationController {
   readonly controller: Controller;
+  readonly nameServers: NameServerTracker;
   readonly #options: ZoneDelegationControllerOptions;
   readonly #objects: ZoneDelegationWriter;
   readonly #parent: ParentWriter;
@@ -69,8 +74,14 @@ export class ZoneDelegationController {
     const { client, events, provider, fleet, members, served, config } = options;
     this.#options = options;
     this.#objects = new ZoneDelegationWriter(runtime.clock, { client, events });
-    this.#parent = new ParentWriter(runtime.clock, { provider, fleet, members, served, config });
-    this.#discovery = new PeerDiscovery(options);
+    const nameServers = (this.nameServers = new NameServerTracker(runtime.clock, options));
+    served.on("remove", (zone) => nameServers.forget(zone));
+    this.#parent = new ParentWriter(runtime.clock, { provider, fleet, members, served, config, nameServers });
+    this.#discovery = new PeerDiscovery({
+      ...options,
+      // Infoblox stores a server's NS record and its glue as one entry.
+      mayLackGlue: (zone, tag) => config.provider.kind === "infoblox" && nameServers.wasDrained(zone, tag),
+    });
     this.controller = new Controller(runtime, {
       name: "zone-delegation",
       concurrency: 4,
@@ -126,7 +137,7 @@ export class ZoneDelegationController {
     const entries = zone.status?.dnsServers ?? [];
     const dnsZoneNegTTL = zone.spec?.dnsZoneNegTTL ?? negativeTtlSeconds;
     served.set(name, { ...last, dnsZoneNegTTL }, { leaving: pairs, entries });
-    served.setMembers(last.loadBalancedZone, { withOwn: true });
+    served.setMembers(last.loadBalancedZone);
     this.#discovery.resume(last, entries);
   }
 
@@ -165,12 +176,7 @@ export class ZoneDelegationController {
     if (await this.#objects.writeMetadata(zone, { hasFinalizer, pairs }, signal)) return "lagging";
 
     const found = await this.#discovery.find(spec, zone.status?.dnsServers ?? [], signal);
-    this.#options.served.setMembers(spec.loadBalancedZone, { withOwn: true });
-    const [reports, delegation] = await Promise.all([
-      this.#discovery.queryPeers(spec, found.entries, signal),
-      // A starting replica cannot answer resolvers yet, and a terminating one may have outdated settings.
-      this.#options.isAnswering() ? this.#parent.ensure(spec, found, signal) : undefined,
-    ]);
+    const { reports, delegation, recheckMs } = await this.#delegate(spec, found, signal);
     if (delegation === undefined) return reports.hasNewPeers ? { requeueAfterMs: newPeerDelayMs } : undefined;
     const left = await this.#withdrawFormer(zone, found, signal);
     const { unknown, unreachable, failedTransfers, oversized, relayed, hasNewPeers, isListedByAll } = reports;
@@ -196,13 +202,58 @@ export class ZoneDelegationController {
       delegation.kind === "ownAddressUnknown" ||
       !isListedByAll;
     const { zonePeriodSeconds, periodSeconds, zoneRetrySeconds } = this.#options.config;
-    const waits = left === undefined ? [] : [left];
+    const waits = [left, recheckMs].filter((ms) => ms !== undefined);
     if (hasNewPeers) waits.push(newPeerDelayMs);
     if (delegation.kind === "delegated" && delegation.isUnsettled) waits.push(settleMs);
     if (isIncomplete) waits.push(retryMsMax, zoneRetrySeconds * 1000);
     if (isIncomplete && periodSeconds !== 0) waits.push(periodSeconds * 1000);
     if (zonePeriodSeconds !== 0) waits.push(zonePeriodSeconds * 1000);
     return waits.length === 0 ? undefined : { requeueAfterMs: Math.min(...waits) };
+  }
+
+  /** Queries the peers and the parent, and updates the NS sets of the zone and of the parent. */
+  async #delegate(
+    spec: ZoneDelegationSpec,
+    found: FoundFleet,
+    signal: AbortSignal,
+  ): Promise<{
+    reports: PeerReports;
+    delegation: DelegationOutcome | undefined;
+    recheckMs: number | undefined;
+  }> {
+    const { served, fleet, isAnswering, config } = this.#options;
+    const { nameServers } = this;
+    const zone = spec.loadBalancedZone;
+    served.setMembers(zone, nameServers.drained(zone));
+    const before = nameServers.of(zone);
+    const isDraining = nameServers.requested(zone).length > 0;
+    const querying = this.#discovery.queryPeers(spec, found.entries, signal);
+    // Only a drain waits for unreachable peers. The parent is read after that, so that the decision uses its current NS set.
+    if (isDraining) await querying;
+    const parent = fleet.delegation(spec, signal);
+    const planning = Promise.all([querying, parent]).then(([reports, seen]) => ({
+      reports,
+      plan: nameServers.update(spec, reports.responses, seen),
+    }));
+    if (isDraining) await planning;
+    served.setMembers(zone, nameServers.drained(zone));
+    const [{ reports, plan }, delegation] = await Promise.all([
+      planning,
+      // A starting replica cannot answer resolvers yet, and a terminating one may have outdated settings.
+      isAnswering() ? this.#parent.ensure(spec, { found, parent }, signal) : undefined,
+    ]);
+    // `meridian drain` relies on the published NS set, so it is read again while a running cluster is missing from it.
+    const running = [
+      config.geoTag,
+      ...reports.responses.flatMap((each) => (each.isReachable ? each.geoTag : [])),
+    ];
+    const isMissing = running.some((geoTag) => plan.delegated?.includes(geoTag) === false);
+    const isChanged = !deepEqual(
+      [before?.requested ?? [], before?.drained ?? []],
+      [plan.requested, plan.drained],
+    );
+    const steadyMs = isDraining ? drainPollMs.steady : isMissing ? retryMsMax : undefined;
+    return { reports, delegation, recheckMs: isChanged ? drainPollMs.changed : steadyMs };
   }
 
   /** Withdraws this cluster from the parent zone, then stops serving the zone and removes the finalizer. */
@@ -225,7 +276,10 @@ export class ZoneDelegationController {
     const pair = pairs.at(-1);
     if (pair === undefined) return this.#removeFinalizer(zone, signal);
     const found = await this.#discovery.find(pair, zone.status?.dnsServers ?? [], signal);
-    this.#options.served.setMembers(pair.loadBalancedZone, { withOwn: false });
+    this.#options.served.setMembers(pair.loadBalancedZone, [
+      this.#options.config.geoTag,
+      ...this.nameServers.drained(pair.loadBalancedZone),
+    ]);
     const waiting = await this.#parent.withdraw(zone, pairs, { found, signal });
     if (waiting.length === 0) return this.#removeFinalizer(zone, signal);
     const message = waiting.map((each) => each.message).join("; ");

@@ -4,6 +4,7 @@ import type { Logger } from "@meridian/runtime";
 import type { Drain } from "../decide/traffic/traffic-state.ts";
 import { zoneOf } from "../names/dns-name.ts";
 import { parseDrainMove } from "../reports/drain-move.ts";
+import { parseNameServerDrain } from "../reports/drain-object.ts";
 import type { LocalFailback } from "../reports/failback-object.ts";
 import { truncatedList } from "../text/phrases.ts";
 import type { LocalDrain } from "./local-drains.ts";
@@ -104,6 +105,8 @@ export class DrainEvents {
     const warnings = parseDrainMove(object, until).problems.map(
       (problem) => `the drain applies in full, not gradually: ${problem}`,
     );
+    const { problem } = parseNameServerDrain(object);
+    if (problem !== undefined) warnings.push(`the name server is not drained: ${problem}`);
     const outside = hosts.filter((host) => zoneOf(host, zones.keys()) === undefined);
     if (outside.length > 0)
       warnings.push(

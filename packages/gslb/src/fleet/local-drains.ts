@@ -4,7 +4,7 @@ import type { Drain } from "../decide/traffic/traffic-state.ts";
 import { peerKeyName } from "../keys/peer-key.ts";
 import { drainBytes, drainBytesMax } from "../protocol/cluster-report.ts";
 import { moveStep } from "../reports/drain-move.ts";
-import { drainAuthor, isDrainConfigMap, parseDrain } from "../reports/drain-object.ts";
+import { drainAuthor, isDrainConfigMap, parseDrain, parseNameServerDrain } from "../reports/drain-object.ts";
 import { oldestFirst } from "../reports/request-fields.ts";
 
 /** What one drain ConfigMap of this cluster currently does. */
@@ -67,6 +67,8 @@ function evaluate(object: ConfigMap, { geoTag: self, geoTags, hasPeerKey, now }:
   const source = `ConfigMap ${objectKey(object.metadata)}`;
   const reason = spec.reason?.slice(0, reasonLengthMax);
   const { nextAt, ...step } = moveStep(object, until, now);
-  const drain = { geoTag, hosts, until, ...step, source, reason, ...drainAuthor(object) };
+  // The name server returns at the start of a gradual undrain.
+  const scope = parseNameServerDrain(object).isRequested && step.isRising !== true && { nameServer: true };
+  const drain = { geoTag, hosts, until, ...step, ...scope, source, reason, ...drainAuthor(object) };
   return { object, state: "active", drain, ...(nextAt !== undefined && { nextAt }) };
 }

@@ -45,11 +45,11 @@ export function zoneDrains(facts: ZoneFacts): ZoneDrains {
   const remote = peers.flatMap((peer) => drainsOfPeer(peer, facts));
   const all: readonly Drain[] = [
     ...own.map((drain) => ({ ...drain, storedIn: self })),
-    ...remote.map(({ geoTag, hosts, until, share, isRising, from }) => ({
+    ...remote.map(({ geoTag, hosts, until, share, isRising, nameServer, from }) => ({
       geoTag,
       hosts,
       until,
-      ...omitUndefined({ share, isRising }),
+      ...omitUndefined({ share, isRising, nameServer }),
       source: `a ConfigMap in cluster ${from}`,
       storedIn: from,
     })),

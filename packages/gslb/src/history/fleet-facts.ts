@@ -1,3 +1,4 @@
+import { requestedNameServers } from "../delegation/name-server-drain.ts";
 import type { TrafficTracker } from "../fleet/traffic-tracker.ts";
 import type { Peers } from "../peers/peers.ts";
 import { omitUndefined } from "../resources/omit-undefined.ts";
@@ -29,6 +30,8 @@ export function fleetFacts(
       add({ cause, cluster, ...omitUndefined({ ...details, scope: hosts?.slice(0, scopeMax) }) });
     }
   }
+  for (const { active } of fleet.zones.values())
+    for (const cluster of requestedNameServers(active)) add({ cause: "NameServerDrained", cluster });
   for (const local of fleet.failbacks) {
     if (local.state === "refused" || local.state === "expired") continue;
     const details = { note: local.object.data?.["reason"], scope: local.request.hosts?.slice(0, scopeMax) };
@@ -46,6 +49,8 @@ export function factChanges(
   const ended = [...known].flatMap((id): FleetFact[] => {
     const [start = "", cluster = "", scope = ""] = id.split(" ");
     if (start === "Unreachable") return after.has(id) ? [] : [{ cause: "Reachable", cluster }];
+    if (start === "NameServerDrained")
+      return after.has(id) ? [] : [{ cause: "NameServerUndrained", cluster }];
     // A drain that enters another phase has not ended.
     if (!drainCauses.includes(start) || drainCauses.some((cause) => after.has(id.replace(start, cause))))
       return [];

@@ -44,6 +44,8 @@ const kinds: Readonly<Partial<Record<HistoryCause, "peer" | "request">>> = {
   Undrained: "request",
   FailbackRequested: "request",
   DeletionGrace: "request",
+  NameServerDrained: "request",
+  NameServerUndrained: "request",
   HostRemoved: "request",
 };
 const limits = { entries: 200, bytes: 96 * 1024, packedBytes: 96 * 1024 };

@@ -2,6 +2,7 @@ import type { DnsClient } from "@meridian/dns";
 import { formatEndpoint } from "@meridian/runtime";
 import type { OverBudgetObject } from "../config/budget-config.ts";
 import { addressesOf } from "../delegation/discovery/dns-server-entries.ts";
+import type { NameServerTracker } from "../delegation/name-server-tracker.ts";
 import { canonicalName } from "../names/dns-name.ts";
 import { nameServerName } from "../names/zone-names.ts";
 import type { PeerSession } from "../peers/peer-session.ts";
@@ -35,7 +36,10 @@ export function describeCluster(
     peers,
     fleet,
     differences,
-  }: Pick<Sources, "cache" | "budget" | "servedZones" | "peers" | "fleet" | "differences">,
+    nameServers,
+  }: Pick<Sources, "cache" | "budget" | "servedZones" | "peers" | "fleet" | "differences"> & {
+    readonly nameServers: NameServerTracker;
+  },
   before: ClusterState | undefined,
 ): ClusterState {
   const { geoTag, nameServerPrefix } = config;
@@ -58,6 +62,7 @@ export function describeCluster(
       peers: links.sort((a, b) => (a.geoTag < b.geoTag ? -1 : 1)),
       drains: fleet.of(zone).drains,
       differences: differences.zones.get(zone)?.summary ?? known?.differences ?? [],
+      ...omitUndefined({ delegation: nameServers.describe(zone) ?? known?.delegation }),
     };
   });
   const overBudget = overBudgetObjects({ cache, budget });

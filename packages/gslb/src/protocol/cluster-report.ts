@@ -59,6 +59,7 @@ export interface ReportedDrain {
   /** The current step of a gradual move, as in `Drain`. Only the cluster that stores the drain changes it. */
   readonly share?: number | undefined;
   readonly isRising?: boolean | undefined;
+  readonly nameServer?: boolean | undefined;
   /** The cluster that stores the drain. Absent if that is the reporting cluster. */
   readonly from?: string | undefined;
 }
@@ -173,11 +174,20 @@ function numberOf(parts: readonly string[], key: string): number | undefined {
   return /^\d{1,12}$/.test(text) ? Number(text) : undefined;
 }
 
-function drainRecord({ geoTag, hosts = [], until, share, isRising, from }: ReportedDrain): string {
+function drainRecord({
+  geoTag,
+  hosts = [],
+  until,
+  share,
+  isRising,
+  nameServer,
+  from,
+}: ReportedDrain): string {
   return txtData([
     `drain=${geoTag}`,
     ...timePart("until", until),
     ...(share === undefined ? [] : [`share=${share}`, ...(isRising === true ? ["rising"] : [])]),
+    ...(nameServer === true ? ["ns"] : []),
     ...(from === undefined ? [] : [`from=${from}`]),
     ...hosts.map((host) => `host=${host}`),
   ]);
@@ -196,8 +206,16 @@ function parseDrainRecord(parts: readonly string[]): readonly ReportedDrain[] {
   // A drain with a malformed share applies in full, as it does in released versions.
   const share = numberOf(parts, "share") ?? 0;
   const step = share >= 1 && share <= 99 && { share, ...(parts.includes("rising") && { isRising: true }) };
+  const scope = parts.includes("ns") && { nameServer: true };
   return isValid
-    ? [{ geoTag, ...omitUndefined({ hosts: hosts.length > 0 ? hosts : undefined, until, from }), ...step }]
+    ? [
+        {
+          geoTag,
+          ...omitUndefined({ hosts: hosts.length > 0 ? hosts : undefined, until, from }),
+          ...step,
+          ...scope,
+        },
+      ]
     : [];
 }
 

@@ -9,6 +9,7 @@ export const drainLabel = "meridian/drain";
 
 /** Annotations, because released versions ignore a drain that has an unknown field. */
 export const authorAnnotations = { by: "meridian/drained-by", since: "meridian/drained-at" };
+const nameServerAnnotation = "meridian/drain-name-server";
 const authorLengthMax = 100;
 
 /** The content of a drain's ConfigMap. */
@@ -69,6 +70,29 @@ export function drainAuthor({ metadata }: ConfigMap): { readonly by?: string; re
     by: annotations[authorAnnotations.by]?.slice(0, authorLengthMax) || undefined,
     since: parseTime(annotations[authorAnnotations.since] ?? "") ?? parseTime(creationTimestamp),
   });
+}
+
+/** Sets or removes the request to drain the cluster's name server too. */
+export function withNameServerDrain(object: ConfigMap, isRequested: boolean): ConfigMap {
+  const value = isRequested ? "true" : undefined;
+  const annotations = omitUndefined({ ...object.metadata.annotations, [nameServerAnnotation]: value });
+  return { ...object, metadata: { ...object.metadata, annotations } };
+}
+
+/** Whether a drain includes the name server. An invalid request leaves the rest in force, as in released versions. */
+export function parseNameServerDrain(object: ConfigMap): {
+  readonly isRequested: boolean;
+  readonly problem?: string;
+} {
+  const text = object.metadata.annotations?.[nameServerAnnotation]?.trim() ?? "";
+  const invalid = (fix: string) => ({
+    isRequested: false,
+    problem: `the annotation ${nameServerAnnotation} ${fix}`,
+  });
+  if (/^(false)?$/i.test(text)) return { isRequested: false };
+  if (!/^true$/i.test(text)) return invalid(`is ${shown(text)}; set it to "true" or "false"`);
+  if (parseDrain(object).spec?.hosts === undefined) return { isRequested: true };
+  return invalid("concerns whole zones, but data.hosts is set; remove one of the two");
 }
 
 /** Whether a ConfigMap has the label with any value but `false`, and is not being deleted. */

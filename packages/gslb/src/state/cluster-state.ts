@@ -77,6 +77,22 @@ export interface ZoneState {
   readonly drains: readonly Drain[];
   /** The lasting differences from the peers' answers. Absent for versions that do not compare them. */
   readonly differences?: readonly PeerDifference[];
+  /** Absent for versions that cannot drain a name server, and until the zone has been reconciled. */
+  readonly delegation?: DelegationState;
+}
+
+/** Which clusters are in a zone's NS sets. */
+export interface DelegationState {
+  /** What writes this cluster's records to the parent zone, such as `rfc2136`. Absent if nothing does. */
+  readonly provider?: string;
+  /** The larger of the TTLs of the parent's NS set and of the zone's own. */
+  readonly ttlSeconds: number;
+  /** The geo tags in the parent's NS set. Absent if the parent could not be queried. */
+  readonly delegated?: readonly string[];
+  /** The geo tags that this cluster leaves out of the NS sets because of a drain. */
+  readonly drained: readonly string[];
+  /** Why this cluster keeps its NS record in spite of a drain. */
+  readonly refusal?: string;
 }
 
 const authentications = ["authenticated", "BADKEY", "BADSIG", "BADTIME", "unsigned", "unknown"] as const;
@@ -169,6 +185,15 @@ const stateSchema = objectOf<ClusterState>({
           oversized: v.optional(v.boolean()),
         }),
       ),
+      delegation: v.optional(
+        objectOf<DelegationState>({
+          provider: v.optional(v.string()),
+          ttlSeconds: finite,
+          delegated: v.optional(strings),
+          drained: strings,
+          refusal: v.optional(v.string()),
+        }),
+      ),
       differences: v.optional(
         v.array(
           objectOf<PeerDifference>({
@@ -191,6 +216,7 @@ const stateSchema = objectOf<ClusterState>({
           share: v.optional(finite),
           isRising: v.optional(v.boolean()),
           moveEnd: v.optional(time),
+          nameServer: v.optional(v.boolean()),
           source: v.string(),
           storedIn: v.optional(v.string()),
           reason: v.optional(v.string()),

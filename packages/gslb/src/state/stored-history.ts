@@ -42,6 +42,8 @@ export type HistoryCause =
   | "Undraining"
   | "Undrained"
   | "Flapping"
+  | "NameServerDrained"
+  | "NameServerUndrained"
   | "FailbackRequested"
   | "Failback"
   | "PolicyChanged"

@@ -4,6 +4,7 @@ import { conflict } from "@meridian/kube";
 import type { Endpoint } from "@meridian/runtime";
 import { Simulation } from "@meridian/runtime/sim";
 import { parseOperatorConfig } from "../config/operator-config.ts";
+import type { Drain } from "../decide/traffic/traffic-state.ts";
 import { FleetLookup } from "../delegation/discovery/fleet-lookup.ts";
 import type { OwnAddresses } from "../delegation/discovery/own-dns-addresses.ts";
 import { ZoneMembers } from "../delegation/discovery/zone-members.ts";
@@ -18,6 +19,7 @@ export interface ZoneHarnessOptions {
   readonly zones?: readonly ZoneDelegation[];
   readonly settings?: Readonly<Record<string, string>>;
   readonly provider?: DelegationProvider;
+  readonly drains?: readonly Drain[];
   /** Answers queries to edge servers and peers. By default they are unreachable. */
   readonly answer?: (question: {
     readonly name: string;
@@ -120,6 +122,7 @@ export function openZoneHarness(options: ZoneHarnessOptions = {}): ZoneHarness {
     peers: { setServers() {}, sessions: () => [] },
     events: { record: (_about, note) => void notes.push(note) },
     served,
+    drains: () => options.drains ?? [],
     config,
     members,
     fleet,

@@ -118,15 +118,17 @@ function problemLines({
 }
 
 function drainLines(drains: readonly FleetDrain[]): readonly string[] {
-  const rows = drains.map(({ cluster, hosts, until = "no expiry", source, reason = "", by, since }) => [
-    `drain/${cluster}`,
-    hostsText(hosts),
-    until,
-    source,
-    since ?? "-",
-    by ?? "-",
-    reason,
-  ]);
+  const rows = drains.map(
+    ({ cluster, hosts, until = "no expiry", source, reason = "", by, since, nameServer }) => [
+      `drain/${cluster}`,
+      `${hostsText(hosts)}${nameServer ? ", name server" : ""}`,
+      until,
+      source,
+      since ?? "-",
+      by ?? "-",
+      reason,
+    ],
+  );
   const moves = drains.flatMap(({ cluster, hosts, move }) =>
     move === undefined
       ? []

@@ -96,19 +96,25 @@ function undelegatedClusters(
   const addRemedy = (name: string): string =>
     `Add "${zone}. NS ${name}." and that name's address to ${parentZone}`;
   return [
-    ...missing.map(({ cluster, nameServer }) =>
-      error("delegation", {
-        object: nameServer,
-        scopes: scopesOf(probe.target, nameServer),
-        message: `the parent zone does not delegate ${zone} to cluster ${cluster}`,
-        remedy: `${addRemedy(nameServer)}, or check the provider in the ZoneDelegation's Programmed condition.`,
-      }),
+    ...missing.flatMap(({ cluster, nameServer, isDrained }) =>
+      isDrained
+        ? skipped(
+            ["name-servers"],
+            `it is drained, so the parent zone does not delegate to it; "meridian undrain ${cluster}" restores it`,
+            { object: nameServer },
+          )
+        : error("delegation", {
+            object: nameServer,
+            scopes: scopesOf(probe.target, nameServer),
+            message: `the parent zone does not delegate ${zone} to cluster ${cluster}`,
+            remedy: `${addRemedy(nameServer)}, or check the provider in the ZoneDelegation's Programmed condition.`,
+          }),
     ),
     ...[...new Set(listed)].map((name) =>
       warning("delegation", {
         object: name,
         message: `the clusters list it as a name server of ${zone}, but the parent zone does not`,
-        remedy: `${addRemedy(name)}. If the cluster is gone, remove it from k8gb.extGslbClustersGeoTags.`,
+        remedy: `${addRemedy(name)}. If the cluster is gone, remove it from k8gb.extGslbClustersGeoTags. If its name server is drained, upgrade the clusters that list it.`,
       }),
     ),
   ];

@@ -24,6 +24,8 @@ export interface ZoneMember {
   readonly nameServer: string;
   /** Empty if the cluster does not know its public address. */
   readonly addresses: readonly string[];
+  /** Whether a drain asks to remove its NS record. */
+  readonly isDrained?: boolean;
   /** Where it listens, if that is known to differ from its addresses on the common port. */
   readonly endpoint?: Endpoint | undefined;
 }
@@ -149,7 +151,10 @@ function serversToProbe(
     .map(({ endpoint }) => endpoint);
   const named = [
     ...("nameServers" in delegation ? delegation.nameServers : []),
-    ...target.members.map(({ nameServer, addresses }) => ({ name: nameServer, addresses })),
+    // A drained server may be down, which matters only while the parent zone lists it.
+    ...target.members.flatMap(({ nameServer: name, addresses, isDrained }) =>
+      isDrained ? [] : { name, addresses },
+    ),
   ].flatMap(({ name, addresses }) =>
     addresses.flatMap((address): readonly NameServer[] => {
       const listening = target.members.find(({ nameServer }) => nameServer === name)?.endpoint;

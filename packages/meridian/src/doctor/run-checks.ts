@@ -77,7 +77,10 @@ export async function runFleetChecks(
     servers,
     resolvers,
     port,
-    members: membersOf(zone, clusters, playground),
+    members: membersOf(zone, clusters, playground).map((member) => ({
+      ...member,
+      isDrained: fleet.drains.some(({ cluster, nameServer }) => nameServer && cluster === member.cluster),
+    })),
   }));
   // Rows come worst first, so the hosts whose records differ are among those queried.
   const known = view

@@ -10,11 +10,18 @@ import {
   type DrainSpec,
 } from "@meridian/gslb";
 import { canonicalName } from "@meridian/gslb/decide";
-import { moveStep, withDrainAuthor, withDrainMove } from "@meridian/gslb/internal/commands";
+import {
+  moveStep,
+  parseNameServerDrain,
+  withDrainAuthor,
+  withDrainMove,
+  withNameServerDrain,
+} from "@meridian/gslb/internal/commands";
 import { configMapType, formatTime, type ConfigMap } from "@meridian/kube";
 import { parseChoice } from "@meridian/runtime";
 import type { Terminal } from "../cli/terminal.ts";
 import { MeridianError } from "../meridian-error.ts";
+import { checkNameServerDrain } from "./drain-name-server.ts";
 import {
   drainsElsewhere,
   isActive,
@@ -43,7 +50,12 @@ interface Gradual {
 
 /** Stores a drain, in the drained cluster if possible. Each host gets its own object, and so its own expiry. */
 export async function drain(
-  { overMs, ...request }: DrainSpec & Gradual,
+  {
+    overMs,
+    nameServer = false,
+    isStrict,
+    ...request
+  }: DrainSpec & Gradual & { readonly nameServer?: boolean; readonly isStrict?: boolean },
   session: DrainSession,
 ): Promise<readonly StoredDrain[]> {
   const { fleet, terminal, now } = session;
@@ -59,11 +71,19 @@ export async function drain(
   });
   const objects = scopes.map((scope, index) =>
     withDrainMove(
-      withDrainAuthor(drainConfigMap({ ...request, cluster, hosts: scope }, namespace), author),
+      withDrainAuthor(
+        withNameServerDrain(drainConfigMap({ ...request, cluster, hosts: scope }, namespace), nameServer),
+        author,
+      ),
       moves[index]!,
     ),
   );
   checkAccepted(objects, store, session);
+  const inForce = storedDrains(fleet).filter((each) => isInForce(each, now));
+  const drains = inForce.map(({ spec }) => ({ geoTag: spec.cluster, hosts: spec.hosts }));
+  const effect = nameServer
+    ? checkNameServerDrain(cluster, fleet.stores, { stored: drains, isStrict })
+    : undefined;
 
   // A context's name is rarely its geo tag, so any unreachable one may be the drained cluster's.
   const down = fleet.unreachable.includes(cluster) ? [cluster] : fleet.unreachable;
@@ -74,7 +94,7 @@ export async function drain(
   const written: StoredDrain[] = [];
   for (const [index, desired] of objects.entries()) {
     const mutate = (current: ConfigMap): ConfigMap =>
-      withDrainMove(replaced(current, desired), moves[index]!);
+      withDrainMove(withNameServerDrain(replaced(current, desired), nameServer), moves[index]!);
     const { object } = await createOrUpdate(client, configMapType, { desired, mutate });
     const spec = { ...request, cluster, hosts: scopes[index] };
     written.push({ store, object, spec, place: placeOf(store, desired) });
@@ -91,6 +111,15 @@ export async function drain(
     terminal.print(`Stored as ${placeOf(store, desired)}.`);
   }
 
+  for (const line of effect?.lines ?? []) terminal.print(line);
+  for (const warning of effect?.warnings ?? []) terminal.printError(`warning: ${warning}`);
+  if (
+    !nameServer &&
+    inForce.some(({ object }) => hasName(objects, object) && parseNameServerDrain(object).isRequested)
+  )
+    terminal.printError(
+      `warning: the name server of ${cluster} returns to the NS records; to keep it drained, drain again with --name-server`,
+    );
   if (store.geoTag !== undefined && store.geoTag !== cluster && until === undefined)
     terminal.printError(
       `warning: this drain cannot be removed while ${store.geoTag}, which stores it, is down; drain again with --for to give it an expiry`,

@@ -1,3 +1,4 @@
+import { parseNameServerDrain } from "@meridian/gslb/internal/commands";
 import { formatTime } from "@meridian/kube";
 import { silentLogger, type Clock } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
@@ -11,7 +12,7 @@ import { openClusters, type OpenedClusters } from "../clusters/open-clusters.ts"
 import { drain, knownCluster, undrain, type DrainSession } from "./drain-actions.ts";
 import { guardDrain, viewOrReason } from "./drain-guard.ts";
 import { expiryOf, readDuration, readScope } from "./drain-options.ts";
-import { isActive, storedDrains } from "./drain-store.ts";
+import { isActive, overlapping, storedDrains } from "./drain-store.ts";
 import { waitForMove, type StoredChange } from "./drain-wait.ts";
 import { dryRun } from "./dry-run.ts";
 import { actOnDrains } from "./open-drain-fleet.ts";
@@ -35,6 +36,8 @@ export const drainCommand: Command = {
       "and reason. Storing it in another cluster than CLUSTER requires the peer key.",
     "It first prints the warnings of a dry run. If a host would be left with only drained or unhealthy clusters, it " +
       "asks for confirmation on a terminal. In a script it goes on, unless --strict is given.",
+    "--name-server is refused unless another delegated name server answers and is not drained. With --strict, it is " +
+      "also refused if the cluster has no DNS provider to remove the record.",
     destinationText,
   ],
   examples: [
@@ -64,6 +67,10 @@ export const drainCommand: Command = {
     },
     ...moveOptions,
     { name: "host", value: "HOST", multiple: true, help: "Host to drain", default: "all hosts" },
+    {
+      name: "name-server",
+      help: "Also remove the cluster's NS record, so that resolvers stop querying its DNS server",
+    },
     { name: "reason", value: "TEXT", help: "Note to store with the drain" },
     { name: "strict", help: "Refuse if a host would be left with only drained or unhealthy clusters" },
     { name: "yes", short: "y", help: "Do not ask for confirmation on a terminal" },
@@ -80,10 +87,15 @@ export const drainCommand: Command = {
       reader.problem(
         "--for counts from now, so the drain would expire before it is complete; make --for longer than --over",
       );
+    const nameServer = invocation.switches.has("name-server");
+    if (nameServer && scope.hosts !== undefined)
+      reader.problem(
+        "--name-server and --host are both given, but a name server serves all hosts; omit one of them",
+      );
     const output = readOutput(invocation, reader);
     const destination = readDestination(invocation, reader);
     reader.finish();
-    const change = { action: "drain", ...scope, overMs } as const;
+    const change = { action: "drain", ...scope, overMs, nameServer } as const;
     const runtime = nodeRuntime({ dataFolder: ".", log: silentLogger });
     await using opened = await openClusters(runtime, destination, terminal);
     const guard = {
@@ -93,7 +105,7 @@ export const drainCommand: Command = {
     };
     if (invocation.switches.has(dryRunOption.name)) {
       const preview = await reported(output, terminal, (out) =>
-        dryRun(change, { runtime, opened, terminal: out }),
+        dryRun({ ...change, isStrict: guard.isStrict }, { runtime, opened, terminal: out }),
       );
       await guardDrain(preview, { ...guard, printError() {}, confirm: undefined });
       return 0;
@@ -112,11 +124,19 @@ export const drainCommand: Command = {
         const now = runtime.clock.now();
         const until = expiryOf(durationMs, now);
         const written = await drain(
-          { ...scope, until, overMs, reason: lastText(invocation, "reason") },
+          {
+            ...scope,
+            until,
+            overMs,
+            nameServer,
+            isStrict: guard.isStrict,
+            reason: lastText(invocation, "reason"),
+          },
           { fleet, terminal: distinct, now },
         );
         const details = {
           until: until && formatTime(until),
+          nameServer: nameServer || undefined,
           preview: typeof preview === "string" ? undefined : preview,
         };
         const isDone =
@@ -219,10 +239,15 @@ export const undrainCommand: Command = {
           { ...scope, overMs },
           { fleet, terminal: out, now: clock.now() },
         );
+        const nameServer =
+          scope.hosts === undefined &&
+          overlapping(storedDrains(fleet), scope, clock.now()).some(
+            ({ object }) => parseNameServerDrain(object).isRequested,
+          );
         const waits = isStored && invocation.switches.has("wait");
         return {
           done: waits
-            ? await wait({ ...change, written }, { clock, opened, output, terminal, out })
+            ? await wait({ ...change, nameServer, written }, { clock, opened, output, terminal, out })
             : isStored,
           ...scope,
           overSeconds: overMs && overMs / 1000,

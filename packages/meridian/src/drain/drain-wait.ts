@@ -6,6 +6,7 @@ import { drainAuthor, moveStep, moveStepsMax, parseDrainMove } from "@meridian/g
 import { configMapType, deepEqual, type ConfigMap } from "@meridian/kube";
 import { messageOf, type Clock } from "@meridian/runtime";
 import { MeridianError } from "../meridian-error.ts";
+import { nameServerTtl, pendingNameServer } from "./drain-name-server.ts";
 import {
   isActive,
   overlapping,
@@ -18,6 +19,8 @@ import {
 /** A drain or an undrain that has been stored. */
 export interface StoredChange extends DrainScope {
   readonly action: "drain" | "undrain";
+  /** Whether the change removes or restores the cluster's NS records too. */
+  readonly nameServer?: boolean;
   /** The drains as the command wrote them. Empty after an undrain that took effect at once. */
   readonly written: readonly StoredDrain[];
 }
@@ -33,6 +36,8 @@ export interface WaitSession {
 const pollMs = 1_000;
 /** How long the operators may lag. They publish their state at least every 10 s. */
 const lagMsMax = 60_000;
+/** How much longer the parent zone may take. external-dns syncs once a minute by default. */
+const parentLagMsMax = 120_000;
 const defaultTtlSeconds = 30;
 
 /**
@@ -43,7 +48,7 @@ const defaultTtlSeconds = 30;
  */
 export async function waitForMove(change: StoredChange, session: WaitSession): Promise<boolean> {
   const { clock, progress, printError, signal } = session;
-  const { action, cluster, written } = change;
+  const { action, cluster, written, nameServer = false } = change;
   const start = clock.now();
   const end = Math.max(start, ...written.map(({ object, spec }) => moveEndOf(change, object, spec.until)));
   const stepMs = (end - start) / moveStepsMax;
@@ -61,7 +66,8 @@ export async function waitForMove(change: StoredChange, session: WaitSession): P
           printError(`warning: the operator of ${geoTag} publishes no state, so it cannot be checked`);
       line = pendingText(change, fleet) ?? (isMoving ? "Waiting for the end of the move." : undefined);
       if (line === undefined && expiresAt === undefined) {
-        const ttl = await largestTtl(change, fleet, printError);
+        const nsTtl = nameServer && action === "drain" ? nameServerTtl(fleet.stores) : 0;
+        const ttl = Math.max(nsTtl, await largestTtl(change, fleet, printError));
         expiresAt = clock.monotonicMs() + ttl * 1000;
         progress(`The move is complete. Waiting ${ttl} s for cached answers to expire.`);
       }
@@ -74,7 +80,7 @@ export async function waitForMove(change: StoredChange, session: WaitSession): P
     }
     if (line !== undefined && line !== last.line) progress(line);
     if (line !== last.line) last = { line: line ?? "", at: now };
-    else if (now > Math.max(end, last.at + stepMs) + lagMsMax)
+    else if (now > Math.max(end, last.at + stepMs) + lagMsMax + (nameServer ? parentLagMsMax : 0))
       fail(`the ${action} is stored, but has made no progress. ${line} See "meridian status"`);
     await clock.sleep(pollMs, signal).catch(() => {});
   }
@@ -135,11 +141,12 @@ function pendingText(change: StoredChange, { stores }: DrainFleet): string | und
     return inbound.length > 0 && inbound.every(({ reachability }) => reachability === "unreachable");
   };
   const isAuthor = ({ geoTag }: DrainStore): boolean => written.some(({ store }) => store.geoTag === geoTag);
-  const pending = stores
-    .filter((store) => isAuthor(store) || !isDown(store) || stores.every(isDown))
+  const running = stores.filter((store) => isAuthor(store) || !isDown(store) || stores.every(isDown));
+  const pending = running
     .map((store) => ({ store, shares: reportedShares(change, store).filter((share) => share !== goal) }))
     .filter(({ shares }) => shares.length > 0);
-  if (pending.length === 0) return undefined;
+  if (pending.length === 0)
+    return change.nameServer === true ? pendingNameServer(change, running) : undefined;
   const steps = pending.filter(({ store }) => isAuthor(store)).flatMap(({ shares }) => shares);
   const step = steps.find((share) => share !== 100 - goal);
   if (step !== undefined) return `${cluster} gets ${step}% of its usual traffic.`;

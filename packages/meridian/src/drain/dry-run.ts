@@ -6,13 +6,18 @@ import { textTable } from "../cli/text-table.ts";
 import { clusterSources } from "../clusters/cluster-sources.ts";
 import type { OpenedClusters } from "../clusters/open-clusters.ts";
 import { MeridianError } from "../meridian-error.ts";
+import { checkNameServerDrain } from "./drain-name-server.ts";
 
 /** The hosts listed per outcome. */
 const hostsMax = 20;
 
 /** Prints what a drain or an undrain would do. It only reads, so it needs no permission to store a drain. */
 export async function dryRun(
-  change: DrainChange,
+  {
+    nameServer,
+    isStrict,
+    ...change
+  }: DrainChange & { readonly nameServer?: boolean; readonly isStrict?: boolean },
   {
     runtime,
     opened,
@@ -24,7 +29,11 @@ export async function dryRun(
   },
 ): Promise<DrainPreview> {
   const view = await readFleet(runtime, clusterSources(opened));
-  const preview = checkedPreview(view, change, runtime.clock.now());
+  const traffic = checkedPreview(view, change, runtime.clock.now());
+  const { lines = [], warnings = [] } =
+    nameServer === true ? checkNameServerDrain(change.cluster, view.clusters(), { isStrict }) : {};
+  const summary = [traffic.summary, ...lines].join(" ");
+  const preview = { ...traffic, summary, warnings: [...traffic.warnings, ...warnings] };
   const hasNoHost = change.hosts !== undefined && preview.moves.length + preview.stays.length === 0;
   if (!hasNoHost) for (const line of previewLines(preview)) terminal.print(line);
   for (const warning of preview.warnings) terminal.printError(`warning: ${warning}`);

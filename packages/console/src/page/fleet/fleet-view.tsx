@@ -158,12 +158,13 @@ function Drains({ drains }: Fleet): ReactNode {
     <Panel title="Drains">
       {drains.length === 0 && <p className="note">None.</p>}
       <ul className="items">
-        {drains.map(({ by, cluster, hosts, move, reason, since, source, until }, index) => (
+        {drains.map(({ by, cluster, hosts, move, nameServer, reason, since, source, until }, index) => (
           <li key={`${source} ${index}`} className="spread">
             <div>
               <p>
                 <Status of={["paused", cluster]} /> for{" "}
-                {hosts === undefined ? "all hosts" : counted(hosts.length, "host")}, until{" "}
+                {hosts === undefined ? "all hosts" : counted(hosts.length, "host")}
+                {nameServer && " and its name server"}, until{" "}
                 {until === undefined ? "undrained" : time(until)}
                 {reason && `: ${reason}`}
               </p>

@@ -2,6 +2,8 @@ import { oversizedPeerEffect, oversizedPeerRemedy } from "../../text/oversized-p
 import type { ZonePair } from "../../names/zone-names.ts";
 import type { ConditionOutcome } from "./condition-types.ts";
 
+type OwnDelegation = ZonePair & { readonly ownNameServer: string };
+
 export type DelegationOutcome =
   /** `isUnsettled`: another cluster may still overwrite the delegation. */
   | { readonly kind: "delegated"; readonly message: string; readonly isUnsettled: boolean }
@@ -11,8 +13,16 @@ export type DelegationOutcome =
   | {
       readonly kind: "noProvider";
       readonly isDelegated: boolean;
-      readonly zone: ZonePair & { readonly ownNameServer: string };
-    };
+      readonly zone: OwnDelegation;
+    }
+  /** This cluster's name server is drained. `isDelegated`: the parent zone still lists it. */
+  | {
+      readonly kind: "drained";
+      readonly isDelegated: boolean;
+      readonly provider: string | undefined;
+      readonly zone: OwnDelegation;
+    }
+  | { readonly kind: "drainRefused"; readonly refusal: string; readonly zone: OwnDelegation };
 
 export interface ZoneFacts {
   readonly delegation: DelegationOutcome;
@@ -64,6 +74,12 @@ function programmed(delegation: DelegationOutcome): ConditionOutcome {
       return { type, status: "True", reason: "Programmed", message: delegation.message };
     case "noProvider":
       return manualDelegation(delegation);
+    case "drained":
+      return drainedDelegation(delegation);
+    case "drainRefused": {
+      const message = `${delegation.zone.ownNameServer} keeps its NS record in spite of a drain, because ${delegation.refusal}`;
+      return { type, status: "False", reason: "NameServerDrainRefused", message };
+    }
     case "ownAddressUnknown":
       return { type, status: "False", reason: "OwnAddressUnknown", message: delegation.message };
     case "withdrawing":
@@ -119,4 +135,21 @@ function manualDelegation({
   }
   const message = `no DNS provider is configured and no delegation to this cluster was found in ${parentZone}; add the record ${loadBalancedZone} NS ${ownNameServer} and its glue address records (the external addresses of this cluster's DNS Service), or configure a provider`;
   return { type, status: "Unknown", reason: "NoProvider", message };
+}
+
+function drainedDelegation({
+  isDelegated,
+  provider,
+  zone: { loadBalancedZone, parentZone, ownNameServer },
+}: Extract<DelegationOutcome, { kind: "drained" }>): ConditionOutcome {
+  const type = "Programmed";
+  if (!isDelegated) {
+    const message = `${ownNameServer} is drained, and ${parentZone} does not delegate to it`;
+    return { type, status: "True", reason: "NameServerDrained", message };
+  }
+  const message =
+    provider === undefined
+      ? `${ownNameServer} is drained, but no DNS provider is configured; remove the record ${loadBalancedZone} NS ${ownNameServer} from ${parentZone} by hand, and keep its glue`
+      : `${ownNameServer} is drained; waiting for ${provider} to remove its NS record from ${parentZone}`;
+  return { type, status: "False", reason: "NameServerDraining", message };
 }

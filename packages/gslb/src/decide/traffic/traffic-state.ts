@@ -15,6 +15,8 @@ export interface Drain {
   readonly isRising?: boolean | undefined;
   /** When the move ends, in wall-clock milliseconds. Known only where the drain is stored. */
   readonly moveEnd?: number | undefined;
+  /** Whether the cluster's NS record is to be removed too. Only for a drain of all hosts. */
+  readonly nameServer?: boolean | undefined;
   /** Where it is stored, such as `ConfigMap k8gb/drain-eu` or `a ConfigMap in cluster us`. */
   readonly source: string;
   /** The geo tag of the cluster that stores it. */

@@ -82,7 +82,7 @@ export class FleetLookup {
     using abort = new ChildAbort(signal);
     return await Promise.all(
       targets.map(async ({ geoTag, servers }) => {
-        const verdict = await this.#queryNs(zone, servers, abort.signal);
+        const verdict = await this.#queryApex(zone, { type: "NS", servers }, abort.signal);
         const isReachable = verdict.state === "answered";
         const records = isReachable && verdict.outcome === "data" ? verdict.records : [];
         const nameServers = records
@@ -94,8 +94,9 @@ export class FleetLookup {
   }
 
   /**
-   * The geo tags of the clusters whose server is authoritative for the zone and lists itself in the NS set. The second
-   * test is needed because a wildcard in the parent may lead to another cluster's server, which is authoritative too.
+   * The geo tags of the clusters whose server is authoritative for the zone and lists itself in the NS set or, as a
+   * drained one does, in the SOA record. The second test is needed because a wildcard in the parent may lead to another
+   * cluster's server, which is authoritative too.
    */
   async authoritativeClusters(
     zone: ZonePair,
@@ -108,16 +109,18 @@ export class FleetLookup {
       [...lookups].map(async ([geoTag, { name }]) => {
         const servers = this.servers(zone, geoTag, entries);
         if (servers.length === 0) return [];
-        const verdict = await this.#queryNs(zone, servers, abort.signal);
-        const listsItself =
-          verdict.state === "answered" &&
-          verdict.authoritative &&
-          verdict.records.some(
+        const namesItself = async (type: "NS" | "SOA"): Promise<boolean | undefined> => {
+          const verdict = await this.#queryApex(zone, { type, servers }, abort.signal);
+          if (verdict.state !== "answered" || !verdict.authoritative) return undefined;
+          return verdict.records.some(
             (record) =>
-              record.type === "NS" &&
+              record.type === type &&
               canonicalName(record.name) === canonicalName(zone.loadBalancedZone) &&
-              canonicalName(record.data) === canonicalName(name),
+              canonicalName(record.data.split(" ")[0]!) === canonicalName(name),
           );
+        };
+        const isListed = await namesItself("NS");
+        const listsItself = isListed === true || (isListed === false && (await namesItself("SOA")) === true);
         return listsItself ? [geoTag] : [];
       }),
     );
@@ -136,10 +139,14 @@ export class FleetLookup {
     );
   }
 
-  #queryNs(zone: ZonePair, servers: readonly Endpoint[], signal: AbortSignal): Promise<Verdict> {
+  #queryApex(
+    zone: ZonePair,
+    query: { readonly type: "NS" | "SOA"; readonly servers: readonly Endpoint[] },
+    signal: AbortSignal,
+  ): Promise<Verdict> {
     const { dnsClient, config } = this.#options;
     const name = canonicalName(zone.loadBalancedZone);
-    return dnsClient.query({ name, type: "NS", servers, deadlineMs: config.peerDeadlineMs, signal });
+    return dnsClient.query({ name, ...query, deadlineMs: config.peerDeadlineMs, signal });
   }
 
   async #discover(zone: ZonePair, signal: AbortSignal): Promise<ReadonlyMap<string, readonly string[]>> {

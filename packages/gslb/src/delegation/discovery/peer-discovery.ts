@@ -16,6 +16,8 @@ export interface PeerDiscoveryOptions {
   readonly fleet: FleetLookup;
   readonly peers: Pick<Peers, "setServers" | "sessions">;
   readonly ownAddresses: () => OwnAddresses;
+  /** Whether a peer's glue may be missing although it is still a member. It then keeps its last known addresses. */
+  readonly mayLackGlue?: (zone: string, geoTag: string) => boolean;
   /** Announces this cluster to a peer's servers. */
   readonly announce: (zone: ZonePair, servers: readonly Endpoint[]) => void;
 }
@@ -27,6 +29,7 @@ export interface PeerReports extends Required<
   readonly hasNewPeers: boolean;
   /** Every peer that lists clusters lists this one. */
   readonly isListedByAll: boolean;
+  readonly responses: readonly PeerReport[];
 }
 
 /** Discovers a zone's clusters and passes their addresses to the peer sessions. */
@@ -48,9 +51,16 @@ export class PeerDiscovery {
 
   /** Looks up all clusters. A cluster whose lookup fails keeps its entries from `before`. */
   async find(zone: ZonePair, before: readonly DnsServerEntry[], signal: AbortSignal): Promise<FoundFleet> {
-    const { fleet, members, peers, config, ownAddresses } = this.#options;
+    const { fleet, members, peers, config, ownAddresses, mayLackGlue } = this.#options;
     const own = ownAddresses();
-    const lookups = await this.#admit(zone, await fleet.peers(zone, signal), signal);
+    const lookups = new Map(await this.#admit(zone, await fleet.peers(zone, signal), signal));
+    for (const [geoTag, lookup] of lookups)
+      if (
+        "addresses" in lookup &&
+        lookup.addresses.length === 0 &&
+        mayLackGlue?.(zone.loadBalancedZone, geoTag) === true
+      )
+        lookups.set(geoTag, { name: lookup.name, failed: true });
     const name = fleet.nameServer(zone, config.geoTag);
     const ownLookup: ServerLookup = own.problem === undefined ? { name, ...own } : { name, failed: true };
     const entries = dnsServerEntries([ownLookup, ...lookups.values()], before);
@@ -109,6 +119,7 @@ export class PeerDiscovery {
         .flatMap(({ geoTag, contact: { via } }) => (via === undefined ? [] : { geoTag, via })),
       hasNewPeers,
       isListedByAll: unaware.length === 0,
+      responses: reports,
     };
   }
 

@@ -11,8 +11,10 @@ export interface DelegatedZone extends ZonePair {
   readonly ownAddresses: FamilyTargets;
   /** The lookup of this cluster's addresses failed for this family, so the parent's existing records must be kept. */
   readonly unknownFamily?: AddressFamily;
-  /** The sorted NS set: this cluster's server and every peer whose address is known. */
+  /** The sorted NS set: this cluster's server and every peer whose address is known, except drained ones. Never empty. */
   readonly nameServers: readonly string[];
+  /** Whether `ensure` removes this cluster's NS record, unless it is the last one. The glue stays if the backend allows. */
+  readonly isDrained?: boolean;
   /** Whether this is the only known cluster, so that withdrawing it removes the whole delegation. */
   readonly isLast: boolean;
   /**

@@ -104,6 +104,7 @@ export function assembleOperator(
     ...replicas,
     tasks,
     publisher,
+    nameServers: delegation.zones.nameServers,
   });
 
   return {

@@ -37,7 +37,7 @@ type Options = Pick<
 
 interface Inputs extends Pick<
   Sources,
-  "cache" | "events" | "keys" | "peers" | "members" | "servedZones" | "edgeServers" | "addresses"
+  "cache" | "events" | "keys" | "peers" | "members" | "servedZones" | "edgeServers" | "addresses" | "fleet"
 > {
   readonly tasks: TaskScope;
   /** Ends when shutdown begins. */
@@ -82,6 +82,7 @@ export function assembleDelegation(runtime: Runtime, options: Options, inputs: I
     cache,
     peers,
     served: servedZones,
+    drains: (zone) => inputs.fleet.of(zone).drains,
     events: inputs.events,
     config,
     members,
@@ -122,6 +123,7 @@ export function assembleDelegation(runtime: Runtime, options: Options, inputs: I
   peers.on("unknownPeer", (zone, nameServer) => unknownPeers.handle(zone, nameServer));
   peers.on("transferChange", () => zones.enqueueAll());
   watchReachability(inputs, zones);
+  watchNameServerDrains(inputs, zones);
   addresses.on("change", (key) => {
     if (key === ownAddressKey) zones.enqueueAll();
   });
@@ -172,6 +174,21 @@ function watchReachability({ peers, servedZones, cache }: Inputs, zones: ZoneDel
     // A false condition names the lost peers, so only a true one can already be up to date.
     const isUpToDate = contact.isUp && findCondition(stored?.conditions, "PeersReachable")?.status === "True";
     if (!isUpToDate) reconcileSoon(name);
+  });
+}
+
+/** Reconciles a zone when the drain of one of its name servers starts or ends. */
+function watchNameServerDrains({ fleet, servedZones }: Inputs, zones: ZoneDelegationController): void {
+  let before = new Map<string, string>();
+  fleet.on("refresh", () => {
+    const now = new Map(
+      [...fleet.zones.keys()].map((zone) => [zone, zones.nameServers.requested(zone).join()]),
+    );
+    for (const [zone, requested] of now) {
+      const name = servedZones.holder(zone);
+      if (name !== undefined && requested !== (before.get(zone) ?? "")) zones.controller.enqueue(name);
+    }
+    before = now;
   });
 }
 

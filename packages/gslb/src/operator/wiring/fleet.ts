@@ -1,4 +1,5 @@
 import type { Runtime } from "@meridian/runtime";
+import type { NameServerTracker } from "../../delegation/name-server-tracker.ts";
 import { exchangeClocks } from "../../fleet/clock-exchange.ts";
 import { DrainEvents } from "../../fleet/drain-events.ts";
 import { logFlapping } from "../../fleet/flapping-log.ts";
@@ -32,6 +33,7 @@ interface Inputs extends Sources {
   readonly tasks: TaskScope;
   readonly gslbs: GslbController;
   readonly publisher: ZonePublisher;
+  readonly nameServers: NameServerTracker;
   readonly replicaSurvey: Pick<ReplicaSurvey, "faults">;
 }
 

@@ -3,7 +3,8 @@ import { test } from "node:test";
 import { Simulation } from "@meridian/runtime/sim";
 import { parseOperatorConfig } from "../../../config/operator-config.ts";
 import { FakeGrid, type GridZone } from "../../../testdata/fake-grid.ts";
-import { zoneDelegation } from "../../../testdata/zone-samples.ts";
+import { answersFrom } from "../../../testdata/zone-answers.ts";
+import { peersKnown, serversOf, withPeers, zoneDelegation } from "../../../testdata/zone-samples.ts";
 import { openZoneHarness } from "../../../testdata/zone-harness.ts";
 import type { DelegatedZone } from "../delegation-provider.ts";
 import { InfobloxProvider } from "./infoblox-provider.ts";
@@ -366,4 +367,38 @@ test("Infoblox: a changed TTL is applied to an existing zone once, so that clust
     await provider.ensure(zone, signal);
     assert.equal(grid.zones.get(ref)?.["delegated_ttl"], expected);
   }
+});
+
+test("Infoblox: a drained cluster removes its entries, unless they are the last", async () => {
+  const { grid, provider, entries } = provided();
+  const ref = grid.add(stored(entry("eu", "192.0.2.1"), entry("us", "198.51.100.1")));
+  await provider.ensure({ ...zone, isDrained: true }, signal);
+  assert.deepEqual(entries(), ["us 198.51.100.1"]);
+  grid.zones.set(ref, stored(entry("eu", "192.0.2.1")));
+  await provider.ensure({ ...zone, isDrained: true }, signal);
+  assert.deepEqual(entries(), ["eu 192.0.2.1", "eu 192.0.2.2"]);
+});
+
+test("Infoblox: a drained peer keeps its addresses without glue, until ten minutes after the drain", async () => {
+  const answers = new Map(peersKnown);
+  const drains = [{ geoTag: "us", nameServer: true, source: "" }];
+  const login = { INFOBLOX_WAPI_USERNAME: "admin", INFOBLOX_WAPI_PASSWORD: "secret" };
+  const { objects, settle } = openZoneHarness({
+    zones: [zoneDelegation("a-x", "a.x")],
+    settings: { ...withPeers, ...login, INFOBLOX_GRID_HOST: "grid.example.net" },
+    answer: answersFrom(answers),
+    drains,
+  });
+  const peers = (): readonly string[] =>
+    serversOf(objects.get("a-x")).filter((each) => !each.includes("-eu-"));
+  await settle();
+  for (const tag of ["us", "za"]) answers.delete(`gslb-ns-${tag}-a.x A`);
+  const us = ["gslb-ns-us-a.x 198.51.100.1", "gslb-ns-us-a.x 198.51.100.2"];
+  await settle(900_000);
+  assert.deepEqual(peers(), us);
+  drains.length = 0;
+  await settle(500_000);
+  assert.deepEqual(peers(), us);
+  await settle(200_000);
+  assert.deepEqual(peers(), []);
 });

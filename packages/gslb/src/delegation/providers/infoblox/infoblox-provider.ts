@@ -64,7 +64,9 @@ export class InfobloxProvider implements DelegationProvider {
 
   async ensure(zone: DelegatedZone, signal: AbortSignal): Promise<"unsettled" | undefined> {
     const { hasWritten, stored, otherViews } = await this.#settle(zone, signal, ({ stored, otherViews }) => {
-      const wanted = withOwn(zone, stored?.delegateTo ?? []);
+      const present = stored?.delegateTo ?? [];
+      const others = present.filter((entry) => !isOwn(zone, entry));
+      const wanted = zone.isDrained === true && others.length > 0 ? others : withOwn(zone, present);
       if (stored === undefined) {
         this.#checkBeforeCreating(zone, otherViews);
         return this.#creation(zone);

@@ -32,7 +32,7 @@ export interface ParentUpdate {
 export function ensureUpdate(zone: DelegatedZone, present: ParentRecords): ParentUpdate | undefined {
   const { loadBalancedZone: child, ownNameServer: own } = zone;
   const glue = addressFamilies.flatMap((family) => glueChanges(zone, family, present[family]));
-  const servers = serverChanges(zone, present.NS);
+  const servers = (zone.isDrained === true ? drainChanges : serverChanges)(zone, present.NS);
   const changes = [...glue, ...servers.changes];
   if (changes.length === 0) return undefined;
   return {
@@ -77,6 +77,17 @@ function glueChanges(
   // Delete nothing if both this cluster's addresses and the parent's records are unknown for the family.
   if (family === unknownFamily && present === undefined) return added;
   return [{ kind: "deleteSet", name: ownNameServer, type: family }, ...added];
+}
+
+/** Removes this cluster's NS record. The prerequisite keeps clusters that do so at once from emptying the set. */
+function drainChanges(zone: DelegatedZone, present: ParentSet | undefined): ParentUpdate {
+  const { loadBalancedZone: name, ownNameServer: own } = zone;
+  const changes = [{ kind: "deleteRecord", name, type: "NS", data: `${own}.` }] as const;
+  if (present === undefined) return { prerequisites: [], changes };
+  if (present.data.every((server) => server === own)) return serverChanges(zone, present);
+  if (!present.data.includes(own)) return { prerequisites: [], changes: [] };
+  const data = present.data.map((server) => `${server}.`);
+  return { prerequisites: [{ kind: "setEquals", name, type: "NS", data }], changes };
 }
 
 function serverChanges(zone: DelegatedZone, present: ParentSet | undefined): ParentUpdate {

@@ -239,3 +239,19 @@ test("each parent zone has its own key, from a reloaded file or from Secrets", a
   assert.equal((await keys.keyFor("example.com"))?.name, "c");
   assert.deepEqual(logged, ["failed to load the RFC 2136 key file"]);
 });
+
+test("clusters that are drained at the same time keep their glue, and one keeps its NS record", async () => {
+  const { sim, setOf, provider } = await openParent();
+  const [atEu, atUs] = [provider("eu"), provider("us")];
+  const ensure = (isDrained: boolean): Promise<unknown> =>
+    sim.complete(
+      Promise.all([atEu.ensure({ ...eu, isDrained }, signal), atUs.ensure({ ...us, isDrained }, signal)]),
+    );
+  await ensure(false);
+  await ensure(true);
+  assert.equal(setOf(child, "NS").slice(1).length, 1);
+  assert.deepEqual(setOf(nameServer("eu"), "A"), ["30", "192.0.2.1"]);
+  assert.deepEqual(setOf(nameServer("us"), "A"), ["30", "198.51.100.1"]);
+  await ensure(false);
+  assert.deepEqual(setOf(child, "NS"), ["30", ...nsSet("eu", "us")]);
+});
