@@ -13,6 +13,8 @@ export interface DnsperfOptions {
   readonly pace: number | undefined;
   /** Send this COOKIE option (RFC 7873) with each query. */
   readonly cookie: Uint8Array | undefined;
+  /** Send this client subnet option (RFC 7871) with each query. dnsperf takes one option, so not with `cookie`. */
+  readonly subnet?: Uint8Array | undefined;
   /** Also prints each response, for percentiles. Use it only with `pace`, because it slows the client down. */
   readonly percentiles: boolean;
   /** A command prefix that sets the scheduling class and the cores. */
@@ -44,6 +46,7 @@ export async function dnsperf(options: DnsperfOptions): Promise<DnsperfFigures> 
     ...["-c", String(options.clients), "-T", String(options.threads), "-q", String(options.outstanding)],
     ...(options.pace === undefined ? [] : ["-Q", String(options.pace)]),
     ...(options.cookie === undefined ? [] : ["-E", `10:${Buffer.from(options.cookie).toString("hex")}`]),
+    ...(options.subnet === undefined ? [] : ["-E", `8:${Buffer.from(options.subnet).toString("hex")}`]),
     ...(options.percentiles ? ["-v"] : []),
   ];
   const cpuBefore = await waitedCpuSeconds();

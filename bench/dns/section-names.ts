@@ -7,6 +7,7 @@ export const sectionNames = [
   "dns-latency",
   "dns-memory",
   "dns-update",
+  "dns-policies",
 ] as const;
 
 export type SectionName = (typeof sectionNames)[number];

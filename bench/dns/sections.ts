@@ -3,6 +3,7 @@ import { hostsText } from "./bench-zone.ts";
 import { latencyFigures, loadFigures, measureLoads } from "./load-section.ts";
 import type { LoadCase } from "./load-section.ts";
 import { measureMemory, memoryFigures } from "./memory-section.ts";
+import { measurePolicies, policiesFigures } from "./policies-section.ts";
 import type { Figure } from "../report/sample.ts";
 import type { SectionName } from "./section-names.ts";
 import { measureTwoWorkers, twoWorkersFigures } from "./two-workers-section.ts";
@@ -58,6 +59,11 @@ export const sections: Readonly<Record<SectionName, Section>> = {
     title: "Time until a TSIG-signed dynamic update is visible, polled continuously",
     figures: updateFigures,
     measure: measureUpdates,
+  },
+  "dns-policies": {
+    title: "UDP, a weighted host against one with a split, a gradual move, location and weights",
+    figures: policiesFigures,
+    measure: measurePolicies,
   },
 };
 
