@@ -128,6 +128,43 @@ await runThenReport([
     },
   },
   {
+    name: "with an invalid spec, private addresses follow health, and a peer without the Gslb keeps the safeguards",
+    async run() {
+      const addressesOf = (tag: string) => [privateAddress(tag)];
+      const fleet = await SteeredFleet.open(1, { ...pair, tags, absent: ["za"], addressesOf });
+      await fleet.annotate({ "internal-answers": "true" }, pair.tags);
+      await fleet.annotate({ "only-clusters": "eu" }, ["eu"]);
+      await fleet.patch({ spec: { strategy: { type: "nearest" } } }, ["eu"]);
+      await fleet.pass(3_000);
+      assertAnswer(fleet, "");
+      assertAnswer(fleet, privateAddress("eu"), internal);
+      await fleet.setReady("eu", false);
+      await fleet.pass(2_000);
+      assert.deepEqual(
+        tags.map((tag) => fleet.answer(tag, internal)),
+        ["", privateAddress("us"), ""],
+      );
+    },
+  },
+  {
+    name: "a lost peer's private addresses survive a restart under a split-brain threshold",
+    async run() {
+      const addressesOf = (tag: string) => [privateAddress(tag)];
+      const annotations = { "internal-answers": "true", "fallback-addresses": "192.0.2.99" };
+      const fleet = await SteeredFleet.open(1, { ...pair, addressesOf, annotations });
+      await fleet.patch({ spec: { strategy: { splitBrainThresholdSeconds: 60 } } });
+      await fleet.pass(5_000);
+      fleet.kill("eu");
+      await fleet.pass(8_000);
+      await crash(fleet, "us");
+      await fleet.pass(10_000);
+      assertAnswer(fleet, privateAddress("eu"), internal);
+      assertAnswer(fleet, "192.0.2.99");
+      await fleet.pass(50_000);
+      assertAnswer(fleet, privateAddress("us"), internal);
+    },
+  },
+  {
     name: "without the peer key, private addresses stay hidden, and conditions say why nobody gets them",
     async run() {
       const { addressesOf: _, ...layout } = pair;

@@ -6,6 +6,3 @@ export { delayEnd, durationText } from "./text/phrases.ts";
 export { describeSettings, policyAnnotations } from "./policy/policy-table.ts";
 export { strategyKind } from "./policy/strategy-table.ts";
 export { addressLines } from "./decide/health/check-text.ts";
-export { reportLabel } from "./protocol/cluster-report.ts";
-export { hostReportLabel } from "./protocol/host-report.ts";
-export { metadataName } from "./protocol/published-host.ts";

@@ -58,7 +58,9 @@ function expectedAnswers(
   };
   const answers = new Map<string, number>();
   for (let percentile = 0; percentile < 100; percentile++) {
-    let pool = best(healthy, (tag) => ((faults.shares[tag] ?? 100) > percentile ? 100 : faults.shares[tag]!));
+    let pool = best(healthy, (tag) =>
+      (faults.shares[tag] ?? 100) > percentile ? 2 : Math.sign(faults.shares[tag]!),
+    );
     pool = best(pool, (tag) => -[...order, tags].findIndex((group) => group.includes(tag)));
     if (strategy.type === "geoip") pool = best(pool, (tag) => Number(nearClusters.includes(tag)));
     const total = pool.reduce((sum, tag) => sum + Number(weights[tag]), 0);

@@ -1,4 +1,5 @@
 import { isPrivateAddress, type AddressFamily, type FamilyTargets } from "../names/address-family.ts";
+import type { InheritedSettings } from "../policy/policy-setting.ts";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import { answeredClusters, answeredTargets, type Decision } from "./strategy.ts";
 
@@ -13,15 +14,16 @@ export interface AnswerPart {
 }
 
 /** Set during a gradual move, such as `70:192.0.2.1,198.51.100.1 30:198.51.100.1`. */
-export const sharesLabel = "shares";
+export const sharesLabel = "meridian-shares";
 /** In the same form, the answers for internal clients. */
-export const internalLabel = "internal";
+export const internalLabel = "meridian-internal";
 /** Set if the clusters of a priority group take turns, although the strategy is not `roundRobin`. */
-export const rotateLabel = "rotate";
-/** The eligible clusters. It keeps the last valid value of the annotation across restarts. */
-export const onlyClustersLabel = "only-clusters";
+export const rotateLabel = "meridian-rotate";
+/** These two keep the last valid value of their annotation across restarts. */
+export const onlyClustersLabel = "meridian-only-clusters";
+export const addressFilterLabel = "meridian-address-filter";
 /** The name that the host may become an alias of, so that conflicting records are reported before an outage. */
-export const fallbackNameLabel = "fallback-name";
+export const fallbackNameLabel = "meridian-fallback-name";
 
 export function partLabels(decision: Decision, family: AddressFamily): Labels {
   const textOf = (whole: Decision, targetsOf: (step: Decision) => FamilyTargets): string =>
@@ -79,10 +81,9 @@ function partsText(parts: readonly AnswerPart[]): string {
     .join(" ");
 }
 
-/** The last valid set of eligible clusters in a Gslb's records. */
-export function storedOnlyClusters(
-  records: readonly DnsEndpointRecord[] = [],
-): readonly string[] | undefined {
-  const text = records.find(({ labels }) => labels?.[onlyClustersLabel])?.labels?.[onlyClustersLabel];
-  return text?.split(",");
+/** The last valid settings in a Gslb's records. */
+export function storedSettings(records: readonly DnsEndpointRecord[] = []): InheritedSettings {
+  const listIn = (name: string): readonly string[] | undefined =>
+    records.find(({ labels }) => labels?.[name])?.labels?.[name]?.split(",");
+  return { lastOnlyClusters: listIn(onlyClustersLabel), lastAddressFilter: listIn(addressFilterLabel) };
 }

@@ -14,7 +14,7 @@ import {
   type Deferral,
   type LocalTargets,
 } from "./strategy.ts";
-import { fallbackOf } from "./traffic/all-down.ts";
+import { externalFallbackOf, fallbackOf } from "./traffic/all-down.ts";
 import { failbackLabels } from "./traffic/failback-labels.ts";
 import { failbackDeferrals, fleetDeferrals, waitDeadlines } from "./traffic/failback.ts";
 import { afterDecision, reportOf, stateOf, withStandings } from "./traffic/host-standings.ts";
@@ -104,13 +104,16 @@ function decideWithStandings(
   );
 
   const deferrals = [...deferralsOf(members), ...slowStartDeferrals(members, facts)];
-  const fallback = picked.length === 0 ? fallbackOf(policy, { views, members, deferrals }) : undefined;
+  const isSealed = policy.strategy.hasInternalAnswers === true;
+  const fallback =
+    picked.length === 0
+      ? fallbackOf(policy, { views, members, deferrals })
+      : externalFallbackOf(policy, views);
   const state = stateOf(members, facts);
   const dropped = policy.splitBrainThresholdSeconds > 0 ? droppedPeers(seen) : [];
   const report = { ...(state && whileDeleted(state, reportOf(members))), dropped };
   const targets = selfIn(members).serves ? limited(facts.local.targets) : noTargets;
   const openText = state !== undefined || dropped.length > 0 ? hostReportText(host, report) : undefined;
-  const isSealed = policy.strategy.hasInternalAnswers === true;
   const delaySeconds = policy.failbackDelaySeconds;
   return {
     decision: decide({ ...agreed, deferrals, fallback }),

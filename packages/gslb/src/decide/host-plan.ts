@@ -1,5 +1,5 @@
 import type { FamilyTargets } from "../names/address-family.ts";
-import type { Selection } from "../policy/strategy-type.ts";
+import type { Safeguards } from "../policy/strategy-type.ts";
 import type { HostStanding } from "./decide-host.ts";
 import type { BackendState, ServiceRef } from "./gslb-snapshot.ts";
 import type { HostCheck } from "./health/health-check-plan.ts";
@@ -24,7 +24,7 @@ export interface HostPlan {
   /** Why the host's fallback name is not used. */
   readonly aliasProblem?: string;
   /** Set if the spec is invalid, so that there is no policy to read them from. */
-  readonly safeguards?: Selection;
+  readonly safeguards?: Safeguards;
   /** The active check of `exposed`, if the Gslb has one. */
   readonly check?: HostCheck;
   /** True if the host is unhealthy only because every probed address, or every IPv4 one, fails the check. */
@@ -41,7 +41,7 @@ export interface HostPlan {
   readonly cause?: string;
   /** See `HostDecision.deferrals`. */
   readonly deferrals?: readonly Deferral[];
-  /** Absent if the spec is invalid. */
+  /** Absent if the spec is invalid, unless the host has internal answers. */
   readonly standing?: HostStanding;
   /** Absent if the spec is invalid. */
   readonly decision?: Decision;

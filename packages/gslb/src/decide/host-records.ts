@@ -6,6 +6,7 @@ import { localTargetsName } from "../protocol/local-targets-name.ts";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import { omitUndefined } from "../resources/omit-undefined.ts";
 import {
+  addressFilterLabel,
   fallbackNameLabel,
   internalLabel,
   onlyClustersLabel,
@@ -48,6 +49,7 @@ export function decidedRecords(
   const { published, decision, zone, labels } = outcome;
   const { fallback, external = decision } = decision;
   const answered = answeredTargets(external);
+  const allDown = fallback ?? external.fallback;
   const weighted =
     fallback?.mode === "last-healthy"
       ? decision.targets
@@ -62,7 +64,7 @@ export function decidedRecords(
       ...own,
       ...policyLabels(policy),
       ...labels,
-      ...(fallback && { [allDownLabel]: fallback.mode }),
+      ...(allDown && { [allDownLabel]: allDown.mode }),
     },
   });
   const hasIpv6 = answered.AAAA.length > 0 || answeredTargets(decision).AAAA.length > 0;
@@ -78,11 +80,16 @@ export function decidedRecords(
   return inWrittenOrder([...localTargetsRecords({ host, zone }, policy.ttlSeconds, published), ...answers]);
 }
 
-function policyLabels({ strategy, whenAllDown }: GslbPolicy): Readonly<Record<string, string>> {
+function policyLabels({
+  strategy,
+  addressFilter,
+  whenAllDown,
+}: GslbPolicy): Readonly<Record<string, string>> {
   const hasGroup = strategy.order?.some((group) => tagsIn(group).length > 1) === true;
   return omitUndefined({
     [rotateLabel]: hasGroup ? "true" : undefined,
     [onlyClustersLabel]: strategy.onlyClusters?.join(),
+    [addressFilterLabel]: addressFilter?.join(),
     [fallbackNameLabel]: fallbackNameOf(whenAllDown),
   });
 }
@@ -147,15 +154,15 @@ export function storedHosts(records: readonly DnsEndpointRecord[]): (host: strin
  * decision can be made.
  *
  * @param alive this cluster's current targets; empty if it is unhealthy
- * @param hidden its other addresses that may have been answered, although they were not published
+ * @param unpublished its other addresses that may have been answered, although they were not published
  */
 export function heldRecords(
   stored: StoredHost,
   alive: FamilyTargets,
-  hidden: readonly string[] = [],
+  unpublished: readonly string[] = [],
 ): readonly DnsEndpointRecord[] {
   const living = new Set([...alive.A, ...alive.AAAA]);
-  const dead = new Set([...stored.published, ...hidden].filter((target) => !living.has(target)));
+  const dead = new Set([...stored.published, ...unpublished].filter((target) => !living.has(target)));
   return stored.answers.map((record) => withoutTargets(record, (target) => dead.has(target)));
 }
 

@@ -37,7 +37,7 @@ export interface PeerOnlyHostPlan {
 }
 
 /** Used if no peer publishes a policy. Matches k8gb's defaults. */
-const defaultPolicy: PublishedPolicy = {
+export const defaultPolicy: PublishedPolicy = {
   strategy: { type: "roundRobin" },
   strategyName: "roundRobin",
   ttlSeconds: 30,
@@ -73,7 +73,7 @@ export function planPeerOnlyHost(snapshot: PeerOnlyHostSnapshot): PeerOnlyHostPl
   const records = isHeld
     ? held
     : decidedRecords(host, { ...policy, healthPolicy: "Any" }, { published: noTargets, decision, labels });
-  const { fallback } = decision;
+  const { fallback = decision.external?.fallback } = decision;
   const record = {
     host,
     geoTag,

@@ -67,6 +67,8 @@ export type PeerAnswer =
 export interface PersistedPeerView {
   readonly targets: readonly string[];
   readonly unreachableSince?: number;
+  /** Only if it has a sealed part, which holds the private targets. */
+  readonly reportText?: string;
 }
 
 /** The view of a peer that has not been queried yet. */
@@ -79,7 +81,7 @@ export function rememberedView(unknown: PeerView, memory: PersistedPeerView): Pe
   return {
     ...unknown,
     targets: memory.targets,
-    ...(memory.unreachableSince === undefined ? {} : { unreachableSince: memory.unreachableSince }),
+    ...omitUndefined({ unreachableSince: memory.unreachableSince, reportText: memory.reportText }),
   };
 }
 

@@ -8,7 +8,7 @@ import { balancedHostProblem, isLocalTargetsName } from "../protocol/local-targe
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import type { GslbStatus } from "../resources/gslb.ts";
 import { finish, type Steps } from "../tasks/steps.ts";
-import { storedOnlyClusters } from "./answer-labels.ts";
+import { storedSettings } from "./answer-labels.ts";
 import { answeredPicks, weightsOf } from "./answer-shares.ts";
 import { withAliases, withConditions } from "./conditions/condition-types.ts";
 import { diverted } from "./conditions/diverted.ts";
@@ -66,10 +66,7 @@ export function* planInSteps(
   onHost: HostListener,
 ): Steps<GslbPlan> {
   const { gslb, reference, now } = snapshot;
-  const inherited = {
-    addressFilter: snapshot.addressFilter,
-    onlyClusters: storedOnlyClusters(snapshot.stored),
-  };
+  const inherited = { ...storedSettings(snapshot.stored), defaultAddressFilter: snapshot.addressFilter };
   const policy = parseGslbPolicy(gslb, snapshot.geoTags, inherited);
   const settings =
     policy.policy === undefined ? annotatedSettings(gslb, inherited) : settingsOf(policy.policy);

@@ -3,6 +3,7 @@ import {
   addressesOf,
   filterTargets,
   hasTargets,
+  isPrivateAddress,
   noTargets,
   publicTargets,
   withoutAddresses,
@@ -10,6 +11,7 @@ import {
 } from "../names/address-family.ts";
 import { canonicalName } from "../names/dns-name.ts";
 import { internalAnswersAnnotation } from "../policy/internal-answers.ts";
+import { isEligible } from "../policy/only-clusters.ts";
 import type { TableFields } from "../policy/policy-table.ts";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import { minReadyAnnotation } from "../resources/gslb-annotations.ts";
@@ -38,6 +40,7 @@ import {
 } from "./host-records.ts";
 import { expiresAt, viewAt } from "./peer-view.ts";
 import { publishable, withSafeguards } from "./safeguards.ts";
+import { sealedReportText, withPrivateTargets } from "./traffic/private-targets.ts";
 import { steadyTraffic } from "./traffic/traffic-state.ts";
 
 export interface HostContext {
@@ -97,7 +100,7 @@ export function planHost(server: Server, context: HostContext): PlannedHost {
   if (server.isServedWithoutService === true) states.push("healthy");
   let health: HostHealth = hostHealth(policy?.healthPolicy ?? "Any", states);
   if (outage !== undefined) health = "Unhealthy";
-  const livePeer = peerWithLiveGslb(host, zone, snapshot);
+  const livePeer = peerWithLiveGslb({ host, zone }, context.settings, snapshot);
   const isGone = context.isGone || livePeer !== undefined;
   if (isGone) health = "NotFound";
   const check =
@@ -207,22 +210,13 @@ export function answerHost(planned: LocalHost, context: AnswerContext): PlannedH
   const safeguards = policy?.strategy ?? local.safeguards ?? {};
   const healthy = health === "Healthy" ? usable : noTargets;
   const published = publishable(healthy, safeguards, snapshot.geoTag);
-  const hidden = [
-    ...(safeguards.hasInternalAnswers === true ? addressesOf(local.exposed) : []),
+  const unpublished = [
+    ...(safeguards.hasInternalAnswers === true ? addressesOf(local.exposed).filter(isPrivateAddress) : []),
     ...(local.filteredOut ?? []),
   ];
-  const held = withSafeguards(heldRecords(stored, healthy, hidden), safeguards, { published, views });
-  if (policy === undefined) {
-    // Without a valid strategy, keep serving the previous answer, minus the targets that are down.
-    const ttlSeconds = stored.answers[0]?.recordTTL ?? 0;
-    const own = stored.answers.length > 0 ? localTargetsRecords({ host, zone }, ttlSeconds, published) : [];
-    const alive = withoutWithdrawnTargets(held, { published, views });
-    return {
-      plan: { ...local, published, views, held: true },
-      records: withHealthLabels(inWrittenOrder([...own, ...alive]), local, stored),
-      expiries: [],
-    };
-  }
+  const held = withSafeguards(heldRecords(stored, healthy, unpublished), safeguards, { published, views });
+  if (policy === undefined)
+    return keepAnswer({ ...local, published, views, held: true }, { held, healthy }, context);
 
   const { labels, deadlines, ...decided } = decideHost({
     host,
@@ -255,6 +249,32 @@ export function answerHost(planned: LocalHost, context: AnswerContext): PlannedH
     plan: { ...local, ...decided, held: isHeld, published },
     records: withHealthLabels(records, local, stored),
     expiries,
+  };
+}
+
+/** Without a valid strategy, keeps serving the previous answer, minus the targets that are down. */
+function keepAnswer(
+  plan: HostPlan,
+  { held, healthy }: { readonly held: readonly DnsEndpointRecord[]; readonly healthy: FamilyTargets },
+  { snapshot, stored }: AnswerContext,
+): PlannedHost {
+  const { host, published, safeguards = {} } = plan;
+  const isSealed = safeguards.hasInternalAnswers === true;
+  const targets = isEligible(safeguards, snapshot.geoTag) ? healthy : noTargets;
+  const views = isSealed ? withPrivateTargets(host, plan.views, snapshot.cipher) : plan.views;
+  const own =
+    stored.answers.length > 0 ? localTargetsRecords(plan, stored.answers[0]!.recordTTL ?? 0, published) : [];
+  const alive = withoutWithdrawnTargets(held, { published: targets, views });
+  const state = snapshot.hostState?.(host);
+  // The private targets must follow the host's health, as the public ones do.
+  const standing = isSealed && {
+    state,
+    reportText: sealedReportText(host, { ...state?.own, targets }, snapshot.cipher),
+  };
+  return {
+    plan: { ...plan, ...(standing && { standing }) },
+    records: withHealthLabels(inWrittenOrder([...own, ...alive]), plan, stored),
+    expiries: [],
   };
 }
 

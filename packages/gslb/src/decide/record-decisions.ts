@@ -42,7 +42,12 @@ export function* recordDecisions(
       published: served.has(localName) && recordRefusals?.has(localName) !== true,
       ...omitUndefined({ cause, check, refusal: recordRefusals?.get(host) }),
     };
-    const decided = { views, deferrals, held, ...omitUndefined({ policy, fallback: decision?.fallback }) };
+    const decided = {
+      views,
+      deferrals,
+      held,
+      ...omitUndefined({ policy, fallback: decision?.fallback ?? decision?.external?.fallback }),
+    };
     yield { host, zone: canonicalName(zone), geoTag: status.geoTag, at, local, ...decided };
   }
 }

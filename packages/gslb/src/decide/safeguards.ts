@@ -6,14 +6,11 @@ import {
   type FamilyTargets,
 } from "../names/address-family.ts";
 import { isEligible } from "../policy/only-clusters.ts";
-import type { Selection } from "../policy/strategy-type.ts";
+import type { Safeguards } from "../policy/strategy-type.ts";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import { internalLabel, onlyClustersLabel } from "./answer-labels.ts";
 import { allDownModeOf, withoutTargets } from "./host-records.ts";
 import type { PeerView } from "./peer-view.ts";
-
-/** The settings that keep addresses out of answers. They also hold while a previous answer is served. */
-export type Safeguards = Pick<Selection, "onlyClusters" | "hasInternalAnswers">;
 
 /** The part of this cluster's healthy targets that it may publish as `localtargets-<host>`. */
 export function publishable(targets: FamilyTargets, safeguards: Safeguards, self: string): FamilyTargets {

@@ -60,6 +60,15 @@ test("an answer that is held after a restart loses what new annotations rule out
   ]);
 });
 
+test("an invalid address filter keeps the previous one, and a removed one does not", () => {
+  const exposed = exposing(eu, "10.0.0.1");
+  const { records: stored } = plan({ exposed, annotations: { "meridian/address-filter": "public" } });
+  const answer = (annotations: Record<string, string>) =>
+    recordsOf(plan({ exposed, stored: stored!, annotations }))[1];
+  assert.equal(answer({ "meridian/address-filter": "public,!192.0.2.0/33" }), `app A ${eu}`);
+  assert.equal(answer({}), `app A ${eu},10.0.0.1`);
+});
+
 test("a peer of an earlier version is reported if it publishes addresses that are filtered or private", () => {
   const enforced = (annotations: Record<string, string>) =>
     conditionSummary(

@@ -155,11 +155,11 @@ function withDeferral(candidate: Candidate, deferrals: readonly Deferral[]): Can
   return deferral === undefined ? candidate : { ...candidate, deferral };
 }
 
-/** Under the same rule, the cluster with the larger share is preferred. */
+/** Under the same rule, a cluster in a gradual move is preferred to one that has completed it. */
 function severityOf(deferral: Deferral | undefined): number {
   return deferral === undefined
-    ? -Infinity
-    : deferralRules.indexOf(deferral.rule) * 100 - (deferral.share ?? 0);
+    ? -1
+    : 2 * deferralRules.indexOf(deferral.rule) + Number(deferral.share === undefined);
 }
 
 function mostPreferred(healthy: readonly Candidate[], strategy: Strategy): readonly Candidate[] {

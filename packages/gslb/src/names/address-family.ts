@@ -55,7 +55,8 @@ const privateNetworks = [
 
 export function isPrivateAddress(address: string): boolean {
   const bytes = parseIpAddress(address);
-  return bytes !== undefined && privateNetworks.some((network) => cidrContains(network, unmapIpv4(bytes)));
+  const unmapped = bytes && unmapIpv4(bytes);
+  return unmapped !== undefined && privateNetworks.some((network) => cidrContains(network, unmapped));
 }
 
 export function publicTargets(targets: FamilyTargets): FamilyTargets {

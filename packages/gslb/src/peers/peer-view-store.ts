@@ -160,7 +160,11 @@ export class ConfigMapPeerViewStore implements PeerViewStore {
 
 function sameEntry(a: PersistedPeerView | undefined, b: PersistedPeerView | undefined): boolean {
   if (a === undefined || b === undefined) return a === b;
-  return a.unreachableSince === b.unreachableSince && a.targets.join(" ") === b.targets.join(" ");
+  return (
+    a.unreachableSince === b.unreachableSince &&
+    a.reportText === b.reportText &&
+    a.targets.join(" ") === b.targets.join(" ")
+  );
 }
 
 function shardName({ zone, geoTag, host }: ViewKey): string {
@@ -169,6 +173,7 @@ function shardName({ zone, geoTag, host }: ViewKey): string {
 
 const entrySchema = objectOf<PersistedPeerView>({
   targets: v.array(unchecked<string>()),
+  reportText: v.optional(v.string()),
   unreachableSince: unchecked<number>(),
 });
 const shardSchema = v.object({

@@ -10,6 +10,8 @@ import {
 } from "../decide/peer-view.ts";
 import { addressFamilies, type AddressFamily } from "../names/address-family.ts";
 import { canonicalName } from "../names/dns-name.ts";
+import { hasSealedPart } from "../protocol/sealed-report.ts";
+import { omitUndefined } from "../resources/omit-undefined.ts";
 import type { PeerViewStore, ViewKey } from "./peer-view-store.ts";
 
 interface HostViews {
@@ -203,9 +205,10 @@ export class PeerViews extends EventEmitter<PeerViewsEvents> {
 
   #persist(host: string, entry: HostViews, view: PeerView): void {
     const { geoTag, family, targets, unreachableSince } = view;
-    const shouldPersist = entry.thresholdSeconds > 0 && targets.length > 0;
+    const reportText = hasSealedPart(view.reportText) ? view.reportText : undefined;
+    const shouldPersist = entry.thresholdSeconds > 0 && (targets.length > 0 || reportText !== undefined);
     const stored = shouldPersist
-      ? { targets, ...(unreachableSince === undefined ? {} : { unreachableSince }) }
+      ? { targets, ...omitUndefined({ unreachableSince, reportText }) }
       : undefined;
     this.#store.set({ zone: entry.zone, geoTag, host, family }, stored);
   }

@@ -17,12 +17,12 @@ export const addressFilter: PolicySetting<{ readonly addressFilter?: readonly st
       "Which of this cluster's addresses to use: CIDRs, `public` or `private`, each with an optional `!` to exclude it.",
   },
   schemas: { addressFilter: v.optional(strings) },
-  read: (reader, { inherited }) =>
-    omitUndefined({
-      addressFilter:
-        reader.read(addressFilterAnnotation, addressFilterRule, parseAddressFilter) ??
-        inherited.addressFilter,
-    }),
+  read(reader, { inherited: { lastAddressFilter, defaultAddressFilter } }) {
+    const given = reader.read(addressFilterAnnotation, addressFilterRule, parseAddressFilter);
+    // A mistake in an edit must not publish the addresses that the filter has kept back.
+    const kept = reader.has(addressFilterAnnotation) ? lastAddressFilter : undefined;
+    return omitUndefined({ addressFilter: given ?? kept ?? defaultAddressFilter });
+  },
   encode: () => [],
   decode: () => ({}),
   compared: () => ({}),

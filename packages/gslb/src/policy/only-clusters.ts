@@ -18,7 +18,7 @@ export const onlyClusters: PolicySetting<Fields> = {
   },
   schemas: { onlyClusters: v.optional(strings) },
   read(reader, { spelled, inherited }) {
-    const kept = inherited.onlyClusters ?? [];
+    const kept = inherited.lastOnlyClusters ?? [];
     const tags = reader.readSafeguard(onlyClustersAnnotation, {
       rule: "a comma-separated list of distinct geo tags, for example eu,za",
       parse: parseTags,

@@ -37,10 +37,9 @@ export interface ReadContext {
 
 /** The values that apply in place of a missing or invalid annotation. */
 export interface InheritedSettings {
-  /** The operator's default. */
-  readonly addressFilter?: readonly string[] | undefined;
-  /** The last valid value. */
-  readonly onlyClusters?: readonly string[] | undefined;
+  readonly defaultAddressFilter?: readonly string[] | undefined;
+  readonly lastAddressFilter?: readonly string[] | undefined;
+  readonly lastOnlyClusters?: readonly string[] | undefined;
 }
 
 export interface SettingText {

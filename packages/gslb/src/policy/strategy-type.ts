@@ -17,3 +17,6 @@ export type Strategy = Selection &
     | { readonly type: "geoip" }
     | { readonly type: "failover"; readonly primaryGeoTag: string }
   );
+
+/** The settings that keep addresses out of answers. They also hold while the spec is invalid, or a previous answer is served. */
+export type Safeguards = Pick<Selection, "onlyClusters" | "hasInternalAnswers">;

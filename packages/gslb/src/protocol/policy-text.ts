@@ -1,17 +1,25 @@
+import { internalAnswers } from "../policy/internal-answers.ts";
+import { onlyClusters } from "../policy/only-clusters.ts";
 import { fromRows, policyTable, type TableFields } from "../policy/policy-table.ts";
 import { policyFrom, settingsOf, type PublishedPolicy } from "../policy/published-policy.ts";
 import { decodeTag, encodeTag } from "../policy/setting-values.ts";
+import type { Safeguards } from "../policy/strategy-type.ts";
 import { stringsOf, txtData, valuesOf } from "./txt-data.ts";
 
 const version = "v=1";
 
 /**
  * Encodes a policy as TXT data in presentation form: `"v=1" "strategy=failover" "primary=eu" "threshold=60"`. A Gslb with
- * an invalid spec has no policy and publishes only the version. The policy's TTL is sent as the TTL of the record.
+ * an invalid spec has no policy and publishes only the version and its safeguards. The policy's TTL is sent as the TTL of the record.
  */
-export function publishedPolicyText(policy: PublishedPolicy | undefined): string {
+export function publishedPolicyText(
+  policy: PublishedPolicy | undefined,
+  safeguards: Safeguards = {},
+): string {
   const parts = [version];
-  if (policy !== undefined) {
+  if (policy === undefined)
+    parts.push(...onlyClusters.encode(safeguards), ...internalAnswers.encode(safeguards));
+  else {
     const settings = settingsOf(policy);
     const { type, primaryGeoTag, splitBrainThresholdSeconds: threshold } = settings;
     parts.push(`strategy=${type}`);
@@ -36,9 +44,18 @@ export function parsePublishedPolicy(data: string, ttlSeconds: number): Publishe
   });
 }
 
+export function hasSafeguards(data: string): boolean {
+  return /"(?:only|internal)=/.test(data);
+}
+
+export function publishedSafeguards(data: string): Safeguards {
+  const values = (key: string): readonly string[] => valuesOf(stringsOf(data), key);
+  return { ...onlyClusters.decode(values), ...internalAnswers.decode(values) };
+}
+
 /** The first string of a peer's policy that this version cannot apply, such as `strategy=latency`. */
 export function unsupportedSetting(data: string): string | undefined {
-  const applied = stringsOf(publishedPolicyText(parsePublishedPolicy(data, 0)));
+  const applied = stringsOf(publishedPolicyText(parsePublishedPolicy(data, 0), publishedSafeguards(data)));
   return stringsOf(data).find(
     (part) => !applied.includes(part) && !/^(?:namespace|host|deleted)=/.test(part),
   );

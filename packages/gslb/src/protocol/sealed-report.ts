@@ -49,3 +49,7 @@ export function reportCipher(peerSecret: Uint8Array): ReportCipher {
     },
   };
 }
+
+export function hasSealedPart(report: string = ""): boolean {
+  return report.includes('"sealed=');
+}

@@ -1,7 +1,7 @@
 import type { Lister } from "@meridian/controller";
 import { controllerOf, objectKey } from "@meridian/kube";
-import { storedOnlyClusters } from "../decide/answer-labels.ts";
-import { parseGslbPolicy, type GslbPolicy } from "../decide/gslb-policy.ts";
+import { storedSettings } from "../decide/answer-labels.ts";
+import { annotatedSettings, parseGslbPolicy, type GslbPolicy } from "../decide/gslb-policy.ts";
 import { publishedPolicyText } from "../protocol/policy-text.ts";
 import { withDeletedMark, withNamespace } from "../protocol/published-host.ts";
 import { graceOf } from "../resources/deleted-gslb.ts";
@@ -53,10 +53,10 @@ export function readIndexedEndpoint(key: string, cache: EndpointCache): IndexedE
 export function gslbRecordSource(
   gslb: Gslb,
   records: readonly DnsEndpointRecord[],
-  policy: GslbPolicy | undefined = parseGslbPolicy(gslb, [], { onlyClusters: storedOnlyClusters(records) })
-    .policy,
+  policy: GslbPolicy | undefined = parseGslbPolicy(gslb, [], storedSettings(records)).policy,
 ): RecordSource {
-  const text = withNamespace(publishedPolicyText(policy), gslb.metadata.namespace ?? "");
+  const safeguards = policy?.strategy ?? annotatedSettings(gslb, storedSettings(records));
+  const text = withNamespace(publishedPolicyText(policy, safeguards), gslb.metadata.namespace ?? "");
   const policyText = graceOf(gslb) === undefined ? text : withDeletedMark(text);
   const since = gslb.metadata.creationTimestamp ?? "";
   return { key: objectKey(gslb.metadata), since, isOwn: true, records, policyText };

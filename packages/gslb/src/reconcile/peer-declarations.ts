@@ -1,11 +1,12 @@
 import type { EventRecorder } from "@meridian/controller";
 import type { Logger } from "@meridian/runtime";
 import { peerOnlyText } from "../decide/explanation.ts";
+import { defaultPolicy } from "../decide/peer-only-host.ts";
 import { canonicalName, zoneOf } from "../names/dns-name.ts";
 import type { Peers } from "../peers/peers.ts";
 import type { PublishedPolicy } from "../policy/published-policy.ts";
 import { balancedHostProblem } from "../protocol/local-targets-name.ts";
-import { unsupportedSetting } from "../protocol/policy-text.ts";
+import { hasSafeguards, publishedSafeguards, unsupportedSetting } from "../protocol/policy-text.ts";
 import type { ZoneDelegation } from "../resources/zone-delegation.ts";
 import { truncatedList } from "../text/phrases.ts";
 
@@ -55,16 +56,18 @@ export class PeerDeclarations {
   }
 
   /**
-   * Looks up a host's policy at the first peer, by geo tag, that publishes one. Every cluster then picks the same. A policy
-   * with safeguards comes first, because older versions publish none.
+   * Looks up a host's policy at the first peer, by geo tag, that publishes one. Every cluster then picks the same. The
+   * safeguards are those of the first peer that has any, because older versions publish none.
    */
   policies(zone: string): (host: string) => PublishedPolicy | undefined {
     const sessions = this.#options.peers.sessions(zone).toSorted((a, b) => (a.geoTag < b.geoTag ? -1 : 1));
     return (host) => {
-      const policies = sessions.flatMap(({ transferredView }) => transferredView.policy(host) ?? []);
-      return (
-        policies.find(({ strategy }) => strategy.onlyClusters ?? strategy.hasInternalAnswers) ?? policies[0]
-      );
+      const views = sessions.map(({ transferredView }) => transferredView);
+      const policy = views.map((view) => view.policy(host)).find((each) => each !== undefined);
+      const text = views.map((view) => view.policyText(host) ?? "").find(hasSafeguards);
+      if (text === undefined) return policy;
+      const { strategy, ...others } = policy ?? defaultPolicy;
+      return { ...others, strategy: { ...strategy, ...publishedSafeguards(text) } };
     };
   }
 

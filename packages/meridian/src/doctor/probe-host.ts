@@ -1,6 +1,6 @@
 import type { Verdict } from "@meridian/dns";
 import { localTargetsName, publishedName } from "@meridian/gslb/decide";
-import { hostReportLabel, metadataName, reportLabel } from "@meridian/gslb/internal";
+import { hostReportLabel, metadataName, reportLabel } from "@meridian/gslb/internal/commands";
 import type { Clock } from "@meridian/runtime";
 import { dataOf } from "../playground/probe.ts";
 import { answersDiffer, splitServers } from "./host-answers.ts";

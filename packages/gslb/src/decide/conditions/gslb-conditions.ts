@@ -330,7 +330,10 @@ function unusedInternalAnswers(
   const text = `annotation ${internalAnswersAnnotation} hides the private addresses, but no client gets them`;
   return internalAnswersProblem === "NoPeerKey"
     ? { reason: "NoPeerKey", message: `${text}; install the peer key` }
-    : { reason: "NoInternalNetworks", message: `${text}; set MERIDIAN_INTERNAL_NETWORKS` };
+    : {
+        reason: "NoInternalNetworks",
+        message: `${text}; set meridian.internalClients.networks (MERIDIAN_INTERNAL_NETWORKS)`,
+      };
 }
 
 function programmed({ snapshot, records }: ConditionFacts): ConditionOutcome {

@@ -12,8 +12,8 @@ import { outcome, satisfied, type ConditionOutcome } from "./condition-types.ts"
 
 interface Guarantee {
   readonly reason: string;
-  /** @param isCurrent whether the peer runs a version that knows the setting */
-  readonly isBrokenBy: (view: PeerView, isCurrent: boolean) => boolean;
+  /** @param isUpgraded whether the peer publishes a standing, as all versions with these settings do */
+  readonly isBrokenBy: (view: PeerView, isUpgraded: boolean) => boolean;
   readonly message: (peers: string) => string;
 }
 
@@ -66,8 +66,8 @@ function guaranteesOf({ strategy, addressFilter }: PublishedPolicy): readonly Gu
       },
       {
         reason: "PrivateAddressesUnknown",
-        isBrokenBy: (view, isCurrent) =>
-          !isCurrent || (view.isSealed !== true && view.reportText !== undefined),
+        isBrokenBy: (view, isUpgraded) =>
+          !isUpgraded || (view.isSealed !== true && view.reportText !== undefined),
         message: (peers) =>
           `no private addresses are exchanged with ${peers}, so internal clients may get public ones; this needs the peer key, this version and ${internalAnswersAnnotation} in every cluster`,
       },
@@ -76,7 +76,7 @@ function guaranteesOf({ strategy, addressFilter }: PublishedPolicy): readonly Gu
     const passes = addressTest(addressFilter);
     guarantees.push({
       reason: "AddressesNotFiltered",
-      isBrokenBy: ({ targets }, isCurrent) => !isCurrent && !targets.every(passes),
+      isBrokenBy: ({ targets }, isUpgraded) => !isUpgraded && !targets.every(passes),
       message: (peers) =>
         `the addresses of ${peers} are answered although some fail ${addressFilterAnnotation}, which k8gb and older versions ignore; upgrade, or set k8gb.io/exposed-ip-addresses there`,
     });

@@ -1,6 +1,7 @@
 import { addressFamilies, hasTargets, noTargets, type FamilyTargets } from "../../names/address-family.ts";
 import { isEligible } from "../../policy/only-clusters.ts";
 import type { PublishedPolicy } from "../../policy/published-policy.ts";
+import { withoutAlias } from "../fallback-name.ts";
 import type { PeerView } from "../peer-view.ts";
 import { answeredTargets, decide, type Deferral, type Fallback } from "../strategy.ts";
 import type { Member } from "./members.ts";
@@ -72,6 +73,16 @@ export function fallbackOf(
     now: 0,
   });
   return { mode, targets: answeredTargets(decision), clusters: Object.fromEntries(decision.targets) };
+}
+
+/** For outside clients while only clusters without public addresses are healthy. A CNAME would apply to all clients. */
+export function externalFallbackOf(
+  policy: PublishedPolicy,
+  views: readonly PeerView[],
+): Fallback | undefined {
+  if (policy.strategy.hasInternalAnswers !== true || policy.whenAllDown?.mode !== "fallback")
+    return undefined;
+  return fallbackOf(withoutAlias(policy), { views, members: [], deferrals: [] });
 }
 
 /** Among the clusters that are most likely to serve, those that served last. */

@@ -36,7 +36,7 @@ export function withPrivateTargets(
     if (reportText === undefined || reportedHost(reportText) !== canonicalName(host)) return view;
     const { targets = noTargets } = parseHostReport(reportText);
     const opened = { ...view, reportText, isSealed: true };
-    const hidden = isCurrent(targets, view.geoTag, views)
+    const hidden = matchesPublicTargets(targets, view.geoTag, views)
       ? targets[view.family].filter(isPrivateAddress)
       : [];
     if (hidden.length === 0) return opened;
@@ -46,7 +46,7 @@ export function withPrivateTargets(
 }
 
 /** A report arrives apart from the public targets, and must not keep a cluster that has withdrawn them. */
-function isCurrent(reported: FamilyTargets, geoTag: string, views: readonly PeerView[]): boolean {
+function matchesPublicTargets(reported: FamilyTargets, geoTag: string, views: readonly PeerView[]): boolean {
   const hasPublished = views.some((view) => view.geoTag === geoTag && view.targets.length > 0);
   return hasPublished || !hasTargets(publicTargets(reported));
 }
