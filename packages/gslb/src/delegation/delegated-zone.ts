@@ -32,6 +32,7 @@ export function delegatedZone(pair: ZonePair, facts: DelegatedZoneFacts): Delega
   const present = peerGeoTags.map(nameOf).filter((name) => addressesOf(name, entries).length > 0);
   const all = [...new Set([ownNameServer, ...present])].sort();
   const undrained = all.filter((name) => !drained.map(nameOf).includes(name));
+  const drainedPeers = present.filter((name) => !undrained.includes(name));
   return {
     loadBalancedZone: canonicalName(pair.loadBalancedZone),
     parentZone: canonicalName(pair.parentZone),
@@ -41,6 +42,7 @@ export function delegatedZone(pair: ZonePair, facts: DelegatedZoneFacts): Delega
     ...(own.unknownFamily === undefined ? {} : { unknownFamily: own.unknownFamily }),
     nameServers: undrained.length > 0 ? undrained : [ownNameServer],
     ...(drained.includes(config.geoTag) && { isDrained: true }),
+    ...(drainedPeers.length > 0 && { drainedPeers }),
     isLast: isLastOf(facts),
     isNameServerShared,
   };

@@ -34,19 +34,31 @@ export interface NameServerPlan {
   readonly drained: readonly string[];
   /** Why this cluster keeps its NS record in spite of a drain. */
   readonly refusal: string | undefined;
+  /** Whether the parent is expected to add the NS record of a running cluster soon. */
+  readonly awaitsParent: boolean;
+}
+
+interface TrackedPlan extends NameServerPlan {
+  /** Since when this cluster's own drain has been refused, in monotonic milliseconds. */
+  readonly refusedAtMs: number | undefined;
+  /** The running clusters that the parent does not list, other than drained ones. */
+  readonly missing: readonly string[];
+  readonly missingSinceMs: number;
 }
 
 /** How long a cluster waits for a lower geo tag to restore its NS record, which that one may be unable to do. */
 const restoreTimeoutMs = 15_000;
 /** How long after a drain resolvers may still cache the absence of its glue. */
 const glueGraceMs = 600_000;
+/** How long a missing NS record is expected to appear. Some parents never list a cluster under its own name. */
+const parentTimeoutMs = 300_000;
 
 /** Applies the rules for drained name servers to each reconcile's lookups, and remembers the result. */
 export class NameServerTracker {
   readonly #clock: Pick<Clock, "monotonicMs">;
   readonly #options: NameServerTrackerOptions;
   /** By canonical zone name. */
-  readonly #plans = new Map<string, NameServerPlan & { readonly refusedAtMs: number | undefined }>();
+  readonly #plans = new Map<string, TrackedPlan>();
   /** When each geo tag's name server was last seen drained. */
   readonly #drainedAtMs = new Map<string, number>();
 
@@ -80,10 +92,11 @@ export class NameServerTracker {
     return requestedNameServers(this.#options.drains(zone));
   }
 
-  /** The geo tags to leave out now. After a restart, drains are assumed to be accepted until they are checked. */
+  /** The geo tags to leave out now. After a restart, this cluster stays listed until it has checked that a peer answers. */
   drained(zone: string): readonly string[] {
     const plan = this.of(zone);
-    return this.requested(zone).filter((geoTag) => plan?.drained.includes(geoTag) ?? true);
+    const self = this.#options.config.geoTag;
+    return this.requested(zone).filter((geoTag) => plan?.drained.includes(geoTag) ?? geoTag !== self);
   }
 
   /** Whether a peer's name server is drained, or was until recently. */
@@ -130,7 +143,12 @@ export class NameServerTracker {
     ].sort();
     for (const tag of requested) this.#drainedAtMs.set(tag, now);
     const parentTtlSeconds = parent.state === "known" ? parent.ttlSeconds : before?.parentTtlSeconds;
-    const plan = { delegated, parentTtlSeconds, requested, drained, refusal, refusedAtMs };
+    const running = [config.geoTag, ...reports.flatMap((each) => (each.isReachable ? each.geoTag : []))];
+    const missing = running.filter((tag) => delegated?.includes(tag) === false && !drained.includes(tag));
+    const missingSinceMs = before?.missing.join() === missing.join() ? before.missingSinceMs : now;
+    const awaitsParent = missing.length > 0 && now - missingSinceMs < parentTimeoutMs;
+    const tracked = { refusedAtMs, missing, missingSinceMs };
+    const plan = { delegated, parentTtlSeconds, requested, drained, refusal, awaitsParent, ...tracked };
     this.#plans.set(zone, plan);
     return plan;
   }

@@ -221,7 +221,7 @@ export class ZoneDelegationController {
     delegation: DelegationOutcome | undefined;
     recheckMs: number | undefined;
   }> {
-    const { served, fleet, isAnswering, config } = this.#options;
+    const { served, fleet, isAnswering } = this.#options;
     const { nameServers } = this;
     const zone = spec.loadBalancedZone;
     served.setMembers(zone, nameServers.drained(zone));
@@ -242,17 +242,12 @@ export class ZoneDelegationController {
       // A starting replica cannot answer resolvers yet, and a terminating one may have outdated settings.
       isAnswering() ? this.#parent.ensure(spec, { found, parent }, signal) : undefined,
     ]);
-    // `meridian drain` relies on the published NS set, so it is read again while a running cluster is missing from it.
-    const running = [
-      config.geoTag,
-      ...reports.responses.flatMap((each) => (each.isReachable ? each.geoTag : [])),
-    ];
-    const isMissing = running.some((geoTag) => plan.delegated?.includes(geoTag) === false);
     const isChanged = !deepEqual(
       [before?.requested ?? [], before?.drained ?? []],
       [plan.requested, plan.drained],
     );
-    const steadyMs = isDraining ? drainPollMs.steady : isMissing ? retryMsMax : undefined;
+    // `meridian drain` relies on the published NS set, so it is read again while a record is expected.
+    const steadyMs = isDraining ? drainPollMs.steady : plan.awaitsParent ? retryMsMax : undefined;
     return { reports, delegation, recheckMs: isChanged ? drainPollMs.changed : steadyMs };
   }
 
@@ -276,10 +271,8 @@ export class ZoneDelegationController {
     const pair = pairs.at(-1);
     if (pair === undefined) return this.#removeFinalizer(zone, signal);
     const found = await this.#discovery.find(pair, zone.status?.dnsServers ?? [], signal);
-    this.#options.served.setMembers(pair.loadBalancedZone, [
-      this.#options.config.geoTag,
-      ...this.nameServers.drained(pair.loadBalancedZone),
-    ]);
+    // Drained peers are listed too, because they may be the only ones that remain.
+    this.#options.served.setMembers(pair.loadBalancedZone, [this.#options.config.geoTag]);
     const waiting = await this.#parent.withdraw(zone, pairs, { found, signal });
     if (waiting.length === 0) return this.#removeFinalizer(zone, signal);
     const message = waiting.map((each) => each.message).join("; ");

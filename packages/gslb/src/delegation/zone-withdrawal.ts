@@ -16,6 +16,8 @@ const pollMs = 2000;
 const maxWaitMs = 600_000;
 /** How long to assume that an unreachable parent still delegates. external-dns syncs once a minute by default. */
 const maxUnreachableMs = 120_000;
+/** Limit on the wait for a drained peer to restore its NS record, because that peer may be down. */
+const maxHandoverMs = 120_000;
 
 interface Progress {
   readonly startedMs: number;
@@ -38,6 +40,8 @@ export class ZoneWithdrawal {
   readonly #provider: DelegationProvider;
   readonly #fleet: Pick<FleetLookup, "delegation">;
   readonly #progress = new Map<string, Progress>();
+  /** When each wait for a drained peer started. */
+  readonly #handovers = new Map<string, number>();
 
   constructor(
     clock: Pick<Clock, "monotonicMs">,
@@ -52,6 +56,12 @@ export class ZoneWithdrawal {
   async step(zone: DelegatedZone, signal: AbortSignal): Promise<WithdrawalStep> {
     const key = pairKey(zone);
     this.#expireOld();
+    if (await this.#awaitsDrainedPeer(zone, signal))
+      return {
+        state: "waiting",
+        afterMs: pollMs,
+        message: `waiting for a drained cluster to restore its NS record, because ${zone.ownNameServer} is the only name server in ${zone.parentZone}`,
+      };
     if ((await this.#provider.withdraw(zone, signal)) === "waiting")
       return {
         state: "waiting",
@@ -90,13 +100,35 @@ export class ZoneWithdrawal {
    */
   forget(zone: ZonePair): void {
     this.#progress.delete(pairKey(zone));
+    this.#handovers.delete(pairKey(zone));
+  }
+
+  /** Whether withdrawing now would empty the delegation, although a drained peer can take over. */
+  async #awaitsDrainedPeer(zone: DelegatedZone, signal: AbortSignal): Promise<boolean> {
+    const { drainedPeers, ownNameServer, ownAddresses } = zone;
+    const key = pairKey(zone);
+    if (drainedPeers === undefined || this.#progress.has(key)) return false;
+    const now = this.#clock.monotonicMs();
+    const startedMs = this.#handovers.get(key) ?? now;
+    this.#handovers.set(key, startedMs);
+    if (now - startedMs >= maxHandoverMs) return false;
+    const seen = await this.#fleet.delegation(zone, signal);
+    if (seen.state !== "known" || seen.nameServers.join() !== ownNameServer) return false;
+    // With external-dns, this cluster may own the NS set, and then only it can add the peers.
+    const nameServers = [...new Set([ownNameServer, ...zone.nameServers, ...drainedPeers])].sort();
+    if (ownAddresses.A.length + ownAddresses.AAAA.length > 0)
+      await this.#provider.ensure({ ...zone, nameServers, isDrained: false }, signal);
+    return true;
   }
 
   /** Expires old entries, because nothing reports when a zone's object is gone. */
   #expireOld(): void {
     const now = this.#clock.monotonicMs();
     for (const [key, { startedMs, expiresMs = startedMs + maxWaitMs }] of this.#progress)
-      if (now - expiresMs > maxWaitMs) this.#progress.delete(key);
+      if (now - expiresMs > maxWaitMs) {
+        this.#progress.delete(key);
+        this.#handovers.delete(key);
+      }
   }
 }
 

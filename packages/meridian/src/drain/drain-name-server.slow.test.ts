@@ -140,6 +140,15 @@ class Fleet extends SimulatedFleet {
     return this.complete(Promise.all(tags.map(create)));
   }
 
+  /** Deletes a cluster's ZoneDelegation with `doFinalize`. */
+  async withdraw(tag: string): Promise<void> {
+    const { client } = this.clusters.get(tag)!;
+    const [object] = (await this.complete(client.list<ZoneDelegation>(zoneDelegationType))).items;
+    const spec = { ...object!.spec!, doFinalize: true };
+    await this.complete(client.update<ZoneDelegation>(zoneDelegationType, { ...object!, spec }));
+    await this.complete(client.delete(zoneDelegationType, { name: object!.metadata.name! }));
+  }
+
   async condition(tag: string, type = "Programmed"): Promise<string> {
     const { items } = await this.complete(
       this.clusters.get(tag)!.client.list<ZoneDelegation>(zoneDelegationType),
@@ -259,6 +268,58 @@ test("if the delegation is empty or dead, the lowest geo tag that can restores i
   assert.equal(fleet.sets[0], "us");
 });
 
+test("a cluster that restarts does not list only an unreachable peer", async () => {
+  const fleet = await Fleet.open(["eu", "us"]);
+  await fleet.drain("eu");
+  await fleet.pass(10_000);
+  fleet.kill("eu");
+  fleet.kill("us");
+  const seen = new Set<string>();
+  const starting = fleet.start("eu");
+  fleet.simulation.onStep(() => {
+    const served = fleet.clusters.get("eu")?.authority.zone(zone);
+    if (served !== undefined) seen.add(nsSet(served));
+  });
+  await starting;
+  await fleet.pass(20_000);
+  assert.ok(!seen.has("us"), [...seen].join());
+  assert.deepEqual(fleet.sets, ["eu+us", "eu+us"]);
+});
+
+test("the only delegated cluster withdraws after the drained one has restored its record", async () => {
+  const fleet = await Fleet.open(["eu", "us"]);
+  await fleet.drain("eu");
+  await fleet.pass(10_000);
+  assert.deepEqual(await fleet.parentDuring(() => fleet.withdraw("us")), ["us", "eu+us", "eu"]);
+});
+
+test("a withdrawal waits at most two minutes for a drained cluster that is down", async () => {
+  const fleet = await Fleet.open(["eu", "us"]);
+  await fleet.drain("eu");
+  await fleet.pass(10_000);
+  fleet.kill("eu");
+  await fleet.withdraw("us");
+  await fleet.pass(110_000);
+  assert.deepEqual(await fleet.parentDuring(async () => {}), ["us", ""]);
+});
+
+test("a parent that never lists a cluster is polled only for a while", async () => {
+  const fleet = await Fleet.open(["eu", "us"], {});
+  const delegateTo = (...tags: readonly string[]): unknown =>
+    fleet.parent.replace(
+      new Map([[zone, [{ name: zone, type: "NS", ttl: 45, data: tags.map((tag) => `${serverOf(tag)}.`) }]]]),
+    );
+  delegateTo("eu");
+  await fleet.restart("us");
+  await fleet.pass(400_000);
+  assert.match(await fleet.condition("us"), /^Unknown NoProvider/);
+  delegateTo("eu", "us");
+  await fleet.pass(60_000);
+  assert.match(await fleet.condition("us"), /^Unknown NoProvider/, "the usual period of 300 s applies");
+  await fleet.pass(240_000);
+  assert.match(await fleet.condition("us"), /^True/);
+});
+
 test("two replicas agree", async () => {
   const fleet = await Fleet.open(["eu", "us"], { ...rfc2136, MERIDIAN_LEADER_ELECTION: "true" });
   fleet.addReplica("eu2", addresses["eu2"]!, "eu");
@@ -314,6 +375,15 @@ test("with external-dns, every cluster's DNSEndpoint leaves the name out, becaus
       ["eu+us", "10.0.0.2"],
     ],
   );
+
+  await fleet.drain("eu");
+  await fleet.pass(4_000);
+  fleet.parent.replace(
+    new Map([[zone, [{ name: zone, type: "NS", ttl: 45, data: [`${serverOf("us")}.`] }]]]),
+  );
+  await fleet.withdraw("us");
+  await fleet.pass(4_000);
+  assert.deepEqual(await records("us"), ["eu+us", "10.0.0.2"], "the last server adds the drained one first");
 });
 
 test("without a provider, only the zone's own NS set changes, and the record to remove is named", async () => {

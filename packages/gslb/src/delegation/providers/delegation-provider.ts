@@ -15,6 +15,8 @@ export interface DelegatedZone extends ZonePair {
   readonly nameServers: readonly string[];
   /** Whether `ensure` removes this cluster's NS record, unless it is the last one. The glue stays if the backend allows. */
   readonly isDrained?: boolean;
+  /** The peers' servers that `nameServers` leaves out because they are drained. Absent if there are none. */
+  readonly drainedPeers?: readonly string[];
   /** Whether this is the only known cluster, so that withdrawing it removes the whole delegation. */
   readonly isLast: boolean;
   /**
