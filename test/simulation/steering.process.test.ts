@@ -282,6 +282,29 @@ await runThenReport([
       );
     },
   },
+  {
+    name: "the clusters agree on each step of a drain with the name server, also across a cut link",
+    async run() {
+      const fleet = await SteeredFleet.open(1, { ...pair, tags, strategy: roundRobin, replicated: ["us"] });
+      const undrain = await fleet.drain("eu", { "drain-over": "63s", "drain-name-server": "true" });
+      await watch(fleet, 10_000);
+      fleet.simulation.partition("eu", "za");
+      await watch(fleet, 22_000);
+      assertShares(
+        fleet.count("za"),
+        new Map([
+          [`${eu},${us},${za}`, 0.5],
+          [`${us},${za}`, 0.5],
+        ]),
+        "za",
+      );
+      await watch(fleet, 35_000);
+      assertShares(fleet.count("za"), new Map([[`${us},${za}`, 1]]), "za");
+      await undrain();
+      await watch(fleet, 5_000);
+      assertAnswer(fleet, `${eu},${us},${za}`);
+    },
+  },
   ...Array.from({ length: 10 }, (_, index) => ({
     name: `seed ${index + 1}: the clusters agree, and their shares follow the selection`,
     async run() {
