@@ -121,6 +121,10 @@ await runThenReport([
       await watch(fleet, 2_000);
       assertAnswer(fleet, "");
       assertAnswer(fleet, privateAddress("eu"), internal);
+      assert.match(
+        await fleet.condition("us", "Diverted"),
+        /^True AllClustersDown: .* only internal clients are served/,
+      );
       await fleet.setReady("eu", false);
       await crash(fleet, "us");
       await watch(fleet, 5_000);

@@ -251,6 +251,8 @@ export interface AnswerGroup {
   /** The clusters that the answer leads to. */
   readonly picked: readonly string[];
   readonly targets: FamilyTargets;
+  /** Set if the answer is a CNAME to this name. */
+  readonly alias?: string;
   /** One per cluster of the fleet, without the words "this cluster". Empty if no decision is published. */
   readonly reasons: readonly Reason[];
 }

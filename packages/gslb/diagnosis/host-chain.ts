@@ -17,11 +17,15 @@ export function hostChain(explanation: PublishedExplanation): readonly ChainStep
   ];
 }
 
-function localSteps({ health, local, problem = "" }: PublishedExplanation): readonly ChainStep[] {
+function localSteps({ health, local, strategy, problem = "" }: PublishedExplanation): readonly ChainStep[] {
   if (health === undefined || local === undefined)
     return [{ stage: "health", state: "unknown", text: problem, details: [] }];
   const { services, verdict, policy, check } = health;
-  const isWithdrawn = !local.published && hasTargets(local.targets);
+  // With internal answers, private addresses are in use without being published.
+  const isOffered =
+    local.published ||
+    (strategy?.hasInternalAnswers === true && verdict === "Healthy" && hasTargets(local.targets));
+  const isWithdrawn = !isOffered && hasTargets(local.targets);
   return [
     endpointsStep(services),
     {
@@ -35,7 +39,7 @@ function localSteps({ health, local, problem = "" }: PublishedExplanation): read
     },
     {
       stage: "addresses",
-      state: local.published ? "ok" : verdict === "Healthy" ? "error" : "warning",
+      state: isOffered ? "ok" : verdict === "Healthy" ? "error" : "warning",
       text: `${addressText(local.targets)}${isWithdrawn ? " (withdrawn)" : ""}`,
       details: [`from ${local.object ?? local.source}`],
     },

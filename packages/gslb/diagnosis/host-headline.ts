@@ -1,6 +1,7 @@
 import { fallbackText, type Reason, type ReasonRule } from "../src/decide/strategy.ts";
 import { addressesOf, hasTargets, noTargets, type FamilyTargets } from "../src/names/address-family.ts";
 import { strategyKind } from "../src/policy/strategy-table.ts";
+import { omitUndefined } from "../src/resources/omit-undefined.ts";
 import { groupBy } from "../src/text/group-by.ts";
 import { listed, listedAre } from "../src/text/phrases.ts";
 import type { AnswerGroup, HostDetail, PublishedExplanation } from "./fleet-model.ts";
@@ -29,13 +30,16 @@ export function hostHeadline(
   host: string,
   clusters: readonly ClusterExplanation[],
 ): Pick<HostDetail, "answer" | "reason" | "groups"> {
-  const described = groupBy(clusters, ({ explanation }) => JSON.stringify(targetsOf(explanation)))
+  const described = groupBy(clusters, ({ explanation }) =>
+    JSON.stringify([targetsOf(explanation), aliasOf(explanation)]),
+  )
     .sort((a, b) => b.length - a.length)
     .map((members) => {
       const group: AnswerGroup = {
         clusters: members.map(({ cluster }) => cluster),
         picked: namedClusters(members.map((member) => picksOf(member, clusters))),
         targets: targetsOf(members[0].explanation),
+        ...omitUndefined({ alias: aliasOf(members[0].explanation) }),
         reasons: reasonsOf(members),
       };
       return {
@@ -61,6 +65,10 @@ export function hostHeadline(
       .join("; "),
     groups,
   };
+}
+
+function aliasOf({ decision }: PublishedExplanation): string | undefined {
+  return decision?.held === false ? decision.fallbackName : undefined;
 }
 
 function targetsOf({ dns }: PublishedExplanation): FamilyTargets {
@@ -103,12 +111,12 @@ function reasonsOf(members: readonly ClusterExplanation[]): readonly Reason[] {
 
 /** Names only the clusters and addresses that get a share of the answers. */
 function answerText(
-  { targets }: AnswerGroup,
+  { targets, alias }: AnswerGroup,
   members: readonly ClusterExplanation[],
   all: readonly ClusterExplanation[],
 ): string {
-  const { fallbackName, internalTargets = noTargets, held } = members[0]?.explanation.decision ?? {};
-  if (fallbackName !== undefined && !held) return `is answered with a CNAME to ${fallbackName}`;
+  const { internalTargets = noTargets } = members[0]?.explanation.decision ?? {};
+  if (alias !== undefined) return `is answered with a CNAME to ${alias}`;
   if (!hasTargets(targets))
     return hasTargets(internalTargets)
       ? `is answered only for internal clients: ${addressesOf(internalTargets).join(", ")}`

@@ -1,7 +1,7 @@
 import { idleRole } from "../src/decide/answer-role.ts";
 import { nxdomainClusters } from "../src/decide/difference.ts";
 import type { Reason } from "../src/decide/strategy.ts";
-import { hasTargets, noTargets } from "../src/names/address-family.ts";
+import { hasTargets, noTargets, publicTargets } from "../src/names/address-family.ts";
 import type { PublishedPolicy } from "../src/policy/published-policy.ts";
 import { listed, listedAre } from "../src/text/phrases.ts";
 import { isMinReadyCause } from "../src/text/stored-messages.ts";
@@ -57,7 +57,13 @@ export function hostRow(host: string, clusters: readonly ClusterFacts[]): HostRo
 
 function roleOf({ name, state, detail, isComplete }: ClusterFacts, answers: readonly Answer[]): HostRole {
   // A cluster that only the all-down policy answers with is still unhealthy.
-  if (answers.some(({ picks, local }) => picks.has(name) && !local.isAllDown)) return "serving";
+  if (
+    answers.some(
+      ({ picks, local }) =>
+        (picks.has(name) && !local.isAllDown) || local.decision?.audiences?.internal.targets.has(name),
+    )
+  )
+    return "serving";
   const own = answers.find(({ cluster }) => cluster.name === name)?.local;
   // Without an operator, a Gslb has no status that lists its hosts.
   const knowsAllHosts = isComplete && state === "reachable" && detail !== "none";
@@ -69,7 +75,7 @@ function roleOf({ name, state, detail, isComplete }: ClusterFacts, answers: read
   if (reasonIn(own)?.rule === "Excluded") return "excluded";
   // With internal answers, a cluster that has only private addresses publishes none.
   const offersTargets =
-    own?.isPublished === true || (own?.decision?.external !== undefined && hasTargets(own.exposed));
+    own?.isPublished === true || (own?.decision?.audiences !== undefined && hasTargets(own.exposed));
   if (own !== undefined && (own.health !== "Healthy" || !offersTargets)) return "unhealthy";
   // The cluster's own decision is preferred to a peer's.
   const reason = reasonIn(own) ?? reasonIn(locals.find(reasonIn));
@@ -86,9 +92,11 @@ function stateOf(
   roles: readonly (readonly [string, HostRole])[],
   clusters: readonly ClusterFacts[],
 ): Pick<HostRow, "state" | "note" | "noRecords" | "differences"> {
+  // With internal answers, a host that has no public address at all is meant only for internal clients.
+  const isPublic = answers.some(({ local }) => hasTargets(publicTargets(local.exposed)));
   const isServed = ({ local: { answer, isAllDown, decision }, picks }: Answer): boolean =>
     answer !== undefined &&
-    (hasTargets(answer) || (decision?.external !== undefined && picks.size > 0)) &&
+    (hasTargets(answer) || (decision?.audiences !== undefined && picks.size > 0 && !isPublic)) &&
     !isAllDown;
   const fault = answers.flatMap(({ cluster, local }) =>
     local.faults.flatMap(({ type, reason }) =>
@@ -96,6 +104,8 @@ function stateOf(
     ),
   )[0];
   if (!answers.some(isServed)) {
+    if (answers.some(({ local }) => local.decision?.audiences?.internal.targets.size))
+      return { state: "down", note: "only internal clients are served" };
     if (answers.some(({ local }) => local.answer !== undefined))
       return { state: "down", note: "no cluster is healthy" };
     return { state: "down", note: `no records${fault ? `: ${fault}` : ""}`, noRecords: true };

@@ -36,6 +36,7 @@ const gslbRemedies = new Map([
   ["PeersCarry", "Create the Gslb in the other cluster, unless this is intended."],
   ["GeoReady", "Configure or correct the GeoIP database or the geo map."],
   ["StrategyEffective", "Set primaryGeoTag or the weights to the geo tags of existing clusters."],
+  ["NoAddress", "Check the load balancer's addresses, and any meridian/address-filter."],
   ["NoPeerKey", "Install the peer key in every cluster."],
   ["NoInternalNetworks", "Set meridian.internalClients.networks in the chart."],
   [

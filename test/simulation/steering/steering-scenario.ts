@@ -57,10 +57,16 @@ function expectedAnswers(
       : [publicAddress(tag), privateAddress(tag)];
   };
   const answers = new Map<string, number>();
-  for (let percentile = 0; percentile < 100; percentile++) {
-    let pool = best(healthy, (tag) =>
-      (faults.shares[tag] ?? 100) > percentile ? 2 : Math.sign(faults.shares[tag]!),
+  // Each moving cluster keeps an answer independently of the others.
+  for (let keeping = 0; keeping < 2 ** healthy.length; keeping++) {
+    const keeps = (tag: string): boolean => (keeping >> healthy.indexOf(tag)) % 2 === 1;
+    const shareOf = (tag: string): number => (faults.shares[tag] ?? 100) / 100;
+    const likelihood = healthy.reduce(
+      (product, tag) => product * (keeps(tag) ? shareOf(tag) : 1 - shareOf(tag)),
+      1,
     );
+    if (likelihood === 0) continue;
+    let pool = best(healthy, (tag) => (keeps(tag) ? 2 : Math.sign(shareOf(tag))));
     pool = best(pool, (tag) => -[...order, tags].findIndex((group) => group.includes(tag)));
     if (strategy.type === "geoip") pool = best(pool, (tag) => Number(nearClusters.includes(tag)));
     const total = pool.reduce((sum, tag) => sum + Number(weights[tag]), 0);
@@ -69,7 +75,7 @@ function expectedAnswers(
       : pool.map((tag) => [[tag], weights[tag] / total] as const);
     for (const [chosen, probability] of choices) {
       const answer = chosen.flatMap(addressesOf).sort().join();
-      answers.set(answer, (answers.get(answer) ?? 0) + probability / 100);
+      answers.set(answer, (answers.get(answer) ?? 0) + probability * likelihood);
     }
   }
   return answers;
@@ -171,7 +177,9 @@ function drawFaults(fleet: SteeredFleet, round: number): Faults {
     isCut: round === 3 && tags.length === 3 && keyless.length === 0 && chance(random, 0.7),
     shares: Object.fromEntries(
       tags.flatMap((tag) =>
-        tag !== crashed && chance(random, 0.35) ? [[tag, pick(random, [0, 27, 45, 90])]] : [],
+        tag !== crashed && chance(random, 0.45)
+          ? [[tag, pick(random, tag === "za" ? [0] : [0, 30, 50, 70])]]
+          : [],
       ),
     ),
   };
@@ -189,7 +197,7 @@ export async function runSteeringSeed(seed: number): Promise<readonly string[]> 
       undrains.push(
         await fleet.drain(
           tag,
-          share === 0 ? {} : { "drain-over": "24h", "start-share": String(share / 0.9) },
+          share === 0 ? {} : { "drain-over": "24h", "start-share": String(Math.round(share / 0.9)) },
         ),
       );
     for (const tag of layout.tags) await fleet.setReady(tag, !faults.unhealthy.includes(tag));

@@ -90,7 +90,7 @@ export class DnsClient implements AsyncDisposable {
       const result = await new Query(this.parts, { ...question, name }, deadline).run();
       if (result.state !== "answered") return result;
       collected.push(result);
-      if (result.next === undefined || seen.has(result.next)) break;
+      if (result.next === undefined || question.followsAliases === false || seen.has(result.next)) break;
       seen.add(result.next);
       name = result.next;
     }

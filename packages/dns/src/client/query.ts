@@ -37,6 +37,8 @@ export interface DnsQueryOptions {
   /** How to authenticate the server if `transport` is `tls`. */
   readonly tls?: DnsTlsOptions | undefined;
   readonly signal?: AbortSignal | undefined;
+  /** Whether to query the target of a CNAME that the response does not resolve. An authoritative server may refuse that. Default true. */
+  readonly followsAliases?: boolean;
 }
 
 interface Reply {

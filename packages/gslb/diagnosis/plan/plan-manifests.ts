@@ -3,8 +3,8 @@ import type { Clock } from "@meridian/runtime";
 import { answeredPicks, sharesOf, weightsOf } from "../../src/decide/answer-shares.ts";
 import { withoutGslb } from "../../src/decide/decision-record.ts";
 import { peerHasGslb, usableTargets, type PeerView } from "../../src/decide/peer-view.ts";
-import { decide } from "../../src/decide/strategy.ts";
-import { addressFamilies, isPrivateAddress } from "../../src/names/address-family.ts";
+import { decisionFor, decide } from "../../src/decide/strategy.ts";
+import { addressesOf, addressFamilies } from "../../src/names/address-family.ts";
 import { comparedSettings } from "../../src/policy/policy-table.ts";
 import { settingsOf } from "../../src/policy/published-policy.ts";
 import { groupBy } from "../../src/text/group-by.ts";
@@ -107,7 +107,8 @@ function hostChange(comparison: HostComparison, now: number): PlannedHostChange 
   if (exists(before) !== exists(after))
     return { host, change: exists(after) ? "appear" : "vanish", ...shares };
   if (deepEqual(from, to)) return undefined;
-  if (to.addresses.length === 0) return { host, change: "fail", ...shares };
+  const wasInternalOnly = from.addresses.length === 0 && to.internal.length > 0;
+  if (to.addresses.length === 0 && !wasInternalOnly) return { host, change: "fail", ...shares };
   const isMove = Object.keys(from.shares).sort().join() !== Object.keys(to.shares).sort().join();
   return { host, change: isMove ? "move" : "change", ...shares };
 }
@@ -120,7 +121,7 @@ function answersOf(
 ): {
   readonly shares: PlannedHostChange["to"];
   readonly addresses: readonly string[];
-  readonly isSplit: boolean;
+  readonly internal: readonly string[];
 } {
   const anyPolicy = fleet.find(({ outlook }) => outlook?.policy)?.outlook?.policy;
   const answers = fleet.flatMap(({ facts, outlook }) => {
@@ -139,11 +140,17 @@ function answersOf(
     });
     return { picks: decision.targets, local: { policy, decision } };
   });
-  const addresses = answers.flatMap(({ picks, local }) =>
-    [...answeredPicks(picks, weightsOf(local)).values()].flatMap(({ A, AAAA }) => [...A, ...AAAA]),
-  );
-  const isSplit = answers.some(({ local }) => local.decision.external) && addresses.some(isPrivateAddress);
-  return { shares: sharesOf(answers), addresses: [...new Set(addresses)].sort(), isSplit };
+  const addressesFor = (audience: "internal" | "external"): readonly string[] => {
+    const picks = answers.map(({ local }) =>
+      answeredPicks(decisionFor(local.decision, audience).targets, weightsOf(local)),
+    );
+    return [...new Set(picks.flatMap((each) => [...each.values()].flatMap(addressesOf)))].sort();
+  };
+  return {
+    shares: sharesOf(answers),
+    addresses: addressesFor("external"),
+    internal: addressesFor("internal"),
+  };
 }
 
 function viewsOf(geoTag: string, outlook: HostOutlook | undefined): readonly PeerView[] {

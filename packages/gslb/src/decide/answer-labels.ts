@@ -1,7 +1,7 @@
 import { isPrivateAddress, type AddressFamily, type FamilyTargets } from "../names/address-family.ts";
 import type { InheritedSettings } from "../policy/policy-setting.ts";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
-import { answeredClusters, answeredTargets, type Decision } from "./strategy.ts";
+import { answeredClusters, answeredTargets, decisionFor, type Decision } from "./strategy.ts";
 
 // A record's targets are all the addresses that anyone may get. These labels tell the DNS server who gets which.
 
@@ -33,10 +33,10 @@ export function partLabels(decision: Decision, family: AddressFamily): Labels {
         targets: targetsOf({ ...whole, targets })[family],
       })),
     );
-  const { external = decision } = decision;
+  const external = decisionFor(decision, "external");
   return {
     ...(external.steps && { [sharesLabel]: textOf(external, answeredTargets) }),
-    ...(decision.external && { [internalLabel]: textOf(decision, internalTargets) }),
+    ...(decision.audiences && { [internalLabel]: textOf(decision.audiences.internal, internalTargets) }),
   };
 }
 

@@ -32,6 +32,7 @@ const roles: Readonly<Record<ReasonRule, AnswerRole>> = {
   NotPrimary: "standby",
   PrimaryUnavailable: "standby",
   SlowStart: "standby",
+  InternalOnly: "standby",
   Excluded: "excluded",
   Drained: "drained",
   FailbackDelay: "delayed",

@@ -8,6 +8,7 @@ import { candidatesOf } from "./candidates.ts";
 import type { PeerView } from "./peer-view.ts";
 import {
   decide,
+  decisionFor,
   preferredClusters,
   type DecideInput,
   type Decision,
@@ -97,7 +98,7 @@ function decideWithStandings(
   const before = withStandings(membersOf(candidatesOf(agreed), agreed), facts);
   // A gradual drain counts only once it is complete. Otherwise its first step would end a wait, and move all traffic.
   const complete = deferralsOf(before).filter(({ share }) => share === undefined);
-  const picked = preferredClusters(decide({ ...agreed, deferrals: complete }));
+  const picked = preferredClusters(decisionFor(decide({ ...agreed, deferrals: complete }), "internal"));
   const members = withSlowStart(
     afterDecision({ members: before, picked, previous: previousAnswer(facts.stored) }, facts),
     facts,

@@ -84,6 +84,7 @@ export interface Reason {
 /** The machine-readable rule that included or excluded a cluster. */
 export type ReasonRule =
   | "Excluded"
+  | "InternalOnly"
   | "LocalHealthy"
   | "LocalUnhealthy"
   | "LocalWithoutAddress"
@@ -106,6 +107,9 @@ export interface Decision {
   readonly fallback?: Fallback;
   /** During a gradual move: the clusters in each percentage of the answers. `targets` is their union. */
   readonly steps?: readonly { readonly percent: number; readonly targets: Decision["targets"] }[];
-  /** With internal answers: the decision for all other clients, which is made from the public addresses alone. */
-  readonly external?: Decision;
+  /**
+   * With internal answers: the decision for each audience. The external one is made from the public addresses alone. The
+   * other fields repeat it, unless it has no answer.
+   */
+  readonly audiences?: { readonly internal: Decision; readonly external: Decision };
 }

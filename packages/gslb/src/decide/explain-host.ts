@@ -6,7 +6,7 @@ import { needsAttention } from "./conditions/condition-types.ts";
 import { decisionOf, type DecisionRecord, type LocalRecord } from "./decision-record.ts";
 import type { ExplainedPeer, Explanation } from "./explanation.ts";
 import type { PeerView } from "./peer-view.ts";
-import { answeredTargets } from "./strategy.ts";
+import { answeredTargets, decisionFor } from "./strategy.ts";
 
 /** What is known about a host in one cluster, from the operator's memory or from API objects. */
 export interface KnownHost<Service> extends Pick<Explanation, "host" | "geoTag" | "dns"> {
@@ -80,8 +80,8 @@ function explainedDecision(record: DecisionRecord): Explanation["decision"] {
   return (
     decision && {
       picked: [...decision.targets.keys()],
-      targets: answeredTargets(decision.external ?? decision),
-      ...(decision.external && { internalTargets: internalTargets(decision) }),
+      targets: answeredTargets(decisionFor(decision, "external")),
+      ...(decision.audiences && { internalTargets: internalTargets(decision.audiences.internal) }),
       reasons: decision.reasons,
       ...omitUndefined({ fallback: decision.fallback?.mode, fallbackName: decision.fallback?.name }),
       held: record.held,

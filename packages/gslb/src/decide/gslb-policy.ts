@@ -144,7 +144,12 @@ export function unknownClusterProblems(
     ? (tag: string) => `spec.strategy.weight.${tag}`
     : inAnnotation(weightsAnnotation);
   return [
-    ...unknown(strategy.onlyClusters ?? [], inAnnotation(onlyClustersAnnotation)),
+    ...(strategy.onlyClusters?.every((tag) => !geoTags.includes(tag)) === true &&
+    strategy.onlyClusters.length > 0
+      ? [
+          `annotation ${onlyClustersAnnotation} names no known cluster, so no cluster is answered; list some of ${geoTags.join(", ")}`,
+        ]
+      : unknown(strategy.onlyClusters ?? [], inAnnotation(onlyClustersAnnotation))),
     ...unknown(strategy.order?.flatMap(tagsIn) ?? [], inAnnotation(failoverOrderAnnotation)),
     ...unknown(Object.keys(strategy.weight ?? {}), inWeights, "the weight"),
   ];

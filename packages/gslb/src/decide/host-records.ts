@@ -16,7 +16,7 @@ import {
 } from "./answer-labels.ts";
 import type { GslbPolicy } from "./gslb-policy.ts";
 import type { PeerView } from "./peer-view.ts";
-import { answeredClusters, answeredTargets, type Decision } from "./strategy.ts";
+import { answeredClusters, answeredTargets, decisionFor, type Decision } from "./strategy.ts";
 import { weightLabels } from "./weight-labels.ts";
 
 /** A records come last: k8gb's CoreDNS plugin ignores the type and answers A queries from a name's last entry. */
@@ -47,13 +47,14 @@ export function decidedRecords(
   },
 ): readonly DnsEndpointRecord[] {
   const { published, decision, zone, labels } = outcome;
-  const { fallback, external = decision } = decision;
+  const [internal, external] = [decisionFor(decision, "internal"), decisionFor(decision, "external")];
+  const { fallback } = internal;
   const answered = answeredTargets(external);
   const allDown = fallback ?? external.fallback;
   const weighted =
     fallback?.mode === "last-healthy"
       ? decision.targets
-      : new Map([...external.targets, ...answeredClusters(decision)]);
+      : new Map([...external.targets, ...answeredClusters(internal)]);
   const record = (recordType: string, targets: readonly string[], own: object = {}): DnsEndpointRecord => ({
     dnsName: host,
     recordType,
@@ -67,7 +68,7 @@ export function decidedRecords(
       ...(allDown && { [allDownLabel]: allDown.mode }),
     },
   });
-  const hasIpv6 = answered.AAAA.length > 0 || answeredTargets(decision).AAAA.length > 0;
+  const hasIpv6 = answered.AAAA.length > 0 || answeredTargets(internal).AAAA.length > 0;
   const answers =
     fallback?.name === undefined
       ? familiesToWrite(hasIpv6).map((family) =>

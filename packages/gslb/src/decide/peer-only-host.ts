@@ -73,7 +73,7 @@ export function planPeerOnlyHost(snapshot: PeerOnlyHostSnapshot): PeerOnlyHostPl
   const records = isHeld
     ? held
     : decidedRecords(host, { ...policy, healthPolicy: "Any" }, { published: noTargets, decision, labels });
-  const { fallback = decision.external?.fallback } = decision;
+  const fallback = decision.audiences?.internal.fallback ?? decision.fallback;
   const record = {
     host,
     geoTag,

@@ -46,7 +46,7 @@ export function* recordDecisions(
       views,
       deferrals,
       held,
-      ...omitUndefined({ policy, fallback: decision?.fallback ?? decision?.external?.fallback }),
+      ...omitUndefined({ policy, fallback: decision?.audiences?.internal.fallback ?? decision?.fallback }),
     };
     yield { host, zone: canonicalName(zone), geoTag: status.geoTag, at, local, ...decided };
   }

@@ -124,6 +124,28 @@ test("a gradual drain splits the shares, is no failover, and leaves the last clu
   );
 });
 
+test("a standby that moves in step with its primary keeps its share of what the primary gives up", () => {
+  const drains = ["eu", "us"].map((geoTag) => ({ geoTag, share: 70, source: "a test" }));
+  const { hosts, policy } = plan({
+    annotations: { "meridian/failover-order": "eu,us,za" },
+    views: [view("us", "fresh", us), view("za", "fresh", "203.0.113.1")],
+    fleet: { ...steadyTraffic, drains },
+  });
+  const local = { policy: policy.policy, decision: hosts[0]!.decision };
+  assert.deepEqual(sharesOf([{ picks: local.decision!.targets, local }]), { eu: 0.7, us: 0.21, za: 0.09 });
+});
+
+test("with a primary that has only private addresses, the decision shows what outside clients get", () => {
+  const { hosts } = plan({
+    exposed: exposing("10.0.0.1"),
+    annotations: { "meridian/internal-answers": "true" },
+  });
+  const { targets, reasons, audiences } = hosts[0]!.decision!;
+  assert.deepEqual([...targets.keys()], ["us"]);
+  assert.equal(reasons[0]!.rule, "InternalOnly");
+  assert.deepEqual([...audiences!.internal.targets.keys()], ["eu"]);
+});
+
 test("a sealed report opens only with the key, for its host, and while the public targets are published", () => {
   const cipher = reportCipher(Buffer.alloc(32, 1));
   const reportText = sealedReportText(host, { targets: { A: [us, "10.1.0.1"], AAAA: [] } }, cipher);

@@ -9,6 +9,7 @@ import {
 import { rankOf } from "../policy/strategy-table.ts";
 import type { Strategy } from "../policy/strategy-type.ts";
 import { fallbackNames } from "../policy/when-all-down.ts";
+import { answerParts } from "./answer-parts.ts";
 import { candidatesOf, type Candidate } from "./candidates.ts";
 import {
   deferralRules,
@@ -39,25 +40,32 @@ export function decide(input: DecideInput): Decision {
   const decision = selectInSteps(candidates, input);
   if (input.strategy.hasInternalAnswers !== true) return decision;
   const fallback = input.fallback && { ...input.fallback, targets: publicTargets(input.fallback.targets) };
-  return { ...decision, external: selectInSteps(candidates.map(withPublicTargets), { ...input, fallback }) };
+  const external = selectInSteps(candidates.map(withPublicTargets), { ...input, fallback });
+  const main = hasTargets(answeredTargets(external)) ? external : decision;
+  return { ...main, audiences: { internal: decision, external } };
 }
 
 function withPublicTargets(candidate: Candidate): Candidate {
   const targets = publicTargets(candidate.targets);
-  return { ...candidate, targets, serves: hasTargets(targets) };
+  if (hasTargets(targets) || !candidate.serves) return { ...candidate, targets };
+  const predicate = "has only private addresses, and so serves only internal clients";
+  return { ...candidate, targets, serves: false, rule: "InternalOnly", predicate };
 }
 
 /**
- * Selects once for each range of the answers between the shares of gradual moves. A moving cluster is thus still the last
+ * Selects once for each part of the answers that the gradual moves treat alike. A moving cluster is thus still the last
  * resort in the answers that it has given up, and one that fails leaves all answers at once.
  */
 function selectInSteps(candidates: readonly Candidate[], input: DecideInput): Decision {
-  const { deferrals = [], self } = input;
+  const { deferrals = [], self, strategy } = input;
   if (deferrals.every(({ share }) => share === undefined)) return select(candidates, input);
-  const starts = [...new Set([0, ...deferrals.map(({ share = 0 }) => share)])].sort((a, b) => a - b);
-  const steps = starts.map((start, index) => ({
-    ...select(candidates, { ...input, deferrals: deferrals.filter(({ share = 0 }) => share <= start) }),
-    percent: (starts[index + 1] ?? 100) - start,
+  const byPriority = candidates
+    .filter(({ serves }) => serves)
+    .map(({ geoTag }) => geoTag)
+    .sort((a, b) => rankOf(strategy, a) - rankOf(strategy, b));
+  const steps = answerParts(deferrals, byPriority).map((part) => ({
+    ...select(candidates, { ...input, deferrals: part.deferrals }),
+    percent: part.percent,
   }));
   const { percent: _, ...last } = steps.at(-1)!;
   if (new Set(steps.map(({ targets }) => JSON.stringify([...targets]))).size === 1) return last;
@@ -114,6 +122,11 @@ function select(all: readonly Candidate[], input: DecideInput): Decision {
 export function preferredClusters({ targets, reasons }: Decision): readonly string[] {
   const partial = reasons.flatMap(({ geoTag, family }) => (family === undefined ? [] : [geoTag]));
   return [...targets.keys()].filter((geoTag) => !partial.includes(geoTag));
+}
+
+/** The decision for one audience. Without internal answers, all clients get the same. */
+export function decisionFor(decision: Decision, audience: "internal" | "external"): Decision {
+  return decision.audiences?.[audience] ?? decision;
 }
 
 export function isDeferralRule(rule: ReasonRule): rule is DeferralRule {

@@ -12,7 +12,10 @@ export class AddressOwners {
   }
 
   add(decision: Decision): void {
-    for (const [geoTag, { A, AAAA }] of answeredClusters(decision))
+    for (const [geoTag, { A, AAAA }] of [
+      ...answeredClusters(decision),
+      ...(decision.audiences?.internal.targets ?? []),
+    ])
       for (const address of [...A, ...AAAA]) this.#owners.set(address, geoTag);
     for (const oldest of this.#owners.keys()) {
       if (this.#owners.size <= addressesMax) break;

@@ -29,8 +29,8 @@ export interface AnswerState {
   readonly picked: ReadonlyMap<string, number>;
   /** A hash of the addresses or the name that the all-down policy answers with. */
   readonly fallback: number | undefined;
-  /** With internal answers: a hash of the addresses for all other clients. */
-  readonly external?: number | undefined;
+  /** With internal answers: a hash of the addresses that each audience gets. */
+  readonly audiences?: number | undefined;
   readonly shares: Readonly<Record<string, number>>;
   /** The steps of the gradual moves and slow starts, as text. Absent if there are none. */
   readonly steps?: string | undefined;
@@ -89,7 +89,13 @@ export function answerState({ decision, policy, views, absent, deleted }: Answer
     ),
     picked: new Map([...decision.targets].map(([geoTag, targets]) => [geoTag, hashOf(targets)])),
     fallback: decision.fallback && hashOf(decision.fallback.targets) + textHash(decision.fallback.name ?? ""),
-    external: decision.external && hashOf(answeredTargets(decision.external)),
+    audiences:
+      decision.audiences &&
+      textHash(
+        Object.values(decision.audiences)
+          .map((each) => hashOf(answeredTargets(each)))
+          .join(),
+      ),
     shares: sharesOf([{ picks: answeredClusters(decision), local: { policy, decision } }]),
     steps: decision.steps?.map(({ percent }) => percent).join(),
   };
@@ -101,11 +107,11 @@ export function stateId({
   deleted,
   picked,
   fallback,
-  external,
+  audiences,
   shares,
   steps,
 }: AnswerState): string {
-  return JSON.stringify([[...standings], deleted, [...picked], fallback, external, shares, steps]);
+  return JSON.stringify([[...standings], deleted, [...picked], fallback, audiences, shares, steps]);
 }
 
 /** The healthy clusters that get a share of the answers. */
@@ -127,12 +133,14 @@ export function changeCause(
     if (cluster !== undefined) return { cause: "AddressesChanged", cluster };
     const isSame =
       before.fallback === after.fallback &&
-      before.external === after.external &&
+      before.audiences === after.audiences &&
       JSON.stringify(before.shares) === JSON.stringify(after.shares);
     if (isSame) return undefined;
   }
+  // A cluster that serves only internal clients is not among the picked ones.
+  const internal = before.audiences === after.audiences ? [] : after.standings.keys();
   // A cluster that stays can be the cause too: draining the last one brings the other drained ones back.
-  for (const cluster of new Set([...left, ...entered, ...after.picked.keys()])) {
+  for (const cluster of new Set([...left, ...entered, ...after.picked.keys(), ...internal])) {
     const [was = "absent", is = "absent"] = [before, after].map(({ standings }) => standings.get(cluster));
     if (was === is) continue;
     if (was === "drained" && is === "moving") return { cause: "Undraining", cluster };

@@ -14,7 +14,7 @@ export const slowStart: PolicySetting<{ readonly slowStartSeconds?: number }> = 
   },
   schemas: { slowStartSeconds: v.optional(finite) },
   read(reader) {
-    const rule = "whole seconds up to 24h, for example 90s or 5m";
+    const rule = "a duration of whole seconds up to 24h, for example 90s or 5m";
     const seconds = reader.read(annotation, rule, (text) => parseSeconds(text, { min: 0, max }));
     return seconds === undefined || seconds === 0 ? {} : { slowStartSeconds: seconds };
   },

@@ -38,6 +38,7 @@ export async function probeHost(
     queryServer({ ...options, dnsClient }, server.endpoint, {
       ...question,
       clientAddress,
+      followsAliases: false,
       transport: server.transport,
     });
   const sample = async (

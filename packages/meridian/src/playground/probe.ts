@@ -55,6 +55,7 @@ export async function queryAddresses(
     servers: [server],
     deadlineMs: query.deadlineMs ?? deadlineMs,
     clientAddress,
+    followsAliases: false,
   });
   return { addresses: dataOf(verdict, type).toSorted(), verdict };
 }
@@ -65,7 +66,8 @@ export function describeVerdict(verdict: Verdict): string {
   switch (verdict.state) {
     case "answered":
       if (verdict.outcome === "nxdomain") return noSuchName;
-      return verdict.outcome === "nodata" ? "no records" : verdict.outcome;
+      if (verdict.outcome !== "nodata") return verdict.outcome;
+      return dataOf(verdict, "CNAME").map((name) => `CNAME ${name}`)[0] ?? "no records";
     case "refused":
       return verdict.rcode;
     case "unreachable":

@@ -29,7 +29,7 @@ export function Answers({ clusters, groups, row }: HostDetail): ReactNode {
   return (
     <Panel title="Who answers what">
       <ul className="answers" data-split={isSplit}>
-        {groups.map(({ clusters: servers, picked, targets }) => {
+        {groups.map(({ clusters: servers, picked, targets, alias }) => {
           const all = [...targets.A, ...targets.AAAA];
           const owned = picked.map((name) => ({
             name,
@@ -52,7 +52,7 @@ export function Answers({ clusters, groups, row }: HostDetail): ReactNode {
               )}
               {all.length === 0 && (
                 <div>
-                  <strong>No addresses</strong>
+                  <strong>{alias === undefined ? "No addresses" : `CNAME ${alias}`}</strong>
                 </div>
               )}
             </Row>

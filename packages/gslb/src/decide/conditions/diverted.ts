@@ -1,3 +1,4 @@
+import { hasTargets, publicTargets } from "../../names/address-family.ts";
 import type { HostPlan } from "../host-plan.ts";
 import { fallbackText, isDeferralRule, type DeferralRule } from "../strategy.ts";
 import { outcome, type ConditionOutcome } from "./condition-types.ts";
@@ -15,10 +16,20 @@ export function diverted(hosts: readonly HostPlan[]): ConditionOutcome | undefin
   return outcome("Diverted", "True", { reason: causes[0]!.reason, message });
 }
 
-function diversions({ host, decision }: HostPlan): readonly {
+function diversions({ host, exposed, decision }: HostPlan): readonly {
   readonly reason: DeferralRule | "AllClustersDown";
   readonly message: string;
 }[] {
+  const { internal, external } = decision?.audiences ?? {};
+  // A host that has no public address at all is meant only for internal clients.
+  const isPublic = hasTargets(publicTargets(exposed)) || external?.fallback !== undefined;
+  if (external?.targets.size === 0 && internal?.targets.size !== 0 && isPublic)
+    return [
+      {
+        reason: "AllClustersDown",
+        message: `${host}: no cluster with a public address is healthy, so only internal clients are served`,
+      },
+    ];
   if (decision?.fallback !== undefined)
     return [{ reason: "AllClustersDown", message: `${host}: ${fallbackText(decision.fallback)}` }];
   return (decision?.reasons ?? []).flatMap(({ rule, text }) =>

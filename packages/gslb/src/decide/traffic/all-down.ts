@@ -64,7 +64,8 @@ export function fallbackOf(
       : lastHealthy(addressed, deferrals);
   if (eligible.length === 0) return undefined;
   const decision = decide({
-    strategy,
+    // The caller splits the fallback between the audiences.
+    strategy: { ...strategy, hasInternalAnswers: false },
     self: "",
     local: { healthy: false, targets: noTargets },
     peers: eligible.flatMap(({ geoTag, standing }) => healthyViews(geoTag, standing.addresses!)),
