@@ -1,5 +1,5 @@
 import { decisionOf } from "../src/decide/decision-record.ts";
-import type { Decision } from "../src/decide/strategy.ts";
+import type { Decision } from "../src/decide/decision.ts";
 import type { Drain } from "../src/decide/traffic/traffic-state.ts";
 import { ignoredDrainText } from "../src/fleet/drain-events.ts";
 import { canonicalName } from "../src/names/dns-name.ts";

@@ -1,5 +1,5 @@
 import { decisionOf } from "../src/decide/decision-record.ts";
-import type { Deferral } from "../src/decide/strategy.ts";
+import type { Deferral } from "../src/decide/decision.ts";
 import { canonicalName } from "../src/names/dns-name.ts";
 import { counted, listed, listedAre } from "../src/text/phrases.ts";
 import type { ClusterFacts, KnownClusters } from "./cluster-facts.ts";

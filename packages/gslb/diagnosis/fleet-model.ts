@@ -1,6 +1,6 @@
 import type { Difference } from "../src/decide/difference.ts";
 import type { ExplainedService, Explanation } from "../src/decide/explanation.ts";
-import type { Reason } from "../src/decide/strategy.ts";
+import type { Reason } from "../src/decide/decision.ts";
 import type { FamilyTargets } from "../src/names/address-family.ts";
 
 // Everything here is plain JSON, and times are ISO 8601. Text comes from API objects: escape it before showing it.

@@ -1,4 +1,5 @@
-import { fallbackText, type Reason, type ReasonRule } from "../src/decide/strategy.ts";
+import type { Reason, ReasonRule } from "../src/decide/decision.ts";
+import { fallbackText } from "../src/decide/strategy.ts";
 import { addressesOf, hasTargets, noTargets, type FamilyTargets } from "../src/names/address-family.ts";
 import { strategyKind } from "../src/policy/strategy-table.ts";
 import { omitUndefined } from "../src/resources/omit-undefined.ts";

@@ -1,6 +1,6 @@
 import { idleRole } from "../src/decide/answer-role.ts";
 import { nxdomainClusters } from "../src/decide/difference.ts";
-import type { Reason } from "../src/decide/strategy.ts";
+import type { Reason } from "../src/decide/decision.ts";
 import { hasTargets, noTargets, publicTargets } from "../src/names/address-family.ts";
 import type { PublishedPolicy } from "../src/policy/published-policy.ts";
 import { listed, listedAre } from "../src/text/phrases.ts";

@@ -4,7 +4,7 @@ import { decisionOf, type DecisionRecord } from "../src/decide/decision-record.t
 import { parseGslbPolicy } from "../src/decide/gslb-policy.ts";
 import type { HostHealth } from "../src/decide/health/health.ts";
 import { allDownModeOf, storedHosts } from "../src/decide/host-records.ts";
-import type { Decision } from "../src/decide/strategy.ts";
+import type { Decision } from "../src/decide/decision.ts";
 import { splitFamilies, type FamilyTargets } from "../src/names/address-family.ts";
 import { canonicalName } from "../src/names/dns-name.ts";
 import type { PublishedPolicy } from "../src/policy/published-policy.ts";

@@ -1,4 +1,4 @@
-import type { Decision } from "../src/decide/strategy.ts";
+import type { Decision } from "../src/decide/decision.ts";
 import { groupBy } from "../src/text/group-by.ts";
 import { counted, listed, listedAre } from "../src/text/phrases.ts";
 import type { ClusterFacts, KnownClusters } from "./cluster-facts.ts";

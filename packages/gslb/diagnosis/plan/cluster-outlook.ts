@@ -5,7 +5,7 @@ import { mixedAddressWarnings } from "../../src/decide/conditions/gslb-condition
 import { policyWarnings, unknownClusterProblems } from "../../src/decide/gslb-policy.ts";
 import { withoutFailing } from "../../src/decide/health/health-check-plan.ts";
 import { planGslb, type GslbPlan } from "../../src/decide/plan-gslb.ts";
-import type { LocalTargets } from "../../src/decide/strategy.ts";
+import type { LocalTargets } from "../../src/decide/decision.ts";
 import { hasTargets } from "../../src/names/address-family.ts";
 import { canonicalName, zoneOf } from "../../src/names/dns-name.ts";
 import type { PublishedPolicy } from "../../src/policy/published-policy.ts";

@@ -1,6 +1,7 @@
 import type { DecisionRecord } from "../decide/decision-record.ts";
 import type { Difference } from "../decide/difference.ts";
-import { answeredClusters, type Decision } from "../decide/strategy.ts";
+import type { Decision } from "../decide/decision.ts";
+import { answeredClusters } from "../decide/strategy.ts";
 import { textHash } from "../decide/text-hash.ts";
 import type { PublishedPolicy } from "../policy/published-policy.ts";
 import { publishedPolicyText } from "../protocol/policy-text.ts";

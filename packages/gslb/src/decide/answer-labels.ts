@@ -1,7 +1,8 @@
 import { isPrivateAddress, type AddressFamily, type FamilyTargets } from "../names/address-family.ts";
 import type { InheritedSettings } from "../policy/policy-setting.ts";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
-import { answeredClusters, answeredTargets, decisionFor, type Decision } from "./strategy.ts";
+import type { Decision } from "./decision.ts";
+import { answeredClusters, answeredTargets, decisionFor } from "./strategy.ts";
 
 // A record's targets are all the addresses that anyone may get. These labels tell the DNS server who gets which.
 

@@ -1,4 +1,4 @@
-import type { ReasonRule } from "./strategy.ts";
+import type { ReasonRule } from "./decision.ts";
 
 /**
  * A cluster's role in a host's answer. Metric labels and the diagnosis derive their values from it.

@@ -1,6 +1,6 @@
 import { addressFamilies, hasTargets, type FamilyTargets } from "../names/address-family.ts";
 import type { PublishedPolicy } from "../policy/published-policy.ts";
-import type { Decision } from "./strategy.ts";
+import type { Decision } from "./decision.ts";
 import { weightGroups, weightLabels, type WeightGroup } from "./weight-labels.ts";
 
 /** The addresses in an answer, by the cluster that they lead to. */

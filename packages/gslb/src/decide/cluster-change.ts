@@ -1,7 +1,8 @@
 import { rankOf } from "../policy/strategy-table.ts";
 import type { Strategy } from "../policy/strategy-type.ts";
 import type { GslbPlan } from "./plan-gslb.ts";
-import { preferredClusters, type Decision } from "./strategy.ts";
+import type { Decision } from "./decision.ts";
+import { preferredClusters } from "./strategy.ts";
 
 /** Why the set of clusters in a host's answer changed. Used as a metric label, so the set of values is closed. */
 export type ChangeCause =

@@ -6,15 +6,8 @@ import type { ReportCipher } from "../protocol/sealed-report.ts";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import { candidatesOf } from "./candidates.ts";
 import type { PeerView } from "./peer-view.ts";
-import {
-  decide,
-  decisionFor,
-  preferredClusters,
-  type DecideInput,
-  type Decision,
-  type Deferral,
-  type LocalTargets,
-} from "./strategy.ts";
+import type { DecideInput, Decision, Deferral, LocalTargets } from "./decision.ts";
+import { decide, decisionFor, preferredClusters } from "./strategy.ts";
 import { externalFallbackOf, fallbackOf } from "./traffic/all-down.ts";
 import { failbackLabels } from "./traffic/failback-labels.ts";
 import { failbackDeferrals, fleetDeferrals, waitDeadlines } from "./traffic/failback.ts";

@@ -4,7 +4,8 @@ import type { ServiceHealthPolicy } from "../resources/gslb.ts";
 import { withoutFailing, type HostCheck } from "./health/health-check-plan.ts";
 import type { BackendHealth, HostHealth } from "./health/health.ts";
 import type { PeerView } from "./peer-view.ts";
-import { decide, type Decision, type Deferral, type Fallback, type LocalTargets } from "./strategy.ts";
+import type { Decision, Deferral, Fallback, LocalTargets } from "./decision.ts";
+import { decide } from "./strategy.ts";
 import { activeDrains, drainDeferral, type Drain } from "./traffic/traffic-state.ts";
 
 /** The inputs of one cluster's decision about one host, from which `decisionOf` computes it. Plain JSON. */

@@ -6,7 +6,7 @@ import type { ExplainedChallenge } from "./acme-challenge.ts";
 import type { HostCheck } from "./health/health-check-plan.ts";
 import type { HostHealth, BackendHealth } from "./health/health.ts";
 import type { PeerState } from "./peer-view.ts";
-import type { Reason } from "./strategy.ts";
+import type { Reason } from "./decision.ts";
 
 /** How one cluster answers for a host, and why. Plain JSON; times are ISO 8601. */
 export interface Explanation<Service = ExplainedService> {

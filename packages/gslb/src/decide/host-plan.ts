@@ -5,7 +5,7 @@ import type { BackendState, ServiceRef } from "./gslb-snapshot.ts";
 import type { HostCheck } from "./health/health-check-plan.ts";
 import type { HostHealth } from "./health/health.ts";
 import type { PeerView } from "./peer-view.ts";
-import type { Decision, Deferral } from "./strategy.ts";
+import type { Decision, Deferral } from "./decision.ts";
 
 /** The inputs and the decision behind one host's records. */
 export interface HostPlan {

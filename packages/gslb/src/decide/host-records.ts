@@ -16,7 +16,8 @@ import {
 } from "./answer-labels.ts";
 import type { GslbPolicy } from "./gslb-policy.ts";
 import type { PeerView } from "./peer-view.ts";
-import { answeredClusters, answeredTargets, decisionFor, type Decision } from "./strategy.ts";
+import type { Decision } from "./decision.ts";
+import { answeredClusters, answeredTargets, decisionFor } from "./strategy.ts";
 import { weightLabels } from "./weight-labels.ts";
 
 /** A records come last: k8gb's CoreDNS plugin ignores the type and answers A queries from a name's last entry. */

@@ -13,7 +13,7 @@ export type {
   LocalTargets,
   Reason,
   ReasonRule,
-} from "./strategy.ts";
+} from "./decision.ts";
 export type { Strategy } from "../policy/strategy-type.ts";
 export { addressFamilies, familyOf, hasTargets, noTargets, splitFamilies } from "../names/address-family.ts";
 export type { AddressFamily, FamilyTargets } from "../names/address-family.ts";

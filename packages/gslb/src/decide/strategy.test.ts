@@ -4,7 +4,8 @@ import fc from "fast-check";
 import { noTargets, type FamilyTargets } from "../names/address-family.ts";
 import type { Strategy } from "../policy/strategy-type.ts";
 import type { PeerState, PeerView } from "./peer-view.ts";
-import { answeredTargets, decide, type DecideInput, type Deferral } from "./strategy.ts";
+import type { DecideInput, Deferral } from "./decision.ts";
+import { answeredTargets, decide } from "./strategy.ts";
 
 const now = 1_000_000;
 

@@ -23,8 +23,6 @@ import {
 } from "./decision.ts";
 import { deferralReason, lastResortReason, reasonOf, worded } from "./reason-text.ts";
 
-export * from "./decision.ts";
-
 /**
  * Picks the clusters in one host's answer, and gives the reasons. The function is pure, and is shared by the
  * controller, `meridian explain` and the console.

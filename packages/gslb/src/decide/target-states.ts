@@ -3,7 +3,8 @@ import { idleRole, type AnswerRole } from "./answer-role.ts";
 import { withoutFailing } from "./health/health-check-plan.ts";
 import type { HostPlan } from "./host-plan.ts";
 import { usableTargets } from "./peer-view.ts";
-import { preferredClusters, type Reason } from "./strategy.ts";
+import type { Reason } from "./decision.ts";
+import { preferredClusters } from "./strategy.ts";
 
 /** The metric label for a role. `drained` includes weight 0 while another cluster has a positive weight. */
 export type TargetState = Exclude<AnswerRole, "delayed"> | "recovering";

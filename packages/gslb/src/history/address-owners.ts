@@ -1,4 +1,5 @@
-import { answeredClusters, type Decision } from "../decide/strategy.ts";
+import type { Decision } from "../decide/decision.ts";
+import { answeredClusters } from "../decide/strategy.ts";
 
 /** Bounds the memory that addresses from the past can take. */
 const addressesMax = 50_000;

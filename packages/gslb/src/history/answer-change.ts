@@ -1,7 +1,8 @@
 import { sharesOf } from "../decide/answer-shares.ts";
 import type { HostPlan } from "../decide/host-plan.ts";
 import { peerHasGslb } from "../decide/peer-view.ts";
-import { answeredClusters, answeredTargets, type Decision, type ReasonRule } from "../decide/strategy.ts";
+import type { Decision, ReasonRule } from "../decide/decision.ts";
+import { answeredClusters, answeredTargets } from "../decide/strategy.ts";
 import { textHash } from "../decide/text-hash.ts";
 import type { FamilyTargets } from "../names/address-family.ts";
 import type { PublishedPolicy } from "../policy/published-policy.ts";

@@ -1,4 +1,4 @@
-import type { Decision } from "../decide/strategy.ts";
+import type { Decision } from "../decide/decision.ts";
 import { answeredFrom, changeCause, stateId, type AnswerState } from "./answer-change.ts";
 import type { Change } from "./history-log.ts";
 

@@ -3,7 +3,8 @@ import { controllerOf, findCondition, type Condition, type KubeObject } from "@m
 import { clusterChanges, reportedHostsMax } from "../decide/cluster-change.ts";
 import { isAlias } from "../decide/conditions/condition-types.ts";
 import type { GslbPlan } from "../decide/plan-gslb.ts";
-import { fallbackText, type Decision } from "../decide/strategy.ts";
+import type { Decision } from "../decide/decision.ts";
+import { fallbackText } from "../decide/strategy.ts";
 import { canonicalName } from "../names/dns-name.ts";
 
 /** Reasons that only follow from another condition, and so get no event of their own. */

@@ -16,7 +16,7 @@ import {
   type PeerState,
   type PeerView,
 } from "../decide/peer-view.ts";
-import { deferralRules, type Deferral, type Fallback } from "../decide/strategy.ts";
+import { deferralRules, type Deferral, type Fallback } from "../decide/decision.ts";
 import { addressFamilies, targetsSchema } from "../names/address-family.ts";
 import { policySchema, publishedPart } from "../policy/published-policy.ts";
 import { omitUndefined } from "../resources/omit-undefined.ts";

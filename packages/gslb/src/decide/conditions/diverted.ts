@@ -1,6 +1,7 @@
 import { hasTargets, publicTargets } from "../../names/address-family.ts";
 import type { HostPlan } from "../host-plan.ts";
-import { fallbackText, isDeferralRule, type DeferralRule } from "../strategy.ts";
+import type { DeferralRule } from "../decision.ts";
+import { fallbackText, isDeferralRule } from "../strategy.ts";
 import { outcome, type ConditionOutcome } from "./condition-types.ts";
 
 /** Present only while something other than the strategy and the clusters' health shapes an answer. */

@@ -3,7 +3,8 @@ import { isEligible } from "../../policy/only-clusters.ts";
 import type { PublishedPolicy } from "../../policy/published-policy.ts";
 import { withoutAlias } from "../fallback-name.ts";
 import type { PeerView } from "../peer-view.ts";
-import { answeredTargets, decide, type Deferral, type Fallback } from "../strategy.ts";
+import type { Deferral, Fallback } from "../decision.ts";
+import { answeredTargets, decide } from "../strategy.ts";
 import type { Member } from "./members.ts";
 
 /** The value of `Standing.served` for a cluster that has not served since its last healthy moment. */

@@ -2,7 +2,7 @@ import { canonicalName } from "../../names/dns-name.ts";
 import { isSameTag } from "../../names/geo-tag.ts";
 import { isEligible } from "../../policy/only-clusters.ts";
 import type { PublishedPolicy } from "../../policy/published-policy.ts";
-import type { Deferral } from "../strategy.ts";
+import type { Deferral } from "../decision.ts";
 import { mayServeUnseen, selfIn, type Member } from "./members.ts";
 import { isWaiting, withPhase, type Standing } from "./standing.ts";
 import { activeDrains, drainDeferral, type TrafficState } from "./traffic-state.ts";

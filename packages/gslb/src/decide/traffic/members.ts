@@ -2,7 +2,7 @@ import { rankOf } from "../../policy/strategy-table.ts";
 import { parseHostReport, type HostReport } from "../../protocol/host-report.ts";
 import type { Candidate } from "../candidates.ts";
 import type { PeerView } from "../peer-view.ts";
-import type { DecideInput } from "../strategy.ts";
+import type { DecideInput } from "../decision.ts";
 import type { PeerStanding } from "./standing.ts";
 
 /** One cluster of the fleet, this one included, as a decision about a host sees it. */

@@ -1,4 +1,4 @@
-import type { Deferral } from "../strategy.ts";
+import type { Deferral } from "../decision.ts";
 import { isReturning, takesTraffic } from "./failback.ts";
 import type { Member } from "./members.ts";
 import { areAllKnown, type StandingFacts } from "./standing-facts.ts";

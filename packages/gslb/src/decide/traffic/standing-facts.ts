@@ -2,7 +2,7 @@ import type { FamilyTargets } from "../../names/address-family.ts";
 import type { DnsEndpointRecord } from "../../resources/dns-endpoint.ts";
 import { allDownModeOf } from "../host-records.ts";
 import { peerHasGslb } from "../peer-view.ts";
-import type { LocalTargets } from "../strategy.ts";
+import type { LocalTargets } from "../decision.ts";
 import { labelledStanding, type FailbackLabels } from "./failback-labels.ts";
 import type { FailbackFacts } from "./failback.ts";
 import type { Member } from "./members.ts";

@@ -1,6 +1,6 @@
 import { formatTime } from "@meridian/kube";
 import { canonicalName } from "../../names/dns-name.ts";
-import type { Deferral } from "../strategy.ts";
+import type { Deferral } from "../decision.ts";
 
 /** A request to move traffic away from a cluster. */
 export interface Drain {
