@@ -45,6 +45,8 @@ const defaultFleets = "2x10,4x10,5x10,20x10,2x1000,5x1000,20x1000,2x10000,5x1000
  * idle.
  */
 const completeGslbsMax = 10_000;
+/** Twenty complete clusters saturate two cores, and then never settle. */
+const completeClustersMax = 10;
 /** A smoke run does not wait for delayed status writes. */
 const smokeQuietMs = 500;
 
@@ -200,7 +202,7 @@ function gslbSettings({ smoke, fleets }: Values): GslbSettings {
       program: "meridian-cluster",
       clusters,
       gslbs,
-      standIns: clusters * gslbs > completeGslbsMax ? clusters - 2 : 0,
+      standIns: clusters > completeClustersMax || clusters * gslbs > completeGslbsMax ? clusters - 2 : 0,
       tries: [
         ...(clusters <= 4 && gslbs <= 100 ? (["apply"] as const) : []),
         ...(clusters === 2 ? (["restart"] as const) : []),

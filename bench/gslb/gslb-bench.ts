@@ -106,7 +106,7 @@ const frame = (machine: string): ReportFrame => ({
     "- Clusters share the peer key and use the default settings of the named commit. Each figure is from one run.",
     "- `polling as k8gb` is not k8gb. It is the simulator's model of k8gb on real sockets: it queries each host once per",
     "  period and has no API server. `/k` is the ratio to it.",
-    "- With more than 10,000 Gslbs in total, only two clusters are complete. The others are stubs: DNS servers that serve a",
+    "- With over 10 clusters or 10,000 Gslbs in all, only two clusters are complete. The others are stubs: DNS servers that serve a",
     "  `_localtargets` zone and transfer the primary's. Stubs do not poll, so idle query counts are too low in those fleets.",
     "",
     "## Real k8gb",
