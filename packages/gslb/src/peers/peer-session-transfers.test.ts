@@ -24,7 +24,7 @@ test("an idle peer with 10,000 hosts costs one query and one response per interv
   harness.session.setServers([peerServer]);
   await harness.advance(5_000);
   assert.equal(harness.seen(hosts[9_999]!), "fresh 192.0.2.249");
-  assert.equal(harness.changed.length, 2 * hosts.length, "each host once for each family");
+  assert.equal(harness.changed.length, hosts.length, "each host once");
   assert.equal(peer.transfers.counters.whole, 1);
 
   harness.packets.length = 0;

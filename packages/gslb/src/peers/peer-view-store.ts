@@ -91,8 +91,8 @@ export class ConfigMapPeerViewStore implements PeerViewStore {
   }
 
   set(key: ViewKey, entry: PersistedPeerView | undefined): void {
-    if (sameEntry(this.get(key), entry)) return;
     const name = shardName(key);
+    if (sameEntry(this.#shards.get(name)?.hosts.get(key.host)?.get(key.family), entry)) return;
     const shard = this.#shards.get(name) ?? { zone: key.zone, geoTag: key.geoTag, hosts: new Map() };
     this.#shards.set(name, shard);
     const families = shard.hosts.get(key.host) ?? new Map<AddressFamily, PersistedPeerView>();

@@ -163,3 +163,38 @@ test("an unreachable peer's view keeps the time at which it was last confirmed",
   made.record(key, failed, 2);
   assert.equal(made.of("app.x")[0]!.asOf, 120_000);
 });
+
+test("a failure for many hosts keeps each one's targets and times, and shares equal views", () => {
+  const clock = new ManualClock();
+  const { views: made, changed, memory } = views(new MapStore(), clock);
+  const answer = (host: string, target: string, order = 1): void => {
+    made.add(host, { zone: "x", thresholdSeconds: host === "b.x" ? 60 : 0 });
+    made.record({ ...key, host }, { ...fresh, targets: [target] }, order);
+    clock.advance(1000);
+  };
+  answer("a.x", "192.0.2.1");
+  answer("b.x", "192.0.2.1");
+  answer("c.x", "192.0.2.2");
+  made.confirm("x", "us");
+  clock.advance(1000);
+  answer("d.x", "192.0.2.2");
+  answer("e.x", "192.0.2.2", 3);
+  changed.length = 0;
+
+  const hosts = made.hosts("x");
+  made.recordAll(hosts, { zone: "x", geoTag: "us", order: 2, answerOf: () => failed });
+  const after = hosts.map((host) => made.of(host)[0]!);
+  assert.deepEqual(
+    after.map(({ state, targets, asOf }) => `${state} ${targets.join()} ${asOf}`),
+    [
+      "unreachable 192.0.2.1 3000",
+      "unreachable 192.0.2.1 3000",
+      "unreachable 192.0.2.2 3000",
+      "unreachable 192.0.2.2 4000",
+      "fresh 192.0.2.2 5000",
+    ],
+  );
+  assert.equal(after[0], after[1]);
+  assert.deepEqual(changed, hosts);
+  assert.deepEqual([...memory.entries], [["x us b.x A", { targets: ["192.0.2.1"], unreachableSince: 6000 }]]);
+});

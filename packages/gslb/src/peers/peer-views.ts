@@ -1,4 +1,5 @@
 import { EventEmitter } from "node:events";
+import { deepEqual } from "@meridian/kube";
 import type { Clock } from "@meridian/runtime";
 import {
   afterAnswer,
@@ -28,6 +29,21 @@ interface ViewEntry {
   readonly order: number;
   /** `unreachableSince` on the monotonic clock, so that a wall clock jump does not move the split-brain threshold. */
   readonly unreachableAtMs?: number | undefined;
+}
+
+/** What an answer made of a view. */
+interface Transition {
+  readonly from: ViewEntry;
+  readonly answer: PeerAnswer;
+  readonly to: ViewEntry;
+  readonly isChange: boolean;
+}
+
+/** One peer's answers for any number of hosts in a zone. */
+interface Answers extends Pick<ViewKey, "zone" | "geoTag"> {
+  readonly order: number;
+  readonly families?: readonly AddressFamily[];
+  readonly answerOf: (host: string, family: AddressFamily) => PeerAnswer;
 }
 
 /** A difference of this size is a wall clock jump. Anything smaller is rounding or slewing. */
@@ -114,7 +130,9 @@ export class PeerViews extends EventEmitter<PeerViewsEvents> {
 
   /** The tracked hosts of a zone, in canonical form. */
   hosts(zone: string): readonly string[] {
-    return [...this.#hosts].flatMap(([host, entry]) => (entry.zone === zone ? [host] : []));
+    const hosts: string[] = [];
+    this.#hosts.forEach((entry, host) => entry.zone === zone && hosts.push(host));
+    return hosts;
   }
 
   /** All views of a host, or none if it is not tracked. Timestamps are corrected for wall clock jumps. */
@@ -147,22 +165,57 @@ export class PeerViews extends EventEmitter<PeerViewsEvents> {
   }
 
   /** Applies an answer. `order` is the query's sequence number, which increases with the time it was sent. */
-  record(key: ViewKey, answer: PeerAnswer, order: number): void {
-    const entry = this.#hosts.get(key.host);
-    const current = entry?.views.get(viewId(key.geoTag, key.family));
-    if (entry === undefined || entry.zone !== key.zone || current === undefined || order <= current.order)
-      return;
-    const before = this.#confirmed(entry.zone, this.#correctForClockJump(current));
+  record({ host, family, zone, geoTag }: ViewKey, answer: PeerAnswer, order: number): void {
+    this.recordAll([host], { zone, geoTag, order, families: [family], answerOf: () => answer });
+  }
+
+  /**
+   * Applies answers for many hosts without yielding, so that no plan sees a part of them. Most hosts have the same view
+   * and answer as the one before, and share its result.
+   */
+  recordAll(
+    hosts: Iterable<string>,
+    { zone, geoTag, order, families = addressFamilies, answerOf }: Answers,
+  ): void {
+    const confirmedAt = this.#confirmedAt.get(`${zone} ${geoTag}`) ?? -Infinity;
+    const slots = families.map((family): { family: AddressFamily; id: string; last?: Transition } => ({
+      family,
+      id: viewId(geoTag, family),
+    }));
+    for (const host of hosts) {
+      const entry = this.#hosts.get(host);
+      if (entry?.zone !== zone) continue;
+      let isChanged = false;
+      for (const slot of slots) {
+        const from = entry.views.get(slot.id);
+        if (from === undefined || order <= from.order) continue;
+        const answer = answerOf(host, slot.family);
+        if (
+          !slot.last ||
+          !sameEntry(slot.last.from, from, confirmedAt) ||
+          !deepEqual(slot.last.answer, answer)
+        )
+          slot.last = this.#transition(from, answer, { zone, order });
+        const { to, isChange } = slot.last;
+        entry.views.set(slot.id, to);
+        isChanged ||= isChange;
+        // Without a threshold, only an earlier run can have stored anything, and the first answer deletes that.
+        if (isChange && (entry.thresholdSeconds > 0 || from.order < 0)) this.#persist(host, entry, to.view);
+      }
+      if (isChanged) this.emit("change", host);
+    }
+  }
+
+  #transition(
+    from: ViewEntry,
+    answer: PeerAnswer,
+    { zone, order }: Pick<Answers, "zone" | "order">,
+  ): Transition {
+    const before = this.#confirmed(zone, this.#correctForClockJump(from));
     const view = afterAnswer(before, answer, this.#clock.now());
-    const isSame = sameView(current.view, view);
     const unreachableAtMs =
-      view.unreachableSince === undefined
-        ? undefined
-        : (current.unreachableAtMs ?? this.#clock.monotonicMs());
-    entry.views.set(viewId(key.geoTag, key.family), { view, order, unreachableAtMs });
-    if (isSame) return;
-    this.#persist(key.host, entry, view);
-    this.emit("change", key.host);
+      view.unreachableSince === undefined ? undefined : (from.unreachableAtMs ?? this.#clock.monotonicMs());
+    return { from, answer, to: { view, order, unreachableAtMs }, isChange: !sameView(from.view, view) };
   }
 
   #addMissingViews(host: string, entry: HostViews): void {
@@ -226,6 +279,19 @@ function awaitReports(views: HostViews["views"]): void {
     if (isPolled && reportText === undefined)
       views.set(id, { ...entry, view: { ...entry.view, state: "unknown" } });
   }
+}
+
+/** Whether an answer has the same result for both. A later confirmation replaces the time of a current answer. */
+function sameEntry(a: ViewEntry, b: ViewEntry, confirmedAt: number): boolean {
+  if (a === b) return true;
+  const { state, asOf = Infinity } = a.view;
+  const areConfirmed =
+    (state === "fresh" || state === "empty") && Math.max(asOf, b.view.asOf ?? Infinity) <= confirmedAt;
+  return (
+    (areConfirmed || a.view.asOf === b.view.asOf) &&
+    a.unreachableAtMs === b.unreachableAtMs &&
+    sameView(a.view, b.view)
+  );
 }
 
 function viewId(geoTag: string, family: AddressFamily): string {

@@ -1,5 +1,5 @@
-import { recordCountText } from "../decide/peer-view.ts";
-import { addressFamilies } from "../names/address-family.ts";
+import { recordCountText, type PeerAnswer } from "../decide/peer-view.ts";
+import type { AddressFamily } from "../names/address-family.ts";
 import type { HostAnswer } from "./host-poller.ts";
 import type { PeerSessionOptions } from "./peer-session-options.ts";
 import type { TransferredView } from "./transferred-view.ts";
@@ -31,32 +31,28 @@ export class ViewRecorder {
   }
 
   recordTransferred(hosts: Iterable<string>, view: TransferredView, source: string): void {
-    for (const host of hosts) {
-      // A new sequence number is safe, because the transferred view never goes back to older data.
-      const order = this.nextOrder();
+    const { views, zone, geoTag } = this.#options;
+    const answerOf = (host: string, family: AddressFamily): PeerAnswer => {
       const hasGslb = view.declares(host);
-      const policy = {
+      const targets = view.targets(host, family);
+      const summary = hasGslb ? recordCountText(targets.length, family) : "no Gslb for this host";
+      return {
+        kind: "answered",
+        targets,
+        verdict: `${summary}, ${source}`,
+        hasGslb,
         policyText: view.policyText(host),
         policyTtl: view.policyTtl(host),
         reportText: view.reportText(host),
       };
-      for (const family of addressFamilies) {
-        const targets = view.targets(host, family);
-        const summary = hasGslb ? recordCountText(targets.length, family) : "no Gslb for this host";
-        const verdict = `${summary}, ${source}`;
-        this.record({
-          host,
-          family,
-          answer: { kind: "answered", targets, verdict, hasGslb, ...policy },
-          order,
-        });
-      }
-    }
+    };
+    // A new sequence number is safe, because the transferred view never goes back to older data.
+    views.recordAll(hosts, { zone, geoTag, order: this.nextOrder(), answerOf });
   }
 
   recordFailure(hosts: readonly string[], verdict: string, order: number = this.nextOrder()): void {
-    for (const host of hosts)
-      for (const family of addressFamilies)
-        this.record({ host, family, answer: { kind: "failed", verdict }, order });
+    const { views, zone, geoTag } = this.#options;
+    const answer = { kind: "failed", verdict } as const;
+    views.recordAll(hosts, { zone, geoTag, order, answerOf: () => answer });
   }
 }
