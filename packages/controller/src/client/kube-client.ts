@@ -17,7 +17,7 @@ import { ApiError } from "./api-error.ts";
 import { clientTransport, type KubeClientOptions } from "./client-options.ts";
 import type { CredentialSource } from "./credential.ts";
 import { completeList } from "./list-response.ts";
-import type { ObjectReading } from "./object-reading.ts";
+import { largeObjectBytes, type ObjectReading } from "./object-reading.ts";
 import { checkNamespace, checkReference, checkNoUnknownFields } from "./request-checks.ts";
 import { subjectOf, type RequestSubject } from "./request-subject.ts";
 import type {
@@ -324,6 +324,7 @@ export class KubeClient implements AsyncDisposable {
     } catch (cause) {
       throw malformed(exchange.subject, "the response is not valid JSON", cause);
     }
+    if (text.length > largeObjectBytes && exchange.body !== undefined) await this.#clock.sleep(0);
     if (typeof response === "object" && response !== null) return response;
     throw malformed(exchange.subject, "the response is not a JSON object");
   }

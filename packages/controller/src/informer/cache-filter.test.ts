@@ -56,3 +56,30 @@ test("a filter sees restored objects", () => {
   informer.restore([configMap("a", "admit"), configMap("b", "omit")]);
   assert.deepEqual(keys(), ["demo/a"]);
 });
+
+test("handlers get the object that the filter saw, and a large one only after a turn of the event loop", async () => {
+  const { truth, clock, client, runtime } = testApi({ types: [configMapType] });
+  const order: string[] = [];
+  let admitted: ConfigMap | undefined;
+  const admits = (object: ConfigMap): boolean => {
+    admitted = object;
+    clock.after(0, () => void order.push("timer"));
+    return true;
+  };
+  const filter = { admits, onDelete() {}, onListed() {} };
+  const informer = new Informer<ConfigMap>(runtime, { client, type: configMapType, filter });
+  informer.addHandler({
+    onAdd: (object) => void order.push(object === admitted ? "shared" : "decoded again"),
+  });
+  const stopping = new AbortController();
+  const running = informer.run(stopping.signal);
+  await clock.outcome(informer.synced);
+  for (const [name, length] of Object.entries({ small: 1, large: 300_000 })) {
+    await clock.advance(1_000);
+    truth.put(configMap(name, "x".repeat(length)));
+  }
+  await clock.advance(1_000);
+  assert.deepEqual(order, ["shared", "timer", "timer", "shared"]);
+  stopping.abort(new Error("stopped"));
+  await clock.outcome(running);
+});

@@ -130,7 +130,7 @@ export class CachePartition<T extends ObjectLike> implements ReflectorTarget {
     if (type !== "DELETED") {
       if (before?.isStateOf(reading) === true) return;
       const after = this.#cache.keep(reading, before?.key);
-      if (!this.#admit(after, true)) return;
+      if (!this.#admit(after, true, "decode")) return;
       this.#cache.put(after.key, after);
       this.#options.onChanges([{ key: after.key, before, after }]);
     } else {
@@ -154,13 +154,18 @@ export class CachePartition<T extends ObjectLike> implements ReflectorTarget {
     this.#options.onProgress();
   }
 
-  /** If the filter refuses an object, its other versions are evicted too. @param isNew whether only the caller holds it */
-  #admit(object: RawObject<T>, isNew: boolean): boolean {
+  /**
+   * If the filter refuses an object, its other versions are evicted too.
+   *
+   * @param isNew whether only the caller holds it
+   * @param read `decode` if handlers are about to read it too
+   */
+  #admit(object: RawObject<T>, isNew: boolean, read: "decode" | "decodeOnce" = "decodeOnce"): boolean {
     const { filter } = this.#options;
     if (filter === undefined) return true;
     let isAdmitted = true;
     try {
-      isAdmitted = filter.admits(object.decodeOnce(), object.encoded);
+      isAdmitted = filter.admits(object[read](), object.encoded);
     } catch (error) {
       // Damaged bytes fail the request, so that they are fetched again. One odd object must not.
       if (error instanceof ControllerError && error.code === "MalformedResponse") {

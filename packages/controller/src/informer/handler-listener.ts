@@ -1,4 +1,5 @@
 import type { Clock } from "@meridian/runtime";
+import { largeObjectBytes } from "../client/object-reading.ts";
 import { callsOf, knownAfter, mergeChange, type Call, type Change, type Pending } from "./delivery.ts";
 import type { HandlerRegistration, InformerHandler } from "./informer-handler.ts";
 import type { RawObject } from "./raw-object.ts";
@@ -153,8 +154,11 @@ export class HandlerListener<T> implements HandlerRegistration {
     this.#initial = [];
     this.#initialAt = 0;
     // Map iteration also visits entries added during the loop.
-    for (const [key, pending] of this.#queue) {
+    for (const key of this.#queue.keys()) {
+      if (isLarge(this.#queue.get(key)?.after))
+        await new Promise<void>((resolve) => this.#options.clock.after(0, resolve));
       if (this.#stopped || this.#removed) return;
+      const pending = this.#queue.get(key)!;
       this.#queue.delete(key);
       if (key === syncMark) {
         this.#hasSynced = true;
@@ -288,12 +292,21 @@ export class HandlerListener<T> implements HandlerRegistration {
         const { object, initial } = call;
         return handler.onAdd?.(initial ? object.decodeOnce() : object.decode(), { initial });
       }
-      case "update":
-        return handler.onUpdate?.(call.old.decodeOnce(), call.object.decode(), { resync: call.resync });
+      case "update": {
+        const { old, object, resync } = call;
+        // All handlers share a large old state.
+        return handler.onUpdate?.(isLarge(old) ? old.decode() : old.decodeOnce(), object.decode(), {
+          resync,
+        });
+      }
       case "delete":
         return handler.onDelete?.(call.object.decodeOnce(), { missed: call.missed });
     }
   }
+}
+
+function isLarge(object: RawObject<unknown> | undefined): boolean {
+  return object !== undefined && object.length > largeObjectBytes;
 }
 
 function initialPending<T>(after: RawObject<T>): Pending<T> {

@@ -61,7 +61,7 @@ function watchGslbs({ cache, gslbs }: TriggerTargets): void {
         deepEqual(ownAnnotations(old), ownAnnotations(gslb)) &&
         deepEqual(old.spec, gslb.spec);
       // Another replica or a user may have written the status.
-      const isForeignStatus = ![old.status, gslbs.plans.get(key)?.plan.status].some((known) =>
+      const isForeignStatus = ![gslbs.plans.get(key)?.plan.status, old.status].some((known) =>
         sameStatus(known, gslb.status),
       );
       if (!isSame || isForeignStatus) gslbs.controller.enqueue(key);
