@@ -52,23 +52,23 @@ export function withDecisions(endpoint: DnsEndpoint, records: Iterable<DecisionR
   return finish(decisionAnnotator(records))(endpoint);
 }
 
-export type Annotator = (endpoint: DnsEndpoint) => DnsEndpoint;
+/** @param digest the result of `digestOf`, if the caller has it */
+export type Annotator = (endpoint: DnsEndpoint, digest?: number) => DnsEndpoint;
 
 /** `withDecisions` for several versions of one DNSEndpoint. Takes a step per host. */
 export function* decisionAnnotator(all: Iterable<DecisionRecord>): Steps<Annotator> {
   const { entries, records } = yield* entriesOf(all);
   const geoTag = records[0]?.geoTag;
   if (geoTag === undefined) return withoutDecisions;
-  return (endpoint) => {
+  return (endpoint, digest = digestOf(endpoint)) => {
     const { metadata } = endpoint;
-    const digest = digestOf(endpoint);
     const textAt = (at: number): string =>
       JSON.stringify({ format: document.format, geoTag, at, digest, entries });
     // A restart checks every DNSEndpoint. Most annotations differ only in `at`, which needs no parsing to see.
     const storedText = metadata.annotations?.[decisionsAnnotation] ?? "";
     const storedAt = Number(/"at":(\d{1,15}),/.exec(storedText)?.[1] ?? 0);
     if (storedText === textAt(storedAt)) return endpoint;
-    const stored = storedDecisions(endpoint);
+    const stored = storedDecisions(endpoint, digest);
     if (typeof stored !== "string" && isEquivalent(stored, entries, records)) return endpoint;
     const text = textAt(records.reduce((latest, { at }) => Math.max(latest, at), 0));
     const annotations = { ...metadata.annotations, [decisionsAnnotation]: text };
@@ -81,9 +81,9 @@ export function withoutDecisions(endpoint: DnsEndpoint): DnsEndpoint {
   return text === undefined ? endpoint : { ...endpoint, metadata: { ...endpoint.metadata, annotations } };
 }
 
-function storedDecisions(endpoint: DnsEndpoint): StoredDecisions | Unreadable | "outdated" {
+function storedDecisions(endpoint: DnsEndpoint, digest?: number): StoredDecisions | Unreadable | "outdated" {
   const stored = parseDocument(endpoint.metadata.annotations?.[decisionsAnnotation], document);
-  return typeof stored === "string" || stored.digest === digestOf(endpoint) ? stored : "outdated";
+  return typeof stored === "string" || stored.digest === (digest ?? digestOf(endpoint)) ? stored : "outdated";
 }
 
 /** Groups the hosts by decision, and stops at the size limit. @returns the entries, and the records that were read */
@@ -116,11 +116,21 @@ function isEquivalent(
 ): boolean {
   const [before, after] = [byHost(stored.entries), byHost(entries)];
   if (before.size !== after.size || stored.geoTag !== records[0]?.geoTag) return false;
+  let last: readonly unknown[] = [];
   // `entries` has only the records within the size limit.
   return records.slice(0, after.size).every((record) => {
-    const decision = before.get(record.host);
-    return decision && deepEqual(settledPart(decision, record), settledPart(after.get(record.host)!, record));
+    const [a, b, unsettled] = [before.get(record.host), after.get(record.host)!, unsettledPeersOf(record)];
+    // Most hosts need the same comparison as the one before.
+    if (last[0] === a && last[1] === b && deepEqual(last[2], unsettled)) return true;
+    last = [a, b, unsettled];
+    return a && deepEqual(settledPart(a, record), settledPart(b, record));
   });
+}
+
+function unsettledPeersOf({ views, at }: DecisionRecord): readonly string[] {
+  return views
+    .filter((view) => view.state === "unknown" || (outageReportAt(view) ?? 0) > at)
+    .map(({ geoTag }) => geoTag);
 }
 
 function byHost(entries: readonly Entry[]): ReadonlyMap<string, StoredDecision> {
@@ -136,9 +146,7 @@ function settledPart(
   { peers, local, held, fallback, ...rest }: StoredDecision,
   current: DecisionRecord,
 ): object {
-  const unsettledPeers = current.views
-    .filter((view) => view.state === "unknown" || (outageReportAt(view) ?? 0) > current.at)
-    .map(({ geoTag }) => geoTag);
+  const unsettledPeers = unsettledPeersOf(current);
   const unchecked = (current.local?.check?.addresses ?? [])
     .filter(({ state }) => state === "unknown")
     .map(({ address }) => address);
@@ -160,7 +168,7 @@ function settledPart(
 }
 
 /** Covers only fields that no CRD prunes or defaults. A CRD without a schema lets any value in. */
-function digestOf({ spec }: DnsEndpoint): number {
+export function digestOf({ spec }: DnsEndpoint): number {
   const records: readonly (DnsEndpointRecord | null)[] = Array.isArray(spec?.endpoints) ? spec.endpoints : [];
   const fields = records.map((record) => [record?.dnsName, record?.recordType, record?.targets ?? []]);
   return textHash(JSON.stringify(fields));

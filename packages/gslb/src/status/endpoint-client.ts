@@ -1,4 +1,5 @@
 import { createOrUpdate, type KubeClient } from "@meridian/controller";
+import { WorkSlices } from "@meridian/dns";
 import { deepEqual, objectKey } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
 import type { DecisionRecord } from "../decide/decision-record.ts";
@@ -9,6 +10,7 @@ import { isWriteRejected } from "./api-errors.ts";
 import {
   decisionAnnotator,
   decisionsAnnotation,
+  digestOf,
   withoutDecisions,
   type Annotator,
 } from "./decision-annotation.ts";
@@ -72,15 +74,23 @@ export class EndpointClient {
     { desired, mutate, current, signal }: EndpointWrite,
     annotate: Annotator,
   ): Promise<DnsEndpoint> {
-    const update = (stored: DnsEndpoint): DnsEndpoint => annotate(mutate(stored));
+    // Each of these steps reads all records, so other work runs between them if there are many.
+    const slices = new WorkSlices(this.#runtime.clock);
+    const digest = digestOf(desired);
+    await slices.pause();
+    const mutated = current && mutate(current);
+    await slices.pause();
+    const updated = mutated && annotate(mutated, digest);
+    await slices.pause();
     // Most reconciles change nothing, and need not annotate `desired`.
-    if (current !== undefined && update(current) === current) return current;
+    if (current !== undefined && updated === current) return current;
     const { object } = await createOrUpdate(this.#client, dnsEndpointType, {
-      desired: annotate(desired),
-      mutate: update,
+      desired: annotate(desired, digest),
+      mutate: (stored) => (stored === current ? updated! : annotate(mutate(stored), digest)),
       current,
       signal,
     });
+    await slices.pause();
     return object;
   }
 }
