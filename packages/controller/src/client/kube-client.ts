@@ -12,12 +12,13 @@ import {
 import type { Runtime } from "@meridian/runtime";
 import { tryParseJson } from "@meridian/runtime/internal";
 import { deadlineSignal } from "../deadline-signal.ts";
+import { largeObjectBytes, yieldToIo } from "../large-objects.ts";
 import type { ApiConnections } from "./api-connections.ts";
 import { ApiError } from "./api-error.ts";
 import { clientTransport, type KubeClientOptions } from "./client-options.ts";
 import type { CredentialSource } from "./credential.ts";
 import { completeList } from "./list-response.ts";
-import { largeObjectBytes, type ObjectReading } from "./object-reading.ts";
+import type { ObjectReading } from "./object-reading.ts";
 import { checkNamespace, checkReference, checkNoUnknownFields } from "./request-checks.ts";
 import { subjectOf, type RequestSubject } from "./request-subject.ts";
 import type {
@@ -324,7 +325,7 @@ export class KubeClient implements AsyncDisposable {
     } catch (cause) {
       throw malformed(exchange.subject, "the response is not valid JSON", cause);
     }
-    if (text.length > largeObjectBytes && exchange.body !== undefined) await this.#clock.sleep(0);
+    if (text.length > largeObjectBytes && exchange.body !== undefined) await yieldToIo(this.#clock);
     if (typeof response === "object" && response !== null) return response;
     throw malformed(exchange.subject, "the response is not a JSON object");
   }

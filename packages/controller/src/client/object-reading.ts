@@ -101,6 +101,3 @@ function parseJson(text: string): unknown {
     throw new ControllerError("MalformedResponse", message, { cause });
   }
 }
-
-/** Decoding a larger object takes several milliseconds, so other I/O gets a turn before the result is processed. */
-export const largeObjectBytes: number = 256 * 1024;

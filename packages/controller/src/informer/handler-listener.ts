@@ -1,5 +1,5 @@
 import type { Clock } from "@meridian/runtime";
-import { largeObjectBytes } from "../client/object-reading.ts";
+import { largeObjectBytes, yieldToIo } from "../large-objects.ts";
 import { callsOf, knownAfter, mergeChange, type Call, type Change, type Pending } from "./delivery.ts";
 import type { HandlerRegistration, InformerHandler } from "./informer-handler.ts";
 import type { RawObject } from "./raw-object.ts";
@@ -155,8 +155,7 @@ export class HandlerListener<T> implements HandlerRegistration {
     this.#initialAt = 0;
     // Map iteration also visits entries added during the loop.
     for (const key of this.#queue.keys()) {
-      if (isLarge(this.#queue.get(key)?.after))
-        await new Promise<void>((resolve) => this.#options.clock.after(0, resolve));
+      if (isLarge(this.#queue.get(key)?.after)) await yieldToIo(this.#options.clock);
       if (this.#stopped || this.#removed) return;
       const pending = this.#queue.get(key)!;
       this.#queue.delete(key);
