@@ -46,6 +46,8 @@ export class TransferredView {
   #metadata: ReadonlyMap<string, readonly string[]> = new Map();
   /** The hosts' reports by host. They are kept apart from the other metadata, because there may be thousands. */
   readonly #reports = new Map<string, string>();
+  /** The policy that was parsed last. The next host usually has the same. */
+  #parsed: { policyText: string; ttl: number; policy: PublishedPolicy | undefined } | undefined;
   #serial: number | undefined;
   #bytes = { hosts: 0, reports: 0, metadata: 0 };
 
@@ -104,7 +106,10 @@ export class TransferredView {
 
   policy(host: string): PublishedPolicy | undefined {
     const { policyText, ttl = 0 } = this.#hosts.get(host) ?? noRecords;
-    return policyText === undefined ? undefined : parsePublishedPolicy(policyText, ttl);
+    if (policyText === undefined) return undefined;
+    if (this.#parsed?.policyText !== policyText || this.#parsed.ttl !== ttl)
+      this.#parsed = { policyText, ttl, policy: parsePublishedPolicy(policyText, ttl) };
+    return this.#parsed.policy;
   }
 
   /**

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { setImmediate } from "node:timers/promises";
 import type { KubeObject } from "@meridian/kube";
 import { silentLogger } from "@meridian/runtime";
 import { Simulation } from "@meridian/runtime/sim";
@@ -8,6 +9,7 @@ import { PeerViews } from "../peers/peer-views.ts";
 import { TransferredView } from "../peers/transferred-view.ts";
 import type { DnsEndpoint } from "../resources/dns-endpoint.ts";
 import { dnsEndpointType } from "../resources/resource-types.ts";
+import { SlicedWork } from "../tasks/sliced-work.ts";
 import { TaskScope } from "../tasks/task-scope.ts";
 import { FakeObjects } from "../testdata/fake-objects.ts";
 import { peerOnlyEndpoint, storedPeerOnlyHosts } from "./peer-only-endpoint.ts";
@@ -84,12 +86,15 @@ function open(server = new FakeObjects(), spelled = zone): Fixture {
     [...server.objects].flatMap(([key, object]) => (key.startsWith("dnsendpoints ") ? [object] : []));
   const zones = [spelled];
   const tasks = new TaskScope(silentLogger);
+  const slices = new SlicedWork(runtime, "slices");
+  tasks.start("slices", (signal) => slices.run(signal));
   const hosts: PeerOnlyHosts = new PeerOnlyHosts(runtime, {
     client: server.client,
     namespace: "k8gb",
     geoTag: "za",
     views,
     tasks,
+    slices: () => slices,
     isLeader: () => true,
     peers: {
       addHost(host, thresholdSeconds) {
@@ -384,3 +389,29 @@ for (const [text, setting] of [
     const warning = `peer us has a policy that this version does not support (${setting}) for ${app}, so answers may differ; upgrade this cluster`;
     assert.deepEqual(notes.slice(1), setting ? [warning] : []);
   });
+
+test("many hosts are adopted in slices, between which a few are planned, claimed or withdrawn", async () => {
+  const fixture = await openServed();
+  const { hosts, sessions, tracked } = fixture;
+  const labels = Array.from({ length: 1_000 }, (_, index) => `h${index}`);
+  const declare = (some: readonly string[]): void => {
+    sessions[0].declare(Object.fromEntries(["app", ...some].map((label) => [label, failover])));
+    hosts.touchZone(zone);
+  };
+  sessions[1].declare({});
+  serve(fixture, "eu");
+  declare(labels);
+  await setImmediate();
+  serve(fixture, "us", "198.51.100.2");
+  await setImmediate();
+  assert.deepEqual([fixture.answer(), tracked.size], ["198.51.100.2", 1]);
+  hosts.addHost(`h0.${zone}`, 0);
+  await fixture.advance();
+  assert.deepEqual([[...hosts.hosts].length, hosts.has(`h0.${zone}`)], [1_000, false]);
+
+  declare([]);
+  await setImmediate();
+  declare(labels.slice(500));
+  await fixture.advance();
+  assert.deepEqual([[...hosts.hosts].length, tracked.size], [501, 502]);
+});

@@ -2,6 +2,7 @@ import { EventEmitter } from "node:events";
 import { Controller, type ControllerMeter } from "@meridian/controller";
 import { deepEqual, objectKey } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
+import { getOrInsert } from "@meridian/runtime/internal";
 import type { PeerOnlyAdmission } from "../budget/peer-only-admission.ts";
 import type { DecisionRecord } from "../decide/decision-record.ts";
 import { planPeerOnlyHost } from "../decide/peer-only-host.ts";
@@ -14,10 +15,13 @@ import type { ReportCipher } from "../protocol/sealed-report.ts";
 import type { IndexedEndpoint } from "../publish/indexed-endpoint.ts";
 import type { DnsEndpoint, DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import type { HostStates } from "../standing/host-states.ts";
+import type { SlicedWork } from "../tasks/sliced-work.ts";
+import type { Steps } from "../tasks/steps.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 import { PeerDeclarations, type PeerDeclarationsOptions } from "./peer-declarations.ts";
 import { isPeerOnlyEndpoint, withPolicy, type StoredPeerOnlyHost } from "./peer-only-endpoint.ts";
 import {
+  firstShardOf,
   PeerOnlyShards,
   type PeerOnlyHost,
   type PeerOnlyShardsOptions,
@@ -34,12 +38,15 @@ export interface PeerOnlyHostsOptions extends PeerDeclarationsOptions, PeerOnlyS
   /** Default: there is no memory budget. */
   readonly admission?: Pick<PeerOnlyAdmission, "admit" | "setStored"> | undefined;
   readonly tasks: TaskScope;
+  /** Plans many hosts in slices while it runs. Default: they are planned at once. */
+  readonly slices?: () => SlicedWork;
   /** Only the leader writes DNSEndpoints. */
   readonly isLeader: () => boolean;
   readonly meter?: ControllerMeter | undefined;
 }
 
 const storeAfterMs = 2_000;
+const unslicedHostsMax = 100;
 /** How long a host is still served from here after a local Gslb has claimed it but has produced no records. */
 const handOverMsMax = 30_000;
 
@@ -67,7 +74,10 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
   readonly #handingOver = new Map<string, number>();
   readonly #hosts = new Map<string, PeerOnlyHost>();
   readonly #dirtyZones = new Set<string>();
+  /** The hosts that wait to be planned, and those of them that have changed since the last microtask. */
   readonly #dirtyHosts = new Set<string>();
+  readonly #touchedHosts = new Set<string>();
+  #batches = 0;
   #revision = 0;
 
   constructor(runtime: Pick<Runtime, "clock" | "log">, options: PeerOnlyHostsOptions) {
@@ -189,12 +199,14 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
   touchHost(host: string): void {
     if (!this.#hosts.has(host)) return;
     this.#dirtyHosts.add(host);
-    if (this.#dirtyHosts.size > 1) return;
+    if (this.#touchedHosts.has(host) || this.#touchedHosts.add(host).size > 1) return;
     this.#options.tasks.start("plan hosts declared by peers", async () => {
       await Promise.resolve();
-      const hosts = [...this.#dirtyHosts];
-      this.#dirtyHosts.clear();
-      for (const each of hosts) if (this.#hosts.has(each)) this.#planAndStore(each);
+      const hosts = [...this.#touchedHosts].filter((each) => this.#dirtyHosts.has(each));
+      this.#touchedHosts.clear();
+      this.#forEach(`peer-only batch ${++this.#batches}`, hosts, (each) => {
+        if (this.#dirtyHosts.delete(each) && this.#hosts.has(each)) this.#planAndStore(each);
+      });
     });
   }
 
@@ -241,33 +253,47 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
 
   /** The served hosts of a zone, apart from those that are being handed over. */
   #peerOnlyHostsOf(zone: string): string[] {
-    return [...this.#hosts].flatMap(([host, known]) =>
-      known.zone === zone && !this.#localHosts.has(host) ? host : [],
+    return [...this.#hosts.keys()].filter(
+      (host) => this.#hosts.get(host)!.zone === zone && !this.#localHosts.has(host),
     );
   }
 
   #syncZone(zone: string): void {
-    const isServed = this.#options.zones().some((each) => canonicalName(each) === zone);
+    const isServed = (): boolean => this.#options.zones().some((each) => canonicalName(each) === zone);
     const served = this.#peerOnlyHostsOf(zone);
     // A peer that has not replied since startup may still declare a served host.
-    const unconfirmed = isServed && !this.#declarations.areKnown(zone) ? served : [];
-    const declared = isServed ? this.#declarations.hosts(zone, this.#localHosts) : [];
+    const unconfirmed = isServed() && !this.#declarations.areKnown(zone) ? served : [];
+    const declared = isServed() ? this.#declarations.hosts(zone, this.#localHosts) : [];
     const admitted = this.#admit(zone, new Set([...declared, ...unconfirmed]));
-    for (const host of served) {
-      if (admitted.has(host)) continue;
+    const policyOf = this.#declarations.policies(zone);
+    const changed = [...admitted].filter((host) => {
+      const known = this.#hosts.get(host);
+      return known?.zone !== zone || !deepEqual(policyOf(host) ?? known.policy, known.policy);
+    });
+    const dropped = served.filter((host) => !admitted.has(host));
+    this.#forEach(`peer-only zone ${zone}`, [...dropped, ...changed], (host) => {
+      // A Gslb may have claimed the host, or the zone may have been removed, between two slices.
+      if (this.#localHosts.has(host)) return;
+      if (admitted.has(host))
+        return isServed() ? this.#adopt(host, { zone, policy: policyOf(host) }) : undefined;
+      if (this.#hosts.get(host)?.zone !== zone) return;
       this.#drop(host);
       this.#options.hostStates?.release(host);
       this.#options.peers.removeHost(host);
-    }
-    const policyOf = this.#declarations.policies(zone);
-    for (const host of admitted) {
-      const policy = policyOf(host);
-      const known = this.#hosts.get(host);
-      // Skip unchanged hosts: there may be thousands.
-      const isSame = known?.zone === zone && deepEqual(policy ?? known.policy, known.policy);
-      if (!isSame && !this.#localHosts.has(host)) this.#adopt(host, { zone, policy });
-    }
-    this.#declarations.report(zone, this.#peerOnlyHostsOf(zone).sort());
+    });
+    this.#declarations.report(zone, [...admitted].filter((host) => !this.#localHosts.has(host)).sort());
+  }
+
+  /** Visits many hosts in slices, and a few at once. It replaces an unfinished job of the same name. */
+  #forEach(job: string, hosts: readonly string[], visit: (host: string) => void): void {
+    const slices = this.#options.slices?.();
+    slices?.cancel(job);
+    if (slices?.isRunning !== true || hosts.length <= unslicedHostsMax) return hosts.forEach(visit);
+    // A slice then changes few DNSEndpoints, each of which is indexed again as a whole.
+    const byShard = new Map<string | number, string[]>();
+    for (const host of hosts)
+      getOrInsert(byShard, this.#hosts.get(host)?.key ?? firstShardOf(host), () => []).push(host);
+    slices.start(job, visitInSteps([...byShard.values()].flat(), visit));
   }
 
   #adopt(
@@ -306,6 +332,7 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
 
   /** Plans a host and enqueues its DNSEndpoint, because the decision may change even if the records do not. */
   #planAndStore(host: string): void {
+    this.#dirtyHosts.delete(host);
     this.#plan(host);
     this.controller.enqueueAfter(this.#hosts.get(host)!.key, storeAfterMs);
   }
@@ -348,6 +375,8 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
   }
 
   async #reconcile(key: string, signal: AbortSignal): Promise<void> {
+    // Otherwise the DNSEndpoints that need no write would all be planned in one turn of the event loop.
+    if (this.#hosts.size > unslicedHostsMax) await this.#runtime.clock.sleep(0, signal);
     const nowMs = this.#runtime.clock.monotonicMs();
     for (const host of this.#shards.hostsOf(key)) {
       const remainingMs = (this.#handingOver.get(host) ?? Infinity) - nowMs;
@@ -358,4 +387,8 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
     if (this.#shards.isUpToDate(key) || !this.#options.isLeader()) return;
     await this.#shards.write(key, signal);
   }
+}
+
+function* visitInSteps(hosts: readonly string[], visit: (host: string) => void): Steps {
+  for (const host of hosts) yield visit(host);
 }

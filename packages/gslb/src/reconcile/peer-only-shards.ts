@@ -89,7 +89,7 @@ export class PeerOnlyShards {
     const prefix = `${this.#options.namespace}/meridian-fleet-${textHash(zone).toString(16)}-`;
     const hasRoom = (key: string): boolean => (this.#shards.get(key)?.size ?? 0) < hostsPerShardMax;
     if (storedKey?.startsWith(prefix) === true && hasRoom(storedKey)) return storedKey;
-    let index = textHash(host) % shards;
+    let index = firstShardOf(host);
     while (!hasRoom(`${prefix}${index}`)) index += shards;
     return `${prefix}${index}`;
   }
@@ -151,4 +151,9 @@ export class PeerOnlyShards {
     const [host = ""] = this.hostsOf(key);
     return peerOnlyEndpoint(parseObjectKey(key), this.#hosts.get(host)?.zone ?? "", records);
   }
+}
+
+/** The shard that a new host is stored in, unless it is full. */
+export function firstShardOf(host: string): number {
+  return textHash(host) % shards;
 }

@@ -40,6 +40,7 @@ export function assembleReconcilers(runtime: Runtime, options: Options, inputs: 
   const peerOnlyAdmission = budget && new PeerOnlyAdmission(budget, cache.budget);
 
   const peerOnlyHosts = new PeerOnlyHosts(runtime, {
+    slices: () => gslbs.slices,
     client,
     namespace: config.podNamespace,
     geoTag: config.geoTag,
@@ -83,7 +84,7 @@ export function assembleReconcilers(runtime: Runtime, options: Options, inputs: 
     addressFilter: config.addressFilter,
     differences: (host, zone) => inputs.differences.ofHost(host, zone),
   });
-  const gslbs = new GslbController(runtime, {
+  const gslbs: GslbController = new GslbController(runtime, {
     client,
     cache,
     events: inputs.gslbEvents,
