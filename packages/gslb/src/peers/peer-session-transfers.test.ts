@@ -446,3 +446,23 @@ test("a host whose name is too long for the view is transferred and updated like
     [false, true, false],
   );
 });
+
+test("a session returns to transfers after a refused one without a full transfer", async () => {
+  const harness = openPeerHarness([app], { key: fleetKey() });
+  const { session, advance, seen } = harness;
+  const peer = await startPeer(harness, { key: fleetKey() });
+  peer.publish(new Map(hostNames(10).map((host) => [host, ["192.0.2.1"]])));
+  session.setServers([peerServer]);
+  await advance(1_000);
+  for (const [isAllowed, address] of [
+    [false, "192.0.2.2"],
+    [true, "192.0.2.3"],
+  ] as const) {
+    peer.transfers.setPolicy({ allows: () => isAllowed });
+    peer.publish(new Map([[app, [address]]]));
+    session.handleNotify({ isAuthenticated: true });
+    await advance(2_000);
+    assert.deepEqual([seen(app), session.contact.mode === "copy"], [`fresh ${address}`, isAllowed]);
+  }
+  assert.equal(peer.transfers.counters.whole, 1);
+});

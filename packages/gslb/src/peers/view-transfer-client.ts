@@ -378,7 +378,9 @@ export class ViewTransfer {
     this.#options.tasks.start("peer transfer retry", async (signal) => {
       try {
         const primaries = [{ ...server, key: this.#key }];
-        const transfer = await this.#fetchWithTimeout({ zone: this.#name, primaries, signal });
+        // An AXFR of a large view may never finish while the per-host queries keep both sides busy.
+        const haveSerial = this.#oversized === undefined ? this.view.serial : undefined;
+        const transfer = await this.#fetchWithTimeout({ zone: this.#name, primaries, signal, haveSerial });
         const before = this.#oversized;
         const problem = this.#sizeProblem(transfer);
         if (problem !== undefined) {
