@@ -56,6 +56,8 @@ const extendedErrors = new Map<number, number>([
   [rcode.refused, extendedError.prohibited],
 ]);
 const messageOctetsMax = 65_535;
+/** Shared by all lookups, which copy their response out before they yield. */
+const lookupOutput = new Uint8Array(messageOctetsMax);
 
 /**
  * Handles every message that needs more than a lookup, on any transport: checks the header, verifies TSIG, calls the
@@ -244,7 +246,7 @@ async function* lookUp(
   { authority }: RequestPipelineOptions,
 ): AsyncGenerator<Uint8Array, void, undefined> {
   // The caller truncates UDP responses. Over a stream, the buffer size must leave room for the TSIG record.
-  const output = new Uint8Array(client.transport === "udp" ? messageOctetsMax : octetsMax);
+  const output = client.transport === "udp" ? lookupOutput : lookupOutput.subarray(0, octetsMax);
   authority.signedBy = key;
   const length = authority.answerExempt(message, 0, message.length, client, output);
   authority.signedBy = undefined;

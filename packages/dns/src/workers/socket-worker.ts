@@ -102,11 +102,14 @@ export class SocketWorker {
   #startThread(index: ThreadIndex, replaces: boolean): UdpThread {
     const { socket, start, onDeferred, onReplyLost } = this.#options;
     this.#startedMs = this.#runtime.clock.monotonicMs();
-    const thread = new UdpThread({ ...start(index), socket: socket.descriptor, replaces }, (message) =>
-      onDeferred(message, (octets) => {
-        if (this.#isClosed) onReplyLost?.();
-        else this.#replies.reply(message.peer, octets);
-      }),
+    const thread = new UdpThread(
+      this.#runtime.clock,
+      { ...start(index), socket: socket.descriptor, replaces },
+      (message) =>
+        onDeferred(message, (octets) => {
+          if (this.#isClosed) onReplyLost?.();
+          else this.#replies.reply(message.peer, octets);
+        }),
     );
     void thread.ended.then((error) => this.#onEnded(thread, error));
     return thread;

@@ -1,19 +1,33 @@
+import { setImmediate } from "node:timers/promises";
 import { Worker } from "node:worker_threads";
+import type { Clock } from "@meridian/runtime";
 import { WorkerControl, type stopMode, type WorkerCounters } from "./worker-control.ts";
 import type { FromWorker, ToWorker, WorkerStart } from "./worker-messages.ts";
 
 export type DeferredMessage = Extract<FromWorker, { kind: "deferred" }>;
 
+/** A slice lasts a quarter as long as other work ran before it, within these limits, so that a busy event loop cannot starve it. */
+const sliceMs = { min: 3, max: 20 };
+
 export class UdpThread {
   /** Resolves when the thread is ready to answer. Rejects if it exits before that. */
   readonly ready: Promise<void>;
-  /** Resolves when the thread has exited, with its error if it failed. */
+  /** Resolves when the thread has exited and its deferred messages are handled, with its error if it failed. */
   readonly ended: Promise<Error | undefined>;
   hasEnded = false;
   readonly #worker: Worker;
   readonly #control: WorkerControl = new WorkerControl();
+  readonly #clock: Clock;
+  /** The end of the queue of deferred messages. */
+  #handled = Promise.resolve();
+  #sliceEndMs = -Infinity;
 
-  constructor(start: Omit<WorkerStart, "control">, onDeferred: (message: DeferredMessage) => void) {
+  constructor(
+    clock: Clock,
+    start: Omit<WorkerStart, "control">,
+    onDeferred: (message: DeferredMessage) => void,
+  ) {
+    this.#clock = clock;
     const control = this.#control;
     const worker = new Worker(new URL("./udp-worker.js", import.meta.url), {
       workerData: { ...start, control: control.memory } satisfies WorkerStart,
@@ -25,16 +39,18 @@ export class UdpThread {
       worker.on("error", (error) => (failure = error));
       worker.on("exit", (code) => {
         this.hasEnded = true;
-        resolve(
-          failure ?? (code === 0 ? undefined : new Error(`the worker thread exited with code ${code}`)),
-        );
+        failure ??= code === 0 ? undefined : new Error(`the worker thread exited with code ${code}`);
+        // The last responses are sent in microtasks.
+        this.#enqueue(() => void setImmediate(failure).then(resolve));
       });
     });
     this.ready = new Promise((resolve, reject) => {
       worker.on("message", (message: FromWorker) => {
         if (message.kind === "ready") return resolve();
-        control.releaseDeferred();
-        onDeferred(message);
+        this.#enqueue(() => {
+          control.releaseDeferred();
+          onDeferred(message);
+        });
       });
       void this.ended.then((error) =>
         reject(error ?? new Error("the worker thread exited before it was ready")),
@@ -60,5 +76,19 @@ export class UdpThread {
 
   async terminate(): Promise<void> {
     await this.#worker.terminate();
+  }
+
+  /** Node delivers 1,000 messages or more in one turn of the event loop, which would block all other work. */
+  #enqueue(handle: () => void): void {
+    this.#handled = this.#handled.then(async () => {
+      const pausedAtMs = this.#clock.monotonicMs();
+      if (pausedAtMs >= this.#sliceEndMs) {
+        // Unlike a timer, this never leaves the thread idle.
+        await setImmediate();
+        const nowMs = this.#clock.monotonicMs();
+        this.#sliceEndMs = nowMs + Math.min(Math.max(sliceMs.min, (nowMs - pausedAtMs) / 4), sliceMs.max);
+      }
+      handle();
+    });
   }
 }

@@ -339,6 +339,44 @@ test(
   },
 );
 
+test(
+  "a burst of deferred messages is handled in several turns of the event loop, also at shutdown",
+  { skip },
+  async () => {
+    const authority = new Authority(runtime);
+    const socket = openMmsgSocket({ address, port: 0 });
+    const paused = new Int32Array(new SharedArrayBuffer(4)).fill(1);
+    const perTurn: number[] = [];
+    let handled = 0;
+    let inTurn = 0;
+    // Each message takes 1 ms.
+    const clock = { ...runtime.clock, monotonicMs: () => handled };
+    const worker = new SocketWorker(
+      { ...runtime, clock },
+      {
+        socket,
+        start: () => ({ shared: authority.share(), signings: [], slot: 1, proxies: [], paused }),
+        onDeferred: () => {
+          handled++;
+          if (inTurn++ > 0) return;
+          setImmediate(() => {
+            perTurn.push(inTurn);
+            inTurn = 0;
+          });
+        },
+      },
+    );
+    await worker.ready;
+    await using client = createSocket("udp4");
+    const update = question("p.test", { opcode: 5 });
+    for (let sent = 0; sent < 60; sent++)
+      await new Promise((resolve) => client.send(update, socket.local.port, address, resolve));
+    await worker.close();
+    assert.equal(handled, 60);
+    assert.ok(Math.max(...perTurn) <= 3, perTurn.join());
+  },
+);
+
 async function settled(read: () => Promise<string>, expected: string): Promise<void> {
   for (let tries = 0; ; tries++) {
     const seen = await read();
