@@ -12,15 +12,19 @@ export class ContentDigest {
   readonly #hostSum = Buffer.alloc(32);
   readonly #owners = new Map<string, Buffer>();
 
-  /** Replaces an owner's record sets. An empty list removes the owner. Its `kind` must not change. */
-  set(owner: string, sets: readonly RecordSet[], kind: OwnerKind = "host"): void {
+  /**
+   * Replaces an owner's record sets. An empty list removes the owner. Its `kind` must not change.
+   *
+   * @returns whether the digest changed
+   */
+  set(owner: string, sets: readonly RecordSet[], kind: OwnerKind = "host"): boolean {
     const before = this.#owners.get(owner);
-    if (before !== undefined) this.#toggle(before, kind);
-    this.#owners.delete(owner);
-    if (sets.length === 0) return;
-    const hash = hashOf(owner, sets);
-    this.#owners.set(owner, hash);
-    this.#toggle(hash, kind);
+    const hash = sets.length === 0 ? undefined : hashOf(owner, sets);
+    if (hash === undefined ? before === undefined : before?.equals(hash)) return false;
+    for (const each of [before, hash]) if (each !== undefined) this.#toggle(each, kind);
+    if (hash === undefined) this.#owners.delete(owner);
+    else this.#owners.set(owner, hash);
+    return true;
   }
 
   /** In hexadecimal. */

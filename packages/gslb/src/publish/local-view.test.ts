@@ -271,3 +271,10 @@ test("a closed view is no longer served", async () => {
   fixture.view.close();
   assert.equal(fixture.authority.zone(origin), undefined);
 });
+
+test("an invalid record set does not keep other changes out of the view", async () => {
+  const fixture = open();
+  fixture.view.set(`bad.${origin}`, [{ name: `bad.${origin}`, type: "A", ttl: 5, data: ["nonsense"] }]);
+  await fixture.publish("192.0.2.1");
+  assert.deepEqual(contentOf(fixture), ["192.0.2.1"]);
+});

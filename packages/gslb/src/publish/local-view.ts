@@ -48,8 +48,11 @@ export class LocalView {
   /** The digest of the content, including pending changes. */
   readonly #digest = new ContentDigest();
   /** Unpublished changes, by owner name. */
-  #pending = new Map<string, readonly RecordSet[]>();
+  #pending = new Map<string, ReturnType<Zone["prepare"]>["contents"]>();
   #last: StoredSerial | undefined;
+  /** Created for the first change. */
+  #content: Zone | undefined;
+  /** `#content`, once it is published. */
   #zone: Zone | undefined;
   #isWithheld = false;
   #notifying: TaskScope | undefined;
@@ -86,8 +89,12 @@ export class LocalView {
 
   /** Replaces an owner's record sets, effective at the next `touch`. An empty list removes the owner. */
   set(owner: string, sets: readonly RecordSet[], kind?: OwnerKind): void {
-    this.#pending.set(owner, sets);
-    this.#digest.set(owner, sets, kind);
+    if (!this.#digest.set(owner, sets, kind)) return;
+    // Built now, because a publication must apply all its changes in one step.
+    const { contents, problems } = (this.#content ??= this.#newZone()).prepare(new Map([[owner, sets]]));
+    for (const problem of problems)
+      this.#runtime.log.warn("omitted invalid records from the _localtargets zone", { ...problem });
+    this.#pending.set(owner, contents);
   }
 
   touch(): void {
@@ -160,13 +167,15 @@ export class LocalView {
     // This replica lags, but its content is unchanged, so a view that a slow write withdrew can be served again.
     if (serial === undefined) return this.#zone?.setReady(!this.#isWithheld);
     const before = this.#zone?.serial;
-    const zone = (this.#zone ??= this.#newZone(serial));
+    const zone = (this.#zone = this.#content ??= this.#newZone());
+    const contents = [...changes.values()].flat();
+    // The same serial means the same records. Another order of them would make the zone increment its serial.
+    if (before !== serial) zone.replacePrepared({ contents, problems: [] }, { serial });
     if (before === undefined) {
-      zone.load(changes, serial);
+      // The first serial need not be newer than the placeholder.
+      zone.load(new Map(), serial);
       this.#options.authority.setZone(zone);
     }
-    // The same serial means the same records. Another order of them would make the zone increment its serial.
-    else if (before !== serial) zone.replace(changes, { serial });
     zone.setReady(!this.#isWithheld);
     if (before !== serial) this.#notifyPeers();
   }
@@ -185,7 +194,7 @@ export class LocalView {
     return claimed.serial;
   }
 
-  #newZone(serial: number): Zone {
+  #newZone(): Zone {
     const { mname, zone, negativeTtlSeconds, nameServerTtlSeconds } = this.#options;
     const times = {
       refresh: 30,
@@ -197,7 +206,7 @@ export class LocalView {
     return new Zone({
       origin: this.#origin,
       reservedNames,
-      soa: { mname, rname: `hostmaster.${zone}`, serial, ...times },
+      soa: { mname, rname: `hostmaster.${zone}`, serial: 0, ...times },
       nameServers: [mname],
       nameServerTtl: nameServerTtlSeconds,
     });
