@@ -186,7 +186,7 @@ export class Challenges extends EventEmitter<ChallengesEvents> {
       shielded,
       hasGuarded,
     });
-    return { ...source, records: kept };
+    return kept.length === source.records.length ? source : { ...source, records: kept };
   }
 
   /**

@@ -6,6 +6,7 @@ import { isInZone } from "../names/dns-name.ts";
 import { fallbackNameAnnotation } from "../policy/when-all-down.ts";
 import { isLocalTargetsName } from "../protocol/local-targets-name.ts";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
+import { finish, type Steps } from "../tasks/steps.ts";
 import { canonicalOwner, canonicalType } from "./canonical-text.ts";
 import { toRecordSet, type MergedRecords } from "./record-data.ts";
 
@@ -46,6 +47,20 @@ interface Cover {
   readonly hiddenOwner: string | undefined;
 }
 
+/** The difference between two states of an object. */
+interface Diff {
+  readonly claims: readonly Claim[];
+  /** The claims that were added, replaced or removed. */
+  readonly edits: readonly {
+    readonly name: string;
+    readonly before: Claim | undefined;
+    readonly after: Claim | undefined;
+  }[];
+  readonly dirty: Set<string>;
+  /** By how much the number of a Gslb's claims at or below each name changes. */
+  readonly counts: ReadonlyMap<string, number>;
+}
+
 /**
  * Indexes the records of all DNSEndpoints by name, and resolves conflicts between them.
  *
@@ -77,18 +92,47 @@ export class RecordIndex {
 
   /** Adds or replaces an object. @returns the names whose answers may have changed */
   set(object: RecordSource): ReadonlySet<string> {
-    const { key, since, isOwn, policyText, records } = object;
-    const claims = this.#objects.get(key);
-    const any = claims === this.#indexed.get(records) ? claims?.[0] : undefined;
-    if (any?.since === since && any.isOwn === isOwn && any.policyText === policyText) return new Set();
-    const changed = this.#replace(key, claimsOf(object, this.#modes));
-    this.#indexed.set(records, this.#objects.get(key) ?? []);
-    return changed;
+    return finish(this.prepare(object.key, object))();
   }
 
   /** @returns the names whose answers may have changed */
   remove(key: string): ReadonlySet<string> {
-    return this.#replace(key, []);
+    return finish(this.prepare(key, undefined))();
+  }
+
+  /**
+   * Does most of the work of `set`, or of `remove` if there is no object, and leaves the index unchanged.
+   *
+   * @returns a function that applies the change, valid until the index changes for this key
+   */
+  *prepare(key: string, object: RecordSource | undefined): Steps<() => ReadonlySet<string>> {
+    const claims = this.#objects.get(key) ?? [];
+    const any = object && claims === this.#indexed.get(object.records) ? claims[0] : undefined;
+    if (
+      any &&
+      any.since === object?.since &&
+      any.isOwn === object.isOwn &&
+      any.policyText === object.policyText
+    )
+      return () => new Set();
+    const diff = yield* diffOf(
+      claims,
+      object === undefined ? new Map() : yield* claimsOf(object, this.#modes),
+    );
+    return () => {
+      if (object !== undefined) this.#indexed.set(object.records, diff.claims);
+      return this.#commit(key, diff);
+    };
+  }
+
+  /** The number of record sets that an object defines. */
+  sizeOf(key: string): number {
+    return this.#objects.get(key)?.length ?? 0;
+  }
+
+  /** Like `definingKeys`, but cheaper: unordered, and with an entry per type. */
+  claimsAt(name: string): readonly { readonly key: string }[] {
+    return this.#names.get(name) ?? [];
   }
 
   /** All names that any object defines, in canonical form. */
@@ -135,37 +179,24 @@ export class RecordIndex {
     ];
   }
 
-  #replace(key: string, given: readonly Claim[]): ReadonlySet<string> {
-    const dirty = new Set<string>();
-    // Compare claim by claim: an object may define thousands of names, of which only one changed.
-    const removed = new Map(this.#objects.get(key)?.map((claim) => [idOf(claim), claim]));
-    const added: Claim[] = [];
-    const claims = given.map((claim) => {
-      const id = idOf(claim);
-      const before = removed.get(id);
-      const isSame = before !== undefined && sameClaim(before, claim);
-      if (isSame) removed.delete(id);
-      else added.push(claim);
-      return isSame ? before : claim;
-    });
-    for (const claim of removed.values()) {
-      const { name } = claim;
-      dirty.add(name);
-      const others = (this.#names.get(name) ?? []).filter((other) => other !== claim);
-      if (others.length === 0) this.#names.delete(name);
-      else this.#names.set(name, others);
-    }
-    for (const claim of added) {
-      const { name } = claim;
-      dirty.add(name);
-      this.#names.set(name, [...(this.#names.get(name) ?? []), claim]);
-    }
-    this.#countOwn(key, removed.values(), added);
+  #commit(key: string, { claims, edits, dirty, counts }: Diff): ReadonlySet<string> {
     if (claims.length === 0) this.#objects.delete(key);
     else this.#objects.set(key, claims);
+    for (const [name, step] of counts) {
+      const owners = this.#ownBelow.get(name) ?? new Map<string, number>();
+      const count = (owners.get(key) ?? 0) + step;
+      if (count !== 0) this.#ownBelow.set(name, owners.set(key, count));
+      else if (owners.delete(key) && owners.size === 0) this.#ownBelow.delete(name);
+    }
     const covers = new Set<string>();
-    for (const name of dirty) {
-      if ((this.#names.get(name) ?? []).some(isCover)) covers.add(name);
+    for (const { name, before, after } of edits) {
+      const present = this.#names.get(name);
+      if (present === undefined) this.#names.set(name, [after!]);
+      else if (before === undefined) present.push(after!);
+      else if (after !== undefined) present[present.indexOf(before)] = after;
+      else if (present.length > 1) present.splice(present.indexOf(before), 1);
+      else this.#names.delete(name);
+      if (after !== undefined && isCover(after)) covers.add(name);
       // Whether a cover is accepted depends on the names below it.
       if (this.#covers.size > 0)
         for (const above of atOrAbove(name)) if (this.#covers.has(above)) covers.add(above);
@@ -204,26 +235,6 @@ export class RecordIndex {
     for (const key of this.#ownBelow.get(above)?.keys() ?? [])
       for (const { name } of this.#objects.get(key) ?? [])
         if (name === above || name.endsWith(`.${above}`)) yield name;
-  }
-
-  /** Sums the changes of siblings first, so that their common ancestors are updated once. */
-  #countOwn(key: string, removed: Iterable<Claim>, added: Iterable<Claim>): void {
-    let steps = new Map<string, number>();
-    const add = (name: string, step: number): unknown => steps.set(name, (steps.get(name) ?? 0) + step);
-    for (const { name, isOwn } of removed) if (isOwn) add(name, -1);
-    for (const { name, isOwn } of added) if (isOwn) add(name, 1);
-    while (steps.size > 0) {
-      const level = steps;
-      steps = new Map();
-      for (const [name, step] of level) {
-        if (step === 0) continue;
-        const owners = this.#ownBelow.get(name) ?? new Map<string, number>();
-        const count = (owners.get(key) ?? 0) + step;
-        if (count !== 0) this.#ownBelow.set(name, owners.set(key, count));
-        else if (owners.delete(key) && owners.size === 0) this.#ownBelow.delete(name);
-        if (name.includes(".")) add(name.slice(name.indexOf(".") + 1), step);
-      }
-    }
   }
 
   /** When a cover would hide a Gslb's host, the newer of the two is rejected. */
@@ -293,6 +304,53 @@ function refusedTargets({ name, type }: Claim, refused: readonly string[]): stri
   return `${name} ${type} has invalid targets, which are ignored: ${shown.join(", ")}${more}`;
 }
 
+/** Compares claim by claim: an object may define thousands of names, of which only one changed. Consumes `given`. */
+function* diffOf(present: readonly Claim[], given: Map<string, Claim>): Steps<Diff> {
+  const edits: Diff["edits"][number][] = [];
+  const claims: Claim[] = [];
+  const dirty = new Set<string>();
+  const own = new Map<string, number>();
+  const edit = (name: string, before: Claim | undefined, after: Claim | undefined): void => {
+    edits.push({ name, before, after });
+    dirty.add(name);
+    addCount(own, name, Number(after?.isOwn ?? false) - Number(before?.isOwn ?? false));
+  };
+  for (const before of present) {
+    yield;
+    const id = idOf(before);
+    const after = given.get(id);
+    given.delete(id);
+    const isSame = after !== undefined && sameClaim(before, after);
+    if (!isSame) edit(before.name, before, after);
+    if (after !== undefined) claims.push(isSame ? before : after);
+  }
+  for (const after of given.values()) {
+    yield;
+    edit(after.name, undefined, after);
+    claims.push(after);
+  }
+  return { claims, edits, dirty, counts: yield* withAncestors(own) };
+}
+
+/** Adds each name's count to its ancestors. Siblings are summed first, so that common ancestors are visited once. */
+function* withAncestors(counts: Map<string, number>): Steps<ReadonlyMap<string, number>> {
+  const total = new Map<string, number>();
+  for (let level = counts; level.size > 0;) {
+    const parents = new Map<string, number>();
+    for (const [name, step] of level) {
+      yield;
+      addCount(total, name, step);
+      if (name.includes(".")) addCount(parents, name.slice(name.indexOf(".") + 1), step);
+    }
+    level = parents;
+  }
+  return total;
+}
+
+function addCount(counts: Map<string, number>, name: string, step: number): void {
+  if (step !== 0) counts.set(name, (counts.get(name) ?? 0) + step);
+}
+
 function idOf({ name, type }: Pick<Claim, "name" | "type">): string {
   return `${name} ${type}`;
 }
@@ -357,12 +415,13 @@ function otherAddresses(claim: Claim, winners: ReadonlyMap<string, Claim>): Clai
 }
 
 /** Groups an object's entries by name and type, and removes duplicate targets. */
-function claimsOf(object: RecordSource, { recordTtl }: AnswerModes): readonly Claim[] {
+function* claimsOf(object: RecordSource, { recordTtl }: AnswerModes): Steps<Map<string, Claim>> {
   const claims = new Map<
     string,
     Omit<MergedRecords, "targets" | "labels"> & { targets: Set<string>; labels: Record<string, string> }
   >();
   for (const record of object.records) {
+    yield;
     const { dnsName = "", recordType = "A", recordTTL = 0 } = record;
     if (dnsName === "") continue;
     const name = canonicalOwner(dnsName);
@@ -383,15 +442,10 @@ function claimsOf(object: RecordSource, { recordTtl }: AnswerModes): readonly Cl
     });
   }
   const { key, since, isOwn, policyText } = object;
-  return [...claims.values()].map(({ name, type, ttl, targets, labels }) => ({
-    name,
-    type,
-    ttl,
-    labels,
-    targets: [...targets],
-    key,
-    since,
-    isOwn,
-    policyText,
-  }));
+  const merged = new Map<string, Claim>();
+  for (const [id, { name, type, ttl, targets, labels }] of claims) {
+    yield;
+    merged.set(id, { name, type, ttl, labels, targets: [...targets], key, since, isOwn, policyText });
+  }
+  return merged;
 }

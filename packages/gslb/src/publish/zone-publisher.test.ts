@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { publishedName } from "../protocol/published-host.ts";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import { createPublisherFixture, type PublisherFixture } from "../testdata/publisher-fixture.ts";
-import { batchRecordsMax, unslicedNamesMax } from "./zone-publisher.ts";
+import { batchRecordsMax, unslicedNamesMax, unslicedRecordsMax } from "./zone-publisher.ts";
 
 const cloud = { loadBalancedZone: "cloud.example.com", parentZone: "example.com", negativeTtlSeconds: 20 };
 
@@ -342,4 +342,88 @@ test("an unfinished change is applied before a zone is added", async () => {
   const { publisher, served, run } = await largeChangeFixture();
   await run(() => publisher.setZone({ ...cloud, loadBalancedZone: "deep.cloud.example.com" }));
   assert.deepEqual(served, [`own/large ${unslicedNamesMax}`]);
+});
+
+/** An open zone with a Gslb that is indexed in slices. `put` returns once the publisher has seen the change. */
+async function largeObjectFixture() {
+  const fixture = createPublisherFixture();
+  const { publisher, simulation } = fixture;
+  publisher.setZone(cloud);
+  publisher.open();
+  const settle = (): Promise<void> => simulation.run({ untilMs: simulation.nowMs + 1000 });
+  const others = Array.from({ length: unslicedRecordsMax }, (_, at) =>
+    a(`h${at}.cloud.example.com`, "192.0.2.1"),
+  );
+  const large = (...records: readonly DnsEndpointRecord[]) => [
+    ...others,
+    a("last.cloud.example.com"),
+    ...records,
+  ];
+  await settle();
+  fixture.put("own/large", large());
+  await settle();
+  /** The address of `app` after each update of the zone. */
+  const seen: (string | undefined)[] = [];
+  const zone = fixture.authority.zone("cloud.example.com")!;
+  zone.observe(() => seen.push(dataOf(fixture, zone.origin, app)?.[0]));
+  const put = async (key: string, records: readonly DnsEndpointRecord[] | undefined): Promise<void> => {
+    fixture.put(key, records);
+    await Promise.resolve();
+  };
+  return { ...fixture, put, large, seen, settle, zone };
+}
+
+const app = "app.cloud.example.com";
+
+test("another object does not wait while a large one is indexed or removed", async () => {
+  const { put, large, seen, settle, zone } = await largeObjectFixture();
+  await put("own/large", large(a(app, "192.0.2.2")));
+  await put("demo/small", [a("small.cloud.example.com", "192.0.2.3")]);
+  assert.deepEqual(seen, [undefined]);
+  await settle();
+  await put("own/large", undefined);
+  await put("demo/small", undefined);
+  await settle();
+  assert.deepEqual([seen, zone.nameCount], [[undefined, "192.0.2.2", "192.0.2.2", undefined], 1]);
+});
+
+test("a large object that keeps changing is served meanwhile, in order", async () => {
+  const fixture = await largeObjectFixture();
+  const { objects, publisher, large, seen, settle } = fixture;
+  // Each state is outdated as soon as the publisher has read its records.
+  const change = (version: number): void => {
+    let isRead = version === 4;
+    const record = {
+      ...a(app, `192.0.2.${version}`),
+      get labels() {
+        if (!isRead) change(version + 1);
+        isRead = true;
+        return {};
+      },
+    };
+    objects.set("own/large", large(record));
+    publisher.touch("own/large");
+  };
+  change(1);
+  await settle();
+  assert.deepEqual(seen, ["192.0.2.1", "192.0.2.2", "192.0.2.3", "192.0.2.4"]);
+});
+
+test("a host moves to and from an object that is being indexed in one update", async () => {
+  const { put, large, seen, settle, notes } = await largeObjectFixture();
+  await put("own/small", [a(app, "192.0.2.1")]);
+  await put("own/large", large(a(app, "192.0.2.2")));
+  await put("own/small", undefined);
+  await settle();
+  await put("own/large", large());
+  await put("own/small", [a(app, "192.0.2.3")]);
+  await settle();
+  assert.deepEqual([seen, notes], [["192.0.2.1", "192.0.2.2", "192.0.2.3"], []]);
+});
+
+test("flush applies an object that is being indexed", async () => {
+  const { put, publisher, large, seen } = await largeObjectFixture();
+  await put("own/large", large(a(app, "192.0.2.2")));
+  publisher.flush();
+  assert.deepEqual(seen, ["192.0.2.2"]);
 });

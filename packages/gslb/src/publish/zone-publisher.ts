@@ -22,6 +22,7 @@ import { isPublishable, metadataName, publishedName, publishedText } from "../pr
 import { SlicedWork } from "../tasks/sliced-work.ts";
 import { finish, type Steps } from "../tasks/steps.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
+import { canonicalOwner } from "./canonical-text.ts";
 import type { ChallengeSource } from "./challenge-source.ts";
 import type { IndexedEndpoint } from "./indexed-endpoint.ts";
 import { LiveZone } from "./live-zone.ts";
@@ -62,6 +63,8 @@ export const batchRecordsMax = 200;
 const batchMsMax = 10;
 /** If an object changes more names, they are built in slices. The zone still takes them all in one update. */
 export const unslicedNamesMax = 400;
+/** If an object has or had more records, they are also compared with the index in slices. */
+export const unslicedRecordsMax = 1_000;
 
 interface PublishedZone {
   readonly zone: Zone;
@@ -74,6 +77,12 @@ interface PublishedZone {
 interface NameChange {
   readonly contents: ReturnType<Zone["prepare"]>["contents"];
   readonly declared?: { readonly policyText: string; readonly ttl: number } | undefined;
+}
+
+/** One state of an object. `commit` indexes it, if that has been prepared. */
+interface ObjectState {
+  readonly found: IndexedEndpoint | undefined;
+  readonly commit?: () => ReadonlySet<string>;
 }
 
 export interface ServedZone extends ZonePair {
@@ -97,6 +106,8 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
   readonly #dirtyObjects = new Set<string>();
   readonly #queue = new UpdateQueue();
   readonly #slices: SlicedWork;
+  /** The objects that are being compared with the index in slices, with the result once there is one. */
+  readonly #preparing = new Map<string, ObjectState | undefined>();
   /** The changed names of the objects that are being built in slices. */
   readonly #building = new Map<string, ReadonlySet<string>>();
   /** The work since the last pause: the records of queued objects, and the time for all changes. */
@@ -185,7 +196,7 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
       this.#isScheduled = false;
       // Until the zones are served, there is no failover to delay.
       if (!this.#isOpen) return this.flush();
-      this.#applyBatch(() => this.#isBatchFull);
+      this.#applyBatch();
       if (this.#isPaused) return;
       if (this.#isBatchFull) {
         this.#isPaused = true;
@@ -199,7 +210,8 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
 
   /** Applies all marked and queued changes immediately. */
   flush(): void {
-    do this.#applyBatch(() => false);
+    for (const key of this.#preparing.keys()) this.#dirtyObjects.add(key);
+    do this.#applyBatch({ isFlush: true });
     while (!this.#queue.isEmpty);
     this.#finishSlices();
     this.#used = { records: 0, ms: 0 };
@@ -264,7 +276,8 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
   }
 
   /** Applies all marked objects, and queued ones until the batch is full. */
-  #applyBatch(isFull: () => boolean): void {
+  #applyBatch({ isFlush = false } = {}): void {
+    const isFull = (): boolean => !isFlush && this.#isBatchFull;
     const { challenges } = this.#options;
     const { clock } = this.#runtime;
     const startedMs = clock.monotonicMs();
@@ -275,16 +288,18 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
     const dirty = [...this.#dirtyObjects];
     this.#dirtyObjects.clear();
     enqueueStale();
-    // An object waits for its previous change, unless another object in the batch may be handing it a host.
-    for (const key of dirty)
-      if (dirty.length > 1 || !this.#slices.afterwards(key, () => this.touch(key)))
-        this.#indexObject(key, changes);
+    // A prepared state is applied even if there is a newer one, or an object that keeps changing would never be served.
+    for (const [key, state] of this.#preparing)
+      if (state !== undefined) this.#indexObject(key, changes, state);
+    const take = (key: string): number =>
+      isFlush || !this.#slices.isRunning ? this.#indexObject(key, changes) : this.#indexOrDefer(key, changes);
+    for (const key of dirty) take(key);
     while (!isFull()) {
       const key = this.#queue.take();
       if (key === undefined) break;
-      if (!this.#slices.afterwards(key, () => this.enqueue(key)))
-        this.#used.records += this.#indexObject(key, changes);
+      this.#used.records += take(key);
     }
+    this.#indexHandovers(changes);
     const names = new Set<string>();
     const shared = new Set<string>();
     for (const changed of changes.values())
@@ -306,6 +321,8 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
       this.#building.set(key, changed);
       this.#slices.start(key, this.#buildInSlices(key, changed));
     }
+    for (const key of this.#dirtyObjects)
+      if (!this.#slices.afterwards(key, () => this.scheduleFlush())) this.scheduleFlush();
     finish(this.#build(names));
     this.#used.ms += clock.monotonicMs() - startedMs;
     if (names.size > 0)
@@ -335,19 +352,67 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
     for (const key of keys) this.emit("served", key);
   }
 
+  /** Like `#indexObject`, but a large object is prepared in slices, after its previous change has been served. */
+  #indexOrDefer(key: string, changes: Map<string, ReadonlySet<string>>): number {
+    if (this.#slices.has(key) || changes.has(key)) this.#dirtyObjects.add(key);
+    else {
+      const found = this.#options.read(key);
+      if (Math.max(sizeOf(found), this.#index.sizeOf(key)) <= unslicedRecordsMax)
+        return this.#indexObject(key, changes, { found });
+      this.#preparing.set(key, undefined);
+      this.#slices.start(key, this.#prepareInSlices(key));
+    }
+    return 1;
+  }
+
+  *#prepareInSlices(key: string): Steps {
+    const found = this.#options.read(key);
+    this.#preparing.set(key, { found, commit: yield* this.#index.prepare(key, found?.source) });
+    this.scheduleFlush();
+  }
+
+  /** Indexes the deferred objects that may give or take a changed name, so that a host changes owner in one update. */
+  #indexHandovers(changes: Map<string, ReadonlySet<string>>): void {
+    const deferred = new Set([...this.#preparing.keys(), ...this.#dirtyObjects]);
+    for (let keys = [...changes.keys()]; keys.length > 0 && deferred.size > 0;) {
+      const sharing = new Set<string>();
+      /** The previous owner of each name that no object defines any more. */
+      const vacated = new Map<string, string>();
+      for (const key of keys)
+        for (const name of changes.get(key)!) {
+          const claims = this.#index.claimsAt(name);
+          for (const claim of claims) if (claim.key !== key) sharing.add(claim.key);
+          if (claims.length === 0 && !isLocalTargetsName(name)) vacated.set(name, key);
+        }
+      const isTaking = (key: string): boolean | undefined =>
+        this.#options
+          .read(key)
+          ?.source.records.some(({ dnsName = "" }) => (vacated.get(canonicalOwner(dnsName)) ?? key) !== key);
+      keys = [...deferred].filter((key) => sharing.has(key) || (vacated.size > 0 && isTaking(key)));
+      for (const key of keys) {
+        deferred.delete(key);
+        this.#dirtyObjects.delete(key);
+        this.#indexObject(key, changes);
+      }
+    }
+  }
+
   /** Adds the names that an object has changed to `changes`. @returns the work done, in records */
-  #indexObject(key: string, changes: Map<string, ReadonlySet<string>>): number {
-    const { challenges, read } = this.#options;
-    const found = read(key);
+  #indexObject(
+    key: string,
+    changes: Map<string, ReadonlySet<string>>,
+    { found, commit }: ObjectState = { found: this.#options.read(key) },
+  ): number {
+    const { challenges } = this.#options;
+    if (this.#preparing.delete(key)) this.#slices.cancel(key);
     const source = challenges === undefined ? found?.source : challenges.screen(key, found, this.#index);
-    const changed = source === undefined ? this.#index.remove(key) : this.#index.set(source);
+    const changed =
+      (source === found?.source ? commit?.() : undefined) ??
+      (source === undefined ? this.#index.remove(key) : this.#index.set(source));
     const earlier = changes.get(key);
     changes.set(key, earlier === undefined ? changed : new Set([...earlier, ...changed]));
     if (found === undefined) this.#reported.delete(key);
-    // A record with many targets counts as several.
-    const records = found?.source.records ?? [];
-    const size = records.reduce((sum, { targets }) => sum + Math.max(1, (targets?.length ?? 0) / 4), 0);
-    return Math.max(1, size, changed.size);
+    return Math.max(1, sizeOf(found), changed.size);
   }
 
   #namesIn(origin: string): readonly string[] {
@@ -527,6 +592,12 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
         this.#options.events.record(found.object, { type: "Warning", reason: "RecordRefused", message });
     }
   }
+}
+
+/** The number of an object's records. A record with many targets counts as several. */
+function sizeOf(found: IndexedEndpoint | undefined): number {
+  const records = found?.source.records ?? [];
+  return records.reduce((sum, { targets }) => sum + Math.max(1, (targets?.length ?? 0) / 4), 0);
 }
 
 function intersects(a: ReadonlySet<string>, b: ReadonlySet<string>): boolean {
