@@ -31,7 +31,8 @@ export function readSet(memory: SetMemory, at: number, origin: Name): WireSet {
   for (let index = 0; index < count; index++) {
     const dataAt = recordAt + 12;
     const end = dataAt + ((octets[dataAt - 2]! << 8) | octets[dataAt - 1]!);
-    rdatas.push(expand(octets.slice(dataAt, end), { patches, from: dataAt - bodyAt, origin }));
+    const rdata = octets.slice(dataAt, end);
+    rdatas.push(patches === undefined ? rdata : expand(rdata, { patches, from: dataAt - bodyAt, origin }));
     recordAt = end;
   }
   return { type: info & 0xffff, ttl: words[at + setWord.ttl]!, rdatas, policy: readPolicy(memory, at) };
@@ -74,9 +75,9 @@ function policyAt(words: Int32Array, at: number): number {
   return tail;
 }
 
-function readPatches(words: Int32Array, at: number): Map<number, number> {
+function readPatches(words: Int32Array, at: number): Map<number, number> | undefined {
+  if ((words[at + setWord.info]! & setFlag.patched) === 0) return undefined;
   const patches = new Map<number, number>();
-  if ((words[at + setWord.info]! & setFlag.patched) === 0) return patches;
   const tail = tailAt(words, at);
   for (let index = 1; index <= words[tail]!; index++) {
     const patch = words[tail + index]!;
@@ -91,7 +92,6 @@ function expand(
   options: { readonly patches: Map<number, number>; readonly from: number; readonly origin: Name },
 ): Uint8Array {
   const { patches, from, origin } = options;
-  if (patches.size === 0) return rdata;
   const parts: Uint8Array[] = [];
   let copied = 0;
   for (let at = 0; at < rdata.length; at++) {

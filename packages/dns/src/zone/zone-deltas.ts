@@ -1,4 +1,4 @@
-import { octetsKey } from "../message/octets.ts";
+import { equalOctets, octetsKey } from "../message/octets.ts";
 import type { Name } from "../name/name.ts";
 import { typeSoa } from "../message/type-numbers.ts";
 import type { WireRecord, ZoneDelta } from "./wire-record.ts";
@@ -34,9 +34,9 @@ export class ZoneDeltas {
     const removed = wireRecordsOf(origin, soas[0]);
     const added = wireRecordsOf(origin, soas[1]);
     for (const { name, before, after } of owners ?? []) {
-      const [oldRecords, newRecords] = [recordsByKey(name, before), recordsByKey(name, after)];
-      for (const [key, record] of oldRecords) if (!newRecords.has(key)) removed.push(record);
-      for (const [key, record] of newRecords) if (!oldRecords.has(key)) added.push(record);
+      const [oldRecords, newRecords] = [recordsOf(name, before), recordsOf(name, after)];
+      addMissing(removed, oldRecords, newRecords);
+      addMissing(added, newRecords, oldRecords);
     }
     const delta: ZoneDelta = {
       fromSerial: serials[0],
@@ -55,13 +55,25 @@ export class ZoneDeltas {
   }
 }
 
-/** Indexes all records except the SOA, which a delta lists first. */
-function recordsByKey(owner: Name, sets: readonly WireSet[]): Map<string, WireRecord> {
-  const records = new Map<string, WireRecord>();
-  for (const set of sets) {
-    if (set.type === typeSoa) continue;
-    for (const record of wireRecordsOf(owner, set))
-      records.set(`${record.type} ${record.ttl} ${octetsKey(record.rdata)}`, record);
-  }
+/** All records except the SOA, which a delta lists first. */
+function recordsOf(owner: Name, sets: readonly WireSet[]): WireRecord[] {
+  const records: WireRecord[] = [];
+  for (const set of sets)
+    if (set.type !== typeSoa) for (const record of wireRecordsOf(owner, set)) records.push(record);
   return records;
+}
+
+/** Appends the `records` that `others` lacks. Comparing a few directly is cheaper than building keys. */
+function addMissing(list: WireRecord[], records: readonly WireRecord[], others: readonly WireRecord[]): void {
+  const keys = others.length > 16 ? new Set(others.map(keyOf)) : undefined;
+  for (const record of records)
+    if (!(keys?.has(keyOf(record)) ?? others.some((other) => isSame(record, other)))) list.push(record);
+}
+
+function isSame(a: WireRecord, b: WireRecord): boolean {
+  return a.type === b.type && a.ttl === b.ttl && equalOctets(a.rdata, b.rdata);
+}
+
+function keyOf({ type, ttl, rdata }: WireRecord): string {
+  return `${type} ${ttl} ${octetsKey(rdata)}`;
 }

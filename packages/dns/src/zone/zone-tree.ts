@@ -312,7 +312,8 @@ export class ZoneTree {
     while (node === 0) node = this.view.find(lookup, ++label);
     while (label > 0) {
       label--;
-      node = this.#addNode(name.subarray(lookup.starts[label]), {
+      // A subarray would move each small array off the V8 heap.
+      node = this.#addNode(label === 0 ? name : name.slice(lookup.starts[label]), {
         parent: node,
         hash: lookup.hashes[label]!,
       });
@@ -332,7 +333,7 @@ export class ZoneTree {
     words[at + nodeWord.next] = this.#head;
     words[at + nodeWord.previous] = 0;
     words[at + nodeWord.info] = name.length;
-    octets.set(name, (at + nodeWord.name) * 4);
+    for (let index = 0; index < name.length; index++) octets[(at + nodeWord.name) * 4 + index] = name[index]!;
     if (this.#head !== 0) words[this.#head + nodeWord.previous] = at;
     this.#head = at;
     if (parent !== 0) {

@@ -355,3 +355,17 @@ test("an update that passes back the apex RRsets does not duplicate the DNSKEY R
   const types = zone.recordSetsOf("cloud.example.com").map(({ type }) => type);
   assert.deepEqual(types.sort(), ["DNSKEY", "NS", "SOA", "TXT"]);
 });
+
+test("a delta lists only the changed records of a small or large RRset", () => {
+  for (const size of [2, 40]) {
+    const zone = new Zone(options);
+    const kept = Array.from({ length: size }, (_, at) => `192.0.2.${at}`);
+    put(zone, a("app.cloud.example.com", ...kept, "192.0.2.100"));
+    const lastOctets: unknown[] = [];
+    using _observed = zone.observe(({ removed, added }) => {
+      for (const records of [removed, added]) lastOctets.push(records.slice(1).map(({ rdata }) => rdata[3]));
+    });
+    put(zone, a("app.cloud.example.com", "192.0.2.101", ...kept));
+    assert.deepEqual(lastOctets, [[100], [101]]);
+  }
+});
