@@ -1,3 +1,4 @@
+// oxlint-disable-next-line no-restricted-imports -- threads are never simulated, and `clock.sleep(0)` idles for 1 ms
 import { setImmediate } from "node:timers/promises";
 import { Worker } from "node:worker_threads";
 import type { Clock } from "@meridian/runtime";
@@ -83,7 +84,6 @@ export class UdpThread {
     this.#handled = this.#handled.then(async () => {
       const pausedAtMs = this.#clock.monotonicMs();
       if (pausedAtMs >= this.#sliceEndMs) {
-        // Unlike a timer, this never leaves the thread idle.
         await setImmediate();
         const nowMs = this.#clock.monotonicMs();
         this.#sliceEndMs = nowMs + Math.min(Math.max(sliceMs.min, (nowMs - pausedAtMs) / 4), sliceMs.max);
