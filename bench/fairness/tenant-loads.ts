@@ -35,7 +35,16 @@ export function largeGslb(hosts: number): TenantLoad {
     await create(client, types.ingress, { ...ingress(shared, ""), spec });
     await create(client, types.gslb, gslb(shared, { type: "roundRobin" }));
   });
-  return { name: `One Gslb with ${counted(hosts)} hosts`, steps, followsPeers: true };
+  const handover: TenantStep = {
+    name: "another Gslb takes its hosts",
+    apply: async (client) => {
+      const metadata = { name: "successor", annotations: { "k8gb.io/exposed-ip-addresses": "192.0.2.12" } };
+      await create(client, types.gslb, { ...gslb(shared, { type: "roundRobin" }), metadata });
+      await client.delete(types.gslb, { namespace: tenantNamespace, name: shared });
+    },
+    answer: { name: hostOf(hosts - 1), target: "192.0.2.12" },
+  };
+  return { name: `One Gslb with ${counted(hosts)} hosts`, steps: [...steps, handover], followsPeers: true };
 }
 
 export function gslbsByLabel(count: number): TenantLoad {

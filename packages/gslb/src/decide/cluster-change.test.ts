@@ -1,8 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Strategy } from "../policy/strategy-type.ts";
-import { plan as planOf } from "../testdata/gslb-plans.ts";
-import { clusterChanges } from "./cluster-change.ts";
+import { plan as planOf, planChanges } from "../testdata/gslb-plans.ts";
 import type { HostPlan } from "./host-plan.ts";
 import type { PeerView } from "./peer-view.ts";
 import type { GslbPlan } from "./plan-gslb.ts";
@@ -38,7 +37,7 @@ const cases: readonly (readonly [
 
 for (const [name, from, to, strategy, cause] of cases)
   test(`a change of clusters is classified by cause: ${name}`, () => {
-    const changes = clusterChanges(planned(from, strategy), planned(to, strategy));
+    const changes = planChanges(planned(from, strategy), planned(to, strategy)).clusters;
     assert.deepEqual(
       changes.map((change) => [change.from, change.to, change.cause]),
       cause === undefined ? [] : [[from, to, cause]],
@@ -46,8 +45,11 @@ for (const [name, from, to, strategy, cause] of cases)
   });
 
 test("a new host, or one whose stored answer is held, is not a cluster change", () => {
-  assert.deepEqual(clusterChanges(undefined, planned(["eu"], failover)), []);
-  assert.deepEqual(clusterChanges(planned(["us"], failover, { held: true }), planned(["eu"], failover)), []);
+  assert.deepEqual(planChanges(undefined, planned(["eu"], failover)).clusters, []);
+  assert.deepEqual(
+    planChanges(planned(["us"], failover, { held: true }), planned(["eu"], failover)).clusters,
+    [],
+  );
 });
 
 const view = (geoTag: string, state: PeerView["state"], ...targets: readonly string[]): PeerView => ({
@@ -104,13 +106,13 @@ test("a cluster with weight 0 is drained when another has a positive weight", ()
 
 test("leaving a drained primary is no failover", () => {
   const drained = planOf({ fleet: { drains: [{ geoTag: "eu", source: "test" }], flapping: [] } });
-  assert.equal(clusterChanges(planOf(), drained)[0]?.cause, "drained");
+  assert.equal(planChanges(planOf(), drained).clusters[0]?.cause, "drained");
 });
 
 test("a drained primary that still supplies IPv4 is serving for A only, and causes no failover", () => {
   const views = [{ ...view("us", "fresh", "2001:db8::2"), family: "AAAA" as const }];
   const drained = planOf({ views, fleet: { drains: [{ geoTag: "eu", source: "test" }], flapping: [] } });
-  assert.equal(clusterChanges(planOf({ views }), drained)[0]?.cause, "drained");
+  assert.equal(planChanges(planOf({ views }), drained).clusters[0]?.cause, "drained");
   const own = targetStatesOf(drained.hosts[0]!, "eu").filter(({ geoTag }) => geoTag === "eu");
   assert.deepEqual(
     own.map(({ state }) => state),

@@ -1,8 +1,11 @@
+import { deepEqual } from "@meridian/kube";
 import { rankOf } from "../policy/strategy-table.ts";
 import type { Strategy } from "../policy/strategy-type.ts";
+import type { Steps } from "../tasks/steps.ts";
 import type { GslbPlan } from "./plan-gslb.ts";
 import type { Decision } from "./decision.ts";
-import { preferredClusters } from "./strategy.ts";
+import type { HostPlan } from "./host-plan.ts";
+import { answeredTargets, preferredClusters } from "./strategy.ts";
 
 /** Why the set of clusters in a host's answer changed. Used as a metric label, so the set of values is closed. */
 export type ChangeCause =
@@ -20,32 +23,70 @@ export interface ClusterChange {
 /** The most hosts of one plan that get a log line and an event. Each costs about as much as planning the host. */
 export const reportedHostsMax = 100;
 
-/** The hosts that are now answered from different clusters. New, undecided and held hosts are skipped. */
-export function clusterChanges(
-  before: GslbPlan | undefined,
-  after: GslbPlan,
-  limit: number = Infinity,
-): readonly ClusterChange[] {
-  const changes: ClusterChange[] = [];
+/** What has changed from one plan of a Gslb to the next. */
+export interface PlanChanges {
+  readonly before: GslbPlan | undefined;
+  readonly after: GslbPlan;
+  /** The hosts that are now answered from different clusters. New, undecided and held hosts are skipped. */
+  readonly clusters: readonly ClusterChange[];
+  /** The decided hosts that are new, or whose targets or all-down policy differ. At most `reportedHostsMax + 1`. */
+  readonly retargeted: readonly HostPlan[];
+  readonly hasNewRecords: boolean;
+  /** Whether the records or the status differ. */
+  readonly needsWrite: boolean;
+}
+
+export function* comparePlans(before: GslbPlan | undefined, after: GslbPlan): Steps<PlanChanges> {
+  const clusters: ClusterChange[] = [];
+  const retargeted: HostPlan[] = [];
   const previous = new Map(before?.hosts.map((host) => [host.host, host]));
-  const strategy = after.policy.policy?.strategy;
-  for (const { host, decision, held } of after.hosts) {
-    if (changes.length >= limit) break;
-    const old = previous.get(host);
-    if (old?.decision === undefined || decision === undefined || old.held || held) continue;
-    const from = preferredClusters(old.decision);
-    const to = preferredClusters(decision);
-    if (from.join() === to.join()) continue;
-    const removed = decision.reasons.filter(({ geoTag }) => from.includes(geoTag) && !to.includes(geoTag));
-    // A drain is planned, so it must not raise the failover alert.
-    const losing =
-      removed.length > 0
-        ? removed
-        : decision.reasons.filter(({ geoTag, share }) => share && from.includes(geoTag));
-    const isDrain = to.length > 0 && losing.length > 0 && losing.every(({ rule }) => rule === "Drained");
-    changes.push({ host, from, to, cause: isDrain ? "drained" : causeOf(from, to, strategy), decision });
+  for (const host of after.hosts) {
+    yield;
+    const old = previous.get(host.host);
+    const change = old && clusterChange(old, host, after.policy.policy?.strategy);
+    if (change !== undefined) clusters.push(change);
+    if (retargeted.length <= reportedHostsMax && hasNewTargets(old?.decision, host.decision))
+      retargeted.push(host);
   }
-  return changes;
+  const hasNewRecords = !(yield* areSameRecords(before?.records, after.records));
+  const needsWrite = hasNewRecords || !deepEqual(before?.status, after.status);
+  return { before, after, clusters, retargeted, hasNewRecords, needsWrite };
+}
+
+export function* areSameRecords(a: GslbPlan["records"], b: GslbPlan["records"]): Steps<boolean> {
+  if (a === undefined || b === undefined || a.length !== b.length) return a === b;
+  for (const [index, record] of a.entries()) {
+    if (!deepEqual(record, b[index])) return false;
+    yield;
+  }
+  return true;
+}
+
+function hasNewTargets(old: Decision | undefined, decision: Decision | undefined): boolean {
+  if (old === undefined || decision === undefined) return decision !== undefined;
+  return (
+    old.fallback?.mode !== decision.fallback?.mode ||
+    !deepEqual(answeredTargets(old), answeredTargets(decision))
+  );
+}
+
+function clusterChange(
+  old: HostPlan,
+  { host, decision, held }: HostPlan,
+  strategy: Strategy | undefined,
+): ClusterChange | undefined {
+  if (old.decision === undefined || decision === undefined || old.held || held) return undefined;
+  const from = preferredClusters(old.decision);
+  const to = preferredClusters(decision);
+  if (from.join() === to.join()) return undefined;
+  const removed = decision.reasons.filter(({ geoTag }) => from.includes(geoTag) && !to.includes(geoTag));
+  // A drain is planned, so it must not raise the failover alert.
+  const losing =
+    removed.length > 0
+      ? removed
+      : decision.reasons.filter(({ geoTag, share }) => share && from.includes(geoTag));
+  const isDrain = to.length > 0 && losing.length > 0 && losing.every(({ rule }) => rule === "Drained");
+  return { host, from, to, cause: isDrain ? "drained" : causeOf(from, to, strategy), decision };
 }
 
 function causeOf(

@@ -10,8 +10,7 @@ import type { GslbStatus } from "../resources/gslb.ts";
 import { finish, type Steps } from "../tasks/steps.ts";
 import { storedSettings } from "./answer-labels.ts";
 import { answeredPicks, weightsOf } from "./answer-shares.ts";
-import { withAliases, withConditions } from "./conditions/condition-types.ts";
-import { diverted } from "./conditions/diverted.ts";
+import { withAliases, withConditions, type ConditionOutcome } from "./conditions/condition-types.ts";
 import { gslbConditions, missingGslbGraceEnd } from "./conditions/gslb-conditions.ts";
 import { policyDifference, type PolicyDifference } from "./conditions/policies-agree.ts";
 import { annotatedSettings, parseGslbPolicy, type ParsedPolicy } from "./gslb-policy.ts";
@@ -21,7 +20,7 @@ import { healthHistory } from "./health/health-labels.ts";
 import type { HostPlan, RefusedHost } from "./host-plan.ts";
 import { allDownModeOf, storedHosts, type StoredHost } from "./host-records.ts";
 import { nextOutageReportAt, peerHasGslb } from "./peer-view.ts";
-import { answerHost, planHost, type AnswerInputs, type PlannedHost } from "./plan-host.ts";
+import { answerHost, planHost, type AnswerInputs } from "./plan-host.ts";
 import { answeredClusters } from "./strategy.ts";
 
 /** The desired records and status of a Gslb, with the decisions behind them. */
@@ -83,7 +82,9 @@ export function* planInSteps(
     policy.policy?.healthCheck ?? readHealthCheck(new AnnotationReader(gslb.metadata.annotations));
   const passesFilter = settings.addressFilter && addressTest(settings.addressFilter);
   const previous = new Map(before?.hosts.map((host) => [host.host, host]));
-  const planned: PlannedHost[] = [];
+  const hosts: HostPlan[] = [];
+  const records: DnsEndpointRecord[] = [];
+  const hostExpiries = new Set<number | undefined>();
   for (const { server, zone } of accepted) {
     const host = planHost(server, {
       snapshot,
@@ -98,12 +99,13 @@ export function* planInSteps(
       isGone,
       before: previous.get(server.host),
     });
-    planned.push(host);
+    hosts.push(host.plan);
+    records.push(...host.records);
+    for (const at of host.expiries) hostExpiries.add(at);
+    hostExpiries.add(nextOutageReportAt(host.plan.views, now));
     onHost(host.plan, policy);
     yield;
   }
-  const hosts = planned.map(({ plan }) => plan);
-  const records = planned.flatMap((host) => host.records);
 
   const isNothing = records.length === 0 && snapshot.stored === undefined;
   const written = isNothing || snapshot.endpointProblem !== undefined ? undefined : records;
@@ -121,17 +123,18 @@ export function* planInSteps(
     hostCount: servers.length,
     policyDifference: difference,
   });
-  const kept = keptConditions(snapshot, { policy, hosts });
+  const kept = keptConditions(snapshot, { policy, hosts }, conditions);
   yield;
   // No records are served if another owner controls the DNSEndpoint.
-  const healthy = snapshot.endpointProblem === undefined ? healthyRecords(records, snapshot) : {};
+  const healthy = snapshot.endpointProblem === undefined ? yield* healthyRecords(records, snapshot) : {};
+  const answeredFrom = written && (yield* answeringClusters(hosts, snapshot, policy));
+  const serviceHealth = Object.fromEntries(hosts.map((host) => [host.host, host.health]));
   yield;
-  const answeredFrom = written && answeringClusters(hosts, snapshot, policy);
   const proxies = reference.kind === "resolved" ? reference.proxies : gslb.status?.proxies;
   const status: GslbStatus = {
     geoTag: snapshot.geoTag,
     healthyRecords: healthy,
-    serviceHealth: Object.fromEntries(hosts.map((host) => [host.host, host.health])),
+    serviceHealth,
     hosts: hosts.map((host) => host.host).join(", "),
     ...(answeredFrom && { answeredFrom }),
     loadBalancer: { exposedIps: exposedIps(snapshot, hosts) },
@@ -153,10 +156,9 @@ export function* planInSteps(
   };
   yield;
   const expiries = [
-    ...planned.flatMap((host) => host.expiries),
+    ...hostExpiries,
     ...exposed.map((each) => each.kept && now + each.kept.forMs),
     missingGslbGraceEnd(hosts, snapshot),
-    ...hosts.map(({ views }) => nextOutageReportAt(views, now)),
     difference !== undefined && difference.reportAt > now ? difference.reportAt : undefined,
   ].filter((at) => at !== undefined);
   const refusals = (snapshot.recordRefusals ?? []).map(({ name, message }) => [name, message] as const);
@@ -199,6 +201,7 @@ export function* replanRecords(
 function keptConditions(
   { gslb }: GslbSnapshot,
   { policy: { policy }, hosts }: { readonly policy: ParsedPolicy; readonly hosts: readonly HostPlan[] },
+  outcomes: readonly ConditionOutcome[],
 ): readonly Condition[] | undefined {
   const hasGeo = policy === undefined || policy.strategy.type === "geoip";
   const mayReport = hosts.some(({ views }) =>
@@ -212,23 +215,25 @@ function keptConditions(
     ["HealthChecksPassing", hosts.some(({ check }) => check !== undefined)],
     [
       "Diverted",
-      diverted(hosts) !== undefined || hosts.some(({ held, decision }) => held && decision !== undefined),
+      outcomes.some(({ type }) => type === "Diverted") ||
+        hosts.some(({ held, decision }) => held && decision !== undefined),
     ],
   ]);
   return gslb.status?.conditions?.filter(({ type }) => isKept.get(type) ?? true);
 }
 
 /** While an answer is held, the previous value stays, so that a restart writes no status. */
-function answeringClusters(
+function* answeringClusters(
   hosts: readonly HostPlan[],
   { gslb }: GslbSnapshot,
   { policy }: ParsedPolicy,
-): string | undefined {
+): Steps<string | undefined> {
   if (hosts.some(({ held }) => held)) return gslb.status?.answeredFrom;
   const geoTags = new Set<string>();
   for (const { decision } of hosts) {
     const picks = answeredPicks(answeredClusters(decision!), weightsOf({ policy, decision }));
     for (const geoTag of picks.keys()) geoTags.add(geoTag);
+    yield;
   }
   return [...geoTags].sort().join(", ");
 }
@@ -329,10 +334,10 @@ function memoizedBackends({ backend }: GslbSnapshot): GslbSnapshot["backend"] {
   };
 }
 
-function healthyRecords(
+function* healthyRecords(
   records: readonly DnsEndpointRecord[],
   { recordRefusals = [] }: GslbSnapshot,
-): Record<string, readonly string[]> {
+): Steps<Record<string, readonly string[]>> {
   const refused = new Set(recordRefusals.map(({ name }) => name));
   const healthy: Record<string, readonly string[]> = {};
   const isIpv6 = ({ recordType }: DnsEndpointRecord): boolean => recordType === "AAAA";
@@ -341,6 +346,7 @@ function healthyRecords(
     const targets = allDownModeOf(record) === undefined ? (record.targets ?? []) : [];
     if (targets.length > 0 && !isLocalTargetsName(name) && !refused.has(canonicalName(name)))
       healthy[name] = [...(healthy[name] ?? []), ...targets];
+    yield;
   }
   return healthy;
 }

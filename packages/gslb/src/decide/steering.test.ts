@@ -2,9 +2,17 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { addressTest, parseAddressFilter } from "../policy/address-filter.ts";
 import { reportCipher } from "../protocol/sealed-report.ts";
-import { conditionSummary, failover, host, plan, record, server, view } from "../testdata/gslb-plans.ts";
+import {
+  conditionSummary,
+  failover,
+  host,
+  plan,
+  record,
+  server,
+  view,
+  planChanges,
+} from "../testdata/gslb-plans.ts";
 import { sharesOf } from "./answer-shares.ts";
-import { clusterChanges } from "./cluster-change.ts";
 import { withPrivateTargets, sealedReportText } from "./traffic/private-targets.ts";
 import { steadyTraffic } from "./traffic/traffic-state.ts";
 
@@ -115,7 +123,7 @@ test("a gradual drain splits the shares, is no failover, and leaves the last clu
   const local = { policy: moving.policy.policy, decision };
   assert.deepEqual(sharesOf([{ picks: decision!.targets, local }]), { eu: 0.7, us: 0.3 });
   assert.deepEqual(
-    clusterChanges(plan(), moving).map(({ cause }) => cause),
+    planChanges(plan(), moving).clusters.map(({ cause }) => cause),
     ["drained"],
   );
   assert.equal(

@@ -196,8 +196,11 @@ export class HistoryRecorder extends EventEmitter<{ change: []; removed: [hosts:
     const now = this.#clock.now();
     const removed: string[] = [];
     for (const [host, at] of this.#missing) {
+      const isRecent = Math.abs(now - at) < lagMsMax;
+      // Thousands of hosts may be waiting for their next owner, and reading the zone costs much more.
+      if (isRecent && gslbs.claims.holder(host) !== undefined) continue;
       const isServed = (publisher.zoneOf(host)?.recordSetsOf(host).length ?? 0) > 0;
-      if (isServed && Math.abs(now - at) < lagMsMax) continue;
+      if (isServed && isRecent) continue;
       this.#missing.delete(host);
       if (isServed && (gslbs.claims.holder(host) !== undefined || peerOnlyHosts.has(host))) continue;
       const change = this.#hosts.remove(host);

@@ -1,5 +1,5 @@
 import { parseObjectKey } from "@meridian/kube";
-import { clusterChanges, type ClusterChange } from "../decide/cluster-change.ts";
+import type { ClusterChange, PlanChanges } from "../decide/cluster-change.ts";
 import type { GslbPlan } from "../decide/plan-gslb.ts";
 import type { GslbObserver } from "../reconcile/gslb-observer.ts";
 
@@ -21,12 +21,11 @@ export class GslbCounters implements GslbObserver {
     return this.#counts.values();
   }
 
-  onReconciled(key: string, before: GslbPlan | undefined, after: GslbPlan): void {
+  onReconciled(key: string, { after, clusters }: PlanChanges): void {
     const counts = this.#of(key);
     if (isBroken(after)) counts.errors += 1;
     else counts.passes += 1;
-    for (const { cause } of clusterChanges(before, after))
-      counts.changes.set(cause, (counts.changes.get(cause) ?? 0) + 1);
+    for (const { cause } of clusters) counts.changes.set(cause, (counts.changes.get(cause) ?? 0) + 1);
   }
 
   onFailure(key: string): void {

@@ -4,6 +4,7 @@ import type { LogFields, Logger } from "@meridian/runtime";
 import { reportedHostsMax } from "../decide/cluster-change.ts";
 import type { HostPlan } from "../decide/host-plan.ts";
 import type { GslbPlan } from "../decide/plan-gslb.ts";
+import { planChanges } from "../testdata/gslb-plans.ts";
 import { GslbLog } from "./gslb-log.ts";
 
 function logged(): { readonly log: Logger; readonly lines: [string, string, LogFields][] } {
@@ -41,8 +42,8 @@ const about = { gslb: "demo/a", host: "a.z" };
 test("a new Gslb logs its strategy and targets, and an unchanged one logs nothing", () => {
   const { log, lines } = logged();
   const gslbs = new GslbLog(log, "eu");
-  gslbs.onReconciled("demo/a", undefined, plan(["eu"]));
-  gslbs.onReconciled("demo/a", plan(["eu"]), plan(["eu"]));
+  gslbs.onReconciled("demo/a", planChanges(undefined, plan(["eu"])));
+  gslbs.onReconciled("demo/a", planChanges(plan(["eu"]), plan(["eu"])));
   assert.deepEqual(lines, [
     ["debug", "Resolved strategy", { gslb: "demo/a", strategy: "failover" }],
     ["info", "Final target list", { ...about, targets: ["192.0.2.1"] }],
@@ -55,7 +56,7 @@ for (const [geoTag, role] of [
 ] as const)
   test(`a failover is logged with k8gb's message when this cluster is the ${role}`, () => {
     const { log, lines } = logged();
-    new GslbLog(log, geoTag).onReconciled("demo/a", plan(["eu"]), plan(["us"]));
+    new GslbLog(log, geoTag).onReconciled("demo/a", planChanges(plan(["eu"]), plan(["us"])));
     const targets = ["198.51.100.1"];
     assert.deepEqual(lines, [
       [
@@ -74,7 +75,7 @@ test("one line stands for the hosts beyond the limit", () => {
     ...one.hosts[0]!,
     host: `h${at}.z`,
   }));
-  new GslbLog(log, "eu").onReconciled("demo/a", plan(undefined), { ...one, hosts });
+  new GslbLog(log, "eu").onReconciled("demo/a", planChanges(plan(undefined), { ...one, hosts }));
   assert.equal(lines.length, reportedHostsMax + 1);
   assert.deepEqual(lines.at(-1), ["info", "the targets of further hosts changed too", { gslb: "demo/a" }]);
 });
@@ -83,8 +84,8 @@ test("a Gslb with no host in any zone is logged once", () => {
   const { log, lines } = logged();
   const gslbs = new GslbLog(log, "eu");
   const outsideZones = plan(undefined, "HostOutsideZones");
-  gslbs.onReconciled("demo/a", plan(["eu"]), outsideZones);
-  gslbs.onReconciled("demo/a", outsideZones, outsideZones);
+  gslbs.onReconciled("demo/a", planChanges(plan(["eu"]), outsideZones));
+  gslbs.onReconciled("demo/a", planChanges(outsideZones, outsideZones));
   assert.deepEqual(
     lines.map(([, message]) => message),
     ["Skipping reconciliation: ZoneDelegation is not present or Status is empty"],
@@ -93,6 +94,6 @@ test("a Gslb with no host in any zone is logged once", () => {
 
 test("a Gslb that has no hosts for another reason is not logged as lacking a zone", () => {
   const { log, lines } = logged();
-  new GslbLog(log, "eu").onReconciled("demo/a", plan(["eu"]), plan(undefined, "HostConflict"));
+  new GslbLog(log, "eu").onReconciled("demo/a", planChanges(plan(["eu"]), plan(undefined, "HostConflict")));
   assert.deepEqual(lines, []);
 });

@@ -1,6 +1,6 @@
 import { findCondition } from "@meridian/kube";
 import type { Logger } from "@meridian/runtime";
-import { clusterChanges, reportedHostsMax } from "../decide/cluster-change.ts";
+import { reportedHostsMax, type PlanChanges } from "../decide/cluster-change.ts";
 import type { GslbPlan } from "../decide/plan-gslb.ts";
 import { answeredTargets } from "../decide/strategy.ts";
 import { rankOf } from "../policy/strategy-table.ts";
@@ -15,11 +15,8 @@ export class GslbLog {
     this.#geoTag = geoTag;
   }
 
-  onReconciled(key: string, before: GslbPlan | undefined, after: GslbPlan): void {
-    const changed = new Map(
-      clusterChanges(before, after, reportedHostsMax).map((change) => [change.host, change]),
-    );
-    const previousHosts = new Map(before?.hosts.map((host) => [host.host, host]));
+  onReconciled(key: string, { before, after, clusters, retargeted }: PlanChanges): void {
+    const changed = new Map(clusters.slice(0, reportedHostsMax).map((change) => [change.host, change]));
     if (before?.policy.policy?.strategyName !== after.policy.policy?.strategyName)
       this.#log.debug("Resolved strategy", { gslb: key, strategy: after.policy.policy?.strategyName });
     const isOutsideZones = findCondition(after.status.conditions, "Accepted")?.reason === "HostOutsideZones";
@@ -27,17 +24,10 @@ export class GslbLog {
       this.#log.info("Skipping reconciliation: ZoneDelegation is not present or Status is empty", {
         gslb: key,
       });
-    let hostCount = 0;
-    for (const { host, health, decision } of after.hosts) {
+    for (const { host, health, decision } of retargeted.slice(0, reportedHostsMax)) {
       if (decision === undefined) continue;
       const { A, AAAA } = answeredTargets(decision);
       const targets = [...A, ...AAAA];
-      const old = previousHosts.get(host)?.decision;
-      const was = old === undefined ? undefined : answeredTargets(old);
-      const isSame = was !== undefined && [...was.A, ...was.AAAA].join() === targets.join();
-      if (isSame && old?.fallback?.mode === decision.fallback?.mode) continue;
-      if (++hostCount > reportedHostsMax)
-        return this.#log.info("the targets of further hosts changed too", { gslb: key });
       const change = changed.get(host);
       const fields = { gslb: key, host, targets };
       if (change?.cause === "failover") this.#logFailover(after, { ...fields, workload: health });
@@ -47,6 +37,8 @@ export class GslbLog {
         ...(change === undefined ? {} : { cause: change.cause, from: change.from, to: change.to }),
       });
     }
+    if (retargeted.length > reportedHostsMax)
+      this.#log.info("the targets of further hosts changed too", { gslb: key });
   }
 
   #logFailover(plan: GslbPlan, fields: Readonly<Record<string, unknown>>): void {

@@ -7,7 +7,7 @@ import type { GslbPlan } from "../decide/plan-gslb.ts";
 import type { Drain } from "../decide/traffic/traffic-state.ts";
 import type { WapiCall } from "../delegation/providers/infoblox/wapi-client.ts";
 import type { Strategy } from "../policy/strategy-type.ts";
-import { host, plan as planGslb, view, type Given as Scenario } from "../testdata/gslb-plans.ts";
+import { host, plan as planGslb, view, type Given as Scenario, planChanges } from "../testdata/gslb-plans.ts";
 import type { ConvergenceCause } from "./convergence-timer.ts";
 import { GslbCounters } from "./gslb-counters.ts";
 import { registerGslbMetrics } from "./gslb-metrics.ts";
@@ -163,11 +163,11 @@ for (const [name, type, zero] of names)
 
 test("Metrics: reconciles and failures are counted, and a Gslb that is not accepted counts as an error", async () => {
   const counted = fixture();
-  counted.counters.onReconciled("demo/app", undefined, plan());
+  counted.counters.onReconciled("demo/app", planChanges(undefined, plan()));
   counted.counters.onFailure("demo/app");
   assert.equal(await value(counted, `k8gb_gslb_reconciliation_loops_total{${demo}}`), 1);
   assert.equal(await value(counted, `k8gb_gslb_errors_total{${demo}}`), 1);
-  counted.counters.onReconciled("demo/app", undefined, plan({ accepted: false }));
+  counted.counters.onReconciled("demo/app", planChanges(undefined, plan({ accepted: false })));
   assert.equal(await value(counted, `k8gb_gslb_errors_total{${demo}}`), 2);
 });
 
@@ -290,12 +290,12 @@ test("Metrics: Infoblox calls are timed with k8gb's buckets, and zone updates ar
 test("a deleted Gslb has no series, and a recreated one starts from zero", async () => {
   const counted = fixture();
   counted.plans.set("demo/app", { plan: plan({ health: { a: "Healthy" }, endpoints: { a: ["1"] } }) });
-  counted.counters.onReconciled("demo/app", undefined, plan());
+  counted.counters.onReconciled("demo/app", planChanges(undefined, plan()));
   assert.ok((await counted.text()).includes(demo));
   counted.plans.delete("demo/app");
   counted.counters.onDeleted("demo/app");
   assert.ok(!(await counted.text()).includes(demo));
-  counted.counters.onReconciled("demo/app", undefined, plan());
+  counted.counters.onReconciled("demo/app", planChanges(undefined, plan()));
   assert.equal(await value(counted, `k8gb_gslb_reconciliation_loops_total{${demo}}`), 1);
 });
 
@@ -340,7 +340,7 @@ test("Metrics: a Gslb that is recreated during a scrape has no duplicate series"
     counted.plans.delete(key);
     counted.counters.onDeleted(key);
     counted.plans.set(key, { plan: plan() });
-    counted.counters.onReconciled(key, undefined, plan());
+    counted.counters.onReconciled(key, planChanges(undefined, plan()));
   }
   for (let index = 0; index < 150; index += 1) recreate(`demo/app-${index}`);
   const lines = (await counted.text()).split("\n").filter((line) => line.includes('name="app-0"'));

@@ -1,5 +1,4 @@
 import type { Authority } from "@meridian/dns";
-import { deepEqual } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
 import type { BudgetLedger } from "../budget/budget-ledger.ts";
 import type { LastingDifferences } from "../agreement/lasting-differences.ts";
@@ -9,7 +8,7 @@ import type { HealthChecks } from "../checks/health-checks.ts";
 import type { OutsideChecks } from "../outside/outside-checks.ts";
 import type { OperatorConfig } from "../config/operator-config.ts";
 import { readyEndpoints } from "../decide/health/health.ts";
-import type { GslbPlan } from "../decide/plan-gslb.ts";
+import type { PlanChanges } from "../decide/cluster-change.ts";
 import type { WapiCall } from "../delegation/providers/infoblox/wapi-client.ts";
 import type { TrafficTracker } from "../fleet/traffic-tracker.ts";
 import type { HistoryRecorder } from "../history/history-recorder.ts";
@@ -67,10 +66,10 @@ export class Instrumentation implements GslbObserver {
     this.#log = new GslbLog(runtime.log, geoTag);
   }
 
-  onReconciled(key: string, before: GslbPlan | undefined, after: GslbPlan): void {
-    this.#counters.onReconciled(key, before, after);
-    this.#log.onReconciled(key, before, after);
-    this.convergence.decided(key, !deepEqual(before?.records, after.records));
+  onReconciled(key: string, changes: PlanChanges): void {
+    this.#counters.onReconciled(key, changes);
+    this.#log.onReconciled(key, changes);
+    this.convergence.decided(key, changes.hasNewRecords);
   }
 
   onAnswered(key: string): void {

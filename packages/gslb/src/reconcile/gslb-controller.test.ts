@@ -23,7 +23,7 @@ const echo = async <T extends KubeObject>(_type: unknown, object: T): Promise<T>
 function controllerFixture(
   runtime: Runtime,
   parts: {
-    readonly cached: (key?: string) => Gslb;
+    readonly cached: (key: string) => Gslb;
     readonly updateStatus: GslbControllerOptions["client"]["updateStatus"];
     readonly onPlan: () => void;
     readonly onDecide?: (host: string) => void;
@@ -36,7 +36,7 @@ function controllerFixture(
     endpoints: { lister: { get: () => undefined } },
     ingresses: { lister: { get: () => undefined } },
     state: () => ({ is: "complete" }),
-    get: ({ kind }) => (kind === "Ingress" ? embeddedIngress(parts.cached()) : undefined) as never,
+    get: ({ kind }, key) => (kind === "Ingress" ? embeddedIngress(parts.cached(key)) : undefined) as never,
     list: () => [],
     slicesOf: () => [],
     exposedServices: () => [],
@@ -141,11 +141,10 @@ async function decidedInBurst(
     },
   });
   const stored = new Map(keys.map((key) => [key, gslbOf(key)]));
-  let lastKey = "demo/app";
   let isInBurst = false;
   const decided: string[] = [];
   const gslbs = controllerFixture(runtime, {
-    cached: (key = lastKey) => stored.get((lastKey = key))!,
+    cached: (key) => stored.get(key)!,
     updateStatus: echo,
     onPlan() {},
     onDecide: (host) => {
@@ -182,12 +181,11 @@ function slicingFixture(large: Pick<Gslb, "status"> = {}) {
   const { runtime } = simulation.node({ name: "eu", addresses: ["10.0.0.1"] });
   const stored = new Map<string, Gslb>();
   const decided: string[] = [];
-  let lastKey = "";
   let onHost = (_label: string): void => {};
   const ledger = new BudgetLedger(runtime, { totalBytes: 20e6, namespaceBytes: 20e6, objectBytes: 20e6 });
   ledger.on("change", (_kind, key) => gslbs.controller.enqueue(key));
   const gslbs = controllerFixture(runtime, {
-    cached: (key = lastKey) => stored.get((lastKey = key))!,
+    cached: (key) => stored.get(key)!,
     updateStatus: echo,
     onPlan() {},
     onDecide(host) {
@@ -235,6 +233,75 @@ function slicingFixture(large: Pick<Gslb, "status"> = {}) {
   };
   return { gslbs, ledger, stored, put, decided, published, run };
 }
+
+/** The Gslbs that serve `h0` after each zone update, without repeats. Like the publisher, it reads in a microtask. */
+function servingGslbs(gslbs: GslbController): readonly string[] {
+  const serving = new Set<string>();
+  const updates: string[] = [];
+  const touched = new Set<string>();
+  const update = (): void => {
+    for (const key of touched) {
+      const names = gslbs.read(key)?.source.records.map(({ dnsName }) => dnsName) ?? [];
+      if (names.includes("h0.cloud.example.com")) serving.add(key);
+      else serving.delete(key);
+    }
+    touched.clear();
+    if ([...serving].join() !== (updates.at(-1) ?? "")) updates.push([...serving].join());
+  };
+  gslbs.on("records", (key) => {
+    touched.add(key);
+    queueMicrotask(update);
+  });
+  return updates;
+}
+
+type Put = ReturnType<typeof slicingFixture>["put"];
+const others = Array.from({ length: 150 }, (_, index) => `other${index}`);
+
+for (const [name, change, expected] of [
+  ["an older Gslb takes it", (put) => put("demo/oldest", ["h0"]), ["demo/oldest"]],
+  ["an older large Gslb takes it", (put) => put("demo/oldest", ["h0", ...others]), ["demo/oldest"]],
+  [
+    "its Gslb is deleted",
+    (put) => (put("tenant/next", ["h0", ...others]), put("tenant/large", undefined)),
+    ["tenant/next"],
+  ],
+  ["its Gslb drops it", (put) => (put("z/next", ["h0"]), put("tenant/large", others)), ["z/next"]],
+] as const satisfies [string, (put: Put) => void, string[]][])
+  test(`a host of a large Gslb changes owner in one update when ${name}`, async () => {
+    const { gslbs, put, run } = slicingFixture();
+    const updates = servingGslbs(gslbs);
+    gslbs.once("records", () => queueMicrotask(() => queueMicrotask(() => change(put))));
+    await run(() => {});
+    assert.deepEqual(updates, ["tenant/large", ...expected]);
+  });
+
+test("a host is withdrawn if its next owner is deleted before it is planned", async () => {
+  const { gslbs, put, run } = slicingFixture();
+  const updates = servingGslbs(gslbs);
+  gslbs.on("records", (key) => {
+    if (key === "tenant/large" && gslbs.plans.size === 1 && gslbs.plans.has(key))
+      put("z/next", ["h0", ...others]);
+    if (key === "z/next" && gslbs.plans.has("tenant/large")) put("tenant/large", undefined);
+  });
+  await run(
+    () => put("z/next", undefined),
+    (label) => label === "other1" && gslbs.claims.holder("h0.cloud.example.com") === "z/next",
+  );
+  assert.deepEqual(updates, ["tenant/large", ""]);
+});
+
+test("another Gslb waits for at most one slice while a host moves to a large one", async () => {
+  const { gslbs, put, decided, run } = slicingFixture();
+  put("z/first", ["h0"]);
+  gslbs.on("records", (key) => key === "tenant/large" && put("z/first", undefined));
+  await run(
+    () => put("demo/app", ["app"]),
+    (label) => label === "h0" && gslbs.plans.has("tenant/large") && !decided.includes("app"),
+  );
+  assert.ok(decided.includes("app"));
+  assert.ok(decided.indexOf("app") - decided.lastIndexOf("h0") <= sliceStepsMax);
+});
 
 test("another Gslb waits for at most one slice of a large one", async () => {
   const { put, decided, published, run } = slicingFixture();
@@ -312,8 +379,8 @@ test("a Gslb whose share of ready endpoints changes during its first plan is pla
   let handler: InformerHandler = {};
   const ignored = { addHandler() {}, onChange() {}, onState() {} };
   const slices = { addHandler: (added: InformerHandler) => (handler = added) };
-  const others = ["gslbs", "endpoints", "ingresses", "services", "zones", "optional"];
-  const cache = { ...Object.fromEntries(others.map((name) => [name, ignored])), slices };
+  const kinds = ["gslbs", "endpoints", "ingresses", "services", "zones", "optional"];
+  const cache = { ...Object.fromEntries(kinds.map((name) => [name, ignored])), slices };
   watchCluster({ cache, gslbs } as never, async () => {});
   const slice = (...ready: readonly boolean[]) => ({
     apiVersion: "discovery.k8s.io/v1",

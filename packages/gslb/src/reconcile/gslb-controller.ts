@@ -4,8 +4,9 @@ import { deepEqual, objectKey } from "@meridian/kube";
 import { silentTracer, type Runtime, type Span, type Tracer } from "@meridian/runtime";
 import { serversOf, type GslbAdmission, type OverBudget } from "../budget/gslb-admission.ts";
 import type { GslbsWithGrace } from "../cache/gslbs-with-grace.ts";
+import { areSameRecords, comparePlans } from "../decide/cluster-change.ts";
 import { parseGslbPolicy } from "../decide/gslb-policy.ts";
-import type { GslbSnapshot } from "../decide/gslb-snapshot.ts";
+import type { GslbSnapshot, ServiceRef } from "../decide/gslb-snapshot.ts";
 import { storedHosts } from "../decide/host-records.ts";
 import { planInSteps, replanRecords, type GslbPlan, type HostListener } from "../decide/plan-gslb.ts";
 import { recordDecisions, type LatestPlan } from "../decide/record-decisions.ts";
@@ -19,7 +20,7 @@ import { balancedHostProblem } from "../protocol/local-targets-name.ts";
 import { gslbRecordSource, type IndexedEndpoint } from "../publish/indexed-endpoint.ts";
 import { UpdateQueue } from "../publish/update-queue.ts";
 import type { ReferenceSource } from "../references/reference-source.ts";
-import { resolveReference, type ResolvedReference } from "../references/resolve-reference.ts";
+import { resolveInSteps, type ResolvedReference } from "../references/resolve-reference.ts";
 import { graceOf } from "../resources/deleted-gslb.ts";
 import type { DnsEndpoint, DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import type { Gslb, GslbServer } from "../resources/gslb.ts";
@@ -28,8 +29,9 @@ import { decisionAnnotator } from "../status/decision-annotation.ts";
 import { desiredEndpoint, isUpToDate } from "../status/desired-dns-endpoint.ts";
 import { GslbWriter, type GslbWriterOptions } from "../status/gslb-writer.ts";
 import { SlicedWork } from "../tasks/sliced-work.ts";
-import { finish, type Steps } from "../tasks/steps.ts";
+import { finish, unslicedHostsMax, type Steps } from "../tasks/steps.ts";
 import type { GslbObserver } from "./gslb-observer.ts";
+import { Handovers } from "./handovers.ts";
 import { HostClaims } from "./host-claims.ts";
 import { ReconcileScheduler } from "./reconcile-scheduler.ts";
 import { ReferenceIndex } from "./reference-index.ts";
@@ -60,22 +62,17 @@ export interface GslbControllerOptions {
   readonly meter?: ControllerMeter | undefined;
 }
 
-/**
- * The most Gslbs that one reconcile plans together. Those that gain or lose a host come first. Any number of others may
- * claim the same host, and they are enqueued.
- */
-const groupSizeMax = 4;
 /** If a change in the fleet affects this many Gslbs, their answers are all updated before any is reconciled. */
 const burstSizeMin = 50;
-/** A Gslb with more hosts is planned in slices, so that other Gslbs are reconciled meanwhile. */
-const unslicedHostsMax = 100;
 /** The delay before a Gslb is planned again after a slice threw. */
 const sliceRetryMs = 5_000;
 
 interface KnownPlan extends LatestPlan {
   readonly gslb: Gslb;
-  /** What is served: the plan's records, or newer ones from a burst until the Gslb is reconciled. */
-  records: GslbPlan["records"];
+  /** The plan's records, or newer ones from a burst until the Gslb is reconciled. */
+  planned: GslbPlan["records"];
+  /** What is served. It differs from `planned` while hosts move between Gslbs. */
+  records?: GslbPlan["records"];
 }
 
 /** If the Gslb exceeds the budget, `gslb.status` and `resolved` have only the hosts that it may keep. */
@@ -95,7 +92,7 @@ interface GslbControllerEvents {
  * `GslbWriter` writes the plan to the API server afterwards.
  */
 export class GslbController extends EventEmitter<GslbControllerEvents> {
-  readonly claims: HostClaims = new HostClaims();
+  readonly claims: HostClaims = new HostClaims((move) => this.#handovers.move(move));
   readonly index: ReferenceIndex = new ReferenceIndex();
   readonly controller: Controller;
   /** Plans large Gslbs. Until it runs, they are planned at once, so that an idle `controller` means that all have plans. */
@@ -108,11 +105,17 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
   readonly #ingresses: EmbeddedIngressController;
   readonly #trackedHosts: TrackedHosts;
   readonly #plans = new Map<string, KnownPlan>();
+  /** Deleted Gslbs whose hosts the next owner has not planned yet. */
+  readonly #deleted = new Map<string, KnownPlan>();
+  readonly #handovers = new Handovers({
+    holder: (host) => this.claims.holder(host),
+    recordsOf: (key) => this.#plans.get(key)?.records,
+  });
   /** The queued Gslbs whose records do not reflect the latest change in the fleet. */
   readonly #outdated = new Set<string>();
   /** Set during a burst: the Gslbs to answer, and those of them whose health has changed meanwhile. */
   #burst: { readonly queue: UpdateQueue; readonly changed: Set<string> } | undefined;
-  /** The Gslbs whose sliced plan was cancelled. The next one is not sliced, or churn could cancel every plan. */
+  /** The Gslbs whose sliced plan was cancelled. The next one is not, or churn could cancel every plan. */
   readonly #interrupted = new Set<string>();
   /** The Gslb whose hosts are being registered with the peers. It is planned next, so it need not be enqueued. */
   #aboutToPlan: string | undefined;
@@ -215,12 +218,12 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
   }
 
   hasRecords(key: string): boolean {
-    return this.#plans.get(key)?.records !== undefined;
+    return this.#serving(key)?.records !== undefined;
   }
 
   /** The planned records of a Gslb. `undefined` if there are none, in which case the stored DNSEndpoint is served. */
   read(key: string): IndexedEndpoint | undefined {
-    const latest = this.#plans.get(key);
+    const latest = this.#serving(key);
     if (latest === undefined) return undefined;
     const { gslb, plan, records } = latest;
     if (records === undefined) return undefined;
@@ -244,8 +247,8 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
    * registers every Gslb before the first reconcile, so that host ownership does not depend on reconcile order.
    */
   register(gslb: Gslb): void {
-    const resolvedGslb = this.#resolve(gslb);
-    for (const affected of this.#claim(resolvedGslb)) this.controller.enqueue(affected);
+    const resolvedGslb = finish(this.#resolve(gslb));
+    this.#claim(resolvedGslb);
     finish(this.#trackHosts(resolvedGslb));
     this.#options.snapshots.warmUp(resolvedGslb);
   }
@@ -279,7 +282,9 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
           // A deleted Gslb's own health depends on its peers.
           if (changed.delete(key) || graceOf(latest?.gslb) !== undefined) return this.#reconcile(key);
           if (latest === undefined || this.#waitsForSlices(key)) return;
-          this.#perform(key, latest.plan.hosts.length, this.#answer(key, latest));
+          const steps = this.#answer(key, latest);
+          if (this.#isSliced(latest.plan.hosts.length)) this.slices.start(key, this.#thenPublish(key, steps));
+          else finish(steps);
         });
       }
     } finally {
@@ -288,34 +293,52 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
   }
 
   *#answer(key: string, latest: KnownPlan): Steps {
-    const current = latest.records;
+    const current = latest.planned;
     if (current === undefined) return;
     const snapshot = this.#options.snapshots.ofFleet();
     const records = yield* replanRecords(latest.plan, { current, snapshot }, this.#keepStanding);
-    if (deepEqual(records, current)) return;
-    latest.records = records;
+    if (yield* areSameRecords(records, current)) return;
+    latest.planned = records;
     this.#options.observer?.onAnswered?.(key);
-    this.#scheduler.addToBatch(key);
+    this.#serve(key, latest);
   }
 
   #reconcile(key: string): void {
     if (this.#waitsForSlices(key)) return;
+    const gslb = this.#activeGslb(key);
+    if (gslb === undefined) return this.#onDeleted(key);
     try {
-      const { group, isHandover } = this.#resolveGroup(key);
-      for (const member of group) {
-        const memberKey = objectKey(member.gslb.metadata);
-        const hostCount = serversOf(member.gslb, member.resolved).length;
-        // Throttle before planning, so that a failing Gslb is throttled too.
-        this.#scheduler.throttle(memberKey, hostCount);
-        const span = this.#tracer.start("Reconcile", { "k8gb.gslb": memberKey });
-        const steps = tracedSteps(span, this.#planAndPublish(member, span));
-        if (this.#interrupted.delete(memberKey) || isHandover) finish(steps);
-        else this.#perform(memberKey, hostCount, steps);
-      }
+      const steps = this.#resolveAndPlan(gslb);
+      if (!this.slices.isRunning) finish(steps);
+      else if (steps.next().done !== true) this.slices.start(key, this.#thenPublish(key, steps));
     } catch (error) {
       this.#options.observer?.onFailure(key);
       throw error;
     }
+  }
+
+  /** Yields only for a large Gslb. */
+  *#resolveAndPlan(gslb: Gslb): Steps {
+    const key = objectKey(gslb.metadata);
+    let admitted = yield* this.#resolve(gslb);
+    // An object that was read in an earlier slice, and was no dependency yet, may have changed without a trigger.
+    const isUntracked = (): boolean =>
+      this.slices.has(key) && !this.index.covers(key, admitted.resolved.reads);
+    if (isUntracked()) {
+      this.#indexDependencies(admitted.gslb, admitted.resolved);
+      admitted = yield* this.#resolve(gslb);
+      if (isUntracked()) this.controller.enqueue(key);
+    }
+    this.#claim(admitted);
+    const hostCount = serversOf(admitted.gslb, admitted.resolved).length;
+    // Throttle before planning, so that a failing Gslb is throttled too.
+    this.#scheduler.throttle(key, hostCount);
+    const isSliced = this.#isSliced(hostCount);
+    if (isSliced) yield;
+    const span = this.#tracer.start("Reconcile", { "k8gb.gslb": key });
+    const steps = tracedSteps(span, this.#planAndPublish(admitted, span));
+    if (isSliced) yield* steps;
+    else finish(steps);
   }
 
   /** A Gslb is never planned twice at a time, so an older plan cannot replace a newer one. It is enqueued again instead. */
@@ -323,11 +346,6 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
     // The delay lets other work run between publishing a large plan and resolving the next.
     const enqueue = (): void => this.controller.enqueueAfter(key, 1);
     return this.slices.afterwards(key, enqueue) && this.#activeGslb(key) !== undefined;
-  }
-
-  #perform(key: string, hostCount: number, steps: Steps): void {
-    if (this.#isSliced(hostCount)) this.slices.start(key, this.#thenPublish(key, steps));
-    else finish(steps);
   }
 
   #isSliced(hostCount: number): boolean {
@@ -343,42 +361,18 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
       throw error;
     }
     yield;
-    this.#scheduler.addToBatch(key);
     this.#scheduler.publishBatch();
   }
 
-  /**
-   * Resolves a Gslb and the Gslbs that gain or lose a host because of it. They are published in the same batch, so that
-   * a host changes owner in a single zone update.
-   */
-  #resolveGroup(first: string): { readonly group: readonly AdmittedGslb[]; readonly isHandover: boolean } {
-    const keys = new Set([first]);
-    const group: AdmittedGslb[] = [];
-    let isHandover = false;
-    for (const key of keys) {
-      const gslb = this.#activeGslb(key);
-      const member = gslb && this.#resolve(gslb);
-      for (const affected of member === undefined ? this.#forget(key) : this.#claim(member)) {
-        isHandover = true;
-        // An unfinished plan has the wrong hosts now, and is replaced without delay.
-        if (this.slices.cancel(affected)) {
-          this.#interrupted.add(affected);
-          this.#scheduler.throttle(affected, 0);
-        }
-        if (keys.size < groupSizeMax && !this.#scheduler.isThrottled(affected)) keys.add(affected);
-        else this.controller.enqueue(affected);
-      }
-      if (member !== undefined) group.push(member);
-      this.#scheduler.addToBatch(key);
-    }
-    return { group, isHandover };
-  }
-
-  /** Checks the budget before any host is claimed, tracked or planned. */
-  #resolve(gslb: Gslb): AdmittedGslb {
-    const requested = { gslb, resolved: resolveReference(gslb, this.#options.cache) };
+  /** Checks the budget before any host is claimed, tracked or planned. Yields only for a large Gslb. */
+  *#resolve(gslb: Gslb): Steps<AdmittedGslb> {
+    const requested = { gslb, resolved: yield* resolveInSteps(gslb, this.#options.cache) };
+    const isSliced = this.#isSliced(serversOf(gslb, requested.resolved).length);
+    if (isSliced) yield;
     const overBudget = this.#checkBudget(requested);
-    return { ...(overBudget?.limit(requested) ?? requested), requested, overBudget };
+    const admitted = { ...(overBudget?.limit(requested) ?? requested), requested, overBudget };
+    if (isSliced) yield;
+    return admitted;
   }
 
   #checkBudget(requested: ResolvedGslb): OverBudget | undefined {
@@ -389,11 +383,14 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
   *#planAndPublish(admitted: AdmittedGslb, span: Span): Steps {
     const { gslb, resolved, requested, overBudget } = admitted;
     const key = objectKey(gslb.metadata);
+    const endHandovers = this.#handovers.beforePlan(key);
     yield* this.#trackHosts({ gslb, resolved }, key);
     if (resolved.target.by === "embedded") this.#ingresses.controller.enqueue(key);
 
+    yield;
     const snapshot = this.#snapshot(admitted);
     if (snapshot === undefined) return;
+    yield;
     const startedMs = this.#clock.monotonicMs();
     const steps = planInSteps(snapshot, this.#latest(gslb)?.plan, this.#keepStanding);
     const plan = yield* tracedSteps(span.child("gslbDNSEndpoint"), steps);
@@ -412,20 +409,45 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
       // The planned hosts now count as served. Writing the status causes no reconcile that would record it.
       this.#options.admission?.check({ ...requested, status: plan.status });
     }
-    const before = this.#plans.get(key)?.plan;
+    const changes = yield* comparePlans(this.#plans.get(key)?.plan, plan);
     yield;
-    this.#options.observer?.onReconciled(key, before, plan);
-    yield;
-    // The zone publisher reads the plan when the scheduler's batch ends.
+    this.#options.observer?.onReconciled(key, changes);
     const latest = { gslb, plan, exposed: snapshot.exposed, at: snapshot.now };
-    this.#plans.set(key, { ...latest, records: plan.records });
-    if (graceOf(gslb) === undefined) this.#writer.write({ ...latest, span }, before);
+    const known = { ...latest, planned: plan.records };
+    this.#plans.set(key, known);
+    this.#deleted.delete(key);
+    this.#interrupted.delete(key);
+    endHandovers();
+    this.#serve(key, known);
+    this.#publishHandovers();
+    if (graceOf(gslb) === undefined) this.#writer.write({ ...latest, span }, changes);
     else {
       this.#writer.forget(key);
       this.#options.cache.gslbs.setStatus?.(key, plan.status);
     }
     if (plan.afterMs !== undefined)
       this.controller.enqueueAfter(key, startedMs + plan.afterMs - this.#clock.monotonicMs());
+  }
+
+  #serving(key: string): KnownPlan | undefined {
+    return this.#plans.get(key) ?? this.#deleted.get(key);
+  }
+
+  /** The zone publisher reads the records when the scheduler's batch ends. */
+  #serve(key: string, known: KnownPlan): void {
+    const planned = known.planned ?? (this.#handovers.keepsRecords(key) ? [] : undefined);
+    known.records = planned && this.#handovers.served(key, planned);
+    if (known.records === undefined) this.#deleted.delete(key);
+    this.#scheduler.addToBatch(key);
+  }
+
+  /** Does not wait for the batch, because the publisher must not read one side of a handover without the other. */
+  #publishHandovers(): void {
+    for (const key of this.#handovers.takeChanged()) {
+      const known = this.#serving(key);
+      if (known !== undefined) this.#serve(key, known);
+      this.emit("records", key);
+    }
   }
 
   /** Runs before the records are published, so that peers never see a host's new targets with its old standing. */
@@ -469,16 +491,29 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
     return isDeleted && this.#options.cache.endpoints.lister.get(key) === undefined ? undefined : gslb;
   }
 
-  /** Records a Gslb's host claims and dependencies. @returns the other Gslbs that claim a host whose owner changed */
-  #claim({ gslb, resolved }: ResolvedGslb): ReadonlySet<string> {
+  /** Records a Gslb's host claims and dependencies. */
+  #claim({ gslb, resolved }: ResolvedGslb): void {
     this.#indexDependencies(gslb, resolved);
-    return this.claims.set(objectKey(gslb.metadata), {
+    const affected = this.claims.set(objectKey(gslb.metadata), {
       since: gslb.metadata.creationTimestamp ?? "",
       isCanary: resolved.outcome.kind === "resolved" && resolved.outcome.isCanary === true,
       ...(graceOf(gslb) && { isDeleted: true }),
       hosts: hostsOf(serversOf(gslb, resolved)),
       held: hostsOf((gslb.status ?? this.#latest(gslb)?.plan.status)?.servers ?? []),
     });
+    this.#replan(affected);
+    this.#publishHandovers();
+  }
+
+  /** Enqueues Gslbs that have gained or lost a host. An unfinished plan has the wrong hosts, and is replaced without delay. */
+  #replan(keys: Iterable<string>): void {
+    for (const key of keys) {
+      if (!this.#interrupted.has(key) && this.slices.cancel(key)) {
+        this.#interrupted.add(key);
+        this.#scheduler.throttle(key, 0);
+      }
+      this.controller.enqueue(key);
+    }
   }
 
   #latest({ metadata }: Gslb): KnownPlan | undefined {
@@ -489,7 +524,7 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
   /** Prefers the last plan's records, because the stored DNSEndpoint may lag behind them. */
   #currentRecords(gslb: Gslb): readonly DnsEndpointRecord[] | undefined {
     const key = objectKey(gslb.metadata);
-    const planned = this.#latest(gslb)?.records;
+    const planned = this.#latest(gslb)?.planned;
     if (planned !== undefined && planned.length > 0) return planned;
     const stored = this.#options.cache.endpoints.lister.get(key);
     return stored && (planned ?? stored.spec?.endpoints ?? []);
@@ -497,8 +532,10 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
 
   /** Makes changes to the objects that were read for this Gslb trigger its reconcile. */
   #indexDependencies(gslb: Gslb, resolved: ResolvedReference): void {
-    const services = serversOf(gslb, resolved).flatMap((server) => server.services ?? []);
-    this.index.set(objectKey(gslb.metadata), resolved.reads, services);
+    const services = new Set<ServiceRef>();
+    for (const server of serversOf(gslb, resolved))
+      for (const service of server.services ?? []) services.add(service);
+    this.index.set(objectKey(gslb.metadata), resolved.reads, [...services]);
   }
 
   /**
@@ -525,20 +562,40 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
     this.#trackedHosts.retain(key, held);
   }
 
-  /** @returns the other Gslbs that claim a host whose owner changed */
-  #forget(key: string): ReadonlySet<string> {
+  /** Waits for the namespace's large Gslbs. One that replaces this Gslb may not have claimed its hosts yet. */
+  #onDeleted(key: string): void {
+    this.slices.cancel(key);
+    const job = `${key} deleted`;
+    if (!this.#plans.has(key) || !this.slices.isBusyWithNamespaceOf(key)) this.#forget(key);
+    else if (!this.slices.has(job)) this.slices.start(job, this.#forgetUnlessRecreated(key));
+  }
+
+  *#forgetUnlessRecreated(key: string): Steps {
+    yield;
+    if (this.#activeGslb(key) === undefined) this.#forget(key);
+    this.#scheduler.publishBatch();
+  }
+
+  #forget(key: string): void {
     this.slices.cancel(key);
     this.#interrupted.delete(key);
     this.#options.observer?.onDeleted(key);
-    const affected = this.claims.remove(key);
+    this.#replan(this.claims.remove(key));
     this.#trackedHosts.remove(key);
     this.index.remove(key);
     this.#options.admission?.forget(key);
     this.#options.snapshots.forget(key);
+    const latest = this.#plans.get(key);
     this.#plans.delete(key);
+    if (latest !== undefined && this.#handovers.keepsRecords(key)) {
+      const deleted = { ...latest, planned: undefined };
+      this.#deleted.set(key, deleted);
+      this.#serve(key, deleted);
+    }
     this.#scheduler.forget(key);
     this.#writer.forget(key);
-    return affected;
+    this.#scheduler.addToBatch(key);
+    this.#publishHandovers();
   }
 }
 
@@ -567,5 +624,5 @@ function* unlessStored(
 }
 
 function hostsOf(servers: readonly GslbServer[]): readonly string[] {
-  return servers.flatMap(({ host }) => (host === undefined || host === "" ? [] : [host]));
+  return servers.map(({ host = "" }) => host).filter((host) => host !== "");
 }

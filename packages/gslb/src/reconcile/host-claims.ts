@@ -20,6 +20,13 @@ interface Claimant {
   readonly isHolding: boolean;
 }
 
+/** A change of a host's owner. An owner is a Gslb's `namespace/name`. */
+export interface HostMove {
+  readonly host: string;
+  readonly from: string;
+  readonly to: string | undefined;
+}
+
 /**
  * Decides which Gslb owns each host. The oldest claimant wins, regardless of event order and restarts. Among Gslbs
  * created in the same second, the current owner wins, and otherwise the first by `namespace/name`.
@@ -27,7 +34,12 @@ interface Claimant {
 export class HostClaims {
   readonly #claimants = new Map<string, Claimant[]>();
   readonly #claims = new Map<string, { readonly text: string; readonly hosts: ReadonlySet<string> }>();
+  readonly #onMove: ((move: HostMove) => void) | undefined;
   #revision = 0;
+
+  constructor(onMove?: (move: HostMove) => void) {
+    this.#onMove = onMove;
+  }
 
   /** Increases whenever a host's owner changes. */
   get revision(): number {
@@ -43,18 +55,13 @@ export class HostClaims {
     const { since, isCanary = false, isDeleted = false } = claim;
     const hosts = new Set(claim.hosts.map(canonicalName));
     const held = new Set(claim.held.map(canonicalName));
-    for (const host of new Set([...(before?.hosts ?? []), ...hosts])) {
-      const isHolding = held.has(host);
-      this.#change(host, affected, (claimants) => {
-        const others = claimants.filter((each) => each.key !== key);
-        return hosts.has(host)
-          ? [...others, { key, since, isCanary, isDeleted, isHolding }].sort(byRank)
-          : others;
-      });
-    }
+    const other = { key, since, isCanary, isDeleted, isHolding: false };
+    const holding = { ...other, isHolding: true };
+    for (const host of before?.hosts ?? []) if (!hosts.has(host)) this.#change(host, { key }, affected);
+    for (const host of hosts)
+      this.#change(host, { key, claimant: held.has(host) ? holding : other }, affected);
     if (hosts.size === 0) this.#claims.delete(key);
     else this.#claims.set(key, { text, hosts });
-    affected.delete(key);
     return affected;
   }
 
@@ -73,14 +80,21 @@ export class HostClaims {
   }
 
   /** Every claimant of a host is affected when its holder changes. */
-  #change(host: string, affected: Set<string>, next: (claimants: readonly Claimant[]) => Claimant[]): void {
+  #change(
+    host: string,
+    { key, claimant }: { readonly key: string; readonly claimant?: Claimant },
+    affected: Set<string>,
+  ): void {
     const before = this.#claimants.get(host) ?? [];
-    const after = next(before);
+    const others = before.filter((each) => each.key !== key);
+    const after = claimant === undefined ? others : others.concat(claimant);
+    if (after.length > 1) after.sort(byRank);
     if (after.length === 0) this.#claimants.delete(host);
     else this.#claimants.set(host, after);
     if (before[0]?.key === after[0]?.key) return;
     this.#revision += 1;
-    for (const { key } of [...before, ...after]) affected.add(key);
+    for (const other of others) affected.add(other.key);
+    if (before[0] !== undefined) this.#onMove?.({ host, from: before[0].key, to: after[0]?.key });
   }
 }
 

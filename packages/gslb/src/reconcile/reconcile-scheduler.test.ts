@@ -20,7 +20,12 @@ function schedulerFixture(hostCount: number) {
       scheduler.throttle(key, hostCount);
       state.nowMs += durationMs;
     });
-  return { scheduler, state, calls, reconcile };
+  const isThrottled = async (key: string): Promise<boolean> => {
+    let hasRun = false;
+    await scheduler.run(key, () => void (hasRun = true));
+    return !hasRun;
+  };
+  return { scheduler, state, calls, reconcile, isThrottled };
 }
 
 test("a batch is published without yielding when the queue is empty, with each Gslb once", async () => {
@@ -67,23 +72,24 @@ test("a reconcile that throws still publishes the batch", async () => {
 });
 
 test("a Gslb is throttled by 0.5 ms for each host beyond 20, and requeued for the remaining time", async () => {
-  const { scheduler, state, calls } = schedulerFixture(1);
+  const { scheduler, state, calls, isThrottled } = schedulerFixture(1);
   scheduler.throttle("small", 20);
   scheduler.throttle("large", 2020);
-  assert.equal(scheduler.isThrottled("small"), false);
+  assert.equal(await isThrottled("small"), false);
   state.nowMs += 400;
   await scheduler.run("large", () => assert.fail("reconciled while throttled"));
-  assert.deepEqual(calls, ["requeue large 600"]);
+  assert.deepEqual(calls, ["requeue large 600", "yield"]);
   state.nowMs += 600;
-  assert.equal(scheduler.isThrottled("large"), false);
+  assert.equal(await isThrottled("large"), false);
 });
 
 test("a deleted Gslb is reconciled immediately, and forgetting it clears its throttle", async () => {
-  const { scheduler, state } = schedulerFixture(1);
+  const { scheduler, state, isThrottled } = schedulerFixture(1);
   scheduler.throttle("large", 2020);
   assert.equal(scheduler.hasReconciled("large"), true);
   state.exists = false;
   await scheduler.run("large", () => scheduler.forget("large"));
   assert.equal(scheduler.hasReconciled("large"), false);
-  assert.equal(scheduler.isThrottled("large"), false);
+  state.exists = true;
+  assert.equal(await isThrottled("large"), false);
 });

@@ -70,10 +70,6 @@ export class ReconcileScheduler {
     this.#notBeforeMs.set(key, this.#clock.monotonicMs() + delayMs);
   }
 
-  isThrottled(key: string): boolean {
-    return this.#delayMs(key) > 0;
-  }
-
   hasReconciled(key: string): boolean {
     return this.#notBeforeMs.has(key);
   }

@@ -61,6 +61,16 @@ export class ReferenceIndex {
     }
   }
 
+  /** Whether a change to anything in `reads` already enqueues the Gslb. */
+  covers(key: string, reads: RecordedReads): boolean {
+    const entry = this.#entries.get(key);
+    const selectors = new Set(entry?.selections.map(({ selector }) => formatLabelSelector(selector)));
+    return (
+      [...reads.objects].every((object) => this.#byObject.get(object)?.has(key)) &&
+      reads.selections.every(({ selector }) => selectors.has(formatLabelSelector(selector)))
+    );
+  }
+
   remove(key: string): void {
     const entry = this.#entries.get(key);
     if (entry === undefined) return;

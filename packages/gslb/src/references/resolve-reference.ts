@@ -4,6 +4,7 @@ import { canonicalName } from "../names/dns-name.ts";
 import { graceOf } from "../resources/deleted-gslb.ts";
 import { ignoreDataPlaneAnnotation, isAnnotationTrue } from "../resources/gslb-annotations.ts";
 import type { Gslb } from "../resources/gslb.ts";
+import { finish, type Steps } from "../tasks/steps.ts";
 import { embeddedRouting } from "./kinds/ingress/embedded-routing.ts";
 import { findObject, omittedObject, unavailableKind, type Found } from "./find-object.ts";
 import {
@@ -34,6 +35,11 @@ export interface ResolvedReference {
 
 /** Resolves a Gslb's reference. Does not throw: a missing or unusable object is reported in the outcome. */
 export function resolveReference(gslb: Gslb, source: ReferenceSource): ResolvedReference {
+  return finish(resolveInSteps(gslb, source));
+}
+
+/** Like `resolveReference`. Yields only if the object has many hosts. */
+export function* resolveInSteps(gslb: Gslb, source: ReferenceSource): Steps<ResolvedReference> {
   const reads = new RecordedReads(source);
   const target = referenceTarget(gslb);
   if (target.by === "nothing") return failed({ target, reads }, target.why);
@@ -46,7 +52,7 @@ export function resolveReference(gslb: Gslb, source: ReferenceSource): ResolvedR
       target,
       reads,
       object: stored,
-      outcome: outcomeOf(embeddedRouting(gslb, stored, reads), gslb, reads),
+      outcome: yield* outcomeOf(embeddedRouting(gslb, stored, reads), gslb, reads),
       objectAddresses: () =>
         stored === undefined
           ? addressesFrom([])
@@ -78,21 +84,26 @@ export function resolveReference(gslb: Gslb, source: ReferenceSource): ResolvedR
       reads,
       object,
       objectAddresses,
-      outcome: outcomeOf(target.kind.routing(object, gslb, reads), gslb, reads),
+      outcome: yield* outcomeOf(target.kind.routing(object, gslb, reads), gslb, reads),
     };
   } catch (error) {
-    return { target, reads, objectAddresses, outcome: outcomeOf(unusable(malformed(error)), gslb, reads) };
+    return {
+      target,
+      reads,
+      objectAddresses,
+      outcome: yield* outcomeOf(unusable(malformed(error)), gslb, reads),
+    };
   }
 }
 
-function outcomeOf(routing: Routing, gslb: Gslb, reads: RecordedReads): ResolvedReference["outcome"] {
+function* outcomeOf(routing: Routing, gslb: Gslb, reads: RecordedReads): Steps<ResolvedReference["outcome"]> {
   if (routing.is === "pending") return { kind: "pending" };
   if (routing.is === "missing") return { kind: "failed", ...routing.why };
   const grace = graceOf(gslb);
   const hosts = grace
     ? routing.hosts.filter(({ host }) => grace.hosts.has(canonicalName(host)))
     : routing.hosts;
-  const { servers, notes, proxies, ...list } = serverList(hosts, gslb, reads);
+  const { servers, notes, proxies, ...list } = yield* serverList(hosts, gslb, reads);
   const problems = [...routing.problems, ...list.problems];
   const warnings = misplacedAnnotations(gslb, reads.annotated);
   return {

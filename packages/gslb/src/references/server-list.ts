@@ -8,6 +8,7 @@ import {
   booleanAnnotationProblems,
 } from "../resources/gslb-annotations.ts";
 import type { Gslb, GslbProxy } from "../resources/gslb.ts";
+import { unslicedHostsMax, type Steps } from "../tasks/steps.ts";
 import { BackendServices } from "./backend-services.ts";
 import type { Backend } from "./backend.ts";
 import type { Frontend, HostRouting } from "./kinds/reference-kind.ts";
@@ -21,9 +22,15 @@ export interface ServerList {
 }
 
 /** Merges routing rules into one server per host, in order. Host names are case-insensitive. */
-export function serverList(rules: readonly HostRouting[], gslb: Gslb, reads: RecordedReads): ServerList {
+export function* serverList(
+  rules: readonly HostRouting[],
+  gslb: Gslb,
+  reads: RecordedReads,
+): Steps<ServerList> {
+  const isLarge = rules.length > unslicedHostsMax;
   const hosts = new Map<string, { host: string; backends: Set<Backend>; frontends: Set<Frontend> }>();
   for (const rule of rules) {
+    if (isLarge) yield;
     const host = withoutFinalDot(rule.host);
     if (host === "") continue;
     const merged = hosts.get(canonicalName(host)) ?? { host, backends: new Set(), frontends: new Set() };
@@ -42,11 +49,11 @@ export function serverList(rules: readonly HostRouting[], gslb: Gslb, reads: Rec
       frontendState(ignoresStatus ? frontends.map(({ gateway }) => ({ gateway })) : frontends);
     return frontends.length === 1 ? getOrInsert(states, frontends[0]!, state) : state();
   };
-  const servers = [...hosts.values()].map(({ host, backends, frontends }) => ({
-    host,
-    ...services.of([...backends]),
-    ...stateOf([...frontends]),
-  }));
+  const servers: Server[] = [];
+  for (const { host, backends, frontends } of hosts.values()) {
+    servers.push({ host, ...services.of([...backends]), ...stateOf([...frontends]) });
+    if (isLarge) yield;
+  }
   const invalid = booleanAnnotationProblems(gslb).map((message) => ({
     reason: "InvalidAnnotation" as const,
     message,
@@ -61,7 +68,7 @@ export function serverList(rules: readonly HostRouting[], gslb: Gslb, reads: Rec
 
 function proxiesOf(rules: readonly HostRouting[]): readonly GslbProxy[] {
   const found = new Map<string, GslbProxy>();
-  for (const { frontend: { gateway, proxies = [] } = {} } of rules)
+  for (const { gateway, proxies = [] } of distinct(rules.map(({ frontend }) => frontend)))
     for (const service of proxies)
       found.set(`${gateway} ${service}`, gateway === undefined ? { service } : { service, gateway });
   return [...found.values()];

@@ -22,5 +22,7 @@ export function servedBytes({ status }: Gslb, peerCount: number): number {
 
 /** Each label may be an empty non-terminal, which is stored under its full name. */
 export function nameBytes(name: string): number {
-  return name.split(".").length * (34 + name.length);
+  let labels = 1;
+  for (let dot = name.indexOf("."); dot >= 0; dot = name.indexOf(".", dot + 1)) labels += 1;
+  return labels * (34 + name.length);
 }

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Condition } from "@meridian/kube";
 import type { GslbStatus } from "../resources/gslb.ts";
-import { host, plan, server, type Given } from "../testdata/gslb-plans.ts";
+import { host, plan, server, type Given, planChanges } from "../testdata/gslb-plans.ts";
 import { conditionEvents, clusterChangeEvents } from "./gslb-events.ts";
 
 function status(
@@ -56,7 +56,8 @@ test("reference problems keep the reasons that k8gb's users look for", () => {
   );
 });
 
-const failoverMessage = (given: Given): string => clusterChangeEvents(plan(), plan(given))[0]?.message ?? "";
+const failoverMessage = (given: Given): string =>
+  clusterChangeEvents(planChanges(plan(), plan(given)))[0]?.message ?? "";
 
 test("a failover event names the actual cause", () => {
   const { services } = server(host);

@@ -1,6 +1,6 @@
 import type { EventNote } from "@meridian/controller";
 import { controllerOf, findCondition, type Condition, type KubeObject } from "@meridian/kube";
-import { clusterChanges, reportedHostsMax } from "../decide/cluster-change.ts";
+import { reportedHostsMax, type PlanChanges } from "../decide/cluster-change.ts";
 import { isAlias } from "../decide/conditions/condition-types.ts";
 import type { GslbPlan } from "../decide/plan-gslb.ts";
 import type { Decision } from "../decide/decision.ts";
@@ -60,8 +60,8 @@ export function eventSubjects(gslb: KubeObject, { reason }: EventNote): readonly
 }
 
 /** An event for each host whose serving clusters changed, with the reason. */
-export function clusterChangeEvents(before: GslbPlan | undefined, after: GslbPlan): readonly EventNote[] {
-  return clusterChanges(before, after, reportedHostsMax).map(({ host, from, to, decision }) => ({
+export function clusterChangeEvents({ clusters, after }: PlanChanges): readonly EventNote[] {
+  return clusters.slice(0, reportedHostsMax).map(({ host, from, to, decision }) => ({
     type: to.length === 0 ? "Warning" : "Normal",
     reason: "ClustersChanged",
     message: isServed(host, after)

@@ -1,6 +1,7 @@
 import type { Controller, EventNote, ReconcileResult } from "@meridian/controller";
-import { deepEqual, findCondition, objectKey } from "@meridian/kube";
+import { findCondition, objectKey } from "@meridian/kube";
 import { traced, type Runtime, type Span } from "@meridian/runtime";
+import type { PlanChanges } from "../decide/cluster-change.ts";
 import type { GslbPlan } from "../decide/plan-gslb.ts";
 import { recordDecisions, type LatestPlan } from "../decide/record-decisions.ts";
 import type { Gslb } from "../resources/gslb.ts";
@@ -93,14 +94,14 @@ export class GslbWriter {
   }
 
   /** Queues a plan for writing, replacing any pending plan of the same Gslb. */
-  write(planned: PlannedGslb, before: GslbPlan | undefined): void {
+  write(planned: PlannedGslb, changes: PlanChanges): void {
     const key = objectKey(planned.gslb.metadata);
     if (!this.#options.isLeader()) return this.forget(key);
     const nowMs = this.#runtime.clock.monotonicMs();
     // Most reconciles change nothing, such as after a Pod is added, and a large cluster has a steady stream of them.
-    if (!isSamePlan(planned.plan, before)) this.#quietAtMs = nowMs + quietMs;
+    if (changes.needsWrite) this.#quietAtMs = nowMs + quietMs;
     const { dueMs = nowMs + waitMsMax, notes = [] } = this.#pending.get(key) ?? {};
-    const unrecorded = [...notes.slice(-earlierNotesMax), ...clusterChangeEvents(before, planned.plan)];
+    const unrecorded = [...notes.slice(-earlierNotesMax), ...clusterChangeEvents(changes)];
     this.#pending.set(key, { dueMs, notes: unrecorded, ...planned });
     this.controller.enqueue(key);
   }
@@ -201,10 +202,6 @@ export class GslbWriter {
       throw error;
     }
   }
-}
-
-function isSamePlan(a: GslbPlan, b: GslbPlan | undefined): boolean {
-  return deepEqual(a.records, b?.records) && deepEqual(a.status, b?.status);
 }
 
 function isSameSpec(a: Gslb, b: Gslb): boolean {

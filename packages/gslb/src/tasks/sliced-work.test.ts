@@ -25,8 +25,8 @@ test("finishInSlices yields to the event loop only when the steps take long", as
 
 for (const [otherWorkMs, expected] of [
   [0, 5],
-  [20, 20],
-  [500, 40],
+  [8, 8],
+  [500, 10],
 ] as const)
   test(`a slice lasts ${expected} ms after ${otherWorkMs} ms of other work`, async () => {
     // In eighths of a millisecond, so that 200 steps are shorter than the longest slice.

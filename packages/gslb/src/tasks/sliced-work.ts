@@ -6,7 +6,7 @@ import { getOrInsert } from "@meridian/runtime/internal";
 import type { Steps } from "./steps.ts";
 
 /** A slice lasts as long as other work ran before it, within these limits, so that a busy event loop cannot starve it. */
-const sliceMs = { min: 5, max: 40 };
+const sliceMs = { min: 5, max: 10 };
 /** Ends a slice on a virtual clock, which stands still meanwhile. */
 export const sliceStepsMax = 200;
 
@@ -54,6 +54,10 @@ export class SlicedWork {
 
   has(key: string): boolean {
     return this.#jobOf(key) !== undefined;
+  }
+
+  isBusyWithNamespaceOf(key: string): boolean {
+    return this.#jobs.has(namespaceOf(key));
   }
 
   /** Sets the function to call when an object's work ends in any way. @returns false if it has no work */

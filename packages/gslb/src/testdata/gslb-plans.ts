@@ -1,4 +1,5 @@
 import { findCondition } from "@meridian/kube";
+import { comparePlans, type PlanChanges } from "../decide/cluster-change.ts";
 import { steadyTraffic, type TrafficState } from "../decide/traffic/traffic-state.ts";
 import type { HostState } from "../decide/traffic/standing.ts";
 import type { GslbSnapshot, Server } from "../decide/gslb-snapshot.ts";
@@ -7,6 +8,7 @@ import type { PeerState, PeerView } from "../decide/peer-view.ts";
 import { planGslb, type GslbPlan } from "../decide/plan-gslb.ts";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import type { Gslb, GslbStatus, GslbStrategy } from "../resources/gslb.ts";
+import { finish } from "../tasks/steps.ts";
 
 /** The time of every plan, in wall-clock milliseconds. */
 export const now = 1_767_225_600_000;
@@ -107,3 +109,7 @@ export const conditionSummary = (result: GslbPlan, type: string): string => {
   const condition = findCondition(result.status.conditions, type);
   return condition === undefined ? "absent" : `${condition.status} ${condition.reason}`;
 };
+
+export function planChanges(before: GslbPlan | undefined, after: GslbPlan): PlanChanges {
+  return finish(comparePlans(before, after));
+}

@@ -45,6 +45,8 @@ export function isAlias({ type }: Pick<Condition, "type">): boolean {
 
 /** Messages are truncated: a list of thousands of hosts is unreadable, and Events have a size limit. */
 const messageLengthMax = 900;
+/** More sentences than this would be truncated, so they need not be built. */
+export const messagePartsMax = 100;
 
 export function satisfied(type: GslbConditionType, message: string): ConditionOutcome {
   return outcome(type, "True", { reason: type, message });

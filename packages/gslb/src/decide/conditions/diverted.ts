@@ -2,25 +2,31 @@ import { hasTargets, publicTargets } from "../../names/address-family.ts";
 import type { HostPlan } from "../host-plan.ts";
 import type { DeferralRule } from "../decision.ts";
 import { fallbackText, isDeferralRule } from "../strategy.ts";
-import { outcome, type ConditionOutcome } from "./condition-types.ts";
+import { messagePartsMax, outcome, type ConditionOutcome } from "./condition-types.ts";
+
+interface Diversion {
+  readonly reason: DeferralRule | "AllClustersDown";
+  readonly message: string;
+}
 
 /** Present only while something other than the strategy and the clusters' health shapes an answer. */
 export function diverted(hosts: readonly HostPlan[]): ConditionOutcome | undefined {
-  // The decision of a held host is not served.
-  const all = hosts.filter(({ held }) => !held).flatMap(diversions);
-  if (all.length === 0) return undefined;
+  const outages: Diversion[] = [];
+  const deferrals: Diversion[] = [];
+  for (const host of hosts) {
+    if (outages.length >= messagePartsMax) break;
+    // The decision of a held host is not served.
+    if (host.held) continue;
+    for (const each of diversions(host)) (each.reason === "AllClustersDown" ? outages : deferrals).push(each);
+  }
   // An outage comes first, so that another host's drain cannot hide it.
-  const causes = all.toSorted(
-    (a, b) => Number(b.reason === "AllClustersDown") - Number(a.reason === "AllClustersDown"),
-  );
+  const causes = outages.concat(deferrals.slice(0, messagePartsMax));
+  if (causes.length === 0) return undefined;
   const message = causes.map((cause) => cause.message).join("; ");
   return outcome("Diverted", "True", { reason: causes[0]!.reason, message });
 }
 
-function diversions({ host, exposed, decision }: HostPlan): readonly {
-  readonly reason: DeferralRule | "AllClustersDown";
-  readonly message: string;
-}[] {
+function diversions({ host, exposed, decision }: HostPlan): readonly Diversion[] {
   const { internal, external } = decision?.audiences ?? {};
   // A host that has no public address at all is meant only for internal clients.
   const isPublic = hasTargets(publicTargets(exposed)) || external?.fallback !== undefined;

@@ -1,4 +1,5 @@
 import { findCondition, objectKey } from "@meridian/kube";
+import { getOrInsert } from "@meridian/runtime/internal";
 import { addressesOf, hasTargets, isPrivateAddress } from "../../names/address-family.ts";
 import { addressFilterAnnotation } from "../../policy/address-filter.ts";
 import { internalAnswersAnnotation } from "../../policy/internal-answers.ts";
@@ -20,7 +21,7 @@ import type { MinReady } from "../health/health.ts";
 import { isBlockedByUnverifiable, type HostPlan, type RefusedHost } from "../host-plan.ts";
 import { peerHasGslb, outageReportAt } from "../peer-view.ts";
 import { answersAgree } from "./answers-agree.ts";
-import { outcome, satisfied, type ConditionOutcome } from "./condition-types.ts";
+import { messagePartsMax, outcome, satisfied, type ConditionOutcome } from "./condition-types.ts";
 import { diverted } from "./diverted.ts";
 import { failingText, healthChecksPassing } from "./health-check-conditions.ts";
 import { peersEnforcePolicy } from "./peers-enforce-policy.ts";
@@ -171,9 +172,7 @@ function healthy({ snapshot, exposed, hosts, policy }: ConditionFacts): Conditio
       reason: "NoHosts",
       message: "no hosts are accepted; see the Accepted and ResolvedRefs conditions",
     });
-  const unhealthy = hosts
-    .filter((host) => host.health !== "Healthy")
-    .map((host) => unhealthyMessage(host, policy.policy?.minReady));
+  const unhealthy = hosts.filter((host) => host.health !== "Healthy");
   const lacking = hosts.filter((host) => host.health === "Healthy" && !hasTargets(host.exposed));
   const unaddressed = lacking.map(
     ({ host, cause = "no address" }) => `${host} has healthy backends but ${cause}`,
@@ -190,7 +189,10 @@ function healthy({ snapshot, exposed, hosts, policy }: ConditionFacts): Conditio
       : unhealthy.length === hosts.length
         ? "Unhealthy"
         : "PartlyUnhealthy";
-  return outcome("Healthy", "False", { reason, message: [...unhealthy, ...unaddressed].join("; ") });
+  const messages = unhealthy
+    .slice(0, messagePartsMax)
+    .map((host) => unhealthyMessage(host, policy.policy?.minReady));
+  return outcome("Healthy", "False", { reason, message: [...messages, ...unaddressed].join("; ") });
 }
 
 /** Explains why a host is not healthy. `NotFound` alone does not say what is missing or how to fix it. */
@@ -218,37 +220,33 @@ function unhealthyMessage(plan: HostPlan, minReady: MinReady | undefined): strin
   return `${host} has no backend: Service ${names} not found (create it or correct the backend)`;
 }
 
-/** The unreachable peers, each with the time at which its grace period ends. */
-function unreachablePeers(
-  hosts: readonly HostPlan[],
-): readonly { readonly geoTag: string; readonly reportAt: number }[] {
-  return hosts.flatMap(({ views }) =>
-    views.flatMap((view) => {
-      const reportAt = view.family === "A" ? outageReportAt(view) : undefined;
-      return reportAt === undefined ? [] : [{ geoTag: view.geoTag, reportAt }];
-    }),
-  );
-}
-
 function peersReachable({ snapshot, hosts }: ConditionFacts): ConditionOutcome | undefined {
   if (hosts.length === 0)
     return outcome("PeersReachable", "True", {
       reason: "NoPeers",
       message: "no hosts are accepted, so no peers are queried",
     });
-  const views = hosts.flatMap((host) => host.views.filter((view) => view.family === "A"));
-  if (views.some((view) => view.state === "unknown")) return undefined;
-  const unreachable = unreachablePeers(hosts);
-  const reported = unreachable.filter(({ reportAt }) => reportAt <= snapshot.now);
-  if (reported.length === 0 && unreachable.length > 0) return undefined;
-  if (reported.length > 0) {
+  const reported = new Set<string>();
+  let isInGracePeriod = false;
+  for (const { views } of hosts)
+    for (const view of views) {
+      if (view.family !== "A") continue;
+      if (view.state === "unknown") return undefined;
+      const reportAt = outageReportAt(view);
+      if (reportAt === undefined) continue;
+      if (reportAt <= snapshot.now) reported.add(view.geoTag);
+      else isInGracePeriod = true;
+    }
+  if (reported.size === 0 && isInGracePeriod) return undefined;
+  if (reported.size > 0) {
     // The error is left out because it changes between attempts. `explain` shows it.
-    const tags = [...new Set(reported.map(({ geoTag }) => geoTag))].sort();
+    const tags = [...reported].sort();
     const message = `DNS queries to ${tags.join(", ")} are failing; check the operator there and the network path to its DNS server`;
     return outcome("PeersReachable", "False", { reason: "PeerUnreachable", message });
   }
-  const reason = views.length === 0 ? "NoPeers" : "PeersReachable";
-  const message = views.length === 0 ? "there are no peers to query" : "all peers are reachable";
+  const hasPeers = hosts.some(({ views }) => views.length > 0);
+  const reason = hasPeers ? "PeersReachable" : "NoPeers";
+  const message = hasPeers ? "all peers are reachable" : "there are no peers to query";
   return outcome("PeersReachable", "True", { reason, message });
 }
 
@@ -269,21 +267,20 @@ export function missingGslbGraceEnd(
 
 /** A peer without the Gslb answers with other clusters' targets. That may be intended, but is reported. */
 function peersHaveGslb({ snapshot, hosts }: ConditionFacts): ConditionOutcome | undefined {
-  const reported = hosts.flatMap(({ host, views }) =>
-    views.flatMap((view) => {
-      const hasGslb = peerHasGslb(view);
-      return view.family === "A" && hasGslb !== undefined ? [{ host, geoTag: view.geoTag, hasGslb }] : [];
-    }),
-  );
-  if (reported.length === 0) return undefined;
-  const missing = reported.filter(({ hasGslb }) => !hasGslb);
-  if (missing.length === 0) return satisfied("PeersCarry", "all reporting peers have a matching Gslb");
+  let isReported = false;
+  const missing = new Map<string, string[]>();
+  for (const { host, views } of hosts)
+    for (const view of views) {
+      const hasGslb = view.family === "A" ? peerHasGslb(view) : undefined;
+      isReported ||= hasGslb !== undefined;
+      if (hasGslb === false) getOrInsert(missing, view.geoTag, () => []).push(host);
+    }
+  if (!isReported) return undefined;
+  if (missing.size === 0) return satisfied("PeersCarry", "all reporting peers have a matching Gslb");
   if (missingGslbGraceEnd(hosts, snapshot) !== undefined) return undefined;
-  const tags = [...new Set(missing.map(({ geoTag }) => geoTag))].sort();
-  const parts = tags.map((tag) => {
-    const names = missing.filter(({ geoTag }) => geoTag === tag).map(({ host }) => host);
-    return `${tag} has no Gslb for ${names.join(", ")}`;
-  });
+  const parts = [...missing.keys()]
+    .sort()
+    .map((tag) => `${tag} has no Gslb for ${missing.get(tag)!.join(", ")}`);
   const message = `${parts.join("; ")}; a cluster without a Gslb answers with its peers' targets only; create the Gslb there if it should receive traffic`;
   return outcome("PeersCarry", "False", { reason: "HostNotCarried", message });
 }

@@ -46,14 +46,15 @@ export function ingressRouting(ingress: Ingress, gslb: Gslb, reads: RecordedRead
   );
   const { defaultBackend } = ingress.spec ?? {};
   const forAnyHost = rules.flatMap(({ host, backends }) => (host === "" ? backends : []));
+  let defaults: readonly Backend[] | undefined;
   const fallback = (): readonly Backend[] =>
-    defaultBackend === undefined ? forAnyHost : resolve(defaultBackend);
+    (defaults ??= defaultBackend === undefined ? forAnyHost : resolve(defaultBackend));
   const frontendOf = webFrontends(ingress, ingress.status?.loadBalancer?.ingress ?? [], { gslb, reads });
   const hasTls = tlsHosts(ingress);
+  const forAllHosts = isIdleCanary(ingress) ? [] : redirectsEverything(ingress) ? redirect : undefined;
   const hosts = rules.map(({ host, backends }) => {
     const frontend = frontendOf({ hasTls: hasTls(host) });
-    if (isIdleCanary(ingress)) return { host, frontend, backends: [] };
-    if (redirectsEverything(ingress)) return { host, frontend, backends: redirect };
+    if (forAllHosts !== undefined) return { host, frontend, backends: forAllHosts };
     const hasApplication = hostsWithApplication.has(canonicalName(host));
     return { host, frontend, backends: hasApplication ? backends : [...backends, ...fallback()] };
   });
@@ -78,6 +79,6 @@ function tlsHosts({ spec }: Ingress): (host: string) => boolean {
   const entries = spec?.tls ?? [];
   const names = new Set(entries.flatMap(({ hosts = [] }) => hosts.map(canonicalName)));
   const coversAll = entries.some(({ hosts = [] }) => hosts.length === 0);
-  return (host) =>
-    coversAll || [host, host.replace(/^[^.]*/, "*")].some((name) => names.has(canonicalName(name)));
+  if (coversAll || names.size === 0) return () => coversAll;
+  return (host) => [host, host.replace(/^[^.]*/, "*")].some((name) => names.has(canonicalName(name)));
 }
