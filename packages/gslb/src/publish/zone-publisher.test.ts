@@ -320,6 +320,19 @@ test("a large change reaches the zone in one update, and another object does not
   assert.equal(countIn("_localtargets.cloud.example.com", "192.0.2.2"), unslicedNamesMax);
 });
 
+test("many hosts change owner in one update, and another object does not wait for it", async () => {
+  const { put, recordsWith, countIn, served, simulation, notes } = await largeChangeFixture();
+  put("own/large", undefined);
+  put("own/next", recordsWith("192.0.2.2"));
+  await Promise.resolve();
+  put("demo/app", [a("app.cloud.example.com", "192.0.2.3")]);
+  await Promise.resolve();
+  assert.equal(countIn("cloud.example.com", "192.0.2.1"), unslicedNamesMax);
+  await simulation.run({ untilMs: 1000 });
+  assert.deepEqual(served, ["demo/app 0", `own/large ${unslicedNamesMax}`, `own/next ${unslicedNamesMax}`]);
+  assert.deepEqual(notes, []);
+});
+
 test("an object that shares a name with an unfinished change does not expose a part of it", async () => {
   const { put, served, run } = await largeChangeFixture();
   await run(() => put("demo/txt", [{ dnsName: "h7.cloud.example.com", recordType: "TXT", targets: ["x"] }]));

@@ -301,25 +301,34 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
     }
     this.#indexHandovers(changes);
     const names = new Set<string>();
-    const shared = new Set<string>();
-    for (const changed of changes.values())
-      for (const name of changed) (names.has(name) ? shared : names).add(name);
-    for (const name of challenges?.update(this.#index, names) ?? [])
-      (names.has(name) ? shared : names).add(name);
+    /** The names that are built at once, with every change that has one. A host thus changes owner in a single update. */
+    const urgent = new Set<string>();
+    const isLarge = ({ size }: ReadonlySet<string>): boolean =>
+      size > unslicedNamesMax && this.#slices.isRunning;
+    for (const changed of changes.values()) {
+      for (const name of changed) names.add(name);
+      if (!isLarge(changed)) for (const name of changed) urgent.add(name);
+    }
+    for (const name of challenges?.update(this.#index, names) ?? []) {
+      names.add(name);
+      urgent.add(name);
+    }
     enqueueStale();
-    // Changes that share a name are built together and at once. A host thus changes owner in a single update.
     for (const [key, building] of [...this.#building]) {
       if (!changes.get(key)?.size && !intersects(building, names)) continue;
       this.#cancelSlices(key, names);
-      for (const name of [...building, ...(changes.get(key) ?? [])]) shared.add(name);
+      for (const name of [...building, ...(changes.get(key) ?? [])]) urgent.add(name);
       changes.set(key, building);
     }
-    for (const [key, changed] of changes) {
-      if (changed.size <= unslicedNamesMax || !this.#slices.isRunning || intersects(changed, shared))
-        continue;
-      for (const name of changed) names.delete(name);
-      this.#building.set(key, changed);
-      this.#slices.start(key, this.#buildInSlices(key, changed));
+    for (const group of overlapping([...changes].filter(([, changed]) => isLarge(changed)))) {
+      if (intersects(group.names, urgent)) continue;
+      for (const name of group.names) names.delete(name);
+      // The jobs of a group share their steps, so that none of its objects changes again before all are served.
+      const steps = this.#buildInSlices(group);
+      for (const key of group.keys) {
+        this.#building.set(key, group.names);
+        this.#slices.start(key, steps);
+      }
     }
     for (const key of this.#dirtyObjects)
       if (!this.#slices.afterwards(key, () => this.scheduleFlush())) this.scheduleFlush();
@@ -329,19 +338,23 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
       for (const key of changes.keys()) if (!this.#building.has(key)) this.emit("served", key);
   }
 
-  *#buildInSlices(key: string, names: ReadonlySet<string>): Steps {
+  *#buildInSlices({ keys, names }: ChangeGroup): Steps {
     try {
-      yield* this.#build(names, () => this.emit("served", key));
+      yield* this.#build(names, () => keys.forEach((key) => this.emit("served", key)));
     } finally {
-      this.#building.delete(key);
+      for (const key of keys) this.#building.delete(key);
     }
   }
 
-  /** Stops building an object in slices, and adds its changed names to `names`. */
+  /** Stops building an object's group in slices, and adds its changed names to `names`. */
   #cancelSlices(key: string, names: Set<string>): void {
-    for (const name of this.#building.get(key) ?? []) names.add(name);
-    this.#building.delete(key);
-    this.#slices.cancel(key);
+    const building = this.#building.get(key);
+    for (const name of building ?? []) names.add(name);
+    for (const [member, changed] of this.#building) {
+      if (changed !== building) continue;
+      this.#building.delete(member);
+      this.#slices.cancel(member);
+    }
   }
 
   #finishSlices(): void {
@@ -598,6 +611,25 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
 function sizeOf(found: IndexedEndpoint | undefined): number {
   const records = found?.source.records ?? [];
   return records.reduce((sum, { targets }) => sum + Math.max(1, (targets?.length ?? 0) / 4), 0);
+}
+
+/** Objects whose changes have names in common, as when hosts move between them. */
+interface ChangeGroup {
+  readonly keys: readonly string[];
+  readonly names: ReadonlySet<string>;
+}
+
+function overlapping(changes: readonly (readonly [string, ReadonlySet<string>])[]): readonly ChangeGroup[] {
+  let groups: ChangeGroup[] = [];
+  for (const [key, names] of changes) {
+    const joined = groups.filter((group) => intersects(group.names, names));
+    groups = groups.filter((group) => !joined.includes(group));
+    groups.push({
+      keys: [...joined.flatMap(({ keys }) => keys), key],
+      names: joined.reduce((all, group) => new Set([...all, ...group.names]), names),
+    });
+  }
+  return groups;
 }
 
 function intersects(a: ReadonlySet<string>, b: ReadonlySet<string>): boolean {
