@@ -143,8 +143,10 @@ export interface Problem {
   readonly cluster?: string;
   readonly message: string;
   readonly remedy: string;
-  /** When it began, if a cluster has recorded that. */
+  /** When it began, as a cluster has recorded it or else as the reader saw it. */
   readonly since?: string;
+  /** Set if no cluster has recorded its start, and it was there when the reader started at `since`. */
+  readonly mayBeOlder?: boolean;
   /** The reason of another problem of the same cluster, of which this one is a part. It is not counted in the summary. */
   readonly partOf?: string;
   /** Up to 5 of the affected hosts, and how many there are. */

@@ -1,4 +1,5 @@
 import { formatTime } from "@meridian/kube";
+import { omitUndefined } from "../src/resources/omit-undefined.ts";
 import { faultKey } from "../src/state/fault-times.ts";
 import type { ClusterFacts } from "./cluster-facts.ts";
 import type { Link, Problem } from "./fleet-model.ts";
@@ -25,9 +26,26 @@ export function asOneOutage(problems: readonly Problem[], links: readonly Link[]
     const isReached = links.some(
       ({ to, state }) => to === cluster && state !== "down" && state !== "unknown",
     );
-    const isLost = problems.some((other) => other.reason === "PeerUnreachable" && other.cluster === cluster);
-    return readReasons.has(reason) && isLost && !isReached
-      ? { ...problem, partOf: "PeerUnreachable" }
-      : problem;
+    const loss = problems.find((other) => other.reason === "PeerUnreachable" && other.cluster === cluster);
+    if (!readReasons.has(reason) || loss === undefined || isReached) return problem;
+    return { ...omitUndefined({ since: loss.since }), ...problem, partOf: "PeerUnreachable" };
+  });
+}
+
+/**
+ * Dates the problems that no cluster records, such as an API server that cannot be read, by when the reader first saw them.
+ *
+ * @param before the problems of the previous read, or `undefined` in the first, when they may be any age
+ */
+export function withFirstSeen(
+  problems: readonly Problem[],
+  before: readonly Problem[] | undefined,
+  now: number,
+): readonly Problem[] {
+  return problems.map((problem) => {
+    if (problem.since !== undefined) return problem;
+    const known = before?.find(({ reason, cluster }) => reason === problem.reason && cluster === problem.cluster);
+    const mayBeOlder = before === undefined || known?.mayBeOlder === true;
+    return { ...problem, since: known?.since ?? formatTime(now), ...(mayBeOlder && { mayBeOlder }) };
   });
 }

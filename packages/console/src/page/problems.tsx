@@ -19,7 +19,7 @@ export function Problems({
   const items = problems
     .filter(({ partOf }) => partOf === undefined)
     .map((problem) => ({ ...problem, parts: partsOf(problem) }))
-    .map(({ hostCount, hosts, message, parts, remedy, severity, since }, index) => (
+    .map(({ hostCount, hosts, mayBeOlder, message, parts, remedy, severity, since }, index) => (
       <li key={index} className="signed">
         <Sign of={[severity, severity]} />
         <div>
@@ -29,7 +29,7 @@ export function Problems({
             <p key={part.message}>{part.message}</p>
           ))}
           <p className="note">
-            {since !== undefined && <time dateTime={since}>Since {fullTime(since)}. </time>}
+            {since !== undefined && <time dateTime={since}>Since {fullTime(since)}{mayBeOlder && " or earlier"}. </time>}
             {remedy}
           </p>
         </div>

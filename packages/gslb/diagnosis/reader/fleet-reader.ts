@@ -28,6 +28,7 @@ import { hostDetail } from "../host-detail.ts";
 import { hostRow } from "../host-row.ts";
 import { knownServers } from "../known-servers.ts";
 import type { ManifestPlan, PlanRequest } from "../plan/plan-model.ts";
+import { withFirstSeen } from "../problem-details.ts";
 import { compareRows } from "../row-order.ts";
 import { ClusterWatch, type ClusterSource, type ReaderRuntime } from "./cluster-watch.ts";
 import type { Denial } from "./collection.ts";
@@ -125,6 +126,7 @@ export class FleetReader implements Diagnosis {
   readonly #ages = new DifferenceAges();
   #facts: KnownClusters<WatchedFacts>;
   #fleet: Fleet;
+  #hasSettled = false;
   #setSettled = (): void => {};
 
   constructor(runtime: ReaderRuntime, sources: readonly ClusterSource[], options: FleetReaderOptions = {}) {
@@ -150,6 +152,7 @@ export class FleetReader implements Diagnosis {
             (objects !== undefined || failure !== undefined) && !isAwaitingRenewal,
         );
         if (isSettled || this.#options.live) this.#update();
+        this.#hasSettled ||= isSettled;
         if (isSettled) this.#setSettled();
         if (this.#options.live) await this.#runtime.clock.sleep(batchMs, signal).catch(() => {});
         const waitMs = this.#ages.recent.length > 0 ? agingMs : this.#fleet.removed && removalAgingMs;
@@ -296,7 +299,9 @@ export class FleetReader implements Diagnosis {
         rows.push(row);
       }
     }
-    const fleet = fleetSummary(this.#facts, [...this.#rows.values()], now);
+    const summary = fleetSummary(this.#facts, [...this.#rows.values()], now);
+    const known = this.#hasSettled ? this.#fleet.problems : undefined;
+    const fleet = { ...summary, problems: withFirstSeen(summary.problems, known, now) };
     const isSame = deepEqual(fleet, this.#fleet);
     if (!isSame) this.#fleet = fleet;
     for (const listener of this.#listeners) listener({ ...(!isSame && { fleet }), rows, removed });

@@ -108,11 +108,12 @@ function problemLines({
   hosts = [],
   hostCount = 0,
   since,
+  mayBeOlder,
 }: Problem): readonly string[] {
   return [
     `${severity}: ${message} (${reason})`,
     ...(hosts.length === 0 ? [] : [`  hosts: ${sampleText(hosts, hostCount)}`]),
-    ...(since === undefined ? [] : [`  since: ${since}`]),
+    ...(since === undefined ? [] : [`  since: ${since}${mayBeOlder ? " or earlier" : ""}`]),
     `  fix: ${remedy}`,
   ];
 }
