@@ -406,8 +406,10 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
         this.controller.enqueue(key);
         if (overBudget === undefined) return;
       }
-      // The planned hosts now count as served. Writing the status causes no reconcile that would record it.
+      // The planned hosts now count as served and owned. Writing the status causes no reconcile that would record it.
       this.#options.admission?.check({ ...requested, status: plan.status });
+      yield;
+      this.#claim({ gslb: { ...gslb, status: plan.status }, resolved });
     }
     const changes = yield* comparePlans(this.#plans.get(key)?.plan, plan);
     yield;
