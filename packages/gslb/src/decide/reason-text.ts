@@ -1,6 +1,5 @@
 import { formatTime } from "@meridian/kube";
 import type { AddressFamily } from "../names/address-family.ts";
-import { tagsIn } from "../policy/failover-order.ts";
 import { prioritiesOf, rankOf } from "../policy/strategy-table.ts";
 import type { Strategy } from "../policy/strategy-type.ts";
 import { listed } from "../text/phrases.ts";
@@ -54,7 +53,7 @@ export function reasonOf(candidate: Candidate, choice: Choice): Grounds {
 
 function priorityReason(candidate: Candidate, { strategy, candidates, picked }: Choice): Grounds {
   const { geoTag, predicate } = candidate;
-  const primaries = tagsIn(prioritiesOf(strategy)[0]!);
+  const primaries = prioritiesOf(strategy)[0]!;
   const article = primaries.length === 1 ? "the" : "a";
   if (primaries.includes(geoTag))
     return { rule: "Primary", predicate: `${predicate} and is ${article} primary` };

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { addressTest, parseAddressFilter } from "../policy/address-filter.ts";
+import { rankOf } from "../policy/strategy-table.ts";
 import { reportCipher } from "../protocol/sealed-report.ts";
 import {
   conditionSummary,
@@ -165,4 +166,9 @@ test("a sealed report opens only with the key, for its host, and while the publi
   assert.deepEqual(opened(host, fresh, reportCipher(Buffer.alloc(32, 2))), [us]);
   assert.deepEqual(opened(`other.${host}`, fresh), [us]);
   assert.deepEqual(opened(host, view("us", "empty")), []);
+});
+
+test("only the annotation makes a group, not a primaryGeoTag with a plus sign", () => {
+  assert.equal(rankOf({ type: "failover", primaryGeoTag: "eu+us" }, "eu"), 1);
+  assert.equal(rankOf({ type: "failover", primaryGeoTag: "eu", order: ["eu+us"] }, "us"), 0);
 });

@@ -77,13 +77,13 @@ export function parametersOf(strategy: Strategy | undefined): StrategyParameters
 }
 
 /** The priority groups, most preferred first. Empty if all clusters are equal. */
-export function prioritiesOf(strategy: Strategy): readonly string[] {
-  return strategy.order ?? (strategy.type === "failover" ? [strategy.primaryGeoTag] : []);
+export function prioritiesOf(strategy: Strategy): readonly (readonly string[])[] {
+  return strategy.order?.map(tagsIn) ?? (strategy.type === "failover" ? [[strategy.primaryGeoTag]] : []);
 }
 
 /** A cluster's position in the order of preference, from 0. Clusters of equal rank are picked together. */
 export function rankOf(strategy: Strategy, geoTag: string): number {
   const groups = prioritiesOf(strategy);
-  const rank = groups.findIndex((group) => group === geoTag || tagsIn(group).includes(geoTag));
+  const rank = groups.findIndex((group) => group.includes(geoTag));
   return rank < 0 ? groups.length : rank;
 }
