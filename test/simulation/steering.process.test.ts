@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { dnsEndpointType, type DnsEndpoint } from "@meridian/gslb";
+import { nsSet } from "@meridian/meridian/internal/testdata/simulated-parent";
 import { runThenReport } from "./run-then-report.ts";
 import {
   clients,
@@ -289,7 +290,13 @@ await runThenReport([
   {
     name: "the clusters agree on each step of a drain with the name server, also across a cut link",
     async run() {
-      const fleet = await SteeredFleet.open(1, { ...pair, tags, strategy: roundRobin, replicated: ["us"] });
+      const fleet = await SteeredFleet.open(1, {
+        ...pair,
+        tags,
+        strategy: roundRobin,
+        replicated: ["us"],
+        hasParent: true,
+      });
       const undrain = await fleet.drain("eu", { "drain-over": "63s", "drain-name-server": "true" });
       await watch(fleet, 10_000);
       fleet.simulation.partition("eu", "za");
@@ -304,9 +311,11 @@ await runThenReport([
       );
       await watch(fleet, 35_000);
       assertShares(fleet.count("za"), new Map([[`${us},${za}`, 1]]), "za");
+      assert.equal(nsSet(fleet.parent!), "us+za");
       await undrain();
       await watch(fleet, 5_000);
       assertAnswer(fleet, `${eu},${us},${za}`);
+      assert.equal(nsSet(fleet.parent!), "eu+us+za");
     },
   },
   ...Array.from({ length: 10 }, (_, index) => ({

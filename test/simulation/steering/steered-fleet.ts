@@ -1,4 +1,4 @@
-import { composeMessage, parseMessage, type Message } from "@meridian/dns";
+import { composeMessage, parseMessage, type Message, type Zone } from "@meridian/dns";
 import { drainConfigMap, gslbType, type Gslb } from "@meridian/gslb";
 import { configMapType, findCondition } from "@meridian/kube";
 import {
@@ -8,6 +8,11 @@ import {
   setBackendReady,
 } from "@meridian/meridian/internal/testdata/demo-objects";
 import { SimulatedFleet } from "@meridian/meridian/internal/testdata/simulated-fleet";
+import {
+  installParentKey,
+  parentAddress,
+  serveParent,
+} from "@meridian/meridian/internal/testdata/simulated-parent";
 import { ReusedClient } from "@meridian/runtime";
 import { fleetKeyText } from "../fleet/fleet-keys.ts";
 import { zoneName } from "../fleet/fleet-map.ts";
@@ -28,6 +33,8 @@ export interface Layout {
   /** Default: `publicAddress` and `privateAddress`. */
   readonly addressesOf?: (tag: string) => readonly string[];
   readonly settings?: Annotations;
+  /** Whether the clusters find each other in a parent zone, and update it. Default: they are given addresses. */
+  readonly hasParent?: boolean;
 }
 
 interface Query {
@@ -51,6 +58,7 @@ const prefixed = <T>(annotations: Readonly<Record<string, T>>): Record<string, T
 /** Clusters with one host, whose load balancers report a public and a private address. */
 export class SteeredFleet extends SimulatedFleet {
   readonly layout: Layout;
+  parent: Zone | undefined;
 
   private constructor(seed: number, layout: Layout) {
     super({ seed, link: { delayMs: { min: 1, max: 12 } } });
@@ -59,8 +67,10 @@ export class SteeredFleet extends SimulatedFleet {
 
   static async open(seed: number, layout: Layout): Promise<SteeredFleet> {
     const fleet = new SteeredFleet(seed, layout);
+    const glue = layout.tags.map((tag) => [tag, fleet.#serverOf(tag)] as const);
+    if (layout.hasParent === true) fleet.parent = await serveParent(fleet, glue);
     for (const tag of layout.tags) await fleet.#addCluster(tag);
-    await fleet.pass(12_000);
+    await fleet.pass(layout.hasParent === true ? 40_000 : 12_000);
     return fleet;
   }
 
@@ -127,19 +137,29 @@ export class SteeredFleet extends SimulatedFleet {
     return counts;
   }
 
+  #serverOf(tag: string): string {
+    return `10.${this.layout.tags.indexOf(tag)}.0.1`;
+  }
+
   async #addCluster(tag: string): Promise<void> {
     const { tags, strategy, annotations, replicated = [], keyless = [], absent = [] } = this.layout;
-    const serverOf = (name: string): string => `10.${tags.indexOf(name)}.0.1`;
+    const peers = tags.flatMap((peer) => (peer === tag ? [] : `${peer}=${this.#serverOf(peer)}`));
     const settings = {
       EXT_GSLB_CLUSTERS_GEO_TAGS: tags.join(),
-      MERIDIAN_PEERS: tags.flatMap((peer) => (peer === tag ? [] : `${peer}=${serverOf(peer)}`)).join(),
+      ...(this.parent === undefined
+        ? { MERIDIAN_PEERS: peers.join() }
+        : { EDGE_DNS_SERVERS: parentAddress, MERIDIAN_RFC2136_SERVERS: parentAddress }),
       MERIDIAN_LEADER_ELECTION: String(replicated.includes(tag)),
       MERIDIAN_INTERNAL_NETWORKS: "172.16.0.0/16",
       MERIDIAN_GEOIP_CONFIG_MAP: "geo",
       ...this.layout.settings,
     };
-    this.add(tag, serverOf(tag), { settings, ...(!keyless.includes(tag) && { peerKey: fleetKeyText }) });
+    this.add(tag, this.#serverOf(tag), {
+      settings,
+      ...(!keyless.includes(tag) && { peerKey: fleetKeyText }),
+    });
     const { client } = await this.start(tag);
+    if (this.parent !== undefined) await installParentKey(this, tag);
     if (replicated.includes(tag)) {
       this.addReplica(`${tag}2`, `10.${tags.indexOf(tag)}.0.2`, tag);
       this.balance(`${tag}2`);

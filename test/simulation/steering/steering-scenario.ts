@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
+import { nsSet } from "@meridian/meridian/internal/testdata/simulated-parent";
 import { Simulation } from "@meridian/runtime/sim";
 import { chance, pick } from "../../support/draws.ts";
 import { zoneName } from "../fleet/fleet-map.ts";
@@ -125,6 +126,8 @@ export async function watch(fleet: SteeredFleet, forMs: number): Promise<void> {
     const records = replicas.map((replica) => recordsOf(fleet, replica));
     differentMs = new Set(records).size > 1 ? differentMs + sampleMs : 0;
     assert.ok(differentMs <= agreementMs, `the answers have differed for over 5 s: ${records.join("\n")}`);
+    if (fleet.parent !== undefined)
+      assert.notEqual(nsSet(fleet.parent), "", "the parent delegates to no cluster");
     const visible = replicas.map((replica) => publicData(fleet, replica)).join(" ");
     if (hidesPrivate) assert.doesNotMatch(visible, /10\.100\./);
     for (const address of excluded.flatMap((tag) => [publicAddress(tag), privateAddress(tag)]))
@@ -163,6 +166,7 @@ function drawLayout(seed: number): Layout {
     ),
     replicated: seed % 2 === 0 ? ["us"] : [],
     keyless: isKeyless ? tags : [],
+    hasParent: seed % 3 !== 0,
   };
 }
 
@@ -195,10 +199,10 @@ export async function runSteeringSeed(seed: number): Promise<readonly string[]> 
     // The first step of a move takes a tenth off its starting share.
     for (const [tag, share] of Object.entries(faults.shares))
       undrains.push(
-        await fleet.drain(
-          tag,
-          share === 0 ? {} : { "drain-over": "24h", "start-share": String(Math.round(share / 0.9)) },
-        ),
+        await fleet.drain(tag, {
+          ...(share > 0 && { "drain-over": "24h", "start-share": String(Math.round(share / 0.9)) }),
+          ...(layout.hasParent && { "drain-name-server": "true" }),
+        }),
       );
     for (const tag of layout.tags) await fleet.setReady(tag, !faults.unhealthy.includes(tag));
     if (faults.crashed !== undefined) fleet.kill(faults.crashed);
@@ -213,6 +217,10 @@ export async function runSteeringSeed(seed: number): Promise<readonly string[]> 
         );
     if (faults.crashed !== undefined) await fleet.start(faults.crashed);
     for (const undrain of undrains) await undrain();
+  }
+  if (fleet.parent !== undefined) {
+    await watch(fleet, settleMs);
+    assert.equal(nsSet(fleet.parent), layout.tags.join("+"));
   }
   return Object.keys(layout.annotations);
 }

@@ -1,15 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import {
-  Authority,
-  createRequestPipeline,
-  parseTsigKey,
-  parseZoneFile,
-  serveDns,
-  TsigKeyring,
-  UpdateServer,
-  type Zone,
-} from "@meridian/dns";
+import type { Zone } from "@meridian/dns";
 import {
   dnsEndpointType,
   drainConfigMap,
@@ -17,31 +8,28 @@ import {
   type DnsEndpoint,
   type ZoneDelegation,
 } from "@meridian/gslb";
-import { configMapType, secretType, seriesEventType } from "@meridian/kube";
-import { silentLogger } from "@meridian/runtime";
+import { configMapType, seriesEventType } from "@meridian/kube";
 import { zone, type Settings } from "../testdata/simulated-cluster.ts";
 import { SimulatedFleet } from "../testdata/simulated-fleet.ts";
+import {
+  installParentKey,
+  keyFile,
+  nsSet,
+  parentAddress,
+  serveParent,
+  serverOf,
+  tagsOf,
+} from "../testdata/simulated-parent.ts";
 import { drain, undrain, type DrainSession } from "./drain-actions.ts";
 import { waitForMove } from "./drain-wait.ts";
 import { realFleet } from "./open-drain-fleet.ts";
 
-const parentAddress = "10.0.0.53";
 const addresses: Readonly<Record<string, string>> = {
   eu: "10.0.0.1",
   us: "10.0.0.2",
   za: "10.0.0.3",
   eu2: "10.0.0.4",
 };
-const secret = Buffer.alloc(32, "A").toString("base64");
-const keyFile = (name: string): string => `key "${name}" { algorithm hmac-sha256; secret "${secret}"; };`;
-const serverOf = (tag: string): string => `gslb-ns-${tag}-${zone}`;
-const tagsOf = (names: readonly string[]): string =>
-  names
-    .map((name) => name.split("-")[2])
-    .sort()
-    .join("+");
-const nsSet = (of: Zone): string =>
-  tagsOf(of.recordSetsOf(zone).find(({ type }) => type === "NS")?.data ?? []);
 const rfc2136 = { MERIDIAN_RFC2136_SERVERS: parentAddress };
 
 /** Clusters that find each other in a parent zone, which accepts dynamic updates. */
@@ -52,18 +40,10 @@ class Fleet extends SimulatedFleet {
 
   static async open(tags: readonly string[], settings: Settings = rfc2136, hasKey = true): Promise<Fleet> {
     const fleet = new Fleet({ seed: 5 });
-    const { runtime } = fleet.simulation.node({ name: "parent", addresses: [parentAddress] });
-    const records = tags.map((tag) => `cloud NS ${serverOf(tag)}.\n${serverOf(tag)}. A ${addresses[tag]}\n`);
-    const head = `$ORIGIN example.com.\n$TTL 45\n@ SOA ns h 1 1 1 1 1\n@ NS ns\nns A ${parentAddress}\n`;
-    fleet.parent = parseZoneFile(head + records.join("")).zone!;
-    const authority = new Authority(runtime);
-    authority.setZone(fleet.parent);
-    const rules = [{ key: "k", match: "subdomain", types: ["ANY"] }] as const;
-    const zones = [{ zone: fleet.parent, journal: "parent", rules }];
-    const { handle: update } = await fleet.complete(UpdateServer.open(runtime, { authority, zones }));
-    const keyring = new TsigKeyring([parseTsigKey({ name: "k", algorithm: "hmac-sha256", secret })]);
-    authority.requests = createRequestPipeline({ ...runtime, log: silentLogger, authority, update, keyring });
-    await fleet.complete(serveDns(runtime, { authority, listen: [{ address: parentAddress, port: 53 }] }));
+    fleet.parent = await serveParent(
+      fleet,
+      tags.map((tag) => [tag, addresses[tag]!]),
+    );
     fleet.#config = {
       settings: {
         EDGE_DNS_SERVERS: parentAddress,
@@ -80,10 +60,8 @@ class Fleet extends SimulatedFleet {
 
   async join(tag: string): Promise<void> {
     this.add(tag, addresses[tag]!, this.#config);
-    const { client } = await this.start(tag);
-    const metadata = { namespace: "k8gb", name: "parent", labels: { "meridian/dns-keys": "parent" } };
-    const data = { key: btoa(keyFile("k")) };
-    await this.complete(client.create(secretType, { apiVersion: "v1", kind: "Secret", metadata, data }));
+    await this.start(tag);
+    await installParentKey(this, tag);
   }
 
   /** The parent's NS set, and the distinct ones of the running clusters. */
