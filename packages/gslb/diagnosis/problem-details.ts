@@ -44,7 +44,9 @@ export function withFirstSeen(
 ): readonly Problem[] {
   return problems.map((problem) => {
     if (problem.since !== undefined) return problem;
-    const known = before?.find(({ reason, cluster }) => reason === problem.reason && cluster === problem.cluster);
+    const known = before?.find(
+      ({ reason, cluster }) => reason === problem.reason && cluster === problem.cluster,
+    );
     const mayBeOlder = before === undefined || known?.mayBeOlder === true;
     return { ...problem, since: known?.since ?? formatTime(now), ...(mayBeOlder && { mayBeOlder }) };
   });

@@ -1,4 +1,5 @@
 import type { Decision } from "../src/decide/decision.ts";
+import { fallbackText } from "../src/decide/strategy.ts";
 import { groupBy } from "../src/text/group-by.ts";
 import { counted, listed, listedAre } from "../src/text/phrases.ts";
 import type { ClusterFacts, KnownClusters } from "./cluster-facts.ts";
@@ -147,9 +148,16 @@ function outcomeOf(forecasts: readonly Forecast[], change: TrafficChange): Outco
   const moving = forecasts.filter(
     (each) => hasOtherPicks(each) || stepsOf(each.answer.local.decision) !== stepsOf(each.after),
   );
+  const name = forecasts.map(({ answer }) => answer.local.decision?.fallback?.name).find(Boolean);
+  if (moving.length === 0 && name !== undefined)
+    return { reason: "NotInAnswer", text: fallbackText({ mode: "fallback", name }) };
   if (moving.length === 0) return change.stay(forecasts);
   const oneFamily = moving.flatMap(({ after }) => after.reasons).find(({ family }) => family !== undefined);
+  const starting = moving
+    .flatMap(({ after }) => after.reasons)
+    .find(({ rule, picked }) => rule === "SlowStart" && picked);
   const notes = [
+    ...(starting ? [`${starting.geoTag} is still in its slow start`] : []),
     ...(moving.some(hasOtherPicks) ? [] : ["in other proportions"]),
     ...(oneFamily
       ? [`${oneFamily.geoTag} is used only for ${oneFamily.family} records, which the others lack`]

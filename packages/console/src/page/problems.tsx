@@ -29,7 +29,12 @@ export function Problems({
             <p key={part.message}>{part.message}</p>
           ))}
           <p className="note">
-            {since !== undefined && <time dateTime={since}>Since {fullTime(since)}{mayBeOlder && " or earlier"}. </time>}
+            {since !== undefined && (
+              <time dateTime={since}>
+                Since {fullTime(since)}
+                {mayBeOlder && " or earlier"}.{" "}
+              </time>
+            )}
             {remedy}
           </p>
         </div>

@@ -5,8 +5,9 @@ import { withoutGslb } from "../../src/decide/decision-record.ts";
 import { peerHasGslb, usableTargets, type PeerView } from "../../src/decide/peer-view.ts";
 import { decisionFor, decide } from "../../src/decide/strategy.ts";
 import { addressesOf, addressFamilies } from "../../src/names/address-family.ts";
-import { comparedSettings } from "../../src/policy/policy-table.ts";
+import { changedSettings, comparedSettings, settingChangeText } from "../../src/policy/policy-table.ts";
 import { settingsOf } from "../../src/policy/published-policy.ts";
+import { fallbackNameOf } from "../../src/policy/when-all-down.ts";
 import { groupBy } from "../../src/text/group-by.ts";
 import type { ClusterFacts, KnownClusters } from "../cluster-facts.ts";
 import { checkManifests } from "./check-manifests.ts";
@@ -71,6 +72,7 @@ export async function planManifests(
     ),
     warnings: [
       ...outlooks.flatMap(({ warnings }) => warnings),
+      ...drainWarnings(planned),
       ...[...facts.clusters, ...facts.unmatched].flatMap(({ name, state, stateReason }) =>
         state === "reachable"
           ? []
@@ -78,6 +80,16 @@ export async function planManifests(
       ),
     ],
   };
+}
+
+/** The shares include the drains and slow starts that are in force, which no manifest explains. */
+function drainWarnings(hosts: readonly HostComparison[]): readonly string[] {
+  const deferrals = hosts.flatMap(({ host, before }) =>
+    before.flatMap(({ facts }) => facts.host(host)?.record?.deferrals ?? []),
+  );
+  return groupBy(deferrals, ({ geoTag, rule }) => `${geoTag} ${rule}`).map(
+    ([{ geoTag, text }]) => `the plan assumes that ${geoTag} stays as it is: it ${text}`,
+  );
 }
 
 /** What the clusters that were read know of the others. */
@@ -106,23 +118,48 @@ function hostChange(comparison: HostComparison, now: number): PlannedHostChange 
   const shares = { from: from.shares, to: to.shares };
   if (exists(before) !== exists(after))
     return { host, change: exists(after) ? "appear" : "vanish", ...shares };
-  if (deepEqual(from, to)) return undefined;
-  const wasInternalOnly = from.addresses.length === 0 && to.internal.length > 0;
-  if (to.addresses.length === 0 && !wasInternalOnly) return { host, change: "fail", ...shares };
+  const isSame = deepEqual(from, to);
   const isMove = Object.keys(from.shares).sort().join() !== Object.keys(to.shares).sort().join();
-  return { host, change: isMove ? "move" : "change", ...shares };
+  const wasInternalOnly = from.addresses.length === 0 && to.internal.length > 0;
+  const isFailure = !isSame && to.addresses.length === 0 && !wasInternalOnly;
+  const name = after.map(({ outlook }) => fallbackNameOf(outlook?.policy?.whenAllDown)).find(Boolean);
+  const details = [
+    ...settingChanges(comparison),
+    ...(isMove ? [] : addressChanges(from, to)),
+    ...(isFailure && name !== undefined ? [`the fallback name ${name} would be answered`] : []),
+  ];
+  if (isSame && details.length === 0) return undefined;
+  const change = isFailure ? "fail" : isMove ? "move" : "change";
+  return { host, change, ...shares, ...(details.length > 0 && { details }) };
 }
 
-/** The shares and the addresses that the clusters would answer with. */
-function answersOf(
-  fleet: HostInFleet,
-  { host, others }: HostComparison,
-  now: number,
-): {
+function settingChanges({ before, after }: HostComparison): readonly string[] {
+  const changes = after.flatMap(({ outlook }, index) => {
+    const [old, next] = [before[index]!.outlook?.policy, outlook?.policy];
+    return old && next
+      ? changedSettings(comparedSettings(settingsOf(old)), comparedSettings(settingsOf(next)))
+      : [];
+  });
+  return [...new Set(changes.map(settingChangeText))];
+}
+
+function addressChanges(from: Answers, to: Answers): readonly string[] {
+  const hasAudiences = [from, to].some(({ addresses, internal }) => !deepEqual(addresses, internal));
+  const valuesOf = ({ addresses, internal }: Answers): Record<string, string> => ({
+    addresses: addresses.join(),
+    ...(hasAudiences && { "addresses for internal clients": internal.join() }),
+  });
+  return changedSettings(valuesOf(from), valuesOf(to)).map(settingChangeText);
+}
+
+interface Answers {
   readonly shares: PlannedHostChange["to"];
   readonly addresses: readonly string[];
   readonly internal: readonly string[];
-} {
+}
+
+/** The shares and the addresses that the clusters would answer with. */
+function answersOf(fleet: HostInFleet, { host, others }: HostComparison, now: number): Answers {
   const anyPolicy = fleet.find(({ outlook }) => outlook?.policy)?.outlook?.policy;
   const answers = fleet.flatMap(({ facts, outlook }) => {
     const present = facts.host(host);

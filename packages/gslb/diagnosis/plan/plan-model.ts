@@ -31,11 +31,13 @@ export interface ManifestFinding {
 /** What applying manifests would do to one host. */
 export interface PlannedHostChange {
   readonly host: string;
-  /** `fail`: no cluster is healthy any more. `change`: the same clusters are answered, with other shares or addresses. */
+  /** `fail`: no cluster is healthy any more. `change`: the same clusters are answered, with other shares, addresses or settings. */
   readonly change: "appear" | "vanish" | "fail" | "move" | "change";
   /** Each cluster's expected share of the host's answers, now and afterwards. */
   readonly from: Readonly<Record<string, number>>;
   readonly to: Readonly<Record<string, number>>;
+  /** The settings and addresses that would change, such as `meridian/slow-start: unset → 300s`. */
+  readonly details?: readonly string[];
 }
 
 /** A setting that would differ between clusters. */

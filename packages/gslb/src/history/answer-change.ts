@@ -5,7 +5,8 @@ import type { Decision, ReasonRule } from "../decide/decision.ts";
 import { answeredClusters, answeredTargets } from "../decide/strategy.ts";
 import { textHash } from "../decide/text-hash.ts";
 import type { FamilyTargets } from "../names/address-family.ts";
-import type { PublishedPolicy } from "../policy/published-policy.ts";
+import { changedSettings, comparedSettings, settingChangeText } from "../policy/policy-table.ts";
+import { settingsOf, type PublishedPolicy } from "../policy/published-policy.ts";
 import { isOfDeletedGslb } from "../protocol/published-host.ts";
 import type { HistoryCause } from "../state/stored-history.ts";
 
@@ -35,6 +36,17 @@ export interface AnswerState {
   readonly shares: Readonly<Record<string, number>>;
   /** The steps of the gradual moves and slow starts, as text. Absent if there are none. */
   readonly steps?: string | undefined;
+  /** The name that is answered as a CNAME, because no cluster is healthy. */
+  readonly fallbackName?: string | undefined;
+  /** The policy, by field and annotation. */
+  readonly settings?: ReturnType<typeof comparedSettings> | undefined;
+}
+
+/** Why an answer has changed. */
+interface ChangeCause {
+  readonly cause: HistoryCause;
+  readonly cluster?: string;
+  readonly note?: string;
 }
 
 export interface AnswerFacts extends Pick<HostPlan, "views"> {
@@ -72,6 +84,14 @@ const causes: Readonly<
   delayed: ["Healthy", "Failback"],
 };
 
+/** The hosts of a Gslb share a policy. */
+const knownSettings = new WeakMap<PublishedPolicy, AnswerState["settings"]>();
+
+function settingsFor(policy: PublishedPolicy): AnswerState["settings"] {
+  if (!knownSettings.has(policy)) knownSettings.set(policy, comparedSettings(settingsOf(policy)));
+  return knownSettings.get(policy);
+}
+
 export function answerState({ decision, policy, views, absent, deleted }: AnswerFacts): AnswerState {
   const hashOf = ({ A, AAAA }: FamilyTargets): number => textHash([...A, ...AAAA].sort().join());
   const lacksGslb = (tag: string): boolean =>
@@ -99,6 +119,8 @@ export function answerState({ decision, policy, views, absent, deleted }: Answer
       ),
     shares: sharesOf([{ picks: answeredClusters(decision), local: { policy, decision } }]),
     steps: decision.steps?.map(({ percent }) => percent).join(),
+    fallbackName: decision.fallback?.name,
+    settings: policy && settingsFor(policy),
   };
 }
 
@@ -111,8 +133,9 @@ export function stateId({
   audiences,
   shares,
   steps,
+  settings,
 }: AnswerState): string {
-  return JSON.stringify([[...standings], deleted, [...picked], fallback, audiences, shares, steps]);
+  return JSON.stringify([[...standings], deleted, [...picked], fallback, audiences, shares, steps, settings]);
 }
 
 /** The healthy clusters that get a share of the answers. */
@@ -122,11 +145,22 @@ export function answeredFrom({ picked, shares }: AnswerState): readonly string[]
   return [...picked.keys()].filter(isUsed);
 }
 
-/** Why an answer has changed, or `undefined` if it has not. */
-export function changeCause(
-  before: AnswerState,
-  after: AnswerState,
-): { readonly cause: HistoryCause; readonly cluster?: string } | undefined {
+/** Why an answer or its policy has changed, or `undefined` if neither has. */
+export function changeCause(before: AnswerState, after: AnswerState): ChangeCause | undefined {
+  const found = answerCause(before, after);
+  const changed = before.settings && after.settings ? changedSettings(before.settings, after.settings) : [];
+  const isOfPolicy = found === undefined || ["PolicyChanged", "AddressesChanged"].includes(found.cause);
+  if (changed.length > 0 && isOfPolicy)
+    return { cause: "PolicyChanged", note: changed.map(settingChangeText).join("; ") };
+  if (found === undefined) return undefined;
+  if (after.fallbackName !== undefined)
+    return { ...found, note: `the fallback name ${after.fallbackName} is answered` };
+  const [was, is] = [before, after].map(({ standings }) => standings.get(found.cluster ?? ""));
+  if (is === "starting") return { ...found, note: "its slow start began" };
+  return was === "starting" && is === "healthy" ? { ...found, note: "its slow start ended" } : found;
+}
+
+function answerCause(before: AnswerState, after: AnswerState): ChangeCause | undefined {
   const left = [...before.picked.keys()].filter((geoTag) => !after.picked.has(geoTag));
   const entered = [...after.picked.keys()].filter((geoTag) => !before.picked.has(geoTag));
   if (left.length + entered.length === 0) {

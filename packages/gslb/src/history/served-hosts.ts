@@ -80,7 +80,8 @@ export class ServedHosts {
     if (change === undefined) return [];
     const isFailure = change.cause === "Unhealthy" || change.cause === "GraceWithdrawn";
     const hasNote = cause !== undefined && isFailure && change.cluster === this.#self;
-    return [{ ...change, ...(hasNote && { note: cause }), move }];
+    const notes = [...(hasNote ? [cause] : []), ...(change.note === undefined ? [] : [change.note])];
+    return [{ ...change, ...(notes.length > 0 && { note: notes.join("; ") }), move }];
   }
 
   remove(host: string): HostChange {

@@ -74,6 +74,27 @@ export function comparedSettings(settings: PolicySettings): Readonly<Record<stri
   };
 }
 
+/** A field or annotation that has changed. A value is empty if it is not set. */
+export interface SettingChange {
+  readonly setting: string;
+  readonly from: string;
+  readonly to: string;
+}
+
+/** Compares two results of `comparedSettings`. */
+export function changedSettings(
+  before: ReturnType<typeof comparedSettings>,
+  after: ReturnType<typeof comparedSettings>,
+): readonly SettingChange[] {
+  return Object.keys({ ...before, ...after })
+    .map((setting) => ({ setting, from: before[setting] ?? "", to: after[setting] ?? "" }))
+    .filter(({ from, to }) => from !== to);
+}
+
+export function settingChangeText({ setting, from, to }: SettingChange): string {
+  return `${setting}: ${from || "unset"} → ${to || "unset"}`;
+}
+
 export function describeSettings(settings: PolicySettings): readonly SettingText[] {
   const { type, primaryGeoTag, dnsTtlSeconds, splitBrainThresholdSeconds: threshold } = settings;
   const hasPrimary = primaryGeoTag !== undefined && settings.failoverOrder === undefined;

@@ -44,14 +44,22 @@ export function planReport(plan: ManifestPlan, gslbs: number): PlanReport {
 }
 
 export function planText({ summary, findings, hosts, policyDifferences }: PlanReport): readonly string[] {
-  const rows = hosts
-    .toSorted((a, b) => Number(isOutage(b)) - Number(isOutage(a)))
-    .slice(0, rowsMax)
-    .map(({ host, change, from, to }) => [host, change, sharesText(from), sharesText(to)]);
+  const shown = hosts.toSorted((a, b) => Number(isOutage(b)) - Number(isOutage(a))).slice(0, rowsMax);
+  const [header = "", ...lines] = textTable(
+    [
+      ["HOST", "WOULD", "NOW", "AFTER"],
+      ...shown.map(({ host, change, from, to }) => [host, change, sharesText(from), sharesText(to)]),
+    ],
+    "",
+  );
+  const rows = shown.flatMap(({ details = [] }, index) => [
+    lines[index]!,
+    ...details.map((text) => `  ${text}`),
+  ]);
   const more = hosts.length > rowsMax ? [`and ${hosts.length - rowsMax} more; -o json lists all`] : [];
   const sections = [
     findings.map(findingLine),
-    rows.length === 0 ? [] : [...textTable([["HOST", "WOULD", "NOW", "AFTER"], ...rows], ""), ...more],
+    rows.length === 0 ? [] : [header, ...rows, ...more],
     policyDifferences.flatMap(({ setting, values, hosts: affected }) => [
       `${setting} would differ for ${sampleText(affected.slice(0, 3), affected.length)}:`,
       ...textTable(

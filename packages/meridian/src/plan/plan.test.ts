@@ -148,6 +148,26 @@ test("a policy that reaches only some clusters differs, also from a cluster with
   ]);
 });
 
+test("a plan names the settings that would change, and the fallback name that would be answered", async () => {
+  const detailsOf = async (text: string) => {
+    const { hosts } = await world.fleet.complete(view.plan({ manifests: parse(text).manifests }));
+    return hosts.map(({ change, details = [] }) => [
+      change,
+      ...details.filter((each) => /slow|fallback.name/.test(each)),
+    ]);
+  };
+  const annotations = "meridian/slow-start: 5m, k8gb.io/exposed-ip-addresses: 192.0.2.1";
+  assert.deepEqual(await detailsOf(gslb({ annotations })), [["change", "meridian/slow-start: unset → 300s"]]);
+  const sorry = gslb({ annotations: "meridian/fallback-name: sorry.example.net" });
+  assert.deepEqual(await detailsOf(sorry + ingress({ service: "absent" })), [
+    [
+      "fail",
+      "meridian/fallback-name: unset → sorry.example.net",
+      "the fallback name sorry.example.net would be answered",
+    ],
+  ]);
+});
+
 test("a prune removes a host only if no cluster keeps it", async () => {
   assert.deepEqual(await plan(ingress(), { prunedNamespaces: ["demo"] }), ["app vanish", "main vanish"]);
   assert.deepEqual(await plan(ingress(), { prunedNamespaces: ["demo"], applyTo: ["eu"] }), [

@@ -74,12 +74,12 @@ export function activeDrains({ drains }: TrafficState, host: string, now: number
   );
 }
 
-export function drainDeferral({ geoTag, until, source, share }: Drain): Deferral {
+export function drainDeferral({ geoTag, until, source, share, nameServer }: Drain): Deferral {
   const end = until === undefined ? "" : ` until ${formatTime(until)}`;
   return {
     geoTag,
     rule: "Drained",
-    text: `is ${share === undefined ? "" : "partly "}drained by ${source}${end}`,
+    text: `is ${share === undefined ? "" : "partly "}drained${nameServer ? ", with its name server," : ""} by ${source}${end}`,
     until,
     ...(share !== undefined && { share }),
   };
