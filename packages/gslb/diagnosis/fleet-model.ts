@@ -145,7 +145,7 @@ export interface Problem {
   readonly remedy: string;
   /** When it began, as a cluster has recorded it or else as the reader saw it. */
   readonly since?: string;
-  /** Set if no cluster has recorded its start, and it was there when the reader started at `since`. */
+  /** Set if the problem already existed when the reader could first see it, so it may have begun before `since`. */
   readonly mayBeOlder?: boolean;
   /** The reason of another problem of the same cluster, of which this one is a part. It is not counted in the summary. */
   readonly partOf?: string;

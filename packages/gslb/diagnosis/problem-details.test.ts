@@ -31,3 +31,12 @@ test("a cluster that is down has been unreadable since its peers lost it", () =>
     [since, undefined],
   ]);
 });
+
+test("a second problem with the same reason has its own time, and one that was hidden may be older", () => {
+  const [a, b] = ["a", "b"].map((message) => problem("OverBudget", { message })) as [Problem, Problem];
+  const second = withFirstSeen([a, b], withFirstSeen([a], [problem("ClusterUnreadable")], 1_000), 2_000);
+  assert.deepEqual(times(second), [
+    ["1970-01-01T00:00:01Z", true],
+    ["1970-01-01T00:00:02Z", undefined],
+  ]);
+});

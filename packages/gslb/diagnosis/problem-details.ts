@@ -44,10 +44,14 @@ export function withFirstSeen(
 ): readonly Problem[] {
   return problems.map((problem) => {
     if (problem.since !== undefined) return problem;
-    const known = before?.find(
-      ({ reason, cluster }) => reason === problem.reason && cluster === problem.cluster,
-    );
-    const mayBeOlder = before === undefined || known?.mayBeOlder === true;
+    const ofCluster = before?.filter(({ cluster }) => cluster === problem.cluster);
+    const alike = ofCluster?.filter(({ reason }) => reason === problem.reason);
+    // A problem's message can change, such as the error of a connection.
+    const known =
+      alike?.find(({ message }) => message === problem.message) ??
+      alike?.find(({ message }) => problems.every((other) => other.message !== message));
+    const wasHidden = ofCluster?.some(({ reason }) => readReasons.has(reason)) ?? true;
+    const mayBeOlder = known === undefined ? wasHidden : known.mayBeOlder === true;
     return { ...problem, since: known?.since ?? formatTime(now), ...(mayBeOlder && { mayBeOlder }) };
   });
 }

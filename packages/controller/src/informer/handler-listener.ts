@@ -293,7 +293,7 @@ export class HandlerListener<T> implements HandlerRegistration {
       }
       case "update": {
         const { old, object, resync } = call;
-        // All handlers share a large old state.
+        // Decode a large previous version once for all handlers.
         return handler.onUpdate?.(isLarge(old) ? old.decode() : old.decodeOnce(), object.decode(), {
           resync,
         });

@@ -156,7 +156,7 @@ export function changeCause(before: AnswerState, after: AnswerState): ChangeCaus
   if (after.fallbackName !== undefined)
     return { ...found, note: `the fallback name ${after.fallbackName} is answered` };
   const [was, is] = [before, after].map(({ standings }) => standings.get(found.cluster ?? ""));
-  if (is === "starting") return { ...found, note: "its slow start began" };
+  if (is === "starting" && was !== "starting") return { ...found, note: "its slow start began" };
   return was === "starting" && is === "healthy" ? { ...found, note: "its slow start ended" } : found;
 }
 

@@ -31,7 +31,7 @@ interface ViewEntry {
   readonly unreachableAtMs?: number | undefined;
 }
 
-/** What an answer made of a view. */
+/** A view before and after an answer, cached for the next host. */
 interface Transition {
   readonly from: ViewEntry;
   readonly answer: PeerAnswer;

@@ -434,6 +434,16 @@ test("a host moves to and from an object that is being indexed in one update", a
   assert.deepEqual([seen, notes], [["192.0.2.1", "192.0.2.2", "192.0.2.3"], []]);
 });
 
+test("a host with another object's TXT record moves to a large object in one update", async () => {
+  const { put, large, seen, settle } = await largeObjectFixture();
+  await put("own/small", [a(app, "192.0.2.1")]);
+  await put("demo/txt", [{ dnsName: app, recordType: "TXT", targets: ["x"] }]);
+  await put("own/large", large(a(app, "192.0.2.2")));
+  await put("own/small", undefined);
+  await settle();
+  assert.deepEqual(seen, ["192.0.2.1", "192.0.2.1", "192.0.2.2"]);
+});
+
 test("flush applies an object that is being indexed", async () => {
   const { put, publisher, large, seen } = await largeObjectFixture();
   await put("own/large", large(a(app, "192.0.2.2")));

@@ -389,13 +389,13 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
     const deferred = new Set([...this.#preparing.keys(), ...this.#dirtyObjects]);
     for (let keys = [...changes.keys()]; keys.length > 0 && deferred.size > 0;) {
       const sharing = new Set<string>();
-      /** The previous owner of each name that no object defines any more. */
+      /** The previous owner of each name that an object has given up. */
       const vacated = new Map<string, string>();
       for (const key of keys)
         for (const name of changes.get(key)!) {
           const claims = this.#index.claimsAt(name);
           for (const claim of claims) if (claim.key !== key) sharing.add(claim.key);
-          if (claims.length === 0 && !isLocalTargetsName(name)) vacated.set(name, key);
+          if (claims.every((claim) => claim.key !== key) && !isLocalTargetsName(name)) vacated.set(name, key);
         }
       const isTaking = (key: string): boolean | undefined =>
         this.#options

@@ -276,6 +276,26 @@ for (const [name, change, expected] of [
     assert.deepEqual(updates, ["tenant/large", ...expected]);
   });
 
+test("a host that is added to a large Gslb and then removed from a small one is never withdrawn", async () => {
+  const { gslbs, put, run } = slicingFixture();
+  const updates = servingGslbs(gslbs);
+  put("tenant/oldest", ["h0"]);
+  gslbs.once("records", () =>
+    queueMicrotask(() => {
+      put("tenant/next", ["h0", ...others]);
+      put("tenant/oldest", ["app"]);
+    }),
+  );
+  await run(
+    () => put("tenant/large", undefined),
+    (label) => label === "other0",
+  );
+  assert.deepEqual(
+    [updates[0], updates.includes(""), updates.at(-1)],
+    ["tenant/oldest", false, "tenant/next"],
+  );
+});
+
 test("a host is withdrawn if its next owner is deleted before it is planned", async () => {
   const { gslbs, put, run } = slicingFixture();
   const updates = servingGslbs(gslbs);

@@ -115,7 +115,7 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
   readonly #outdated = new Set<string>();
   /** Set during a burst: the Gslbs to answer, and those of them whose health has changed meanwhile. */
   #burst: { readonly queue: UpdateQueue; readonly changed: Set<string> } | undefined;
-  /** The Gslbs whose sliced plan was cancelled. The next one is not, or churn could cancel every plan. */
+  /** The Gslbs whose sliced plan was cancelled. Their next plan is never cancelled, so that churn cannot starve them. */
   readonly #interrupted = new Set<string>();
   /** The Gslb whose hosts are being registered with the peers. It is planned next, so it need not be enqueued. */
   #aboutToPlan: string | undefined;
@@ -317,10 +317,11 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
     }
   }
 
-  /** Yields only for a large Gslb. */
+  /** Yields only for a large Gslb, or to wait for one. */
   *#resolveAndPlan(gslb: Gslb): Steps {
     const key = objectKey(gslb.metadata);
     let admitted = yield* this.#resolve(gslb);
+    if (this.#mayHaveSuccessor(key, hostsOf(serversOf(admitted.gslb, admitted.resolved)))) yield;
     // An object that was read in an earlier slice, and was no dependency yet, may have changed without a trigger.
     const isUntracked = (): boolean =>
       this.slices.has(key) && !this.index.covers(key, admitted.resolved.reads);
@@ -564,11 +565,20 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
     this.#trackedHosts.retain(key, held);
   }
 
-  /** Waits for the namespace's large Gslbs. One that replaces this Gslb may not have claimed its hosts yet. */
+  /**
+   * Whether a Gslb gives up a host while a large one in its namespace is unfinished. That one may be about to claim the
+   * host, so this one queues behind it.
+   */
+  #mayHaveSuccessor(key: string, hosts: readonly string[]): boolean {
+    if (this.slices.has(key) || !this.slices.isBusyWithNamespaceOf(key)) return false;
+    const kept = new Set(hosts);
+    return this.#plans.get(key)?.plan.hosts.some(({ host }) => !kept.has(host)) === true;
+  }
+
   #onDeleted(key: string): void {
     this.slices.cancel(key);
     const job = `${key} deleted`;
-    if (!this.#plans.has(key) || !this.slices.isBusyWithNamespaceOf(key)) this.#forget(key);
+    if (!this.#mayHaveSuccessor(key, [])) this.#forget(key);
     else if (!this.slices.has(job)) this.slices.start(job, this.#forgetUnlessRecreated(key));
   }
 

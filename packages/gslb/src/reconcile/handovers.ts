@@ -7,6 +7,7 @@ import type { HostMove } from "./host-claims.ts";
 
 type Records = readonly DnsEndpointRecord[];
 
+/** Compared by identity, so that a plan ends only the handovers that began before it. */
 interface Handover {
   /** The Gslb that still serves the host. */
   readonly from: string;

@@ -16,7 +16,7 @@ import type { IndexedEndpoint } from "../publish/indexed-endpoint.ts";
 import type { DnsEndpoint, DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import type { HostStates } from "../standing/host-states.ts";
 import type { SlicedWork } from "../tasks/sliced-work.ts";
-import type { Steps } from "../tasks/steps.ts";
+import { unslicedHostsMax, type Steps } from "../tasks/steps.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 import { PeerDeclarations, type PeerDeclarationsOptions } from "./peer-declarations.ts";
 import { isPeerOnlyEndpoint, withPolicy, type StoredPeerOnlyHost } from "./peer-only-endpoint.ts";
@@ -46,7 +46,6 @@ export interface PeerOnlyHostsOptions extends PeerDeclarationsOptions, PeerOnlyS
 }
 
 const storeAfterMs = 2_000;
-const unslicedHostsMax = 100;
 /** How long a host is still served from here after a local Gslb has claimed it but has produced no records. */
 const handOverMsMax = 30_000;
 
@@ -199,7 +198,9 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
   touchHost(host: string): void {
     if (!this.#hosts.has(host)) return;
     this.#dirtyHosts.add(host);
-    if (this.#touchedHosts.has(host) || this.#touchedHosts.add(host).size > 1) return;
+    const isScheduled = this.#touchedHosts.size > 0;
+    this.#touchedHosts.add(host);
+    if (isScheduled) return;
     this.#options.tasks.start("plan hosts declared by peers", async () => {
       await Promise.resolve();
       const hosts = [...this.#touchedHosts].filter((each) => this.#dirtyHosts.has(each));

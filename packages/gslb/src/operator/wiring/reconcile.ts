@@ -156,5 +156,5 @@ function subscribe({ gslbs, peerOnlyHosts }: Reconcilers, inputs: Inputs): void 
     peerOnlyHosts.enqueueAll();
   });
   // Runs before the publisher's listener, which subscribes later, so that a host changes owner in one zone update.
-  gslbs.on("records", (key) => peerOnlyHosts.handOver(gslbs.plans.get(key)?.plan.records ?? []));
+  gslbs.on("records", (key) => peerOnlyHosts.handOver(gslbs.read(key)?.source.records ?? []));
 }
