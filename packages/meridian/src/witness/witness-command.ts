@@ -24,7 +24,7 @@ const options: readonly OptionDefinition[] = [
     name: "listen",
     value: "ADDR:PORT",
     multiple: true,
-    default: "*:5353",
+    default: ":5353",
     help: "Address on which the clusters query the witness, over UDP and TCP",
   },
   {
