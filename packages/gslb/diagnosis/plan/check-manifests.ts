@@ -1,14 +1,17 @@
 import {
   compileSchema,
+  configMapType,
   ingressType,
   objectKey,
   validateDns1123Subdomain,
   type CompiledSchema,
+  type ConfigMap,
   type Json,
   type KubeObject,
 } from "@meridian/kube";
 import { getOrInsert } from "@meridian/runtime/internal";
 import { overriddenPrimaryWarnings, parseGslbPolicy } from "../../src/decide/gslb-policy.ts";
+import type { Drain } from "../../src/decide/traffic/traffic-state.ts";
 import { annotatedIngress } from "../../src/ingresses/annotated-ingress.ts";
 import { canonicalName } from "../../src/names/dns-name.ts";
 import { reconciledAnnotations, unknownAnnotations } from "../../src/policy/known-annotations.ts";
@@ -17,6 +20,7 @@ import { exposedAddresses } from "../../src/references/addresses/exposed-address
 import { addressesFrom } from "../../src/references/kinds/reference-kind.ts";
 import { resolveReference } from "../../src/references/resolve-reference.ts";
 import { referenceTarget } from "../../src/references/reference-target.ts";
+import { isDrainConfigMap, parseDrain, parseNameServerDrain } from "../../src/reports/drain-object.ts";
 import { embeddedIngress } from "../../src/resources/embedded-ingress.ts";
 import {
   booleanAnnotationProblems,
@@ -41,6 +45,8 @@ export interface CheckedManifests {
   readonly gslbs: ReadonlyMap<string, ManifestGslb>;
   /** How many others it would reject. */
   readonly rejected: number;
+  /** The valid drain ConfigMaps. */
+  readonly drains: readonly Drain[];
 }
 
 const definitions = [gslbDefinition, legacyGslbDefinition];
@@ -95,7 +101,17 @@ export function checkManifests(manifests: readonly PlanManifest[]): CheckedManif
     report(source, "error", [...settingProblems(gslb), ...hostProblems]);
     report(source, "warning", [...strategyWarnings(gslb), ...warnings]);
   }
-  return { findings, gslbs, rejected: given.length - accepted.length };
+  const drains = manifests.flatMap((source): readonly Drain[] => {
+    const object = source.object as ConfigMap;
+    if (!isOfKind(object, configMapType) || !isDrainConfigMap(object)) return [];
+    const { spec, problems = [] } = parseDrain(object);
+    const { isRequested: nameServer, problem: ignored } = parseNameServerDrain(object);
+    report(source, "error", [...problems, ...(ignored === undefined ? [] : [ignored])]);
+    if (spec === undefined) return [];
+    const { cluster: geoTag, hosts, until } = spec;
+    return [{ geoTag, hosts, until, nameServer, source: `ConfigMap ${objectKey(object.metadata)}` }];
+  });
+  return { findings, gslbs, rejected: given.length - accepted.length, drains };
 }
 
 export function findingIn(

@@ -2,9 +2,12 @@ import { deepEqual } from "@meridian/kube";
 import type { Clock } from "@meridian/runtime";
 import { answeredPicks, sharesOf, weightsOf } from "../../src/decide/answer-shares.ts";
 import { withoutGslb } from "../../src/decide/decision-record.ts";
+import type { Deferral } from "../../src/decide/decision.ts";
 import { peerHasGslb, usableTargets, type PeerView } from "../../src/decide/peer-view.ts";
 import { decisionFor, decide } from "../../src/decide/strategy.ts";
+import { activeDrains, drainDeferral } from "../../src/decide/traffic/traffic-state.ts";
 import { addressesOf, addressFamilies } from "../../src/names/address-family.ts";
+import { isSameTag } from "../../src/names/geo-tag.ts";
 import { changedSettings, comparedSettings, settingChangeText } from "../../src/policy/policy-table.ts";
 import { settingsOf } from "../../src/policy/published-policy.ts";
 import { fallbackNameOf } from "../../src/policy/when-all-down.ts";
@@ -18,6 +21,7 @@ interface PlannedFleet {
   /** Those whose data is current. */
   readonly clusters: readonly PlannedCluster[];
   readonly facts: KnownClusters;
+  readonly hosts: Iterable<string>;
   readonly clock: Clock;
 }
 
@@ -27,7 +31,7 @@ type HostInFleet = readonly { readonly facts: ClusterFacts; readonly outlook: Ho
 /** Runs the operator's own planning and decision on the clusters as they are, and as they would be. @throws ApiError */
 export async function planManifests(
   request: PlanRequest,
-  { clusters, facts, clock }: PlannedFleet,
+  { clusters, facts, hosts: served, clock }: PlannedFleet,
 ): Promise<ManifestPlan> {
   const checked = checkManifests(request.manifests);
   const geoTags = facts.clusters.map(({ name }) => name);
@@ -39,7 +43,15 @@ export async function planManifests(
     })),
   );
 
-  const hosts = [...new Set(outlooks.flatMap(({ changes, named }) => [...changes.keys(), ...named]))].sort();
+  const touched = new Set(outlooks.flatMap(({ changes, named }) => [...changes.keys(), ...named]));
+  const drainsOf = (host: string): readonly Deferral[] =>
+    activeDrains({ drains: checked.drains, flapping: [] }, host, clock.now()).map((drain) =>
+      drainDeferral({
+        ...drain,
+        geoTag: geoTags.find((tag) => isSameTag(tag, drain.geoTag)) ?? drain.geoTag,
+      }),
+    );
+  const hosts = [...new Set([...touched, ...[...served].filter((host) => drainsOf(host).length > 0)])].sort();
   const planned = hosts.map((host) => {
     const before = clusters.map(({ facts: each }) => ({
       facts: each,
@@ -49,12 +61,12 @@ export async function planManifests(
       const changes = outlooks.find(({ name }) => name === each.facts.name)?.changes;
       return changes?.has(host) === true ? { ...each, outlook: changes.get(host) } : each;
     });
-    return { host, before, after, others: unreadViews(host, before) };
+    return { host, before, after, others: unreadViews(host, before), drains: drainsOf(host) };
   });
 
   const known = new Set(checked.findings.map(({ origin, message }) => `${origin} ${message}`));
   const findings = outlooks.flatMap(({ name, findings: own }) => own.map((finding) => ({ finding, name })));
-  const differences = planned.flatMap(policyDifferences);
+  const differences = planned.filter(({ host }) => touched.has(host)).flatMap(policyDifferences);
   return {
     clusters: outlooks.map(({ name }) => name),
     findings: [
@@ -108,13 +120,18 @@ interface HostComparison {
   readonly before: HostInFleet;
   readonly after: HostInFleet;
   readonly others: readonly PeerView[];
+  /** The drains in the manifests. */
+  readonly drains: readonly Deferral[];
 }
 
 function hostChange(comparison: HostComparison, now: number): PlannedHostChange | undefined {
-  const { host, before, after, others } = comparison;
+  const { host, before, after, others, drains } = comparison;
   const existsElsewhere = others.some(hasHost);
   const exists = (fleet: HostInFleet): boolean => existsElsewhere || fleet.some(({ outlook }) => outlook);
-  const [from, to] = [answersOf(before, comparison, now), answersOf(after, comparison, now)];
+  const [from, to] = [
+    answersOf(before, { ...comparison, drains: [] }, now),
+    answersOf(after, comparison, now),
+  ];
   const shares = { from: from.shares, to: to.shares };
   if (exists(before) !== exists(after))
     return { host, change: exists(after) ? "appear" : "vanish", ...shares };
@@ -125,6 +142,7 @@ function hostChange(comparison: HostComparison, now: number): PlannedHostChange 
   const name = after.map(({ outlook }) => fallbackNameOf(outlook?.policy?.whenAllDown)).find(Boolean);
   const details = [
     ...settingChanges(comparison),
+    ...(isSame ? [] : drains.map(({ geoTag, text }) => `${geoTag} ${text}`)),
     ...(isMove ? [] : addressChanges(from, to)),
     ...(isFailure && name !== undefined ? [`the fallback name ${name} would be answered`] : []),
   ];
@@ -159,7 +177,7 @@ interface Answers {
 }
 
 /** The shares and the addresses that the clusters would answer with. */
-function answersOf(fleet: HostInFleet, { host, others }: HostComparison, now: number): Answers {
+function answersOf(fleet: HostInFleet, { host, others, drains }: HostComparison, now: number): Answers {
   const anyPolicy = fleet.find(({ outlook }) => outlook?.policy)?.outlook?.policy;
   const answers = fleet.flatMap(({ facts, outlook }) => {
     const present = facts.host(host);
@@ -172,7 +190,7 @@ function answersOf(fleet: HostInFleet, { host, others }: HostComparison, now: nu
       local: outlook?.local ?? withoutGslb,
       peers: [...others, ...fleet.flatMap((peer) => viewsOf(peer.facts.name, peer.outlook))],
       splitBrainThresholdSeconds: policy.splitBrainThresholdSeconds,
-      deferrals: present?.record?.deferrals,
+      deferrals: [...(present?.record?.deferrals ?? []), ...drains],
       now,
     });
     return { picks: decision.targets, local: { policy, decision } };

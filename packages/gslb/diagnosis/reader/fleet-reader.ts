@@ -229,7 +229,12 @@ export class FleetReader implements Diagnosis {
       const facts = this.#facts.clusters.find((each) => each.name === name);
       return facts?.state === "reachable" ? { facts, client, gslbs } : [];
     });
-    return planManifests(request, { clusters, facts: this.#facts, clock: this.#runtime.clock });
+    return planManifests(request, {
+      clusters,
+      facts: this.#facts,
+      hosts: this.#rows.keys(),
+      clock: this.#runtime.clock,
+    });
   }
 
   clusters(): readonly ReadCluster[] {

@@ -168,6 +168,14 @@ test("a plan names the settings that would change, and the fallback name that wo
   ]);
 });
 
+test("a drain ConfigMap moves the hosts that it names, and an invalid one is an error", async () => {
+  const drain = (data: string): string =>
+    `{ apiVersion: v1, kind: ConfigMap, metadata: { name: d, labels: { meridian/drain: "true" } }, data: { ${data} } }`;
+  assert.deepEqual(await plan(drain("cluster: EU")), ["app move us", "main move us"]);
+  assert.deepEqual(await plan(drain(`cluster: eu, hosts: main.${zone}`)), ["main move us"]);
+  assert.match(findings(drain("cluster: eu, until: soon")), /^error: .*until/);
+});
+
 test("a prune removes a host only if no cluster keeps it", async () => {
   assert.deepEqual(await plan(ingress(), { prunedNamespaces: ["demo"] }), ["app vanish", "main vanish"]);
   assert.deepEqual(await plan(ingress(), { prunedNamespaces: ["demo"], applyTo: ["eu"] }), [
