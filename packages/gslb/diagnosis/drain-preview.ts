@@ -33,8 +33,11 @@ export function drainPreview(
   const stranded =
     change.action === "drain" ? [...forecasts].flatMap(([host, each]) => (isStranded(each) ? host : [])) : [];
   const pace = change.overMs === undefined ? "" : ` gradually over ${durationText(change.overMs)}`;
+  const summary = previewSummary(`${change.action}ing ${cluster}${pace}`, effect);
   return {
-    summary: previewSummary(`${change.action}ing ${cluster}${pace}`, effect),
+    summary: restoresNameServer(change, clusters)
+      ? `${summary} Its name server would return to the NS records.`
+      : summary,
     ...effect,
     ...(stranded.length > 0 && { stranded }),
     warnings: [
@@ -44,6 +47,18 @@ export function drainPreview(
       ...warnings,
     ],
   };
+}
+
+function restoresNameServer(
+  { action, cluster, hosts }: DrainChange,
+  clusters: readonly ClusterFacts[],
+): boolean {
+  const drains = clusters.flatMap(({ published }) => published?.zones ?? []).flatMap((zone) => zone.drains);
+  return (
+    action === "undrain" &&
+    hosts === undefined &&
+    drains.some(({ geoTag, nameServer }) => geoTag === cluster && nameServer)
+  );
 }
 
 /** Uses the record's own drains, because reading the cluster's state needs another permission. */

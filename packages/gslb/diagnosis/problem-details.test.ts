@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { unreadCluster, type ClusterFacts } from "./cluster-facts.ts";
 import type { Problem } from "./fleet-model.ts";
-import { asOneOutage, withFirstSeen } from "./problem-details.ts";
+import { asOneOutage, withFirstSeen, withStartTime } from "./problem-details.ts";
 
 const problem = (reason: string, more: Partial<Problem> = {}): Problem => ({
   severity: "error",
@@ -39,4 +40,23 @@ test("a second problem with the same reason has its own time, and one that was h
     ["1970-01-01T00:00:01Z", true],
     ["1970-01-01T00:00:02Z", undefined],
   ]);
+});
+
+test("a host has had no healthy cluster since it lost the last one, whatever changed afterwards", () => {
+  const entry = (at: number, from: string[]) =>
+    ({
+      at,
+      cause: "Unhealthy",
+      shares: {},
+      moves: [{ from, to: [], hosts: ["app"], hostCount: 1 }],
+    }) as const;
+  const cluster: ClusterFacts = {
+    ...unreadCluster("eu"),
+    state: "reachable",
+    history: [entry(1_000, ["eu"]), entry(9_000, [])],
+  };
+  assert.equal(
+    withStartTime(problem("NoHealthyCluster", { hosts: ["app"] }), [cluster]).since,
+    "1970-01-01T00:00:01Z",
+  );
 });

@@ -10,11 +10,24 @@ export function withStartTime(problem: Problem, clusters: readonly ClusterFacts[
   if (since !== undefined) return problem;
   const published = clusters.flatMap((each) => each.published?.since?.[faultKey(reason, cluster)] ?? []);
   const lastChanges = hosts.flatMap((host) => {
+    const outages =
+      reason === "NoHealthyCluster" ? clusters.flatMap((each) => outageStart(host, each) ?? []) : [];
+    if (outages.length > 0) return outages;
     const times = clusters.flatMap((each) => each.host(host)?.changedAt ?? []);
     return times.length === 0 ? [] : Math.max(...times);
   });
   const earliest = Math.min(...(published.length > 0 ? published : lastChanges));
   return earliest === Infinity ? problem : { ...problem, since: formatTime(earliest) };
+}
+
+/** When a cluster recorded that a host lost its last healthy cluster. A decision's own time also follows other changes. */
+function outageStart(host: string, { state, history }: ClusterFacts): number | undefined {
+  if (state !== "reachable" || typeof history !== "object") return undefined;
+  for (const { at, moves } of history.toReversed()) {
+    const move = moves.find(({ from, to, hosts }) => from.length + to.length > 0 && hosts.includes(host));
+    if (move !== undefined) return move.to.length === 0 ? at : undefined;
+  }
+  return undefined;
 }
 
 const readReasons: ReadonlySet<string> = new Set(["ClusterUnreadable", "ClusterStale", "OperatorDown"]);

@@ -2,6 +2,7 @@ import { canonicalName } from "../names/dns-name.ts";
 import { localTargetsName } from "../protocol/local-targets-name.ts";
 import { omitUndefined } from "../resources/omit-undefined.ts";
 import type { DecisionRecord } from "./decision-record.ts";
+import { withoutAlias } from "./fallback-name.ts";
 import type { ExposedOutcome } from "./gslb-snapshot.ts";
 import { withoutHeaderValues } from "./health/health-check-settings.ts";
 import type { HostPlan } from "./host-plan.ts";
@@ -42,11 +43,15 @@ export function* recordDecisions(
       published: served.has(localName) && recordRefusals?.has(localName) !== true,
       ...omitUndefined({ cause, check, refusal: recordRefusals?.get(host) }),
     };
+    const inEffect = policy && hostPlan.aliasProblem !== undefined ? withoutAlias(policy) : policy;
     const decided = {
       views,
       deferrals,
       held,
-      ...omitUndefined({ policy, fallback: decision?.audiences?.internal.fallback ?? decision?.fallback }),
+      ...omitUndefined({
+        policy: inEffect,
+        fallback: decision?.audiences?.internal.fallback ?? decision?.fallback,
+      }),
     };
     yield { host, zone: canonicalName(zone), geoTag: status.geoTag, at, local, ...decided };
   }

@@ -5,6 +5,7 @@ import type { Decision, ReasonRule } from "../decide/decision.ts";
 import { answeredClusters, answeredTargets } from "../decide/strategy.ts";
 import { textHash } from "../decide/text-hash.ts";
 import type { FamilyTargets } from "../names/address-family.ts";
+import { addressFilterAnnotation } from "../policy/address-filter.ts";
 import { changedSettings, comparedSettings, settingChangeText } from "../policy/policy-table.ts";
 import { settingsOf, type PublishedPolicy } from "../policy/published-policy.ts";
 import { isOfDeletedGslb } from "../protocol/published-host.ts";
@@ -38,7 +39,7 @@ export interface AnswerState {
   readonly steps?: string | undefined;
   /** The name that is answered as a CNAME, because no cluster is healthy. */
   readonly fallbackName?: string | undefined;
-  /** The policy, by field and annotation. */
+  /** The policy of this cluster's Gslb, by field and annotation. */
   readonly settings?: ReturnType<typeof comparedSettings> | undefined;
 }
 
@@ -88,7 +89,11 @@ const causes: Readonly<
 const knownSettings = new WeakMap<PublishedPolicy, AnswerState["settings"]>();
 
 function settingsFor(policy: PublishedPolicy): AnswerState["settings"] {
-  if (!knownSettings.has(policy)) knownSettings.set(policy, comparedSettings(settingsOf(policy)));
+  if (!knownSettings.has(policy))
+    knownSettings.set(policy, {
+      ...comparedSettings(settingsOf(policy)),
+      [addressFilterAnnotation]: policy.addressFilter?.join(),
+    });
   return knownSettings.get(policy);
 }
 
@@ -120,7 +125,8 @@ export function answerState({ decision, policy, views, absent, deleted }: Answer
     shares: sharesOf([{ picks: answeredClusters(decision), local: { policy, decision } }]),
     steps: decision.steps?.map(({ percent }) => percent).join(),
     fallbackName: decision.fallback?.name,
-    settings: policy && settingsFor(policy),
+    // A policy from a peer lacks the settings that are not published.
+    settings: policy && absent === undefined ? settingsFor(policy) : undefined,
   };
 }
 

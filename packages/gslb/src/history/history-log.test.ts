@@ -82,3 +82,13 @@ test("a flapping link does not push a removal out", () => {
     });
   assert.deepEqual([log.entries.length, log.entries[0]!.cause], [201, "HostRemoved"]);
 });
+
+test("an entry for several policy changes names each setting once", () => {
+  const log = new HistoryLog();
+  for (const [index, note] of ["a: 1 → 2", "b: 1 → 2", "a: 1 → 2"].entries())
+    log.add({ ...change(index, "PolicyChanged", `app-${index}`), note });
+  assert.deepEqual(
+    log.entries.map(({ note }) => note),
+    ["a: 1 → 2; b: 1 → 2"],
+  );
+});

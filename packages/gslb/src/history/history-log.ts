@@ -114,10 +114,13 @@ function withFact(head: Head, fact: Head): Head {
   return { ...head, ...fact, ...omitUndefined({ scope }) };
 }
 
-/** A note about one host's move is dropped when it does not hold for the next host. */
+/** A note about one host's move is dropped when it does not hold for the next host. Changed settings add up. */
 function withMove({ head, hasFact }: OpenEntry, move: Head): Head {
   const { note, ...rest } = head;
-  return hasFact || note === move.note ? head : rest;
+  if (hasFact || note === move.note) return head;
+  if (head.cause !== "PolicyChanged") return rest;
+  const settings = new Set([note, move.note].flatMap((each) => each?.split("; ") ?? []));
+  return { ...rest, note: [...settings].join("; ").slice(0, noteLengthMax) };
 }
 
 function isOpen({ head, lastAt }: OpenEntry, now: number): boolean {
