@@ -257,7 +257,7 @@ test("matches contexts to clusters, and names to wildcard hosts", async (t) => {
     assert.deepEqual(states(view), ["eu reachable", "us failed"]);
     assert.match(
       statusText(view.fleet(), undefined).join("\n"),
-      /^2 clusters serve 3 hosts; us cannot be read; [^]*\nerror: .*\(ClusterUnreadable\)\n  fix: /,
+      /^2 clusters serve 3 hosts; us cannot be read; [^]*\nerror: .*\(ClusterUnreadable\)\n  since: \S+ or earlier\n  fix: /,
     );
     const { contexts, presumedContext } = view.fleet().clusters[1]!;
     assert.deepEqual([contexts, presumedContext], [[], down.name]);
