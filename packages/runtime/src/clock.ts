@@ -4,7 +4,10 @@ export interface Clock {
   now(): number;
   /** Monotonic time in milliseconds since an arbitrary origin. Use it for durations and deadlines. */
   monotonicMs(): number;
-  /** Resolves after `ms`, never earlier by `monotonicMs`; rejects with `signal.reason` as soon as the signal aborts. */
+  /**
+   * Resolves after `ms`, never earlier by `monotonicMs`; rejects with `signal.reason` as soon as the signal aborts. A loop
+   * that awaits `sleep(0)` lets I/O run between its iterations.
+   */
   sleep(ms: number, signal?: AbortSignal): Promise<void>;
   /**
    * Calls `callback` once after `ms`, never earlier by `monotonicMs`. Returns a function that cancels the timer and is

@@ -61,7 +61,8 @@ export class OpenStreams {
   #scheduleTurn(): void {
     if (this.#isTurnScheduled) return;
     this.#isTurnScheduled = true;
-    this.#clock.after(0, () => {
+    // The delay lets events accumulate.
+    this.#clock.after(1, () => {
       this.#isTurnScheduled = false;
       this.#shared.clear();
       for (const resume of this.#paused.splice(0, writesPerTurn)) resume();

@@ -31,10 +31,49 @@ export const nodeClock: Clock = {
   after,
 };
 
-/** Node's timers count whole milliseconds on their own clock and may fire slightly early, so this re-arms them. */
 function after(ms: number, callback: () => void): () => void {
   if (ms === Infinity) return () => {};
-  const dueMs = performance.now() + (ms > 0 ? ms : 0);
+  return ms > 0 ? startTimer(ms, callback) : awaitTurn(callback);
+}
+
+/** The callbacks without a delay, oldest first. Each has its own entry, because a function can be passed twice. */
+const waiting = new Set<{ readonly callback: () => void }>();
+let isTurnScheduled = false;
+
+/**
+ * Runs one callback per iteration of the event loop, so that I/O waits for one slice of work however many tasks yield.
+ * Timers would not do: Node 20 runs them for as long as any is due, so two tasks could keep it from polling for I/O.
+ */
+function awaitTurn(callback: () => void): () => void {
+  const entry = { callback };
+  waiting.add(entry);
+  scheduleTurn();
+  return () => void waiting.delete(entry);
+}
+
+/** Input that arrived during a long iteration has not been read yet, so it goes before the next callback. */
+const longIterationMs = 20;
+/** Keeps constant input from starving the callbacks. */
+const skipsMax = 2;
+
+function scheduleTurn(skips = 0): void {
+  if (isTurnScheduled || waiting.size === 0) return;
+  isTurnScheduled = true;
+  const scheduledAtMs = performance.now();
+  setImmediate(() => {
+    isTurnScheduled = false;
+    if (performance.now() - scheduledAtMs > longIterationMs && skips < skipsMax)
+      return scheduleTurn(skips + 1);
+    const [oldest] = waiting;
+    if (oldest !== undefined) waiting.delete(oldest);
+    scheduleTurn();
+    oldest?.callback();
+  });
+}
+
+/** Node's timers count whole milliseconds on their own clock and may fire slightly early, so this re-arms them. */
+function startTimer(ms: number, callback: () => void): () => void {
+  const dueMs = performance.now() + ms;
   let timer: ReturnType<typeof setTimeout>;
   const arm = (): void => {
     // Node prints a warning for a negative delay, which a pause of the thread can cause.

@@ -68,9 +68,12 @@ test("responses over the send queue limit are dropped and counted", async (conte
 
 test("a wildcard listener warns that replies may leave from another address", async () => {
   const warnings: string[] = [];
-  const log = { ...silentLogger, warn: (message: string) => void warnings.push(message) };
+  const log = { ...silentLogger, warn: (...entry: unknown[]) => void warnings.push(JSON.stringify(entry)) };
   await using _specific = await serveNodeUdp({ address, port: 0, answer: echo }, log);
   assert.equal(warnings.length, 0);
   await using _wildcard = await serveNodeUdp({ address: "0.0.0.0", port: 0, answer: echo }, log);
   assert.match(warnings.join(), /wrong source address/);
+  assert.match(warnings.join(), /"remedy":"listen on each address separately"/);
+  // The witness has no choice of datapath, and other servers may be here because mmsg is unavailable.
+  assert.doesNotMatch(warnings.join(), /datapath|mmsg/);
 });

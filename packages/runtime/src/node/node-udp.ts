@@ -19,13 +19,10 @@ export async function serveNodeUdp(options: UdpServerOptions, log: Logger): Prom
   const socket = await bindSocket(options, log);
   // Node cannot set the source address of a datagram, which RFC 2181 §4.1 requires to be the queried one.
   if (["0.0.0.0", "::"].includes(socket.address().address))
-    log.warn(
-      "the dgram datapath may reply from the wrong source address if this host has several addresses",
-      {
-        listen: formatEndpoint(localOf(socket)),
-        remedy: "listen on each address separately, or use the mmsg datapath",
-      },
-    );
+    log.warn("UDP replies may have the wrong source address if this host has several addresses", {
+      listen: formatEndpoint(localOf(socket)),
+      remedy: "listen on each address separately",
+    });
   const client = new ReusedClient("udp");
   let output = new Uint8Array(datagramBytesMax);
   let open = true;
