@@ -2,15 +2,21 @@ import { readBody } from "@meridian/runtime";
 import type { HttpBody, HttpClient, HttpClientRequest, HttpClientResponse, Runtime } from "@meridian/runtime";
 import type { TlsSettings } from "./tls-source.ts";
 
-/** An HTTP client and its number of in-flight requests. */
-interface Pool {
+/** Which HTTP client a request uses. */
+interface PoolKey {
   readonly tls: TlsSettings | undefined;
+  readonly isSecond: boolean;
+}
+
+/** An HTTP client and its number of in-flight requests. */
+interface Pool extends PoolKey {
   readonly http: HttpClient;
   exchanges: number;
 }
 
 /**
- * The connections to one API server. Requests and watches with the same TLS settings share one HTTP client.
+ * The connections to one API server. Requests and watches with the same TLS settings share one HTTP client, and
+ * those that ask for a second connection share another.
  *
  * After a certificate rotation, new requests use a new client. The old one is closed when its last request ends, so a
  * rotation never interrupts a watch.
@@ -19,16 +25,17 @@ export class ApiConnections implements AsyncDisposable {
   readonly #network: Runtime["network"];
   readonly #options: { readonly origin: string; readonly proxyUrl?: string };
   readonly #pools = new Set<Pool>();
-  #current: Pool | undefined;
+  /** By `isSecond`. */
+  readonly #current = new Map<boolean, Pool>();
 
   constructor(network: Runtime["network"], options: { readonly origin: string; readonly proxyUrl?: string }) {
     this.#network = network;
     this.#options = options;
   }
 
-  /** Sends a request using the given TLS settings. @throws NetworkError; the signal's reason */
-  async request(request: HttpClientRequest, tls: TlsSettings | undefined): Promise<HttpClientResponse> {
-    const pool = this.#poolFor(tls);
+  /** @throws NetworkError; the signal's reason */
+  async request(request: HttpClientRequest, key: PoolKey): Promise<HttpClientResponse> {
+    const pool = this.#poolFor(key);
     pool.exchanges++;
     let open = true;
     const release = (): void => {
@@ -51,23 +58,23 @@ export class ApiConnections implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     const pools = [...this.#pools];
     this.#pools.clear();
-    this.#current = undefined;
+    this.#current.clear();
     await Promise.all(pools.map(({ http }) => http[Symbol.asyncDispose]()));
   }
 
-  #poolFor(tls: TlsSettings | undefined): Pool {
-    const before = this.#current;
+  #poolFor({ tls, isSecond }: PoolKey): Pool {
+    const before = this.#current.get(isSecond);
     if (before !== undefined && isSame(before.tls, tls)) return before;
     const http = this.#network.httpClient({ ...this.#options, ...(tls === undefined ? {} : { tls }) });
-    const pool: Pool = { tls, http, exchanges: 0 };
-    this.#current = pool;
+    const pool: Pool = { tls, isSecond, http, exchanges: 0 };
+    this.#current.set(isSecond, pool);
     this.#pools.add(pool);
     if (before !== undefined) this.#closeIfOver(before);
     return pool;
   }
 
   #closeIfOver(pool: Pool): void {
-    if (pool === this.#current || pool.exchanges > 0 || !this.#pools.delete(pool)) return;
+    if (pool === this.#current.get(pool.isSecond) || pool.exchanges > 0 || !this.#pools.delete(pool)) return;
     // The pool is idle, so an error while closing it affects no request.
     void Promise.resolve(pool.http[Symbol.asyncDispose]()).catch(() => {});
   }

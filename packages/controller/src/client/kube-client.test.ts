@@ -381,3 +381,10 @@ test("a fake client receives KubeObjects, whether it declares or infers its para
   };
   assert.equal((await fake.update<ObjectLike>(gslbs, { metadata: web })).kind, web.name);
 });
+
+test("the watches that ask for a second connection share one, and no other request uses it", async () => {
+  const harness = client(() => ({ open: true }));
+  for (const secondConnection of [false, true, true, false])
+    (await harness.simulation.complete(harness.client.watch(configMaps, { secondConnection }))).close();
+  assert.deepEqual(harness.requestClients, [0, 1, 1, 0]);
+});

@@ -141,7 +141,7 @@ export class KubeClient implements AsyncDisposable {
 
   /** Like `watch`, but does not decode the objects. */
   async watchRaw(type: ResourceType, options: WatchOptions & RawOptions = {}): Promise<RawWatch> {
-    return openRawWatch(await this.#openWatch(type, options), type);
+    return openRawWatch(await this.#openWatch(type, options), type, this.#clock);
   }
 
   /**
@@ -297,7 +297,7 @@ export class KubeClient implements AsyncDisposable {
     try {
       const format = options.wireFormat?.of(type);
       const response = await this.#transport.open(
-        { method: "GET", target, subject, format },
+        { method: "GET", target, subject, format, secondConnection: options.secondConnection },
         { signal: deadline.signal, endsAtMs },
       );
       return { body: response.body, deadline, subject, format: responseFormat(format, response.headers) };
@@ -319,13 +319,16 @@ export class KubeClient implements AsyncDisposable {
 
   async #json(exchange: Exchange, options: RequestOptions): Promise<object> {
     const text = await this.#text(exchange, options);
+    // The watch event for a write arrives with its response, and is decoded too.
+    const isLargeWrite = text.length > largeObjectBytes && exchange.body !== undefined;
+    if (isLargeWrite) await yieldToIo(this.#clock);
     let response: unknown;
     try {
       response = JSON.parse(text);
     } catch (cause) {
       throw malformed(exchange.subject, "the response is not valid JSON", cause);
     }
-    if (text.length > largeObjectBytes && exchange.body !== undefined) await yieldToIo(this.#clock);
+    if (isLargeWrite) await yieldToIo(this.#clock);
     if (typeof response === "object" && response !== null) return response;
     throw malformed(exchange.subject, "the response is not a JSON object");
   }

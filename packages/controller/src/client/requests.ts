@@ -62,6 +62,8 @@ export interface WatchOptions extends RequestOptions, SelectionOptions {
   readonly sendInitialEvents?: boolean;
   /** The server closes the watch after this time. If it does not, the client does so 10 s later. Default 300. */
   readonly timeoutSeconds?: number;
+  /** See `InformerOptions.secondConnection`. */
+  readonly secondConnection?: boolean | undefined;
 }
 
 /** A patch and its options. */

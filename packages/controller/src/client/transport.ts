@@ -29,6 +29,7 @@ export interface Exchange {
   readonly format?: WireFormatOfKind | undefined;
   /** Whether to accept a compressed response. */
   readonly compressed?: boolean | undefined;
+  readonly secondConnection?: boolean | undefined;
 }
 
 export interface RequestDeadline {
@@ -161,7 +162,7 @@ export class Transport {
           signal,
           body,
         },
-        tls,
+        { tls, isSecond: exchange.secondConnection ?? false },
       );
       if (onWarning !== undefined) {
         for (const text of warningsOf(response.headers)) onWarning(text, subject);

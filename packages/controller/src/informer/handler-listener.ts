@@ -155,7 +155,8 @@ export class HandlerListener<T> implements HandlerRegistration {
     this.#initialAt = 0;
     // Map iteration also visits entries added during the loop.
     for (const key of this.#queue.keys()) {
-      if (isLarge(this.#queue.get(key)?.after)) await yieldToIo(this.#options.clock);
+      const { before, after } = this.#queue.get(key)!;
+      if (isLarge(before) || isLarge(after)) await yieldToIo(this.#options.clock);
       if (this.#stopped || this.#removed) return;
       const pending = this.#queue.get(key)!;
       this.#queue.delete(key);
@@ -293,15 +294,17 @@ export class HandlerListener<T> implements HandlerRegistration {
       }
       case "update": {
         const { old, object, resync } = call;
-        // Decode a large previous version once for all handlers.
-        return handler.onUpdate?.(isLarge(old) ? old.decode() : old.decodeOnce(), object.decode(), {
-          resync,
-        });
+        return handler.onUpdate?.(decodePast(old), object.decode(), { resync });
       }
       case "delete":
-        return handler.onDelete?.(call.object.decodeOnce(), { missed: call.missed });
+        return handler.onDelete?.(decodePast(call.object), { missed: call.missed });
     }
   }
+}
+
+/** Decodes a replaced or deleted version. A large one is decoded once for all handlers. */
+function decodePast<T>(object: RawObject<T>): T {
+  return isLarge(object) ? object.decode() : object.decodeOnce();
 }
 
 function isLarge(object: RawObject<unknown> | undefined): boolean {

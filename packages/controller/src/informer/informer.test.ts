@@ -352,6 +352,24 @@ test("keys of the old and the new state are enqueued", () => {
   assert.deepEqual(keys, ["a", "x", "y"]);
 });
 
+test("a paused iteration of the encoded objects returns them as they were when it began", async () => {
+  const { apiServer, informer, start, pass } = await informerHarness();
+  for (const name of ["a", "b", "c"]) apiServer.put(name, { v: "1" });
+  start();
+  await pass(1000);
+  const seen: string[] = [];
+  for (const bytes of informer.encoded()) {
+    const { metadata, data } = JSON.parse(Buffer.from(bytes).toString());
+    if (seen.push(`${metadata.name}=${data.v}`) > 1) continue;
+    apiServer.put("b", { v: "2" });
+    apiServer.remove("c");
+    apiServer.put("d", { v: "1" });
+    await pass(1000);
+  }
+  assert.deepEqual(seen, ["a=1", "b=1", "c=1"]);
+  assert.deepEqual([...informer.lister.keys()], ["n/a", "n/b", "n/d"]);
+});
+
 test("restored objects sync the cache until the first list replaces them", async () => {
   const { apiServer, informer: saved, runtime, client, start, pass } = await informerHarness();
   for (const name of ["same", "changed", "deleted"]) apiServer.put(name, { v: "1" });

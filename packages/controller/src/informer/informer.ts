@@ -82,6 +82,11 @@ export interface InformerOptions<T extends ObjectLike = KubeObject> extends Info
    */
   readonly compressed?: boolean;
   /**
+   * Watches over a second connection, which only watches with this option share. Their events then do not queue behind
+   * large objects in other responses. Default false.
+   */
+  readonly secondConnection?: boolean;
+  /**
    * Called for each failed list or watch. Returning `stop` makes `run` reject with the error. By default every failure
    * is retried: even a 403 clears once the RBAC permission is granted.
    */
@@ -304,11 +309,20 @@ export class Informer<T extends ObjectLike = KubeObject> {
     return this.#cache.get(key)?.decodeOnce();
   }
 
-  /** Each cached object as JSON. Consume the result at once, because the cache owns the bytes. */
+  /**
+   * Each object as JSON, as the cache had it when the iteration began. The iteration may be paused. The cache owns the bytes,
+   * so copy them before pausing or asking for the next object.
+   */
   *encoded(): Generator<Uint8Array> {
     const isJson = this.#options.wireFormat === undefined;
-    for (const object of this.#cache.objects())
-      yield isJson ? object.encoded : Buffer.from(JSON.stringify(object.decodeOnce()));
+    const objects = [...this.#cache.objects()];
+    for (const object of objects) this.#cache.hold(object);
+    try {
+      for (const object of objects)
+        yield isJson ? object.encoded : Buffer.from(JSON.stringify(object.decodeOnce()));
+    } finally {
+      for (const object of objects) this.#cache.release(object);
+    }
   }
 
   /**
@@ -405,6 +419,7 @@ export class Informer<T extends ObjectLike = KubeObject> {
       watchList: this.#options.watchList ?? false,
       wireFormat: this.#options.wireFormat,
       compressed: this.#options.compressed ?? true,
+      secondConnection: this.#options.secondConnection,
       onFailure: this.#options.onFailure,
     });
   }

@@ -37,6 +37,7 @@ export interface ReflectorOptions {
   readonly watchList: boolean;
   readonly wireFormat?: WireFormat | undefined;
   readonly compressed?: boolean | undefined;
+  readonly secondConnection?: boolean | undefined;
   /** Called for each failure. If it throws, the error is logged and ignored. */
   readonly onFailure?: ((error: unknown, about: FailureNotice) => FailureVerdict) | undefined;
 }

@@ -152,7 +152,7 @@ export class Reflector {
     place: Extract<ReflectorPlace, { readonly at: "streaming" | "watching" }>,
     signal: AbortSignal,
   ): Promise<void> {
-    const { client, type, target, wireFormat } = this.#options;
+    const { client, type, target, wireFormat, secondConnection } = this.#options;
     target.discard();
     using deadline = deadlineSignal(this.#clock, { signal });
     let stream: RawWatch;
@@ -161,6 +161,7 @@ export class Reflector {
         ...this.#selection,
         signal: deadline.signal,
         wireFormat,
+        secondConnection,
         timeoutSeconds: 300 + Math.floor(this.#random.float() * 301),
         resourceVersion: place.version === "" ? undefined : place.version,
         ...(place.at === "streaming"

@@ -39,6 +39,8 @@ export interface ScriptedHarness {
   /** The query parameters of each request whose target contains `part`. */
   readonly queries: (part: string) => readonly Readonly<Record<string, string>>[];
   readonly clientOptions: readonly HttpClientOptions[];
+  /** For each request, the index of its client in `clientOptions`. */
+  readonly requestClients: readonly number[];
   /** The number of open response bodies. */
   readonly openBodies: () => number;
 }
@@ -48,6 +50,7 @@ export function scriptedHarness(script: Script): ScriptedHarness {
   const { runtime: node } = simulation.node({ name: "client", addresses: ["10.0.0.1"] });
   const requests: HttpClientRequest[] = [];
   const clientOptions: HttpClientOptions[] = [];
+  const requestClients: number[] = [];
   let openBodies = 0;
 
   const http: HttpClient = {
@@ -83,8 +86,14 @@ export function scriptedHarness(script: Script): ScriptedHarness {
   }
 
   const httpClient = (options: HttpClientOptions): HttpClient => {
-    clientOptions.push(options);
-    return http;
+    const index = clientOptions.push(options) - 1;
+    return {
+      ...http,
+      request(request) {
+        requestClients.push(index);
+        return http.request(request);
+      },
+    };
   };
   return {
     simulation,
@@ -97,6 +106,7 @@ export function scriptedHarness(script: Script): ScriptedHarness {
           return Object.fromEntries(new URLSearchParams(target.split("?")[1] ?? ""));
         }),
     clientOptions,
+    requestClients,
     openBodies: () => openBodies,
   };
 }
