@@ -531,3 +531,21 @@ test("zones share the memory limit, and each leaves some of it to the others", (
   first.release();
   second.hold(2 ** 20);
 });
+
+for (const [primaryState, kind] of [
+  ["has responded", "whole"],
+  ["is frozen", "unreachable"],
+] as const)
+  test(`after a stall of the client, a transfer from a primary that ${primaryState} is ${kind}`, async () => {
+    const { sim, node } = setup();
+    const primary = await primaryNode(sim, 2, makeZone());
+    if (primaryState === "is frozen") primary.pause();
+    const transfers = new ZoneTransferClient(node.runtime, { idleMs: 1_000 });
+    const transfer = transfers.fetchZone({ zone: "p.test", primaries: [at(2)] });
+    await sim.run({ untilMs: sim.nowMs + 0.01 });
+    node.pause();
+    await sim.run({ untilMs: 3_000 });
+    node.resume();
+    assert.equal((await sim.complete(transfer)).kind, kind);
+    assert.ok(sim.nowMs <= 4_100, `${sim.nowMs}`);
+  });

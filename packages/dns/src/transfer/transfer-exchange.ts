@@ -205,6 +205,9 @@ function composeRequest({ zone, haveSerial }: TransferOptions, id: number): Uint
   });
 }
 
+/** A timer that is this late means that this process was stalled, and may have data to read. It then waits once more. */
+const stallMs = 100;
+
 class Watchdog {
   readonly #clock: Clock;
   readonly #stop = new AbortController();
@@ -240,9 +243,11 @@ class Watchdog {
     this.#cancelTotal();
   }
 
-  #checkIdle(): void {
+  #checkIdle({ hasStalled = false } = {}): void {
     const leftMs = this.#lastActivityMs + this.#idleMs - this.#clock.monotonicMs();
-    if (leftMs <= 0) this.stop(new Error("timed out waiting for data from the primary"));
-    else this.#cancelIdle = this.#clock.after(leftMs, () => this.#checkIdle());
+    if (leftMs > 0) this.#cancelIdle = this.#clock.after(leftMs, () => this.#checkIdle());
+    else if (leftMs < -stallMs && !hasStalled)
+      this.#cancelIdle = this.#clock.after(this.#idleMs, () => this.#checkIdle({ hasStalled: true }));
+    else this.stop(new Error("timed out waiting for data from the primary"));
   }
 }

@@ -225,8 +225,8 @@ test("a delta that replaces all records of an RRset changes its TTL", () => {
   assert.equal(changes.get("www.p.test")?.[0]?.ttl, 300);
 });
 
-test("toRecordSets merges owners case-insensitively, uses the lowest TTL, and drops the SOA and duplicates", () => {
-  const sets = toRecordSets([
+test("toRecordSets merges owners case-insensitively, uses the lowest TTL, and drops the SOA and duplicates", async () => {
+  const sets = await toRecordSets([
     soa(1),
     ns("p.test", "ns.p.test."),
     a("www.p.test", "192.0.2.1", 300),

@@ -162,7 +162,7 @@ test("a weighted set is transferred with all its records, whatever their weights
   zone.replace(new Map([["w.p.test", [weighted]]]));
   const content = contentOf(await setup([zone]).ask());
   assert.ok(content?.kind === "whole");
-  assert.deepEqual(toRecordSets(content.records).find(({ name }) => name === "w.p.test")?.data, data);
+  assert.deepEqual((await toRecordSets(content.records)).find(({ name }) => name === "w.p.test")?.data, data);
 });
 
 function bigZone(): Zone {
@@ -315,7 +315,7 @@ test("after random changes, IXFR and AXFR produce the same zone", async () => {
       const fetch = async (have?: number): Promise<void> => {
         const content = contentOf(await ask({ have }), have);
         if (content?.kind === "whole")
-          copy.replaceAll(soaFromRecord(content.soa), toRecordSets(content.records));
+          copy.replaceAll(soaFromRecord(content.soa), await toRecordSets(content.records));
         if (content?.kind !== "deltas") return;
         const changes = new Map(applyDeltas(copy, content.deltas));
         const apex = changes.get("p.test");
@@ -341,7 +341,7 @@ test("after random changes, IXFR and AXFR produce the same zone", async () => {
         assert.equal(copy.serial, zone.serial);
         assert.deepEqual(sorted(copy.recordSets()), sorted([...zone.recordSets()]));
         assert.deepEqual(
-          sorted(toRecordSets(content.records)),
+          sorted(await toRecordSets(content.records)),
           sorted([...copy.recordSets()].filter(({ type }) => type !== "SOA")),
         );
       }

@@ -5,6 +5,7 @@ import { typeA, typeAaaa, typeSoa } from "../message/type-numbers.ts";
 import { foldName, nameToText } from "../name/name.ts";
 import type { RecordSet } from "../zone/record-set.ts";
 import type { WireRecord, ZoneDelta } from "../zone/wire-record.ts";
+import type { WorkSlices } from "../zone/work-slices.ts";
 import type { Zone } from "../zone/zone.ts";
 
 type OwnerSets = Map<string, OpenSet>;
@@ -22,12 +23,20 @@ interface OpenSet {
  *
  * @throws DnsError `BadMessage` if RDATA is invalid for its type
  */
-export function toRecordSets(records: Iterable<WireRecord>): RecordSet[] {
+export async function toRecordSets(records: Iterable<WireRecord>, slices?: WorkSlices): Promise<RecordSet[]> {
   const owners = new Map<string, OwnerSets>();
   for (const record of records) {
     if (record.type !== typeSoa) add(owners, record);
+    const pause = slices?.step();
+    if (pause !== undefined) await pause;
   }
-  return [...owners.values()].flatMap(closeSets);
+  const sets: RecordSet[] = [];
+  for (const open of owners.values()) {
+    sets.push(...closeSets(open));
+    const pause = slices?.step();
+    if (pause !== undefined) await pause;
+  }
+  return sets;
 }
 
 /**

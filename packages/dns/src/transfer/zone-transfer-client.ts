@@ -1,6 +1,7 @@
 import type { Endpoint, Runtime } from "@meridian/runtime";
 import { dnsErrorText } from "../dns-error.ts";
 import type { RecordSet } from "../zone/record-set.ts";
+import type { WorkSlices } from "../zone/work-slices.ts";
 import type { ZoneSoa } from "../zone/zone-apex.ts";
 import { soaFromRecord } from "./soa-record.ts";
 import {
@@ -40,6 +41,11 @@ export interface ZoneTransferRequest {
   readonly onStart?: (() => void) | undefined;
   /** Limits the transfer while it arrives. Without it, only `recordsMax` and `octetsMax` limit the buffered records. */
   readonly startMeter?: StartMeter | undefined;
+  /**
+   * Awaited when the transfer has arrived, and before its records are converted to record sets, which take several times their
+   * memory. It returns the slices in which to convert them. `signal` does not interrupt it.
+   */
+  readonly onReceived?: (() => Promise<WorkSlices>) | undefined;
 }
 
 /** The result of a zone transfer, as record sets without the SOA. */
@@ -104,11 +110,13 @@ export class ZoneTransferClient {
    * @throws DnsError `BadName` if the zone name is invalid
    */
   async fetchZone(question: ZoneTransferRequest): Promise<ZoneTransfer> {
-    const { zone, primaries, haveSerial, signal, onStart, startMeter } = question;
+    const { zone, primaries, haveSerial, signal, onStart, startMeter, onReceived } = question;
     let failure: ZoneTransfer = { kind: "unreachable", reason: "no primaries configured" };
     for (const primary of primaries) {
       const server = { address: primary.address, port: primary.port };
       const outcome = await this.fetchRecords({ zone, primary, haveSerial, signal, onStart, startMeter });
+      const slices = outcome.kind === "whole" || outcome.kind === "deltas" ? await onReceived?.() : undefined;
+      signal?.throwIfAborted();
       try {
         switch (outcome.kind) {
           case "current":
@@ -117,7 +125,7 @@ export class ZoneTransferClient {
             return {
               kind: "whole",
               soa: soaFromRecord(outcome.soa),
-              sets: toRecordSets(outcome.records),
+              sets: await toRecordSets(outcome.records, slices),
               server,
             };
           case "deltas": {
@@ -126,8 +134,8 @@ export class ZoneTransferClient {
             return {
               kind: "changes",
               soa,
-              removed: toRecordSets(removed),
-              added: toRecordSets(added),
+              removed: await toRecordSets(removed, slices),
+              added: await toRecordSets(added, slices),
               server,
             };
           }

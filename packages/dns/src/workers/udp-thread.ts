@@ -1,5 +1,3 @@
-// oxlint-disable-next-line no-restricted-imports -- threads are never simulated, and `clock.sleep(0)` idles for 1 ms
-import { setImmediate } from "node:timers/promises";
 import { Worker } from "node:worker_threads";
 import type { Clock } from "@meridian/runtime";
 import { WorkerControl, type stopMode, type WorkerCounters } from "./worker-control.ts";
@@ -42,7 +40,7 @@ export class UdpThread {
         this.hasEnded = true;
         failure ??= code === 0 ? undefined : new Error(`the worker thread exited with code ${code}`);
         // The last responses are sent in microtasks.
-        this.#enqueue(() => void setImmediate(failure).then(resolve));
+        this.#enqueue(() => void clock.after(0, () => resolve(failure)));
       });
     });
     this.ready = new Promise((resolve, reject) => {
@@ -84,7 +82,7 @@ export class UdpThread {
     this.#handled = this.#handled.then(async () => {
       const pausedAtMs = this.#clock.monotonicMs();
       if (pausedAtMs >= this.#sliceEndMs) {
-        await setImmediate();
+        await this.#clock.sleep(0);
         const nowMs = this.#clock.monotonicMs();
         this.#sliceEndMs = nowMs + Math.min(Math.max(sliceMs.min, (nowMs - pausedAtMs) / 4), sliceMs.max);
       }

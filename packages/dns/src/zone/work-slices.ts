@@ -9,15 +9,21 @@ export class WorkSlices {
   readonly #clock: Clock;
   #startedMs: number;
   #steps = 0;
+  readonly #lastYieldAtMs: number;
 
-  constructor(clock: Clock) {
+  /** @param yieldsForMs after this time the rest of the work runs at once, so that a busy event loop cannot hold it up */
+  constructor(clock: Clock, yieldsForMs: number = Infinity) {
     this.#clock = clock;
     this.#startedMs = clock.monotonicMs();
+    this.#lastYieldAtMs = this.#startedMs + yieldsForMs;
   }
 
   /** Await this after an expensive step. It yields to the event loop if the current slice is used up. */
   pause(): Promise<void> | undefined {
-    return this.#clock.monotonicMs() - this.#startedMs < sliceMs ? undefined : this.#yieldToEventLoop();
+    const nowMs = this.#clock.monotonicMs();
+    return nowMs - this.#startedMs < sliceMs || nowMs > this.#lastYieldAtMs
+      ? undefined
+      : this.#yieldToEventLoop();
   }
 
   /** Like `pause`, for steps that take microseconds. Checks the clock only on every 64th call. */
