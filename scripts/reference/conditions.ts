@@ -24,8 +24,8 @@ const gslbConditions: readonly Condition[] = [
       [
         "AcceptedWithWarnings",
         "True",
-        "A failover Gslb has no usable primary, or its failover order does not start with `primaryGeoTag`; or a `meridian/` annotation is unknown.",
-        "Correct `primaryGeoTag` or the annotation's name. See also `NoPrimary` under [StrategyEffective](#strategyeffective).",
+        "A failover Gslb has no usable primary, or its failover order does not start with `primaryGeoTag`; a `meridian/` annotation is unknown; or a host has both private and public addresses.",
+        "Correct `primaryGeoTag` or the annotation's name, or set `meridian/address-filter`. See also `NoPrimary` under [StrategyEffective](#strategyeffective).",
       ],
       [
         "InvalidSpec",
@@ -400,7 +400,7 @@ const gslbConditions: readonly Condition[] = [
         "PolicyDiffers",
         "False",
         "A peer has another policy, so answers depend on which cluster is queried. The message names the settings.",
-        "Apply the same spec and annotations in every cluster.",
+        "Apply the same spec and annotations in every cluster. If they are the same already, upgrade the older clusters.",
       ],
     ],
   },
@@ -470,7 +470,7 @@ const gslbConditions: readonly Condition[] = [
         "PoliciesDiffer",
         "False",
         "The clusters have different policies.",
-        "Apply the same spec and annotations in every cluster.",
+        "Apply the same spec and annotations in every cluster. If they are the same already, upgrade the older clusters.",
       ],
       ["DuplicateGeoTag", "False", "Two clusters have one geo tag.", "Give each its own `CLUSTER_GEO_TAG`."],
       [

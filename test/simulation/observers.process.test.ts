@@ -131,6 +131,25 @@ await runThenReport([
       await stays(fleet, `${eu},${us}`, 15_000);
     },
   },
+  {
+    name: "an observer does not judge addresses outside its own allowed networks",
+    async run() {
+      const settings = { us: { MERIDIAN_HEALTH_CHECK_NETWORKS: "198.18.1.0/24,198.18.0.2/32" } };
+      const fleet = await ObservedFleet.open(1, { ...pair, settings });
+      fleet.block("us", "198.18.0.1");
+      await stays(fleet, `${eu},${us}`, 15_000);
+    },
+  },
+  {
+    name: "an observer's own and outside probes share its concurrency limit",
+    async run() {
+      const settings = { us: { MERIDIAN_HEALTH_CHECK_CONCURRENCY: "1" } };
+      const fleet = await ObservedFleet.open(1, { ...pair, settings });
+      await stays(fleet, `${eu},${us}`, 60_000);
+      assert.ok(fleet.connections.get("10.0.0.1")!.most > 1, "eu has the default limit");
+      assert.equal(fleet.connections.get("10.1.0.1")!.most, 1);
+    },
+  },
   ...Array.from({ length: 12 }, (_, index) => ({
     name: `observers and a witness agree on the right answer, seed ${index + 1}`,
     run: async () => void (withdrawals += await runObserverSeed(index + 1)),

@@ -104,7 +104,7 @@ export const plantedFaults: readonly PlantedFault[] = [
   {
     name: "a peer's first answer after a start is treated as empty, causing a failover",
     invariant: 3,
-    seed: 26,
+    seed: 9,
     settings: noneKeyed,
     plant: { dnsClient: (runtime, { dns }) => new EmptyFirstAnswerClient(runtime, { from: dns.address }) },
   },

@@ -8,6 +8,7 @@ import {
 } from "@meridian/meridian/internal/testdata/demo-objects";
 import { SimulatedFleet } from "@meridian/meridian/internal/testdata/simulated-fleet";
 import type { TcpConnection } from "@meridian/runtime";
+import { getOrInsert } from "@meridian/runtime/internal";
 import type { SimNode } from "@meridian/runtime/sim";
 import { fleetKeyText } from "../fleet/fleet-keys.ts";
 import { zoneName } from "../fleet/fleet-map.ts";
@@ -19,6 +20,8 @@ export interface Layout {
   readonly replicated: readonly string[];
   /** The clusters that lack the peer key. */
   readonly keyless: readonly string[];
+  /** Additional operator settings, by cluster. */
+  readonly settings?: Readonly<Record<string, Readonly<Record<string, string>>>>;
 }
 
 export const host: string = `app.${zoneName}`;
@@ -36,6 +39,8 @@ const annotations = {
 /** Clusters that probe each other's two load balancer addresses for one round robin host. Each address is a node. */
 export class ObservedFleet extends SimulatedFleet {
   readonly layout: Layout;
+  /** The open connections to load balancers, and the most that there have been, by client address. */
+  readonly connections: Map<string, { open: number; most: number }> = new Map();
   #witness: SimNode | undefined;
 
   private constructor(seed: number, layout: Layout) {
@@ -124,6 +129,7 @@ export class ObservedFleet extends SimulatedFleet {
       MERIDIAN_HEALTH_CHECK_NETWORKS: networks,
       MERIDIAN_WITNESSES: hasWitness ? witnessAddress : "",
       MERIDIAN_LEADER_ELECTION: String(replicated.includes(tag)),
+      ...this.layout.settings?.[tag],
     };
     const network = `10.${tags.indexOf(tag)}.0`;
     this.add(tag, `${network}.1`, { settings, ...(!keyless.includes(tag) && { peerKey: fleetKeyText }) });
@@ -138,17 +144,20 @@ export class ObservedFleet extends SimulatedFleet {
       void runtime.network.listenTcp({
         address,
         port: 80,
-        onConnection: (connection) => void respond(connection).catch(() => {}),
+        onConnection: (connection) => void this.#respond(connection).catch(() => {}),
       });
     }
     await this.complete(createBackend(client, "app"));
     await this.complete(createIngress(client, "app", { targets: this.addressesOf(tag) }));
     await this.complete(createGslb(client, "app", { strategy: { type: "roundRobin" }, annotations }));
   }
-}
 
-async function respond(connection: TcpConnection): Promise<void> {
-  await connection.received[Symbol.asyncIterator]().next();
-  await connection.write(Buffer.from("HTTP/1.1 200 OK\r\n\r\n"));
-  await connection.end();
+  async #respond(connection: TcpConnection): Promise<void> {
+    const count = getOrInsert(this.connections, connection.remote.address, () => ({ open: 0, most: 0 }));
+    count.most = Math.max(count.most, ++count.open);
+    await connection.received[Symbol.asyncIterator]().next();
+    count.open -= 1;
+    await connection.write(Buffer.from("HTTP/1.1 200 OK\r\n\r\n"));
+    await connection.end();
+  }
 }

@@ -1,3 +1,4 @@
+import { getOrInsert } from "@meridian/runtime/internal";
 import type { CacheBudget } from "../cache/budget/cache-budget.ts";
 import { hostBytes } from "../peers/view-cost.ts";
 import type { Demand } from "./allocate.ts";
@@ -32,13 +33,10 @@ export class PeerOnlyAdmission {
     zone: string,
     hosts: ReadonlySet<string>,
   ): { readonly admitted: ReadonlySet<string>; readonly problem?: string } {
-    const demand = this.#zones.get(zone) ?? { zone, bytes: 0, heldBytes: 0 };
-    this.#zones.set(zone, demand);
+    const demand = this.#demandOf(zone);
     for (const [host, of] of this.#demandByHost)
       if (of === demand && !hosts.has(host)) this.#update(host, () => this.#demandByHost.delete(host));
-    for (const host of hosts)
-      if (this.#demandByHost.get(host) !== demand)
-        this.#update(host, () => this.#demandByHost.set(host, demand));
+    this.#assign(demand, hosts);
     this.#record();
     const refused = hosts.size === 0 ? undefined : this.#ledger.request(demandOf(demand));
     if (refused === undefined) return { admitted: hosts };
@@ -47,6 +45,13 @@ export class PeerOnlyAdmission {
       admitted: new Set(kept),
       problem: `${kept.length} of ${hosts.size} hosts that only peers declare are served: ${refused.message}`,
     };
+  }
+
+  /** Records further hosts of a zone, ahead of the next `admit`. */
+  add(zone: string, hosts: readonly string[]): void {
+    if (hosts.length === 0) return;
+    this.#assign(this.#demandOf(zone), hosts);
+    this.#record();
   }
 
   /** Records the hosts in a stored peer-only DNSEndpoint. */
@@ -71,6 +76,16 @@ export class PeerOnlyAdmission {
     const known = hosts.filter((host) => this.#demandByHost.has(host));
     for (const host of known) this.#update(host, () => this.#demandByHost.delete(host));
     if (known.length > 0) this.#record();
+  }
+
+  #demandOf(zone: string): ZoneDemand {
+    return getOrInsert(this.#zones, zone, () => ({ zone, bytes: 0, heldBytes: 0 }));
+  }
+
+  #assign(demand: ZoneDemand, hosts: Iterable<string>): void {
+    for (const host of hosts)
+      if (this.#demandByHost.get(host) !== demand)
+        this.#update(host, () => this.#demandByHost.set(host, demand));
   }
 
   /** Keeps the totals current, so that a change takes no time in proportion to the other hosts. */

@@ -64,8 +64,11 @@ export class ClusterCache implements ReferenceSource {
     const informer = <T extends KubeObject>(
       type: ResourceType<T>,
       transform: (object: T) => T,
-    ): Informer<T> =>
-      budget?.informer({ client, type, transform }) ?? new Informer<T>(runtime, { client, type, transform });
+      { secondConnection = false } = {},
+    ): Informer<T> => {
+      const options = { client, type, transform, secondConnection };
+      return budget?.informer(options) ?? new Informer<T>(runtime, options);
+    };
     this.canonicalGslbs = informer<Gslb>(gslbType, dropManagedFields);
     this.legacyGslbs = this.optional.of(legacyGslbs);
     this.gslbs = new GslbsWithGrace(runtime.clock, {
@@ -78,7 +81,8 @@ export class ClusterCache implements ReferenceSource {
     this.endpoints = informer<DnsEndpoint>(dnsEndpointType, dropManagedFields);
     this.ingresses = informer<Ingress>(ingressType, dropManagedFields);
     this.services = informer(serviceType, trimService);
-    this.slices = informer(endpointSliceType, trimEndpointSlice);
+    // A failover starts with one of these events, which must not wait for the status of a large Gslb to arrive.
+    this.slices = informer(endpointSliceType, trimEndpointSlice, { secondConnection: true });
     this.services.addIndex(byExposure, exposedServiceKeys);
     this.slices.addIndex(byService, (slice) => serviceKeyOf(slice) ?? []);
   }

@@ -94,6 +94,7 @@ export class Prober {
     const result = await probe(this.#runtime, shared.periodic, signal);
     this.#finished[result?.kind ?? "discarded"]++;
     if (result !== undefined) for (const { onResult } of shared.listeners) onResult(result);
-    await clock.sleep(Math.max(0, releaseMs - clock.monotonicMs()), signal);
+    const remainingMs = releaseMs - clock.monotonicMs();
+    if (remainingMs > 0) await clock.sleep(remainingMs, signal);
   }
 }

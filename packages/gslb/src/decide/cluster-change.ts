@@ -30,7 +30,7 @@ export interface PlanChanges {
   /** The hosts that are now answered from different clusters. New, undecided and held hosts are skipped. */
   readonly clusters: readonly ClusterChange[];
   /** The decided hosts that are new, or whose targets or all-down policy differ. At most `reportedHostsMax + 1`. */
-  readonly retargeted: readonly HostPlan[];
+  readonly withNewTargets: readonly HostPlan[];
   readonly hasNewRecords: boolean;
   /** Whether the records or the status differ. */
   readonly needsWrite: boolean;
@@ -38,19 +38,19 @@ export interface PlanChanges {
 
 export function* comparePlans(before: GslbPlan | undefined, after: GslbPlan): Steps<PlanChanges> {
   const clusters: ClusterChange[] = [];
-  const retargeted: HostPlan[] = [];
+  const withNewTargets: HostPlan[] = [];
   const previous = new Map(before?.hosts.map((host) => [host.host, host]));
   for (const host of after.hosts) {
     yield;
     const old = previous.get(host.host);
     const change = old && clusterChange(old, host, after.policy.policy?.strategy);
     if (change !== undefined) clusters.push(change);
-    if (retargeted.length <= reportedHostsMax && hasNewTargets(old?.decision, host.decision))
-      retargeted.push(host);
+    if (withNewTargets.length <= reportedHostsMax && hasNewTargets(old?.decision, host.decision))
+      withNewTargets.push(host);
   }
   const hasNewRecords = !(yield* areSameRecords(before?.records, after.records));
   const needsWrite = hasNewRecords || !deepEqual(before?.status, after.status);
-  return { before, after, clusters, retargeted, hasNewRecords, needsWrite };
+  return { before, after, clusters, withNewTargets, hasNewRecords, needsWrite };
 }
 
 export function* areSameRecords(a: GslbPlan["records"], b: GslbPlan["records"]): Steps<boolean> {

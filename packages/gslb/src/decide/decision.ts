@@ -113,3 +113,8 @@ export interface Decision {
    */
   readonly audiences?: { readonly internal: Decision; readonly external: Decision };
 }
+
+/** The all-down answer with every address. With internal answers, `fallback` itself may lack the private ones. */
+export function fullFallback({ audiences, fallback }: Decision): Fallback | undefined {
+  return audiences?.internal.fallback ?? fallback;
+}

@@ -31,7 +31,8 @@ export function describeDifference(
     case "PoliciesDiffer":
       return {
         message: `${differ}: their policies differ`,
-        remedy: "Apply the same spec.strategy and meridian/ annotations in every cluster.",
+        remedy:
+          "Apply the same spec.strategy and meridian/ annotations in every cluster. If they are the same already, upgrade the older clusters.",
       };
     case "DuplicateGeoTag":
       return {

@@ -4,6 +4,7 @@ import type { ReportCipher } from "../protocol/sealed-report.ts";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import { decideHost, type HostStanding } from "./decide-host.ts";
 import { withoutGslb, type DecisionRecord } from "./decision-record.ts";
+import { fullFallback } from "./decision.ts";
 import { fallbackNameProblem, withoutAlias } from "./fallback-name.ts";
 import { decidedRecords, haveTargets, heldRecords, storedHosts } from "./host-records.ts";
 import { expiresAt, nextOutageReportAt, viewAt, type PeerView } from "./peer-view.ts";
@@ -73,7 +74,7 @@ export function planPeerOnlyHost(snapshot: PeerOnlyHostSnapshot): PeerOnlyHostPl
   const records = isHeld
     ? held
     : decidedRecords(host, { ...policy, healthPolicy: "Any" }, { published: noTargets, decision, labels });
-  const fallback = decision.audiences?.internal.fallback ?? decision.fallback;
+  const fallback = fullFallback(decision);
   const record = {
     host,
     geoTag,

@@ -111,7 +111,11 @@ export function* planInSteps(
   const written = isNothing || snapshot.endpointProblem !== undefined ? undefined : records;
   const exposed = [...new Set(hosts.map(({ host }) => exposedOf(snapshot, host)))];
   if (exposed.length === 0) exposed.push(snapshot.exposed);
-  const difference = policyDifference(policy.policy, hosts, { before: before?.policyDifference, now });
+  const difference = yield* policyDifference(policy.policy, hosts, {
+    before: before?.policyDifference,
+    now,
+    fleet: snapshot.fleet,
+  });
   yield;
   const conditions = yield* gslbConditions({
     snapshot,

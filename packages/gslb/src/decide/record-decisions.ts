@@ -2,6 +2,7 @@ import { canonicalName } from "../names/dns-name.ts";
 import { localTargetsName } from "../protocol/local-targets-name.ts";
 import { omitUndefined } from "../resources/omit-undefined.ts";
 import type { DecisionRecord } from "./decision-record.ts";
+import { fullFallback } from "./decision.ts";
 import { withoutAlias } from "./fallback-name.ts";
 import type { ExposedOutcome } from "./gslb-snapshot.ts";
 import { withoutHeaderValues } from "./health/health-check-settings.ts";
@@ -50,7 +51,7 @@ export function* recordDecisions(
       held,
       ...omitUndefined({
         policy: inEffect,
-        fallback: decision?.audiences?.internal.fallback ?? decision?.fallback,
+        fallback: decision && fullFallback(decision),
       }),
     };
     yield { host, zone: canonicalName(zone), geoTag: status.geoTag, at, local, ...decided };

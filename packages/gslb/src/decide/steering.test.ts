@@ -40,12 +40,34 @@ for (const [filter, expected] of [
     assert.equal(addresses.filter(addressTest(parseAddressFilter(filter)!)).join(" "), expected);
   });
 
+for (const [filter, expected] of [
+  ["private", "10.0.0.1,172.16.0.1"],
+  ["10.0.0.0/8", "10.0.0.1"],
+] as const)
+  test(`the address filter ${filter} publishes and answers only ${expected}`, () => {
+    const annotations = { "meridian/address-filter": filter };
+    assert.deepEqual(recordsOf(plan({ exposed: exposing("10.0.0.1", "172.16.0.1", eu), annotations })), [
+      `localtargets-app A ${expected}`,
+      `app A ${expected}`,
+    ]);
+  });
+
 test("a host that mixes private and public addresses gets a warning, unless an annotation deals with that", () => {
   const accepted = (annotations: Record<string, string>) =>
     conditionSummary(plan({ exposed: exposing(eu, "10.0.0.1"), annotations }), "Accepted");
   assert.equal(accepted({}), "True AcceptedWithWarnings");
   assert.equal(accepted({ "meridian/address-filter": "public,private" }), "True Accepted");
   assert.equal(accepted({ "meridian/internal-answers": "true" }), "True Accepted");
+});
+
+test("a cluster with only private addresses warns if a peer has public ones", () => {
+  const exposed = { targets: { A: ["10.20.0.1"], AAAA: [] }, source: "test" };
+  const accepted = (peerAddress: string): string =>
+    conditionSummary(plan({ exposed, views: [view("us", "fresh", peerAddress)] }), "Accepted");
+  assert.equal(accepted("198.51.100.1"), "True AcceptedWithWarnings");
+  assert.equal(accepted("10.21.0.1"), "True Accepted");
+  const { status } = plan({ exposed, views: [view("us", "fresh", "198.51.100.1")] });
+  assert.match(JSON.stringify(status.conditions), /either; give this cluster a public address, or set/);
 });
 
 test("an answer that is held after a restart loses what new annotations rule out", () => {

@@ -26,6 +26,8 @@ export class GraceEndpoints {
   readonly #options: GraceEndpointsOptions;
   readonly #controller: Controller;
   readonly #endpoints: EndpointClient;
+  /** The Gslb of each DNSEndpoint that should exist, by key, so that a deleted one is written again. */
+  readonly #owners = new Map<string, string>();
 
   constructor(runtime: Pick<Runtime, "clock" | "log">, options: GraceEndpointsOptions) {
     this.#options = options;
@@ -56,9 +58,10 @@ export class GraceEndpoints {
     cache.gslbs.on("change", enqueue);
     cache.endpoints.addHandler({
       // By key, so that the other DNSEndpoints are not decoded again.
-      onKey({ key }) {
+      onKey: ({ key }) => {
         const endpoint = key.startsWith(`${namespace}/`) ? cache.endpoints.lister.get(key) : undefined;
         if (endpoint !== undefined) enqueueOwner(endpoint);
+        else if (this.#owners.has(key)) enqueue(this.#owners.get(key)!);
       },
     });
     leadership.on("elected", enqueueAll);
@@ -75,11 +78,13 @@ export class GraceEndpoints {
     const latest = graceOf(gslb) && gslbs.plans.get(key);
     const records = latest?.plan.records ?? [];
     if (latest === undefined || records.length === 0) {
+      this.#owners.delete(`${namespace}/${name}`);
       this.#endpoints.forget(`${namespace}/${name}`);
       if (current !== undefined)
         await absentIfNotFound(client.delete(dnsEndpointType, { namespace, name }, { signal }));
       return;
     }
+    this.#owners.set(`${namespace}/${name}`, key);
     const desired = graceEndpoint(gslb!, { namespace, records });
     const mutate = (stored: DnsEndpoint): DnsEndpoint => {
       const annotations = { ...stored.metadata.annotations, ...desired.metadata.annotations };

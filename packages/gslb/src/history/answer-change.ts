@@ -5,9 +5,10 @@ import type { Decision, ReasonRule } from "../decide/decision.ts";
 import { answeredClusters, answeredTargets } from "../decide/strategy.ts";
 import { textHash } from "../decide/text-hash.ts";
 import type { FamilyTargets } from "../names/address-family.ts";
-import { addressFilterAnnotation } from "../policy/address-filter.ts";
-import { changedSettings, comparedSettings, settingChangeText } from "../policy/policy-table.ts";
+import { isEligible } from "../policy/only-clusters.ts";
+import { changedSettings, ownSettings, settingChangeText } from "../policy/policy-table.ts";
 import { settingsOf, type PublishedPolicy } from "../policy/published-policy.ts";
+import { publishedSafeguards } from "../protocol/policy-text.ts";
 import { isOfDeletedGslb } from "../protocol/published-host.ts";
 import type { HistoryCause } from "../state/stored-history.ts";
 
@@ -16,6 +17,7 @@ type Standing =
   | "unhealthy"
   | "unreachable"
   | "absent"
+  | "excluded"
   | "drained"
   | "moving"
   | "flapping"
@@ -40,7 +42,7 @@ export interface AnswerState {
   /** The name that is answered as a CNAME, because no cluster is healthy. */
   readonly fallbackName?: string | undefined;
   /** The policy of this cluster's Gslb, by field and annotation. */
-  readonly settings?: ReturnType<typeof comparedSettings> | undefined;
+  readonly settings?: ReturnType<typeof ownSettings> | undefined;
 }
 
 /** Why an answer has changed. */
@@ -60,6 +62,7 @@ export interface AnswerFacts extends Pick<HostPlan, "views"> {
 }
 
 const standingsByRule: Partial<Record<ReasonRule, Standing>> = {
+  Excluded: "excluded",
   LocalUnhealthy: "unhealthy",
   LocalWithoutAddress: "unhealthy",
   PeerEmpty: "unhealthy",
@@ -73,7 +76,7 @@ const standingsByRule: Partial<Record<ReasonRule, Standing>> = {
 
 /** The cause of a change into each standing, and of the return from it. */
 const causes: Readonly<
-  Record<Exclude<Standing, "healthy">, readonly [into: HistoryCause, back: HistoryCause]>
+  Record<Exclude<Standing, "healthy" | "excluded">, readonly [into: HistoryCause, back: HistoryCause]>
 > = {
   unhealthy: ["Unhealthy", "Healthy"],
   unreachable: ["Unreachable", "Reachable"],
@@ -89,11 +92,7 @@ const causes: Readonly<
 const knownSettings = new WeakMap<PublishedPolicy, AnswerState["settings"]>();
 
 function settingsFor(policy: PublishedPolicy): AnswerState["settings"] {
-  if (!knownSettings.has(policy))
-    knownSettings.set(policy, {
-      ...comparedSettings(settingsOf(policy)),
-      [addressFilterAnnotation]: policy.addressFilter?.join(),
-    });
+  if (!knownSettings.has(policy)) knownSettings.set(policy, ownSettings(settingsOf(policy)));
   return knownSettings.get(policy);
 }
 
@@ -104,10 +103,17 @@ export function answerState({ decision, policy, views, absent, deleted }: Answer
   const isDeleted = (tag: string): boolean =>
     tag === deleted ||
     views.some(({ geoTag, policyText }) => geoTag === tag && isOfDeletedGslb(policyText ?? ""));
+  // A peer can get `meridian/only-clusters` before this cluster does.
+  const excludesItself = (tag: string): boolean =>
+    views.some(
+      ({ geoTag, policyText }) =>
+        geoTag === tag && policyText !== undefined && !isEligible(publishedSafeguards(policyText), tag),
+    );
   return {
     deleted: decision.reasons.flatMap(({ geoTag }) => (isDeleted(geoTag) ? geoTag : [])),
     standings: new Map(
       decision.reasons.map(({ geoTag, rule, share }) => {
+        if (rule === "PeerEmpty" && excludesItself(geoTag)) return [geoTag, "excluded"];
         const standing =
           rule === "Drained" && share !== undefined ? "moving" : (standingsByRule[rule] ?? "healthy");
         return [geoTag, standing === "unhealthy" && lacksGslb(geoTag) ? "absent" : standing];
@@ -183,7 +189,7 @@ function answerCause(before: AnswerState, after: AnswerState): ChangeCause | und
   // A cluster that stays can be the cause too: draining the last one brings the other drained ones back.
   for (const cluster of new Set([...left, ...entered, ...after.picked.keys(), ...internal])) {
     const [was = "absent", is = "absent"] = [before, after].map(({ standings }) => standings.get(cluster));
-    if (was === is) continue;
+    if (was === is || was === "excluded" || is === "excluded") continue;
     if (was === "drained" && is === "moving") return { cause: "Undraining", cluster };
     if (was === "moving" && is === "drained") return { cause: "Drained", cluster };
     const isWorse = is !== "healthy" && (left.includes(cluster) || was === "healthy");

@@ -83,12 +83,28 @@ test("a flapping link does not push a removal out", () => {
   assert.deepEqual([log.entries.length, log.entries[0]!.cause], [201, "HostRemoved"]);
 });
 
-test("an entry for several policy changes names each setting once", () => {
+test("policy changes share an entry only if they change the same settings", () => {
   const log = new HistoryLog();
   for (const [index, note] of ["a: 1 → 2", "b: 1 → 2", "a: 1 → 2"].entries())
     log.add({ ...change(index, "PolicyChanged", `app-${index}`), note });
   assert.deepEqual(
-    log.entries.map(({ note }) => note),
-    ["a: 1 → 2; b: 1 → 2"],
+    log.entries.map(({ note, moves }) => [note, moves.flatMap(hostsOfMove)]),
+    [
+      ["a: 1 → 2", ["app-0", "app-2"]],
+      ["b: 1 → 2", ["app-1"]],
+    ],
   );
+});
+
+test("a rollout of many different settings does not push an outage out", () => {
+  const log = new HistoryLog();
+  log.add(change(0, "Unhealthy", "a"));
+  for (let index = 0; index < 1_000; index += 1)
+    log.add({ ...change(index * 50, "PolicyChanged", `app-${index}`), note: `a: ${index} → 0` });
+  const [outage, ...rollout] = log.entries;
+  assert.equal(outage!.cause, "Unhealthy");
+  assert.ok(rollout.length < 100);
+  assert.equal(rollout.flatMap(({ moves }) => moves.flatMap(hostsOfMove)).length, 1_000);
+  for (const { note, moves } of rollout)
+    if (note !== undefined) assert.deepEqual(moves.flatMap(hostsOfMove), [`app-${note.split(" ")[1]}`]);
 });

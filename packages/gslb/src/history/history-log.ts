@@ -34,6 +34,8 @@ const gapMs = 15_000;
 const openMs = 120_000;
 const namedHostsMax = 10;
 const noteLengthMax = 200;
+/** Further policy changes share an entry without a note, so that one rollout cannot push out the rest of the record. */
+const openPolicyNotesMax = 20;
 /** Each kind has its own limits, so that a flapping application or link cannot push out the other kinds. */
 const kinds: Readonly<Partial<Record<HistoryCause, "peer" | "request">>> = {
   Unreachable: "peer",
@@ -63,12 +65,13 @@ export class HistoryLog {
   add({ move, note, ...change }: Change): void {
     const { at, cause, cluster, shares, scope = [] } = change;
     const subject = move?.host ?? `cluster ${cluster} ${scope.join()}`;
-    const head = { ...change, ...omitUndefined({ note: note?.slice(0, noteLengthMax) }) };
     this.close(at);
+    const head = {
+      ...change,
+      ...omitUndefined({ note: this.#keptNote(change, note?.slice(0, noteLengthMax)) }),
+    };
     // An entry that is older than the subject's last change would put its changes out of order.
-    const latest = this.#open.findLast(
-      (each) => each.subjects.has(subject) || (each.head.cause === cause && each.head.cluster === cluster),
-    );
+    const latest = this.#open.findLast((each) => each.subjects.has(subject) || isSameCause(each.head, head));
     // A new host reaches the clusters one after another, which is still its addition.
     const addition = cause === "GslbCreated" && latest?.head.cause === "HostAdded" ? latest : undefined;
     const fits =
@@ -85,8 +88,16 @@ export class HistoryLog {
     entry.lastAt = Math.max(at, entry.lastAt);
     entry.subjects.set(subject, move && entry === addition ? { ...move, from: [] } : move);
     entry.stored = undefined;
-    for (const later of this.#open.slice(this.#open.lastIndexOf(entry)))
-      later.head = { ...later.head, shares };
+    // A plan is read after a pause, so an entry that was added before it may have a later time.
+    const index = this.#open.lastIndexOf(entry);
+    for (const [each, other] of this.#open.entries())
+      if (each >= index || other.head.at > entry.head.at) other.head = { ...other.head, shares };
+  }
+
+  #keptNote({ at, cause }: Head, note: string | undefined): string | undefined {
+    if (cause !== "PolicyChanged") return note;
+    const open = this.#open.filter((entry) => entry.head.cause === cause && isOpen(entry, at));
+    return open.length < openPolicyNotesMax || open.some(({ head }) => head.note === note) ? note : undefined;
   }
 
   /** Frees the entries that can take no more changes. */
@@ -103,6 +114,11 @@ export class HistoryLog {
   }
 }
 
+/** A policy change is identified by its note, which names the settings. */
+function isSameCause(a: Head, b: Head): boolean {
+  return a.cause === b.cause && a.cluster === b.cluster && (a.cause !== "PolicyChanged" || a.note === b.note);
+}
+
 /** `drain --host` stores one drain for each host, all with the same author and reason. */
 function isSameRequest({ head, hasFact }: OpenEntry, fact: Head): boolean {
   const haveScopes = head.scope !== undefined && fact.scope !== undefined;
@@ -114,13 +130,10 @@ function withFact(head: Head, fact: Head): Head {
   return { ...head, ...fact, ...omitUndefined({ scope }) };
 }
 
-/** A note about one host's move is dropped when it does not hold for the next host. Changed settings add up. */
+/** A note about one host's move is dropped when it does not hold for the next host. */
 function withMove({ head, hasFact }: OpenEntry, move: Head): Head {
   const { note, ...rest } = head;
-  if (hasFact || note === move.note) return head;
-  if (head.cause !== "PolicyChanged") return rest;
-  const settings = new Set([note, move.note].flatMap((each) => each?.split("; ") ?? []));
-  return { ...rest, note: [...settings].join("; ").slice(0, noteLengthMax) };
+  return hasFact || note === move.note ? head : rest;
 }
 
 function isOpen({ head, lastAt }: OpenEntry, now: number): boolean {

@@ -1,4 +1,5 @@
 import { EventEmitter } from "node:events";
+import { WorkSlices } from "@meridian/dns";
 import { deepEqual } from "@meridian/kube";
 import { Wakeup, type Clock } from "@meridian/runtime";
 import type { GslbsWithGrace } from "../cache/gslbs-with-grace.ts";
@@ -15,6 +16,8 @@ import {
   unpackHosts,
   type StoredHistory,
 } from "../state/stored-history.ts";
+import { finishInSlices } from "../tasks/sliced-work.ts";
+import { finish, type Steps } from "../tasks/steps.ts";
 import { AddressOwners } from "./address-owners.ts";
 import { fleetFacts, factChanges, type FleetFact } from "./fleet-facts.ts";
 import { HistoryLog, type Change } from "./history-log.ts";
@@ -40,7 +43,8 @@ interface Noted {
 
 /** The pause between rounds, and while a burst of answers needs the CPU. */
 const pauseMs = 250;
-const batchSize = 100;
+/** Hosts that are read in one event loop iteration. A failover takes several iterations, and waits for each batch. */
+const batchSize = 10;
 /** How many plans of one Gslb wait to be read. */
 const notedMax = 4;
 /** How long a zone may lag behind the plans. */
@@ -112,7 +116,7 @@ export class HistoryRecorder extends EventEmitter<{ change: []; removed: [hosts:
     const before = new Set(unpackHosts(stored?.hosts) ?? initial.hosts);
     for (const host of initial.hosts) if (!before.delete(host)) this.#add(this.#hosts.added(host), at);
     for (const host of before) if (!this.#hosts.has(host)) this.#missing.set(host, at);
-    this.#checkMissing();
+    finish(this.#checkMissing());
     const isFirstRecord = stored === undefined && initial.hosts.length > 0;
     const hasOtherShares = !deepEqual(this.#log.entries.at(-1)?.shares ?? {}, this.#hosts.shares);
     if (isFirstRecord || hasOtherShares)
@@ -145,7 +149,7 @@ export class HistoryRecorder extends EventEmitter<{ change: []; removed: [hosts:
   async catchUp(signal: AbortSignal): Promise<void> {
     this.#updateFacts();
     await this.#readAll(this.#takeNoted(), { signal, isLogged: true });
-    this.#checkMissing();
+    await finishInSlices(this.#checkMissing(), new WorkSlices(this.#clock));
   }
 
   #note(key: string): void {
@@ -191,11 +195,14 @@ export class HistoryRecorder extends EventEmitter<{ change: []; removed: [hosts:
   }
 
   /** A host is removed once the zone lacks it. One that a plain DNSEndpoint has taken over is only forgotten. */
-  #checkMissing(): void {
+  *#checkMissing(): Steps {
     const { publisher, gslbs, peerOnlyHosts } = this.#options;
     const now = this.#clock.now();
     const removed: string[] = [];
-    for (const [host, at] of this.#missing) {
+    for (const host of [...this.#missing.keys()]) {
+      yield;
+      const at = this.#missing.get(host);
+      if (at === undefined) continue;
       const isRecent = Math.abs(now - at) < lagMsMax;
       // Thousands of hosts may be waiting for their next owner, and reading the zone costs much more.
       if (isRecent && gslbs.claims.holder(host) !== undefined) continue;

@@ -15,7 +15,7 @@ export class GslbLog {
     this.#geoTag = geoTag;
   }
 
-  onReconciled(key: string, { before, after, clusters, retargeted }: PlanChanges): void {
+  onReconciled(key: string, { before, after, clusters, withNewTargets }: PlanChanges): void {
     const changed = new Map(clusters.slice(0, reportedHostsMax).map((change) => [change.host, change]));
     if (before?.policy.policy?.strategyName !== after.policy.policy?.strategyName)
       this.#log.debug("Resolved strategy", { gslb: key, strategy: after.policy.policy?.strategyName });
@@ -24,7 +24,7 @@ export class GslbLog {
       this.#log.info("Skipping reconciliation: ZoneDelegation is not present or Status is empty", {
         gslb: key,
       });
-    for (const { host, health, decision } of retargeted.slice(0, reportedHostsMax)) {
+    for (const { host, health, decision } of withNewTargets.slice(0, reportedHostsMax)) {
       if (decision === undefined) continue;
       const { A, AAAA } = answeredTargets(decision);
       const targets = [...A, ...AAAA];
@@ -37,7 +37,7 @@ export class GslbLog {
         ...(change === undefined ? {} : { cause: change.cause, from: change.from, to: change.to }),
       });
     }
-    if (retargeted.length > reportedHostsMax)
+    if (withNewTargets.length > reportedHostsMax)
       this.#log.info("the targets of further hosts changed too", { gslb: key });
   }
 

@@ -348,6 +348,16 @@ test("Metrics: a Gslb that is recreated during a scrape has no duplicate series"
   assert.deepEqual(lines, [...new Set(lines)]);
 });
 
+test("a scrape also yields within one large Gslb", async () => {
+  let pauses = 0;
+  const large = fixture(undefined, () => (pauses += 1));
+  const hosts = Array.from({ length: 3_000 }, (_, index) => [`app-${index}.z.test`, "Healthy"] as const);
+  large.plans.set("demo/large", { plan: plan({ health: Object.fromEntries(hosts) }) });
+  const series = 'k8gb_gslb_service_status_num{namespace="demo",name="large",status="Healthy"}';
+  assert.equal(await value(large, series), 3_000);
+  assert.equal(pauses, 10);
+});
+
 const optInSeries: readonly (readonly [family: string, labels: string, count: number, Scenario])[] = [
   [
     "meridian_gslb_fallback_addresses",

@@ -7,6 +7,7 @@ import type { HostPlan } from "../decide/host-plan.ts";
 import type { LatestPlan } from "../decide/record-decisions.ts";
 import { targetStatesOf } from "../decide/target-states.ts";
 import { parametersOf, strategyTable } from "../policy/strategy-table.ts";
+import type { Steps } from "../tasks/steps.ts";
 import type { BalancerReadings } from "./metric-sources.ts";
 
 type Labels = readonly (readonly [name: string, value: string])[];
@@ -21,8 +22,8 @@ interface Line {
 /** Causes that alerts use have a series from the start, so that the first occurrence shows as an increase. */
 const zeroCauses: readonly ChangeCause[] = ["failover", "emptied"];
 
-/** How many Gslbs a scrape processes before it yields, so that it does not block the DNS server. */
-const gslbsPerBatch = 100;
+/** How many Gslbs, hosts and names a scrape processes before it yields, so that it delays no failover. */
+const stepsPerBatch = 300;
 const linesPerChunk = 200;
 
 /** Every family also has the labels `namespace` and `name`. */
@@ -165,11 +166,17 @@ function escaped(label: string): string {
 
 async function collect(readings: BalancerReadings): Promise<Lines> {
   const lines = new Lines();
+  const steps = addAll(lines, readings);
+  for (let count = 1; steps.next().done !== true; count++)
+    if (count % stepsPerBatch === 0) await readings.pause();
+  return lines;
+}
+
+function* addAll(lines: Lines, readings: BalancerReadings): Steps {
   addZeros(lines, readings);
   // Copy first: iterating the live maps would visit a Gslb twice if it is recreated during a pause.
   const counts = [...readings.counts];
   const plans = [...readings.plans];
-  let count = 0;
   for (const { namespace, name, passes, errors, changes } of counts) {
     const gslbLabels = labelsOf(namespace, name);
     lines.add("k8gb_gslb_reconciliation_loops_total", gslbLabels, passes);
@@ -180,13 +187,9 @@ async function collect(readings: BalancerReadings): Promise<Lines> {
         [...gslbLabels, ["cause", cause]],
         changes.get(cause) ?? 0,
       );
-    if (++count % gslbsPerBatch === 0) await readings.pause();
+    yield;
   }
-  for (const [key, { plan }] of plans) {
-    addGslb(lines, key, { plan, geoTag: readings.geoTag });
-    if (++count % gslbsPerBatch === 0) await readings.pause();
-  }
-  return lines;
+  for (const [key, { plan }] of plans) yield* addGslb(lines, key, { plan, geoTag: readings.geoTag });
 }
 
 /** As in k8gb, so that queries return a result before any Gslb exists. */
@@ -204,11 +207,11 @@ function addZeros(lines: Lines, { namespace, geoTag }: BalancerReadings): void {
   lines.add("k8gb_endpoint_status_num", [...init, ["dns_name", "init.example.com"]], 0);
 }
 
-function addGslb(
+function* addGslb(
   lines: Lines,
   key: string,
   { plan, geoTag }: Pick<LatestPlan, "plan"> & { geoTag: string },
-): void {
+): Steps {
   const slash = key.indexOf("/");
   const gslbLabels = labelsOf(key.slice(0, slash), key.slice(slash + 1));
   const values = gslbMetricValues(plan, geoTag);
@@ -224,8 +227,11 @@ function addGslb(
     const family = `k8gb_gslb_status_count_for_${strategyTable[values.answered!.strategy].metricName}`;
     lines.add(family, [...gslbLabels, ["status", status]], count);
   }
-  for (const [name, count] of values.endpoints)
+  yield;
+  for (const [name, count] of values.endpoints) {
     lines.add("k8gb_endpoint_status_num", [...gslbLabels, ["dns_name", name]], count);
+    yield;
+  }
   for (const { type, status, reason } of plan.status.conditions ?? []) {
     if (status !== "False" || isAlias({ type })) continue;
     lines.add("meridian_gslb_false_conditions", [...gslbLabels, ["condition", type], ["reason", reason]], 1);
@@ -246,6 +252,7 @@ function addGslb(
         count,
       );
     }
+    yield;
   }
 }
 

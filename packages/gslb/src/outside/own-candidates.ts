@@ -81,9 +81,10 @@ const none: readonly Candidate[] = [];
 
 function candidatesOf(key: string, hosts: CheckedHosts): readonly ZoneCandidate[] {
   const { namespace = "" } = parseObjectKey(key);
-  return hosts.flatMap(({ host, zone, check }) => {
-    if (check?.settings.isFromOutside !== true) return [];
-    return {
+  const candidates: ZoneCandidate[] = [];
+  for (const { host, zone, check } of hosts) {
+    if (check?.settings.isFromOutside !== true) continue;
+    candidates.push({
       host: canonicalName(host),
       zone: canonicalName(zone),
       namespace,
@@ -92,8 +93,9 @@ function candidatesOf(key: string, hosts: CheckedHosts): readonly ZoneCandidate[
       failing: check.addresses.flatMap(({ address, outside }) =>
         outside?.isFailing === true ? address : [],
       ),
-    };
-  });
+    });
+  }
+  return candidates;
 }
 
 /** The check that observers run. */

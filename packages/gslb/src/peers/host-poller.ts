@@ -3,7 +3,7 @@ import { forEachParallel, type Clock, type Endpoint } from "@meridian/runtime";
 import type { PeerTimeouts } from "../config/peer-timeouts.ts";
 import type { PeerAnswer } from "../decide/peer-view.ts";
 import { textHash } from "../decide/text-hash.ts";
-import { addressFamilies, type AddressFamily } from "../names/address-family.ts";
+import type { AddressFamily } from "../names/address-family.ts";
 import { nameLengthMax } from "../names/dns-name.ts";
 import { hostReportLabel, reportedHost } from "../protocol/host-report.ts";
 import { localTargetsName } from "../protocol/local-targets-name.ts";
@@ -51,6 +51,8 @@ export interface HostPollerOptions extends PeerTimeouts {
   readonly isNeeded: () => boolean;
   readonly nextOrder: () => number;
   readonly onAnswer: (result: HostAnswer) => void;
+  /** Called with hosts that count as failed without a query. They come in batches, because there may be thousands. */
+  readonly onSkipped: (hosts: readonly string[], order: number) => void;
   /** Called when an unresponsive peer answers again, so that the skipped hosts can be refreshed. */
   readonly onRecovered: () => void;
 }
@@ -60,7 +62,7 @@ export interface HostAnswer {
   readonly family: AddressFamily;
   readonly answer: PeerAnswer;
   readonly order: number;
-  /** The TSIG key that signed the query. Absent if the query was unsigned or skipped. */
+  /** The TSIG key that signed the query. Absent if the query was unsigned. */
   readonly key?: TsigKey | undefined;
 }
 
@@ -84,22 +86,46 @@ export class HostPoller {
   /** The latest query per host by the running `queryNow` calls; empty while none runs. */
   readonly #latest = new Map<string, HostQuery>();
   #runningCalls = 0;
+  /** The hosts that the latest `queryAll` call has not reached yet. */
+  #remaining = new Set<string>();
 
   constructor(options: HostPollerOptions) {
     this.#options = options;
   }
 
-  /** Queries the hosts in parallel. @returns whether every query was answered */
-  async queryNow(hosts: readonly string[], key: TsigKey | undefined): Promise<boolean> {
+  /**
+   * Like `queryNow`, for all hosts. It stops an earlier call and starts with the hosts that that call had left, so that
+   * frequent changes neither multiply the queries in flight nor starve the last hosts.
+   */
+  queryAll(hosts: readonly string[], key: TsigKey | undefined): Promise<boolean> {
+    const remaining = (this.#remaining = new Set([...this.#remaining, ...hosts]));
+    return this.queryNow(
+      [...remaining],
+      key,
+      (host) => this.#remaining === remaining && remaining.delete(host),
+    );
+  }
+
+  /**
+   * Queries the hosts in parallel.
+   *
+   * @param take called before each host. It is left out if this returns false.
+   * @returns whether every query was answered
+   */
+  async queryNow(
+    hosts: readonly string[],
+    key: TsigKey | undefined,
+    take: (host: string) => boolean = () => true,
+  ): Promise<boolean> {
     // Skipped hosts use this early sequence number, so that their failure cannot hide an answer to a concurrent call.
     const order = this.#options.nextOrder();
     let consecutiveFailures = 0;
     let isComplete = true;
-    const queryHost = async (host: string): Promise<void> => {
-      if (!this.#options.isNeeded()) isComplete = false;
+    const queryHost = async (host: string, rest: Iterable<string>): Promise<void> => {
+      if (!take(host) || !this.#options.isNeeded()) isComplete = false;
       else if (consecutiveFailures >= maxConsecutiveFailures) {
         isComplete = false;
-        this.#skip(host, order);
+        this.#options.onSkipped([host, ...[...rest].filter(take)], order);
       } else {
         // Calls overlap, especially at start-up. A query sent since this call began is as fresh as one of its own.
         const latest = this.#latest.get(host);
@@ -118,8 +144,10 @@ export class HostPoller {
     const probeCount = this.#isResponsive ? hosts.length : maxConsecutiveFailures;
     this.#runningCalls++;
     try {
-      await forEachParallel(hosts.slice(0, probeCount), parallelHosts, queryHost);
-      await forEachParallel(hosts.slice(probeCount), parallelHosts, queryHost);
+      for (const part of [hosts.slice(0, probeCount), hosts.slice(probeCount)]) {
+        const rest = part.values();
+        await forEachParallel(rest, parallelHosts, (host) => queryHost(host, rest));
+      }
     } finally {
       if (--this.#runningCalls === 0) this.#latest.clear();
     }
@@ -184,11 +212,16 @@ export class HostPoller {
    * timed out.
    */
   #queryDue(): void {
-    const { clock, tasks, isNeeded } = this.#options;
+    const { clock, tasks, periodMs, isNeeded, nextOrder, onSkipped } = this.#options;
     if (!isNeeded() || tasks.signal.aborted) this.#due.clear();
     for (const host of this.#due) {
       const nowMs = clock.monotonicMs();
       if (this.#isCongested(nowMs)) return;
+      if (this.#isFailing && nowMs < this.#lastSentAtMs + periodMs / probesPerPeriod) {
+        const skipped = [...this.#due];
+        this.#due.clear();
+        return onSkipped(skipped, nextOrder());
+      }
       this.#due.delete(host);
       this.#inFlightSinceMs.push(nowMs);
       tasks.start("peer queries", () =>
@@ -209,14 +242,16 @@ export class HostPoller {
     return !this.#isResponsive || isLate || this.#inFlightSinceMs.length >= maxInFlight;
   }
 
+  get #isFailing(): boolean {
+    return this.#consecutiveFailures >= maxConsecutiveFailures;
+  }
+
   async #queryScheduled(host: string, key: TsigKey | undefined): Promise<void> {
-    const { clock, tasks, periodMs, nextOrder, onRecovered } = this.#options;
-    const isFailing = this.#consecutiveFailures >= maxConsecutiveFailures;
-    if (isFailing && clock.monotonicMs() < this.#lastSentAtMs + periodMs / probesPerPeriod)
-      return this.#skip(host, nextOrder());
+    const { tasks, onRecovered } = this.#options;
+    const wasFailing = this.#isFailing;
     const { isResponsive, isComplete } = this.#query(host, key);
     tasks.start("peer queries", async () => void (await isComplete));
-    if ((await isResponsive) && isFailing) onRecovered();
+    if ((await isResponsive) && wasFailing) onRecovered();
   }
 
   #query(host: string, key: TsigKey | undefined): HostQuery {
@@ -274,12 +309,6 @@ export class HostPoller {
     this.#isResponsive = isAnswered;
     this.#consecutiveFailures = isAnswered ? 0 : this.#consecutiveFailures + 1;
     return isAnswered;
-  }
-
-  #skip(host: string, order: number): void {
-    const verdict = "not queried because queries for other hosts failed";
-    for (const family of addressFamilies)
-      this.#options.onAnswer({ host, family, answer: { kind: "failed", verdict }, order });
   }
 }
 

@@ -1,7 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { setImmediate } from "node:timers/promises";
 import type { RecordSet } from "@meridian/dns";
 import { metadataName, publishedName } from "../protocol/published-host.ts";
+import { finish } from "../tasks/steps.ts";
+import { openHeartbeatHarness } from "../testdata/heartbeat-harness.ts";
 import {
   fleetKey,
   hostNames,
@@ -15,6 +18,7 @@ import { PeerMemory } from "./peer-memory.ts";
 import { TransferredView, type ViewTransferContent } from "./transferred-view.ts";
 
 const mebibyte = 2 ** 20;
+const record = { owner: Uint8Array.of(0), type: 1, class: 1, ttl: 5, rdata: new Uint8Array(4) };
 const app = `app.${zoneName}`;
 const withTargets = (hosts: readonly string[], targets?: readonly string[]): Map<string, typeof targets> =>
   new Map(hosts.map((host) => [host, targets]));
@@ -78,7 +82,8 @@ test("the limit covers a peer's zones together, and all peers' distinct hosts", 
   const admits = (geoTag: string, sets: readonly RecordSet[]): boolean => {
     const view = new TransferredView(zoneName);
     const account = memory.open(geoTag, () => view);
-    return view.apply(whole(sets), (size) => account.problemWith(size) === undefined) !== undefined;
+    const prepared = finish(view.prepare(whole(sets)))!;
+    return account.problemWith(prepared.size) === undefined && prepared.commit() !== undefined;
   };
   const sets = hostSets(hostNames(310));
   const text = { name: metadataName("x", zoneName), type: "TXT", ttl: 0, data: ["x".repeat(mebibyte)] };
@@ -90,3 +95,50 @@ test("the limit covers a peer's zones together, and all peers' distinct hosts", 
   assert.equal(admits("sa", sets.slice(200, 300)), false);
   assert.equal(admits("sa", sets.slice(300)), true);
 });
+
+test("large transfers are converted one at a time, and neither a small nor an abandoned one is held up", async () => {
+  const account = new PeerMemory(100 * mebibyte).open("us", () => new TransferredView(zoneName));
+  const converting: string[] = [];
+  const receive = (name: string, records: number): Disposable => {
+    const reception = account.receive();
+    reception.startMeter()(Array.from({ length: records }, () => record));
+    void reception.waitToConvert().then(() => converting.push(name));
+    return reception;
+  };
+  const [first, abandoned] = [receive("first", 5_000), receive("abandoned", 5_000)];
+  receive("last", 5_000);
+  receive("small", 10);
+  abandoned[Symbol.dispose]();
+  await setImmediate();
+  assert.deepEqual(converting.toSorted(), ["first", "small"]);
+  first[Symbol.dispose]();
+  await setImmediate();
+  assert.equal(converting.at(-1), "last");
+});
+
+for (const dies of [true, false])
+  test(`a transfer that waits for longer than a poll ${dies ? "does not revive a peer that has died" : "does not time out"}`, async () => {
+    const memory = new PeerMemory(100 * mebibyte);
+    const { session, advance, peer, peerNode, seen, hosts, timeUntil } = await openHeartbeatHarness(
+      "a peer with the key",
+      { memory },
+    );
+    const other = memory.open("za", () => new TransferredView(zoneName)).receive();
+    other.startMeter()(Array.from({ length: 5_000 }, () => record));
+    await other.waitToConvert();
+    const added = hostNames(1_000);
+    peer().publish(withTargets(added, ["192.0.2.2"]));
+    session.handleNotify({ isAuthenticated: true });
+    await advance(periodMs + 1_000);
+    assert.equal(seen(hosts[0]!), "fresh 192.0.2.1");
+    if (dies) {
+      peerNode.crash();
+      assert.ok((await timeUntil("unreachable")) < 3_000);
+    }
+    other[Symbol.dispose]();
+    await advance(20);
+    assert.deepEqual(
+      [session.transferredView.declares(added.at(-1)!), session.transferFailure, seen(hosts[0]!)],
+      [true, undefined, dies ? "unreachable 192.0.2.1" : "fresh 192.0.2.2"],
+    );
+  });

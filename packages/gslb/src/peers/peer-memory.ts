@@ -2,10 +2,18 @@ import { DnsError, type StartMeter } from "@meridian/dns";
 import { hostBytes, receivedBytes } from "./view-cost.ts";
 import type { TransferredView, ViewSize } from "./transferred-view.ts";
 
+/** One transfer's part of the memory. */
+export interface Reception extends Disposable {
+  /** Limits the transfer while it arrives. */
+  readonly startMeter: StartMeter;
+  /** Call it once the transfer has arrived. A large one waits until the earlier large ones have ended. */
+  waitToConvert(): Promise<void>;
+}
+
 /** One session's part of the memory. Disposing of it returns the memory to the other sessions. */
 export interface ViewMemory extends Disposable {
-  /** Limits a transfer while it arrives. Dispose of the result when the transfer has ended. */
-  receive(): Disposable & { readonly startMeter: StartMeter };
+  /** Accounts for a transfer. Dispose of the result when the transfer has been applied or has failed. */
+  receive(): Reception;
   /** Why the session's view may not have this size, or `undefined` if it may. */
   problemWith(size: ViewSize): string | undefined;
 }
@@ -25,14 +33,18 @@ const guaranteedShare = 1 / 8;
 const repeatedHostShare = 1 / 8;
 /** Summing over all peers' hosts is slow, so it is repeated only after a view has grown by this part of the limit. */
 const uncheckedShare = 1 / 64;
-/** Transfers are converted one at a time, and until then take less than a fifth of their estimate. */
+/** Large transfers are converted one at a time, and until then take less than a fifth of their estimate. */
 const concurrentFactor = 3;
+/** A smaller transfer, of up to about 300 hosts, does not wait for the large ones. */
+const largeTransferBytes = 2 ** 20;
 
 /** Limits the memory that each peer's views take over all zones, including what is built for the hosts in them. */
 export class PeerMemory {
   readonly #limitBytes: number;
   readonly #accounts = new Set<Account>();
   readonly #transfers = new Set<{ bytes: number }>();
+  /** Resolves when all large transfers that have been received have ended. */
+  #converted: Promise<unknown> = Promise.resolve();
 
   constructor(limitBytes: number) {
     this.#limitBytes = limitBytes;
@@ -48,7 +60,7 @@ export class PeerMemory {
     };
   }
 
-  #receive(account: Account): ReturnType<ViewMemory["receive"]> {
+  #receive(account: Account): Reception {
     const transfer = { bytes: 0 };
     this.#transfers.add(transfer);
     const startMeter: StartMeter = () => {
@@ -62,7 +74,22 @@ export class PeerMemory {
           throw new DnsError("BadTransfer", "too many large transfers are in progress");
       };
     };
-    return { startMeter, [Symbol.dispose]: () => void this.#transfers.delete(transfer) };
+    let end = (): void => {};
+    const ended = new Promise<void>((resolve) => (end = resolve));
+    const waitToConvert = async (): Promise<void> => {
+      if (transfer.bytes < largeTransferBytes) return;
+      const earlier = this.#converted;
+      this.#converted = earlier.then(() => ended);
+      await earlier;
+    };
+    return {
+      startMeter,
+      waitToConvert,
+      [Symbol.dispose]: () => {
+        this.#transfers.delete(transfer);
+        end();
+      },
+    };
   }
 
   #peerProblem(account: Account, bytes: number): string | undefined {

@@ -92,7 +92,7 @@ export class PeerMonitor {
       relays,
       isDown: () => isUnreachable(state().reachability),
       onContact: (contact) => this.#dispatch({ seen: "relayed contact", contact }),
-      onViewChange: (change, source) => dispatch({ seen: "relayed change", change, source }),
+      onViewChange: (change, source) => dispatch({ seen: "view change", change, source }),
     });
     tasks.signal.addEventListener("abort", () => this.#close(), { once: true });
   }

@@ -109,3 +109,25 @@ test("a round that a slow serial check delays still queries every host", async (
     [],
   );
 });
+
+test("frequent changes at a polled peer do not multiply the queries, and every host is still refreshed", async () => {
+  const hosts = hostNames(3_000);
+  const harness = openPeerHarness(hosts, { key: fleetKey(), link: { delayMs: { min: 40, max: 40 } } });
+  const peer = await startPeer(harness, { key: fleetKey() });
+  peer.transfers.setPolicy({ allows: () => false });
+  harness.session.setServers([peerServer]);
+  await harness.advance(6_000);
+  peer.publish(new Map(hosts.map((host) => [host, ["192.0.2.1"]])));
+  const packetsPerSecond = [];
+  for (let second = 0; second < 5; second++) {
+    harness.packets.length = 0;
+    for (let change = 0; change < 5; change++) {
+      peer.publish(new Map([[`busy.${zoneName}`, [`192.0.${second}.${change}`]]]));
+      harness.session.handleNotify({ isAuthenticated: true, serial: peer.serial });
+      await harness.advance(200);
+    }
+    packetsPerSecond.push(harness.packets.length);
+  }
+  assert.ok(packetsPerSecond[4]! < 1.5 * packetsPerSecond[0]!, packetsPerSecond.join());
+  assert.deepEqual(new Set(hosts.map(harness.seen)), new Set(["fresh 192.0.2.1"]));
+});

@@ -55,8 +55,8 @@ export type PeerSessionInput =
   | { readonly seen: "refresh needed" }
   /** Another cluster reaches the peer, and the transferred view is as new as that cluster's. */
   | { readonly seen: "relayed contact"; readonly via: string; readonly source: string; readonly atMs: number }
-  /** A transfer from another cluster changed the view. */
-  | { readonly seen: "relayed change"; readonly change: ViewChange; readonly source: string }
+  /** A transfer changed the view without showing that the peer is alive: it was relayed, or the peer has died since. */
+  | { readonly seen: "view change"; readonly change: ViewChange; readonly source: string }
   | { readonly seen: "signed notify" }
   | { readonly seen: "notify check started" }
   | {
@@ -77,6 +77,12 @@ export type PeerSessionInput =
       readonly isTrusted: boolean;
       readonly atMs: number;
     }
+  | {
+      readonly seen: "hosts skipped";
+      readonly hosts: readonly string[];
+      readonly order: number;
+      readonly atMs: number;
+    }
   | { readonly seen: "all hosts polled"; readonly serial: number };
 
 export type PeerSessionEffect =
@@ -84,6 +90,7 @@ export type PeerSessionEffect =
   | { readonly do: "stop host polling" }
   | { readonly do: "record answer"; readonly result: HostAnswer }
   | { readonly do: "record transferred"; readonly hosts: Iterable<string> | "all"; readonly source: string }
+  | { readonly do: "record skipped"; readonly hosts: readonly string[]; readonly order: number }
   | { readonly do: "fail all hosts"; readonly reason: string; readonly order: number }
   | { readonly do: "report declared hosts" }
   | { readonly do: "report metadata" }
@@ -139,8 +146,8 @@ export function peerSessionStep(state: PeerSessionState, input: PeerSessionInput
       return step({ ...state, isReconfigured: true }, { do: "poll now" });
     case "relayed contact":
       return afterRelayedContact(state, input);
-    case "relayed change":
-      return afterRelayedChange(state, input);
+    case "view change":
+      return afterViewChange(state, input);
     case "signed notify":
       return step({ ...state, hasSignedNotify: true });
     case "notify check started":
@@ -151,6 +158,11 @@ export function peerSessionStep(state: PeerSessionState, input: PeerSessionInput
       return step({ ...state, preferredServer: input.server });
     case "host answer":
       return afterHostAnswer(state, input);
+    case "hosts skipped": {
+      const { hosts, order, atMs } = input;
+      if (state.fetch.mode === "transfer") return step(state);
+      return step(afterFailure(state, atMs), { do: "record skipped", hosts, order });
+    }
     case "all hosts polled":
       return step({ ...state, polledSerial: input.serial });
   }
@@ -223,10 +235,7 @@ function afterRelayedContact(
 }
 
 /** A change alone does not make the peer reachable: its hosts may have failed during the transfer. */
-function afterRelayedChange(
-  state: PeerSessionState,
-  { change, source }: Seen<"relayed change">,
-): PeerSessionStep {
+function afterViewChange(state: PeerSessionState, { change, source }: Seen<"view change">): PeerSessionStep {
   const effects: PeerSessionEffect[] = [];
   if (state.fetch.mode === "transfer")
     effects.push({ do: "record transferred", hosts: change.hosts, source });

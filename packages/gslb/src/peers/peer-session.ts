@@ -34,6 +34,7 @@ export interface PeerContact {
   readonly via?: string;
 }
 
+const skippedReason = "not queried because queries for other hosts failed";
 const contactModes = { undecided: "nothing", transfer: "copy", polling: "questions" } as const;
 
 /**
@@ -144,13 +145,10 @@ export class PeerSession {
    * differs, because it follows the last query alone, and counts a REFUSED serial check as a response.
    */
   get link(): Pick<PeerLinkState, "reachability" | "reason"> {
-    const view = this.#options.views.bestOf(this.zone, this.geoTag);
-    if (view === undefined) {
-      const { status } = this.#state.reachability;
-      return { reachability: status, ...(status === "unreachable" && { reason: this.#lastFailure }) };
-    }
-    if (view.state === "unreachable") return { reachability: "unreachable", reason: view.verdict };
-    return { reachability: view.state === "unknown" ? "unknown" : "reachable" };
+    const link = this.#options.views.linkOf(this.zone, this.geoTag);
+    if (link !== undefined) return link;
+    const { status } = this.#state.reachability;
+    return { reachability: status, ...(status === "unreachable" && { reason: this.#lastFailure }) };
   }
 
   /** See `ViewTransfer.authentication`. */
@@ -278,6 +276,8 @@ export class PeerSession {
         recorder.recordTransferred(hosts, this.#transfer.view, effect.source);
         return this.#options.views.confirm(this.zone, this.geoTag);
       }
+      case "record skipped":
+        return recorder.recordFailure(effect.hosts, skippedReason, effect.order);
       case "fail all hosts":
         this.#lastFailure = effect.reason;
         return recorder.recordFailure(recorder.allHosts(), effect.reason, effect.order);

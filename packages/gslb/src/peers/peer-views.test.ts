@@ -198,3 +198,32 @@ test("a failure for many hosts keeps each one's targets and times, and shares eq
   assert.deepEqual(changed, hosts);
   assert.deepEqual([...memory.entries], [["x us b.x A", { targets: ["192.0.2.1"], unreachableSince: 6000 }]]);
 });
+
+test("a peer's link follows its A views through every kind of change", () => {
+  const { views: made } = views();
+  const link = (zone = "x"): string | undefined => made.linkOf(zone, "us")?.reachability;
+  const add = (host: string, zone = "x", hasReport = false): boolean =>
+    made.add(host, { zone, thresholdSeconds: 0, hasReport });
+  assert.equal(link(), undefined);
+  add("app.x");
+  add("web.x");
+  made.record(key, failed, 1);
+  made.record({ ...key, family: "AAAA" }, fresh, 1);
+  assert.equal(link(), "unknown");
+  made.record({ ...key, host: "web.x" }, fresh, 2);
+  assert.equal(link(), "reachable");
+  add("web.x", "x", true);
+  assert.equal(link(), "unknown", "the report has not been queried");
+
+  made.setPeers("web.x", ["us"]);
+  add("web.x", "web.x");
+  assert.deepEqual(made.linkOf("x", "us"), { reachability: "unreachable", reason: "silence" });
+  assert.equal(link("web.x"), "unknown");
+  made.setPeers("x", []);
+  assert.equal(link(), undefined);
+  made.setPeers("x", ["us"]);
+  assert.equal(link(), "unknown");
+  made.remove("app.x");
+  made.removeZone("web.x");
+  assert.deepEqual([link(), link("web.x")], [undefined, undefined]);
+});

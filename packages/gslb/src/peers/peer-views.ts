@@ -1,18 +1,21 @@
 import { EventEmitter } from "node:events";
 import { deepEqual } from "@meridian/kube";
 import type { Clock } from "@meridian/runtime";
+import { getOrInsert } from "@meridian/runtime/internal";
 import {
   afterAnswer,
   rememberedView,
   sameView,
   unknownView,
   type PeerAnswer,
+  type PeerState,
   type PeerView,
 } from "../decide/peer-view.ts";
 import { addressFamilies, type AddressFamily } from "../names/address-family.ts";
 import { canonicalName } from "../names/dns-name.ts";
 import { hasSealedPart } from "../protocol/sealed-report.ts";
 import { omitUndefined } from "../resources/omit-undefined.ts";
+import type { PeerLinkState } from "../state/cluster-state.ts";
 import type { PeerViewStore, ViewKey } from "./peer-view-store.ts";
 
 interface HostViews {
@@ -46,6 +49,16 @@ interface Answers extends Pick<ViewKey, "zone" | "geoTag"> {
   readonly answerOf: (host: string, family: AddressFamily) => PeerAnswer;
 }
 
+type Reachability = PeerLinkState["reachability"];
+
+const reachabilities: Readonly<Record<PeerState, Reachability>> = {
+  unknown: "unknown",
+  fresh: "reachable",
+  empty: "reachable",
+  unreachable: "unreachable",
+  expired: "unreachable",
+};
+
 /** A difference of this size is a wall clock jump. Anything smaller is rounding or slewing. */
 const clockJumpMs = 1000;
 
@@ -67,6 +80,8 @@ export class PeerViews extends EventEmitter<PeerViewsEvents> {
   readonly #peers = new Map<string, readonly string[]>();
   /** When each peer's transferred view was last confirmed to be current, by zone and geo tag. */
   readonly #confirmedAt = new Map<string, number>();
+  /** How many hosts have each reachability, by zone and geo tag. Only the views of A records are counted. */
+  readonly #counts = new Map<string, Map<string, Record<Reachability, number>>>();
   readonly #clock: ViewsClock;
   readonly #store: PeerViewStore;
 
@@ -84,6 +99,7 @@ export class PeerViews extends EventEmitter<PeerViewsEvents> {
       const stale = [...entry.views].filter(([, { view }]) => !geoTags.includes(view.geoTag));
       for (const [id, { view }] of stale) {
         entry.views.delete(id);
+        this.#count(zone, view, -1);
         this.#deletePersisted(host, entry, view);
       }
       this.#addMissingViews(host, entry);
@@ -94,6 +110,7 @@ export class PeerViews extends EventEmitter<PeerViewsEvents> {
   removeZone(zone: string): void {
     this.#peers.delete(zone);
     for (const [host, entry] of this.#hosts) if (entry.zone === zone) this.remove(host);
+    this.#counts.delete(zone);
   }
 
   /**
@@ -109,9 +126,11 @@ export class PeerViews extends EventEmitter<PeerViewsEvents> {
       return false;
     const views: HostViews["views"] = present?.zone === of.zone ? present.views : new Map();
     const entry = { views, ...of };
+    if (present !== undefined) this.#countAll(present, -1);
     this.#hosts.set(name, entry);
     const hasNewReport = !isSameReport && of.hasReport === true;
     if (hasNewReport) awaitReports(views);
+    this.#countAll(entry, 1);
     this.#addMissingViews(name, entry);
     for (const { view } of views.values()) this.#persist(name, entry, view);
     return present?.zone !== of.zone || hasNewReport;
@@ -125,6 +144,7 @@ export class PeerViews extends EventEmitter<PeerViewsEvents> {
     const name = canonicalName(host);
     const entry = this.#hosts.get(name);
     if (entry === undefined || !this.#hosts.delete(name)) return;
+    this.#countAll(entry, -1);
     for (const { view } of entry.views.values()) this.#deletePersisted(name, entry, view);
   }
 
@@ -145,18 +165,19 @@ export class PeerViews extends EventEmitter<PeerViewsEvents> {
   }
 
   /**
-   * One of a peer's A views in a zone: an answered one, or else one that is not known yet, or else the first that failed.
-   * `undefined` if the zone has no hosts.
+   * A peer is unreachable only if the A queries for all hosts of the zone have failed. `undefined` if the zone has no hosts.
+   * Every answer may cause a call for each peer, so the views are counted as they change.
    */
-  bestOf(zone: string, geoTag: string): PeerView | undefined {
-    const id = viewId(geoTag, "A");
-    let best: PeerView | undefined;
+  linkOf(zone: string, geoTag: string): Pick<PeerLinkState, "reachability" | "reason"> | undefined {
+    const { reachable, unknown, unreachable } = this.#countsOf(zone, geoTag);
+    if (reachable > 0) return { reachability: "reachable" };
+    if (unknown > 0) return { reachability: "unknown" };
+    if (unreachable === 0) return undefined;
     for (const entry of this.#hosts.values()) {
-      const view = entry.zone === zone ? entry.views.get(id)?.view : undefined;
-      if (view?.state === "fresh" || view?.state === "empty") return view;
-      if (best === undefined || view?.state === "unknown") best = view;
+      const view = entry.zone === zone ? entry.views.get(viewId(geoTag, "A"))?.view : undefined;
+      if (view !== undefined) return { reachability: "unreachable", reason: view.verdict };
     }
-    return best;
+    return undefined;
   }
 
   /** Records that all of a peer's answers for a zone are still current. */
@@ -198,6 +219,10 @@ export class PeerViews extends EventEmitter<PeerViewsEvents> {
           slot.last = this.#transition(from, answer, { zone, order });
         const { to, isChange } = slot.last;
         entry.views.set(slot.id, to);
+        if (from.view.state !== to.view.state) {
+          this.#count(zone, from.view, -1);
+          this.#count(zone, to.view, 1);
+        }
         isChanged ||= isChange;
         // Without a threshold, only an earlier run can have stored anything, and the first answer deletes that.
         if (isChange && (entry.thresholdSeconds > 0 || from.order < 0)) this.#persist(host, entry, to.view);
@@ -230,8 +255,22 @@ export class PeerViews extends EventEmitter<PeerViewsEvents> {
           order: -1,
           unreachableAtMs: this.#monotonicOf(stored?.unreachableSince),
         });
+        this.#count(entry.zone, unknown, 1);
       }
     }
+  }
+
+  #countsOf(zone: string, geoTag: string): Record<Reachability, number> {
+    const ofZone = getOrInsert(this.#counts, zone, () => new Map<string, Record<Reachability, number>>());
+    return getOrInsert(ofZone, geoTag, () => ({ reachable: 0, unknown: 0, unreachable: 0 }));
+  }
+
+  #count(zone: string, { geoTag, family, state }: PeerView, change: 1 | -1): void {
+    if (family === "A") this.#countsOf(zone, geoTag)[reachabilities[state]] += change;
+  }
+
+  #countAll({ zone, views }: HostViews, change: 1 | -1): void {
+    for (const { view } of views.values()) this.#count(zone, view, change);
   }
 
   #confirmed(zone: string, view: PeerView): PeerView {

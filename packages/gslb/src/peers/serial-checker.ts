@@ -81,7 +81,11 @@ export class SerialChecker {
       else if (heartbeat()?.status === "dead" && !isViewDropped) check = diedDuringCheck;
     }
     const atMs = runtime.clock.monotonicMs();
-    dispatch({ seen: "serial check", check, canTransfer: this.canTransfer, isViewDropped, order, atMs });
+    if (check.kind !== "transferred" || heartbeat()?.status !== "dead")
+      dispatch({ seen: "serial check", check, canTransfer: this.canTransfer, isViewDropped, order, atMs });
+    // The peer died while its transfer was being applied.
+    else if (check.change !== undefined)
+      dispatch({ seen: "view change", change: check.change, source: check.verdict });
     if (transfer.isAuthenticated && !wasAuthenticated) options.onEvent?.("authenticated");
     return check;
   }

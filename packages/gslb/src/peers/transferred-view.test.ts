@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { RecordSet, ZoneSoa } from "@meridian/dns";
 import { publishedName, publishedText } from "../protocol/published-host.ts";
+import { applyTransfer } from "../testdata/apply-transfer.ts";
 import { TransferredView, type ViewTransferContent } from "./transferred-view.ts";
 
 const zone = "cloud.example.com";
@@ -49,7 +50,8 @@ const app = `app.${zone}`;
 test("an AXFR gives the peer's hosts, policies and targets", () => {
   const copy = new TransferredView(zone);
   assert.deepEqual([copy.serial, copy.declares(app)], [undefined, false]);
-  const change = copy.apply(
+  const change = applyTransfer(
+    copy,
     whole(
       7,
       `app TXT 5 ${failover}`,
@@ -63,7 +65,7 @@ test("an AXFR gives the peer's hosts, policies and targets", () => {
   assert.equal(change!.declaredHostsChanged, true);
   assert.deepEqual([copy.serial, [...copy.hosts()].length], [7, 2]);
   assert.deepEqual(
-    [copy.targets(app, "A"), copy.targets(app, "AAAA")],
+    [copy.records.get(app)?.A, copy.records.get(app)?.AAAA],
     [["192.0.2.1", "192.0.2.2"], ["2001:db8::1"]],
   );
   assert.deepEqual(copy.policy(app), {
@@ -72,34 +74,40 @@ test("an AXFR gives the peer's hosts, policies and targets", () => {
     ttlSeconds: 5,
     splitBrainThresholdSeconds: 0,
   });
-  assert.deepEqual([copy.declares(`*.x.${zone}`), copy.targets(`*.x.${zone}`, "A")], [true, []]);
+  assert.deepEqual([copy.declares(`*.x.${zone}`), copy.records.get(`*.x.${zone}`)?.A], [true, []]);
   assert.deepEqual([copy.declares(`other.${zone}`), copy.policy(`other.${zone}`)], [false, undefined]);
 });
 
 test("an IXFR changes only the hosts that it names, and reports whether the declared hosts changed", () => {
   const copy = new TransferredView(zone);
-  copy.apply(whole(7, `app TXT 5 ${failover}`, "app A 5 192.0.2.1", `b TXT 5 ${failover}`));
-  const moved = copy.apply(changes(8, ["app A 5 192.0.2.1"], ["app A 5 192.0.2.9"]));
+  applyTransfer(copy, whole(7, `app TXT 5 ${failover}`, "app A 5 192.0.2.1", `b TXT 5 ${failover}`));
+  const moved = applyTransfer(copy, changes(8, ["app A 5 192.0.2.1"], ["app A 5 192.0.2.9"]));
   assert.deepEqual([[...moved!.hosts], moved!.declaredHostsChanged, copy.serial], [[app], false, 8]);
-  assert.deepEqual(copy.targets(app, "A"), ["192.0.2.9"]);
-  const emptied = copy.apply(changes(9, ["app A 5 192.0.2.9"], []));
+  assert.deepEqual(copy.records.get(app)?.A, ["192.0.2.9"]);
+  const emptied = applyTransfer(copy, changes(9, ["app A 5 192.0.2.9"], []));
   assert.deepEqual(
-    [emptied!.declaredHostsChanged, copy.declares(app), copy.targets(app, "A")],
+    [emptied!.declaredHostsChanged, copy.declares(app), copy.records.get(app)?.A],
     [false, true, []],
   );
-  const gone = copy.apply(changes(10, [`app TXT 5 ${failover}`], []));
+  const gone = applyTransfer(copy, changes(10, [`app TXT 5 ${failover}`], []));
   assert.deepEqual(
     [gone!.declaredHostsChanged, copy.declares(app), [...copy.hosts()].length],
     [true, false, 1],
   );
-  const later = copy.apply(changes(11, [`b TXT 5 ${failover}`], [`b TXT 6 ${failover}`]));
+  const later = applyTransfer(copy, changes(11, [`b TXT 5 ${failover}`], [`b TXT 6 ${failover}`]));
   assert.deepEqual([later!.declaredHostsChanged, copy.policy(`b.${zone}`)?.ttlSeconds], [true, 6]);
 });
 
 test("a second AXFR reports the hosts that differ", () => {
   const copy = new TransferredView(zone);
-  copy.apply(whole(7, `app TXT 5 ${failover}`, "app A 5 192.0.2.1", "b A 5 192.0.2.2", "c A 5 192.0.2.3"));
-  const change = copy.apply(whole(9, `app TXT 5 ${failover}`, "app A 5 192.0.2.1", "b A 5 192.0.2.7"));
+  applyTransfer(
+    copy,
+    whole(7, `app TXT 5 ${failover}`, "app A 5 192.0.2.1", "b A 5 192.0.2.2", "c A 5 192.0.2.3"),
+  );
+  const change = applyTransfer(
+    copy,
+    whole(9, `app TXT 5 ${failover}`, "app A 5 192.0.2.1", "b A 5 192.0.2.7"),
+  );
   assert.deepEqual([...change!.hosts].sort(), [`b.${zone}`, `c.${zone}`]);
 });
 
@@ -110,9 +118,9 @@ for (const [what, removed, added] of [
 ] as const)
   test(`an IXFR in which ${what} is rejected and changes nothing`, () => {
     const copy = new TransferredView(zone);
-    copy.apply(whole(7, "app A 5 192.0.2.1"));
-    assert.equal(copy.apply(changes(8, removed, added)), undefined);
-    assert.deepEqual([copy.serial, copy.targets(app, "A")], [7, ["192.0.2.1"]]);
+    applyTransfer(copy, whole(7, "app A 5 192.0.2.1"));
+    assert.equal(applyTransfer(copy, changes(8, removed, added)), undefined);
+    assert.deepEqual([copy.serial, copy.records.get(app)?.A], [7, ["192.0.2.1"]]);
   });
 
 test("the shortened name of a long host is dropped with the host", () => {
@@ -122,20 +130,20 @@ test("the shortened name of a long host is dropped with the host", () => {
   const text = publishedText(host, zone, failover.replaceAll("_", " ")).replaceAll(" ", "_");
   const copy = new TransferredView(zone);
   const isKnownAfter = (serial: number): boolean => {
-    copy.apply(changes(serial, [], [`${name} A 5 192.0.2.1`]));
+    applyTransfer(copy, changes(serial, [], [`${name} A 5 192.0.2.1`]));
     return copy.declares(host);
   };
-  copy.apply(whole(7, `${name} TXT 5 ${text}`));
+  applyTransfer(copy, whole(7, `${name} TXT 5 ${text}`));
   assert.equal(isKnownAfter(8), true);
-  copy.apply(changes(9, [`${name} TXT 5 ${text}`, `${name} A 5 192.0.2.1`], []));
+  applyTransfer(copy, changes(9, [`${name} TXT 5 ${text}`, `${name} A 5 192.0.2.1`], []));
   assert.equal(isKnownAfter(10), false);
-  copy.apply(whole(11, `${name} TXT 5 ${text}`));
-  copy.apply(whole(12, "app A 5 192.0.2.1"));
+  applyTransfer(copy, whole(11, `${name} TXT 5 ${text}`));
+  applyTransfer(copy, whole(12, "app A 5 192.0.2.1"));
   assert.equal(isKnownAfter(13), false);
 });
 
 test("unknown record types are ignored", () => {
   const copy = new TransferredView(zone);
-  copy.apply(whole(7, "app HTTPS 5 1_."));
+  applyTransfer(copy, whole(7, "app HTTPS 5 1_."));
   assert.equal(copy.declares(app), false);
 });

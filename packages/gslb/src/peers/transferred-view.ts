@@ -1,11 +1,13 @@
 import { isDeepStrictEqual } from "node:util";
 import type { RecordSet, ZoneTransfer } from "@meridian/dns";
+import { getOrInsert } from "@meridian/runtime/internal";
 import type { AddressFamily } from "../names/address-family.ts";
 import { canonicalName } from "../names/dns-name.ts";
 import type { PublishedPolicy } from "../policy/published-policy.ts";
 import { isHostReportLabel, reportedHost } from "../protocol/host-report.ts";
 import { parsePublishedPolicy } from "../protocol/policy-text.ts";
 import { metadataLabel, publishedHost, publishedName } from "../protocol/published-host.ts";
+import type { Steps } from "../tasks/steps.ts";
 import { hostRecordsBytes, textBytes } from "./view-cost.ts";
 
 /** Immutable: a transfer that changes a host replaces its object. */
@@ -32,6 +34,13 @@ export interface ViewSize {
 
 /** An AXFR or IXFR that returned records. */
 export type ViewTransferContent = Extract<ZoneTransfer, { readonly kind: "whole" | "changes" }>;
+
+/** A transfer that is ready to be applied. */
+interface PreparedTransfer {
+  /** The view's size afterwards. For an IXFR, it is an upper bound. */
+  readonly size: ViewSize;
+  commit(): ViewChange;
+}
 
 type Report = readonly [host: string, text: string];
 
@@ -88,20 +97,12 @@ export class TransferredView {
     return this.#hosts.has(host);
   }
 
-  targets(host: string, family: AddressFamily): readonly string[] {
-    return this.#hosts.get(host)?.[family] ?? [];
-  }
-
   hosts(): IterableIterator<string> {
     return this.#hosts.keys();
   }
 
   policyText(host: string): string | undefined {
     return this.#hosts.get(host)?.policyText;
-  }
-
-  policyTtl(host: string): number | undefined {
-    return this.#hosts.get(host)?.ttl;
   }
 
   policy(host: string): PublishedPolicy | undefined {
@@ -113,17 +114,13 @@ export class TransferredView {
   }
 
   /**
-   * Applies a transfer.
+   * Prepares a transfer without changing the view. The result is valid until the view changes.
    *
-   * @param admits decides whether the view may have the resulting size, which is an upper bound for an IXFR
-   * @returns the changes, or `undefined` if the size is refused or an IXFR does not match this view. The view is then
-   *   unchanged and needs an AXFR.
+   * @returns `undefined` if an IXFR does not match this view, which then needs an AXFR
    */
-  apply(transfer: ViewTransferContent, admits?: (size: ViewSize) => boolean): ViewChange | undefined {
+  *prepare(transfer: ViewTransferContent): Steps<PreparedTransfer | undefined> {
     const added = transfer.kind === "whole" ? transfer.sets : transfer.added;
-    const longHosts = this.#longHostsIn(added);
-    // Most hosts share a few policies, so intern the policy strings within a transfer.
-    const texts = new Map<string, string>();
+    const longHosts = yield* this.#longHostsIn(added);
     const before = this.#hosts;
     const drafts = new Map<string, Draft>();
     const draftOf = (name: string): Draft | undefined => {
@@ -133,18 +130,33 @@ export class TransferredView {
       drafts.set(host, known);
       return known;
     };
-    if (transfer.kind === "changes")
-      for (const set of transfer.removed) if (draftOf(set.name)?.remove(set) === false) return undefined;
-    for (const set of added) if (draftOf(set.name)?.add(set) === false) return undefined;
+    for (const set of transfer.kind === "changes" ? transfer.removed : []) {
+      if (draftOf(set.name)?.remove(set) === false) return undefined;
+      yield;
+    }
+    for (const set of added) {
+      if (draftOf(set.name)?.add(set) === false) return undefined;
+      yield;
+    }
 
-    const finished = new Map([...drafts].map(([host, each]) => [host, each.finish(texts)]));
-    const metadata = this.#metadataAfter(transfer);
-    const addedReports = this.#reportsIn(added);
     const kept = transfer.kind === "whole" ? undefined : before;
     const bytes =
       kept === undefined ? { hosts: 0, reports: 0, metadata: 0 } : { ...this.#bytes, metadata: 0 };
-    for (const [host, records] of finished)
+    const removed = transfer.kind === "whole" ? [...before.keys()].filter((host) => !drafts.has(host)) : [];
+    const hosts = new Set(removed);
+    let declaredHostsChanged = removed.length > 0;
+    const finished = new Map<string, HostRecords | undefined>();
+    const share = recordSharer();
+    for (const [host, each] of drafts) {
+      const [previous, records] = [before.get(host), share(each.finish())];
+      finished.set(host, records);
       bytes.hosts += hostRecordsBytes(host, records) - hostRecordsBytes(host, kept?.get(host));
+      if (!isSame(previous, records)) hosts.add(host);
+      if (!isSameDeclaration(previous, records)) declaredHostsChanged = true;
+      yield;
+    }
+    const metadata = this.#metadataAfter(transfer);
+    const addedReports = this.#reportsIn(added);
     for (const [, text] of addedReports) bytes.reports += textBytes(text);
     for (const data of metadata.values()) for (const text of data) bytes.metadata += textBytes(text);
     const size: ViewSize = {
@@ -152,32 +164,28 @@ export class TransferredView {
       hosts: () =>
         [...new Map([...(kept ?? []), ...finished])].flatMap(([host, records]) => (records ? host : [])),
     };
-    if (admits?.(size) === false) return undefined;
 
-    // Apply an IXFR in place, so that its cost depends on the size of the change and not of the view.
-    const after = transfer.kind === "whole" ? new Map<string, HostRecords>() : before;
-    const removed = transfer.kind === "whole" ? [...before.keys()].filter((host) => !drafts.has(host)) : [];
-    const hosts = new Set(removed);
-    for (const host of removed) this.#longHosts.delete(publishedName(host, this.#zone));
-    for (const [name, host] of longHosts) this.#longHosts.set(name, host);
-    let declaredHostsChanged = removed.length > 0;
-    for (const [host, records] of finished) {
-      const previous = before.get(host);
-      if (!isSame(previous, records)) hosts.add(host);
-      if (!isSameDeclaration(previous, records)) declaredHostsChanged = true;
-      if (records !== undefined) after.set(host, records);
-      else {
-        after.delete(host);
-        this.#longHosts.delete(publishedName(host, this.#zone));
+    const commit = (): ViewChange => {
+      // Apply an IXFR in place, so that its cost depends on the size of the change and not of the view.
+      const after = kept ?? new Map<string, HostRecords>();
+      for (const host of removed) this.#longHosts.delete(publishedName(host, this.#zone));
+      for (const [name, host] of longHosts) this.#longHosts.set(name, host);
+      for (const [host, records] of finished) {
+        if (records !== undefined) after.set(host, records);
+        else {
+          after.delete(host);
+          this.#longHosts.delete(publishedName(host, this.#zone));
+        }
       }
-    }
-    for (const host of this.#applyReports(transfer, addedReports)) hosts.add(host);
-    this.#bytes = { ...bytes, reports: this.#bytes.reports };
-    this.#hosts = after;
-    this.#serial = transfer.soa.serial;
-    const metadataChanged = !isDeepStrictEqual(metadata, this.#metadata);
-    this.#metadata = metadata;
-    return { hosts, declaredHostsChanged, metadataChanged };
+      for (const host of this.#applyReports(transfer, addedReports)) hosts.add(host);
+      this.#bytes = { ...bytes, reports: this.#bytes.reports };
+      this.#hosts = after;
+      this.#serial = transfer.soa.serial;
+      const metadataChanged = !isDeepStrictEqual(metadata, this.#metadata);
+      this.#metadata = metadata;
+      return { hosts, declaredHostsChanged, metadataChanged };
+    };
+    return { size, commit };
   }
 
   /** @returns the hosts whose report may have changed */
@@ -228,9 +236,10 @@ export class TransferredView {
     return publishedHost(name, this.#zone) ?? longHosts.get(canonical) ?? this.#longHosts.get(canonical);
   }
 
-  #longHostsIn(added: readonly RecordSet[]): ReadonlyMap<string, string> {
+  *#longHostsIn(added: readonly RecordSet[]): Steps<ReadonlyMap<string, string>> {
     const longHosts = new Map<string, string>();
     for (const { name, type, data } of added) {
+      yield;
       if (type !== "TXT" || publishedHost(name, this.#zone) !== undefined) continue;
       const host = publishedHost(name, this.#zone, data[0]);
       if (host !== undefined) longHosts.set(canonicalName(name), host);
@@ -245,8 +254,8 @@ interface Draft {
   remove(set: RecordSet): boolean;
   /** @returns false if a record already exists */
   add(set: RecordSet): boolean;
-  /** Returns the resulting records, or `undefined` if none remain. The policy string is interned in `texts`. */
-  finish(texts: Map<string, string>): HostRecords | undefined;
+  /** Returns the resulting records, or `undefined` if none remain. */
+  finish(): HostRecords | undefined;
 }
 
 function draft(records: HostRecords | undefined): Draft {
@@ -267,14 +276,24 @@ function draft(records: HostRecords | undefined): Draft {
       if (set.type === "TXT") ({ ttl } = set);
       return every(set, (of, text) => of.size !== of.add(text).size);
     },
-    finish(texts) {
+    finish() {
       const [policyText] = data.get("TXT")!;
       const [A, AAAA] = [[...data.get("A")!], [...data.get("AAAA")!]];
       if (policyText === undefined && A.length + AAAA.length === 0) return undefined;
-      const shared = policyText === undefined ? undefined : (texts.get(policyText) ?? policyText);
-      if (shared !== undefined) texts.set(shared, shared);
-      return { A, AAAA, policyText: shared, ttl };
+      return { A, AAAA, policyText, ttl };
     },
+  };
+}
+
+/** Returns a function that saves memory by reusing the previous host's records if they are equal, and equal policy strings. */
+function recordSharer(): (records: HostRecords | undefined) => HostRecords | undefined {
+  const texts = new Map<string | undefined, string | undefined>();
+  let last: HostRecords | undefined;
+  return (records) => {
+    if (records === undefined) return undefined;
+    if (!isSame(last, records))
+      last = { ...records, policyText: getOrInsert(texts, records.policyText, () => records.policyText) };
+    return last;
   };
 }
 

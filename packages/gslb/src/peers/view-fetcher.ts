@@ -56,6 +56,8 @@ export class ViewFetcher {
         const isTrusted = !checker.requiresAuthentication || result.key === transfer.key;
         dispatch({ seen: "host answer", result, isTrusted, atMs: clock.monotonicMs() });
       },
+      onSkipped: (hosts, order) =>
+        dispatch({ seen: "hosts skipped", hosts, order, atMs: clock.monotonicMs() }),
       onRecovered: () => tasks.start("peer queries", () => this.#catchUp()),
     });
     this.#notifyThrottle = new NotifyThrottle(clock, () =>
@@ -223,6 +225,6 @@ export class ViewFetcher {
   async #queryAllHosts(): Promise<boolean> {
     const { transfer, recorder } = this.#context;
     if (this.#checker.isAwaitingAuthentication) return false;
-    return this.#poller.queryNow(recorder.allHosts(), transfer.sharedKey);
+    return this.#poller.queryAll(recorder.allHosts(), transfer.sharedKey);
   }
 }

@@ -32,19 +32,27 @@ export class ViewRecorder {
 
   recordTransferred(hosts: Iterable<string>, view: TransferredView, source: string): void {
     const { views, zone, geoTag } = this.#options;
+    // Most hosts share their records with the one before, and then its answer too.
+    const last: Partial<
+      Record<AddressFamily, { records: unknown; reportText: unknown; answer: PeerAnswer }>
+    > = {};
     const answerOf = (host: string, family: AddressFamily): PeerAnswer => {
-      const hasGslb = view.declares(host);
-      const targets = view.targets(host, family);
-      const summary = hasGslb ? recordCountText(targets.length, family) : "no Gslb for this host";
-      return {
+      const [records, reportText, known] = [view.records.get(host), view.reportText(host), last[family]];
+      if (known !== undefined && known.records === records && known.reportText === reportText)
+        return known.answer;
+      const targets = records?.[family] ?? [];
+      const summary = records ? recordCountText(targets.length, family) : "no Gslb for this host";
+      const answer = {
         kind: "answered",
         targets,
         verdict: `${summary}, ${source}`,
-        hasGslb,
-        policyText: view.policyText(host),
-        policyTtl: view.policyTtl(host),
-        reportText: view.reportText(host),
-      };
+        hasGslb: records !== undefined,
+        policyText: records?.policyText,
+        policyTtl: records?.ttl,
+        reportText,
+      } as const;
+      last[family] = { records, reportText, answer };
+      return answer;
     };
     // A new sequence number is safe, because the transferred view never goes back to older data.
     views.recordAll(hosts, { zone, geoTag, order: this.nextOrder(), answerOf });

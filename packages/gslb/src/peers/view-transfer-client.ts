@@ -1,5 +1,6 @@
 import {
   isNewerSerial,
+  WorkSlices,
   type DnsClient,
   type DnsQueryOptions,
   type TsigKey,
@@ -13,19 +14,20 @@ import type { PeerTimeouts } from "../config/peer-timeouts.ts";
 import { localTargetsZone } from "../names/zone-names.ts";
 import type { PeerAuthentication } from "../state/cluster-state.ts";
 import { ChildAbort } from "../tasks/child-abort.ts";
+import { finishInSlices } from "../tasks/sliced-work.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 import { hedgedTransfer, maxAttempts, type TransferAttempt } from "./hedged-transfer.ts";
-import type { ViewMemory } from "./peer-memory.ts";
+import type { Reception, ViewMemory } from "./peer-memory.ts";
 import { withOrigin } from "./relay/relay-protocol.ts";
 import { serialIn } from "./soa-response.ts";
-import { TransferredView, type ViewChange, type ViewTransferContent } from "./transferred-view.ts";
+import { TransferredView, type ViewChange } from "./transferred-view.ts";
 
 export interface ViewTransferOptions extends PeerTimeouts {
   readonly zone: string;
   readonly dnsClient: Pick<DnsClient, "query">;
   /** Without it, only the serial is checked. */
   readonly transfers?: Pick<ZoneTransferClient, "fetchZone"> | undefined;
-  readonly clock: Pick<Clock, "monotonicMs" | "after">;
+  readonly clock: Clock;
   /** Opens the view's account with a `PeerMemory`. Without it, the view may have any size. */
   readonly openMemory?: ((view: () => TransferredView) => ViewMemory) | undefined;
   /** Owns the transfers that are retried in the background. */
@@ -68,6 +70,8 @@ export interface SerialQuery {
 const maxOlderSerialChecks = 3;
 /** The time that a server gets to start a transfer, besides the round trips. */
 const transferStartMs = 100;
+/** A transfer that has arrived yields to other work for this long. After 6 s, a relayed view would count as outdated. */
+const slicedMsMax = 3_000;
 /** Backoff for a view that was too large. Each attempt downloads as much as fits. */
 const oversizedRetryMs = 5_000;
 const oversizedRetryMaxMs = 300_000;
@@ -322,7 +326,9 @@ export class ViewTransfer {
     for (const haveSerial of fromSerial === undefined ? [undefined] : [fromSerial, undefined]) {
       const { view } = this;
       const { serial } = view;
-      const transfer = await this.#fetchWithTimeout({ zone: origin, primaries, signal, haveSerial }, hedgeMs);
+      using received = this.#memory?.receive();
+      const request = { zone: origin, primaries, signal, haveSerial };
+      const { transfer, slices } = await this.#fetchWithTimeout(request, { received, hedgeMs });
       if (transfer.kind === "unreachable" && transfer.isTooLarge === true)
         return { failure: transfer.reason, isTooLarge: true };
       if (transfer.kind === "refused" || transfer.kind === "unreachable") {
@@ -331,29 +337,21 @@ export class ViewTransfer {
       }
       // The key was removed meanwhile.
       if (this.view !== view) break;
+      if (transfer.kind === "current") return { change: undefined, isBehind: true };
+      const content = origin === this.#name ? transfer : withOrigin(transfer, this.#name);
+      const prepared = await finishInSlices(view.prepare(content), slices);
+      signal.throwIfAborted();
+      if (this.view !== view) break;
       // A direct and a relayed transfer can overlap. The slower one must not undo the faster.
-      if (transfer.kind === "current" || view.serial !== serial) return { change: undefined, isBehind: true };
-      const { change, problem } = this.#apply(
-        view,
-        origin === this.#name ? transfer : withOrigin(transfer, this.#name),
-      );
+      if (view.serial !== serial) return { change: undefined, isBehind: true };
+      const problem = prepared && this.#memory?.problemWith(prepared.size);
       if (problem !== undefined && transfer.kind === "whole") return { failure: problem, isTooLarge: true };
       // The IXFR does not apply to this view, or may be too large, so retry with AXFR.
-      if (change === undefined) continue;
+      if (prepared === undefined || problem !== undefined) continue;
       this.#olderSerial = undefined;
-      return { change, isBehind: false };
+      return { change: prepared.commit(), isBehind: false };
     }
     return { failure: undefined };
-  }
-
-  /** Applies a transfer, unless the view would be too large. */
-  #apply(
-    view: TransferredView,
-    transfer: ViewTransferContent,
-  ): { readonly change: ViewChange | undefined; readonly problem: string | undefined } {
-    let problem: string | undefined;
-    const change = view.apply(transfer, (size) => (problem = this.#memory?.problemWith(size)) === undefined);
-    return { change, problem };
   }
 
   #attempted(before: Oversized | undefined, serial: number): Oversized {
@@ -380,9 +378,14 @@ export class ViewTransfer {
         const primaries = [{ ...server, key: this.#key }];
         // An AXFR of a large view may never finish while the per-host queries keep both sides busy.
         const haveSerial = this.#oversized === undefined ? this.view.serial : undefined;
-        const transfer = await this.#fetchWithTimeout({ zone: this.#name, primaries, signal, haveSerial });
+        using received = this.#memory?.receive();
+        const { transfer, slices } = await this.#fetchWithTimeout(
+          { zone: this.#name, primaries, signal, haveSerial },
+          { received },
+        );
+        const problem = await this.#sizeProblem(transfer, slices);
+        signal.throwIfAborted();
         const before = this.#oversized;
-        const problem = this.#sizeProblem(transfer);
         if (problem !== undefined) {
           this.#oversized = this.#attempted(before, serial);
           if (before === undefined) this.#setFailure(problem);
@@ -397,10 +400,11 @@ export class ViewTransfer {
   }
 
   /** Why a full transfer is too large, if it is. The view is unchanged. */
-  #sizeProblem(transfer: ZoneTransfer): string | undefined {
+  async #sizeProblem(transfer: ZoneTransfer, slices: WorkSlices): Promise<string | undefined> {
     if (transfer.kind === "unreachable") return transfer.isTooLarge === true ? transfer.reason : undefined;
     if (transfer.kind !== "whole" || this.#memory === undefined) return undefined;
-    return this.#apply(new TransferredView(this.#options.zone), transfer).problem;
+    const prepared = await finishInSlices(new TransferredView(this.#options.zone).prepare(transfer), slices);
+    return prepared && this.#memory.problemWith(prepared.size);
   }
 
   #setFailure(failure: string | undefined): void {
@@ -408,24 +412,42 @@ export class ViewTransfer {
     this.#options.onFailureChange(failure);
   }
 
-  /** Limits a transfer to one polling interval. Otherwise a slow one would keep the old view in use indefinitely. */
+  /**
+   * Limits the download to one polling interval. Otherwise a slow one would keep the old view in use indefinitely.
+   *
+   * @returns also the slices for the remaining work on the transfer
+   */
   async #fetchWithTimeout(
     request: ZoneTransferRequest & { readonly signal: AbortSignal },
-    hedgeMs?: number,
-  ): Promise<ZoneTransfer> {
+    {
+      received,
+      hedgeMs,
+    }: { readonly received: Reception | undefined; readonly hedgeMs?: number | undefined },
+  ): Promise<{ readonly transfer: ZoneTransfer; readonly slices: WorkSlices }> {
     const { clock, periodMs, transfers } = this.#options;
     using abort = new ChildAbort(request.signal);
     const cancel = clock.after(periodMs, () => abort.end());
-    using received = this.#memory?.receive();
+    let slices = new WorkSlices(clock, slicedMsMax);
+    const onReceived = async (): Promise<WorkSlices> => {
+      cancel();
+      slices = new WorkSlices(clock, slicedMsMax);
+      await received?.waitToConvert();
+      return slices;
+    };
     const attempt: TransferAttempt = (hooks) =>
-      transfers!.fetchZone({ ...request, ...hooks, startMeter: received?.startMeter });
+      transfers!.fetchZone({ ...request, ...hooks, startMeter: received?.startMeter, onReceived });
     try {
-      if (hedgeMs === undefined) return await attempt({ signal: abort.signal });
-      return await hedgedTransfer(attempt, { clock, delayMs: hedgeMs, signal: abort.signal });
+      const transfer = await (hedgeMs === undefined
+        ? attempt({ signal: abort.signal })
+        : hedgedTransfer(attempt, { clock, delayMs: hedgeMs, signal: abort.signal }));
+      return { transfer, slices };
     } catch (error) {
       request.signal.throwIfAborted();
       if (!abort.signal.aborted) throw error;
-      return { kind: "unreachable", reason: `the transfer timed out after ${periodMs / 1000} s` };
+      return {
+        transfer: { kind: "unreachable", reason: `the transfer timed out after ${periodMs / 1000} s` },
+        slices,
+      };
     } finally {
       cancel();
     }

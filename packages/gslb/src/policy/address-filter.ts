@@ -26,6 +26,7 @@ export const addressFilter: PolicySetting<{ readonly addressFilter?: readonly st
   encode: () => [],
   decode: () => ({}),
   compared: () => ({}),
+  unshared: ({ addressFilter: terms }) => ({ [addressFilterAnnotation]: terms?.join() }),
   describe: ({ addressFilter: terms }) => terms && { text: `address filter ${terms.join(" ")}` },
 };
 

@@ -24,6 +24,8 @@ export interface PolicySetting<Fields> {
   decode(valuesOf: (key: string) => readonly string[]): Fields;
   /** The values as users write them, by name. Two policies differ if these do. */
   compared(fields: Fields): Readonly<Record<string, string | undefined>>;
+  /** Like `compared`, for values that may differ between clusters. */
+  unshared?(fields: Fields): Readonly<Record<string, string | undefined>>;
   /** The text for `meridian explain`. It is shown beside the strategy, unless it has a label. */
   describe(fields: Fields): SettingText | undefined;
 }

@@ -74,6 +74,11 @@ export function comparedSettings(settings: PolicySettings): Readonly<Record<stri
   };
 }
 
+/** Adds the values that may differ between clusters, to compare two policies of one cluster. */
+export function ownSettings(settings: PolicySettings): ReturnType<typeof comparedSettings> {
+  return { ...comparedSettings(settings), ...fromRows((row) => row.unshared?.(settings) ?? {}) };
+}
+
 /** A field or annotation that has changed. A value is empty if it is not set. */
 export interface SettingChange {
   readonly setting: string;
@@ -81,7 +86,7 @@ export interface SettingChange {
   readonly to: string;
 }
 
-/** Compares two results of `comparedSettings`. */
+/** Compares two results of `ownSettings`. */
 export function changedSettings(
   before: ReturnType<typeof comparedSettings>,
   after: ReturnType<typeof comparedSettings>,

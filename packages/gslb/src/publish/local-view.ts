@@ -5,6 +5,7 @@ import { NotifyThrottle } from "../peers/notify-throttle.ts";
 import { reservedNames } from "../protocol/local-targets-name.ts";
 import { RetryingWriter } from "../tasks/retrying-writer.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
+import { unslicedNamesMax } from "./change-scheduler.ts";
 import { ContentDigest, type OwnerKind } from "./content-digest.ts";
 import type { SerialStore, StoredSerial } from "./serial-store.ts";
 
@@ -166,6 +167,8 @@ export class LocalView {
     }
     // This replica lags, but its content is unchanged, so a view that a slow write withdrew can be served again.
     if (serial === undefined) return this.#zone?.setReady(!this.#isWithheld);
+    // A large update is one long step, so input that is waiting goes first.
+    if (changes.size > unslicedNamesMax) await this.#runtime.clock.sleep(0, signal);
     const before = this.#zone?.serial;
     const zone = (this.#zone = this.#content ??= this.#newZone());
     const contents = [...changes.values()].flat();

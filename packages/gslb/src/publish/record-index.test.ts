@@ -327,3 +327,18 @@ test("any number of invalid targets is reported in one message", () => {
     [`app.x A has invalid targets, which are ignored: "bad-0", "bad-1", "bad-2" and 97 more`],
   );
 });
+
+test("peer-only records are ignored while a Gslb defines the name, and changing them dirties nothing", () => {
+  const peerOnly = (target: string) =>
+    object("k8gb/fleet", [a("app.x", [target])], { isPeerOnly: true, since: "2020-01-01T00:00:00Z" });
+  const recordIndex = indexOf(
+    peerOnly("192.0.2.1"),
+    object("d/app", [a("app.x", ["192.0.2.2"])], { isOwn: true }),
+  );
+  assert.deepEqual(dataOf(recordIndex, "app.x"), { A: ["192.0.2.2"] });
+  assert.deepEqual(recordIndex.resolve("app.x", "x").problems, []);
+  assert.deepEqual([...recordIndex.set(peerOnly("192.0.2.3"))], []);
+  assert.deepEqual([...recordIndex.remove("d/app")], ["app.x"]);
+  assert.deepEqual(dataOf(recordIndex, "app.x"), { A: ["192.0.2.3"] });
+  assert.deepEqual([...recordIndex.remove("k8gb/fleet")], ["app.x"]);
+});

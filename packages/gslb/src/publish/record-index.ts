@@ -21,6 +21,8 @@ export interface RecordSource {
   readonly records: readonly DnsEndpointRecord[];
   /** Set if `isOwn`: the policy of the Gslb's hosts, as TXT data for peers. */
   readonly policyText?: string;
+  /** Set for hosts that only peers declare. Their records are ignored, without a conflict, at a name that a Gslb defines. */
+  readonly isPeerOnly?: boolean;
 }
 
 /** Why some or all of an object's records for a name are not served. */
@@ -37,6 +39,7 @@ interface Claim extends MergedRecords {
   readonly since: string;
   readonly isOwn: boolean;
   readonly policyText: string | undefined;
+  readonly isPeerOnly: boolean;
 }
 
 /** An NS or DNAME record, which hides the names below it. */
@@ -130,6 +133,10 @@ export class RecordIndex {
     return this.#objects.get(key)?.length ?? 0;
   }
 
+  isPeerOnly(key: string): boolean {
+    return this.#objects.get(key)?.[0]?.isPeerOnly === true;
+  }
+
   /** Like `definingKeys`, but cheaper: unordered, and with an entry per type. */
   claimsAt(name: string): readonly { readonly key: string }[] {
     return this.#names.get(name) ?? [];
@@ -150,7 +157,8 @@ export class RecordIndex {
     /** Set if the name is a host of a local Gslb: its policy as TXT data, and the TTL of its answers. */
     readonly declared: { readonly policyText: string; readonly ttl: number } | undefined;
   } {
-    const { claims, problems } = withoutRefusedAlias([...(this.#names.get(name) ?? [])].sort(byAge));
+    const active = (this.#names.get(name) ?? []).filter((claim) => !this.#isIgnored(claim));
+    const { claims, problems } = withoutRefusedAlias(active.sort(byAge));
     const winners = new Map<string, Claim>();
     for (const claim of claims) {
       const problem = this.#coverProblem(claim, origin) ?? claimProblem(claim, winners);
@@ -179,6 +187,10 @@ export class RecordIndex {
     ];
   }
 
+  #isIgnored({ isPeerOnly, name }: Claim): boolean {
+    return isPeerOnly && this.#names.get(name)?.some(({ isOwn }) => isOwn) === true;
+  }
+
   #commit(key: string, { claims, edits, dirty, counts }: Diff): ReadonlySet<string> {
     if (claims.length === 0) this.#objects.delete(key);
     else this.#objects.set(key, claims);
@@ -196,6 +208,7 @@ export class RecordIndex {
       else if (after !== undefined) present[present.indexOf(before)] = after;
       else if (present.length > 1) present.splice(present.indexOf(before), 1);
       else this.#names.delete(name);
+      if (this.#isIgnored((after ?? before)!)) dirty.delete(name);
       if (after !== undefined && isCover(after)) covers.add(name);
       // Whether a cover is accepted depends on the names below it.
       if (this.#covers.size > 0)
@@ -361,6 +374,7 @@ function sameClaim(a: Claim, b: Claim): boolean {
     a.ttl === b.ttl &&
     a.since === b.since &&
     a.isOwn === b.isOwn &&
+    a.isPeerOnly === b.isPeerOnly &&
     a.policyText === b.policyText &&
     deepEqual(a.targets, b.targets) &&
     deepEqual(a.labels, b.labels)
@@ -441,11 +455,22 @@ function* claimsOf(object: RecordSource, { recordTtl }: AnswerModes): Steps<Map<
       labels: { ...record.labels },
     });
   }
-  const { key, since, isOwn, policyText } = object;
+  const { key, since, isOwn, policyText, isPeerOnly = false } = object;
   const merged = new Map<string, Claim>();
   for (const [id, { name, type, ttl, targets, labels }] of claims) {
     yield;
-    merged.set(id, { name, type, ttl, labels, targets: [...targets], key, since, isOwn, policyText });
+    merged.set(id, {
+      name,
+      type,
+      ttl,
+      labels,
+      targets: [...targets],
+      key,
+      since,
+      isOwn,
+      policyText,
+      isPeerOnly,
+    });
   }
   return merged;
 }

@@ -2,8 +2,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { publishedName } from "../protocol/published-host.ts";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
+import { sliceStepsMax } from "../tasks/sliced-work.ts";
 import { createPublisherFixture, type PublisherFixture } from "../testdata/publisher-fixture.ts";
-import { batchRecordsMax, unslicedNamesMax, unslicedRecordsMax } from "./zone-publisher.ts";
+import { batchRecordsMax, unslicedNamesMax, unslicedRecordsMax } from "./change-scheduler.ts";
 
 const cloud = { loadBalancedZone: "cloud.example.com", parentZone: "example.com", negativeTtlSeconds: 20 };
 
@@ -339,6 +340,25 @@ test("an object that shares a name with an unfinished change does not expose a p
   assert.deepEqual(served, [`demo/txt ${unslicedNamesMax}`, `own/large ${unslicedNamesMax}`]);
 });
 
+test("a peer-only host changes during the removal of its former Gslb, without waiting for it or hurrying it", async () => {
+  const fixture = await largeChangeFixture();
+  const { put, countIn, simulation } = fixture;
+  const host = "h0.cloud.example.com";
+  put("peer-only/fleet", [a(host, "192.0.2.8")]);
+  put("own/large", undefined);
+  // The first slice has read the host, but has not updated the zone.
+  const stop = simulation.onStep(() => (stop(), put("peer-only/fleet", [a(host, "192.0.2.9")])));
+  const seen: string[] = [];
+  fixture.authority.zone("cloud.example.com")!.observe(() => {
+    seen.push(
+      `${dataOf(fixture, "cloud.example.com", host)?.[0]} ${countIn("cloud.example.com", "192.0.2.1")}`,
+    );
+  });
+  await simulation.run({ untilMs: 1000 });
+  const kept = unslicedNamesMax - 1;
+  assert.deepEqual([...new Set(seen)].slice(-2), [`192.0.2.9 ${kept}`, "192.0.2.9 0"]);
+});
+
 test("an object that changes again while it is built ends with its last records", async () => {
   for (const isAlone of [true, false]) {
     const { put, recordsWith, countIn, run } = await largeChangeFixture();
@@ -449,4 +469,47 @@ test("flush applies an object that is being indexed", async () => {
   await put("own/large", large(a(app, "192.0.2.2")));
   publisher.flush();
   assert.deepEqual(seen, ["192.0.2.2"]);
+});
+
+test("a host moves between two large objects in one update, and neither is indexed in a single step", async () => {
+  const { objects, publisher, put, large, seen, settle, simulation } = await largeObjectFixture();
+  await put("own/large", large(a(app, "192.0.2.1")));
+  await settle();
+  let steps = 0;
+  simulation.onStep(() => (steps += 1));
+  const readAtSteps = new Set<number>();
+  const watched = large(a(app, "192.0.2.2")).map((record) => ({
+    ...record,
+    get labels() {
+      readAtSteps.add(steps);
+      return {};
+    },
+  }));
+  objects.delete("own/large");
+  objects.set("own/next", watched);
+  for (const key of ["own/large", "own/next"]) publisher.touch(key);
+  await settle();
+  assert.deepEqual(seen, ["192.0.2.1", "192.0.2.2"]);
+  assert.ok(readAtSteps.size >= unslicedRecordsMax / sliceStepsMax, `${readAtSteps.size} steps`);
+});
+
+test("a large object that changes while it waits for another ends with its last records", async () => {
+  const { objects, publisher, put, large, seen, settle } = await largeObjectFixture();
+  let isRead = false;
+  const others = large().map((record) => ({
+    ...a(`other-${record.dnsName}`, "192.0.2.9"),
+    get labels() {
+      if (!isRead) {
+        objects.set("own/large", large(a(app, "192.0.2.3")));
+        publisher.touch("own/large");
+      }
+      isRead = true;
+      return {};
+    },
+  }));
+  await put("own/large", large(a(app, "192.0.2.2")));
+  objects.set("own/other", others);
+  publisher.touch("own/other");
+  await settle();
+  assert.deepEqual([...new Set(seen)], ["192.0.2.2", "192.0.2.3"]);
 });

@@ -19,19 +19,17 @@ import {
 } from "../protocol/local-targets-name.ts";
 import { publishedPolicyText } from "../protocol/policy-text.ts";
 import { isPublishable, metadataName, publishedName, publishedText } from "../protocol/published-host.ts";
-import { SlicedWork } from "../tasks/sliced-work.ts";
 import { finish, type Steps } from "../tasks/steps.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
-import { canonicalOwner } from "./canonical-text.ts";
 import type { ChallengeSource } from "./challenge-source.ts";
+import { ChangeScheduler, type SlicedBuild } from "./change-scheduler.ts";
 import type { IndexedEndpoint } from "./indexed-endpoint.ts";
 import { LiveZone } from "./live-zone.ts";
 import { LocalView } from "./local-view.ts";
-import { RecordIndex, type EndpointProblem } from "./record-index.ts";
+import { RecordIndex, type EndpointProblem, type RecordSource } from "./record-index.ts";
 import type { RecordProblems } from "./record-problems.ts";
 import { reservedSubtree } from "./reserved-names.ts";
 import type { SerialStore } from "./serial-store.ts";
-import { UpdateQueue } from "./update-queue.ts";
 
 export interface ZonePublisherOptions {
   readonly authority: Authority;
@@ -57,14 +55,6 @@ export interface ZonePublisherOptions {
 
 /** How many messages are remembered per object to avoid duplicate events. Beyond that, an event may be repeated. */
 const reportedMax = 1_000;
-/** After this many records of queued objects, the event loop gets to run. */
-export const batchRecordsMax = 200;
-/** It also does after this much time, because a few records can be costly: they may conflict with many others. */
-const batchMsMax = 10;
-/** If an object changes more names, they are built in slices. The zone still takes them all in one update. */
-export const unslicedNamesMax = 400;
-/** If an object has or had more records, they are also compared with the index in slices. */
-export const unslicedRecordsMax = 1_000;
 
 interface PublishedZone {
   readonly zone: Zone;
@@ -79,12 +69,6 @@ interface NameChange {
   readonly declared?: { readonly policyText: string; readonly ttl: number } | undefined;
 }
 
-/** One state of an object. `commit` indexes it, if that has been prepared. */
-interface ObjectState {
-  readonly found: IndexedEndpoint | undefined;
-  readonly commit?: () => ReadonlySet<string>;
-}
-
 export interface ServedZone extends ZonePair {
   readonly negativeTtlSeconds: number;
 }
@@ -92,29 +76,21 @@ export interface ServedZone extends ZonePair {
 interface ZonePublisherEvents {
   /** The DNS server now answers with this object's current records. */
   served: [key: string];
+  /** An object's records are in the index. The zones get them now, or after the next slices. */
+  indexed: [source: RecordSource];
 }
 
 /**
  * Updates the DNS server's zones from planned or stored DNSEndpoints. Only changed names are rebuilt, and a burst of
- * changes increments the serial once. Zones return SERVFAIL until `open` is called.
+ * small changes increments the serial once. Zones return SERVFAIL until `open` is called.
  */
 export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
   readonly #runtime: Pick<Runtime, "clock" | "log">;
   readonly #options: ZonePublisherOptions;
   readonly #index: RecordIndex;
   readonly #zones = new Map<string, PublishedZone>();
-  readonly #dirtyObjects = new Set<string>();
-  readonly #queue = new UpdateQueue();
-  readonly #slices: SlicedWork;
-  /** The objects that are being compared with the index in slices, with the result once there is one. */
-  readonly #preparing = new Map<string, ObjectState | undefined>();
-  /** The changed names of the objects that are being built in slices. */
-  readonly #building = new Map<string, ReadonlySet<string>>();
-  /** The work since the last pause: the records of queued objects, and the time for all changes. */
-  #used = { records: 0, ms: 0 };
-  #isPaused = false;
+  readonly #changes: ChangeScheduler;
   readonly #reported = new Map<string, Set<string>>();
-  #isScheduled = false;
   #isOpen = false;
   #isWithheld = false;
 
@@ -123,7 +99,17 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
     this.#runtime = runtime;
     this.#options = options;
     this.#index = new RecordIndex(options.answerModes);
-    this.#slices = new SlicedWork(runtime, "zone-slices");
+    const { tasks, challenges, read } = options;
+    this.#changes = new ChangeScheduler(runtime, {
+      tasks,
+      challenges,
+      read,
+      index: this.#index,
+      build: (names, sliced) => this.#build(names, sliced),
+      onIndexed: (source) => this.emit("indexed", source),
+      onServed: (key) => this.emit("served", key),
+      onDeleted: (key) => this.#reported.delete(key),
+    });
   }
 
   /** Adds a zone, or updates its settings. */
@@ -137,7 +123,7 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
     }
     const published = this.#newZone(origin, { ...pair, negativeTtlSeconds });
     const names = this.#namesIn(origin);
-    this.#finishSlices();
+    this.#changes.finishSlices();
     const enclosing = this.#zones.get(zoneOf(origin, this.#zones.keys()) ?? "");
     if (enclosing !== undefined) {
       const removals = names.map(
@@ -162,7 +148,7 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
     const origin = canonicalName(loadBalancedZone);
     const published = this.#zones.get(origin);
     if (published === undefined) return;
-    this.#finishSlices();
+    this.#changes.finishSlices();
     this.#zones.delete(origin);
     published.view.close();
     published.live.close(this.#options.authority);
@@ -172,55 +158,30 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
     finish(this.#build(this.#namesIn(origin)));
   }
 
-  /** Marks a DNSEndpoint as possibly changed. Changes are applied together in a microtask. */
+  /** See `ChangeScheduler.touch`. */
   touch(key: string): void {
-    this.#dirtyObjects.add(key);
-    this.scheduleFlush();
+    this.#changes.touch(key);
   }
 
-  /**
-   * Like `touch`, for a DNSEndpoint that no failover depends on. Many such changes are applied in batches, with
-   * namespaces taking turns. An object's change reaches the zone in one update, so that no client sees a part of it.
-   */
+  /** See `ChangeScheduler.enqueue`. */
   enqueue(key: string): void {
-    this.#queue.add(key);
-    this.scheduleFlush();
+    this.#changes.enqueue(key);
   }
 
-  /** Starts to apply the changes in a microtask, once for any number of synchronous calls. */
+  /** See `ChangeScheduler.scheduleFlush`. */
   scheduleFlush(): void {
-    if (this.#isScheduled) return;
-    this.#isScheduled = true;
-    this.#options.tasks.start("update zones", async (signal) => {
-      await Promise.resolve();
-      this.#isScheduled = false;
-      // Until the zones are served, there is no failover to delay.
-      if (!this.#isOpen) return this.flush();
-      this.#applyBatch();
-      if (this.#isPaused) return;
-      if (this.#isBatchFull) {
-        this.#isPaused = true;
-        await this.#runtime.clock.sleep(0, signal);
-        this.#isPaused = false;
-        this.#used = { records: 0, ms: 0 };
-      } else if (this.#queue.isEmpty) return;
-      this.scheduleFlush();
-    });
+    this.#changes.scheduleFlush();
   }
 
-  /** Applies all marked and queued changes immediately. */
+  /** See `ChangeScheduler.flush`. */
   flush(): void {
-    for (const key of this.#preparing.keys()) this.#dirtyObjects.add(key);
-    do this.#applyBatch({ isFlush: true });
-    while (!this.#queue.isEmpty);
-    this.#finishSlices();
-    this.#used = { records: 0, ms: 0 };
+    this.#changes.flush();
   }
 
   /** Starts answering. Call it once all stored records are loaded and local targets known to be down are removed. */
   open(): void {
     this.#isOpen = true;
-    this.#options.tasks.start("build large changes", (signal) => this.#slices.run(signal));
+    this.#changes.open();
     for (const published of this.#zones.values()) this.#openZone(published);
     this.#options.challenges?.startReporting();
   }
@@ -269,163 +230,6 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
   zoneOf(host: string): Zone | undefined {
     const origin = zoneOf(host, this.#zones.keys());
     return origin === undefined ? undefined : this.#zones.get(origin)?.zone;
-  }
-
-  get #isBatchFull(): boolean {
-    return this.#used.records >= batchRecordsMax || this.#used.ms >= batchMsMax;
-  }
-
-  /** Applies all marked objects, and queued ones until the batch is full. */
-  #applyBatch({ isFlush = false } = {}): void {
-    const isFull = (): boolean => !isFlush && this.#isBatchFull;
-    const { challenges } = this.#options;
-    const { clock } = this.#runtime;
-    const startedMs = clock.monotonicMs();
-    const enqueueStale = (): void => {
-      if (!isFull()) for (const key of challenges?.takeStaleKeys() ?? []) this.#queue.add(key);
-    };
-    const changes = new Map<string, ReadonlySet<string>>();
-    const dirty = [...this.#dirtyObjects];
-    this.#dirtyObjects.clear();
-    enqueueStale();
-    // A prepared state is applied even if there is a newer one, or an object that keeps changing would never be served.
-    for (const [key, state] of this.#preparing)
-      if (state !== undefined) this.#indexObject(key, changes, state);
-    const take = (key: string): number =>
-      isFlush || !this.#slices.isRunning ? this.#indexObject(key, changes) : this.#indexOrDefer(key, changes);
-    for (const key of dirty) take(key);
-    while (!isFull()) {
-      const key = this.#queue.take();
-      if (key === undefined) break;
-      this.#used.records += take(key);
-    }
-    this.#indexHandovers(changes);
-    const names = new Set<string>();
-    /** The names that are built at once, with every change that has one. A host thus changes owner in a single update. */
-    const urgent = new Set<string>();
-    const isLarge = ({ size }: ReadonlySet<string>): boolean =>
-      size > unslicedNamesMax && this.#slices.isRunning;
-    for (const changed of changes.values()) {
-      for (const name of changed) names.add(name);
-      if (!isLarge(changed)) for (const name of changed) urgent.add(name);
-    }
-    for (const name of challenges?.update(this.#index, names) ?? []) {
-      names.add(name);
-      urgent.add(name);
-    }
-    enqueueStale();
-    for (const [key, building] of [...this.#building]) {
-      if (!changes.get(key)?.size && !intersects(building, names)) continue;
-      this.#cancelSlices(key, names);
-      for (const name of [...building, ...(changes.get(key) ?? [])]) urgent.add(name);
-      changes.set(key, building);
-    }
-    for (const group of overlapping([...changes].filter(([, changed]) => isLarge(changed)))) {
-      if (intersects(group.names, urgent)) continue;
-      for (const name of group.names) names.delete(name);
-      // The jobs of a group share their steps, so that none of its objects changes again before all are served.
-      const steps = this.#buildInSlices(group);
-      for (const key of group.keys) {
-        this.#building.set(key, group.names);
-        this.#slices.start(key, steps);
-      }
-    }
-    for (const key of this.#dirtyObjects)
-      if (!this.#slices.afterwards(key, () => this.scheduleFlush())) this.scheduleFlush();
-    finish(this.#build(names));
-    this.#used.ms += clock.monotonicMs() - startedMs;
-    if (names.size > 0)
-      for (const key of changes.keys()) if (!this.#building.has(key)) this.emit("served", key);
-  }
-
-  *#buildInSlices({ keys, names }: ChangeGroup): Steps {
-    try {
-      yield* this.#build(names, () => keys.forEach((key) => this.emit("served", key)));
-    } finally {
-      for (const key of keys) this.#building.delete(key);
-    }
-  }
-
-  /** Stops building an object's group in slices, and adds its changed names to `names`. */
-  #cancelSlices(key: string, names: Set<string>): void {
-    const building = this.#building.get(key);
-    for (const name of building ?? []) names.add(name);
-    for (const [member, changed] of this.#building) {
-      if (changed !== building) continue;
-      this.#building.delete(member);
-      this.#slices.cancel(member);
-    }
-  }
-
-  #finishSlices(): void {
-    const keys = [...this.#building.keys()];
-    const names = new Set<string>();
-    for (const key of keys) this.#cancelSlices(key, names);
-    finish(this.#build(names));
-    for (const key of keys) this.emit("served", key);
-  }
-
-  /** Like `#indexObject`, but a large object is prepared in slices, after its previous change has been served. */
-  #indexOrDefer(key: string, changes: Map<string, ReadonlySet<string>>): number {
-    if (this.#slices.has(key) || changes.has(key)) this.#dirtyObjects.add(key);
-    else {
-      const found = this.#options.read(key);
-      if (Math.max(sizeOf(found), this.#index.sizeOf(key)) <= unslicedRecordsMax)
-        return this.#indexObject(key, changes, { found });
-      this.#preparing.set(key, undefined);
-      this.#slices.start(key, this.#prepareInSlices(key));
-    }
-    return 1;
-  }
-
-  *#prepareInSlices(key: string): Steps {
-    const found = this.#options.read(key);
-    this.#preparing.set(key, { found, commit: yield* this.#index.prepare(key, found?.source) });
-    this.scheduleFlush();
-  }
-
-  /** Indexes the deferred objects that may give or take a changed name, so that a host changes owner in one update. */
-  #indexHandovers(changes: Map<string, ReadonlySet<string>>): void {
-    const deferred = new Set([...this.#preparing.keys(), ...this.#dirtyObjects]);
-    for (let keys = [...changes.keys()]; keys.length > 0 && deferred.size > 0;) {
-      const sharing = new Set<string>();
-      /** The previous owner of each name that an object has given up. */
-      const vacated = new Map<string, string>();
-      for (const key of keys)
-        for (const name of changes.get(key)!) {
-          const claims = this.#index.claimsAt(name);
-          for (const claim of claims) if (claim.key !== key) sharing.add(claim.key);
-          if (claims.every((claim) => claim.key !== key) && !isLocalTargetsName(name)) vacated.set(name, key);
-        }
-      const isTaking = (key: string): boolean | undefined =>
-        this.#options
-          .read(key)
-          ?.source.records.some(({ dnsName = "" }) => (vacated.get(canonicalOwner(dnsName)) ?? key) !== key);
-      keys = [...deferred].filter((key) => sharing.has(key) || (vacated.size > 0 && isTaking(key)));
-      for (const key of keys) {
-        deferred.delete(key);
-        this.#dirtyObjects.delete(key);
-        this.#indexObject(key, changes);
-      }
-    }
-  }
-
-  /** Adds the names that an object has changed to `changes`. @returns the work done, in records */
-  #indexObject(
-    key: string,
-    changes: Map<string, ReadonlySet<string>>,
-    { found, commit }: ObjectState = { found: this.#options.read(key) },
-  ): number {
-    const { challenges } = this.#options;
-    if (this.#preparing.delete(key)) this.#slices.cancel(key);
-    const source = challenges === undefined ? found?.source : challenges.screen(key, found, this.#index);
-    const changed =
-      (source === found?.source ? commit?.() : undefined) ??
-      (source === undefined ? this.#index.remove(key) : this.#index.set(source));
-    const earlier = changes.get(key);
-    changes.set(key, earlier === undefined ? changed : new Set([...earlier, ...changed]));
-    if (found === undefined) this.#reported.delete(key);
-    return Math.max(1, sizeOf(found), changed.size);
   }
 
   #namesIn(origin: string): readonly string[] {
@@ -487,8 +291,8 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
     published.view.touch();
   }
 
-  /** Takes a step per name, then one that updates the zones, and then one per host for the local views. */
-  *#build(names: Iterable<string>, onServed?: () => void): Steps {
+  /** Takes a step per name, then one or two that update the zones, and then one per host for the local views. */
+  *#build(names: Iterable<string>, sliced?: SlicedBuild): Steps {
     const changes = new Map<PublishedZone, Map<string, NameChange>>();
     for (const name of names) {
       yield;
@@ -516,7 +320,7 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
       const change = { contents: this.#prepare(published.zone, name, sets), declared: resolved.declared };
       getOrInsert(changes, published, () => new Map<string, NameChange>()).set(name, change);
     }
-    yield* this.#apply(changes, onServed);
+    yield* this.#apply(changes, sliced);
   }
 
   #prepare(zone: Zone, name: string, sets: readonly RecordSet[]): NameChange["contents"] {
@@ -528,16 +332,15 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
     }
   }
 
-  *#apply(
-    changes: ReadonlyMap<PublishedZone, ReadonlyMap<string, NameChange>>,
-    onServed?: () => void,
-  ): Steps {
-    for (const [{ zone }, named] of changes)
-      zone.replacePrepared({
-        contents: [...named.values()].flatMap(({ contents }) => contents),
-        problems: [],
-      });
-    onServed?.();
+  *#apply(changes: ReadonlyMap<PublishedZone, ReadonlyMap<string, NameChange>>, sliced?: SlicedBuild): Steps {
+    if (sliced === undefined) replaceNames(changes, () => true);
+    else {
+      // Only peers query `localtargets-` names, one host at a time. Updating them first halves the longest step.
+      replaceNames(changes, isLocalTargetsName);
+      yield;
+      replaceNames(changes, (name) => !isLocalTargetsName(name) && sliced.includes(name));
+      sliced.onServed();
+    }
     yield;
     for (const [published, named] of changes) yield* this.#updateView(published, named);
   }
@@ -607,33 +410,14 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
   }
 }
 
-/** The number of an object's records. A record with many targets counts as several. */
-function sizeOf(found: IndexedEndpoint | undefined): number {
-  const records = found?.source.records ?? [];
-  return records.reduce((sum, { targets }) => sum + Math.max(1, (targets?.length ?? 0) / 4), 0);
-}
-
-/** Objects whose changes have names in common, as when hosts move between them. */
-interface ChangeGroup {
-  readonly keys: readonly string[];
-  readonly names: ReadonlySet<string>;
-}
-
-function overlapping(changes: readonly (readonly [string, ReadonlySet<string>])[]): readonly ChangeGroup[] {
-  let groups: ChangeGroup[] = [];
-  for (const [key, names] of changes) {
-    const joined = groups.filter((group) => intersects(group.names, names));
-    groups = groups.filter((group) => !joined.includes(group));
-    groups.push({
-      keys: [...joined.flatMap(({ keys }) => keys), key],
-      names: joined.reduce((all, group) => new Set([...all, ...group.names]), names),
-    });
+/** Applies the changes of the matching names, in one update per zone. */
+function replaceNames(
+  changes: ReadonlyMap<PublishedZone, ReadonlyMap<string, NameChange>>,
+  matches: (name: string) => boolean,
+): void {
+  for (const [{ zone }, named] of changes) {
+    const contents: NameChange["contents"][number][] = [];
+    for (const [name, change] of named) if (matches(name)) contents.push(...change.contents);
+    zone.replacePrepared({ contents, problems: [] });
   }
-  return groups;
-}
-
-function intersects(a: ReadonlySet<string>, b: ReadonlySet<string>): boolean {
-  if (a.size > b.size) return intersects(b, a);
-  for (const name of a) if (b.has(name)) return true;
-  return false;
 }

@@ -28,6 +28,7 @@ function controllerFixture(
     readonly onPlan: () => void;
     readonly onDecide?: (host: string) => void;
     readonly onEvent?: (reason: string) => void;
+    readonly onRemoveHost?: () => void;
     readonly admission?: GslbAdmission;
   },
 ): GslbController {
@@ -54,7 +55,7 @@ function controllerFixture(
     },
     cache,
     zones,
-    peers: { addHost() {}, removeHost() {} },
+    peers: { addHost() {}, removeHost: () => parts.onRemoveHost?.() },
     admission: parts.admission,
     events: { record: (_about, { reason }) => parts.onEvent?.(reason) },
     snapshots: new SnapshotBuilder(runtime.clock, {
@@ -192,8 +193,11 @@ function slicingFixture(large: Pick<Gslb, "status"> = {}) {
       decided.push(host.split(".")[0]!);
       onHost(decided.at(-1)!);
     },
+    onRemoveHost: () => removals.push(gslbs.hasRecords("tenant/large") ? "served" : "withdrawn"),
     admission: new GslbAdmission(ledger, new PeerOnlyAdmission(ledger, undefined), 0),
   });
+  /** For each host that is no longer tracked, the state of the large Gslb's records. */
+  const removals: string[] = [];
   const put = (key: string, labels: readonly string[] | undefined): void => {
     const [namespace = "", name = ""] = key.split("/");
     const paths = [{ pathType: "Prefix", backend: { service: { name } } }];
@@ -231,7 +235,7 @@ function slicingFixture(large: Pick<Gslb, "status"> = {}) {
     stop.abort();
     await simulation.complete(running);
   };
-  return { gslbs, ledger, stored, put, decided, published, run };
+  return { gslbs, ledger, stored, put, decided, published, removals, simulation, run };
 }
 
 /** The Gslbs that serve `h0` after each zone update, without repeats. Like the publisher, it reads in a microtask. */
@@ -359,6 +363,21 @@ for (const [name, isAnnotated, expected] of [
     });
     await run(() => {});
     assert.deepEqual(published, expected);
+  });
+
+for (const [name, labels] of [
+  ["is deleted", undefined],
+  ["keeps only one host", ["app"]],
+] as const)
+  test(`a large Gslb that ${name} releases its hosts in slices, and serves them until then`, async () => {
+    const { gslbs, put, removals, simulation, run } = slicingFixture();
+    gslbs.once("records", () => put("tenant/large", labels));
+    const counts = new Set<number>();
+    simulation.onStep(() => counts.add(removals.length));
+    await run(() => {});
+    assert.deepEqual([removals.length, [...new Set(removals)]], [1000, ["served"]]);
+    assert.ok(counts.size > 1000 / sliceStepsMax, [...counts].join());
+    assert.equal(gslbs.plans.get("tenant/large")?.plan.hosts.length, labels?.length);
   });
 
 test("a Gslb that is deleted between two slices gets no plan", async () => {

@@ -8,17 +8,15 @@ import { areSameRecords, comparePlans } from "../decide/cluster-change.ts";
 import { parseGslbPolicy } from "../decide/gslb-policy.ts";
 import type { GslbSnapshot, ServiceRef } from "../decide/gslb-snapshot.ts";
 import { storedHosts } from "../decide/host-records.ts";
-import { planInSteps, replanRecords, type GslbPlan, type HostListener } from "../decide/plan-gslb.ts";
+import { planInSteps, replanRecords, type HostListener } from "../decide/plan-gslb.ts";
 import { recordDecisions, type LatestPlan } from "../decide/record-decisions.ts";
 import {
   EmbeddedIngressController,
   type EmbeddedIngressOptions,
 } from "../ingresses/embedded-ingress-controller.ts";
 import { canonicalName, zoneOf } from "../names/dns-name.ts";
-import type { Peers } from "../peers/peers.ts";
 import { balancedHostProblem } from "../protocol/local-targets-name.ts";
 import { gslbRecordSource, type IndexedEndpoint } from "../publish/indexed-endpoint.ts";
-import { UpdateQueue } from "../publish/update-queue.ts";
 import type { ReferenceSource } from "../references/reference-source.ts";
 import { resolveInSteps, type ResolvedReference } from "../references/resolve-reference.ts";
 import { graceOf } from "../resources/deleted-gslb.ts";
@@ -31,12 +29,13 @@ import { GslbWriter, type GslbWriterOptions } from "../status/gslb-writer.ts";
 import { SlicedWork } from "../tasks/sliced-work.ts";
 import { finish, unslicedHostsMax, type Steps } from "../tasks/steps.ts";
 import type { GslbObserver } from "./gslb-observer.ts";
-import { Handovers } from "./handovers.ts";
 import { HostClaims } from "./host-claims.ts";
+import { OutdatedAnswers } from "./outdated-answers.ts";
 import { ReconcileScheduler } from "./reconcile-scheduler.ts";
 import { ReferenceIndex } from "./reference-index.ts";
+import { ServedPlans, type KnownPlan } from "./served-plans.ts";
 import type { ResolvedGslb, SnapshotBuilder } from "./snapshot-builder.ts";
-import { TrackedHosts } from "./tracked-hosts.ts";
+import { TrackedHosts, type HostTracker } from "./tracked-hosts.ts";
 
 export interface GslbControllerOptions {
   readonly client: GslbWriterOptions["client"];
@@ -49,7 +48,7 @@ export interface GslbControllerOptions {
     };
   readonly events: GslbWriterOptions["events"];
   readonly snapshots: SnapshotBuilder;
-  readonly peers: Pick<Peers, "addHost" | "removeHost">;
+  readonly peers: HostTracker;
   readonly hostStates?: Pick<HostStates, "set">;
   /** Default: there is no memory budget. */
   readonly admission?: Pick<GslbAdmission, "reserve" | "setAddresses" | "check" | "forget"> | undefined;
@@ -62,18 +61,8 @@ export interface GslbControllerOptions {
   readonly meter?: ControllerMeter | undefined;
 }
 
-/** If a change in the fleet affects this many Gslbs, their answers are all updated before any is reconciled. */
-const burstSizeMin = 50;
 /** The delay before a Gslb is planned again after a slice threw. */
 const sliceRetryMs = 5_000;
-
-interface KnownPlan extends LatestPlan {
-  readonly gslb: Gslb;
-  /** The plan's records, or newer ones from a burst until the Gslb is reconciled. */
-  planned: GslbPlan["records"];
-  /** What is served. It differs from `planned` while hosts move between Gslbs. */
-  records?: GslbPlan["records"];
-}
 
 /** If the Gslb exceeds the budget, `gslb.status` and `resolved` have only the hosts that it may keep. */
 interface AdmittedGslb extends ResolvedGslb {
@@ -92,7 +81,7 @@ interface GslbControllerEvents {
  * `GslbWriter` writes the plan to the API server afterwards.
  */
 export class GslbController extends EventEmitter<GslbControllerEvents> {
-  readonly claims: HostClaims = new HostClaims((move) => this.#handovers.move(move));
+  readonly claims: HostClaims = new HostClaims((move) => this.#plans.move(move));
   readonly index: ReferenceIndex = new ReferenceIndex();
   readonly controller: Controller;
   /** Plans large Gslbs. Until it runs, they are planned at once, so that an idle `controller` means that all have plans. */
@@ -104,17 +93,12 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
   readonly #writer: GslbWriter;
   readonly #ingresses: EmbeddedIngressController;
   readonly #trackedHosts: TrackedHosts;
-  readonly #plans = new Map<string, KnownPlan>();
-  /** Deleted Gslbs whose hosts the next owner has not planned yet. */
-  readonly #deleted = new Map<string, KnownPlan>();
-  readonly #handovers = new Handovers({
+  readonly #plans = new ServedPlans({
     holder: (host) => this.claims.holder(host),
-    recordsOf: (key) => this.#plans.get(key)?.records,
+    addToBatch: (key) => this.#scheduler.addToBatch(key),
+    publishNow: (key) => this.#scheduler.publishNow(key),
   });
-  /** The queued Gslbs whose records do not reflect the latest change in the fleet. */
-  readonly #outdated = new Set<string>();
-  /** Set during a burst: the Gslbs to answer, and those of them whose health has changed meanwhile. */
-  #burst: { readonly queue: UpdateQueue; readonly changed: Set<string> } | undefined;
+  readonly #outdated = new OutdatedAnswers();
   /** The Gslbs whose sliced plan was cancelled. Their next plan is never cancelled, so that churn cannot starve them. */
   readonly #interrupted = new Set<string>();
   /** The Gslb whose hosts are being registered with the peers. It is planned next, so it need not be enqueued. */
@@ -140,7 +124,10 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
       isQueueEmpty,
       enqueueAfter: (key, ms) => this.controller.enqueueAfter(key, ms),
       exists: (key) => this.#activeGslb(key) !== undefined,
-      hostCount: (key) => this.#plans.get(key)?.plan.hosts.length ?? 0,
+      hostCount: (key) => {
+        const count = this.#plans.get(key)?.plan.hosts.length ?? 0;
+        return this.#isSliced(count) ? 0 : count;
+      },
       publish: (key) => this.emit("records", key),
     });
     this.controller = new Controller(runtime, {
@@ -157,7 +144,7 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
   }
 
   get plans(): ReadonlyMap<string, LatestPlan> {
-    return this.#plans;
+    return this.#plans.latest;
   }
 
   /** Enqueues every Gslb, without decoding any. */
@@ -173,8 +160,8 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
   /** Enqueues a Gslb whose local health may have changed. It does not wait for other namespaces' part of a burst. */
   enqueueHealth(key: string): void {
     this.controller.enqueue(key);
-    this.#burst?.queue.add(key);
-    this.#burst?.changed.add(key);
+    this.#outdated.onHealthChange(key);
+    this.#scheduler.endPauseFor(key);
   }
 
   /** Enqueues the Gslb that owns a host, and returns its key. */
@@ -214,16 +201,16 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
 
   /** Whether many answers are outdated after a change in the fleet. */
   get isInBurst(): boolean {
-    return this.#outdated.size >= burstSizeMin;
+    return this.#outdated.isBurst;
   }
 
   hasRecords(key: string): boolean {
-    return this.#serving(key)?.records !== undefined;
+    return this.#plans.served(key)?.records !== undefined;
   }
 
   /** The planned records of a Gslb. `undefined` if there are none, in which case the stored DNSEndpoint is served. */
   read(key: string): IndexedEndpoint | undefined {
-    const latest = this.#serving(key);
+    const latest = this.#plans.served(key);
     if (latest === undefined) return undefined;
     const { gslb, plan, records } = latest;
     if (records === undefined) return undefined;
@@ -259,37 +246,23 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
   }
 
   #enqueueOutdated(key: string): void {
-    if (this.#plans.has(key)) this.#outdated.add(key);
+    if (this.#plans.latest.has(key)) this.#outdated.add(key);
     this.controller.enqueue(key);
   }
 
-  /**
-   * Serves new answers for all outdated Gslbs, as when a peer is lost, round robin by namespace. Their reconciles stay
-   * queued, and add the statuses, events and logs.
-   */
-  async #answerBurst(): Promise<void> {
-    const { queue, changed } = (this.#burst = { queue: new UpdateQueue(), changed: new Set<string>() });
-    // Health changes alone must not keep the burst going.
-    const remaining = new Set(this.#outdated);
-    for (const key of remaining) queue.add(key);
-    try {
-      while (remaining.size > 0) {
-        const key = queue.take()!;
-        remaining.delete(key);
-        this.#outdated.delete(key);
-        await this.#scheduler.run(key, () => {
-          const latest = this.#plans.get(key);
-          // A deleted Gslb's own health depends on its peers.
-          if (changed.delete(key) || graceOf(latest?.gslb) !== undefined) return this.#reconcile(key);
-          if (latest === undefined || this.#waitsForSlices(key)) return;
-          const steps = this.#answer(key, latest);
-          if (this.#isSliced(latest.plan.hosts.length)) this.slices.start(key, this.#thenPublish(key, steps));
-          else finish(steps);
-        });
-      }
-    } finally {
-      this.#burst = undefined;
-    }
+  /** Serves new answers for all outdated Gslbs. Their reconciles stay queued, and add the statuses, events and logs. */
+  #answerBurst(): Promise<void> {
+    return this.#outdated.answerAll((key, hasHealthChanged) =>
+      this.#scheduler.run(key, () => {
+        const latest = this.#plans.get(key);
+        // A deleted Gslb's own health depends on its peers.
+        if (hasHealthChanged || graceOf(latest?.gslb) !== undefined) return this.#reconcile(key);
+        if (latest === undefined || this.#waitsForSlices(key)) return;
+        const steps = this.#answer(key, latest);
+        if (this.#isSliced(latest.plan.hosts.length)) this.slices.start(key, this.#thenPublish(key, steps));
+        else finish(steps);
+      }),
+    );
   }
 
   *#answer(key: string, latest: KnownPlan): Steps {
@@ -298,9 +271,9 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
     const snapshot = this.#options.snapshots.ofFleet();
     const records = yield* replanRecords(latest.plan, { current, snapshot }, this.#keepStanding);
     if (yield* areSameRecords(records, current)) return;
-    latest.planned = records;
+    yield* this.#plans.prepare(records);
     this.#options.observer?.onAnswered?.(key);
-    this.#serve(key, latest);
+    this.#plans.replaceRecords(key, latest, records);
   }
 
   #reconcile(key: string): void {
@@ -317,11 +290,11 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
     }
   }
 
-  /** Yields only for a large Gslb, or to wait for one. */
+  /** Yields only for a Gslb that is or was large, or to wait for one. */
   *#resolveAndPlan(gslb: Gslb): Steps {
     const key = objectKey(gslb.metadata);
     let admitted = yield* this.#resolve(gslb);
-    if (this.#mayHaveSuccessor(key, hostsOf(serversOf(admitted.gslb, admitted.resolved)))) yield;
+    if (this.#mustWaitForNextOwner(key, serversOf(admitted.gslb, admitted.resolved))) yield;
     // An object that was read in an earlier slice, and was no dependency yet, may have changed without a trigger.
     const isUntracked = (): boolean =>
       this.slices.has(key) && !this.index.covers(key, admitted.resolved.reads);
@@ -334,7 +307,7 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
     const hostCount = serversOf(admitted.gslb, admitted.resolved).length;
     // Throttle before planning, so that a failing Gslb is throttled too.
     this.#scheduler.throttle(key, hostCount);
-    const isSliced = this.#isSliced(hostCount);
+    const isSliced = this.#isSliced(Math.max(hostCount, this.#trackedHosts.countOf(key)));
     if (isSliced) yield;
     const span = this.#tracer.start("Reconcile", { "k8gb.gslb": key });
     const steps = tracedSteps(span, this.#planAndPublish(admitted, span));
@@ -384,7 +357,7 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
   *#planAndPublish(admitted: AdmittedGslb, span: Span): Steps {
     const { gslb, resolved, requested, overBudget } = admitted;
     const key = objectKey(gslb.metadata);
-    const endHandovers = this.#handovers.beforePlan(key);
+    const servePlan = this.#plans.beforePlan(key);
     yield* this.#trackHosts({ gslb, resolved }, key);
     if (resolved.target.by === "embedded") this.#ingresses.controller.enqueue(key);
 
@@ -413,16 +386,12 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
       this.#claim({ gslb: { ...gslb, status: plan.status }, resolved });
     }
     const changes = yield* comparePlans(this.#plans.get(key)?.plan, plan);
+    yield* this.#plans.prepare(plan.records);
     yield;
     this.#options.observer?.onReconciled(key, changes);
     const latest = { gslb, plan, exposed: snapshot.exposed, at: snapshot.now };
-    const known = { ...latest, planned: plan.records };
-    this.#plans.set(key, known);
-    this.#deleted.delete(key);
     this.#interrupted.delete(key);
-    endHandovers();
-    this.#serve(key, known);
-    this.#publishHandovers();
+    servePlan({ ...latest, planned: plan.records });
     if (graceOf(gslb) === undefined) this.#writer.write({ ...latest, span }, changes);
     else {
       this.#writer.forget(key);
@@ -430,27 +399,6 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
     }
     if (plan.afterMs !== undefined)
       this.controller.enqueueAfter(key, startedMs + plan.afterMs - this.#clock.monotonicMs());
-  }
-
-  #serving(key: string): KnownPlan | undefined {
-    return this.#plans.get(key) ?? this.#deleted.get(key);
-  }
-
-  /** The zone publisher reads the records when the scheduler's batch ends. */
-  #serve(key: string, known: KnownPlan): void {
-    const planned = known.planned ?? (this.#handovers.keepsRecords(key) ? [] : undefined);
-    known.records = planned && this.#handovers.served(key, planned);
-    if (known.records === undefined) this.#deleted.delete(key);
-    this.#scheduler.addToBatch(key);
-  }
-
-  /** Does not wait for the batch, because the publisher must not read one side of a handover without the other. */
-  #publishHandovers(): void {
-    for (const key of this.#handovers.takeChanged()) {
-      const known = this.#serving(key);
-      if (known !== undefined) this.#serve(key, known);
-      this.emit("records", key);
-    }
   }
 
   /** Runs before the records are published, so that peers never see a host's new targets with its old standing. */
@@ -505,7 +453,7 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
       held: hostsOf((gslb.status ?? this.#latest(gslb)?.plan.status)?.servers ?? []),
     });
     this.#replan(affected);
-    this.#publishHandovers();
+    this.#plans.publishHandovers();
   }
 
   /** Enqueues Gslbs that have gained or lost a host. An unfinished plan has the wrong hosts, and is replaced without delay. */
@@ -562,52 +510,56 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
       this.#aboutToPlan = undefined;
       yield;
     }
-    this.#trackedHosts.retain(key, held);
+    yield* this.#trackedHosts.retain(key, held);
   }
 
   /**
    * Whether a Gslb gives up a host while a large one in its namespace is unfinished. That one may be about to claim the
    * host, so this one queues behind it.
    */
-  #mayHaveSuccessor(key: string, hosts: readonly string[]): boolean {
+  #mustWaitForNextOwner(key: string, servers: readonly GslbServer[]): boolean {
     if (this.slices.has(key) || !this.slices.isBusyWithNamespaceOf(key)) return false;
-    const kept = new Set(hosts);
+    const kept = new Set(hostsOf(servers));
     return this.#plans.get(key)?.plan.hosts.some(({ host }) => !kept.has(host)) === true;
   }
 
   #onDeleted(key: string): void {
     this.slices.cancel(key);
     const job = `${key} deleted`;
-    if (!this.#mayHaveSuccessor(key, [])) this.#forget(key);
+    const isLarge = this.#isSliced(this.#trackedHosts.countOf(key));
+    if (!isLarge && !this.#mustWaitForNextOwner(key, [])) this.#forget(key);
     else if (!this.slices.has(job)) this.slices.start(job, this.#forgetUnlessRecreated(key));
   }
 
   *#forgetUnlessRecreated(key: string): Steps {
     yield;
+    // A large Gslb's records stay until peer-only records can replace them.
+    // If it is recreated meanwhile, its plan is queued behind this job.
+    if (this.#activeGslb(key) === undefined && this.#isSliced(this.#trackedHosts.countOf(key))) {
+      this.#releaseHosts(key);
+      yield* this.#trackedHosts.retain(key, new Set());
+    }
     if (this.#activeGslb(key) === undefined) this.#forget(key);
     this.#scheduler.publishBatch();
+  }
+
+  /** Lets other Gslbs, or the peers' declarations, take over the hosts and their share of the budget. */
+  #releaseHosts(key: string): void {
+    this.#replan(this.claims.remove(key));
+    this.#options.admission?.forget(key);
   }
 
   #forget(key: string): void {
     this.slices.cancel(key);
     this.#interrupted.delete(key);
     this.#options.observer?.onDeleted(key);
-    this.#replan(this.claims.remove(key));
+    this.#releaseHosts(key);
     this.#trackedHosts.remove(key);
     this.index.remove(key);
-    this.#options.admission?.forget(key);
     this.#options.snapshots.forget(key);
-    const latest = this.#plans.get(key);
-    this.#plans.delete(key);
-    if (latest !== undefined && this.#handovers.keepsRecords(key)) {
-      const deleted = { ...latest, planned: undefined };
-      this.#deleted.set(key, deleted);
-      this.#serve(key, deleted);
-    }
     this.#scheduler.forget(key);
     this.#writer.forget(key);
-    this.#scheduler.addToBatch(key);
-    this.#publishHandovers();
+    this.#plans.delete(key);
   }
 }
 

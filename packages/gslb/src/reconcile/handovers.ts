@@ -2,7 +2,7 @@ import { getOrInsert } from "@meridian/runtime/internal";
 import { canonicalName } from "../names/dns-name.ts";
 import { hostOfLocalTargetsName, isLocalTargetsName } from "../protocol/local-targets-name.ts";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
-import { groupBy } from "../text/group-by.ts";
+import { finish, unslicedHostsMax, type Steps } from "../tasks/steps.ts";
 import type { HostMove } from "./host-claims.ts";
 
 type Records = readonly DnsEndpointRecord[];
@@ -76,26 +76,36 @@ export class Handovers {
     return this.#kept.has(key);
   }
 
+  /** Groups a large Gslb's records by host in advance, because `served` and `move` cannot be interrupted. */
+  *prepare(records: Records): Steps {
+    if (records.length > 2 * unslicedHostsMax) yield* this.#group(records);
+  }
+
   /** The records to serve for a Gslb: the planned ones of the hosts that it owns, and those that it keeps for others. */
   served(key: string, planned: Records): Records {
     const awaited = this.#awaited.get(key);
-    const own = planned.filter((record) => {
-      const host = hostOf(record);
-      return (this.#options.holder(host) ?? key) === key && awaited?.has(host) !== true;
-    });
+    const isOwn = (host: string): boolean =>
+      (this.#options.holder(host) ?? key) === key && awaited?.has(host) !== true;
+    const hosts = [...(this.#byHost.get(planned)?.keys() ?? planned.map(hostOf))];
+    const own = hosts.every(isOwn) ? planned : planned.filter((record) => isOwn(hostOf(record)));
     const kept = this.#kept.get(key);
-    if (kept !== undefined) return own.concat([...kept.values()].flat());
-    return own.length === planned.length ? planned : own;
+    return kept === undefined ? own : own.concat([...kept.values()].flat());
   }
 
   #recordsOfHost(key: string, host: string): Records | undefined {
     const records = this.#options.recordsOf(key);
-    if (records === undefined) return undefined;
-    const byHost =
-      this.#byHost.get(records) ??
-      new Map(groupBy(records, hostOf).map((group) => [hostOf(group[0]), group]));
+    return records && (this.#byHost.get(records) ?? finish(this.#group(records))).get(host);
+  }
+
+  *#group(records: Records): Steps<ReadonlyMap<string, Records>> {
+    const byHost = new Map<string, Records>();
+    for (const record of records) {
+      const host = hostOf(record);
+      byHost.set(host, byHost.get(host)?.concat(record) ?? [record]);
+      yield;
+    }
     this.#byHost.set(records, byHost);
-    return byHost.get(host);
+    return byHost;
   }
 }
 

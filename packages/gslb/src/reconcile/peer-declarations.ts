@@ -8,6 +8,7 @@ import type { PublishedPolicy } from "../policy/published-policy.ts";
 import { balancedHostProblem } from "../protocol/local-targets-name.ts";
 import { hasSafeguards, publishedSafeguards, unsupportedSetting } from "../protocol/policy-text.ts";
 import type { ZoneDelegation } from "../resources/zone-delegation.ts";
+import type { Steps } from "../tasks/steps.ts";
 import { truncatedList } from "../text/phrases.ts";
 
 export interface PeerDeclarationsOptions {
@@ -37,18 +38,25 @@ export class PeerDeclarations {
     this.#options = options;
   }
 
-  /** The valid hosts of a zone that peers declare, apart from those in `skipped`. */
-  hosts(zone: string, skipped: ReadonlySet<string>): ReadonlySet<string> {
+  /** The valid hosts of a zone that peers declare. Takes a step per wanted host. */
+  *hosts(zone: string, isWanted: (host: string) => boolean): Steps<ReadonlySet<string>> {
     const { peers, zones } = this.#options;
     const served = zones();
     const declared = new Set<string>();
-    for (const { transferredView } of peers.sessions(zone))
-      for (const host of transferredView.hosts()) {
-        if (declared.has(host) || skipped.has(host)) continue;
+    // Copied, because a transfer may change a view between two steps.
+    for (const hosts of peers.sessions(zone).map(({ transferredView }) => [...transferredView.hosts()]))
+      for (const host of hosts) {
+        if (declared.has(host) || !isWanted(host)) continue;
         const isOfZone = canonicalName(zoneOf(host, served) ?? "") === zone;
         if (isOfZone && balancedHostProblem(host, zone) === undefined) declared.add(host);
+        yield;
       }
     return declared;
+  }
+
+  declaredAmong(zone: string, hosts: readonly string[]): readonly string[] {
+    const views = this.#options.peers.sessions(zone).map(({ transferredView }) => transferredView);
+    return hosts.filter((host) => views.some((view) => view.declares(host)));
   }
 
   declares(zone: string, host: string): boolean {

@@ -4,6 +4,7 @@ import { setImmediate } from "node:timers/promises";
 import type { KubeObject } from "@meridian/kube";
 import { silentLogger } from "@meridian/runtime";
 import { Simulation } from "@meridian/runtime/sim";
+import { PeerOnlyAdmission } from "../budget/peer-only-admission.ts";
 import { textHash } from "../decide/text-hash.ts";
 import { PeerViews } from "../peers/peer-views.ts";
 import { TransferredView } from "../peers/transferred-view.ts";
@@ -11,6 +12,7 @@ import type { DnsEndpoint } from "../resources/dns-endpoint.ts";
 import { dnsEndpointType } from "../resources/resource-types.ts";
 import { SlicedWork } from "../tasks/sliced-work.ts";
 import { TaskScope } from "../tasks/task-scope.ts";
+import { applyTransfer } from "../testdata/apply-transfer.ts";
 import { FakeObjects } from "../testdata/fake-objects.ts";
 import { peerOnlyEndpoint, storedPeerOnlyHosts } from "./peer-only-endpoint.ts";
 import { PeerOnlyHosts } from "./peer-only-hosts.ts";
@@ -33,7 +35,7 @@ class FakeSession {
   /** Replaces the declared hosts and their policies. */
   declare(hosts: Readonly<Record<string, string>>): void {
     this.areDeclaredHostsKnown = true;
-    this.transferredView.apply({
+    applyTransfer(this.transferredView, {
       kind: "whole",
       server: { address: "10.0.0.2", port: 53 },
       soa: {
@@ -57,6 +59,7 @@ class FakeSession {
 }
 
 interface Fixture {
+  readonly simulation: Simulation;
   readonly zones: string[];
   readonly hosts: PeerOnlyHosts;
   readonly sessions: readonly [FakeSession, FakeSession];
@@ -71,7 +74,7 @@ interface Fixture {
 }
 
 /** @param spelled the zone name as the ZoneDelegation spells it */
-function open(server = new FakeObjects(), spelled = zone): Fixture {
+function open(server = new FakeObjects(), spelled = zone, admission?: PeerOnlyAdmission): Fixture {
   const simulation = new Simulation({ seed: 1 });
   const { runtime } = simulation.node({ name: "za", addresses: ["10.0.0.1"] });
   const sessions = [new FakeSession("us"), new FakeSession("eu")] as const;
@@ -94,6 +97,7 @@ function open(server = new FakeObjects(), spelled = zone): Fixture {
     geoTag: "za",
     views,
     tasks,
+    admission,
     slices: () => slices,
     isLeader: () => true,
     peers: {
@@ -128,7 +132,7 @@ function open(server = new FakeObjects(), spelled = zone): Fixture {
     return own.length === 0 ? "denied" : own.flatMap(({ targets }) => targets ?? []).join(" ") || "nothing";
   };
   const advance = (ms = 1_000): Promise<void> => simulation.run({ untilMs: simulation.nowMs + ms });
-  return { zones, hosts, sessions, views, tracked, thresholds, notes, touched, answer, advance };
+  return { simulation, zones, hosts, sessions, views, tracked, thresholds, notes, touched, answer, advance };
 }
 
 let order = 0;
@@ -414,4 +418,66 @@ test("many hosts are adopted in slices, between which a few are planned, claimed
   declare(labels.slice(500));
   await fixture.advance();
   assert.deepEqual([[...hosts.hosts].length, tracked.size], [501, 502]);
+});
+
+const many = Array.from({ length: 1_000 }, (_, index) => `h${index}`);
+
+/** A fixture whose peers can declare many hosts. `demand.bytes` is what the zone has in the budget. */
+function openLarge() {
+  const demand = { bytes: 0 };
+  const ledger = {
+    record: ({ bytes }: { bytes: number }) => void (demand.bytes = bytes),
+    release: () => void (demand.bytes = 0),
+    request: () => undefined,
+  };
+  const fixture = open(undefined, zone, new PeerOnlyAdmission(ledger, undefined));
+  fixture.sessions[1].declare({});
+  const declare = (labels: readonly string[]): void => {
+    fixture.sessions[0].declare(Object.fromEntries(labels.map((label) => [label, failover])));
+    fixture.hosts.touchZone(zone);
+  };
+  return { ...fixture, demand, declare };
+}
+
+test("hosts that a peer declares again while they are being withdrawn stay", async () => {
+  const { simulation, tracked, declare, advance } = openLarge();
+  declare(many);
+  await advance();
+  declare([]);
+  const sizes: number[] = [];
+  simulation.onStep(() => sizes.push(tracked.size));
+  await setImmediate();
+  const remaining = tracked.size;
+  declare(many);
+  await advance();
+  assert.ok(remaining > 0 && remaining < many.length);
+  assert.deepEqual([Math.min(...sizes), tracked.size], [remaining, many.length]);
+});
+
+test("a zone that is removed during its first sync leaves nothing in the budget", async () => {
+  const { zones, hosts, demand, declare, advance } = openLarge();
+  await advance();
+  declare(many);
+  await setImmediate();
+  zones.pop();
+  hosts.touchAll();
+  await advance();
+  assert.deepEqual([demand.bytes, [...hosts.hosts]], [0, []]);
+});
+
+test("the hosts of a deleted Gslb count in the budget before the last of them is peer-only", async () => {
+  const { hosts, demand, declare, advance } = openLarge();
+  const names = many.map((label) => `${label}.${zone}`);
+  for (const name of names) hosts.addHost(name, 0);
+  declare(many);
+  await advance();
+  assert.equal(demand.bytes, 0);
+  hosts.expectRemoval(names);
+  const demands = new Set([demand.bytes]);
+  for (const half of [names.slice(0, 500), names.slice(500)]) {
+    for (const name of half) hosts.removeHost(name);
+    await advance();
+    demands.add(demand.bytes);
+  }
+  assert.deepEqual([demands.size, demands.has(0), [...hosts.hosts].length], [1, false, many.length]);
 });

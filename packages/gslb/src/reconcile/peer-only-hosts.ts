@@ -2,7 +2,6 @@ import { EventEmitter } from "node:events";
 import { Controller, type ControllerMeter } from "@meridian/controller";
 import { deepEqual, objectKey } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
-import { getOrInsert } from "@meridian/runtime/internal";
 import type { PeerOnlyAdmission } from "../budget/peer-only-admission.ts";
 import type { DecisionRecord } from "../decide/decision-record.ts";
 import { planPeerOnlyHost } from "../decide/peer-only-host.ts";
@@ -16,8 +15,9 @@ import type { IndexedEndpoint } from "../publish/indexed-endpoint.ts";
 import type { DnsEndpoint, DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import type { HostStates } from "../standing/host-states.ts";
 import type { SlicedWork } from "../tasks/sliced-work.ts";
-import { unslicedHostsMax, type Steps } from "../tasks/steps.ts";
+import { finish, unslicedHostsMax, type Steps } from "../tasks/steps.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
+import { groupBy } from "../text/group-by.ts";
 import { PeerDeclarations, type PeerDeclarationsOptions } from "./peer-declarations.ts";
 import { isPeerOnlyEndpoint, withPolicy, type StoredPeerOnlyHost } from "./peer-only-endpoint.ts";
 import {
@@ -36,7 +36,7 @@ export interface PeerOnlyHostsOptions extends PeerDeclarationsOptions, PeerOnlyS
   readonly cipher?: () => ReportCipher | undefined;
   readonly hostStates?: Pick<HostStates, "get" | "set" | "release">;
   /** Default: there is no memory budget. */
-  readonly admission?: Pick<PeerOnlyAdmission, "admit" | "setStored"> | undefined;
+  readonly admission?: Pick<PeerOnlyAdmission, "add" | "admit" | "setStored"> | undefined;
   readonly tasks: TaskScope;
   /** Plans many hosts in slices while it runs. Default: they are planned at once. */
   readonly slices?: () => SlicedWork;
@@ -46,6 +46,8 @@ export interface PeerOnlyHostsOptions extends PeerDeclarationsOptions, PeerOnlyS
 }
 
 const storeAfterMs = 2_000;
+/** A sync continues in slices after this many steps, which is enough for about 100 hosts. */
+const unslicedSyncStepsMax = 200;
 /** How long a host is still served from here after a local Gslb has claimed it but has produced no records. */
 const handOverMsMax = 30_000;
 
@@ -71,8 +73,12 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
   readonly #localHosts = new Set<string>();
   /** Local hosts that are still served from here, with the deadline in monotonic milliseconds. */
   readonly #handingOver = new Map<string, number>();
+  /** Local hosts that peers declare, and for which `removeHost` is about to be called. */
+  readonly #leaving = new Set<string>();
   readonly #hosts = new Map<string, PeerOnlyHost>();
   readonly #dirtyZones = new Set<string>();
+  /** The zones that have changed since their unfinished sync began. */
+  readonly #outdatedSyncs = new Set<string>();
   /** The hosts that wait to be planned, and those of them that have changed since the last microtask. */
   readonly #dirtyHosts = new Set<string>();
   readonly #touchedHosts = new Set<string>();
@@ -148,6 +154,9 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
     const name = canonicalName(host);
     const known = this.#localHosts.has(name) ? undefined : this.#hosts.get(name);
     this.#localHosts.add(name);
+    const zone = this.#leaving.delete(name) ? zoneOf(name, this.#options.zones()) : undefined;
+    // The host stays local after all, so it no longer counts in the zone's share of the budget.
+    if (zone !== undefined) this.touchZone(zone);
     if (known !== undefined) {
       this.#handingOver.set(name, this.#runtime.clock.monotonicMs() + handOverMsMax);
       this.controller.enqueueAfter(known.key, handOverMsMax);
@@ -155,17 +164,29 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
     this.#options.peers.addHost(name, thresholdSeconds, hasReport);
   }
 
+  /**
+   * Called before `removeHost` is called for these canonical hosts, which may take many slices. Those that peers declare count in
+   * the budget from now on, so that a waiting Gslb does not get the memory that their Gslb has freed.
+   */
+  expectRemoval(hosts: readonly string[]): void {
+    const { admission, zones } = this.#options;
+    if (admission === undefined) return;
+    for (const zone of zones().map(canonicalName)) {
+      const declared = this.#declarations.declaredAmong(zone, hosts);
+      for (const host of declared) this.#leaving.add(host);
+      admission.add(zone, declared);
+    }
+  }
+
   /** Called when no local Gslb owns a host any more. It becomes peer-only if a peer declares it. */
   removeHost(host: string): void {
     const name = canonicalName(host);
     this.#localHosts.delete(name);
+    this.#leaving.delete(name);
     this.#handingOver.delete(name);
-    this.#options.hostStates?.release(name);
     const zone = zoneOf(name, this.#options.zones());
-    if (zone === undefined || !this.#declarations.declares(zone, name)) {
-      this.#drop(name);
-      return this.#options.peers.removeHost(name);
-    }
+    if (zone === undefined || !this.#declarations.declares(zone, name)) return this.#withdraw(name);
+    this.#options.hostStates?.release(name);
     const policy = this.#declarations.policies(zone)(name);
     this.#adopt(name, { zone: canonicalName(zone), policy });
     this.touchZone(zone);
@@ -179,7 +200,7 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
       await Promise.resolve();
       const zones = [...this.#dirtyZones];
       this.#dirtyZones.clear();
-      for (const each of zones) this.#syncZone(each);
+      for (const each of zones) this.#startSync(each);
     });
   }
 
@@ -205,7 +226,7 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
       await Promise.resolve();
       const hosts = [...this.#touchedHosts].filter((each) => this.#dirtyHosts.has(each));
       this.#touchedHosts.clear();
-      this.#forEach(`peer-only batch ${++this.#batches}`, hosts, (each) => {
+      this.#forEach(hosts, (each) => {
         if (this.#dirtyHosts.delete(each) && this.#hosts.has(each)) this.#planAndStore(each);
       });
     });
@@ -220,10 +241,21 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
     if (!this.#shards.isUpToDate(key)) this.controller.enqueue(key);
   }
 
-  /** Called with a local Gslb's planned records. Completes the handover of their hosts. */
+  get isHandingOver(): boolean {
+    return this.#handingOver.size > 0;
+  }
+
+  /** Called once the zone publisher has a local Gslb's records. Completes the handover of their hosts. */
   handOver(records: readonly DnsEndpointRecord[]): void {
-    if (this.#handingOver.size > 0)
-      for (const { dnsName = "" } of records) this.#handOver(canonicalName(dnsName));
+    const deadlines = new Map<string, number>();
+    for (const { dnsName = "" } of records) {
+      const deadlineMs = this.#handingOver.get(canonicalName(dnsName));
+      if (deadlineMs !== undefined) deadlines.set(canonicalName(dnsName), deadlineMs);
+    }
+    this.#forEach([...deadlines.keys()], (host) => {
+      // Another deadline means that a later handover began between two slices.
+      if (this.#handingOver.get(host) === deadlines.get(host)) this.#handOver(host);
+    });
   }
 
   /** See `PeerOnlyShards.read`. */
@@ -259,42 +291,76 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
     );
   }
 
-  #syncZone(zone: string): void {
-    const isServed = (): boolean => this.#options.zones().some((each) => canonicalName(each) === zone);
-    const served = this.#peerOnlyHostsOf(zone);
-    // A peer that has not replied since startup may still declare a served host.
-    const unconfirmed = isServed() && !this.#declarations.areKnown(zone) ? served : [];
-    const declared = isServed() ? this.#declarations.hosts(zone, this.#localHosts) : [];
-    const admitted = this.#admit(zone, new Set([...declared, ...unconfirmed]));
-    const policyOf = this.#declarations.policies(zone);
-    const changed = [...admitted].filter((host) => {
-      const known = this.#hosts.get(host);
-      return known?.zone !== zone || !deepEqual(policyOf(host) ?? known.policy, known.policy);
-    });
-    const dropped = served.filter((host) => !admitted.has(host));
-    this.#forEach(`peer-only zone ${zone}`, [...dropped, ...changed], (host) => {
-      // A Gslb may have claimed the host, or the zone may have been removed, between two slices.
-      if (this.#localHosts.has(host)) return;
-      if (admitted.has(host))
-        return isServed() ? this.#adopt(host, { zone, policy: policyOf(host) }) : undefined;
-      if (this.#hosts.get(host)?.zone !== zone) return;
-      this.#drop(host);
-      this.#options.hostStates?.release(host);
-      this.#options.peers.removeHost(host);
-    });
-    this.#declarations.report(zone, [...admitted].filter((host) => !this.#localHosts.has(host)).sort());
+  /** Syncs a small zone at once. A large one continues in slices, and is synced again if it changes meanwhile. */
+  #startSync(zone: string): void {
+    const slices = this.#options.slices?.();
+    // A queue of its own, so that the failover of many hosts does not wait for it.
+    const job = `${zone}/peer-only sync`;
+    if (slices?.afterwards(job, () => this.touchZone(zone)) === true) {
+      this.#outdatedSyncs.add(zone);
+      return;
+    }
+    this.#outdatedSyncs.delete(zone);
+    const steps = this.#syncZone(zone);
+    if (slices?.isRunning !== true) return finish(steps);
+    for (let count = 0; count < unslicedSyncStepsMax; count++) if (steps.next().done === true) return;
+    slices.start(job, steps);
   }
 
-  /** Visits many hosts in slices, and a few at once. It replaces an unfinished job of the same name. */
-  #forEach(job: string, hosts: readonly string[], visit: (host: string) => void): void {
+  *#syncZone(zone: string): Steps {
+    const isServed = (): boolean => this.#options.zones().some((each) => canonicalName(each) === zone);
+    const isPeerOnly = (host: string): boolean => !this.#localHosts.has(host);
+    const isCounted = (host: string): boolean => isPeerOnly(host) || this.#leaving.has(host);
+    const wasServed = isServed();
+    const served = new Set(this.#peerOnlyHostsOf(zone));
+    // A peer that has not replied since startup may still declare a served host.
+    const unconfirmed = wasServed && !this.#declarations.areKnown(zone) ? served : [];
+    const declared = wasServed
+      ? yield* this.#declarations.hosts(zone, (host) => served.has(host) || isCounted(host))
+      : new Set<string>();
+    const admitted = this.#admit(zone, new Set([...declared, ...unconfirmed].filter(isCounted)));
+    const dropped = [...served].filter((host) => isPeerOnly(host) && !admitted.has(host));
+    const isDeclaredAgain = (host: string): boolean =>
+      this.#outdatedSyncs.has(zone) && !declared.has(host) && this.#declarations.declares(zone, host);
+    yield;
+    // Between any two steps, a Gslb may claim a host, a peer may change its hosts, and the zone may be removed.
+    for (const host of this.#byShard(dropped)) {
+      if (isPeerOnly(host) && this.#hosts.get(host)?.zone === zone && !isDeclaredAgain(host))
+        this.#withdraw(host);
+      yield;
+    }
+    const policyOf = this.#declarations.policies(zone);
+    for (const host of this.#byShard(admitted)) {
+      const [known, policy] = [this.#hosts.get(host), policyOf(host)];
+      const isChanged =
+        known?.zone === zone
+          ? !deepEqual(policy ?? known.policy, known.policy)
+          : this.#declarations.declares(zone, host);
+      if (isChanged && isPeerOnly(host) && isServed()) this.#adopt(host, { zone, policy });
+      yield;
+    }
+    // `touchAll` misses a removed zone that has no hosts yet.
+    if (wasServed && !isServed()) this.touchZone(zone);
+    else if (!this.#outdatedSyncs.has(zone))
+      this.#declarations.report(zone, [...admitted].filter(isPeerOnly).sort());
+  }
+
+  /** Visits many hosts in slices, and a few at once. */
+  #forEach(hosts: readonly string[], visit: (host: string) => void): void {
     const slices = this.#options.slices?.();
-    slices?.cancel(job);
     if (slices?.isRunning !== true || hosts.length <= unslicedHostsMax) return hosts.forEach(visit);
-    // A slice then changes few DNSEndpoints, each of which is indexed again as a whole.
-    const byShard = new Map<string | number, string[]>();
-    for (const host of hosts)
-      getOrInsert(byShard, this.#hosts.get(host)?.key ?? firstShardOf(host), () => []).push(host);
-    slices.start(job, visitInSteps([...byShard.values()].flat(), visit));
+    slices.start(`peer-only batch ${++this.#batches}`, visitInSteps(this.#byShard(hosts), visit));
+  }
+
+  /** In this order, a slice changes few DNSEndpoints, each of which is indexed again as a whole. */
+  #byShard(hosts: Iterable<string>): readonly string[] {
+    return groupBy(hosts, (host) => this.#hosts.get(host)?.key ?? String(firstShardOf(host))).flat();
+  }
+
+  #withdraw(host: string): void {
+    this.#drop(host);
+    this.#options.hostStates?.release(host);
+    this.#options.peers.removeHost(host);
   }
 
   #adopt(

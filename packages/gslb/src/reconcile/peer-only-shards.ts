@@ -106,7 +106,7 @@ export class PeerOnlyShards {
     const records = this.#recordsOf(key);
     if (records.length === 0) return "none";
     return {
-      source: { key, since: youngest, isOwn: false, records },
+      source: { key, since: youngest, isOwn: false, isPeerOnly: true, records },
       object: stored ?? this.#desired(key, records),
     };
   }

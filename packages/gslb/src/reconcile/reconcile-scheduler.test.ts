@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { setImmediate } from "node:timers/promises";
 import { ReconcileScheduler } from "./reconcile-scheduler.ts";
 
 /** A scheduler on a manual clock. `calls` lists what it did, in order. */
@@ -92,4 +93,28 @@ test("a deleted Gslb is reconciled immediately, and forgetting it clears its thr
   assert.equal(scheduler.hasReconciled("large"), false);
   state.exists = true;
   assert.equal(await isThrottled("large"), false);
+});
+
+test("a change in another namespace ends the pause between batches, and the next batch ends with it", async () => {
+  const sleep = (_ms: number, signal?: AbortSignal): Promise<void> =>
+    new Promise((_, reject) => signal!.addEventListener("abort", () => reject(signal!.reason as Error)));
+  const published: string[] = [];
+  const scheduler = new ReconcileScheduler(
+    { monotonicMs: () => 0, sleep },
+    {
+      isQueueEmpty: () => false,
+      enqueueAfter() {},
+      exists: () => true,
+      hostCount: (key) => (key === "tenant/a" ? 100 : 1),
+      publish: (key) => published.push(key),
+    },
+  );
+  let running = scheduler.run("tenant/a", () => {});
+  const isPaused = (): Promise<boolean> => Promise.race([running.then(() => false), setImmediate(true)]);
+  scheduler.endPauseFor("tenant/b");
+  assert.equal(await isPaused(), true);
+  scheduler.endPauseFor("demo/app");
+  assert.equal(await isPaused(), false);
+  running = scheduler.run("demo/app", () => scheduler.addToBatch("demo/app"));
+  assert.deepEqual([published, await isPaused()], [["demo/app"], true]);
 });

@@ -1,6 +1,7 @@
 import type { Clock } from "@meridian/runtime";
+import { namespaceOf } from "../tasks/sliced-work.ts";
 
-/** A batch is published, as one update per zone, once it holds this many hosts. The event loop then gets to run. */
+/** A batch is published, as one update per zone, once it holds this many hosts. The event loop runs before the next. */
 const batchHostsMax = 100;
 /**
  * A batch also ends after this long, which matters when CPU is scarce. A peer query takes several event loop iterations
@@ -20,6 +21,7 @@ export interface ReconcileSchedulerOptions {
   readonly enqueueAfter: (key: string, ms: number) => void;
   /** False for a deleted Gslb, which is never delayed. */
   readonly exists: (key: string) => boolean;
+  /** How many of a Gslb's hosts are planned in its reconcile, as opposed to later slices. */
   readonly hostCount: (key: string) => number;
   /** Called for each Gslb in a batch when the batch ends. */
   readonly publish: (key: string) => void;
@@ -33,6 +35,12 @@ export class ReconcileScheduler {
   readonly #batch = new Set<string>();
   #batchHosts = 0;
   #batchDeadlineMs = 0;
+  /** Aborted to end the pause between two batches. */
+  #pause: AbortController | undefined;
+  /** The namespace whose reconcile filled the last full batch. */
+  #busyNamespace: string | undefined;
+  /** The Gslb for which a pause was ended, until it has been reconciled. */
+  #urgent: string | undefined;
   /** Earliest next reconcile per Gslb, in monotonic milliseconds. Has an entry for every Gslb that was reconciled. */
   readonly #notBeforeMs = new Map<string, number>();
 
@@ -43,7 +51,7 @@ export class ReconcileScheduler {
 
   /**
    * Calls `reconcile`, or requeues the key if it is throttled. Then publishes the batch if it is full or the queue is
-   * empty, even if `reconcile` threw. Yields to the event loop after a full batch.
+   * empty, even if `reconcile` threw. Yields to the event loop between full batches.
    */
   async run(key: string, reconcile: () => void): Promise<void> {
     const { isQueueEmpty, enqueueAfter, exists, hostCount } = this.#options;
@@ -55,13 +63,39 @@ export class ReconcileScheduler {
     } finally {
       this.#batchHosts += Math.max(1, hostCount(key));
       const isFull = this.#batchHosts >= batchHostsMax || this.#clock.monotonicMs() >= this.#batchDeadlineMs;
-      if (isFull || isQueueEmpty()) this.publishBatch();
-      if (isFull) await this.#clock.sleep(0);
+      const isUrgent = key === this.#urgent;
+      if (isUrgent) this.#urgent = undefined;
+      else if (isFull) this.#busyNamespace = namespaceOf(key);
+      if (isFull || isUrgent || isQueueEmpty()) this.publishBatch();
+      if ((isFull || isUrgent) && !isQueueEmpty()) await this.#yieldToEventLoop();
     }
+  }
+
+  /**
+   * Ends the pause between batches for a queued health change in another namespace, which would otherwise wait for all other
+   * yielded work. The next batch ends with that Gslb, so that a stream of such changes cannot starve I/O.
+   */
+  endPauseFor(key: string): void {
+    if (this.#pause === undefined || this.#urgent !== undefined || namespaceOf(key) === this.#busyNamespace)
+      return;
+    this.#urgent = key;
+    this.#pause.abort();
+  }
+
+  async #yieldToEventLoop(): Promise<void> {
+    this.#pause = new AbortController();
+    await this.#clock.sleep(0, this.#pause.signal).catch(() => {});
+    this.#pause = undefined;
   }
 
   addToBatch(key: string): void {
     this.#batch.add(key);
+  }
+
+  /** Publishes a Gslb without waiting for its batch. */
+  publishNow(key: string): void {
+    this.#batch.delete(key);
+    this.#options.publish(key);
   }
 
   /** Records a reconcile, and delays the Gslb's next one according to its size. */

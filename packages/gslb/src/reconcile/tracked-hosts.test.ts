@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Gslb } from "../resources/gslb.ts";
 import { gslbType } from "../resources/resource-types.ts";
+import { finish } from "../tasks/steps.ts";
 import { createGslbFixture } from "../testdata/gslb-fixture.ts";
 import { TrackedHosts } from "./tracked-hosts.ts";
 
@@ -19,7 +20,7 @@ function track(
   { names, threshold }: { readonly names: readonly string[]; readonly threshold: number },
 ): void {
   for (const name of names) hosts.add(key, name, withThreshold(threshold));
-  hosts.retain(key, new Set(names));
+  finish(hosts.retain(key, new Set(names)));
 }
 
 test("a host stays tracked when another Gslb takes it over, and is dropped when it has no owner", () => {

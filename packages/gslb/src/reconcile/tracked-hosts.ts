@@ -1,7 +1,15 @@
 import type { Peers } from "../peers/peers.ts";
 import type { PublishedPolicy } from "../policy/published-policy.ts";
 import { hasHostReport } from "../protocol/host-report.ts";
+import { finish, type Steps } from "../tasks/steps.ts";
+import { groupBy } from "../text/group-by.ts";
 import type { HostClaims } from "./host-claims.ts";
+import { firstShardOf } from "./peer-only-shards.ts";
+
+export interface HostTracker extends Pick<Peers, "addHost" | "removeHost"> {
+  /** See `PeerOnlyHosts.expectRemoval`. */
+  expectRemoval?(hosts: readonly string[]): void;
+}
 
 /**
  * The hosts whose peer targets are tracked, and the Gslb that each is tracked for. A host stays tracked when another
@@ -9,12 +17,12 @@ import type { HostClaims } from "./host-claims.ts";
  * peers reply again.
  */
 export class TrackedHosts {
-  readonly #peers: Pick<Peers, "addHost" | "removeHost">;
+  readonly #peers: HostTracker;
   readonly #claims: Pick<HostClaims, "holder">;
   readonly #gslbOf = new Map<string, string>();
   readonly #hostsOf = new Map<string, Set<string>>();
 
-  constructor(peers: Pick<Peers, "addHost" | "removeHost">, claims: Pick<HostClaims, "holder">) {
+  constructor(peers: HostTracker, claims: Pick<HostClaims, "holder">) {
     this.#peers = peers;
     this.#claims = claims;
   }
@@ -25,22 +33,32 @@ export class TrackedHosts {
     this.#peers.addHost(host, policy?.splitBrainThresholdSeconds ?? 0, hasHostReport(policy));
   }
 
-  /** Stops tracking a Gslb's other hosts, unless another Gslb now owns them. */
-  retain(key: string, hosts: ReadonlySet<string>): void {
-    for (const host of this.#hostsOf.get(key) ?? []) {
-      if (hosts.has(host) || this.#gslbOf.get(host) !== key) continue;
-      const nextOwner = this.#claims.holder(host) ?? key;
-      if (nextOwner === key) {
+  countOf(key: string): number {
+    return this.#hostsOf.get(key)?.size ?? 0;
+  }
+
+  /** Stops tracking a Gslb's other hosts, unless another Gslb now owns them. Takes a step for each. */
+  *retain(key: string, hosts: ReadonlySet<string>): Steps {
+    const others = [...(this.#hostsOf.get(key) ?? [])].filter((host) => !hosts.has(host));
+    const isOwn = (host: string): boolean => this.#gslbOf.get(host) === key;
+    const nextOwner = (host: string): string => this.#claims.holder(host) ?? key;
+    if (others.length > 0)
+      this.#peers.expectRemoval?.(others.filter((host) => isOwn(host) && nextOwner(host) === key));
+    // They may become peer-only. In this order, a slice changes few of the DNSEndpoints that store those.
+    for (const host of groupBy(others, (each) => String(firstShardOf(each))).flat()) {
+      yield;
+      if (!isOwn(host)) continue;
+      if (nextOwner(host) === key) {
         this.#gslbOf.delete(host);
         this.#peers.removeHost(host);
-      } else this.#assign(host, nextOwner);
+      } else this.#assign(host, nextOwner(host));
     }
     if (hosts.size === 0) this.#hostsOf.delete(key);
     else this.#hostsOf.set(key, new Set(hosts));
   }
 
   remove(key: string): void {
-    this.retain(key, new Set());
+    finish(this.retain(key, new Set()));
   }
 
   #assign(host: string, key: string): void {

@@ -104,6 +104,13 @@ function parseShare(text: string): number | undefined {
   return share <= 100 ? share : undefined;
 }
 
+/** What follows "is drained" for a gradual move. Empty if there is none. */
+export function moveClause({ drainMs, undrainMs }: DrainMove): string {
+  const falls = drainMs === undefined ? "" : `; its share falls gradually over ${goDuration(drainMs)}`;
+  const rises = undrainMs === undefined ? "" : `; it returns gradually in the last ${goDuration(undrainMs)}`;
+  return falls + rises;
+}
+
 function goDuration(ms: number): string {
   return ms % 60_000 === 0 ? `${ms / 60_000}m` : `${ms / 1000}s`;
 }

@@ -5,8 +5,9 @@ import { decodeSnapshot, encodeSnapshot, fromPages, toPages } from "./snapshot-f
 const owner = { CLUSTER_GEO_TAG: "eu" };
 const confirmedAt = 1_800_000_000_000;
 const expected = { owner, now: confirmedAt, maxAgeSeconds: 60 };
-const pagesOf = (objects: readonly object[]) =>
-  toPages(objects.map((object) => Buffer.from(JSON.stringify(object, null, 1))));
+const pagesOf = (objects: readonly object[]) => [
+  ...toPages(objects.map((object) => Buffer.from(JSON.stringify(object, null, 1)))),
+];
 const snapshot = { owner, confirmedAt, caches: { a: pagesOf([{ name: "a" }]), empty: pagesOf([]) } };
 const bytes = encodeSnapshot(snapshot);
 
@@ -15,6 +16,15 @@ test("objects are split into pages and read back in order", () => {
   const pages = pagesOf(objects);
   assert.equal(pages.length, 4);
   assert.deepEqual([...fromPages(pages)], objects);
+});
+
+test("an object's bytes may be overwritten once the next one is requested", () => {
+  function* reusing(): Generator<Uint8Array> {
+    const buffer = Buffer.alloc(1);
+    for (const digit of "12") yield buffer.fill(digit);
+    buffer.fill("x");
+  }
+  assert.deepEqual([...fromPages([...toPages(reusing())])], [1, 2]);
 });
 
 test("any truncation or changed byte is detected", () => {

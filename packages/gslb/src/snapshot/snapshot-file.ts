@@ -58,26 +58,21 @@ export function sizeOf(pages: readonly Page[]): number {
   return pages.reduce((sum, page) => sum + page.length, 0);
 }
 
-/** Packs JSON-encoded objects into pages. It stops early, with an incomplete result, once they exceed `bytesMax`. */
-export function toPages(objects: Iterable<Uint8Array>, bytesMax: number = Infinity): readonly Page[] {
-  const pages: Page[] = [];
+/** Packs JSON-encoded objects into pages. Each object is copied, because an informer reuses its bytes. */
+export function* toPages(objects: Iterable<Uint8Array>): Generator<Page> {
   const [open, comma, close] = [Buffer.from("["), Buffer.from(","), Buffer.from("]")];
-  let parts: Uint8Array[] = [];
+  const parts: Uint8Array[] = [];
   let bytes = 0;
-  const endPage = (): void => {
-    pages.push(deflateSync(Buffer.concat([...parts, close]), { level: 1 }).toString("base64"));
-    parts = [];
-    bytes = 0;
-  };
+  const takePage = (): Page =>
+    deflateSync(Buffer.concat([...parts.splice(0), close]), { level: 1 }).toString("base64");
   for (const object of objects) {
-    parts.push(parts.length === 0 ? open : comma, object);
+    parts.push(parts.length === 0 ? open : comma, Buffer.from(object));
     bytes += object.length;
     if (bytes < pageBytes) continue;
-    endPage();
-    if (sizeOf(pages) > bytesMax) break;
+    bytes = 0;
+    yield takePage();
   }
-  if (parts.length > 0) endPage();
-  return pages;
+  if (parts.length > 0) yield takePage();
 }
 
 export function* fromPages(pages: readonly Page[]): Generator<unknown> {

@@ -1,4 +1,5 @@
 import type { ObservedInformer } from "@meridian/controller";
+import { WorkSlices } from "@meridian/dns";
 import type { Runtime } from "@meridian/runtime";
 import type { SnapshotConfig } from "../config/snapshot-config.ts";
 import { encodeSnapshot, sizeOf, toPages, type Page, type SnapshotOwner } from "./snapshot-file.ts";
@@ -25,7 +26,10 @@ const throttleFactor = 20;
 /** The caches include Secrets. */
 const mode = 0o600;
 
-/** Keeps the snapshot file up to date with the informer caches. Only those that changed are compressed again. */
+/**
+ * Keeps the snapshot file up to date with the informer caches. Only those that changed are compressed again. That runs in
+ * slices, so that it delays no failover.
+ */
 export class SnapshotWriter {
   readonly #runtime: Pick<Runtime, "clock" | "disk" | "log">;
   readonly #options: SnapshotWriterOptions;
@@ -46,8 +50,8 @@ export class SnapshotWriter {
     for (;;) {
       const startMs = clock.monotonicMs();
       await this.#update(signal);
-      const busyMs = clock.monotonicMs() - startMs;
-      await clock.sleep(Math.max(checkMs, Math.min(refreshMs, busyMs * throttleFactor)), signal);
+      const writeMs = clock.monotonicMs() - startMs;
+      await clock.sleep(Math.max(checkMs, Math.min(refreshMs, writeMs * throttleFactor)), signal);
     }
   }
 
@@ -62,19 +66,32 @@ export class SnapshotWriter {
     if (this.#confirmedAt === undefined) return;
     const packed = new Map<ObservedInformer, PackedCache>();
     let isChanged = informers.length !== this.#packed.size;
-    const { bytesMax = Infinity } = this.#options;
+    const slices = new WorkSlices(clock);
     for (const informer of informers) {
       const changes = informer.status.replaces + informer.status.events;
       const before = this.#packed.get(informer);
       isChanged ||= before?.changes !== changes;
       packed.set(
         informer,
-        before?.changes === changes ? before : { changes, pages: toPages(informer.encoded(), bytesMax) },
+        before?.changes === changes ? before : { changes, pages: await this.#pack(informer, slices) },
       );
     }
+    signal.throwIfAborted();
     this.#packed = packed;
     if (isChanged || Math.abs(this.#confirmedAt - (this.#writtenAt ?? Infinity)) >= refreshMs)
       await this.#write(this.#confirmedAt);
+  }
+
+  /** Stops early, with an incomplete result, once the pages exceed the limit. */
+  async #pack(informer: ObservedInformer, slices: WorkSlices): Promise<readonly Page[]> {
+    const { bytesMax = Infinity } = this.#options;
+    const pages: Page[] = [];
+    for (const page of toPages(informer.encoded())) {
+      pages.push(page);
+      if (sizeOf(pages) > bytesMax) break;
+      await slices.pause();
+    }
+    return pages;
   }
 
   async #write(confirmedAt: number): Promise<void> {

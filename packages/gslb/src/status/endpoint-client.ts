@@ -47,7 +47,7 @@ export class EndpointClient {
       await this.#write(write, withoutDecisions);
       return;
     }
-    const annotate = await finishInSlices(decisionAnnotator(decisions), this.#runtime.clock);
+    const annotate = await finishInSlices(decisionAnnotator(decisions), new WorkSlices(this.#runtime.clock));
     const hasDecisions = annotate !== withoutDecisions;
     try {
       const { metadata } = await this.#write(write, annotate);

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { WorkSlices } from "@meridian/dns";
 import { silentLogger } from "@meridian/runtime";
 import { finishInSlices, SlicedWork } from "./sliced-work.ts";
 
@@ -16,7 +17,7 @@ test("finishInSlices yields to the event loop only when the steps take long", as
       for (let count = 0; count < 640; count++) yield void (nowMs += stepMs);
       return "done";
     }
-    assert.equal(await finishInSlices(steps(), clock), "done");
+    assert.equal(await finishInSlices(steps(), new WorkSlices(clock)), "done");
     return pauses;
   };
   assert.equal(await pausesFor(0.001), 0);

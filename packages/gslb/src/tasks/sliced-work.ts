@@ -1,5 +1,5 @@
 import { Controller } from "@meridian/controller";
-import { WorkSlices } from "@meridian/dns";
+import type { WorkSlices } from "@meridian/dns";
 import { parseObjectKey } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
 import { getOrInsert } from "@meridian/runtime/internal";
@@ -102,8 +102,7 @@ export class SlicedWork {
 }
 
 /** Runs all steps for a caller that can wait, and yields to the event loop every few milliseconds. */
-export async function finishInSlices<T>(steps: Steps<T>, clock: Runtime["clock"]): Promise<T> {
-  const slices = new WorkSlices(clock);
+export async function finishInSlices<T>(steps: Steps<T>, slices: WorkSlices): Promise<T> {
   for (;;) {
     const step = steps.next();
     if (step.done === true) return step.value;
@@ -112,6 +111,6 @@ export async function finishInSlices<T>(steps: Steps<T>, clock: Runtime["clock"]
   }
 }
 
-function namespaceOf(key: string): string {
+export function namespaceOf(key: string): string {
   return parseObjectKey(key).namespace ?? "";
 }

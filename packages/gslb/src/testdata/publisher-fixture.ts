@@ -73,7 +73,7 @@ export function createPublisherFixture(answerModes?: AnswerModes): PublisherFixt
           records,
           ...(key.startsWith("own")
             ? { isOwn: true, policyText: '"v=1" "strategy=roundRobin"' }
-            : { isOwn: false }),
+            : { isOwn: false, isPeerOnly: key.startsWith("peer-only") }),
         },
         object,
       };

@@ -225,3 +225,21 @@ test("a cluster that runs a version without failback requests does not get one",
     /in cluster eu\.\n[^]*warning: the DNS servers of us ignore/,
   );
 });
+
+for (const [delay, expected] of [
+  ["2m", ["Failback eu"]],
+  ["manual", ["Failback eu", "FailbackRequested"]],
+] as const)
+  test(`the end of the failback delay ${delay} is in the history`, async () => {
+    const opened = await waitingFleet({ eu: "keyed", us: "keyed" }, delay);
+    const { fleet, all, read } = opened;
+    const since = fleet.now;
+    if (delay === "manual") await run(opened, all);
+    await fleet.pass(120_000);
+    const { entries } = (await read()).history({ since });
+    assert.deepEqual(entries.map(({ cause, cluster = "" }) => `${cause} ${cluster}`.trim()).sort(), expected);
+    assert.deepEqual(
+      entries.flatMap(({ moves }) => moves),
+      [{ from: ["us"], to: ["eu"], hosts: [main], hostCount: 1 }],
+    );
+  });

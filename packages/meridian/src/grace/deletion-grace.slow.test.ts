@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { dnsEndpointType, gslbType, type Gslb } from "@meridian/gslb";
-import { configMapType, ingressType } from "@meridian/kube";
+import { customResourceDefinitions, dnsEndpointType, gslbType, type Gslb } from "@meridian/gslb";
+import { configMapType, customResourceDefinitionType, ingressType } from "@meridian/kube";
 import { readStore } from "../drain/drain-store.ts";
 import { DrainTestFleet, zone } from "../testdata/drain-fleet.ts";
-import { main, openReaderFleet, reasons } from "../testdata/reader-fleet.ts";
+import { main, openReaderFleet, reasons, rowOf } from "../testdata/reader-fleet.ts";
 import { endGrace } from "./end-grace.ts";
 
 const grace = { "meridian/deletion-grace": "5m" };
@@ -49,7 +49,17 @@ for (const kind of ["keyed", "keyless"] as const)
       );
       const view = await read();
       assert.deepEqual(reasons(view), ["DeletionGrace eu", "DeletionGrace us"]);
-      assert.match((await fleet.complete(view.host(main))).answer, /is answered from eu/);
+      const { answer, reason } = await fleet.complete(view.host(main));
+      assert.match(answer, /is answered from eu/);
+      const row = rowOf(view, main);
+      const { until = "", ...where } = row.grace ?? {};
+      const note = `its Gslb was deleted in eu and us, and the grace period ends at ${until}`;
+      assert.deepEqual(
+        [row.state, row.note, where],
+        ["degraded", note, { clusters: ["eu", "us"], namespaces: ["demo"] }],
+      );
+      assert.equal(Math.round((Date.parse(until) - fleet.now) / 10_000), 29);
+      assert.equal(reason, `eu is healthy and is the primary; ${note}`);
 
       fleet.kill("eu");
       await fleet.start("eu");
@@ -66,6 +76,7 @@ for (const kind of ["keyed", "keyless"] as const)
         [fleet.answers("main"), reasons(await read()), await leftovers(fleet, "eu")],
         [[""], ["HostRemoved"], []],
       );
+      assert.equal((await fleet.complete((await read()).host(main))).answer, `${main} is no longer served`);
     });
 
 test("deleting a Gslb in one cluster still moves its traffic, and the last deletion keeps the host", async () => {
@@ -78,6 +89,19 @@ test("deleting a Gslb in one cluster still moves its traffic, and the last delet
     await fleet.pass(2_000);
   });
   assert.deepEqual([seen, fleet.answers("main")], [["eu", "us"], ["eu"]]);
+});
+
+test("a grace period is reported again after the DNSEndpoint CRD was missing", async () => {
+  const { fleet, read } = await openReaderFleet({ eu: "keyed", us: "keyed" }, grace);
+  const { client } = fleet.clusters.get("eu")!;
+  const crd = customResourceDefinitions.find(({ spec }) => spec.names.kind === dnsEndpointType.kind)!;
+  await prune(fleet, ["eu", "us"]);
+  await fleet.pass(20_000);
+  await fleet.complete(client.delete(customResourceDefinitionType, { name: crd.metadata.name! }));
+  await fleet.pass(20_000);
+  await fleet.complete(client.create(customResourceDefinitionType, crd));
+  await fleet.pass(60_000);
+  assert.deepEqual(reasons(await read()), ["DeletionGrace eu", "DeletionGrace us"]);
 });
 
 test("a deleted Gslb does not give way to a drained or unhealthy peer", async () => {

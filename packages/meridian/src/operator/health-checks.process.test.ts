@@ -104,7 +104,11 @@ async function listen(server: Server, { address = allowed, port = 0 } = {}) {
 async function deploy(
   name: string,
   check: Readonly<Record<string, string | number>>,
-  { tag = "eu", addresses = allowed }: { readonly tag?: Tag; readonly addresses?: string } = {},
+  {
+    tag = "eu",
+    addresses = allowed,
+    more,
+  }: { readonly tag?: Tag; readonly addresses?: string; readonly more?: object } = {},
 ): Promise<void> {
   const { protocol = "http", ...settings } = { interval: "1s", rise: 1, fall: 1, ...check } as typeof check;
   const annotations = {
@@ -112,6 +116,7 @@ async function deploy(
     "k8gb.io/primary-geotag": "eu",
     "k8gb.io/exposed-ip-addresses": addresses,
     "meridian/health-check": String(protocol),
+    ...more,
     ...Object.fromEntries(
       Object.entries(settings).map(([key, value]) => [`meridian/health-check-${key}`, String(value)]),
     ),
@@ -207,6 +212,21 @@ test("an HTTPS probe sends SNI, and verifies the name and the CA unless told not
     names,
     new Set(["localhost localhost", "unverified.cloud.example.com unverified.cloud.example.com"]),
   );
+});
+
+test("a host that waits for its first certificate resolves, although its HTTPS check fails", async () => {
+  const identity = await createServerIdentity(runtime, authority, { commonName: "default", addresses: [] });
+  const ingress = await listen(
+    createHttpsServer({ cert: identity.certificatePem, key: identity.privateKeyPem }),
+  );
+  const check = { protocol: "https", port: ingress.port };
+  await deploy("requested", check, { more: { "cert-manager.io/cluster-issuer": "letsencrypt" } });
+  await deploy("unrequested", check);
+  for (const name of ["requested", "unrequested"])
+    await deploy(name, check, { tag: "us", addresses: usAddress });
+  await reports("requested", /^AwaitingCertificate: /);
+  await bothAnswer("unrequested", usAddress);
+  await bothAnswer("requested", allowed);
 });
 
 test("a probe sends its headers and matches a chunked body, and the values are stored nowhere", async () => {

@@ -29,8 +29,8 @@ export function diverted(hosts: readonly HostPlan[]): ConditionOutcome | undefin
 function diversions({ host, exposed, decision }: HostPlan): readonly Diversion[] {
   const { internal, external } = decision?.audiences ?? {};
   // A host that has no public address at all is meant only for internal clients.
-  const isPublic = hasTargets(publicTargets(exposed)) || external?.fallback !== undefined;
-  if (external?.targets.size === 0 && internal?.targets.size !== 0 && isPublic)
+  const isPublic = (): boolean => hasTargets(publicTargets(exposed)) || external?.fallback !== undefined;
+  if (external?.targets.size === 0 && internal?.targets.size !== 0 && isPublic())
     return [
       {
         reason: "AllClustersDown",

@@ -116,14 +116,20 @@ export function mixedAddressWarnings(
   hosts: readonly HostPlan[],
 ): readonly string[] {
   if (addressFilter !== undefined || strategy.hasInternalAnswers === true) return [];
-  const mixed = hosts.find(({ exposed }) => {
-    const addresses = addressesOf(exposed);
-    return addresses.length > 1 && addresses.some(isPrivateAddress) && !addresses.every(isPrivateAddress);
+  // The warning appears in the clusters that have the private addresses.
+  const mixed = hosts.find(({ exposed, views }) => {
+    const own = addressesOf(exposed);
+    return (
+      own.some(isPrivateAddress) &&
+      ![...own, ...views.flatMap(({ targets }) => targets)].every(isPrivateAddress)
+    );
   });
   if (mixed === undefined) return [];
-  return [
-    `${mixed.host} has both private and public addresses, and every client gets both; set ${addressFilterAnnotation} to public or private, or ${internalAnswersAnnotation} to true`,
-  ];
+  // A filter would leave either this cluster or its peer without an address.
+  const remedy = addressesOf(mixed.exposed).every(isPrivateAddress)
+    ? `give this cluster a public address, or set ${internalAnswersAnnotation} to true`
+    : `set ${addressFilterAnnotation} to public or private, or ${internalAnswersAnnotation} to true`;
+  return [`${mixed.host} has both private and public addresses, and any client can get either; ${remedy}`];
 }
 
 function resolvedRefs({ snapshot, exposed, hosts }: ConditionFacts): ConditionOutcome {

@@ -4,6 +4,7 @@ import { findCondition } from "@meridian/kube";
 import { conditionSummary, now, plan, server, view } from "../../testdata/gslb-plans.ts";
 import type { PeerView } from "../peer-view.ts";
 import type { GslbPlan } from "../plan-gslb.ts";
+import { steadyTraffic } from "../traffic/traffic-state.ts";
 
 const same = '"v=1" "strategy=failover" "primary=eu"';
 const peer = (policyText: string, policyTtl = 5): PeerView => ({
@@ -77,6 +78,7 @@ test("PoliciesAgree: the message names every peer and the fix, however many host
   const given = {
     servers: Array.from({ length: 30 }, (_, index) => server(`app-${index}.cloud.example.com`)),
     views: [other, { ...other, geoTag: "za" }],
+    fleet: { ...steadyTraffic, standingPeers: ["us", "za"] },
   };
   const { status } = plan({ ...given, before: plan(given), now: now + 5000 });
   assert.match(
@@ -90,5 +92,17 @@ test("PoliciesAgree: a primary that follows from a failover order is not named",
   assert.match(
     plan({ views }).policyDifference!.message,
     /^peer us has meridian\/failover-order za,eu \(here unset\) for /,
+  );
+});
+
+test("PoliciesAgree: an upgrade is advised for the peers that may run an earlier version", () => {
+  const { policyDifference } = plan({
+    annotations: { "meridian/slow-start": "5m" },
+    views: [peer(same), { ...peer(same), geoTag: "za" }],
+    fleet: { ...steadyTraffic, standingPeers: ["us"] },
+  });
+  assert.equal(
+    policyDifference!.message.split("; ").at(-1),
+    "use the same spec and annotations in every cluster, and upgrade za if the difference remains",
   );
 });

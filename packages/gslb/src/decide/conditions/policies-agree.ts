@@ -1,8 +1,11 @@
 import { findCondition } from "@meridian/kube";
+import { getOrInsert } from "@meridian/runtime/internal";
 import { comparedSettings } from "../../policy/policy-table.ts";
 import { settingsOf, type PublishedPolicy } from "../../policy/published-policy.ts";
 import { parsePublishedPolicy, publishedPolicyText, unsupportedSetting } from "../../protocol/policy-text.ts";
 import { withoutNamespace } from "../../protocol/published-host.ts";
+import type { Steps } from "../../tasks/steps.ts";
+import { listed } from "../../text/phrases.ts";
 import { reportsPolicyOf } from "../../text/stored-messages.ts";
 import type { GslbPolicy } from "../gslb-policy.ts";
 import type { GslbSnapshot } from "../gslb-snapshot.ts";
@@ -20,30 +23,44 @@ export interface PolicyDifference {
 }
 
 /** @param before the difference in the previous plan. Each step of a rollout changes it, and restarts the grace period. */
-export function policyDifference(
+export function* policyDifference(
   policy: GslbPolicy | undefined,
   hosts: readonly HostPlan[],
-  { before, now }: { readonly before: PolicyDifference | undefined; readonly now: number },
-): PolicyDifference | undefined {
+  {
+    before,
+    now,
+    fleet,
+  }: Pick<GslbSnapshot, "fleet" | "now"> & { readonly before: PolicyDifference | undefined },
+): Steps<PolicyDifference | undefined> {
   if (policy === undefined) return undefined;
   const ownText = publishedPolicyText(policy);
   // Hosts are grouped by difference, so that a Gslb with many hosts does not fill the message with one peer.
   const hostsByDifference = new Map<string, string[]>();
-  for (const { host, views } of hosts)
+  // An earlier version publishes no standing, and omits the annotations that it does not know.
+  const maybeOlder = new Set<string>();
+  // Thousands of hosts share a few policies.
+  const settingsByPolicy = new Map<string, string>();
+  for (const { host, zone, views } of hosts) {
     for (const { family, geoTag, policyText, policyTtl = policy.ttlSeconds } of views) {
       if (family !== "A" || policyText === undefined) continue;
       if (withoutNamespace(policyText) === ownText && policyTtl === policy.ttlSeconds) continue;
-      const settings = differingSettings(policy, policyText, policyTtl);
+      const settings = getOrInsert(settingsByPolicy, `${policyTtl} ${policyText}`, () =>
+        differingSettings(policy, policyText, policyTtl),
+      );
       if (settings === "") continue;
-      const text = `peer ${geoTag} has ${settings}`;
-      hostsByDifference.set(text, [...(hostsByDifference.get(text) ?? []), host]);
+      if (fleet?.(zone).standingPeers?.includes(geoTag) !== true) maybeOlder.add(geoTag);
+      getOrInsert(hostsByDifference, `peer ${geoTag} has ${settings}`, () => []).push(host);
     }
+    yield;
+  }
   if (hostsByDifference.size === 0) return undefined;
   const differences = [...hostsByDifference].map(
     ([text, [first, ...others]]) =>
       `${text} for ${first}${others.length === 0 ? "" : ` and ${others.length} more`}`,
   );
-  const message = `${differences.join("; ")}; answers depend on which cluster is queried; use the same spec and annotations in every cluster`;
+  const upgrade =
+    maybeOlder.size === 0 ? "" : `, and upgrade ${listed([...maybeOlder].sort())} if the difference remains`;
+  const message = `${differences.join("; ")}; answers depend on which cluster is queried; use the same spec and annotations in every cluster${upgrade}`;
   // The minimum covers a clock that was set back.
   return {
     message,

@@ -62,6 +62,11 @@ export function assemblePublisher(
   servedZones.on("remove", (zone) => publisher.removeZone(zone));
   servedZones.on("nameServers", (zone, names) => publisher.setNameServers(zone, names));
   gslbs.on("records", (key) => publisher.touch(key));
+  publisher.on("indexed", ({ key, records }) => {
+    // An outdated plan may be followed by one that lacks the hosts.
+    if (peerOnlyHosts.isHandingOver && records === gslbs.read(key)?.source.records)
+      peerOnlyHosts.handOver(records);
+  });
   inputs.budget?.on("change", (kind, key) => kind === "DNSEndpoint" && publisher.touch(key));
   peerOnlyHosts.on("records", (key) => publisher.touch(key));
   challenges.on("change", () => publisher.scheduleFlush());

@@ -155,6 +155,4 @@ function subscribe({ gslbs, peerOnlyHosts }: Reconcilers, inputs: Inputs): void 
     gslbs.enqueueAll();
     peerOnlyHosts.enqueueAll();
   });
-  // Runs before the publisher's listener, which subscribes later, so that a host changes owner in one zone update.
-  gslbs.on("records", (key) => peerOnlyHosts.handOver(gslbs.read(key)?.source.records ?? []));
 }

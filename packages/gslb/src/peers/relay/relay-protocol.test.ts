@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Answered } from "@meridian/dns";
 import { metadataName, publishedName, publishedText } from "../../protocol/published-host.ts";
+import { applyTransfer } from "../../testdata/apply-transfer.ts";
 import { TransferredView } from "../transferred-view.ts";
 import { relayOrigin, reportIn, reportSections, withOrigin } from "./relay-protocol.ts";
 import { RelayedZone } from "./relayed-zone.ts";
@@ -49,10 +50,15 @@ test("the longest names of a long zone survive a relay, also after a serial rese
     [3, sets.slice(2)],
   ] as const) {
     const [direct, copy] = [new TransferredView(zone), new TransferredView(zone)];
-    direct.apply({ kind: "whole", soa: { mname: ".", rname: ".", serial, ...times }, sets: content, server });
+    applyTransfer(direct, {
+      kind: "whole",
+      soa: { mname: ".", rname: ".", serial, ...times },
+      sets: content,
+      server,
+    });
     const served = relayed.update(direct, serial);
     const transfer = { kind: "whole", soa: served.soa, sets: [...served.recordSets()], server } as const;
-    copy.apply(withOrigin(transfer, `_localtargets.${zone}`));
+    applyTransfer(copy, withOrigin(transfer, `_localtargets.${zone}`));
     assert.equal(copy.records.size, (content.length - 1) / 2);
     assert.deepEqual([copy.serial, copy.records, copy.metadata], [serial, direct.records, direct.metadata]);
   }

@@ -96,5 +96,5 @@ function judge(
 }
 
 function uncheckedText(addresses: readonly string[]): string {
-  return `the proxy at ${truncatedList(addresses, addressesNamedMax)} is not checked, because no Service with EndpointSlices has that address and the host's port; only an active check (${healthCheckAnnotations.protocol}) covers it`;
+  return `the proxy at ${truncatedList(addresses, addressesNamedMax)} is not checked, because no Service with endpoints has that address and the host's port; only an active check (${healthCheckAnnotations.protocol}) covers it`;
 }
