@@ -10,6 +10,6 @@ export {
   withDrainAuthor,
   withNameServerDrain,
 } from "../src/reports/drain-object.ts";
-export { reportLabel } from "../src/protocol/cluster-report.ts";
+export { reportLabel, reportRecords } from "../src/protocol/cluster-report.ts";
 export { hostReportLabel } from "../src/protocol/host-report.ts";
 export { metadataName } from "../src/protocol/published-host.ts";

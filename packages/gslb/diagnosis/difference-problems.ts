@@ -48,7 +48,10 @@ export function differenceProblems(
       ),
     );
   });
-  const shown = groupBy(seen, causeKey).map((group) => merge(group, sumOf));
+  // A host has one difference for each pair of answers.
+  const shown = groupBy(seen, causeKey).map((group) =>
+    merge(group, () => new Set(group.flatMap(({ hosts }) => hosts)).size),
+  );
   return groupBy([...reported, ...shown], causeKey).map((group) => {
     const { hosts, hostCount, isLasting, ...difference } = merge(group, (counts) => Math.max(...counts));
     const subject = hostCount === 1 && hosts.length === 1 ? hosts[0]! : counted(hostCount, "host");

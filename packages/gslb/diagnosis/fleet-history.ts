@@ -1,5 +1,6 @@
 import { formatTime } from "@meridian/kube";
 import { getOrInsert } from "@meridian/runtime/internal";
+import { sumOf } from "../src/decide/answer-shares.ts";
 import { namedHostsMax } from "../src/decide/difference.ts";
 import { canonicalName } from "../src/names/dns-name.ts";
 import { omitUndefined } from "../src/resources/omit-undefined.ts";
@@ -9,6 +10,7 @@ import type { ClusterFacts, KnownClusters } from "./cluster-facts.ts";
 import type { RemovedHosts } from "./fleet-model.ts";
 import type {
   FleetHistory,
+  HistoryCause,
   HistoryEntry,
   HistoryMove,
   HistoryQuery,
@@ -22,14 +24,22 @@ type Reports = readonly [Report, ...Report[]];
 
 /** Clusters that record the same cause within this time have seen one event. It allows for polling and for clock skew. */
 const sameEventMs = 45_000;
+/** In each list, one cause ends the state that another began. */
+const drainCauses: readonly (readonly HistoryCause[])[] = [
+  ["Draining", "Drained", "Undraining", "Undrained"],
+  ["NameServerDrained", "NameServerUndrained"],
+];
 const removalsShownMs = 86_400_000;
 
 export function fleetHistory({ clusters, unmatched }: KnownClusters, query: HistoryQuery): FleetHistory {
   const { since = -Infinity } = query;
   const events = mergedReports(clusters);
-  const sharesBefore = events.findLast(([{ at }]) => at < since)?.at(-1)!.shares;
+  const shares = sharesAfter(events);
+  const sharesBefore = shares[events.findLastIndex(([{ at }]) => at < since)];
   return {
-    entries: events.flatMap((reports) => (reports[0].at < since ? [] : (entryOf(reports, query) ?? []))),
+    entries: events.flatMap((reports, index) =>
+      reports[0].at < since ? [] : (entryOf(reports, shares[index]!, query) ?? []),
+    ),
     ...omitUndefined({ sharesBefore }),
     traffic: trafficOf(clusters).filter(({ at }) => Date.parse(at) >= since),
     missing: [...clusters, ...unmatched].flatMap(({ name, history, stateReason = "it has not been read" }) =>
@@ -88,22 +98,75 @@ function mergedReports(
   let oldest = 0;
   for (const report of all) {
     while (oldest < events.length && report.at - events[oldest]![0].at > sameEventMs) oldest += 1;
-    const id = `${report.reporter} ${report.cluster ?? report.cause}`;
+    const id = `${report.reporter} ${report.cluster ?? report.cause} ${policyNote(report) ?? ""}`;
     let index = Math.max(oldest, (joined.get(id) ?? -1) + 1);
-    while (index < events.length && !isSameEvent(events[index]![0], report)) index += 1;
+    while (index < events.length && !isSameEvent(events[index]!, report)) index += 1;
+    if (index === events.length) index = repeatedDrain(events, report) ?? index;
     if (index < events.length) events[index]!.push(report);
     else index = events.push([report]) - 1;
-    joined.set(id, index);
+    joined.set(id, Math.max(index, joined.get(id) ?? -1));
   }
   return events;
 }
 
-function isSameEvent(a: Report, b: Report): boolean {
-  if (a.cause !== b.cause || a.cluster !== b.cluster || a.reporter === b.reporter) return false;
+/** A cluster that was down or cut off records a drain when it learns of it. Unless that moved its answers, it is no new event. */
+function repeatedDrain(events: readonly Reports[], report: Report): number | undefined {
+  const causes = drainCauses.find((each) => each.includes(report.cause));
+  if (causes === undefined || report.moves.length > 0) return undefined;
+  const subjectOf = ({ cluster, scope }: Report): string => `${cluster} ${scope?.join() ?? ""}`;
+  const index = events.findLastIndex(
+    ([first]) => causes.includes(first.cause) && subjectOf(first) === subjectOf(report),
+  );
+  const isRepeat = events[index]?.every(
+    ({ cause, reporter }) => cause === report.cause && reporter !== report.reporter,
+  );
+  return isRepeat === true ? index : undefined;
+}
+
+/** For each event, the mean of what the reachable clusters last recorded. Their records differ while a host is split. */
+function sharesAfter(events: readonly Reports[]): readonly HistoryEntry["shares"][] {
+  const latest = new Map<string, Report["shares"]>();
+  const lost = new Set<string>();
+  const losses = events.flat().filter(({ cause }) => cause === "Unreachable");
+  // Both sides of a partition still answer clients, and each records the loss of the other.
+  const isMutual = (report: Report): boolean =>
+    losses.some(
+      ({ reporter, cluster, at }) =>
+        reporter === report.cluster && cluster === report.reporter && Math.abs(at - report.at) <= sameEventMs,
+    );
+  return events.map((reports) => {
+    const [{ at: startAt, cause, cluster = "" }] = reports;
+    if (cause === "Unreachable" && !reports.some(isMutual)) lost.add(cluster);
+    if (cause === "Reachable") lost.delete(cluster);
+    for (const { at, reporter, shares } of reports) {
+      if (at - startAt > sameEventMs) continue;
+      latest.set(reporter, shares);
+      lost.delete(reporter);
+    }
+    const current = [...latest].flatMap(([name, shares]) => (lost.has(name) ? [] : [Object.entries(shares)]));
+    const count = current.filter((shares) => shares.length > 0).length;
+    return Object.fromEntries(
+      groupBy(current.flat(), ([name]) => name).map((own) => [
+        own[0][0],
+        Math.round((10_000 * sumOf(own.map(([, share]) => share))) / count) / 10_000,
+      ]),
+    );
+  });
+}
+
+function policyNote({ cause, note }: Report): string | undefined {
+  return cause === "PolicyChanged" ? note : undefined;
+}
+
+function isSameEvent(event: Reports, b: Report): boolean {
+  const [a] = event;
+  if (a.cause !== b.cause || a.cluster !== b.cluster || event.some(({ reporter }) => reporter === b.reporter))
+    return false;
+  const notesDiffer = new Set([a, b].flatMap((report) => policyNote(report) ?? [])).size > 1;
   const [hostsA, hostsB] = [a, b].map(({ moves }) => moves.flatMap(({ hosts }) => hosts));
   const isSampled = [...a.moves, ...b.moves].some(({ hosts, hostCount }) => hostCount > hosts.length);
   return (
-    isSampled ||
+    (isSampled && !notesDiffer) ||
     hostsA!.length === 0 ||
     hostsB!.length === 0 ||
     hostsA!.some((host) => hostsB!.includes(host))
@@ -111,26 +174,42 @@ function isSameEvent(a: Report, b: Report): boolean {
 }
 
 /** `undefined` if the event does not concern the requested host. */
-function entryOf(reports: Reports, query: HistoryQuery): HistoryEntry | undefined {
+function entryOf(
+  reports: Reports,
+  shares: HistoryEntry["shares"],
+  query: HistoryQuery,
+): HistoryEntry | undefined {
   const [{ at, cause, cluster }] = reports;
   const fullest = reports.reduce((a, b) => (hostCountOf(b.moves) > hostCountOf(a.moves) ? b : a));
   // Clusters learn of a new or removed host one after another, so their moves differ without meaning a split.
   const sources = cause === "HostAdded" || cause === "HostRemoved" ? [fullest] : reports;
-  const found = (query.host === undefined ? sources : reports).flatMap(({ moves }) =>
-    moves.flatMap((move) => movesFor(move, query)),
+  const found = (query.host === undefined ? sources : reports).flatMap(({ moves, reporter }) =>
+    moves.flatMap((move) => movesFor(move, query).map((each) => ({ move: each, reporter }))),
   );
-  const moves = groupBy(found, ({ from, to }) => `${from.join()} ${to.join()}`)
-    .map((same) => same.reduce((a, b) => (b.hostCount > a.hostCount ? b : a)))
-    .slice(0, query.host !== undefined && sources !== reports ? 1 : undefined);
+  const groups = groupBy(found, ({ move: { from, to } }) => `${from.join()} ${to.join()}`).slice(
+    0,
+    query.host !== undefined && sources !== reports ? 1 : undefined,
+  );
+  const moves = groups.map((same): HistoryMove => {
+    const { move } = same.reduce((a, b) => (b.move.hostCount > a.move.hostCount ? b : a));
+    const seenBy = same.map(({ reporter }) => reporter).sort();
+    const isPartial = groups.length > 1 && sources === reports && seenBy.length < reports.length;
+    return isPartial ? { ...move, seenBy } : move;
+  });
   const scope = reports.find((report) => report.scope)?.scope;
   if (query.host !== undefined && moves.length === 0) {
     const isRequest = ["Draining", "Drained", "Undraining", "Undrained", "FailbackRequested"].includes(cause);
     if (!isRequest || scope?.includes(canonicalName(query.host)) !== true) return undefined;
   }
+  const ofHost = reports.filter(({ reporter }) => found.some((each) => each.reporter === reporter));
   const details = omitUndefined({
     cluster,
     by: reports.find((report) => report.by)?.by,
-    note: reports.find((report) => report.note)?.note,
+    // Each cluster has its own policy, so their changes can differ.
+    note:
+      cause === "PolicyChanged"
+        ? [...new Set(ofHost.flatMap(({ note }) => note?.split("; ") ?? []))].join("; ") || undefined
+        : reports.find((report) => report.note)?.note,
   });
   const hostCount = hostCountOf(query.host === undefined ? fullest.moves : moves);
   return {
@@ -139,7 +218,7 @@ function entryOf(reports: Reports, query: HistoryQuery): HistoryEntry | undefine
     ...details,
     text: entryText({ ...fullest, ...details, ...omitUndefined({ scope }) }, hostCount),
     moves,
-    shares: reports.at(-1)!.shares,
+    shares,
     reports: reports.map((report) => ({ cluster: report.reporter, at: new Date(report.at).toISOString() })),
   };
 }

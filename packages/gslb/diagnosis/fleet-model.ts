@@ -197,6 +197,12 @@ export interface HostRow {
   readonly belowMinReady?: true;
   /** The drained clusters that get its traffic, because no other cluster can. Absent if there are none. */
   readonly drainedServing?: readonly string[];
+  /** Set while it is in a deletion grace period: where its Gslb was deleted, and when the last period ends. */
+  readonly grace?: {
+    readonly clusters: readonly string[];
+    readonly namespaces: readonly string[];
+    readonly until: string;
+  };
   /** The running failback delays. Absent if there are none. */
   readonly delays?: readonly HostDelay[];
   /** What its passing health checks may be missing. Absent if nothing. */
@@ -276,7 +282,8 @@ export interface HostInCluster {
 /** One step from a host's endpoints to its answer. */
 export interface ChainStep {
   readonly stage: "endpoints" | "health" | "addresses" | "peers" | "decision" | "answer";
-  readonly state: "ok" | "warning" | "error" | "unknown";
+  /** `idle`: the step does not apply, because `meridian/only-clusters` excludes the cluster or all its peers. */
+  readonly state: "ok" | "warning" | "error" | "idle" | "unknown";
   readonly text: string;
   readonly details: readonly string[];
 }

@@ -50,6 +50,8 @@ export interface HistoryMove {
   readonly to: readonly string[];
   readonly hosts: readonly string[];
   readonly hostCount: number;
+  /** The clusters whose answers moved in this way, if others recorded a different move. */
+  readonly seenBy?: readonly string[];
   /** Set if the full list of hosts is no longer recorded, so that the requested host may or may not be among them. */
   readonly isUncertain?: true;
 }

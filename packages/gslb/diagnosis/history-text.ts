@@ -45,10 +45,11 @@ function scopeText(hosts: readonly string[]): string {
 }
 
 /** What happened to a move's hosts, such as "eu → us". */
-export function moveText({ from, to }: HistoryMove, { cause }: Pick<HistoryEntry, "cause">): string {
+export function moveText({ from, to, seenBy }: HistoryMove, { cause }: Pick<HistoryEntry, "cause">): string {
   const clusters = (names: readonly string[]): string => listed(names) || "no healthy cluster";
   if (cause === "HostRemoved")
     return from.length === 0 ? "no longer served" : `was served from ${listed(from)}`;
   if (cause === "HostAdded") return to.length === 0 ? "no healthy cluster yet" : `served from ${listed(to)}`;
-  return from.join() === to.join() ? `still ${clusters(to)}` : `${clusters(from)} → ${clusters(to)}`;
+  const text = from.join() === to.join() ? `still ${clusters(to)}` : `${clusters(from)} → ${clusters(to)}`;
+  return seenBy === undefined ? text : `${text} (DNS in ${listed(seenBy)})`;
 }

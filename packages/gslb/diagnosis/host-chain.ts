@@ -17,7 +17,12 @@ export function hostChain(explanation: PublishedExplanation): readonly ChainStep
   ];
 }
 
-function localSteps({ health, local, strategy, problem = "" }: PublishedExplanation): readonly ChainStep[] {
+function isExcluded({ decision }: PublishedExplanation, tag: string): boolean {
+  return decision?.reasons.some(({ geoTag, rule }) => geoTag === tag && rule === "Excluded") === true;
+}
+
+function localSteps(explanation: PublishedExplanation): readonly ChainStep[] {
+  const { geoTag, health, local, strategy, problem = "" } = explanation;
   if (health === undefined || local === undefined)
     return [{ stage: "health", state: "unknown", text: problem, details: [] }];
   const { services, verdict, policy, check } = health;
@@ -41,6 +46,10 @@ function localSteps({ health, local, strategy, problem = "" }: PublishedExplanat
       stage: "addresses",
       state: isOffered ? "ok" : verdict === "Healthy" ? "error" : "warning",
       text: `${addressText(local.targets)}${isWithdrawn ? " (withdrawn)" : ""}`,
+      ...(isExcluded(explanation, geoTag) && {
+        state: "idle",
+        text: `${addressText(local.targets)} (excluded)`,
+      }),
       details: [`from ${local.object ?? local.source}`],
     },
   ];
@@ -72,14 +81,20 @@ function serviceText({ namespace, name, state, readyEndpoints, unreadyEndpoints 
   return parts.filter((part) => part !== undefined).join(", ");
 }
 
-function peerSteps({ peers }: PublishedExplanation): readonly ChainStep[] {
+function peerSteps(explanation: PublishedExplanation): readonly ChainStep[] {
+  const { peers } = explanation;
   if (peers.length === 0) return [];
   const targetsOf = ({ views }: ExplainedPeer): readonly string[] =>
     views.flatMap(({ state, targets }) => (state === "fresh" ? targets : []));
-  const serving = peers.filter((peer) => targetsOf(peer).length > 0);
-  const details = peers.map((peer) => `${peer.geoTag}: ${targetsOf(peer).join(", ") || whyNoTargets(peer)}`);
-  const text = `${serving.length} of ${counted(peers.length, "peer")} with healthy targets`;
-  return [{ stage: "peers", state: serving.length === peers.length ? "ok" : "warning", text, details }];
+  const eligible = peers.filter(({ geoTag }) => !isExcluded(explanation, geoTag));
+  const serving = eligible.filter((peer) => targetsOf(peer).length > 0);
+  const details = peers.map(
+    (peer) =>
+      `${peer.geoTag}: ${eligible.includes(peer) ? targetsOf(peer).join(", ") || whyNoTargets(peer) : "excluded"}`,
+  );
+  if (eligible.length === 0) return [{ stage: "peers", state: "idle", text: "no eligible peers", details }];
+  const text = `${serving.length} of ${counted(eligible.length, "peer")} with healthy targets`;
+  return [{ stage: "peers", state: serving.length === eligible.length ? "ok" : "warning", text, details }];
 }
 
 function whyNoTargets({ views }: ExplainedPeer): string {

@@ -12,6 +12,7 @@ import type { HostDetail, HostInCluster, HostRow } from "./fleet-model.ts";
 import { answersFor, staleAdvice, staleSources } from "./host-answers.ts";
 import { hostChain } from "./host-chain.ts";
 import { hostHeadline } from "./host-headline.ts";
+import { graceText } from "./host-row.ts";
 import { withStartTime } from "./problem-details.ts";
 import { gslbProblems, hostProblems, worstFirst } from "./problems.ts";
 import { publishedExplanation, type EndpointCounts } from "./published-explanation.ts";
@@ -61,7 +62,10 @@ export function hostDetail(host: string, facts: readonly ClusterFacts[], request
     );
     const reason = commonProblem(clusters) ?? common.reason;
     const removal = removedAt > 0 ? `; it was removed at ${formatTime(removedAt)}` : "";
-    return { ...common, reason: reason + removal, problems: [], knownHosts };
+    const isGone =
+      removedAt > 0 && clusters.every(({ state }) => state === "reachable" || state === "unread");
+    const answer = isGone ? `${subject} is no longer served` : common.answer;
+    return { ...common, answer, reason: reason + removal, problems: [], knownHosts };
   }
   const differences = differenceProblems([row]);
   const faults = answers.flatMap(({ cluster, local }) =>
@@ -76,6 +80,7 @@ export function hostDetail(host: string, facts: readonly ClusterFacts[], request
   const detail = {
     ...common,
     ...(lacking.length > 0 && { answer: `${common.answer}, but is NXDOMAIN in ${listed(lacking)}` }),
+    ...(row.grace && { reason: `${common.reason}; ${graceText(row.grace)}` }),
     row,
     problems: worstFirst([...hostProblems([row]), ...differences, ...faults]).map((problem) =>
       withStartTime(problem, facts),

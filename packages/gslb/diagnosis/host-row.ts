@@ -27,6 +27,7 @@ export function hostRow(host: string, clusters: readonly ClusterFacts[]): HostRo
   const isBelowMinReady = answers.some(({ local }) => isMinReadyCause(local.record?.local?.cause));
   const delays = hostDelays(answers);
   const notes = checkNotes(answers);
+  const grace = graceOf(answers);
   const drainedServing = Object.keys(shares).filter((name) =>
     answers.some(({ local }) =>
       local.decision?.reasons.some(
@@ -45,6 +46,7 @@ export function hostRow(host: string, clusters: readonly ClusterFacts[]): HostRo
     ...(delays.length > 0 && { delays }),
     ...(notes.length > 0 && { checkNotes: notes }),
     ...why,
+    ...(grace && { grace, note: [why.note ?? [], graceText(grace)].flat().join("; ") }),
     ...(drainedServing.length > 0 &&
       (state === "ok" || state === "diverted") && {
         state: "degraded",
@@ -53,6 +55,24 @@ export function hostRow(host: string, clusters: readonly ClusterFacts[]): HostRo
     ...(state === "down" && isBelowMinReady && { belowMinReady: true }),
     ...(answers[0]!.cluster.state !== "reachable" && { stale: true }),
   };
+}
+
+function graceOf(answers: readonly Answer[]): HostRow["grace"] {
+  const deleted = answers.filter(({ local }) => local.graceUntil !== undefined);
+  const last = deleted.toSorted(
+    (a, b) => Date.parse(b.local.graceUntil!) - Date.parse(a.local.graceUntil!),
+  )[0];
+  return (
+    last && {
+      clusters: deleted.map(({ cluster }) => cluster.name),
+      namespaces: [...new Set(deleted.flatMap(({ local }) => local.gslb?.namespace ?? []))],
+      until: last.local.graceUntil!,
+    }
+  );
+}
+
+export function graceText({ clusters, until }: NonNullable<HostRow["grace"]>): string {
+  return `its Gslb was deleted in ${listed(clusters)}, and the grace period ends at ${until}`;
 }
 
 function roleOf({ name, state, detail, isComplete }: ClusterFacts, answers: readonly Answer[]): HostRole {
@@ -100,7 +120,7 @@ function stateOf(
     !isAllDown;
   const fault = answers.flatMap(({ cluster, local }) =>
     local.faults.flatMap(({ type, reason }) =>
-      shownAsRoles.includes(type) ? [] : [`${reason} in ${cluster.name}`],
+      shownAsRoles.includes(type) || type === "DeletionGrace" ? [] : [`${reason} in ${cluster.name}`],
     ),
   )[0];
   if (!answers.some(isServed)) {
@@ -132,8 +152,12 @@ function stateOf(
     share === undefined ? [] : `${geoTag} gets ${share}% of its usual traffic`,
   );
   const avoided = [...notes("drained", "deferred"), ...(moving ?? [])];
-  if (broken.length + avoided.length === 0) return { state: "ok" };
-  return { state: broken.length > 0 ? "degraded" : "diverted", note: [...broken, ...avoided].join("; ") };
+  const isInGrace = answers.some(({ local }) => local.graceUntil !== undefined);
+  if (broken.length + avoided.length === 0) return { state: isInGrace ? "degraded" : "ok" };
+  return {
+    state: broken.length > 0 || isInGrace ? "degraded" : "diverted",
+    note: [...broken, ...avoided].join("; "),
+  };
 }
 
 function strategyText(policy: PublishedPolicy | undefined): string {

@@ -12,7 +12,7 @@ export type { Difference, DifferenceCause, PeerDifference } from "../src/decide/
 export { groupBy } from "../src/text/group-by.ts";
 export { hostHeadline } from "./host-headline.ts";
 export type { ClusterExplanation } from "./host-headline.ts";
-export { counted, listed, percent } from "../src/text/phrases.ts";
+export { counted, durationText, listed, percent } from "../src/text/phrases.ts";
 export { compareRows, hostStates } from "./row-order.ts";
 export type {
   ClusterState,

@@ -45,6 +45,8 @@ export interface LocalHost {
   /** When the answer or its inputs last changed, in wall-clock milliseconds, if that is known. */
   readonly changedAt: number | undefined;
   readonly faults: readonly GslbFault[];
+  /** When the deletion grace period ends, if the Gslb was deleted. */
+  readonly graceUntil?: string | undefined;
 }
 
 /** A condition of a Gslb that needs attention. */
@@ -124,6 +126,7 @@ export function localHosts(
       isEndpointOutdated,
       changedAt: record?.at ?? writtenAt,
       faults,
+      graceUntil: gslb ? undefined : deleted?.until,
     };
   });
   return { hosts, faults };

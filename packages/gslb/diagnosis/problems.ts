@@ -43,7 +43,10 @@ const gslbRemedies = new Map([
     "PeersEnforcePolicy",
     "Upgrade the named cluster and apply the same annotations there, or delete its Gslb.",
   ],
-  ["PoliciesAgree", "Apply the same spec and annotations in every cluster."],
+  [
+    "PoliciesAgree",
+    "Apply the same spec and annotations in every cluster. If they are the same already, upgrade the older clusters.",
+  ],
 ]);
 const zoneRemedies = new Map([
   ["Accepted", "Correct the ZoneDelegation, or its entry in DNS_ZONES."],

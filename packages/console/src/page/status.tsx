@@ -1,4 +1,4 @@
-import type { Cluster, HostRole, HostState, Link } from "@meridian/gslb/diagnosis";
+import type { Cluster, FleetDrain, HostRole, HostState, Link } from "@meridian/gslb/diagnosis";
 import type { ReactNode } from "react";
 import { number } from "./format.ts";
 
@@ -44,6 +44,21 @@ export function roleLabel(role: HostRole, state: HostState | undefined): Label {
   return role === "serving" && state === "split" ? ["warning", "Serving"] : roleLabels[role];
 }
 
+const moveLabels = { draining: ["paused", "Draining"], undraining: ["paused", "Undraining"] } as const;
+
+/** A cluster's role in a host, and the drains that apply to both. A drained cluster can be unhealthy, or still serving. */
+export function roleAndDrainLabels(
+  role: HostRole,
+  state: HostState | undefined,
+  drains: readonly Pick<FleetDrain, "move">[],
+): readonly [Label, Label?] {
+  if (drains.length === 0) return [roleLabel(role, state)];
+  // The drain that leaves the least traffic is the one in effect.
+  const { move } = drains.reduce((a, b) => ((b.move?.percent ?? 0) < (a.move?.percent ?? 0) ? b : a));
+  const drain = move === undefined ? roleLabels.drained : moveLabels[move.direction];
+  return role === "drained" ? [drain] : [roleLabel(role, state), drain];
+}
+
 export const dataLabels: Readonly<Record<Cluster["state"], Label>> = {
   reachable: ["ok", "Current"],
   stale: ["warning", "Stale"],
@@ -69,7 +84,7 @@ export function clusterLabel(
   const inbound = links.filter((link) => link.to === name && link.state !== "unknown");
   const unhealthy = hosts.declared - hosts.healthy;
   if (inbound.length > 0 && inbound.every((link) => link.state === "down")) return roleLabels.unreachable;
-  if (drained === "all" && moving) return ["paused", moving === "draining" ? "Draining" : "Undraining"];
+  if (drained === "all" && moving) return moveLabels[moving];
   if (drained === "all") return share > 0 ? ["warning", "Drained, still serving"] : roleLabels.drained;
   if (flapping) return linkLabels.flapping;
   if (state !== "reachable") return dataLabels[state];

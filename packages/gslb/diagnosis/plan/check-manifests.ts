@@ -20,6 +20,7 @@ import { exposedAddresses } from "../../src/references/addresses/exposed-address
 import { addressesFrom } from "../../src/references/kinds/reference-kind.ts";
 import { resolveReference } from "../../src/references/resolve-reference.ts";
 import { referenceTarget } from "../../src/references/reference-target.ts";
+import { parseDrainMove, type DrainMove } from "../../src/reports/drain-move.ts";
 import { isDrainConfigMap, parseDrain, parseNameServerDrain } from "../../src/reports/drain-object.ts";
 import { embeddedIngress } from "../../src/resources/embedded-ingress.ts";
 import {
@@ -46,7 +47,7 @@ export interface CheckedManifests {
   /** How many others it would reject. */
   readonly rejected: number;
   /** The valid drain ConfigMaps. */
-  readonly drains: readonly Drain[];
+  readonly drains: readonly (Drain & { readonly move: DrainMove })[];
 }
 
 const definitions = [gslbDefinition, legacyGslbDefinition];
@@ -101,15 +102,20 @@ export function checkManifests(manifests: readonly PlanManifest[]): CheckedManif
     report(source, "error", [...settingProblems(gslb), ...hostProblems]);
     report(source, "warning", [...strategyWarnings(gslb), ...warnings]);
   }
-  const drains = manifests.flatMap((source): readonly Drain[] => {
+  const drains = manifests.flatMap((source): CheckedManifests["drains"] => {
     const object = source.object as ConfigMap;
     if (!isOfKind(object, configMapType) || !isDrainConfigMap(object)) return [];
     const { spec, problems = [] } = parseDrain(object);
     const { isRequested: nameServer, problem: ignored } = parseNameServerDrain(object);
-    report(source, "error", [...problems, ...(ignored === undefined ? [] : [ignored])]);
+    const { move, problems: ofMove } = parseDrainMove(object, spec?.until);
+    report(source, "error", [
+      ...problems,
+      ...(spec ? ofMove : []),
+      ...(ignored === undefined ? [] : [ignored]),
+    ]);
     if (spec === undefined) return [];
     const { cluster: geoTag, hosts, until } = spec;
-    return [{ geoTag, hosts, until, nameServer, source: `ConfigMap ${objectKey(object.metadata)}` }];
+    return [{ geoTag, hosts, until, nameServer, move, source: `ConfigMap ${objectKey(object.metadata)}` }];
   });
   return { findings, gslbs, rejected: given.length - accepted.length, drains };
 }

@@ -1,6 +1,7 @@
 import type { KubeClient } from "@meridian/controller";
-import { deepEqual, objectKey } from "@meridian/kube";
+import { configMapType, deepEqual, isForbidden, objectKey, type ConfigMap } from "@meridian/kube";
 import type { Clock } from "@meridian/runtime";
+import { graceLabel, graceRecordOf, parseGraceRecords } from "../../src/cache/grace-record.ts";
 import { mixedAddressWarnings } from "../../src/decide/conditions/gslb-conditions.ts";
 import { policyWarnings, unknownClusterProblems } from "../../src/decide/gslb-policy.ts";
 import { withoutFailing } from "../../src/decide/health/health-check-plan.ts";
@@ -12,6 +13,7 @@ import type { PublishedPolicy } from "../../src/policy/published-policy.ts";
 import { HostClaims } from "../../src/reconcile/host-claims.ts";
 import { SnapshotBuilder } from "../../src/reconcile/snapshot-builder.ts";
 import { serversOf } from "../../src/budget/gslb-admission.ts";
+import { referenceTarget } from "../../src/references/reference-target.ts";
 import { resolveReference } from "../../src/references/resolve-reference.ts";
 import type { Gslb } from "../../src/resources/gslb.ts";
 import type { ClusterFacts } from "../cluster-facts.ts";
@@ -38,6 +40,8 @@ export interface HostOutlook {
 export interface ClusterOutlook {
   /** The hosts that would differ in this cluster. `undefined` for one that would lose its Gslb. */
   readonly changes: ReadonlyMap<string, HostOutlook | undefined>;
+  /** The deletion grace periods of the hosts whose Gslb would be deleted, in seconds. */
+  readonly graces: ReadonlyMap<string, number>;
   /** The hosts of the manifests' Gslbs. */
   readonly named: readonly string[];
   readonly findings: readonly ManifestFinding[];
@@ -93,7 +97,11 @@ export async function clusterOutlook(cluster: PlannedCluster, context: Context):
         !deepEqual(old.local.targets, next.local.targets) && (isExact || hasTargets(next.local.targets));
       const { healthy } = (hasNewHealth ? next : published).local;
       const { targets } = (hasNewTargets ? next : published).local;
-      changes.set(host, { policy: next.policy, local: { healthy, targets } });
+      // Only the published policy has the operator's default filter.
+      const hasNewFilter = !deepEqual(old.policy?.addressFilter, next.policy?.addressFilter);
+      const addressFilter = (hasNewFilter ? next : published).policy?.addressFilter;
+      const policy = next.policy && { ...next.policy, ...(addressFilter && { addressFilter }) };
+      changes.set(host, { policy, local: { healthy, targets } });
     }
   }
   const named = [...checked.gslbs].map(([key, { source }]) => ({
@@ -101,8 +109,17 @@ export async function clusterOutlook(cluster: PlannedCluster, context: Context):
     key,
     hosts: after.plans.get(key)?.hosts ?? [],
   }));
+  // A grace period does not help a Gslb that goes together with its Ingress.
+  const deleted = [...present].flatMap(([key, gslb]) =>
+    future.has(key) ||
+    referenceTarget(gslb).by === "embedded" ||
+    (isGenerated(gslb) && !hasIngress(gslb, request))
+      ? []
+      : gslb,
+  );
   return {
     changes,
+    graces: await gracePeriods(deleted, cluster),
     named: named.flatMap(({ hosts }) => hosts.map(({ host }) => canonicalName(host))),
     findings: named.flatMap(({ source, key }) =>
       (after.problems.get(key) ?? []).map(([severity, message]) => findingIn(source, severity, message)),
@@ -116,15 +133,43 @@ export async function clusterOutlook(cluster: PlannedCluster, context: Context):
 }
 
 /** Whether a Gslb is deleted, unless the manifests bring it back. A generated one goes with its Ingress. */
-function isPruned({ metadata }: Gslb, { request }: Context): boolean {
-  if (request.prunedNamespaces?.includes(metadata.namespace ?? "") === true) return true;
-  const isGenerated = metadata.ownerReferences?.some(({ kind }) => kind === "Ingress") === true;
+function isPruned(gslb: Gslb, { request }: Context): boolean {
+  if (request.prunedNamespaces?.includes(gslb.metadata.namespace ?? "") === true) return true;
   // The operator deletes it if the Ingress loses its annotation, and generates it again otherwise.
-  return (
-    isGenerated &&
-    request.manifests.some(
-      ({ object }) => object.kind === "Ingress" && objectKey(object.metadata) === objectKey(metadata),
-    )
+  return isGenerated(gslb) && hasIngress(gslb, request);
+}
+
+function isGenerated({ metadata }: Gslb): boolean {
+  return metadata.ownerReferences?.some(({ kind }) => kind === "Ingress") === true;
+}
+
+function hasIngress({ metadata }: Gslb, { manifests }: PlanRequest): boolean {
+  return manifests.some(
+    ({ object }) => object.kind === "Ingress" && objectKey(object.metadata) === objectKey(metadata),
+  );
+}
+
+/** By host. The fleet's default is only in the operator's stored records, which the viewer role cannot read. */
+async function gracePeriods(
+  gslbs: readonly Gslb[],
+  { client, facts: { namespace } }: PlannedCluster,
+): Promise<ReadonlyMap<string, number>> {
+  const defaults = new Map<string, number>();
+  try {
+    const isNeeded = gslbs.length > 0 && namespace !== undefined;
+    const list = isNeeded
+      ? await client.list<ConfigMap>(configMapType, { namespace, labelSelector: graceLabel })
+      : undefined;
+    for (const records of list?.items.map(parseGraceRecords) ?? [])
+      if (typeof records !== "string")
+        for (const { uid, graceSeconds } of records) defaults.set(uid, graceSeconds);
+  } catch (error) {
+    if (!isForbidden(error)) throw error;
+  }
+  return new Map(
+    gslbs
+      .flatMap((gslb) => graceRecordOf(gslb, defaults.get(gslb.metadata.uid ?? "") ?? 0) ?? [])
+      .flatMap(({ hosts, graceSeconds }) => hosts.map((host) => [host, graceSeconds] as const)),
   );
 }
 

@@ -8,9 +8,15 @@ import { decisionFor, decide } from "../../src/decide/strategy.ts";
 import { activeDrains, drainDeferral } from "../../src/decide/traffic/traffic-state.ts";
 import { addressesOf, addressFamilies } from "../../src/names/address-family.ts";
 import { isSameTag } from "../../src/names/geo-tag.ts";
-import { changedSettings, comparedSettings, settingChangeText } from "../../src/policy/policy-table.ts";
+import {
+  changedSettings,
+  comparedSettings,
+  ownSettings,
+  settingChangeText,
+} from "../../src/policy/policy-table.ts";
 import { settingsOf } from "../../src/policy/published-policy.ts";
 import { fallbackNameOf } from "../../src/policy/when-all-down.ts";
+import { moveClause } from "../../src/reports/drain-move.ts";
 import { groupBy } from "../../src/text/group-by.ts";
 import type { ClusterFacts, KnownClusters } from "../cluster-facts.ts";
 import { checkManifests } from "./check-manifests.ts";
@@ -45,12 +51,12 @@ export async function planManifests(
 
   const touched = new Set(outlooks.flatMap(({ changes, named }) => [...changes.keys(), ...named]));
   const drainsOf = (host: string): readonly Deferral[] =>
-    activeDrains({ drains: checked.drains, flapping: [] }, host, clock.now()).map((drain) =>
-      drainDeferral({
-        ...drain,
-        geoTag: geoTags.find((tag) => isSameTag(tag, drain.geoTag)) ?? drain.geoTag,
-      }),
-    );
+    activeDrains({ drains: checked.drains, flapping: [] }, host, clock.now()).map((drain) => {
+      const geoTag = geoTags.find((tag) => isSameTag(tag, drain.geoTag)) ?? drain.geoTag;
+      const deferral = drainDeferral({ ...drain, geoTag });
+      const { move = {} } = checked.drains.find(({ source }) => source === drain.source) ?? {};
+      return { ...deferral, text: deferral.text + moveClause(move) };
+    });
   const hosts = [...new Set([...touched, ...[...served].filter((host) => drainsOf(host).length > 0)])].sort();
   const planned = hosts.map((host) => {
     const before = clusters.map(({ facts: each }) => ({
@@ -61,7 +67,8 @@ export async function planManifests(
       const changes = outlooks.find(({ name }) => name === each.facts.name)?.changes;
       return changes?.has(host) === true ? { ...each, outlook: changes.get(host) } : each;
     });
-    return { host, before, after, others: unreadViews(host, before), drains: drainsOf(host) };
+    const graceSeconds = Math.max(0, ...outlooks.map(({ graces }) => graces.get(host) ?? 0));
+    return { host, before, after, others: unreadViews(host, before), drains: drainsOf(host), graceSeconds };
   });
 
   const known = new Set(checked.findings.map(({ origin, message }) => `${origin} ${message}`));
@@ -122,10 +129,12 @@ interface HostComparison {
   readonly others: readonly PeerView[];
   /** The drains in the manifests. */
   readonly drains: readonly Deferral[];
+  /** 0 if no Gslb with a grace period would be deleted. */
+  readonly graceSeconds: number;
 }
 
 function hostChange(comparison: HostComparison, now: number): PlannedHostChange | undefined {
-  const { host, before, after, others, drains } = comparison;
+  const { host, before, after, others, drains, graceSeconds } = comparison;
   const existsElsewhere = others.some(hasHost);
   const exists = (fleet: HostInFleet): boolean => existsElsewhere || fleet.some(({ outlook }) => outlook);
   const [from, to] = [
@@ -133,8 +142,9 @@ function hostChange(comparison: HostComparison, now: number): PlannedHostChange 
     answersOf(after, comparison, now),
   ];
   const shares = { from: from.shares, to: to.shares };
-  if (exists(before) !== exists(after))
-    return { host, change: exists(after) ? "appear" : "vanish", ...shares };
+  if (exists(after) && !exists(before)) return { host, change: "appear", ...shares };
+  if (exists(before) && !exists(after))
+    return { host, change: "vanish", ...shares, ...(graceSeconds > 0 && { graceSeconds }) };
   const isSame = deepEqual(from, to);
   const isMove = Object.keys(from.shares).sort().join() !== Object.keys(to.shares).sort().join();
   const wasInternalOnly = from.addresses.length === 0 && to.internal.length > 0;
@@ -154,9 +164,7 @@ function hostChange(comparison: HostComparison, now: number): PlannedHostChange 
 function settingChanges({ before, after }: HostComparison): readonly string[] {
   const changes = after.flatMap(({ outlook }, index) => {
     const [old, next] = [before[index]!.outlook?.policy, outlook?.policy];
-    return old && next
-      ? changedSettings(comparedSettings(settingsOf(old)), comparedSettings(settingsOf(next)))
-      : [];
+    return old && next ? changedSettings(ownSettings(settingsOf(old)), ownSettings(settingsOf(next))) : [];
   });
   return [...new Set(changes.map(settingChangeText))];
 }

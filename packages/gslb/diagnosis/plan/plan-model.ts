@@ -36,6 +36,8 @@ export interface PlannedHostChange {
   /** Each cluster's expected share of the host's answers, now and afterwards. */
   readonly from: Readonly<Record<string, number>>;
   readonly to: Readonly<Record<string, number>>;
+  /** For `vanish`: the longest deletion grace period, for which the host is still answered. */
+  readonly graceSeconds?: number;
   /** The settings and addresses that would change, such as `meridian/slow-start: unset → 300s`. */
   readonly details?: readonly string[];
 }

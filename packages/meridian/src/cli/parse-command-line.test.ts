@@ -118,3 +118,11 @@ test("a mistyped command or option gets a suggestion, unless nothing is similar"
   });
   assert.deepEqual(hints, ["status", "history", "check", "--strict", undefined]);
 });
+
+test("a mistyped command or option gets the closest one as a suggestion", () => {
+  const hints = [["demo", "failver"], ["up", "--prot"], ["--hlep"], ["nonsense"]].map((words) => {
+    const line = parseCommandLine(words, commands);
+    return line.kind === "invalid" ? /Did you mean "(.*)"/.exec(line.hint ?? "")?.[1] : line.kind;
+  });
+  assert.deepEqual(hints, ["demo failover", "--port", "--help", undefined]);
+});

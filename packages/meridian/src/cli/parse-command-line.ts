@@ -68,7 +68,11 @@ function unknownCommand(words: readonly string[], commands: readonly Command[]):
   const names = (deeper.length > 0 ? deeper : known).map(commandName);
   const available = names.join(", ");
   const message = `meridian: unknown command "${given}"\nAvailable commands: ${available}`;
-  return { kind: "invalid", message, hint: suggestion(given, names) };
+  return {
+    kind: "invalid",
+    message,
+    hint: suggestion(given, given.startsWith("-") ? ["--help", "--version"] : names),
+  };
 }
 
 function parseOptions(command: Command, rest: readonly string[], commands: readonly Command[]): CommandLine {

@@ -8,9 +8,12 @@ import {
   type Diagnosis,
   type OperatorReplica,
 } from "@meridian/gslb";
+import { moveText, percent } from "@meridian/gslb/diagnosis";
 import { configMapType, customResourceDefinitionType, seriesEventType } from "@meridian/kube";
 import { zone } from "../testdata/drain-fleet.ts";
 import { app, main, openReaderFleet, reasons, states, type ReaderFleet } from "../testdata/reader-fleet.ts";
+import { hostsInNamespace } from "./hosts-command.ts";
+import { statusText } from "./status-text.ts";
 
 /** The entries since a time, as `cause cluster: from>to hosts`. */
 function changes(view: Diagnosis, since: number, host?: string): readonly string[] {
@@ -26,6 +29,15 @@ async function deleteGslb({ fleet, all }: ReaderFleet, name: string): Promise<vo
   await fleet.complete(
     Promise.all(all.map(({ client }) => client.delete(gslbType, { namespace: "demo", name }))),
   );
+}
+
+async function annotate(
+  { fleet }: ReaderFleet,
+  [tag, name]: readonly [string, string],
+  annotations: Record<string, string | null>,
+): Promise<void> {
+  const patch = { type: "merge", body: { metadata: { annotations } } } as const;
+  await fleet.complete(fleet.clusters.get(tag)!.client.patch(gslbType, { namespace: "demo", name }, patch));
 }
 
 for (const kind of ["keyed", "keyless"] as const)
@@ -94,6 +106,39 @@ test("an outage that moves many hosts is one entry and few writes, and names eve
   const lost = view.fleet().problems.find(({ reason }) => reason === "PeerUnreachable")!;
   assert.ok(Math.abs(Date.parse(lost.since!) - since) < 10_000, lost.since);
   assert.match(view.fleet().summary, /hosts; eu is unreachable; 1 problem\.$/);
+});
+
+test("answers change before the record does, and as fast while it cannot be stored", async () => {
+  const { fleet, read, all } = await openReaderFleet({ eu: "keyed", us: "keyed" });
+  const ref = { namespace: "k8gb", name: "meridian-history" };
+  const versions = (): Promise<unknown> =>
+    fleet.complete(
+      Promise.all(
+        all.map(async ({ client }) => (await client.get(configMapType, ref)).metadata.resourceVersion),
+      ),
+    );
+  const moveTo = async (tag: string): Promise<void> => {
+    const before = await versions();
+    await fleet.setReady("eu", "main", tag === "eu");
+    await fleet.pass(100);
+    assert.deepEqual([fleet.answers("main"), await versions()], [[tag], before]);
+    await fleet.pass(20_000);
+  };
+  const since = fleet.now;
+  await moveTo("us");
+  const patch = { type: "merge", body: { immutable: true } } as const;
+  for (const { client } of all) await fleet.complete(client.patch(configMapType, ref, patch));
+  await moveTo("eu");
+  await moveTo("us");
+  assert.deepEqual(changes(await read(), since), ["Unhealthy eu: eu>us main"]);
+
+  for (const { client } of all) await fleet.complete(client.delete(configMapType, ref));
+  await fleet.pass(40_000);
+  assert.deepEqual(changes(await read(), since), [
+    "Unhealthy eu: eu>us main",
+    "Healthy eu: us>eu main",
+    "Unhealthy eu: eu>us main",
+  ]);
 });
 
 test("a new leader keeps the record, and adds what the old one never wrote", async () => {
@@ -291,4 +336,146 @@ test("a host that has returned is not listed as removed while the data is stale"
     );
   await fleet.pass(5_000);
   assert.equal((await read()).fleet().removed, undefined);
+});
+
+test("a host that is split three ways counts once, and the history has each cluster's move and the mean shares", async () => {
+  const { fleet, read } = await openReaderFleet({ eu: "keyed", us: "keyed", za: "keyed" });
+  await fleet.pass(20_000);
+  const since = fleet.now;
+  for (const primaryGeoTag of ["us", "za"]) {
+    const patch = { type: "merge", body: { spec: { strategy: { primaryGeoTag } } } } as const;
+    await fleet.complete(
+      fleet.clusters.get(primaryGeoTag)!.client.patch(gslbType, { namespace: "demo", name: "main" }, patch),
+    );
+  }
+  await fleet.pass(40_000);
+  const view = await read();
+  const { problems, clusters } = view.fleet();
+  const { hosts, hostCount } = problems.find(({ reason }) => reason === "AnswersDiffer")!;
+  assert.deepEqual([hosts, hostCount], [[main], 1]);
+  const [entry, ...others] = view.history({ since }).entries;
+  assert.deepEqual(
+    [entry!.note?.split("; ").sort(), entry!.moves.map((move) => moveText(move, entry!)).sort(), others],
+    [
+      ["primaryGeoTag: eu → us", "primaryGeoTag: eu → za"],
+      ["eu → us (DNS in us)", "eu → za (DNS in za)"],
+      [],
+    ],
+  );
+  assert.deepEqual(
+    clusters.map(({ name }) => percent(entry!.shares[name]!)),
+    ["33%", "33%", "33%"],
+  );
+
+  // The last record of a lost cluster no longer counts.
+  fleet.kill("za");
+  await fleet.pass(15_000);
+  assert.deepEqual((await read()).history({ since }).entries.at(-1)!.shares, { eu: 0.5, us: 0.5 });
+});
+
+test("a cluster that was down does not repeat the drains that the others have recorded", async () => {
+  const { fleet, read } = await openReaderFleet({ eu: "keyed", us: "keyed", za: "keyed" });
+  const since = fleet.now;
+  for (const step of [
+    () => fleet.drain("us", { cluster: "us" }),
+    () => fleet.undrain("us", { cluster: "us" }),
+  ]) {
+    fleet.kill("za");
+    await fleet.pass(10_000);
+    await step();
+    await fleet.pass(60_000);
+    await fleet.start("za");
+    await fleet.pass(40_000);
+  }
+  const drains = (await read()).history({ since }).entries.filter(({ cause }) => /drained/i.test(cause));
+  assert.deepEqual(
+    drains.map(({ cause, reports }) => `${cause} ${reports.length}`),
+    ["Drained 3", "Undrained 3"],
+  );
+});
+
+test("a host's history has only its own settings, in whichever order the clusters get them", async () => {
+  const world = await openReaderFleet({ eu: "keyed", us: "keyed" });
+  const { fleet, read } = world;
+  const since = fleet.now;
+  for (const target of [
+    ["eu", "app"],
+    ["eu", "main"],
+    ["us", "main"],
+    ["us", "app"],
+  ] as const) {
+    await annotate(world, target, { "meridian/slow-start": target[1] === "app" ? "5s" : "7s" });
+    await fleet.pass(2_000);
+  }
+  await fleet.pass(20_000);
+  const view = await read();
+  const notes = (host?: string) => view.history({ since, host }).entries.map(({ note }) => note);
+  const [ofApp, ofMain] = ["5s", "7s"].map((value) => `meridian/slow-start: unset → ${value}`);
+  assert.deepEqual([notes(app), notes(main), notes()], [[ofApp], [ofMain], [ofApp, ofMain]]);
+});
+
+test("a keyed peer that excludes itself first is a policy change, not a change of health", async () => {
+  const world = await openReaderFleet({ eu: "keyed", us: "keyed" });
+  const { fleet, read } = world;
+  const since = fleet.now;
+  for (const value of ["eu", null]) {
+    await annotate(world, ["us", "app"], { "meridian/only-clusters": value });
+    await fleet.pass(60_000);
+  }
+  assert.deepEqual(changes(await read(), since), [
+    "PolicyChanged: eu+us>eu app",
+    "PolicyChanged: eu>eu+us app",
+  ]);
+});
+
+test("an excluded cluster is no fault in a host's chain", async () => {
+  const world = await openReaderFleet({ eu: "keyed", us: "keyed", za: "keyed" });
+  const stepsWith = async (only: string): Promise<readonly string[]> => {
+    for (const tag of ["eu", "us", "za"])
+      await annotate(world, [tag, "app"], { "meridian/only-clusters": only });
+    await world.fleet.pass(20_000);
+    const { clusters } = await world.fleet.complete((await world.read()).host(app));
+    return clusters.flatMap(({ cluster, chain }) =>
+      chain
+        .filter(({ stage, state }) => stage === "peers" || state !== "ok")
+        .map(({ state, text }) => `${cluster} ${state}: ${text}`),
+    );
+  };
+  assert.deepEqual(await stepsWith("us,za"), [
+    "eu idle: 192.0.2.1 (excluded)",
+    "eu ok: 2 of 2 peers with healthy targets",
+    "us ok: 1 of 1 peer with healthy targets",
+    "za ok: 1 of 1 peer with healthy targets",
+  ]);
+  assert.equal((await stepsWith("eu"))[0], "eu idle: no eligible peers");
+});
+
+test("status prints a cluster's outage as the one problem that it counts", async () => {
+  const { fleet, read } = await openReaderFleet({ eu: "keyed", us: "keyed" });
+  fleet.kill("us");
+  await fleet.pass(90_000);
+  const text = statusText((await read()).fleet(), undefined).join("\n");
+  assert.match(text, /; 1 problem\.$/m);
+  assert.equal(text.match(/^(error|warning): /gm)?.length, 1, text);
+  assert.match(text, /^error: .*\(PeerUnreachable\)\n(  .*\n)*  also: .*\(ClusterUnreadable\)\n    fix: /m);
+});
+
+test("the hosts of a namespace include one in its grace period", async () => {
+  const world = await openReaderFleet({ eu: "keyed", us: "keyed" }, { "meridian/deletion-grace": "5m" });
+  await deleteGslb(world, "main");
+  await world.fleet.pass(10_000);
+  const view = await world.read();
+  assert.deepEqual(
+    ["demo", "other"].map((namespace) => [...hostsInNamespace(view, namespace)!].sort()),
+    [[app, main], []],
+  );
+});
+
+test("during a partition, the shares in the history include both sides", async () => {
+  const { fleet, read } = await openReaderFleet({ eu: "keyed", us: "keyed" });
+  await fleet.pass(20_000);
+  const since = fleet.now;
+  fleet.simulation.partition("eu", "us");
+  await fleet.pass(30_000);
+  assert.deepEqual((await read()).history({ since }).entries.at(-1)!.shares, { eu: 0.5, us: 0.5 });
 });

@@ -96,16 +96,19 @@ export const hostsCommand: Command = {
 };
 
 /** `undefined` for all hosts. The operator's own namespace selects them all, because other commands take it. */
-function hostsInNamespace(view: Diagnosis, namespace: string | undefined): ReadonlySet<string> | undefined {
+export function hostsInNamespace(
+  view: Diagnosis,
+  namespace: string | undefined,
+): ReadonlySet<string> | undefined {
   const clusters = view.clusters();
   if (namespace === undefined || clusters.some((cluster) => cluster.namespace === namespace))
     return undefined;
   const gslbs = clusters
     .flatMap((cluster) => cluster.gslbs)
     .filter(({ metadata }) => metadata.namespace === namespace);
-  return new Set(
-    gslbs.flatMap(({ status }) => status?.servers ?? []).map(({ host = "" }) => canonicalName(host)),
-  );
+  const inGrace = view.rows().filter(({ grace }) => grace?.namespaces.includes(namespace));
+  const servers = gslbs.flatMap(({ status }) => status?.servers ?? []);
+  return new Set([...servers, ...inGrace].map(({ host = "" }) => canonicalName(host)));
 }
 
 function containsInOrder(text: string, parts: readonly string[]): boolean {

@@ -20,7 +20,9 @@ export function statusText(fleet: Fleet, servers: readonly ServerStatus[] | unde
     servers === undefined ? [] : serverLines(servers),
     [fleet.summary],
     clusterLines(fleet),
-    fleet.problems.flatMap(problemLines),
+    fleet.problems.flatMap((problem) =>
+      problem.partOf === undefined ? [...problemLines(problem), ...partLines(problem, fleet)] : [],
+    ),
     drainLines(fleet.drains),
     delayLines(fleet.delays ?? []),
     removalLines(fleet.removed ?? []),
@@ -116,6 +118,13 @@ function problemLines({
     ...(since === undefined ? [] : [`  since: ${since}${mayBeOlder ? " or earlier" : ""}`]),
     `  fix: ${remedy}`,
   ];
+}
+
+/** The summary counts a cluster's outage as one problem, so its other symptoms are printed under it. */
+function partLines({ reason, cluster }: Problem, { problems }: Fleet): readonly string[] {
+  return problems
+    .filter((part) => part.partOf === reason && part.cluster === cluster)
+    .flatMap((part) => [`  also: ${part.message} (${part.reason})`, `    fix: ${part.remedy}`]);
 }
 
 function drainLines(drains: readonly FleetDrain[]): readonly string[] {

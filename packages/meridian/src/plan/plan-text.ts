@@ -1,5 +1,5 @@
 import type { ManifestFinding, ManifestPlan } from "@meridian/gslb";
-import { counted, listed } from "@meridian/gslb/diagnosis";
+import { counted, durationText, listed } from "@meridian/gslb/diagnosis";
 import { textTable } from "../cli/text-table.ts";
 import { sharesText } from "../diagnosis/shares-text.ts";
 import { sampleText } from "../drain/drain-text.ts";
@@ -28,7 +28,10 @@ export function planReport(plan: ManifestPlan, gslbs: number): PlanReport {
   ];
   const changes = (["vanish", "fail", "move", "change", "appear"] as const).flatMap((change) => {
     const count = hosts.filter((host) => host.change === change).length;
-    return count === 0 ? [] : `${counted(count, "host")} would ${change}`;
+    const delayed = hosts.filter((host) => host.change === change && host.graceSeconds).length;
+    const when =
+      delayed === 0 ? "" : delayed === count ? " after a grace period" : ` (${delayed} after a grace period)`;
+    return count === 0 ? [] : `${counted(count, "host")} would ${change}${when}`;
   });
   const effects = [
     listed(changes) || "no answer would change",
@@ -48,12 +51,20 @@ export function planText({ summary, findings, hosts, policyDifferences }: PlanRe
   const [header = "", ...lines] = textTable(
     [
       ["HOST", "WOULD", "NOW", "AFTER"],
-      ...shown.map(({ host, change, from, to }) => [host, change, sharesText(from), sharesText(to)]),
+      ...shown.map(({ host, change, from, to, graceSeconds }) => [
+        host,
+        graceSeconds ? `${change} in ${durationText(graceSeconds * 1000)}` : change,
+        sharesText(from),
+        sharesText(to),
+      ]),
     ],
     "",
   );
-  const rows = shown.flatMap(({ details = [] }, index) => [
+  const rows = shown.flatMap(({ details = [], graceSeconds }, index) => [
     lines[index]!,
+    ...(graceSeconds
+      ? ["  its deletion grace period keeps it answered, unless its Ingress or route is deleted too"]
+      : []),
     ...details.map((text) => `  ${text}`),
   ]);
   const more = hosts.length > rowsMax ? [`and ${hosts.length - rowsMax} more; -o json lists all`] : [];

@@ -1,10 +1,11 @@
 import assert from "node:assert/strict";
 import { before, test } from "node:test";
-import type { Diagnosis, PlanRequest } from "@meridian/gslb";
+import { readFleet, type Diagnosis, type PlanRequest } from "@meridian/gslb";
 import { checkManifests } from "@meridian/gslb/internal/commands";
 import { ingressType } from "@meridian/kube";
-import { zone } from "../testdata/drain-fleet.ts";
+import { DrainTestFleet, zone } from "../testdata/drain-fleet.ts";
 import { openReaderFleet, type ReaderFleet } from "../testdata/reader-fleet.ts";
+import { planReport, planText } from "./plan-text.ts";
 import { parseManifestFile } from "./read-manifests.ts";
 
 const parse = (text: string) => parseManifestFile(Buffer.from(text), { name: "a.yaml", namespace: "demo" });
@@ -176,12 +177,70 @@ test("a drain ConfigMap moves the hosts that it names, and an invalid one is an 
   assert.match(findings(drain("cluster: eu, until: soon")), /^error: .*until/);
 });
 
+test("a plan says that a drain is gradual, and an invalid duration is an error", async () => {
+  const { fleet, read } = await openReaderFleet({ eu: "keyed", us: "keyed" });
+  const drain = (over: string): string =>
+    `{ apiVersion: v1, kind: ConfigMap, data: { cluster: eu, until: "2099-01-31T18:00:00Z" }, metadata: { name: d,
+      labels: { meridian/drain: "true" }, annotations: { meridian/drain-over: ${over}, meridian/undrain-over: 30m } } }`;
+  const { hosts } = await fleet.complete((await read()).plan({ manifests: parse(drain("10m")).manifests }));
+  assert.deepEqual(hosts[0]!.details, [
+    "eu is drained by ConfigMap demo/d until 2099-01-31T18:00:00Z; its share falls gradually over 10m; it returns gradually in the last 30m",
+  ]);
+  assert.match(findings(drain("slowly")), /^error: the annotation meridian\/drain-over is "slowly"/);
+});
+
+test("a plan names a changed address filter, but not an operator's default that stays", async () => {
+  const { fleet, read } = await openReaderFleet(
+    { eu: "keyed", us: "keyed" },
+    {},
+    { us: { MERIDIAN_ADDRESS_FILTER: "public" } },
+  );
+  const from = await read();
+  const detailsOf = async (annotations: string) => {
+    const { hosts } = await fleet.complete(from.plan({ manifests: parse(gslb({ annotations })).manifests }));
+    return hosts.flatMap(({ details = [] }) => details.filter((each) => each.startsWith("meridian/")));
+  };
+  assert.deepEqual(await detailsOf("meridian/address-filter: 192.0.2.0/24"), [
+    "meridian/address-filter: unset → 192.0.2.0/24",
+    "meridian/address-filter: public → 192.0.2.0/24",
+  ]);
+  assert.deepEqual(await detailsOf("meridian/slow-start: 5m"), ["meridian/slow-start: unset → 300s"]);
+});
+
 test("a prune removes a host only if no cluster keeps it", async () => {
   assert.deepEqual(await plan(ingress(), { prunedNamespaces: ["demo"] }), ["app vanish", "main vanish"]);
   assert.deepEqual(await plan(ingress(), { prunedNamespaces: ["demo"], applyTo: ["eu"] }), [
     "app move us",
     "main move us",
   ]);
+});
+
+test("a pruned host vanishes after the grace period of its annotation, or of the fleet", async () => {
+  const fleet = await DrainTestFleet.open(
+    { eu: "keyed", us: "static" },
+    { "meridian/deletion-grace": "30m" },
+    { eu: { MERIDIAN_DELETION_GRACE_SECONDS: "600" } },
+  );
+  const { runtime } = fleet.simulation.node({ name: "user", addresses: ["10.0.1.1"] });
+  const from = await fleet.complete(
+    readFleet(runtime, [{ name: "eu", client: fleet.clusters.get("eu")!.client }]),
+  );
+  const planned = (text: string, prunedNamespaces: readonly string[]) =>
+    fleet.complete(from.plan({ manifests: parse(text).manifests, prunedNamespaces }));
+  const pruned = await planned(ingress(), ["demo"]);
+  assert.deepEqual(
+    pruned.hosts.map(({ change, graceSeconds }) => [change, graceSeconds]),
+    [
+      ["vanish", 600],
+      ["vanish", 1800],
+    ],
+  );
+  const text = planText(planReport(pruned, 0)).join("\n");
+  assert.match(text, /^main\S+ +vanish in 30 min +eu 100%/m);
+  assert.match(text, /2 hosts would vanish after a grace period\.$/);
+  // A host that leaves its Ingress has no grace period.
+  const [renamed] = (await planned(ingress({ host: `new.${zone}` }), [])).hosts;
+  assert.deepEqual([renamed!.change, renamed!.graceSeconds], ["vanish", undefined]);
 });
 
 test("a prune removes the host of an annotated Ingress that the manifests lack", async () => {

@@ -29,8 +29,9 @@ export interface ReaderFleet {
 export async function openReaderFleet(
   kinds: Readonly<Record<string, ClusterKind>>,
   annotations: Record<string, string> = {},
+  settingsByTag: Record<string, Record<string, string>> = {},
 ): Promise<ReaderFleet> {
-  const fleet = await DrainTestFleet.open(kinds, annotations);
+  const fleet = await DrainTestFleet.open(kinds, annotations, settingsByTag);
   const { runtime } = fleet.simulation.node({ name: "user", addresses: ["10.0.1.1"] });
   const source = (name: string, at: number, user?: string): Context => {
     const identity = user === undefined ? {} : { namespace: "demo", impersonate: { user } };

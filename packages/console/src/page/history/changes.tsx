@@ -1,4 +1,5 @@
 import {
+  counted,
   listed,
   moveText,
   type FleetHistory,
@@ -31,6 +32,25 @@ export function toneOf({ cause }: HistoryEntry): Tone {
   return tones[cause] ?? "idle";
 }
 
+const kinds: Readonly<Record<string, readonly HistoryCause[]>> = {
+  "lost peer": ["Unreachable"],
+  "health failure": ["Unhealthy"],
+  drain: ["Drained"],
+  "host removal": ["HostRemoved"],
+  "Gslb deletion": ["GslbDeleted", "DeletionGrace"],
+  "policy change": ["PolicyChanged"],
+};
+
+/** Only the newest entries are in view, and the cause of an incident is often an earlier one. */
+function summaryOf(entries: readonly HistoryEntry[]): string {
+  const counts = Object.entries(kinds).flatMap(([noun, causes]) => {
+    const { length } = entries.filter(({ cause }) => causes.includes(cause));
+    return length === 0 ? [] : counted(length, noun);
+  });
+  const including = counts.length === 0 ? "" : `, including ${listed(counts)}`;
+  return `${counted(entries.length, "change")}${including}. Newest first.`;
+}
+
 /** A history's entries, newest first. Their numbers match the marks in the chart. */
 export function Changes(props: {
   readonly history: FleetHistory;
@@ -57,6 +77,7 @@ export function Changes(props: {
           <Status of={["unknown", `No history from ${cluster}:`]} /> {reason}
         </p>
       ))}
+      {entries.length > 2 && <p className="note">{summaryOf(entries)}</p>}
       {entries.length === 0 ? (
         <p className="note">{none}</p>
       ) : (

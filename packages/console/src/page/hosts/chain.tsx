@@ -7,7 +7,7 @@ import {
 } from "@meridian/gslb/diagnosis";
 import type { ReactNode } from "react";
 import { Panel } from "../panel.tsx";
-import { dataLabels, Sign, Status, type Tone } from "../status.tsx";
+import { dataLabels, Sign, Status } from "../status.tsx";
 
 const stages: readonly ChainStep["stage"][] = [
   "endpoints",
@@ -37,11 +37,11 @@ export function Chains({ clusters: given, groups, row }: HostDetail): ReactNode 
 
 /** On a split host, each cluster's steps can be right and the result still wrong. */
 function withoutGreen(cluster: HostInCluster): HostInCluster {
-  const stateOf = ({ stage, state }: ChainStep): Tone =>
+  const stateOf = ({ stage, state }: ChainStep): ChainStep["state"] =>
     state !== "ok" ? state : stage === "answer" ? "warning" : "idle";
   return {
     ...cluster,
-    chain: cluster.chain.map((step) => ({ ...step, state: stateOf(step) as ChainStep["state"] })),
+    chain: cluster.chain.map((step) => ({ ...step, state: stateOf(step) })),
   };
 }
 

@@ -9,7 +9,7 @@ import { ShareBar } from "../fleet/share-bar.tsx";
 import { HostHistory } from "../history/history-panel.tsx";
 import { ErrorNotice, Panel, RowHeader, Table } from "../panel.tsx";
 import { Problems } from "../problems.tsx";
-import { dataLabels, hostLabels, roleLabel, roleLabels, Sign, Status } from "../status.tsx";
+import { dataLabels, hostLabels, roleAndDrainLabels, Sign, Status } from "../status.tsx";
 import { Answers, shortHeadline } from "./answers.tsx";
 import { Chains } from "./chain.tsx";
 import { QueryBox } from "./query-box.tsx";
@@ -90,10 +90,11 @@ function Traffic(props: HostDetail & Pick<HostViewProps, "drains">): ReactNode {
     <Panel title="Where traffic goes">
       <Table label="Share of answers" columns={["Cluster", "Share of answers", "Role", "Action"]}>
         {clusters.map(({ cluster, role, state }) => {
-          // The role does not show this: a drained cluster can be unhealthy, or serving as the last resort.
-          const drain = drains.find(
+          const own = drains.filter(
             (each) => each.cluster === cluster && (each.hosts?.includes(host) ?? true),
           );
+          const [drain] = own;
+          const [first, second] = roleAndDrainLabels(role, row?.state, own);
           return (
             <tr key={cluster}>
               <RowHeader>{cluster}</RowHeader>
@@ -101,8 +102,7 @@ function Traffic(props: HostDetail & Pick<HostViewProps, "drains">): ReactNode {
                 <ShareBar share={row?.shares[cluster] ?? 0} />
               </td>
               <td className="statuses">
-                <Status of={roleLabel(role, row?.state)} />{" "}
-                {drain && role !== "drained" && <Status of={roleLabels.drained} />}{" "}
+                <Status of={first} /> {second && <Status of={second} />}{" "}
                 {state === "stale" && <Status of={dataLabels.stale} />}
               </td>
               <td>

@@ -43,7 +43,14 @@ function columnsOf(clusters: readonly Cluster[]) {
           const role = row.roles[name] ?? "unknown";
           const [tone, text] = roleLabel(role, row.state);
           const share = getValue() > 0 ? percent(getValue()) : "";
-          return <Status of={[tone, role === "serving" && share ? share : `${text} ${share}`]} />;
+          // On a phone, a status that is directly in a cell shrinks to its symbol.
+          return role === "serving" && share ? (
+            <span>
+              <Status of={[tone, share]} />
+            </span>
+          ) : (
+            <Status of={[tone, `${text} ${share}`]} />
+          );
         },
       }),
     ),

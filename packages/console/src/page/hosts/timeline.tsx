@@ -45,7 +45,7 @@ function Change({ entries }: { readonly entries: readonly TimelineEntry[] }): Re
               reason === "ClustersChanged" ? "Traffic moved" : reason,
             ]}
           />{" "}
-          in {cluster}: <strong>{what}</strong>
+          in {cluster}: {change === undefined ? what : <strong>{what}</strong>}
           {count > 1 && ` (${count} times)`}
         </p>
         {why !== undefined && (
