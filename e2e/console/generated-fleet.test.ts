@@ -38,6 +38,21 @@ describe("the console on a generated fleet", { skip: (await browserAbsence()) ??
     visit.assertNoErrors();
   });
 
+  test("a phone shows the shares of a split host", async () => {
+    await using server = await generatedConsole({ clusters: 3, hosts: 1 });
+    await using visit = new ConsoleVisit(await newPage(browser, { width: 390, height: 800 }));
+    await visit.page.goto(`${server.url}#/hosts`);
+    await reads(visit.page.locator("tbody"), "Down");
+    server.send({ rows: [{ ...server.rows[0]!, state: "split" }], removed: [] });
+    await reads(visit.page.locator("tbody"), "Answers differ");
+    const share = await visit.page
+      .locator('tbody [data-tone="warning"]', { hasText: "50%" })
+      .first()
+      .boundingBox();
+    assert.ok(share!.width > 30 && share!.x + share!.width < 390, JSON.stringify(share));
+    visit.assertNoErrors();
+  });
+
   test("20 clusters are drawn as a matrix", async () => {
     await using server = await generatedConsole({ clusters: 20, hosts: 1 });
     await using visit = new ConsoleVisit(await newPage(browser));

@@ -67,6 +67,11 @@ if (await enterNamespace()) {
 
       await visit.press(`Undo ${host} is failing in eu`);
       await reads(visit.region("Who answers what"), "192.0.2.1");
+      const changes = visit.region("What changed").getByRole("listitem");
+      await reads(changes.first(), "eu became healthy");
+      await reads(changes.nth(1), "eu became unhealthy");
+      await reads(changes.last(), "1 host was added");
+      await reads(visit.region("What changed"), "3 changes, including 1 health failure.");
     });
 
     test("a drain is previewed and confirmed by keyboard, and its reason stays text", async () => {

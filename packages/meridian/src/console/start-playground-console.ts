@@ -14,8 +14,10 @@ export interface PlaygroundConsole extends AsyncDisposable {
   /** Absent if only the lab is served. */
   readonly url?: string;
   readonly labUrl: string;
-  /** Starts to watch the clusters and allows faults. Call it when they are ready. */
+  /** Call it when the clusters' API servers respond. */
   startWatching(): void;
+  /** Call it when the start is complete. */
+  allowFaults(): void;
 }
 
 /**
@@ -59,10 +61,8 @@ async function serve(runtime: Runtime, fleet: Fleet, listen: Endpoint): Promise<
     return {
       url: served.url,
       labUrl: `${served.url}lab`,
-      startWatching() {
-        isReady = true;
-        served.startWatching();
-      },
+      startWatching: () => served.startWatching(),
+      allowFaults: () => void (isReady = true),
       [Symbol.asyncDispose]: () => closing.close(),
     };
   });
@@ -72,5 +72,10 @@ async function serve(runtime: Runtime, fleet: Fleet, listen: Endpoint): Promise<
 async function serveLabOnly(runtime: Runtime, listen: Endpoint): Promise<PlaygroundConsole> {
   const { startLab } = await import("../lab/start-lab.ts");
   const lab = await startLab(runtime, { listen, page: await readPage() });
-  return { labUrl: lab.url, startWatching() {}, [Symbol.asyncDispose]: () => lab[Symbol.asyncDispose]() };
+  return {
+    labUrl: lab.url,
+    startWatching() {},
+    allowFaults() {},
+    [Symbol.asyncDispose]: () => lab[Symbol.asyncDispose](),
+  };
 }

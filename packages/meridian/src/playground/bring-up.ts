@@ -11,9 +11,11 @@ import type { FleetFileCluster } from "./fleet-file.ts";
 import { playgroundZone } from "./fleet-layout.ts";
 import type { Fleet } from "./fleet.ts";
 import { clusterClient } from "./open-fleet.ts";
-import { queryAddresses, probeApiServer, probeDnsServer, type ProbeResult } from "./probe.ts";
+import { queryAddresses, probeApiServer, probeDnsServer, probePeerViews, type ProbeResult } from "./probe.ts";
 
 const readyTimeoutMs = 20_000;
+/** With other settings than the defaults, such as no heartbeats, peers may be found only at the next poll. */
+const customPeersTimeoutMs = 3_000;
 const pollMs = 50;
 /** The example host whose answer lists every cluster. */
 const checkedHost = `roundrobin.${playgroundZone.name}`;
@@ -22,13 +24,30 @@ export interface BringUp {
   readonly fleet: Fleet;
   readonly terminal: Terminal;
   readonly examples: ExampleObjects | undefined;
+  /** Called once every server responds. The wait for the example's answer follows, and is long if the user has edited it. */
+  readonly onServing: () => void;
 }
 
 /** Starts the processes, applies the examples and waits until all servers are ready. @throws MeridianError */
 export async function bringUp(runtime: Runtime, up: BringUp): Promise<void> {
   await up.fleet.start();
-  if (up.examples !== undefined) await applyExamples(runtime, up, up.examples);
+  if (up.examples !== undefined) {
+    await waitForPeers(runtime, up.fleet);
+    await applyExamples(runtime, up, up.examples);
+  }
   await waitForAnswers(runtime, up);
+}
+
+/** Otherwise the examples' history would begin with failovers, recorded by the clusters that started first. */
+async function waitForPeers(runtime: Runtime, fleet: Fleet): Promise<void> {
+  const { clusters } = fleet.describe();
+  const checks = clusters.map(({ name, metrics }) => ({
+    name: `peers of ${name}`,
+    probe: () => probePeerViews(runtime, { metrics, peerCount: clusters.length - 1 }),
+  }));
+  const timeoutMs = fleet.hasDefaultSettings ? readyTimeoutMs : customPeersTimeoutMs;
+  // A timeout is no error: the examples work without their peers too.
+  await Promise.all(checks.map((check) => waitFor(runtime, check, timeoutMs)));
 }
 
 async function applyExamples(runtime: Runtime, up: BringUp, examples: ExampleObjects): Promise<void> {
@@ -67,6 +86,7 @@ async function waitForAnswers(runtime: Runtime, up: BringUp): Promise<void> {
   );
   if (failures[0] !== undefined)
     throw new MeridianError("TimedOut", `${failures[0]}; see <name>/log in the data folder`);
+  up.onServing();
 
   if (up.examples !== undefined) {
     // Only a warning, because the user may have edited the examples since the first start.
@@ -117,13 +137,17 @@ async function checkApiServer(runtime: Runtime, cluster: FleetFileCluster): Prom
 }
 
 /** Polls a check until it passes. Returns an error message if it times out. */
-async function waitFor(runtime: Runtime, check: Check): Promise<string | undefined> {
-  const deadline = runtime.clock.monotonicMs() + readyTimeoutMs;
+async function waitFor(
+  runtime: Runtime,
+  check: Check,
+  timeoutMs = readyTimeoutMs,
+): Promise<string | undefined> {
+  const deadline = runtime.clock.monotonicMs() + timeoutMs;
   for (;;) {
     const { ok, detail } = await check.probe();
     if (ok) return undefined;
     if (runtime.clock.monotonicMs() > deadline)
-      return `${check.name}: not ready after ${readyTimeoutMs / 1000} s: ${detail}`;
+      return `${check.name}: not ready after ${timeoutMs / 1000} s: ${detail}`;
     await runtime.clock.sleep(pollMs);
   }
 }

@@ -69,6 +69,10 @@ export class Fleet {
     return new Fleet(runtime, options, clusters);
   }
 
+  get hasDefaultSettings(): boolean {
+    return Object.keys(operatorSettings(this.#options.environment)).length === 0;
+  }
+
   /** Starts all processes, and resolves when all are ready. @throws MeridianError of the first one that fails */
   async start(): Promise<void> {
     await Promise.all(

@@ -1,6 +1,6 @@
-import type { KubeClient } from "@meridian/controller";
+import { KubeClient } from "@meridian/controller";
 import type { DnsClient, Verdict } from "@meridian/dns";
-import { NetworkError, type Endpoint } from "@meridian/runtime";
+import { NetworkError, type Endpoint, type Runtime } from "@meridian/runtime";
 
 /** Whether a server is ready, and a short description of its response. */
 export interface ProbeResult {
@@ -15,6 +15,22 @@ export async function probeApiServer(client: KubeClient): Promise<ProbeResult> {
   try {
     await client.getRaw("/readyz", { deadlineMs });
     return { ok: true, detail: "ready" };
+  } catch (error) {
+    return { ok: false, detail: describeProbeError(error) };
+  }
+}
+
+/** Reads an operator's metrics, and requires that it has transferred the view of each of its peers. */
+export async function probePeerViews(
+  runtime: Runtime,
+  { metrics, peerCount }: { readonly metrics: string; readonly peerCount: number },
+): Promise<ProbeResult> {
+  const { origin, pathname } = new URL(metrics);
+  try {
+    await using client = new KubeClient(runtime, { origin });
+    const text = String(await client.getRaw(pathname, { deadlineMs }));
+    const count = text.match(/^meridian_peer_sync_mode\{.*mode="transfer"\} 1$/gm)?.length ?? 0;
+    return { ok: count >= peerCount, detail: `${count} of ${peerCount} peers` };
   } catch (error) {
     return { ok: false, detail: describeProbeError(error) };
   }

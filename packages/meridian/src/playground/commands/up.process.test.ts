@@ -10,6 +10,7 @@ import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { parseTsigKeyFile, ZoneTransferClient } from "@meridian/dns";
+import { gslbType } from "@meridian/gslb";
 import { silentLogger } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
 import { eventually } from "../../testdata/eventually.ts";
@@ -306,6 +307,23 @@ describe("a running fleet", () => {
     assert.deepEqual(fleet.clusters[0]?.dns, before.clusters[0]?.dns);
     await up.stop("SIGKILL");
     await allGone(pidsOf(fleet));
+  });
+
+  test("shows the clusters in the console while the start waits for an example that was edited", async () => {
+    up = new Up(up.folder);
+    for (const cluster of (await up.ready()).clusters) {
+      await using client = await clusterClient(runtime, cluster);
+      const body = { metadata: { annotations: { "meridian/only-clusters": "eu" } } };
+      await client.patch(gslbType, { namespace: "demo", name: "roundrobin" }, { type: "merge", body });
+    }
+    await up.stop("SIGTERM");
+    up = new Up(up.folder);
+    await eventually("the host in the console", async () => {
+      const url = /console is at (\S+)/.exec(up.printed)![1]!;
+      const response = await fetch(`${url}api/host?name=roundrobin.cloud.example.com`);
+      assert.match(await response.text(), /"role":"excluded"/);
+    });
+    assert.doesNotMatch(up.printed, /all servers ready/);
   });
 });
 

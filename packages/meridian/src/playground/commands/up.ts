@@ -142,14 +142,14 @@ async function runFleet(
   const count = layout.clusters.length;
   terminal.print(`Starting ${count} ${count === 1 ? "cluster" : "clusters"} in ${options.folder}`);
   const interrupted = untilAborted(terminal.stopping).then(() => "interrupted" as const);
-  const started = bringUp(runtime, { fleet, terminal, examples });
+  const started = bringUp(runtime, { fleet, terminal, examples, onServing: () => served?.startWatching() });
   if ((await Promise.race([started, interrupted])) === "interrupted") {
     started.catch(() => {}); // it fails because its processes are being stopped
     terminal.print("Interrupted during start-up; stopping");
     return 130;
   }
   await fleet.publish();
-  served?.startWatching();
+  served?.allowFaults();
   for (const line of await upReport(terminal, {
     fleet,
     served,
