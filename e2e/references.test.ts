@@ -315,6 +315,42 @@ spec:
     }
   });
 
+  test("an OpenShift Route that its published CRD accepts is served at the router that admits it", async () => {
+    const name = "openshift";
+    const host = hostOf(name);
+    const report = (cluster: string, status: string): Promise<string> =>
+      setStatus(cluster, ["e2e", "routes.route.openshift.io", name], {
+        ingress: [{ host, routerName: "default", conditions: [{ type: "Admitted", status }] }],
+      });
+    const objects = `
+apiVersion: v1
+kind: Namespace
+metadata: { name: openshift-ingress }
+---
+apiVersion: v1
+kind: Service
+metadata: { name: router-default, namespace: openshift-ingress }
+spec: { type: LoadBalancer, ports: [{ port: 80 }] }
+---
+apiVersion: route.openshift.io/v1
+kind: Route
+metadata: { name: ${name}, namespace: e2e }
+spec: { host: ${host}, to: { kind: Service, name: ${name} } }
+---`;
+    const ref = `resourceRef: { apiVersion: route.openshift.io/v1, kind: Route, name: ${name} }`;
+    for (const cluster of clusters) {
+      await install(cluster, [definitions.openShift]);
+      await apply(cluster, backendManifest(name) + objects + gslb(name, ref));
+      await setStatus(cluster, ["openshift-ingress", "service", "router-default"], {
+        loadBalancer: { ingress: [{ ip: exposed[cluster] }] },
+      });
+      await report(cluster, "True");
+    }
+    await failsOver(name);
+    await report("eu", "False");
+    await fleet.answers(host, [exposed["us"]!]);
+  });
+
   test("a CRD can be deleted and reinstalled while the operator runs", async () => {
     const name = "comes-and-goes";
     const ref = `resourceRef: { apiVersion: ${gatewayApi}/v1, kind: GRPCRoute, name: ${name} }`;

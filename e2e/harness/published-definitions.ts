@@ -12,6 +12,7 @@ export interface PublishedDefinitions {
   readonly istio: string;
   readonly traefik: string;
   readonly contour: string;
+  readonly openShift: string;
 }
 
 /**
@@ -29,8 +30,9 @@ export async function publishedDefinitions(): Promise<PublishedDefinitions> {
     "istio.io/api",
     "github.com/traefik/traefik/v3",
     "github.com/projectcontour/contour",
+    "github.com/openshift/api",
   ];
-  const [gatewayApi, istio, traefik, contour] = await Promise.all(modules.map(folderOf));
+  const [gatewayApi, istio, traefik, contour, openShift] = await Promise.all(modules.map(folderOf));
   const channel = path.join(gatewayApi!, "config/crd/experimental");
   const names = (await readdir(channel)).filter((name) =>
     /^gateway\.networking\.k8s\.io_[a-z]+\.yaml$/.test(name),
@@ -43,6 +45,7 @@ export async function publishedDefinitions(): Promise<PublishedDefinitions> {
       "docs/content/reference/dynamic-configuration/kubernetes-crd-definition-v1.yml",
     ),
     contour: path.join(contour!, "examples/contour/01-crds.yaml"),
+    openShift: path.join(openShift!, "route/v1/zz_generated.crd-manifests/routes.crd.yaml"),
   };
 }
 

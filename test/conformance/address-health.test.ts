@@ -113,6 +113,18 @@ test("a proxy without EndpointSlices is reported as not checked", async () => {
   ]);
 });
 
+test("a proxy without a selector and endpoints is reported as not checked", async () => {
+  await createProxy(fixture, "manual", { ip: "192.0.2.28" });
+  await fixture.patch(serviceType, "manual", { spec: { selector: null } });
+  await fixture.patch(endpointSliceType, "manual", { endpoints: [] });
+  await createIngress("selectorless", { addresses: ["192.0.2.28"] });
+  await assertOutcome(fixture, "selectorless", [
+    "data 192.0.2.28",
+    "ResolvedRefs",
+    /192\.0\.2\.28 is not checked, because no Service with endpoints has that address/,
+  ]);
+});
+
 for (const [index, other] of [
   { port: 443, protocol: "UDP" },
   { port: 80, protocol: "UDP" },
