@@ -39,8 +39,10 @@ export interface FairnessSettings {
 
 interface Cluster {
   readonly client: KubeClient;
+  readonly peerClient: KubeClient;
   readonly address: string;
   readonly pid: number;
+  readonly scrape: () => Promise<unknown>;
 }
 
 const results: SingleSection = {
@@ -49,7 +51,7 @@ const results: SingleSection = {
   frame: {
     title: "Fairness benchmark",
     reading: [
-      "- The operator runs against `meridian apiserver`, with one peer and the peer key. One namespace makes each change, while a small Gslb in another fails and recovers continuously.",
+      "- The operator runs against `meridian apiserver`, with one peer, the peer key, a snapshot, and a metrics scrape every 5 s. One namespace makes each change, while a small Gslb in another fails and recovers continuously.",
       "- A failover is timed from the API server's response to the EndpointSlice write until the DNS answer changes. `CPU` is the time that the operator's main thread ran meanwhile, which other processes do not inflate.",
       "- `served` is the time until the last name of the change is answered. For a lost peer, it is the time until the small Gslb is answered without it.",
       "- Cells show the median (min–max) of the rounds, or a single run.",
@@ -68,6 +70,7 @@ const results: SingleSection = {
   },
 };
 
+const scrapeIntervalMs = 5_000;
 const small = { namespace: namespaceName, name: appName(0) };
 /** The small Gslb's primary is the peer, so only its local targets follow its health. */
 const smallName = `localtargets-${hostName(0)}`;
@@ -101,11 +104,14 @@ async function* measureLoad(load: TenantLoad, afterMs: number): AsyncGenerator<[
   const runtime = nodeRuntime({ dataFolder: folder, log: silentLogger });
   await using client = new KubeClient(runtime, connectionFromKubeconfig(runtime, kubeconfig));
   const metadata = { name: tenantNamespace };
-  await client.create(types.namespace, { apiVersion: "v1", kind: "Namespace", metadata });
+  await using peerClient = new KubeClient(runtime, fleet.peerConnection);
+  for (const each of [client, peerClient])
+    await each.create(types.namespace, { apiVersion: "v1", kind: "Namespace", metadata });
   const { address } = fleet;
   const command = [
     "env",
     ...Object.entries(env).map(([name, value]) => `${name}=${value}`),
+    `MERIDIAN_SNAPSHOT_FILE=${path.join(folder, "snapshot")}`,
     ...meridianCommand,
     "operator",
     `--kubeconfig=${kubeconfigFile}`,
@@ -113,7 +119,7 @@ async function* measureLoad(load: TenantLoad, afterMs: number): AsyncGenerator<[
     "--rate-limit=off",
   ];
   await using operator = LoggedProcess.start(command, path.join(folder, "operator.log"));
-  const cluster = { client, address, pid: operator.pid };
+  const cluster = { client, peerClient, address, pid: operator.pid, scrape: () => fleet.scrape() };
   await untilAnswered(cluster, { name: hostName(0), target: targetOf(peerTag) }, 100);
 
   const peerLoss: TenantStep = {
@@ -128,7 +134,7 @@ async function* measureLoad(load: TenantLoad, afterMs: number): AsyncGenerator<[
 async function measureStep(cluster: Cluster, step: TenantStep, afterMs: number): Promise<Sample["values"]> {
   const stop = new AbortController();
   const serve = async (): Promise<number> => {
-    await step.apply(cluster.client);
+    await step.apply(step.isAtPeer ? cluster.peerClient : cluster.client);
     const startMs = machineMs();
     await untilAnswered(cluster, step.answer, 20);
     const servedMs = machineMs() - startMs;
@@ -138,10 +144,18 @@ async function measureStep(cluster: Cluster, step: TenantStep, afterMs: number):
   const [servedMs, failovers] = await Promise.all([
     serve().finally(() => stop.abort()),
     timeFailovers(cluster, stop.signal),
+    keepScraping(cluster, stop.signal),
   ]);
   const { p50, max } = summary(failovers.map(({ ms }) => ms));
   const maxCpuMs = summary(failovers.map(({ cpuMs }) => cpuMs)).max;
   return { medianMs: p50, maxMs: max, maxCpuMs, servedMs: Math.round(servedMs) };
+}
+
+async function keepScraping({ scrape }: Cluster, signal: AbortSignal): Promise<void> {
+  while (!signal.aborted) {
+    await scrape();
+    await sleep(scrapeIntervalMs, undefined, { signal }).catch(() => {});
+  }
 }
 
 /** Ends with the small Gslb healthy, as it began. */

@@ -3,7 +3,7 @@ import type { KubeObject, ResourceType } from "@meridian/kube";
 import { forEachParallel } from "@meridian/runtime";
 import { gslb, ingress, service, slice, types } from "../../test/simulation/fleet/application.ts";
 import { benchZone, targetOf } from "../gslb/fleet-addresses.ts";
-import { ownTag } from "../footprint/footprint-fleet.ts";
+import { ownTag, peerTag } from "../footprint/footprint-fleet.ts";
 
 export const tenantNamespace = "tenant";
 
@@ -12,6 +12,8 @@ export interface TenantStep {
   readonly name: string;
   readonly apply: (client: KubeClient) => Promise<unknown>;
   readonly answer: { readonly name: string; readonly target: string | undefined };
+  /** Whether `apply` changes the peer cluster instead of the measured one. */
+  readonly isAtPeer?: boolean;
 }
 
 export interface TenantLoad {
@@ -27,24 +29,64 @@ const counted = (count: number): string => count.toLocaleString("en-US");
 const indexes = (count: number): number[] => [...Array(count).keys()];
 
 export function largeGslb(hosts: number): TenantLoad {
-  const spec = {
-    defaultBackend: { service: { name: shared, port: { name: "http" } } },
-    rules: indexes(hosts).map((index) => ({ host: hostOf(index) })),
-  };
-  const steps = gslbSteps(hostOf(hosts - 1), async (client) => {
+  const place = { namespace: tenantNamespace, name: shared };
+  const name = hostOf(hosts - 1);
+  const rules = indexes(hosts).map((index) => ({ host: hostOf(index) }));
+  const spec = { defaultBackend: { service: { name: shared, port: { name: "http" } } }, rules };
+  const roundRobin = gslb(shared, { type: "roundRobin" });
+  const exposing = (address: string): Record<string, string> => ({ "k8gb.io/exposed-ip-addresses": address });
+  const healthSteps = gslbSteps(name, async (client) => {
     await create(client, types.ingress, { ...ingress(shared, ""), spec });
-    await create(client, types.gslb, gslb(shared, { type: "roundRobin" }));
+    await create(client, types.gslb, roundRobin);
   });
-  const handover: TenantStep = {
-    name: "another Gslb takes its hosts",
-    apply: async (client) => {
-      const metadata = { name: "successor", annotations: { "k8gb.io/exposed-ip-addresses": "192.0.2.12" } };
-      await create(client, types.gslb, { ...gslb(shared, { type: "roundRobin" }), metadata });
-      await client.delete(types.gslb, { namespace: tenantNamespace, name: shared });
+  const ownerSteps: readonly TenantStep[] = [
+    {
+      name: "another Gslb takes its hosts",
+      apply: async (client) => {
+        const metadata = { name: "successor", annotations: exposing("192.0.2.12") };
+        await create(client, types.gslb, { ...roundRobin, metadata });
+        await client.delete(types.gslb, place);
+      },
+      answer: { name, target: "192.0.2.12" },
     },
-    answer: { name: hostOf(hosts - 1), target: "192.0.2.12" },
-  };
-  return { name: `One Gslb with ${counted(hosts)} hosts`, steps: [...steps, handover], followsPeers: true };
+    {
+      name: "deleted, while the peer keeps it",
+      apply: (client) => client.delete(types.gslb, { ...place, name: "successor" }),
+      answer: { name: `localtargets-${name}`, target: undefined },
+    },
+    {
+      name: "fails at the peer, without a local Gslb",
+      apply: (client) => setReady(client, place, false),
+      answer: { name, target: undefined },
+      isAtPeer: true,
+    },
+    {
+      name: "created again",
+      apply: (client) => create(client, types.gslb, roundRobin),
+      answer: { name, target: targetOf(ownTag) },
+    },
+    {
+      name: "becomes a failover with a failback delay",
+      apply: (client) => {
+        const annotations = { ...exposing("192.0.2.13"), "meridian/failback-delay": "1m" };
+        const strategy = { type: "failover", primaryGeoTag: ownTag };
+        const body = { metadata: { annotations }, spec: { strategy } };
+        return client.patch(types.gslb, place, { type: "merge", body });
+      },
+      answer: { name, target: "192.0.2.13" },
+    },
+    {
+      name: "loses half of its hosts",
+      apply: (client) =>
+        client.patch(types.ingress, place, {
+          type: "merge",
+          body: { spec: { rules: rules.slice(0, hosts / 2) } },
+        }),
+      answer: { name: `localtargets-${name}`, target: undefined },
+    },
+  ];
+  const steps = [...healthSteps, ...ownerSteps];
+  return { name: `One Gslb with ${counted(hosts)} hosts`, steps, followsPeers: true };
 }
 
 export function gslbsByLabel(count: number): TenantLoad {
@@ -104,17 +146,28 @@ export function setReady(
 /** All hosts share one Service, so that one write changes the health of all. */
 function gslbSteps(name: string, createGslbs: TenantStep["apply"]): readonly TenantStep[] {
   const place = { namespace: tenantNamespace, name: shared };
-  const healthy = { name, target: targetOf(ownTag) };
   const createAll = async (client: KubeClient): Promise<void> => {
     await create(client, types.service, service(shared));
     await create(client, types.slice, slice(shared, true));
     await createGslbs(client);
   };
-  return [
-    { name: "created", apply: createAll, answer: healthy },
-    { name: "fails", apply: (client) => setReady(client, place, false), answer: { name, target: undefined } },
-    { name: "recovers", apply: (client) => setReady(client, place, true), answer: healthy },
-  ];
+  const stepsAt = (tag: string): readonly [TenantStep, TenantStep, TenantStep] => {
+    const isAtPeer = tag === peerTag;
+    const step = (
+      what: string,
+      isReady: boolean,
+      apply: TenantStep["apply"] = (client) => setReady(client, place, isReady),
+    ): TenantStep => ({
+      name: isAtPeer ? `${what} at the peer` : what,
+      apply,
+      answer: { name, target: isReady ? targetOf(tag) : undefined },
+      isAtPeer,
+    });
+    return [step("created", true, createAll), step("fails", false), step("recovers", true)];
+  };
+  // The peer's changes come while the local application is down, so that each one changes the answer.
+  const [created, fails, recovers] = stepsAt(ownTag);
+  return [created, fails, ...stepsAt(peerTag), recovers];
 }
 
 function create<T extends KubeObject>(client: KubeClient, type: ResourceType, object: T): Promise<unknown> {

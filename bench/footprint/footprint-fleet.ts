@@ -18,6 +18,7 @@ import {
 } from "../../test/simulation/fleet/application.ts";
 import { ClusterProcess } from "../gslb/cluster-process.ts";
 import {
+  benchToken,
   appName,
   benchParentZone,
   benchZone,
@@ -98,6 +99,11 @@ export class FootprintFleet implements AsyncDisposable {
         POD_NAMESPACE: operatorNamespace,
       },
     };
+  }
+
+  get peerConnection(): { readonly origin: string; readonly token: string } {
+    const { address, port } = endpointsOf(this.#network, peerTag).apiServer;
+    return { origin: `http://${address}:${port}`, token: benchToken };
   }
 
   /** Gives the operator the peer's TSIG key, so that one zone transfer replaces the queries for each host. */

@@ -44,3 +44,6 @@ export const appName = (index: number): string => `app-${index}`;
 export const hostName = (index: number): string => `${appName(index)}.${benchZone}`;
 /** The load balancer address of all applications in a cluster. */
 export const targetOf = (tag: string): string => `192.0.2.${tag.slice(1)}`;
+
+/** The admin token of the API server in each cluster process. */
+export const benchToken = "bench";

@@ -19,6 +19,7 @@ import { machineMs, serveCommands, type ClusterCommands, type ClusterConfig } fr
 import {
   appName,
   benchParentZone,
+  benchToken as token,
   benchZone,
   fleetKeyText,
   hostName,
@@ -26,7 +27,6 @@ import {
   targetOf,
 } from "./fleet-addresses.ts";
 
-const token = "bench";
 const writeConcurrency = 16;
 const runtime = nodeRuntime({ dataFolder: "/nonexistent", log: silentLogger });
 
