@@ -45,6 +45,8 @@ const { values: options, positionals } = parseArgs({
   },
 });
 const [suite = "quick", ...filters] = positionals;
+// A larger young generation saves simulated fleets a tenth of their CPU time. The servers of e2e tests would inherit it.
+const heapFlags = suite === "e2e" ? [] : ["--max-semi-space-size=64"];
 
 process.exitCode = await main();
 
@@ -133,7 +135,7 @@ async function runProcess(
 ): Promise<{ readonly code: number | null; readonly output: string }> {
   const child = spawn(
     process.execPath,
-    [`--test-reporter=${reporter}`, "--test-reporter-destination=stdout", entry],
+    [...heapFlags, `--test-reporter=${reporter}`, "--test-reporter-destination=stdout", entry],
     { cwd: root, env: { ...process.env, TEST_COUNTS_FILE: countsFile }, stdio: ["ignore", "pipe", "pipe"] },
   );
   let output = "";
