@@ -54,8 +54,10 @@ export function clusterNetwork(index: number): ClusterNetwork {
 export async function startRouter(): Promise<void> {
   await ip(["link set lo up", "route add blackhole default", `route add local ${clientRange} dev lo`]);
   // These belong to the network namespace. The hash policy makes multipath routes spread flows by their ports.
+  // `accept_local` lets the router forward its own queries again when a node returns them.
   const settings = {
     "ipv4/ip_forward": 1,
+    "ipv4/conf/all/accept_local": 1,
     "ipv4/fib_multipath_hash_policy": 1,
     "ipv4/conf/all/rp_filter": 0,
     "ipv4/conf/default/rp_filter": 0,
@@ -66,7 +68,8 @@ export async function startRouter(): Promise<void> {
 }
 
 /** Creates a network namespace for each node, named like the node, and routes to their Pods. */
-export async function createNetwork({ bridge, gateway, nodes }: ClusterNetwork): Promise<void> {
+export async function createNetwork(network: ClusterNetwork): Promise<void> {
+  const { bridge, gateway, nodes } = network;
   await ip([
     // A bridge without a fixed MAC address changes it when ports are added.
     `link add ${bridge} address 02:00:00:00:00:01 type bridge`,
@@ -93,8 +96,23 @@ export async function createNetwork({ bridge, gateway, nodes }: ClusterNetwork):
       ["-netns", node.name],
     );
   for (const { name } of nodes)
-    await output("nsenter", [`--net=/run/netns/${name}`, "nft", "-f", "-"], { stdin: traceTable });
+    await output("nsenter", [`--net=/run/netns/${name}`, "nft", "-f", "-"], {
+      stdin: traceTable + retryTable(network),
+    });
 }
+
+/**
+ * Returns a DNS packet that missed DNAT to the router, which sends it again until its TTL ends. That happens if kube-proxy
+ * replaces the Service's rules while the packet passes through them. The original is dropped, because its conntrack entry
+ * would keep the copy from being translated too.
+ */
+const retryTable = ({ gateway, loadBalancers }: ClusterNetwork): string => `table ip retry {
+  chain out {
+    type filter hook forward priority 101
+    iif eth0 ip daddr ${loadBalancers.k8gb} dup to ${gateway} drop
+  }
+}
+`;
 
 /**
  * Records the clients whose queries reached a node but no Pod. Conntrack cannot show them: a dropped packet gets no entry,
@@ -144,7 +162,7 @@ export async function traceQuery(client: string): Promise<string> {
     isIn() { nsenter --net=/run/netns/$node nft list set ip trace $1 | grep -qwF "$0"; }
     for node in $(ls /run/netns); do
       if isIn dropped; then echo "$node dropped it, as kube-proxy does on a node without a serving Pod"; fi
-      if isIn untranslated; then echo "$node forwarded it without DNAT: see the nftables race in docs/testing.md"; fi
+      if isIn untranslated; then echo "$node forwarded it without DNAT, so kube-proxy had no rule for the Service"; fi
       nsenter --net=/run/netns/$node sed -n "/ src=$0 /s/^/$node /p" /proc/net/nf_conntrack
     done`;
   const trace = await output("sh", ["-c", script, client]);
