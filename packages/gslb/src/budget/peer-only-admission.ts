@@ -33,7 +33,7 @@ export class PeerOnlyAdmission {
     zone: string,
     hosts: ReadonlySet<string>,
   ): { readonly admitted: ReadonlySet<string>; readonly problem?: string } {
-    const demand = this.#demandOf(zone);
+    const demand = this.#zoneDemand(zone);
     for (const [host, of] of this.#demandByHost)
       if (of === demand && !hosts.has(host)) this.#update(host, () => this.#demandByHost.delete(host));
     this.#assign(demand, hosts);
@@ -50,7 +50,7 @@ export class PeerOnlyAdmission {
   /** Records further hosts of a zone, ahead of the next `admit`. */
   add(zone: string, hosts: readonly string[]): void {
     if (hosts.length === 0) return;
-    this.#assign(this.#demandOf(zone), hosts);
+    this.#assign(this.#zoneDemand(zone), hosts);
     this.#record();
   }
 
@@ -78,7 +78,7 @@ export class PeerOnlyAdmission {
     if (known.length > 0) this.#record();
   }
 
-  #demandOf(zone: string): ZoneDemand {
+  #zoneDemand(zone: string): ZoneDemand {
     return getOrInsert(this.#zones, zone, () => ({ zone, bytes: 0, heldBytes: 0 }));
   }
 

@@ -22,7 +22,7 @@ interface Line {
 /** Causes that alerts use have a series from the start, so that the first occurrence shows as an increase. */
 const zeroCauses: readonly ChangeCause[] = ["failover", "emptied"];
 
-/** How many Gslbs, hosts and names a scrape processes before it yields, so that it delays no failover. */
+/** How many Gslbs, hosts and names a scrape processes before it yields to other work. */
 const stepsPerBatch = 300;
 const linesPerChunk = 200;
 

@@ -15,7 +15,7 @@ import type { IndexedEndpoint } from "../publish/indexed-endpoint.ts";
 import type { DnsEndpoint, DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import type { HostStates } from "../standing/host-states.ts";
 import type { SlicedWork } from "../tasks/sliced-work.ts";
-import { finish, unslicedHostsMax, type Steps } from "../tasks/steps.ts";
+import { unslicedHostsMax, type Steps } from "../tasks/steps.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 import { groupBy } from "../text/group-by.ts";
 import { PeerDeclarations, type PeerDeclarationsOptions } from "./peer-declarations.ts";
@@ -27,6 +27,7 @@ import {
   type PeerOnlyShardsOptions,
   type StoredShard,
 } from "./peer-only-shards.ts";
+import { PeerOnlySync } from "./peer-only-sync.ts";
 
 export interface PeerOnlyHostsOptions extends PeerDeclarationsOptions, PeerOnlyShardsOptions {
   readonly geoTag: string;
@@ -46,8 +47,6 @@ export interface PeerOnlyHostsOptions extends PeerDeclarationsOptions, PeerOnlyS
 }
 
 const storeAfterMs = 2_000;
-/** A sync continues in slices after this many steps, which is enough for about 100 hosts. */
-const unslicedSyncStepsMax = 200;
 /** How long a host is still served from here after a local Gslb has claimed it but has produced no records. */
 const handOverMsMax = 30_000;
 
@@ -69,6 +68,7 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
   readonly #options: PeerOnlyHostsOptions;
   readonly #declarations: PeerDeclarations;
   readonly #shards: PeerOnlyShards;
+  readonly #sync: PeerOnlySync;
   /** Hosts that local Gslbs own. */
   readonly #localHosts = new Set<string>();
   /** Local hosts that are still served from here, with the deadline in monotonic milliseconds. */
@@ -76,9 +76,6 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
   /** Local hosts that peers declare, and for which `removeHost` is about to be called. */
   readonly #leaving = new Set<string>();
   readonly #hosts = new Map<string, PeerOnlyHost>();
-  readonly #dirtyZones = new Set<string>();
-  /** The zones that have changed since their unfinished sync began. */
-  readonly #outdatedSyncs = new Set<string>();
   /** The hosts that wait to be planned, and those of them that have changed since the last microtask. */
   readonly #dirtyHosts = new Set<string>();
   readonly #touchedHosts = new Set<string>();
@@ -91,6 +88,22 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
     this.#options = options;
     this.#declarations = new PeerDeclarations(runtime.log, options);
     this.#shards = new PeerOnlyShards(runtime, options, this.#hosts);
+    this.#sync = new PeerOnlySync({
+      zones: options.zones,
+      tasks: options.tasks,
+      slices: options.slices,
+      declarations: this.#declarations,
+      hosts: {
+        get: (host) => this.#hosts.get(host),
+        ofZone: (zone) => this.#peerOnlyHostsOf(zone),
+        isPeerOnly: (host) => !this.#localHosts.has(host),
+        isLeaving: (host) => this.#leaving.has(host),
+        admit: (zone, hosts) => this.#admit(zone, hosts),
+        byShard: (hosts) => this.byShard(hosts),
+        adopt: (host, declared) => this.#adopt(host, declared),
+        withdraw: (host) => this.#withdraw(host),
+      },
+    });
     this.controller = new Controller(runtime, {
       name: "fleet-hosts",
       retryMsMax: 30_000,
@@ -178,6 +191,11 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
     }
   }
 
+  /** Orders hosts so that a slice changes few DNSEndpoints, each of which is indexed again as a whole. */
+  byShard(hosts: Iterable<string>): readonly string[] {
+    return groupBy(hosts, (host) => this.#hosts.get(host)?.key ?? String(firstShardOf(host))).flat();
+  }
+
   /** Called when no local Gslb owns a host any more. It becomes peer-only if a peer declares it. */
   removeHost(host: string): void {
     const name = canonicalName(host);
@@ -194,14 +212,7 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
 
   /** Called when a peer's declared hosts or their policies change. The work is batched in a microtask. */
   touchZone(zone: string): void {
-    this.#dirtyZones.add(canonicalName(zone));
-    if (this.#dirtyZones.size > 1) return;
-    this.#options.tasks.start("sync hosts declared by peers", async () => {
-      await Promise.resolve();
-      const zones = [...this.#dirtyZones];
-      this.#dirtyZones.clear();
-      for (const each of zones) this.#startSync(each);
-    });
+    this.#sync.touch(zone);
   }
 
   /** Called when zones are added or removed. */
@@ -291,70 +302,11 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
     );
   }
 
-  /** Syncs a small zone at once. A large one continues in slices, and is synced again if it changes meanwhile. */
-  #startSync(zone: string): void {
-    const slices = this.#options.slices?.();
-    // A queue of its own, so that the failover of many hosts does not wait for it.
-    const job = `${zone}/peer-only sync`;
-    if (slices?.afterwards(job, () => this.touchZone(zone)) === true) {
-      this.#outdatedSyncs.add(zone);
-      return;
-    }
-    this.#outdatedSyncs.delete(zone);
-    const steps = this.#syncZone(zone);
-    if (slices?.isRunning !== true) return finish(steps);
-    for (let count = 0; count < unslicedSyncStepsMax; count++) if (steps.next().done === true) return;
-    slices.start(job, steps);
-  }
-
-  *#syncZone(zone: string): Steps {
-    const isServed = (): boolean => this.#options.zones().some((each) => canonicalName(each) === zone);
-    const isPeerOnly = (host: string): boolean => !this.#localHosts.has(host);
-    const isCounted = (host: string): boolean => isPeerOnly(host) || this.#leaving.has(host);
-    const wasServed = isServed();
-    const served = new Set(this.#peerOnlyHostsOf(zone));
-    // A peer that has not replied since startup may still declare a served host.
-    const unconfirmed = wasServed && !this.#declarations.areKnown(zone) ? served : [];
-    const declared = wasServed
-      ? yield* this.#declarations.hosts(zone, (host) => served.has(host) || isCounted(host))
-      : new Set<string>();
-    const admitted = this.#admit(zone, new Set([...declared, ...unconfirmed].filter(isCounted)));
-    const dropped = [...served].filter((host) => isPeerOnly(host) && !admitted.has(host));
-    const isDeclaredAgain = (host: string): boolean =>
-      this.#outdatedSyncs.has(zone) && !declared.has(host) && this.#declarations.declares(zone, host);
-    yield;
-    // Between any two steps, a Gslb may claim a host, a peer may change its hosts, and the zone may be removed.
-    for (const host of this.#byShard(dropped)) {
-      if (isPeerOnly(host) && this.#hosts.get(host)?.zone === zone && !isDeclaredAgain(host))
-        this.#withdraw(host);
-      yield;
-    }
-    const policyOf = this.#declarations.policies(zone);
-    for (const host of this.#byShard(admitted)) {
-      const [known, policy] = [this.#hosts.get(host), policyOf(host)];
-      const isChanged =
-        known?.zone === zone
-          ? !deepEqual(policy ?? known.policy, known.policy)
-          : this.#declarations.declares(zone, host);
-      if (isChanged && isPeerOnly(host) && isServed()) this.#adopt(host, { zone, policy });
-      yield;
-    }
-    // `touchAll` misses a removed zone that has no hosts yet.
-    if (wasServed && !isServed()) this.touchZone(zone);
-    else if (!this.#outdatedSyncs.has(zone))
-      this.#declarations.report(zone, [...admitted].filter(isPeerOnly).sort());
-  }
-
   /** Visits many hosts in slices, and a few at once. */
   #forEach(hosts: readonly string[], visit: (host: string) => void): void {
     const slices = this.#options.slices?.();
     if (slices?.isRunning !== true || hosts.length <= unslicedHostsMax) return hosts.forEach(visit);
-    slices.start(`peer-only batch ${++this.#batches}`, visitInSteps(this.#byShard(hosts), visit));
-  }
-
-  /** In this order, a slice changes few DNSEndpoints, each of which is indexed again as a whole. */
-  #byShard(hosts: Iterable<string>): readonly string[] {
-    return groupBy(hosts, (host) => this.#hosts.get(host)?.key ?? String(firstShardOf(host))).flat();
+    slices.start(`peer-only batch ${++this.#batches}`, visitInSteps(this.byShard(hosts), visit));
   }
 
   #withdraw(host: string): void {

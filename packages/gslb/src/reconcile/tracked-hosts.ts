@@ -2,14 +2,11 @@ import type { Peers } from "../peers/peers.ts";
 import type { PublishedPolicy } from "../policy/published-policy.ts";
 import { hasHostReport } from "../protocol/host-report.ts";
 import { finish, type Steps } from "../tasks/steps.ts";
-import { groupBy } from "../text/group-by.ts";
 import type { HostClaims } from "./host-claims.ts";
-import { firstShardOf } from "./peer-only-shards.ts";
+import type { PeerOnlyHosts } from "./peer-only-hosts.ts";
 
-export interface HostTracker extends Pick<Peers, "addHost" | "removeHost"> {
-  /** See `PeerOnlyHosts.expectRemoval`. */
-  expectRemoval?(hosts: readonly string[]): void;
-}
+export type HostTracker = Pick<Peers, "addHost" | "removeHost"> &
+  Partial<Pick<PeerOnlyHosts, "expectRemoval" | "byShard">>;
 
 /**
  * The hosts whose peer targets are tracked, and the Gslb that each is tracked for. A host stays tracked when another
@@ -44,8 +41,7 @@ export class TrackedHosts {
     const nextOwner = (host: string): string => this.#claims.holder(host) ?? key;
     if (others.length > 0)
       this.#peers.expectRemoval?.(others.filter((host) => isOwn(host) && nextOwner(host) === key));
-    // They may become peer-only. In this order, a slice changes few of the DNSEndpoints that store those.
-    for (const host of groupBy(others, (each) => String(firstShardOf(each))).flat()) {
+    for (const host of this.#peers.byShard?.(others) ?? others) {
       yield;
       if (!isOwn(host)) continue;
       if (nextOwner(host) === key) {

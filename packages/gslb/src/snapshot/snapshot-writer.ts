@@ -28,7 +28,7 @@ const mode = 0o600;
 
 /**
  * Keeps the snapshot file up to date with the informer caches. Only those that changed are compressed again. That runs in
- * slices, so that it delays no failover.
+ * slices, so that a failover can run meanwhile.
  */
 export class SnapshotWriter {
   readonly #runtime: Pick<Runtime, "clock" | "disk" | "log">;
