@@ -388,3 +388,13 @@ test("the watches that ask for a second connection share one, and no other reque
     (await harness.simulation.complete(harness.client.watch(configMaps, { secondConnection }))).close();
   assert.deepEqual(harness.requestClients, [0, 1, 1, 0]);
 });
+
+test("a large response to a write is decoded whole, and may be changed", async () => {
+  const data = Object.fromEntries(
+    Array.from({ length: 6_000 }, (_, index) => [`key-${index}`, "é".repeat(50)]),
+  );
+  const harness = client(() => json({ ...webObject, data }));
+  const written = await harness.simulation.complete(harness.client.update(configMaps, webObject));
+  assert.deepEqual(written, { ...webObject, data });
+  assert.ok(!Object.isFrozen(written.metadata));
+});

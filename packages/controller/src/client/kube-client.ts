@@ -12,7 +12,7 @@ import {
 import type { Runtime } from "@meridian/runtime";
 import { tryParseJson } from "@meridian/runtime/internal";
 import { deadlineSignal } from "../deadline-signal.ts";
-import { largeObjectBytes, yieldToIo } from "../large-objects.ts";
+import { largeObjectBytes } from "../large-objects.ts";
 import type { ApiConnections } from "./api-connections.ts";
 import { ApiError } from "./api-error.ts";
 import { clientTransport, type KubeClientOptions } from "./client-options.ts";
@@ -39,6 +39,8 @@ import type {
 import { collectionPath, objectPath, refOf, withQuery, type ObjectRef } from "./resource-path.ts";
 import { deadlineExceeded, type Exchange, type Transport } from "./transport.ts";
 import { readRawList } from "./raw-list.ts";
+import { decodeAhead } from "./decode-ahead.ts";
+import { SlicedJsonParser } from "./sliced-json.ts";
 import { openRawWatch, openWatchStream, type RawWatch, type WatchBody } from "./watch-stream.ts";
 import { responseFormat } from "./wire-format.ts";
 
@@ -57,6 +59,7 @@ export class KubeClient implements AsyncDisposable {
   /** The default namespace. */
   readonly namespace: string;
   readonly #clock: Runtime["clock"];
+  readonly #parser: SlicedJsonParser;
   readonly #transport: Transport;
   readonly #connections: ApiConnections;
   readonly #credentials: CredentialSource | undefined;
@@ -68,6 +71,7 @@ export class KubeClient implements AsyncDisposable {
     this.origin = origin;
     this.namespace = options.namespace ?? "default";
     this.#clock = runtime.clock;
+    this.#parser = new SlicedJsonParser(runtime.clock);
     this.#transport = transport;
     this.#connections = connections;
     this.#credentials = options.credentials;
@@ -141,7 +145,11 @@ export class KubeClient implements AsyncDisposable {
 
   /** Like `watch`, but does not decode the objects. */
   async watchRaw(type: ResourceType, options: WatchOptions & RawOptions = {}): Promise<RawWatch> {
-    return openRawWatch(await this.#openWatch(type, options), type, this.#clock);
+    const source = await this.#openWatch(type, options);
+    const watch = openRawWatch(source, type);
+    return options.decodeAhead === true && source.format === undefined
+      ? decodeAhead(watch, this.#parser)
+      : watch;
   }
 
   /**
@@ -319,16 +327,14 @@ export class KubeClient implements AsyncDisposable {
 
   async #json(exchange: Exchange, options: RequestOptions): Promise<object> {
     const text = await this.#text(exchange, options);
-    // The watch event for a write arrives with its response, and is decoded too.
+    // A large list is usually read at startup, when no other work is waiting.
     const isLargeWrite = text.length > largeObjectBytes && exchange.body !== undefined;
-    if (isLargeWrite) await yieldToIo(this.#clock);
     let response: unknown;
     try {
-      response = JSON.parse(text);
+      response = isLargeWrite ? await this.#parser.parse(Buffer.from(text.trim())) : JSON.parse(text);
     } catch (cause) {
       throw malformed(exchange.subject, "the response is not valid JSON", cause);
     }
-    if (isLargeWrite) await yieldToIo(this.#clock);
     if (typeof response === "object" && response !== null) return response;
     throw malformed(exchange.subject, "the response is not a JSON object");
   }

@@ -45,6 +45,8 @@ export interface ObjectReading extends ObjectSpan {
   /** The byte range of the UID in `octets`. Empty if the object has no UID. */
   readonly uidStart: number;
   readonly uidEnd: number;
+  /** The deeply frozen object, if the watch has decoded it already. See `InformerOptions.decodeAhead`. */
+  readonly decoded?: unknown;
 }
 
 /**

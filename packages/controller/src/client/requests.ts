@@ -35,6 +35,8 @@ export interface RawOptions {
   readonly wireFormat?: WireFormat | undefined;
   /** Lets the server compress a list (gzip). Default false. */
   readonly compressed?: boolean | undefined;
+  /** For a watch. See `InformerOptions.decodeAhead`. */
+  readonly decodeAhead?: boolean | undefined;
 }
 
 /** Selects objects in a collection. */

@@ -1,8 +1,7 @@
 import type { ObjectLike } from "@meridian/kube";
-import { messageOf, type Clock, type HttpBody } from "@meridian/runtime";
+import { messageOf, readBody, type HttpBody } from "@meridian/runtime";
 import { ControllerError } from "../controller-error.ts";
 import type { DeadlineSignal } from "../deadline-signal.ts";
-import { largeObjectBytes, readBodyYielding } from "../large-objects.ts";
 import { ApiError, isApiError } from "./api-error.ts";
 import { ContainerScanner } from "./container-scanner.ts";
 import { decodeJsonStream, documentBytesMaxDefault, documentStart } from "./json-stream.ts";
@@ -55,15 +54,12 @@ export function openWatchStream<T extends ObjectLike>(source: WatchBody): WatchS
 export function openRawWatch(
   source: WatchBody,
   type: { readonly kind: string; readonly namespaced: boolean },
-  clock: Pick<Clock, "after">,
 ): RawWatch {
   const end = endOf(source);
   return {
     close: end.close,
     async read(onEvent, onSkipped = () => {}) {
-      let bytesSinceEvent = 0;
       const take = (event: RawWatchEvent | undefined): "stop" | void => {
-        bytesSinceEvent = 0;
         if (event === undefined) return onSkipped();
         if (onEvent(event) !== "stop") return undefined;
         // Abort the request now instead of draining the body.
@@ -72,13 +68,8 @@ export function openRawWatch(
       };
       const reader = source.format?.watchReader(take) ?? jsonWatchReader(type, take);
       try {
-        await readBodyYielding(source.body, {
-          clock,
-          isInLargeObject: () => bytesSinceEvent > largeObjectBytes,
-          take(chunk) {
-            bytesSinceEvent += chunk.length;
-            if (!end.closed) reader.push(chunk);
-          },
+        await readBody(source.body, (chunk) => {
+          if (!end.closed) reader.push(chunk);
         });
         if (!end.closed) reader.finish();
       } catch (error) {

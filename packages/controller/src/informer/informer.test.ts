@@ -4,6 +4,7 @@ import { conflict, objectKey, type ConfigMap } from "@meridian/kube";
 import { informerHarness } from "../testdata/informer-harness.ts";
 import { refusals } from "../testdata/config-map-server.ts";
 import { enqueueKeys, type InformerHandler } from "./informer-handler.ts";
+import { dropManagedFields } from "./managed-fields.ts";
 import { Informer, type InformerObserver } from "./informer.ts";
 
 /** A handler that records its calls. */
@@ -350,6 +351,30 @@ test("keys of the old and the new state are enqueued", () => {
   });
   void handler.onUpdate?.(object({ x: "" }), object({ y: "" }), { resync: false });
   assert.deepEqual(keys, ["a", "x", "y"]);
+});
+
+test("with decodeAhead, a large object arrives in order, frozen and transformed, and is never parsed whole", async (context) => {
+  const { apiServer, informer, start, pass, isEqual } = await informerHarness({
+    decodeAhead: true,
+    transform: dropManagedFields,
+  });
+  const { handler, take } = recorder();
+  informer.addHandler(handler);
+  start();
+  await pass(1000);
+  const padding = Object.fromEntries(
+    Array.from({ length: 6_000 }, (_, index) => [`key-${index}`, "x".repeat(100)]),
+  );
+  const parse = context.mock.method(JSON, "parse");
+  apiServer.put("large", { v: "1", ...padding });
+  apiServer.put("small", { v: "1" });
+  await pass(1000);
+  const longest = Math.max(...parse.mock.calls.map((call) => call.arguments[0].length));
+  assert.ok(longest < 300_000, `${longest} characters were parsed at once`);
+  assert.deepEqual(take(), ["add large=1", "add small=1"]);
+  const large = informer.lister.get("n/large")!;
+  assert.ok([large, large.metadata, large.data].every((part) => Object.isFrozen(part)) && isEqual());
+  assert.equal(large.metadata.managedFields, undefined);
 });
 
 test("a paused iteration of the encoded objects returns them as they were when it began", async () => {

@@ -87,6 +87,11 @@ export interface InformerOptions<T extends ObjectLike = KubeObject> extends Info
    */
   readonly secondConnection?: boolean;
   /**
+   * Whether to decode JSON objects of over 256 KiB in slices when their watch events arrive. Later events wait meanwhile.
+   * Use it if a filter, index or handler decodes every object, and any transform is `dropManagedFields`. Default false.
+   */
+  readonly decodeAhead?: boolean;
+  /**
    * Called for each failed list or watch. Returning `stop` makes `run` reject with the error. By default every failure
    * is retried: even a 403 clears once the RBAC permission is granted.
    */
@@ -420,6 +425,7 @@ export class Informer<T extends ObjectLike = KubeObject> {
       wireFormat: this.#options.wireFormat,
       compressed: this.#options.compressed ?? true,
       secondConnection: this.#options.secondConnection,
+      decodeAhead: this.#options.decodeAhead,
       onFailure: this.#options.onFailure,
     });
   }

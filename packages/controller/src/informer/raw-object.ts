@@ -127,6 +127,11 @@ export class RawObject<T> {
     this.#memo = new WeakRef(value);
   }
 
+  /** Like `remember`, for a value that was parsed from the same JSON. If `decode` would refuse it, it is ignored. */
+  rememberIfConsistent(value: { readonly metadata?: ObjectMeta | null }): void {
+    if (this.#differingField(value.metadata ?? {}) === undefined) this.remember(value);
+  }
+
   /** Whether both have the same UID, as opposed to one being recreated under the same name. */
   hasUidOf(other: RawObject<T>): boolean {
     return sameBytes(

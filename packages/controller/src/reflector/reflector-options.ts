@@ -38,6 +38,7 @@ export interface ReflectorOptions {
   readonly wireFormat?: WireFormat | undefined;
   readonly compressed?: boolean | undefined;
   readonly secondConnection?: boolean | undefined;
+  readonly decodeAhead?: boolean | undefined;
   /** Called for each failure. If it throws, the error is logged and ignored. */
   readonly onFailure?: ((error: unknown, about: FailureNotice) => FailureVerdict) | undefined;
 }

@@ -152,7 +152,7 @@ export class Reflector {
     place: Extract<ReflectorPlace, { readonly at: "streaming" | "watching" }>,
     signal: AbortSignal,
   ): Promise<void> {
-    const { client, type, target, wireFormat, secondConnection } = this.#options;
+    const { client, type, target, wireFormat, secondConnection, decodeAhead } = this.#options;
     target.discard();
     using deadline = deadlineSignal(this.#clock, { signal });
     let stream: RawWatch;
@@ -162,6 +162,7 @@ export class Reflector {
         signal: deadline.signal,
         wireFormat,
         secondConnection,
+        decodeAhead,
         timeoutSeconds: 300 + Math.floor(this.#random.float() * 301),
         resourceVersion: place.version === "" ? undefined : place.version,
         ...(place.at === "streaming"

@@ -1,0 +1,86 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { setImmediate as turn } from "node:timers/promises";
+import { decodeAhead } from "./decode-ahead.ts";
+import { readingOf } from "./object-reading.ts";
+import type { RawWatchEvent } from "./wire-format.ts";
+
+const large = 300_000;
+
+/** A watch and a parser that the test drives. The reader stops at "stop" and throws at "throw". */
+function reading() {
+  const seen: string[] = [];
+  const parses: { resolve: (value: unknown) => void; reject: (error: Error) => void }[] = [];
+  const source = { push: (_: RawWatchEvent): unknown => undefined, end: () => {}, fail: (_: Error) => {} };
+  const watch = decodeAhead(
+    {
+      read: (push) => new Promise((end, fail) => Object.assign(source, { push, end, fail })),
+      close: () => source.end(),
+    },
+    { parse: () => new Promise((resolve, reject) => parses.push({ resolve, reject })) },
+  );
+  const done = watch.read((event) => {
+    if (!("reading" in event)) return void seen.push(event.type);
+    const { octets, start, end, decoded = "undecoded" } = event.reading;
+    const { name } = JSON.parse(octets.toString("utf8", start, end)).metadata;
+    seen.push(`${name} ${decoded as string}`);
+    if (name === "throw") throw new Error("malformed");
+    return name === "stop" ? "stop" : undefined;
+  });
+  const send = (name: string, length = 0): unknown => {
+    const sent = readingOf({ metadata: { name }, data: "x".repeat(length) });
+    const verdict = source.push({ type: "ADDED", reading: sent });
+    // A watch reuses its buffer.
+    sent.octets.fill(0);
+    return verdict;
+  };
+  return { seen, parses, source, done, send };
+}
+
+test("later events do not overtake a large object, and the watch ends after them", async () => {
+  const { seen, parses, source, done, send } = reading();
+  send("a");
+  send("b", large);
+  send("c");
+  source.push({ type: "BOOKMARK", object: { apiVersion: "v1", kind: "ConfigMap", metadata: {} } });
+  source.fail(new Error("reset"));
+  await turn();
+  assert.deepEqual(seen, ["a undecoded"]);
+  parses[0]!.resolve("decoded");
+  await assert.rejects(done, /reset/);
+  assert.deepEqual(seen, ["a undecoded", "b decoded", "c undecoded", "BOOKMARK"]);
+});
+
+test("an object that cannot be parsed is passed on undecoded", async () => {
+  const { seen, parses, send } = reading();
+  send("a", large);
+  parses[0]!.reject(new SyntaxError());
+  await turn();
+  send("b", large);
+  parses[1]!.resolve("decoded");
+  await turn();
+  assert.deepEqual(seen, ["a undecoded", "b decoded"]);
+});
+
+test("no more than 8 MiB wait, and no event gets the object of another", async () => {
+  const { seen, parses, send } = reading();
+  for (const name of ["a", "b", "c"]) send(name, 3 * 2 ** 20);
+  assert.deepEqual(seen, ["a undecoded"]);
+  for (const [index, name] of ["a", "b", "c"].entries()) {
+    parses[index]!.resolve(`as ${name}`);
+    await turn();
+  }
+  assert.deepEqual(seen, ["a undecoded", "b as b", "c as c"]);
+});
+
+test("nothing follows an event at which the reader stops or throws", async () => {
+  for (const name of ["stop", "throw"])
+    for (const isOverflow of [false, true]) {
+      const { seen, parses, done, send } = reading();
+      send(name, large);
+      assert.equal(send("later", isOverflow ? 8 * 2 ** 20 : 0), isOverflow ? "stop" : undefined);
+      parses[0]!.resolve("decoded");
+      await (name === "throw" ? assert.rejects(done, /malformed/) : done);
+      assert.deepEqual(seen, [`${name} ${isOverflow ? "undecoded" : "decoded"}`]);
+    }
+});

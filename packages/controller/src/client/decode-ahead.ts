@@ -1,0 +1,87 @@
+import { largeObjectBytes } from "../large-objects.ts";
+import type { ObjectReading } from "./object-reading.ts";
+import type { SlicedJsonParser } from "./sliced-json.ts";
+import type { RawWatch } from "./watch-stream.ts";
+import type { RawWatchEvent } from "./wire-format.ts";
+
+/** Beyond this, the waiting events are passed on undecoded, because a watch has no backpressure. */
+const waitingBytesMax = 8 * 2 ** 20;
+
+/** Decodes the large objects of a JSON watch in slices before it passes them on. Later events wait, to keep the order. */
+export function decodeAhead(watch: RawWatch, parser: Pick<SlicedJsonParser, "parse">): RawWatch {
+  const waiting: RawWatchEvent[] = [];
+  let waitingBytes = 0;
+  let isClosed = false;
+  const close = (): void => {
+    isClosed = true;
+    waiting.length = 0;
+    watch.close();
+  };
+  const read: RawWatch["read"] = async (onEvent, onSkipped) => {
+    let decoding: Promise<void> | undefined;
+    let failure: { readonly error: unknown } | undefined;
+    const passOnFirst = (decoded?: unknown): void => {
+      const event = waiting.shift()!;
+      waitingBytes -= bytesOf(event);
+      try {
+        const withObject = "reading" in event ? { ...event, reading: { ...event.reading, decoded } } : event;
+        if (onEvent(withObject) === "stop") close();
+      } catch (error) {
+        failure = { error };
+        close();
+      }
+    };
+    const decodeAll = async (): Promise<void> => {
+      for (let [event] = waiting; event !== undefined; [event] = waiting) {
+        let decoded: unknown;
+        // The reader finds invalid JSON itself when it decodes the bytes.
+        if ("reading" in event && bytesOf(event) > largeObjectBytes)
+          decoded = await parser.parse(event.reading.octets, { isFrozen: true }).catch(() => undefined);
+        if (waiting[0] === event) passOnFirst(decoded);
+      }
+      decoding = undefined;
+    };
+    try {
+      await watch.read((event) => {
+        if (waiting.length === 0 && bytesOf(event) <= largeObjectBytes) return onEvent(event);
+        waiting.push("reading" in event ? { ...event, reading: copyOf(event.reading) } : event);
+        waitingBytes += bytesOf(event);
+        while (waitingBytes > waitingBytesMax && waiting.length > 0) passOnFirst();
+        if (waiting.length > 0) decoding ??= decodeAll();
+        return isClosed ? "stop" : undefined;
+      }, onSkipped);
+    } finally {
+      // The events that arrived before the end are valid, also if the watch has failed.
+      await decoding;
+    }
+    if (failure !== undefined) throw failure.error;
+  };
+  return { read, close };
+}
+
+function bytesOf(event: RawWatchEvent): number {
+  return "reading" in event ? event.reading.end - event.reading.start : 0;
+}
+
+function copyOf({
+  octets,
+  start,
+  end,
+  format,
+  key,
+  version,
+  uidStart,
+  uidEnd,
+}: ObjectReading): ObjectReading {
+  const uid =
+    uidEnd > uidStart ? { uidStart: uidStart - start, uidEnd: uidEnd - start } : { uidStart: 0, uidEnd: 0 };
+  return {
+    octets: Buffer.from(octets.subarray(start, end)),
+    start: 0,
+    end: end - start,
+    format,
+    key,
+    version,
+    ...uid,
+  };
+}

@@ -1,0 +1,122 @@
+import { freeze } from "@meridian/kube";
+import type { Clock } from "@meridian/runtime";
+import { freezeTree } from "../informer/raw-object.ts";
+import { largeObjectBytes } from "../large-objects.ts";
+import { isWhiteSpace, skipToValue, skipValue, unsure } from "./json-scan.ts";
+
+export interface SlicedJsonOptions {
+  /** Whether to freeze the result deeply. */
+  readonly isFrozen?: boolean;
+  /** The size of the parts that are parsed at once. */
+  readonly partBytes?: number;
+}
+
+/** The byte range of a value. In an object, its key starts at `keyStart`. */
+interface Member {
+  readonly keyStart: number;
+  readonly start: number;
+  readonly end: number;
+}
+
+type Steps<T> = Generator<void, T, void>;
+
+/** Each level scans its bytes again. The long lists of a Kubernetes object are not nested deeper. */
+const depthMax = 4;
+const comma = 0x2c;
+const [openBrace, closeBrace, openBracket, closeBracket] = [0x7b, 0x7d, 0x5b, 0x5d];
+
+/** Parses large JSON documents, and lets other work run between their parts. */
+export class SlicedJsonParser {
+  readonly #clock: Pick<Clock, "sleep">;
+  #last: Promise<unknown> = Promise.resolve();
+
+  constructor(clock: Pick<Clock, "sleep">) {
+    this.#clock = clock;
+  }
+
+  /**
+   * Has the result of `JSON.parse`. Documents take turns as a whole, which limits the memory for partial results.
+   *
+   * @throws SyntaxError
+   */
+  parse(bytes: Buffer, options: SlicedJsonOptions = {}): Promise<unknown> {
+    const result = this.#last.then(async () => {
+      const steps = parseInSteps(bytes, options);
+      for (let step = steps.next(); ; step = steps.next()) {
+        await this.#clock.sleep(0);
+        if (step.done === true) return step.value;
+      }
+    });
+    // Not `result`, which would keep the document in memory.
+    this.#last = result.then(ignore, ignore);
+    return result;
+  }
+}
+
+function ignore(): void {}
+
+function* parseInSteps(
+  bytes: Buffer,
+  { isFrozen = false, partBytes = largeObjectBytes }: SlicedJsonOptions,
+  depth = 0,
+): Steps<unknown> {
+  const parse = (text: string): unknown => {
+    const value: unknown = JSON.parse(text);
+    return isFrozen && typeof value === "object" && value !== null ? freezeTree(value) : value;
+  };
+  yield;
+  const parts = bytes.length > partBytes && depth < depthMax ? partsOf(bytes, partBytes) : undefined;
+  if (parts === undefined) return parse(bytes.toString());
+  const isArray = bytes[0] === openBracket;
+  const results: object[] = [];
+  for (const { keyStart, start, end } of parts) {
+    if (end - start > partBytes) {
+      const value = yield* parseInSteps(bytes.subarray(start, end), { isFrozen, partBytes }, depth + 1);
+      if (isArray) results.push([value]);
+      else results.push({ [keyOf(bytes.toString("utf8", keyStart, start))]: value });
+    } else {
+      yield;
+      const text = bytes.toString("utf8", keyStart, end);
+      results.push(parse(isArray ? `[${text}]` : `{${text}}`) as object);
+    }
+  }
+  // Unlike `Object.assign`, `fromEntries` keeps a `__proto__` key as data.
+  const whole = isArray ? results.flat() : Object.fromEntries(results.flatMap(Object.entries));
+  return isFrozen ? freeze(whole) : whole;
+}
+
+/** @param text a key and its colon */
+function keyOf(text: string): string {
+  return Object.keys(JSON.parse(`{${text}0}`) as object)[0]!;
+}
+
+/**
+ * Splits an array or object into parts: one member whose value exceeds `partBytes`, or a run of members that does not.
+ *
+ * @returns `undefined` for any other value, and for invalid JSON that parsing the parts would not reveal
+ */
+function partsOf(bytes: Buffer, partBytes: number): readonly Member[] | undefined {
+  const last = bytes.length - 1;
+  const isArray = bytes[0] === openBracket && bytes[last] === closeBracket;
+  if (!isArray && (bytes[0] !== openBrace || bytes[last] !== closeBrace)) return undefined;
+  const skipSpace = (from: number): number => {
+    let at = from;
+    while (isWhiteSpace(bytes[at]!)) at++;
+    return at;
+  };
+  const parts: Member[] = [];
+  for (let at = 0; at < last;) {
+    if (at > 0 && bytes[at] !== comma) return undefined;
+    const keyStart = skipSpace(at + 1);
+    const keyEnd = isArray ? undefined : skipValue(bytes, keyStart);
+    if (keyEnd === unsure) return undefined;
+    const start = keyEnd === undefined ? keyStart : skipToValue(bytes, keyEnd - 1);
+    const end = start === unsure ? unsure : skipValue(bytes, start);
+    if (end <= start || end > last) return undefined;
+    const run = parts.at(-1);
+    if (run !== undefined && end - run.start <= partBytes) parts[parts.length - 1] = { ...run, end };
+    else parts.push({ keyStart, start, end });
+    at = skipSpace(end);
+  }
+  return parts;
+}
