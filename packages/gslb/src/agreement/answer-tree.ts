@@ -1,4 +1,4 @@
-import { createHash } from "node:crypto";
+import { hash } from "node:crypto";
 import { deepEqual } from "@meridian/kube";
 import type { DigestNode } from "./digest-records.ts";
 import { outcomeOf, staticAnswer, type HostAnswer } from "./host-answer.ts";
@@ -93,7 +93,9 @@ export function childPaths(path: string): readonly string[] {
 
 /** 60 bits of SHA-256 in base 32. Anyone can query the tree, so it must not list host names. */
 export function hostId(name: string): string {
-  return (sha256(name).readBigUInt64BE() >> 4n).toString(32).padStart(12, "0");
+  return BigInt(`0x${sha256(name).slice(0, 15)}`)
+    .toString(32)
+    .padStart(12, "0");
 }
 
 function isBalanced(answer: HostAnswer | undefined): boolean {
@@ -101,9 +103,10 @@ function isBalanced(answer: HostAnswer | undefined): boolean {
 }
 
 function entryDigest(id: string, answer: HostAnswer | undefined): number {
-  return answer === undefined ? 0 : sha256(`${id} ${outcomeOf(answer)}`).readUInt32BE();
+  return answer === undefined ? 0 : Number.parseInt(sha256(`${id} ${outcomeOf(answer)}`).slice(0, 8), 16);
 }
 
-function sha256(text: string): Buffer {
-  return createHash("sha256").update(text).digest();
+/** In hex. A `Hash` or `Buffer` for each of 10,000 hosts would lengthen the garbage collector's pauses. */
+function sha256(text: string): string {
+  return hash("sha256", text);
 }

@@ -64,12 +64,12 @@ export class ClusterCache implements ReferenceSource {
     const informer = <T extends KubeObject>(
       type: ResourceType<T>,
       transform: (object: T) => T,
-      { secondConnection = false } = {},
+      { secondConnection = false, decodeAhead = false } = {},
     ): Informer<T> => {
-      const options = { client, type, transform, secondConnection };
+      const options = { client, type, transform, secondConnection, decodeAhead };
       return budget?.informer(options) ?? new Informer<T>(runtime, options);
     };
-    this.canonicalGslbs = informer<Gslb>(gslbType, dropManagedFields);
+    this.canonicalGslbs = informer<Gslb>(gslbType, dropManagedFields, { decodeAhead: true });
     this.legacyGslbs = this.optional.of(legacyGslbs);
     this.gslbs = new GslbsWithGrace(runtime.clock, {
       existing: new EffectiveGslbs({ canonical: this.canonicalGslbs, legacy: this.legacyGslbs }),
@@ -78,7 +78,7 @@ export class ClusterCache implements ReferenceSource {
       signal: tasks.signal,
     });
     this.zones = new Informer<ZoneDelegation>(runtime, { client, type: zoneDelegationType });
-    this.endpoints = informer<DnsEndpoint>(dnsEndpointType, dropManagedFields);
+    this.endpoints = informer<DnsEndpoint>(dnsEndpointType, dropManagedFields, { decodeAhead: true });
     this.ingresses = informer<Ingress>(ingressType, dropManagedFields);
     this.services = informer(serviceType, trimService);
     // A failover starts with one of these events, which must not wait for the status of a large Gslb to arrive.

@@ -1,5 +1,6 @@
 import { rankOf } from "../policy/strategy-table.ts";
 import type { Strategy } from "../policy/strategy-type.ts";
+import type { Steps } from "../tasks/steps.ts";
 import type { HostHealth } from "./health/health.ts";
 import { allDownModeOf } from "./host-records.ts";
 import type { GslbPlan } from "./plan-gslb.ts";
@@ -25,14 +26,17 @@ export interface GslbMetricValues {
   readonly endpoints: ReadonlyMap<string, number>;
 }
 
-export function gslbMetricValues(
+/** Takes a step per record and host. */
+export function* gslbMetricValues(
   plan: Pick<GslbPlan, "status" | "hosts" | "policy" | "records">,
   self: string,
-): GslbMetricValues {
+): Steps<GslbMetricValues> {
   const { status, hosts } = plan;
   const endpoints = new Map<string, number>();
-  for (const { dnsName = "", targets = [] } of plan.records ?? [])
+  for (const { dnsName = "", targets = [] } of plan.records ?? []) {
     endpoints.set(dnsName, (endpoints.get(dnsName) ?? 0) + (targets?.length ?? 0));
+    yield;
+  }
   const byHealth = new Map(hostHealths.map((health) => [health, 0]));
   for (const { health } of hosts) byHealth.set(health, (byHealth.get(health) ?? 0) + 1);
   const answered = Object.values(status.healthyRecords).flat();
@@ -42,23 +46,24 @@ export function gslbMetricValues(
     hosts: byHealth,
     healthyRecords: answered.length,
     healthyLocalRecords: own.filter((address) => inAnswers.has(address)).length,
-    answered: answeredByStatus(plan, { self, endpoints }),
+    answered: yield* answeredByStatus(plan, { self, endpoints }),
     endpoints,
   };
 }
 
-function answeredByStatus(
+function* answeredByStatus(
   { hosts, policy, records = [] }: Pick<GslbPlan, "hosts" | "policy" | "records">,
   { self, endpoints }: { readonly self: string; readonly endpoints: ReadonlyMap<string, number> },
-): GslbMetricValues["answered"] {
+): Steps<GslbMetricValues["answered"]> {
   const strategy = policy.policy?.strategy;
   if (strategy === undefined) return undefined;
   const suffix = strategy.type !== "failover" ? "" : rankOf(strategy, self) === 0 ? "_primary" : "_secondary";
   const byStatus = new Map(hostHealths.map((health) => [`${health}${suffix}`, 0]));
   const down = new Set(
-    records.flatMap((record) => (allDownModeOf(record) === undefined ? [] : [record.dnsName])),
+    records.filter((record) => allDownModeOf(record) !== undefined).map(({ dnsName }) => dnsName),
   );
   for (const { host, health } of hosts) {
+    yield;
     if (down.has(host)) continue;
     const status = `${health}${suffix}`;
     byStatus.set(status, (byStatus.get(status) ?? 0) + (endpoints.get(host) ?? 0));

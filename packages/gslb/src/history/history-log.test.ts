@@ -81,6 +81,8 @@ test("a flapping link does not push a removal out", () => {
       shares: {},
     });
   assert.deepEqual([log.entries.length, log.entries[0]!.cause], [201, "HostRemoved"]);
+  log.add(change(6e6, "HostRemoved", "b"));
+  assert.deepEqual(log.entriesWith("HostRemoved"), [log.entries[0], log.entries.at(-1)]);
 });
 
 test("policy changes share an entry only if they change the same settings", () => {

@@ -62,6 +62,12 @@ export class HistoryLog {
     return bounded([...this.#closed, ...this.#open.map(storedEntry)]);
   }
 
+  /** The same as filtering `entries`, but does not sort and compress the hosts of other kinds of entries. */
+  entriesWith(cause: HistoryCause): readonly StoredEntry[] {
+    const open = this.#open.filter(({ head }) => kinds[head.cause] === kinds[cause]);
+    return bounded([...this.#closed, ...open.map(storedEntry)]).filter((entry) => entry.cause === cause);
+  }
+
   add({ move, note, ...change }: Change): void {
     const { at, cause, cluster, shares, scope = [] } = change;
     const subject = move?.host ?? `cluster ${cluster} ${scope.join()}`;

@@ -88,7 +88,7 @@ export class HistoryRecorder extends EventEmitter<{ change: []; removed: [hosts:
 
   /** The hosts that were removed recently and have not returned, with the time in wall-clock milliseconds. */
   get removed(): readonly (readonly [host: string, at: number])[] {
-    const removals = removalsSince(this.#log.entries, this.#clock.now() - removalAlertMs);
+    const removals = removalsSince(this.#log.entriesWith("HostRemoved"), this.#clock.now() - removalAlertMs);
     return [...removals].filter(([host]) => !this.#hosts.has(host));
   }
 

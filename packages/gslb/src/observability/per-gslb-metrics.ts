@@ -22,8 +22,8 @@ interface Line {
 /** Causes that alerts use have a series from the start, so that the first occurrence shows as an increase. */
 const zeroCauses: readonly ChangeCause[] = ["failover", "emptied"];
 
-/** How many Gslbs, hosts and names a scrape processes before it yields to other work. */
-const stepsPerBatch = 300;
+/** A scrape yields to other work after this many steps. It takes two per host and two per DNS name. */
+const stepsPerBatch = 600;
 const linesPerChunk = 200;
 
 /** Every family also has the labels `namespace` and `name`. */
@@ -214,7 +214,7 @@ function* addGslb(
 ): Steps {
   const slash = key.indexOf("/");
   const gslbLabels = labelsOf(key.slice(0, slash), key.slice(slash + 1));
-  const values = gslbMetricValues(plan, geoTag);
+  const values = yield* gslbMetricValues(plan, geoTag);
   for (const [status, count] of values.hosts)
     lines.add("k8gb_gslb_service_status_num", [...gslbLabels, ["status", status]], count);
   lines.add("k8gb_gslb_healthy_records", gslbLabels, values.healthyRecords);

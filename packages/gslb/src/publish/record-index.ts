@@ -60,7 +60,7 @@ interface Diff {
     readonly after: Claim | undefined;
   }[];
   readonly dirty: Set<string>;
-  /** By how much the number of a Gslb's claims at or below each name changes. */
+  /** By how much the number of a Gslb's claims below each name changes. */
   readonly counts: ReadonlyMap<string, number>;
 }
 
@@ -77,7 +77,7 @@ export class RecordIndex {
   readonly #names = new Map<string, Claim[]>();
   /** The names for which some object defines an NS or DNAME record. */
   readonly #covers = new Map<string, Cover>();
-  /** For each name, the number of claims at or below it, by Gslb key. */
+  /** For each name, the number of claims below it, by Gslb key. Most names have none, and no entry. */
   readonly #ownBelow = new Map<string, Map<string, number>>();
   /** What was indexed for an array of records, so that a plan is not indexed again when its DNSEndpoint is stored. */
   readonly #indexed = new WeakMap<RecordSource["records"], readonly Claim[]>();
@@ -245,7 +245,7 @@ export class RecordIndex {
 
   /** The names that Gslbs define at or below a name. */
   *#ownNamesBelow(above: string): IterableIterator<string> {
-    for (const key of this.#ownBelow.get(above)?.keys() ?? [])
+    for (const key of new Set(this.#gslbsAtOrBelow(above)))
       for (const { name } of this.#objects.get(key) ?? [])
         if (name === above || name.endsWith(`.${above}`)) yield name;
   }
@@ -270,15 +270,25 @@ export class RecordIndex {
 
   /** The key of an older Gslb with a name that the cover would hide. */
   #hiddenOwner(cover: Claim): string | undefined {
-    for (const key of this.#ownBelow.get(cover.name)?.keys() ?? [])
-      if (this.#wouldHide(cover, key)) return key;
+    for (const key of this.#gslbsAtOrBelow(cover.name)) if (this.#wouldHide(cover, key)) return key;
     return undefined;
   }
 
   /** Whether the Gslb with this key is older than the cover and has a name that it would hide. */
   #wouldHide(cover: Claim, key: string): boolean {
     const [any] = this.#objects.get(key) ?? [];
-    return any !== undefined && byAge(any, cover) < 0 && this.#ownBelow.get(cover.name)?.has(key) === true;
+    if (any === undefined || byAge(any, cover) >= 0) return false;
+    return this.#gslbsAt(cover.name).includes(key) || this.#ownBelow.get(cover.name)?.has(key) === true;
+  }
+
+  /** May yield a key more than once. */
+  *#gslbsAtOrBelow(name: string): IterableIterator<string> {
+    yield* this.#gslbsAt(name);
+    yield* this.#ownBelow.get(name)?.keys() ?? [];
+  }
+
+  #gslbsAt(name: string): readonly string[] {
+    return (this.#names.get(name) ?? []).filter(({ isOwn }) => isOwn).map(({ key }) => key);
   }
 }
 
@@ -342,17 +352,17 @@ function* diffOf(present: readonly Claim[], given: Map<string, Claim>): Steps<Di
     edit(after.name, undefined, after);
     claims.push(after);
   }
-  return { claims, edits, dirty, counts: yield* withAncestors(own) };
+  return { claims, edits, dirty, counts: yield* countsBelow(own) };
 }
 
-/** Adds each name's count to its ancestors. Siblings are summed first, so that common ancestors are visited once. */
-function* withAncestors(counts: Map<string, number>): Steps<ReadonlyMap<string, number>> {
+/** For each ancestor, the sum of the counts below it. Siblings are summed first, so that common ancestors are visited once. */
+function* countsBelow(counts: Map<string, number>): Steps<ReadonlyMap<string, number>> {
   const total = new Map<string, number>();
   for (let level = counts; level.size > 0;) {
     const parents = new Map<string, number>();
     for (const [name, step] of level) {
       yield;
-      addCount(total, name, step);
+      if (level !== counts) addCount(total, name, step);
       if (name.includes(".")) addCount(parents, name.slice(name.indexOf(".") + 1), step);
     }
     level = parents;

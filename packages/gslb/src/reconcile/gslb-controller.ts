@@ -70,6 +70,11 @@ interface AdmittedGslb extends ResolvedGslb {
   readonly overBudget: OverBudget | undefined;
 }
 
+interface DecodedObjects {
+  readonly gslb?: Gslb;
+  readonly stored?: DnsEndpoint;
+}
+
 interface GslbControllerEvents {
   /** A Gslb's planned records may have changed. */
   records: [key: string];
@@ -101,6 +106,8 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
   readonly #outdated = new OutdatedAnswers();
   /** The Gslbs whose sliced plan was cancelled. Their next plan is never cancelled, so that churn cannot starve them. */
   readonly #interrupted = new Set<string>();
+  /** The objects that `keepDecoded` holds. */
+  readonly #decoded = new Map<string, DecodedObjects>();
   /** The Gslb whose hosts are being registered with the peers. It is planned next, so it need not be enqueued. */
   #aboutToPlan: string | undefined;
 
@@ -176,11 +183,20 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
     const key = objectKey(gslb.metadata);
     const latest = this.#plans.get(key);
     if (latest === undefined) return this.controller.enqueue(key);
-    const steps = unlessStored(latest, { gslb, stored }, () => this.controller.enqueue(key));
+    const steps = this.#unlessStored(latest, gslb, stored);
     const job = `${key} stored`;
     this.slices.cancel(job);
     if (this.#isSliced(latest.plan.hosts.length)) this.slices.start(job, steps);
     else finish(steps);
+  }
+
+  /**
+   * Holds the current objects of a large Gslb. Informers keep a decoded object only while it is referenced, and decoding
+   * these again would block the event loop right after each garbage collection.
+   */
+  keepDecoded(key: string, objects: DecodedObjects): void {
+    if (this.#trackedHosts.countOf(key) <= unslicedHostsMax) this.#decoded.delete(key);
+    else this.#decoded.set(key, { ...this.#decoded.get(key), ...objects });
   }
 
   /** For shutdown: resolves when every pending write has been attempted. */
@@ -238,6 +254,16 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
     this.#claim(resolvedGslb);
     finish(this.#trackHosts(resolvedGslb));
     this.#options.snapshots.warmUp(resolvedGslb);
+  }
+
+  *#unlessStored(latest: LatestPlan, gslb: Gslb, stored: DnsEndpoint): Steps {
+    const key = objectKey(gslb.metadata);
+    if (!isUpToDate(stored, gslb, latest.plan.records)) return this.controller.enqueue(key);
+    // Only now, because the budget does not cover records that someone else has written.
+    this.keepDecoded(key, { stored });
+    const annotate = yield* decisionAnnotator(recordDecisions(latest));
+    yield;
+    if (annotate(stored) !== stored) this.controller.enqueue(key);
   }
 
   #schedule(key: string): Promise<void> {
@@ -552,6 +578,7 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
   #forget(key: string): void {
     this.slices.cancel(key);
     this.#interrupted.delete(key);
+    this.#decoded.delete(key);
     this.#options.observer?.onDeleted(key);
     this.#releaseHosts(key);
     this.#trackedHosts.remove(key);
@@ -574,17 +601,6 @@ function* tracedSteps<T>(span: Span, steps: Steps<T>): Steps<T> {
   } finally {
     span.end(failure);
   }
-}
-
-/** Calls `onDifference` if a DNSEndpoint lacks the records or decisions of a plan. */
-function* unlessStored(
-  latest: LatestPlan,
-  { gslb, stored }: { readonly gslb: Gslb; readonly stored: DnsEndpoint },
-  onDifference: () => void,
-): Steps {
-  if (!isUpToDate(stored, gslb, latest.plan.records)) return onDifference();
-  const annotate = yield* decisionAnnotator(recordDecisions(latest));
-  if (annotate(stored) !== stored) onDifference();
 }
 
 function hostsOf(servers: readonly GslbServer[]): readonly string[] {

@@ -260,8 +260,9 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
   handOver(records: readonly DnsEndpointRecord[]): void {
     const deadlines = new Map<string, number>();
     for (const { dnsName = "" } of records) {
-      const deadlineMs = this.#handingOver.get(canonicalName(dnsName));
-      if (deadlineMs !== undefined) deadlines.set(canonicalName(dnsName), deadlineMs);
+      const host = canonicalName(dnsName);
+      const deadlineMs = this.#handingOver.get(host);
+      if (deadlineMs !== undefined) deadlines.set(host, deadlineMs);
     }
     this.#forEach([...deadlines.keys()], (host) => {
       // Another deadline means that a later handover began between two slices.
