@@ -10,14 +10,27 @@ const large = 300_000;
 /** A watch and a parser that the test drives. The reader stops at "stop" and throws at "throw". */
 function reading() {
   const seen: string[] = [];
-  const parses: { resolve: (value: unknown) => void; reject: (error: Error) => void }[] = [];
-  const source = { push: (_: RawWatchEvent): unknown => undefined, end: () => {}, fail: (_: Error) => {} };
+  const parses: {
+    resolve: (value: unknown) => void;
+    reject: (error: Error) => void;
+    signal?: AbortSignal | undefined;
+  }[] = [];
+  const stopping = new AbortController();
+  const source = {
+    push: (_event: RawWatchEvent): unknown => undefined,
+    end: () => {},
+    fail: (_error: Error) => {},
+  };
   const watch = decodeAhead(
     {
       read: (push) => new Promise((end, fail) => Object.assign(source, { push, end, fail })),
       close: () => source.end(),
     },
-    { parse: () => new Promise((resolve, reject) => parses.push({ resolve, reject })) },
+    {
+      parse: (_, options) =>
+        new Promise((resolve, reject) => parses.push({ resolve, reject, signal: options?.signal })),
+    },
+    stopping.signal,
   );
   const done = watch.read((event) => {
     if (!("reading" in event)) return void seen.push(event.type);
@@ -34,7 +47,7 @@ function reading() {
     sent.octets.fill(0);
     return verdict;
   };
-  return { seen, parses, source, done, send };
+  return { seen, parses, source, done, send, stopping };
 }
 
 test("later events do not overtake a large object, and the watch ends after them", async () => {
@@ -65,7 +78,7 @@ test("an object that cannot be parsed is passed on undecoded", async () => {
 test("no more than 8 MiB wait, and no event gets the object of another", async () => {
   const { seen, parses, send } = reading();
   for (const name of ["a", "b", "c"]) send(name, 3 * 2 ** 20);
-  assert.deepEqual(seen, ["a undecoded"]);
+  assert.deepEqual([seen, parses[0]!.signal?.aborted], [["a undecoded"], true]);
   for (const [index, name] of ["a", "b", "c"].entries()) {
     parses[index]!.resolve(`as ${name}`);
     await turn();
@@ -83,4 +96,25 @@ test("nothing follows an event at which the reader stops or throws", async () =>
       await (name === "throw" ? assert.rejects(done, /malformed/) : done);
       assert.deepEqual(seen, [`${name} ${isOverflow ? "undecoded" : "decoded"}`]);
     }
+});
+
+test("the reader's error is reported even if the stream has failed before, so that the informer relists", async () => {
+  const { parses, source, done, send } = reading();
+  send("throw", large);
+  source.fail(new Error("reset"));
+  await turn();
+  parses[0]!.resolve("decoded");
+  await assert.rejects(done, /malformed/);
+});
+
+test("an abort drops the waiting events and cancels the parse, even after the stream has ended", async () => {
+  const { seen, parses, source, done, send, stopping } = reading();
+  send("a", large);
+  send("b");
+  source.end();
+  await turn();
+  stopping.abort(new Error("stopped"));
+  parses[0]!.reject(new Error("cancelled"));
+  await assert.rejects(done, /stopped/);
+  assert.deepEqual([seen, parses[0]!.signal?.aborted], [[], true]);
 });

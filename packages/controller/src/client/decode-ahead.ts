@@ -8,52 +8,69 @@ import type { RawWatchEvent } from "./wire-format.ts";
 const waitingBytesMax = 8 * 2 ** 20;
 
 /** Decodes the large objects of a JSON watch in slices before it passes them on. Later events wait, to keep the order. */
-export function decodeAhead(watch: RawWatch, parser: Pick<SlicedJsonParser, "parse">): RawWatch {
+export function decodeAhead(
+  watch: RawWatch,
+  parser: Pick<SlicedJsonParser, "parse">,
+  signal?: AbortSignal,
+): RawWatch {
   const waiting: RawWatchEvent[] = [];
   let waitingBytes = 0;
+  /** Cancels the parse of the first waiting event. */
+  let parsing: AbortController | undefined;
   let isClosed = false;
   const close = (): void => {
     isClosed = true;
     waiting.length = 0;
+    parsing?.abort();
     watch.close();
   };
   const read: RawWatch["read"] = async (onEvent, onSkipped) => {
     let decoding: Promise<void> | undefined;
     let failure: { readonly error: unknown } | undefined;
+    const fail = (error: unknown): void => {
+      failure = { error };
+      close();
+    };
     const passOnFirst = (decoded?: unknown): void => {
       const event = waiting.shift()!;
       waitingBytes -= bytesOf(event);
+      parsing?.abort();
       try {
         const withObject = "reading" in event ? { ...event, reading: { ...event.reading, decoded } } : event;
         if (onEvent(withObject) === "stop") close();
       } catch (error) {
-        failure = { error };
-        close();
+        fail(error);
       }
     };
     const decodeAll = async (): Promise<void> => {
       for (let [event] = waiting; event !== undefined; [event] = waiting) {
         let decoded: unknown;
-        // The reader finds invalid JSON itself when it decodes the bytes.
-        if ("reading" in event && bytesOf(event) > largeObjectBytes)
-          decoded = await parser.parse(event.reading.octets, { isFrozen: true }).catch(() => undefined);
+        if ("reading" in event && bytesOf(event) > largeObjectBytes) {
+          parsing = new AbortController();
+          const options = { isFrozen: true, signal: parsing.signal };
+          // The reader finds invalid JSON itself when it decodes the bytes.
+          decoded = await parser.parse(event.reading.octets, options).catch(() => undefined);
+        }
         if (waiting[0] === event) passOnFirst(decoded);
       }
       decoding = undefined;
     };
-    try {
-      await watch.read((event) => {
-        if (waiting.length === 0 && bytesOf(event) <= largeObjectBytes) return onEvent(event);
-        waiting.push("reading" in event ? { ...event, reading: copyOf(event.reading) } : event);
-        waitingBytes += bytesOf(event);
-        while (waitingBytes > waitingBytesMax && waiting.length > 0) passOnFirst();
-        if (waiting.length > 0) decoding ??= decodeAll();
-        return isClosed ? "stop" : undefined;
-      }, onSkipped);
-    } finally {
-      // The events that arrived before the end are valid, also if the watch has failed.
-      await decoding;
-    }
+    const take = (event: RawWatchEvent): "stop" | void => {
+      if (waiting.length === 0 && bytesOf(event) <= largeObjectBytes) return onEvent(event);
+      waiting.push("reading" in event ? { ...event, reading: copyOf(event.reading) } : event);
+      waitingBytes += bytesOf(event);
+      while (waitingBytes > waitingBytesMax && waiting.length > 0) passOnFirst();
+      if (waiting.length > 0) decoding ??= decodeAll();
+      return isClosed ? "stop" : undefined;
+    };
+    const onAbort = (): void => {
+      if (waiting.length > 0) fail(signal?.reason);
+    };
+    signal?.addEventListener("abort", onAbort);
+    // The events that arrived before a stream error are still passed on. The reader's own error about one replaces it.
+    await watch.read(take, onSkipped).catch((error: unknown) => (failure ??= { error }));
+    await decoding;
+    signal?.removeEventListener("abort", onAbort);
     if (failure !== undefined) throw failure.error;
   };
   return { read, close };

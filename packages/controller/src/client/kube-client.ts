@@ -148,7 +148,7 @@ export class KubeClient implements AsyncDisposable {
     const source = await this.#openWatch(type, options);
     const watch = openRawWatch(source, type);
     return options.decodeAhead === true && source.format === undefined
-      ? decodeAhead(watch, this.#parser)
+      ? decodeAhead(watch, this.#parser, options.signal)
       : watch;
   }
 

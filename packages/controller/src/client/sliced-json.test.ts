@@ -31,7 +31,7 @@ test("any document has the result of JSON.parse", () =>
 
 test("a damaged document fails exactly if JSON.parse does", () => {
   const damaged = fc
-    .tuple(texts, fc.nat(), fc.nat(2), fc.constantFrom("", ...',:"[]{} \\1'))
+    .tuple(texts, fc.nat(), fc.nat(2), fc.constantFrom("", ...',:"[]{} \\1'.split("")))
     .map(
       ([text, at, removed, added]) =>
         text.slice(0, at % text.length) + added + text.slice((at % text.length) + removed),

@@ -9,10 +9,11 @@ export interface SlicedJsonOptions {
   readonly isFrozen?: boolean;
   /** The size of the parts that are parsed at once. */
   readonly partBytes?: number;
+  readonly signal?: AbortSignal;
 }
 
-/** The byte range of a value. In an object, its key starts at `keyStart`. */
-interface Member {
+/** One or more members of an array or object. The first one's key, if any, starts at `keyStart`, and its value at `start`. */
+interface Part {
   readonly keyStart: number;
   readonly start: number;
   readonly end: number;
@@ -35,15 +36,15 @@ export class SlicedJsonParser {
   }
 
   /**
-   * Has the result of `JSON.parse`. Documents take turns as a whole, which limits the memory for partial results.
+   * Returns the same value as `JSON.parse`. Parses one document at a time, to limit the memory for partial results.
    *
-   * @throws SyntaxError
+   * @throws SyntaxError, or the reason of the signal
    */
   parse(bytes: Buffer, options: SlicedJsonOptions = {}): Promise<unknown> {
     const result = this.#last.then(async () => {
       const steps = parseInSteps(bytes, options);
       for (let step = steps.next(); ; step = steps.next()) {
-        await this.#clock.sleep(0);
+        await this.#clock.sleep(0, options.signal);
         if (step.done === true) return step.value;
       }
     });
@@ -95,7 +96,7 @@ function keyOf(text: string): string {
  *
  * @returns `undefined` for any other value, and for invalid JSON that parsing the parts would not reveal
  */
-function partsOf(bytes: Buffer, partBytes: number): readonly Member[] | undefined {
+function partsOf(bytes: Buffer, partBytes: number): readonly Part[] | undefined {
   const last = bytes.length - 1;
   const isArray = bytes[0] === openBracket && bytes[last] === closeBracket;
   if (!isArray && (bytes[0] !== openBrace || bytes[last] !== closeBrace)) return undefined;
@@ -104,7 +105,7 @@ function partsOf(bytes: Buffer, partBytes: number): readonly Member[] | undefine
     while (isWhiteSpace(bytes[at]!)) at++;
     return at;
   };
-  const parts: Member[] = [];
+  const parts: Part[] = [];
   for (let at = 0; at < last;) {
     if (at > 0 && bytes[at] !== comma) return undefined;
     const keyStart = skipSpace(at + 1);

@@ -88,7 +88,8 @@ export interface InformerOptions<T extends ObjectLike = KubeObject> extends Info
   readonly secondConnection?: boolean;
   /**
    * Whether to decode JSON objects of over 256 KiB in slices when their watch events arrive. Later events wait meanwhile.
-   * Use it if a filter, index or handler decodes every object, and any transform is `dropManagedFields`. Default false.
+   * Use it if a filter, index or handler decodes every object. A transform other than `dropManagedFields` would decode
+   * the object again. Default false.
    */
   readonly decodeAhead?: boolean;
   /**

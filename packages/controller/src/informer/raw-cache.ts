@@ -79,10 +79,10 @@ export class RawCache<T extends ObjectLike> {
   /** Transforms an object and copies it into the arena. Pass the existing `key` string, if any, to share it. */
   keep(reading: ObjectReading, key: string = reading.key): RawObject<T> {
     const { transform } = this.#options;
-    if (transform === undefined) return this.#keepUnchanged(reading, key, reading.decoded);
+    if (transform === undefined) return this.#keepWithDecoded(reading, key, reading.decoded);
     const cut = transform === dropManagedFields ? this.#cut(reading) : undefined;
     if (cut !== undefined)
-      return this.#keepUnchanged(cut, key, reading.decoded && transform(reading.decoded as T));
+      return this.#keepWithDecoded(cut, key, reading.decoded && transform(reading.decoded as T));
     const shaped = this.#transformed(reading, transform);
     if (shaped === undefined) return this.#arena.put(reading, key);
     const object = this.#arena.put(shaped.reading, key);
@@ -95,7 +95,7 @@ export class RawCache<T extends ObjectLike> {
     this.put(reading.key, this.#arena.put(reading, reading.key));
   }
 
-  #keepUnchanged(reading: ObjectReading, key: string, decoded: unknown): RawObject<T> {
+  #keepWithDecoded(reading: ObjectReading, key: string, decoded: unknown): RawObject<T> {
     const object = this.#arena.put(reading, key);
     if (decoded !== undefined) object.rememberIfConsistent(freeze(this.#complete({ ...decoded }) as object));
     return object;
