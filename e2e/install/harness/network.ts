@@ -162,7 +162,7 @@ export async function traceQuery(client: string): Promise<string> {
     isIn() { nsenter --net=/run/netns/$node nft list set ip trace $1 | grep -qwF "$0"; }
     for node in $(ls /run/netns); do
       if isIn dropped; then echo "$node dropped it, as kube-proxy does on a node without a serving Pod"; fi
-      if isIn untranslated; then echo "$node forwarded it without DNAT, so kube-proxy had no rule for the Service"; fi
+      if isIn untranslated; then echo "$node returned it to the router without DNAT at least once"; fi
       nsenter --net=/run/netns/$node sed -n "/ src=$0 /s/^/$node /p" /proc/net/nf_conntrack
     done`;
   const trace = await output("sh", ["-c", script, client]);

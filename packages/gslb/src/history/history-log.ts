@@ -62,7 +62,7 @@ export class HistoryLog {
     return bounded([...this.#closed, ...this.#open.map(storedEntry)]);
   }
 
-  /** The same as filtering `entries`, but does not sort and compress the hosts of other kinds of entries. */
+  /** Faster than filtering `entries`: it compresses only the hosts of entries that share their limits with this cause. */
   entriesWith(cause: HistoryCause): readonly StoredEntry[] {
     const open = this.#open.filter(({ head }) => kinds[head.cause] === kinds[cause]);
     return bounded([...this.#closed, ...open.map(storedEntry)]).filter((entry) => entry.cause === cause);

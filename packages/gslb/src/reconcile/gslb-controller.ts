@@ -72,7 +72,7 @@ interface AdmittedGslb extends ResolvedGslb {
 
 interface DecodedObjects {
   readonly gslb?: Gslb;
-  readonly stored?: DnsEndpoint;
+  readonly stored?: DnsEndpoint | undefined;
 }
 
 interface GslbControllerEvents {
@@ -258,9 +258,10 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
 
   *#unlessStored(latest: LatestPlan, gslb: Gslb, stored: DnsEndpoint): Steps {
     const key = objectKey(gslb.metadata);
-    if (!isUpToDate(stored, gslb, latest.plan.records)) return this.controller.enqueue(key);
-    // Only now, because the budget does not cover records that someone else has written.
-    this.keepDecoded(key, { stored });
+    const hasRecords = isUpToDate(stored, gslb, latest.plan.records);
+    // The budget does not cover records that someone else has written.
+    this.keepDecoded(key, { stored: hasRecords ? stored : undefined });
+    if (!hasRecords) return this.controller.enqueue(key);
     const annotate = yield* decisionAnnotator(recordDecisions(latest));
     yield;
     if (annotate(stored) !== stored) this.controller.enqueue(key);
