@@ -118,3 +118,13 @@ test("an abort drops the waiting events and cancels the parse, even after the st
   await assert.rejects(done, /stopped/);
   assert.deepEqual([seen, parses[0]!.signal?.aborted], [[], true]);
 });
+
+test("a reader that stops gets no error from the rest of the stream", async () => {
+  const { seen, parses, source, done, send } = reading();
+  send("stop", large);
+  source.fail(new Error("reset"));
+  await turn();
+  parses[0]!.resolve("decoded");
+  await done;
+  assert.deepEqual(seen, ["stop decoded"]);
+});

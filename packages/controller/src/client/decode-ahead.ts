@@ -37,7 +37,10 @@ export function decodeAhead(
       parsing?.abort();
       try {
         const withObject = "reading" in event ? { ...event, reading: { ...event.reading, decoded } } : event;
-        if (onEvent(withObject) === "stop") close();
+        if (onEvent(withObject) !== "stop") return;
+        // A stream error came after this event, so the reader must not see it.
+        failure = undefined;
+        close();
       } catch (error) {
         fail(error);
       }
