@@ -4,7 +4,7 @@ import { Simulation } from "@meridian/runtime/sim";
 import { hedgedTransfer, type TransferAttempt } from "./hedged-transfer.ts";
 
 /** When a connection's transfer starts, if it does, and how long it lasts after that. */
-type Connection = { startMs?: number; endMs: number };
+type Connection = { startMs?: number; endMs: number; rcode?: string };
 
 const frozen = { endMs: 2_000 };
 const refused = { endMs: 10 };
@@ -16,9 +16,10 @@ async function run(connections: readonly Connection[], abortAtMs = 60_000) {
   const signals: AbortSignal[] = [];
   const attempt: TransferAttempt = async ({ signal, onStart }) => {
     const index = signals.push(signal) - 1;
-    const { startMs, endMs }: Connection = connections[index] ?? frozen;
+    const { startMs, endMs, rcode }: Connection = connections[index] ?? frozen;
     if (startMs !== undefined) await clock.sleep(startMs, signal).then(onStart);
     await clock.sleep(endMs, signal);
+    if (rcode !== undefined) return { kind: "refused", rcode, server: { address: "10.0.0.2", port: 53 } };
     return { kind: "unreachable", reason: `connection ${index}` };
   };
   const stop = new AbortController();
@@ -44,7 +45,15 @@ for (const [name, connections, used, atMs, opened] of [
     2,
   ],
   ["blocked TCP costs one timeout and eight connections", [], 0, 2_000, 8],
-  ["a refusal is returned at once", [refused], 0, 10, 1],
+  ["a connection to a muted replica is replaced at once", [refused, refused, quick], 2, 50, 3],
+  [
+    "a connection to a starting replica is replaced at once",
+    [{ endMs: 10, rcode: "SERVFAIL" }, quick],
+    1,
+    40,
+    2,
+  ],
+  ["rejected TCP costs eight connections and no timeout", Array.from({ length: 9 }, () => refused), 7, 80, 8],
 ] as const)
   test(name, async () =>
     assert.deepEqual(await run(connections), {
@@ -53,5 +62,10 @@ for (const [name, connections, used, atMs, opened] of [
       opened,
     }),
   );
+
+test("a refusal that every replica would give is returned at once", async () => {
+  const { atMs, opened } = await run([{ endMs: 10, rcode: "REFUSED" }]);
+  assert.deepEqual({ atMs, opened }, { atMs: 10, opened: 1 });
+});
 
 test("an aborted transfer rejects with the signal's reason", () => assert.rejects(run([], 250), /stopped/));

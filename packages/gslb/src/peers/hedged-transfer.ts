@@ -18,16 +18,18 @@ export interface HedgeOptions {
 export const maxAttempts = 8;
 
 /**
- * Opens another connection after each `delayMs` without a response, because a load balancer may have sent the earlier ones
- * to a frozen or lost replica. The first transfer that starts is used, and the others are cancelled. If none starts, the
- * result is that of the first connection.
+ * Opens another connection after each `delayMs` without a response, and at once if one is turned away, because a load balancer
+ * may have sent the earlier ones to a frozen, muted or starting replica. The first transfer that starts is used, and the
+ * others are cancelled.
  */
 export async function hedgedTransfer(
   attempt: TransferAttempt,
   { clock, delayMs, signal }: HedgeOptions,
 ): Promise<ZoneTransfer> {
   const aborts: ChildAbort[] = [];
+  /** The connection whose end is awaited. */
   let chosen: ChildAbort | undefined;
+  let hasStarted = false;
   let cancelTimer: (() => void) | undefined;
   const cancelAllExcept = (kept?: ChildAbort): void => {
     cancelTimer?.();
@@ -39,14 +41,22 @@ export async function hedgedTransfer(
         const abort = new ChildAbort(signal);
         aborts.push(abort);
         chosen ??= abort;
+        cancelTimer?.();
         if (aborts.length < maxAttempts) cancelTimer = clock.after(delayMs, connect);
         const onStart = (): void => {
           if (abort.signal.aborted) return;
           chosen = abort;
+          hasStarted = true;
           cancelAllExcept(abort);
         };
+        const onEnd = (transfer: ZoneTransfer): void => {
+          if (hasStarted || aborts.length === maxAttempts || !mayAffectOneReplica(transfer))
+            return resolve(transfer);
+          chosen = undefined;
+          connect();
+        };
         attempt({ signal: abort.signal, onStart }).then(
-          (transfer) => abort === chosen && resolve(transfer),
+          (transfer) => abort === chosen && onEnd(transfer),
           (error: Error) => abort === chosen && reject(error),
         );
       };
@@ -55,4 +65,10 @@ export async function hedgedTransfer(
   } finally {
     cancelAllExcept();
   }
+}
+
+/** A muted replica resets connections, and a starting one answers SERVFAIL. */
+function mayAffectOneReplica(transfer: ZoneTransfer): boolean {
+  if (transfer.kind === "refused") return transfer.rcode === "SERVFAIL";
+  return transfer.kind === "unreachable" && transfer.isTooLarge !== true;
 }
