@@ -27,7 +27,7 @@ export function hostRow(host: string, clusters: readonly ClusterFacts[]): HostRo
   const isBelowMinReady = answers.some(({ local }) => isMinReadyCause(local.record?.local?.cause));
   const delays = hostDelays(answers);
   const notes = checkNotes(answers);
-  const grace = graceOf(answers);
+  const grace = graceAmong(answers);
   const drainedServing = Object.keys(shares).filter((name) =>
     answers.some(({ local }) =>
       local.decision?.reasons.some(
@@ -57,7 +57,7 @@ export function hostRow(host: string, clusters: readonly ClusterFacts[]): HostRo
   };
 }
 
-function graceOf(answers: readonly Answer[]): HostRow["grace"] {
+function graceAmong(answers: readonly Answer[]): HostRow["grace"] {
   const deleted = answers.filter(({ local }) => local.graceUntil !== undefined);
   const last = deleted.toSorted(
     (a, b) => Date.parse(b.local.graceUntil!) - Date.parse(a.local.graceUntil!),

@@ -28,6 +28,7 @@ import { desiredEndpoint, isUpToDate } from "../status/desired-dns-endpoint.ts";
 import { GslbWriter, type GslbWriterOptions } from "../status/gslb-writer.ts";
 import { SlicedWork } from "../tasks/sliced-work.ts";
 import { finish, unslicedHostsMax, type Steps } from "../tasks/steps.ts";
+import { DecodedObjects } from "./decoded-objects.ts";
 import type { GslbObserver } from "./gslb-observer.ts";
 import { HostClaims } from "./host-claims.ts";
 import { OutdatedAnswers } from "./outdated-answers.ts";
@@ -70,11 +71,6 @@ interface AdmittedGslb extends ResolvedGslb {
   readonly overBudget: OverBudget | undefined;
 }
 
-interface DecodedObjects {
-  readonly gslb?: Gslb;
-  readonly stored?: DnsEndpoint | undefined;
-}
-
 interface GslbControllerEvents {
   /** A Gslb's planned records may have changed. */
   records: [key: string];
@@ -91,6 +87,9 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
   readonly controller: Controller;
   /** Plans large Gslbs. Until it runs, they are planned at once, so that an idle `controller` means that all have plans. */
   readonly slices: SlicedWork;
+  readonly decoded: DecodedObjects = new DecodedObjects(
+    (key) => this.#trackedHosts.countOf(key) > unslicedHostsMax,
+  );
   readonly #clock: Runtime["clock"];
   readonly #options: GslbControllerOptions;
   readonly #tracer: Tracer;
@@ -106,8 +105,6 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
   readonly #outdated = new OutdatedAnswers();
   /** The Gslbs whose sliced plan was cancelled. Their next plan is never cancelled, so that churn cannot starve them. */
   readonly #interrupted = new Set<string>();
-  /** The objects that `keepDecoded` holds. */
-  readonly #decoded = new Map<string, DecodedObjects>();
   /** The Gslb whose hosts are being registered with the peers. It is planned next, so it need not be enqueued. */
   #aboutToPlan: string | undefined;
 
@@ -190,15 +187,6 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
     else finish(steps);
   }
 
-  /**
-   * Holds the current objects of a large Gslb. Informers keep a decoded object only while it is referenced, and decoding
-   * these again would block the event loop right after each garbage collection.
-   */
-  keepDecoded(key: string, objects: DecodedObjects): void {
-    if (this.#trackedHosts.countOf(key) <= unslicedHostsMax) this.#decoded.delete(key);
-    else this.#decoded.set(key, { ...this.#decoded.get(key), ...objects });
-  }
-
   /** For shutdown: resolves when every pending write has been attempted. */
   drain(): Promise<void> {
     return this.#writer.drain();
@@ -258,10 +246,10 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
 
   *#unlessStored(latest: LatestPlan, gslb: Gslb, stored: DnsEndpoint): Steps {
     const key = objectKey(gslb.metadata);
-    const hasRecords = isUpToDate(stored, gslb, latest.plan.records);
+    const isAsPlanned = isUpToDate(stored, gslb, latest.plan.records);
     // The budget does not cover records that someone else has written.
-    this.keepDecoded(key, { stored: hasRecords ? stored : undefined });
-    if (!hasRecords) return this.controller.enqueue(key);
+    this.decoded.keep(key, { stored: isAsPlanned ? stored : undefined });
+    if (!isAsPlanned) return this.controller.enqueue(key);
     const annotate = yield* decisionAnnotator(recordDecisions(latest));
     yield;
     if (annotate(stored) !== stored) this.controller.enqueue(key);
@@ -579,7 +567,7 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
   #forget(key: string): void {
     this.slices.cancel(key);
     this.#interrupted.delete(key);
-    this.#decoded.delete(key);
+    this.decoded.release(key);
     this.#options.observer?.onDeleted(key);
     this.#releaseHosts(key);
     this.#trackedHosts.remove(key);

@@ -55,7 +55,7 @@ function watchGslbs({ cache, gslbs }: TriggerTargets): void {
     },
     onUpdate(old, gslb) {
       const key = objectKey(gslb.metadata);
-      gslbs.keepDecoded(key, { gslb });
+      gslbs.decoded.keep(key, { gslb });
       const isSame =
         old.metadata.generation === gslb.metadata.generation &&
         old.metadata.uid === gslb.metadata.uid &&
