@@ -15,6 +15,8 @@ import { lateFraction, maxConsecutiveFailures, probesPerPeriod, spreadFraction }
 
 /** How many hosts `queryNow` queries in parallel. Each takes two queries. */
 const parallelHosts = 64;
+/** The limit for all `queryNow` calls together. It lets a second call pass one whose queries were lost. */
+const parallelHostsInAll = 2 * parallelHosts;
 /** Limit on a round's hosts with queries in flight: enough for 10,000 hosts in 30 s at a round-trip time of 500 ms. */
 const maxInFlight = 256;
 /** Hosts that are due within this time of each other are queried together. */
@@ -86,6 +88,9 @@ export class HostPoller {
   /** The latest query per host by the running `queryNow` calls; empty while none runs. */
   readonly #latest = new Map<string, HostQuery>();
   #runningCalls = 0;
+  /** The hosts that those calls are waiting for, and the calls' workers that wait for that number to fall. */
+  #awaitedHosts = 0;
+  readonly #blocked: (() => void)[] = [];
   /** The hosts that the latest `queryAll` call has not reached yet. */
   #remaining = new Set<string>();
 
@@ -95,7 +100,7 @@ export class HostPoller {
 
   /**
    * Like `queryNow`, for all hosts. It stops an earlier call and starts with the hosts that that call had left, so that
-   * frequent changes neither multiply the queries in flight nor starve the last hosts.
+   * frequent changes do not starve the last hosts.
    */
   queryAll(hosts: readonly string[], key: TsigKey | undefined): Promise<boolean> {
     const remaining = (this.#remaining = new Set([...this.#remaining, ...hosts]));
@@ -122,6 +127,9 @@ export class HostPoller {
     let consecutiveFailures = 0;
     let isComplete = true;
     const queryHost = async (host: string, rest: Iterable<string>): Promise<void> => {
+      // Otherwise frequent changes would add queries faster than lost ones time out, until this process stalls.
+      while (this.#awaitedHosts >= parallelHostsInAll)
+        await new Promise<void>((resolve) => this.#blocked.push(resolve));
       if (!take(host) || !this.#options.isNeeded()) isComplete = false;
       else if (consecutiveFailures >= maxConsecutiveFailures) {
         isComplete = false;
@@ -135,7 +143,7 @@ export class HostPoller {
         const counted = pending.isResponsive.then(
           (isResponsive) => (consecutiveFailures = isResponsive ? 0 : consecutiveFailures + 1),
         );
-        const [isAnswered] = await Promise.all([pending.isComplete, counted]);
+        const [isAnswered] = await this.#awaitHost(Promise.all([pending.isComplete, counted]));
         isComplete &&= isAnswered;
       }
     };
@@ -152,6 +160,16 @@ export class HostPoller {
       if (--this.#runningCalls === 0) this.#latest.clear();
     }
     return isComplete;
+  }
+
+  async #awaitHost<T>(result: Promise<T>): Promise<T> {
+    this.#awaitedHosts++;
+    try {
+      return await result;
+    } finally {
+      this.#awaitedHosts--;
+      for (const resume of this.#blocked.splice(0)) resume();
+    }
   }
 
   /** Adds a new host to the current round, unless its slot has passed. */
@@ -272,7 +290,8 @@ export class HostPoller {
         key,
       };
       const first = await dnsClient.query(question);
-      return first.state === "unreachable" && wasResponsive ? dnsClient.query(question) : first;
+      const isRetried = first.state === "unreachable" && wasResponsive && this.#options.isNeeded();
+      return isRetried ? dnsClient.query(question) : first;
     };
     const { zone, hasReport } = this.#options;
     const reportName = hasReport(host) ? liveName(hostReportLabel(host), zone) : undefined;

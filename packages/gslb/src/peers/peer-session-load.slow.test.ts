@@ -131,3 +131,32 @@ test("frequent changes at a polled peer do not multiply the queries, and every h
   assert.ok(packetsPerSecond[4]! < 1.5 * packetsPerSecond[0]!, packetsPerSecond.join());
   assert.deepEqual(new Set(hosts.map(harness.seen)), new Set(["fresh 192.0.2.1"]));
 });
+
+test("frequent changes at a polled peer that loses queries do not pile them up, and the last change arrives", async () => {
+  const hosts = hostNames(60);
+  const harness = openPeerHarness(hosts, { key: fleetKey() });
+  const node = harness.simulation.node({ name: "us", addresses: [peerServer.address] });
+  const peer = new PeerReplica(node, { key: fleetKey() });
+  const { authority } = peer;
+  let isDropping = false;
+  const answer: typeof authority.answer = (...datagram) => {
+    const [input, offset, length] = datagram;
+    const [question] = parseMessage(input.slice(offset, offset + length)).questions;
+    return isDropping && question?.type === "AAAA" ? 0 : authority.answer(...datagram);
+  };
+  await harness.simulation.complete(serveDns(node.runtime, { authority, listen: [peerServer], answer }));
+  peer.transfers.setPolicy({ allows: () => false });
+  harness.session.setServers([peerServer]);
+  await harness.advance(6_000);
+  isDropping = true;
+  harness.packets.length = 0;
+  for (let change = 1; change <= 100; change++) {
+    peer.publish(new Map(hosts.map((host) => [host, [`192.0.2.${change}`]])));
+    harness.session.handleNotify({ isAuthenticated: true, serial: peer.serial });
+    await harness.advance(100);
+  }
+  assert.ok(harness.packets.length < 5_000, `${harness.packets.length} packets`);
+  isDropping = false;
+  await harness.advance(deadlineMs);
+  assert.deepEqual(new Set(hosts.map(harness.seen)), new Set(["fresh 192.0.2.100"]));
+});
