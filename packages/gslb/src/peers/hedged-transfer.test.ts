@@ -7,7 +7,7 @@ import { hedgedTransfer, type TransferAttempt } from "./hedged-transfer.ts";
 type Connection = { startMs?: number; endMs: number; rcode?: string };
 
 const frozen = { endMs: 2_000 };
-const refused = { endMs: 10 };
+const reset = { endMs: 10 };
 const quick = { startMs: 20, endMs: 10 };
 
 async function run(connections: readonly Connection[], abortAtMs = 60_000) {
@@ -19,7 +19,7 @@ async function run(connections: readonly Connection[], abortAtMs = 60_000) {
     const { startMs, endMs, rcode }: Connection = connections[index] ?? frozen;
     if (startMs !== undefined) await clock.sleep(startMs, signal).then(onStart);
     await clock.sleep(endMs, signal);
-    if (rcode !== undefined) return { kind: "refused", rcode, server: { address: "10.0.0.2", port: 53 } };
+    if (rcode !== undefined) return { kind: "refused", rcode };
     return { kind: "unreachable", reason: `connection ${index}` };
   };
   const stop = new AbortController();
@@ -35,7 +35,7 @@ async function run(connections: readonly Connection[], abortAtMs = 60_000) {
 for (const [name, connections, used, atMs, opened] of [
   ["a working server gets one connection", [quick], 0, 30, 1],
   ["a long transfer is not repeated once it has started", [{ startMs: 20, endMs: 5_000 }], 0, 5_020, 1],
-  ["connections to frozen and crashed replicas are bypassed", [frozen, refused, quick], 2, 230, 3],
+  ["connections to frozen and crashed replicas are bypassed", [frozen, reset, quick], 2, 140, 3],
   ["a slow start is still used", [{ startMs: 250, endMs: 10 }], 0, 260, 3],
   [
     "a transfer outlasts the first connection's timeout",
@@ -45,7 +45,7 @@ for (const [name, connections, used, atMs, opened] of [
     2,
   ],
   ["blocked TCP costs one timeout and eight connections", [], 0, 2_000, 8],
-  ["a connection to a muted replica is replaced at once", [refused, refused, quick], 2, 50, 3],
+  ["a connection to a muted replica is replaced at once", [reset, reset, quick], 2, 50, 3],
   [
     "a connection to a starting replica is replaced at once",
     [{ endMs: 10, rcode: "SERVFAIL" }, quick],
@@ -53,7 +53,14 @@ for (const [name, connections, used, atMs, opened] of [
     40,
     2,
   ],
-  ["rejected TCP costs eight connections and no timeout", Array.from({ length: 9 }, () => refused), 7, 80, 8],
+  ["rejected TCP costs eight connections and no timeout", Array.from({ length: 9 }, () => reset), 7, 80, 8],
+  [
+    "resets of later connections do not cancel one that is about to start",
+    [{ startMs: 250, endMs: 10 }, ...Array.from({ length: 7 }, () => reset)],
+    0,
+    260,
+    8,
+  ],
 ] as const)
   test(name, async () =>
     assert.deepEqual(await run(connections), {

@@ -18,7 +18,7 @@ export interface HedgeOptions {
 export const maxAttempts = 8;
 
 /**
- * Opens another connection after each `delayMs` without a response, and at once if one is turned away, because a load balancer
+ * Opens another connection after each `delayMs` without a response, and at once if one fails, because a load balancer
  * may have sent the earlier ones to a frozen, muted or starting replica. The first transfer that starts is used, and the
  * others are cancelled.
  */
@@ -27,9 +27,8 @@ export async function hedgedTransfer(
   { clock, delayMs, signal }: HedgeOptions,
 ): Promise<ZoneTransfer> {
   const aborts: ChildAbort[] = [];
-  /** The connection whose end is awaited. */
-  let chosen: ChildAbort | undefined;
-  let hasStarted = false;
+  let started: ChildAbort | undefined;
+  let ended = 0;
   let cancelTimer: (() => void) | undefined;
   const cancelAllExcept = (kept?: ChildAbort): void => {
     cancelTimer?.();
@@ -40,24 +39,24 @@ export async function hedgedTransfer(
       const connect = (): void => {
         const abort = new ChildAbort(signal);
         aborts.push(abort);
-        chosen ??= abort;
         cancelTimer?.();
         if (aborts.length < maxAttempts) cancelTimer = clock.after(delayMs, connect);
         const onStart = (): void => {
           if (abort.signal.aborted) return;
-          chosen = abort;
-          hasStarted = true;
+          started = abort;
           cancelAllExcept(abort);
         };
+        const isCancelled = (): boolean => abort.signal.aborted && !signal.aborted;
         const onEnd = (transfer: ZoneTransfer): void => {
-          if (hasStarted || aborts.length === maxAttempts || !mayAffectOneReplica(transfer))
-            return resolve(transfer);
-          chosen = undefined;
-          connect();
+          ended++;
+          if (started === abort || !mayAffectOneReplica(transfer)) resolve(transfer);
+          else if (aborts.length < maxAttempts) connect();
+          // If the first connection has timed out, the others will too.
+          else if (ended === maxAttempts || abort === aborts[0]) resolve(transfer);
         };
         attempt({ signal: abort.signal, onStart }).then(
-          (transfer) => abort === chosen && onEnd(transfer),
-          (error: Error) => abort === chosen && reject(error),
+          (transfer) => isCancelled() || onEnd(transfer),
+          (error: Error) => isCancelled() || reject(error),
         );
       };
       connect();
@@ -67,7 +66,7 @@ export async function hedgedTransfer(
   }
 }
 
-/** A muted replica resets connections, and a starting one answers SERVFAIL. */
+/** A muted replica resets connections, a starting one answers SERVFAIL, and one may still have an older key. */
 function mayAffectOneReplica(transfer: ZoneTransfer): boolean {
   if (transfer.kind === "refused") return transfer.rcode === "SERVFAIL";
   return transfer.kind === "unreachable" && transfer.isTooLarge !== true;
