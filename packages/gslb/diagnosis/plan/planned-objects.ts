@@ -14,7 +14,7 @@ import { serviceKeyOf } from "../../src/cache/cache-transforms.ts";
 import type { BackendState, ServiceRef } from "../../src/decide/gslb-snapshot.ts";
 import { backendState } from "../../src/references/backend-state.ts";
 import { exposedServiceKeys } from "../../src/references/exposed-services.ts";
-import type { CacheState, ReferenceSource } from "../../src/references/reference-source.ts";
+import type { CacheState, ReferenceSource, Selection } from "../../src/references/reference-source.ts";
 import { kindName, kindOf, serviceObjects, type ObjectKind } from "../../src/resources/object-kind.ts";
 import { parseJson } from "../../src/resources/stored-json.ts";
 
@@ -93,7 +93,7 @@ export class PlannedObjects implements ReferenceSource {
     return this.#objects(kind).get(key);
   }
 
-  list<T extends KubeObject>(kind: ObjectKind<T>, namespace?: string): readonly T[] {
+  candidates<T extends KubeObject>({ kind, namespace }: Selection<T>): readonly T[] {
     return [...this.#objects(kind).values()].filter(
       ({ metadata }) => namespace === undefined || metadata.namespace === namespace,
     );

@@ -14,7 +14,7 @@ import type { CacheBudget } from "./budget/cache-budget.ts";
 import type { BackendState, ServiceRef } from "../decide/gslb-snapshot.ts";
 import { backendState } from "../references/backend-state.ts";
 import { exposedServiceKeys } from "../references/exposed-services.ts";
-import type { CacheState, ReferenceSource } from "../references/reference-source.ts";
+import type { CacheState, ReferenceSource, Selection } from "../references/reference-source.ts";
 import type { DnsEndpoint } from "../resources/dns-endpoint.ts";
 import type { Gslb } from "../resources/gslb.ts";
 import { legacyGslbs } from "../resources/legacy-gslb.ts";
@@ -25,6 +25,7 @@ import type { TaskScope } from "../tasks/task-scope.ts";
 import { EffectiveGslbs } from "./effective-gslbs.ts";
 import { trimService, trimEndpointSlice, serviceKeyOf } from "./cache-transforms.ts";
 import { GslbsWithGrace } from "./gslbs-with-grace.ts";
+import { candidatesFor } from "./label-index.ts";
 import { OptionalInformers } from "./optional-informers.ts";
 import type { OptionalInformer } from "./optional-informer.ts";
 
@@ -130,8 +131,9 @@ export class ClusterCache implements ReferenceSource {
     return (this.#core(kind)?.lister ?? this.optional.of(kind)).get(key);
   }
 
-  list<T extends KubeObject>(kind: ObjectKind<T>, namespace?: string): readonly T[] {
-    return (this.#core(kind)?.lister ?? this.optional.of(kind)).list(namespace);
+  candidates<T extends KubeObject>({ kind, selector, namespace }: Selection<T>): readonly T[] {
+    const informer = this.#core(kind) ?? this.optional.of(kind).informer;
+    return informer === undefined ? [] : candidatesFor(informer, selector, namespace);
   }
 
   omission(kind: Pick<ObjectKind, "group" | "plural">, key: string): string | undefined {

@@ -58,7 +58,7 @@ export class OptionalInformer<T extends KubeObject = KubeObject> {
     return this.#state;
   }
 
-  /** The active informer, for metrics. */
+  /** The informer that is being read. */
   get informer(): Informer<T> | undefined {
     return this.#current?.informer;
   }

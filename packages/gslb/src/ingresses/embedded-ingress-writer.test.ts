@@ -33,7 +33,7 @@ async function write(server: FakeObjects, given: Gslb = gslb): Promise<string | 
   const source: ReferenceSource = {
     state: () => ({ is: "complete" }),
     get: ({ kind }) => (kind === "Ingress" ? stored(server) : undefined) as never,
-    list: () => [],
+    candidates: () => [],
     slicesOf: () => [],
     exposedServices: () => [],
   };

@@ -38,7 +38,7 @@ function controllerFixture(
     ingresses: { lister: { get: () => undefined } },
     state: () => ({ is: "complete" }),
     get: ({ kind }, key) => (kind === "Ingress" ? embeddedIngress(parts.cached(key)) : undefined) as never,
-    list: () => [],
+    candidates: () => [],
     slicesOf: () => [],
     exposedServices: () => [],
     backend: () => ({ state: "healthy", readyEndpoints: 1 }),

@@ -28,7 +28,8 @@ export interface ReferenceSource {
   slicesOf(serviceKey: string): readonly EndpointSlice[];
   /** The Services that have this key among their `exposedServiceKeys`. */
   exposedServices(indexKey: string): readonly Service[];
-  list<T extends KubeObject>(kind: ObjectKind<T>, namespace?: string): readonly T[];
+  /** The objects that the selector matches, and possibly others of that kind and namespace. */
+  candidates<T extends KubeObject>(selection: Selection<T>): readonly T[];
   /** Why an object that exists is not cached, if it is not. */
   omission?(kind: Pick<ObjectKind, "group" | "plural">, key: string): string | undefined;
 }
@@ -50,8 +51,8 @@ export function exposedServicesDependency(indexKey: string): string {
 }
 
 /** A label selector query for a kind, in one namespace or in all. */
-export interface Selection {
-  readonly kind: ObjectKind;
+export interface Selection<T extends KubeObject = KubeObject> {
+  readonly kind: ObjectKind<T>;
   readonly selector: LabelSelector;
   readonly namespace?: string | undefined;
 }
@@ -137,9 +138,10 @@ export class RecordedReads {
     namespace?: string,
   ): readonly T[] {
     this.#kinds.add(kindName(kind));
-    this.#selections.push({ kind, selector, namespace });
+    const selection = { kind, selector, namespace };
+    this.#selections.push(selection);
     return this.#source
-      .list(kind, namespace)
+      .candidates(selection)
       .filter((object) => matchesLabels(selector, object.metadata.labels))
       .toSorted((a, b) => (objectKey(a.metadata) < objectKey(b.metadata) ? -1 : 1));
   }

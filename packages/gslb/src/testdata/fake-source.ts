@@ -25,7 +25,7 @@ export function fakeSource(
       ) as readonly KubeObject[] as readonly EndpointSlice[],
     exposedServices: (indexKey) =>
       ofKind(serviceObjects).filter((each) => exposedServiceKeys(each).includes(indexKey)),
-    list: (kind, namespace) =>
+    candidates: ({ kind, namespace }) =>
       ofKind(kind).filter(({ metadata }) => namespace === undefined || metadata.namespace === namespace),
   };
 }
