@@ -9,6 +9,7 @@ export { parseServerAddress } from "./config/environment-reader.ts";
 export { parseOperatorConfig } from "./config/operator-config.ts";
 export type { OperatorConfig, ParsedOperatorConfig } from "./config/operator-config.ts";
 export { registerGslbMetrics } from "./observability/gslb-metrics.ts";
+export { streamedMetrics } from "./observability/streamed-metrics.ts";
 export { registerSnapshotMetrics } from "./snapshot/snapshot-metrics.ts";
 export type { ProgramVersion } from "./observability/gslb-metrics.ts";
 export type { BalancerReadings } from "./observability/metric-sources.ts";

@@ -4,6 +4,8 @@ import type { HttpHandler, HttpResponse, HttpServer, Network } from "./network.t
 /** A source of metrics in the Prometheus text format, such as a prom-client `Registry`. */
 export interface MetricsText {
   metrics(): Promise<string>;
+  /** The same text in parts. If present, a scrape streams them, so that a large response is never in one buffer. */
+  parts?(): Promise<AsyncIterable<string>>;
   readonly contentType: string;
 }
 
@@ -55,7 +57,7 @@ export function metricsHandler({
       return text(405, "method not allowed; use GET\n", { allow: "GET, HEAD" });
     switch (target.split("?")[0] ?? "") {
       case "/metrics":
-        return text(200, await registry.metrics(), { "content-type": registry.contentType });
+        return metricsResponse(registry);
       case "/healthz":
         return probeResponse(alive(), "not alive");
       case "/readyz":
@@ -64,6 +66,17 @@ export function metricsHandler({
         return text(404, "not found; try /metrics, /healthz or /readyz\n");
     }
   };
+}
+
+async function metricsResponse(registry: MetricsText): Promise<HttpResponse> {
+  const headers = { "content-type": registry.contentType, "cache-control": "no-store" };
+  if (registry.parts === undefined) return text(200, await registry.metrics(), headers);
+  return { status: 200, headers, body: encoded(await registry.parts()) };
+}
+
+async function* encoded(parts: AsyncIterable<string>): AsyncIterable<Uint8Array> {
+  const encoder = new TextEncoder();
+  for await (const part of parts) yield encoder.encode(part);
 }
 
 function probeResponse(

@@ -100,7 +100,8 @@ export function sumTag(memory: SharedArrayBuffer, geoTag: string): number {
 export function sumCounters(memory: SharedArrayBuffer): AuthorityCounters {
   const all = new Float64Array(memory);
   const sum = new Float64Array(counterNumbers);
-  for (let index = 0; index < all.length; index++) sum[index % counterNumbers]! += all[index]!;
+  for (let slot = 0; slot < all.length; slot += counterNumbers)
+    for (let index = 0; index < counter.tags; index++) sum[index]! += all[slot + index]!;
   return {
     queries: sum[counter.queries]!,
     dropped: sum[counter.dropped]!,

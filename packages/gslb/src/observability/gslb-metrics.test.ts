@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { metricsHandler, type Clock, type HttpRequest } from "@meridian/runtime";
 import { Registry } from "prom-client";
 import type { HostHealth } from "../decide/health/health.ts";
 import type { HostPlan } from "../decide/host-plan.ts";
@@ -12,6 +13,7 @@ import type { ConvergenceCause } from "./convergence-timer.ts";
 import { GslbCounters } from "./gslb-counters.ts";
 import { registerGslbMetrics } from "./gslb-metrics.ts";
 import type { BalancerReadings } from "./metric-sources.ts";
+import { streamedMetrics } from "./streamed-metrics.ts";
 
 interface Given {
   readonly strategy?: Strategy;
@@ -59,6 +61,7 @@ function plan(given: Given = {}): GslbPlan {
 }
 
 interface Fixture {
+  readonly registry: Registry;
   readonly plans: Map<string, { plan: GslbPlan }>;
   readonly counters: GslbCounters;
   readonly drains: Drain[];
@@ -120,6 +123,7 @@ function fixture(commit = "0123456789abcdef", onPause = (): void => {}): Fixture
     plans,
     counters,
     drains,
+    registry,
     text: () => registry.metrics(),
     converge: (cause, seconds) => converge(cause, seconds),
     call: (each) => call(each),
@@ -356,6 +360,28 @@ test("a scrape also yields within one large Gslb", async () => {
   const series = 'k8gb_gslb_service_status_num{namespace="demo",name="large",status="Healthy"}';
   assert.equal(await value(large, series), 3_000);
   assert.equal(pauses, 10);
+});
+
+test("a scrape is streamed in small parts that add up to the registry's text", async () => {
+  let pauses = 0;
+  const large = fixture(undefined, () => void (pauses += 1));
+  const hosts = Array.from(
+    { length: 3_000 },
+    (_, index) => [`h${index}.example.com`, ["192.0.2.1"]] as const,
+  );
+  large.plans.set("demo/large", { plan: plan({ endpoints: Object.fromEntries(hosts) }) });
+  const whole = await large.text();
+  const pausesOfOneIteration = pauses;
+
+  const clock = { monotonicMs: () => 0 } as Clock;
+  const handler = metricsHandler({ registry: streamedMetrics(large.registry, clock), ready: () => true });
+  const { status, headers, body } = await handler({ method: "GET", target: "/metrics" } as HttpRequest);
+  const parts: Uint8Array[] = [];
+  for await (const part of body as AsyncIterable<Uint8Array>) parts.push(part);
+  assert.deepEqual([status, headers["content-type"]], [200, large.registry.contentType]);
+  assert.equal(Buffer.concat(parts).toString(), whole);
+  assert.ok(Math.max(...parts.map(({ length }) => length)) < whole.length / 10);
+  assert.equal(pauses, 2 * pausesOfOneIteration);
 });
 
 const optInSeries: readonly (readonly [family: string, labels: string, count: number, Scenario])[] = [

@@ -123,8 +123,12 @@ export function registerPerGslbMetrics(registry: Registry, readings: BalancerRea
       aggregator: "sum",
       labelNames: ["namespace", "name", ...labels],
       get: async () => valuesOf((await lines()).of(name).flatMap((chunk) => chunk.split("\n"))),
-      // A scrape calls this instead of `get`.
+      // `registry.metrics()` calls this instead of `get`.
       getForPromString: async () => valuesOf((await lines()).of(name)),
+      parts: async () =>
+        [`# HELP ${name} ${help}\n# TYPE ${name} ${type}`, ...(await lines()).of(name)].map(
+          (text) => `${text}\n`,
+        ),
       reset() {},
     };
     registry.registerMetric(family as unknown as Gauge);

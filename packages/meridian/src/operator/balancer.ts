@@ -15,6 +15,7 @@ import type { UdpWorkers } from "@meridian/dns/workers";
 import {
   registerGslbMetrics,
   registerSnapshotMetrics,
+  streamedMetrics,
   startOperator,
   viewTransferServer,
   type Operator,
@@ -214,7 +215,12 @@ export async function startBalancer(
     ...(options.missingPermissions?.() ?? []).map((permission) => `missing RBAC permission: ${permission}`),
     ...snapshotWarnings(operator.snapshotAgeSeconds()),
   ];
-  const health = { registry, ready, warnings, alive: () => operator.problem ?? true };
+  const health = {
+    registry: streamedMetrics(registry, runtime.clock),
+    ready,
+    warnings,
+    alive: () => operator.problem ?? true,
+  };
   for (const listen of [options.metrics ?? []].flat())
     closing.use(await serveMetrics(runtime, { ...health, listen }));
   return {

@@ -1,0 +1,43 @@
+import { WorkSlices } from "@meridian/dns";
+import type { Clock, MetricsText } from "@meridian/runtime";
+import type { Registry } from "prom-client";
+
+/** A metric that has too many series to format as one string. */
+export interface MetricInParts {
+  /** Its text, from the `# HELP` line to the last newline. */
+  parts(): Promise<readonly string[]>;
+}
+
+/**
+ * Serves a registry's text in parts, and lets other work run between them. With 10,000 hosts it has about 30 MB, and joining,
+ * encoding and freeing that would each delay a failover.
+ */
+export function streamedMetrics(registry: Registry, clock: Clock): MetricsText {
+  return {
+    contentType: registry.contentType,
+    metrics: () => registry.metrics(),
+    async parts() {
+      const slices = new WorkSlices(clock);
+      const metrics = registry.getMetricsAsArray() as ({ readonly name: string } & Partial<MetricInParts>)[];
+      // Request these together, because they share one iteration over the Gslbs.
+      const large = await Promise.all(metrics.map((metric) => metric.parts?.()));
+      const parts: string[] = [];
+      for (const [index, { name }] of metrics.entries()) {
+        await slices.pause();
+        // A reload of the settings replaces the operator's metrics, and can do so during a pause.
+        if (registry.getSingleMetric(name) === undefined) continue;
+        if (parts.length > 0) parts.push("\n");
+        for (const part of large[index] ?? [`${await registry.getSingleMetricAsString(name)}\n`])
+          parts.push(part);
+      }
+      return withPauses(parts, slices);
+    },
+  };
+}
+
+async function* withPauses(parts: readonly string[], slices: WorkSlices): AsyncIterable<string> {
+  for (const part of parts) {
+    await slices.pause();
+    yield part;
+  }
+}
