@@ -53,6 +53,8 @@ export class HandlerListener<T> implements HandlerRegistration {
   readonly #failed = new Map<string, Failed<T>>();
   /** Consecutive failures per key. */
   readonly #failures = new Map<string, number>();
+  /** Decoded objects that are referenced only to keep them memoized. */
+  readonly #kept: unknown[] = [];
   #resolveSynced: () => void = () => {};
   #hasSynced = false;
   #stopped: boolean;
@@ -156,7 +158,7 @@ export class HandlerListener<T> implements HandlerRegistration {
     // Map iteration also visits entries added during the loop.
     for (const key of this.#queue.keys()) {
       const { before, after } = this.#queue.get(key)!;
-      if (isLarge(before) || isLarge(after)) await yieldToIo(this.#options.clock);
+      if (isLarge(before) || isLarge(after)) await this.#yieldKeeping([before, after]);
       if (this.#stopped || this.#removed) return;
       const pending = this.#queue.get(key)!;
       this.#queue.delete(key);
@@ -181,6 +183,13 @@ export class HandlerListener<T> implements HandlerRegistration {
       }
       this.#release(pending);
     }
+  }
+
+  /** A garbage collection during the yield would otherwise make the handler decode the objects again, without pauses. */
+  async #yieldKeeping(objects: readonly (RawObject<T> | undefined)[]): Promise<void> {
+    this.#kept.push(...objects.map((object) => object?.memoized));
+    await yieldToIo(this.#options.clock);
+    this.#kept.length = 0;
   }
 
   /** Delivers one initial object. There may be many, so this returns a promise only if the handler does. */

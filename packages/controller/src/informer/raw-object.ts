@@ -122,6 +122,11 @@ export class RawObject<T> {
     return read === text || `"${read}"` === JSON.stringify(text) ? undefined : "uid";
   }
 
+  /** The decoded value, if it is still memoized. Decodes nothing. */
+  get memoized(): T | undefined {
+    return this.#memo?.deref() as T | undefined;
+  }
+
   /** Memoizes the decoded value, which must equal what `decode` would return. */
   remember(value: object): void {
     this.#memo = new WeakRef(value);
