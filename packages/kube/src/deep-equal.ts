@@ -16,17 +16,20 @@ export function deepEqual(a: unknown, b: unknown): boolean {
 }
 
 function equalArrays(a: readonly unknown[], b: readonly unknown[]): boolean {
-  return a.length === b.length && a.every((item, index) => deepEqual(item, b[index]));
+  if (a.length !== b.length) return false;
+  for (let index = 0; index < a.length; index++) if (!deepEqual(a[index], b[index])) return false;
+  return true;
 }
 
+/** V8 optimizes `for...in` with `hasOwnProperty`, which makes this twice as fast as `Object.keys` or `Object.hasOwn`. */
 function equalObjects(a: Record<string, unknown>, b: Record<string, unknown>): boolean {
   let present = 0;
-  for (const name of Object.keys(a)) {
-    if (a[name] === undefined) continue;
+  for (const name in a) {
+    if (a[name] === undefined || !Object.prototype.hasOwnProperty.call(a, name)) continue;
     present++;
     if (!Object.hasOwn(b, name) || !deepEqual(a[name], b[name])) return false;
   }
-  for (const name of Object.keys(b)) if (b[name] !== undefined) present--;
+  for (const name in b) if (b[name] !== undefined && Object.prototype.hasOwnProperty.call(b, name)) present--;
   return present === 0;
 }
 

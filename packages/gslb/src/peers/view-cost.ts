@@ -1,6 +1,7 @@
 /* Estimates of the peak memory that a peer's data takes, in bytes. */
 
 import type { WireRecord } from "@meridian/dns";
+import { labelCount } from "../names/dns-name.ts";
 
 /** WKS, NXT, NSEC, NSEC3 and CSYNC, in which each bit of a bitmap becomes a word of text. */
 const bitmapTypes: ReadonlySet<number> = new Set([11, 30, 47, 50, 62]);
@@ -24,7 +25,7 @@ export function receivedBytes(records: readonly WireRecord[]): number {
  * non-terminal. A host that has a local Gslb costs less, but that can change without a transfer.
  */
 export function hostBytes(host: string): number {
-  return 6_144 + 2 * host.split(".").length * (64 + host.length);
+  return 6_144 + 2 * labelCount(host) * (64 + host.length);
 }
 
 /** A host with its addresses and its policy. */

@@ -1,5 +1,6 @@
 /* Estimates of the peak memory that served records take, in bytes. They never depend on health, so a failover always fits. */
 
+import { labelCount } from "../names/dns-name.ts";
 import type { Gslb, GslbServer } from "./gslb.ts";
 
 /** The cost of a host includes this many addresses. */
@@ -22,7 +23,5 @@ export function servedBytes({ status }: Gslb, peerCount: number): number {
 
 /** Each label may be an empty non-terminal, which is stored under its full name. */
 export function nameBytes(name: string): number {
-  let labels = 1;
-  for (let dot = name.indexOf("."); dot >= 0; dot = name.indexOf(".", dot + 1)) labels += 1;
-  return labels * (34 + name.length);
+  return labelCount(name) * (34 + name.length);
 }

@@ -1,5 +1,7 @@
 import { dropManagedFields, type EventRecorder, type KubeClient, type Lister } from "@meridian/controller";
+import { WorkSlices } from "@meridian/dns";
 import { deepEqual, objectKey } from "@meridian/kube";
+import type { Clock } from "@meridian/runtime";
 import type { Gslb, GslbStatus } from "../resources/gslb.ts";
 import { typeOfGslb } from "../resources/legacy-gslb.ts";
 import { isStaleWrite } from "./api-errors.ts";
@@ -14,12 +16,14 @@ export interface GslbClientOptions {
 
 /** Writes Gslb statuses if they differ, and reads Gslbs with its own status writes applied. */
 export class GslbClient {
+  readonly #clock: Clock;
   readonly #options: GslbClientOptions;
   /** The result of each status write. It is valid while the informer cache still holds `cached`. */
   readonly #written = new Map<string, { readonly gslb: Gslb; readonly cached: Gslb }>();
   readonly #statuses = new WrittenStatuses<GslbStatus>();
 
-  constructor(options: GslbClientOptions) {
+  constructor(clock: Clock, options: GslbClientOptions) {
+    this.#clock = clock;
     this.#options = options;
   }
 
@@ -38,8 +42,11 @@ export class GslbClient {
    */
   async writeStatus(gslb: Gslb, desired: GslbStatus, signal: AbortSignal): Promise<boolean> {
     const key = objectKey(gslb.metadata);
-    if (deepEqual(gslb.status, desired)) return true;
     const cached = this.#options.cache.gslbs.lister.get(key);
+    const slices = new WorkSlices(this.#clock);
+    if (deepEqual(gslb.status, desired)) return true;
+    // Comparing and encoding a large status each take tens of milliseconds.
+    await slices.pause();
     try {
       const written = await this.#options.client.updateStatus<Gslb>(
         typeOfGslb(gslb),

@@ -70,7 +70,7 @@ export class GslbWriter {
     const { client, cache, events } = options;
     this.#runtime = runtime;
     this.#options = options;
-    this.#client = new GslbClient({ client, cache, events });
+    this.#client = new GslbClient(runtime.clock, { client, cache, events });
     this.#endpoints = new EndpointClient(client, runtime);
     this.controller = writeController(runtime, options, {
       name: "gslb-writer",
