@@ -66,7 +66,7 @@ Options:
                    failover: Gslbs (default 10,1000)
                    footprint: Gslbs (default 10,100,1000)
                    scale: Gslbs (default 10,1000,10000)
-                   fairness: hosts of one Gslb (default 2000,10000)
+                   fairness: hosts of one Gslb (default 2000,4000,10000)
   --memory MIB     footprint: container memory limit (default 128)
                    scale: the same (default 128, or 512 above 1,000 Gslbs)
   --servers A,B    dns: servers to measure (Meridian, "Meridian (dgram)", gdnsd, NSD, Knot, BIND, CoreDNS)
@@ -156,7 +156,7 @@ function scaleSettings({ smoke, sizes, rounds, memory }: Values): ScaleSettings 
 
 function fairnessSettings({ smoke, sizes, rounds }: Values): FairnessSettings {
   return {
-    sizes: numbers("sizes", sizes) ?? (smoke ? [10] : [2_000, 10_000]),
+    sizes: numbers("sizes", sizes) ?? (smoke ? [10] : [2_000, 4_000, 10_000]),
     endpointNames: smoke ? 10 : 10_000,
     gslbs: smoke ? 10 : 1_000,
     rounds: numbers("rounds", rounds)?.[0] ?? (smoke ? 1 : 3),

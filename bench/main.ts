@@ -91,7 +91,7 @@ async function main(args: readonly string[]): Promise<number> {
   }
   if (options.fairnessSettings !== undefined) {
     const settings = options.fairnessSettings;
-    await runFairnessBench({ ...shared, settings, journalFile: journalFile("fairness") });
+    failures.push(...(await runFairnessBench({ ...shared, settings, journalFile: journalFile("fairness") })));
     console.error(`results: ${path.join(resultFolder, "fairness.md")}`);
   }
   if (options.dnsSections.length > 0) {

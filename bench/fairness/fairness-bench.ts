@@ -1,21 +1,27 @@
 import { readFileSync } from "node:fs";
-import path from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { connectionFromKubeconfig, KubeClient } from "@meridian/controller";
 import { silentLogger } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
 import { namespaceName, types } from "../../test/simulation/fleet/application.ts";
-import { meridianCommand } from "../../test/support/child-server.ts";
 import { until } from "../../test/support/eventually.ts";
-import { LoggedProcess } from "../../test/support/logged-process.ts";
+import { startContainer } from "../../test/support/container.ts";
 import { startMeridianApiserver } from "../../test/support/meridian-apiserver.ts";
 import { queryUdp } from "../dns/query-udp.ts";
 import { FootprintFleet, ownTag, peerTag } from "../footprint/footprint-fleet.ts";
+import {
+  memoryVolume,
+  runImageBench,
+  withLimitAndSnapshot,
+  type CaseRun,
+  type ImageCase,
+} from "../footprint/image-bench.ts";
+import { containerFailure } from "../footprint/measure-start.ts";
 import { machineMs } from "../gslb/cluster-protocol.ts";
 import { appName, dnsPort, hostName, targetOf } from "../gslb/fleet-addresses.ts";
 import type { BenchRunOptions } from "../report/bench-run-options.ts";
 import type { Sample } from "../report/sample.ts";
-import { writeSingleSection, type SingleSection } from "../report/single-section.ts";
+import type { SingleSection } from "../report/single-section.ts";
 import { summary } from "../summary.ts";
 import {
   gslbsByLabel,
@@ -51,7 +57,7 @@ const results: SingleSection = {
   frame: {
     title: "Fairness benchmark",
     reading: [
-      "- The operator runs against `meridian apiserver`, with one peer, the peer key, a snapshot, and a metrics scrape every 5 s. One namespace makes each change, while a small Gslb in another fails and recovers continuously.",
+      "- The operator's image runs against `meridian apiserver`, with one peer at a lower CPU priority, the peer key, a snapshot, and a metrics scrape every 5 s. One namespace makes each change, while a small Gslb in another fails and recovers continuously.",
       "- A failover is timed from the API server's response to the EndpointSlice write until the DNS answer changes. `CPU` is the time that the operator's main thread ran meanwhile, which other processes do not inflate.",
       "- `served` is the time until the last name of the change is answered. For a lost peer, it is the time until the small Gslb is answered without it.",
       "- Cells show the median (min–max) of the rounds, or a single run.",
@@ -61,7 +67,9 @@ const results: SingleSection = {
     title: "Failover of another namespace",
     subject: "change",
     figures: [
-      { key: "medianMs", title: "failover: median, ms", digits: 0, compared: false },
+      { key: "failovers", title: "failovers", digits: 0, compared: false },
+      { key: "medianMs", title: "median, ms", digits: 0, compared: false },
+      { key: "p99Ms", title: "p99, ms", digits: 0, compared: false },
       { key: "maxMs", title: "max, ms", digits: 0, compared: false },
       { key: "maxCpuMs", title: "max CPU, ms", digits: 0, compared: false },
       { key: "servedMs", title: "served, ms", digits: 0, compared: false },
@@ -70,36 +78,41 @@ const results: SingleSection = {
   },
 };
 
+/** The chart's memory limit, and the most hosts that fit in it twice, as they must when another Gslb takes them over. */
+const defaultLimit = { MiB: 256, hostsMax: 4_000 };
 const scrapeIntervalMs = 5_000;
 const small = { namespace: namespaceName, name: appName(0) };
 /** The small Gslb's primary is the peer, so only its local targets follow its health. */
 const smallName = `localtargets-${hostName(0)}`;
 
-/** Measures how long large changes in one namespace delay the failover of another. */
-export async function runFairnessBench(options: BenchRunOptions<FairnessSettings>): Promise<void> {
+/** Measures how long large changes in one namespace delay the failover of another. Returns what failed. */
+export function runFairnessBench(options: BenchRunOptions<FairnessSettings>): Promise<readonly string[]> {
   const { sizes, endpointNames, gslbs, rounds, afterMs } = options.settings;
-  const samples: Sample[] = [];
-  for (let round = 0; round < rounds; round++)
-    for (const load of [...sizes.map(largeGslb), largeEndpoint(endpointNames), gslbsByLabel(gslbs)])
-      for await (const [server, values] of measureLoad(load, afterMs)) {
-        console.error(`${load.name}, ${server}: ${JSON.stringify(values)}`);
-        samples.push({ section: results.name, case: load.name, server, round, values });
-      }
-  await writeSingleSection(options, results, {
-    conditions: "no memory limit",
-    versions: {},
-    remarks: [],
-    samples,
+  const caseOf = (load: TenantLoad, limitMiB: number): ImageCase => ({
+    name: `${load.name}, under ${limitMiB} MiB`,
+    async measure(run) {
+      for (let round = 0; round < rounds; round++) await measureLoad(run, load, { limitMiB, afterMs });
+    },
   });
+  const cases = [
+    ...sizes.map((hosts) => caseOf(largeGslb(hosts), hosts > defaultLimit.hostsMax ? 512 : defaultLimit.MiB)),
+    ...[largeEndpoint(endpointNames), gslbsByLabel(gslbs)].map((load) => caseOf(load, defaultLimit.MiB)),
+  ];
+  return runImageBench(options, { results, limits: "memory limits as in the headings", cases });
 }
 
-async function* measureLoad(load: TenantLoad, afterMs: number): AsyncGenerator<[string, Sample["values"]]> {
+async function measureLoad(
+  { image, record }: CaseRun,
+  load: TenantLoad,
+  { limitMiB, afterMs }: { readonly limitMiB: number; readonly afterMs: number },
+): Promise<void> {
   await using server = await startMeridianApiserver();
   const { folder, kubeconfigFile } = server;
   const kubeconfig = readFileSync(kubeconfigFile, "utf8");
   const plane = { folder, kubeconfig: () => kubeconfig, kubeconfigFile: async () => kubeconfigFile };
   await using fleet = new FootprintFleet(plane, 1);
-  const { env = {} } = await fleet.prepare();
+  const prepared = await fleet.prepare();
+  fleet.peer.lowerPriority();
   await fleet.shareKey();
   const runtime = nodeRuntime({ dataFolder: folder, log: silentLogger });
   await using client = new KubeClient(runtime, connectionFromKubeconfig(runtime, kubeconfig));
@@ -108,27 +121,25 @@ async function* measureLoad(load: TenantLoad, afterMs: number): AsyncGenerator<[
   for (const each of [client, peerClient])
     await each.create(types.namespace, { apiVersion: "v1", kind: "Namespace", metadata });
   const { address } = fleet;
-  const command = [
-    "env",
-    ...Object.entries(env).map(([name, value]) => `${name}=${value}`),
-    `MERIDIAN_SNAPSHOT_FILE=${path.join(folder, "snapshot")}`,
-    ...meridianCommand,
-    "operator",
-    `--kubeconfig=${kubeconfigFile}`,
-    `--listen=${address}:${dnsPort}`,
-    "--rate-limit=off",
-  ];
-  await using operator = LoggedProcess.start(command, path.join(folder, "operator.log"));
+  await using volume = await memoryVolume();
+  const args = [...(prepared.args ?? []), "--rate-limit=off"];
+  await using operator = await startContainer(
+    image,
+    withLimitAndSnapshot({ ...prepared, args }, limitMiB, volume.folder),
+  );
   const cluster = { client, peerClient, address, pid: operator.pid, scrape: () => fleet.scrape() };
-  await untilAnswered(cluster, { name: hostName(0), target: targetOf(peerTag) }, 100);
-
   const peerLoss: TenantStep = {
     name: "a peer is lost",
     apply: async () => fleet.peer.halt(),
     answer: { name: hostName(0), target: targetOf(ownTag) },
   };
-  for (const step of load.followsPeers ? [...load.steps, peerLoss] : load.steps)
-    yield [step.name, await measureStep(cluster, step, afterMs)];
+  try {
+    await untilAnswered(cluster, { name: hostName(0), target: targetOf(peerTag) }, 100);
+    for (const step of load.followsPeers ? [...load.steps, peerLoss] : load.steps)
+      record(step.name, await measureStep(cluster, step, afterMs));
+  } catch (error) {
+    throw await containerFailure(operator, error);
+  }
 }
 
 async function measureStep(cluster: Cluster, step: TenantStep, afterMs: number): Promise<Sample["values"]> {
@@ -146,9 +157,9 @@ async function measureStep(cluster: Cluster, step: TenantStep, afterMs: number):
     timeFailovers(cluster, stop.signal),
     keepScraping(cluster, stop.signal),
   ]);
-  const { p50, max } = summary(failovers.map(({ ms }) => ms));
+  const { n, p50, p99, max } = summary(failovers.map(({ ms }) => ms));
   const maxCpuMs = summary(failovers.map(({ cpuMs }) => cpuMs)).max;
-  return { medianMs: p50, maxMs: max, maxCpuMs, servedMs: Math.round(servedMs) };
+  return { failovers: n, medianMs: p50, p99Ms: p99, maxMs: max, maxCpuMs, servedMs: Math.round(servedMs) };
 }
 
 async function keepScraping({ scrape }: Cluster, signal: AbortSignal): Promise<void> {

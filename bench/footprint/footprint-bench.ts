@@ -3,7 +3,7 @@ import { startRealControlPlane } from "../../test/support/real-control-plane.ts"
 import type { BenchRunOptions } from "../report/bench-run-options.ts";
 import type { SingleSection } from "../report/single-section.ts";
 import { FootprintFleet } from "./footprint-fleet.ts";
-import { runImageBench, type SizeRun } from "./image-bench.ts";
+import { casesBySize, runImageBench, type SizeRun } from "./image-bench.ts";
 import { measureBareNode, measureStart, startFigures as figures } from "./measure-start.ts";
 
 export interface FootprintSettings {
@@ -41,7 +41,7 @@ export function runFootprintBench(options: BenchRunOptions<FootprintSettings>): 
   return runImageBench(options, {
     results,
     limits: `memory limit ${settings.memoryLimitMiB} MiB`,
-    measureSize: (run) => measureSize(run, settings),
+    cases: casesBySize(settings.sizes, (run) => measureSize(run, settings)),
   });
 }
 

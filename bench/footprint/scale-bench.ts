@@ -1,14 +1,19 @@
 import { existsSync } from "node:fs";
-import { chmod, mkdtemp, rm } from "node:fs/promises";
 import { setTimeout as sleep } from "node:timers/promises";
-import { startContainer, type Container, type ContainerOptions } from "../../test/support/container.ts";
+import { startContainer, type Container } from "../../test/support/container.ts";
 import { eventually } from "../../test/support/eventually.ts";
 import { startRealControlPlane } from "../../test/support/real-control-plane.ts";
 import { machineMs } from "../gslb/cluster-protocol.ts";
 import type { BenchRunOptions } from "../report/bench-run-options.ts";
 import type { SingleSection } from "../report/single-section.ts";
 import { FootprintFleet, ownTag, peerTag } from "./footprint-fleet.ts";
-import { runImageBench, type SizeRun } from "./image-bench.ts";
+import {
+  casesBySize,
+  memoryVolume,
+  runImageBench,
+  withLimitAndSnapshot,
+  type SizeRun,
+} from "./image-bench.ts";
 import {
   containerFailure,
   firstAnswer,
@@ -71,7 +76,7 @@ export function runScaleBench(options: BenchRunOptions<ScaleSettings>): Promise<
   return runImageBench(options, {
     results,
     limits: `memory limits ${settings.sizes.map((gslbs) => limitMiB(gslbs, settings)).join(", ")} MiB`,
-    measureSize: (run) => measureSize(run, settings),
+    cases: casesBySize(settings.sizes, (run) => measureSize(run, settings)),
   });
 }
 
@@ -85,15 +90,7 @@ async function measureSize({ image, gslbs, record }: SizeRun, settings: ScaleSet
   await using volume = await memoryVolume();
   const prepared = await fleet.prepare();
   await fleet.shareKey();
-  const options: ContainerOptions = {
-    ...prepared,
-    memoryLimitBytes: limitMiB(gslbs, settings) * 2 ** 20,
-    env: { ...prepared.env, MERIDIAN_SNAPSHOT_FILE: "/run/meridian/snapshot" },
-    mounts: [
-      ...(prepared.mounts ?? []),
-      { source: volume.folder, destination: "/run/meridian", isWritable: true },
-    ],
-  };
+  const options = withLimitAndSnapshot(prepared, limitMiB(gslbs, settings), volume.folder);
   // The container is killed at the end, as in a crash.
   const run = async (name: string, measure?: (container: Container) => Promise<Values>): Promise<void> => {
     await using container = await startContainer(image, options);
@@ -167,11 +164,4 @@ async function untilQuiet(container: Container): Promise<void> {
     if (machineMs() > deadlineMs) throw new Error("the operator stays busy");
     seconds = (await millicoresDuring(container, () => sleep(1_000))) < busyMillicores ? seconds + 1 : 0;
   }
-}
-
-/** Like the chart's `emptyDir`, it is in memory, and so counts against the limit of the container that writes to it. */
-async function memoryVolume(): Promise<AsyncDisposable & { readonly folder: string }> {
-  const folder = await mkdtemp("/dev/shm/meridian-snapshot-");
-  await chmod(folder, 0o777);
-  return { folder, [Symbol.asyncDispose]: () => rm(folder, { recursive: true, force: true }) };
 }

@@ -1,5 +1,6 @@
 import { execFileSync, fork, type ChildProcess } from "node:child_process";
-import { availableParallelism } from "node:os";
+import { readdirSync } from "node:fs";
+import { availableParallelism, constants, setPriority } from "node:os";
 import { fileURLToPath } from "node:url";
 import type { ClusterCommands } from "./cluster-protocol.ts";
 
@@ -53,6 +54,12 @@ export class ClusterProcess {
 
   resume(): void {
     this.#child.kill("SIGCONT");
+  }
+
+  /** A real peer has its own machine. This keeps it from taking the cores that a measured process needs. */
+  lowerPriority(): void {
+    for (const thread of readdirSync(`/proc/${this.#child.pid}/task`))
+      setPriority(Number(thread), constants.priority.PRIORITY_BELOW_NORMAL);
   }
 
   /**
