@@ -80,7 +80,8 @@ export class ObjectStore<T> implements Lister<T> {
     }
     const index = new ObjectIndex<T>(valuesOf);
     this.#indexes.set(name, index);
-    for (const [key, object] of this.#objects) this.#index({ name, index }, key, object);
+    // A memoized object stays in memory until the current job ends, and here that would be all of them.
+    for (const [key, object] of this.#objects) this.#index({ name, index }, key, () => object.decodeOnce());
   }
 
   /** Fills an empty store, taking ownership of the map. */
@@ -88,14 +89,14 @@ export class ObjectStore<T> implements Lister<T> {
     this.#objects = objects;
     if (this.#namespaces !== undefined) for (const key of objects.keys()) this.#namespaces.put(key, key);
     for (const [name, index] of this.#indexes) {
-      for (const [key, object] of objects) this.#index({ name, index }, key, object);
+      for (const [key, object] of objects) this.#index({ name, index }, key, () => object.decode());
     }
   }
 
   put(key: string, object: RawObject<T>): void {
     this.#objects.set(key, object);
     this.#namespaces?.put(key, key);
-    for (const [name, index] of this.#indexes) this.#index({ name, index }, key, object);
+    for (const [name, index] of this.#indexes) this.#index({ name, index }, key, () => object.decode());
   }
 
   delete(key: string): void {
@@ -104,13 +105,9 @@ export class ObjectStore<T> implements Lister<T> {
     for (const index of this.#indexes.values()) index.delete(key);
   }
 
-  #index(
-    at: { readonly name: string; readonly index: ObjectIndex<T> },
-    key: string,
-    object: RawObject<T>,
-  ): void {
+  #index(at: { readonly name: string; readonly index: ObjectIndex<T> }, key: string, decode: () => T): void {
     try {
-      at.index.put(key, object.decode());
+      at.index.put(key, decode());
     } catch (error) {
       // Do not leave the object indexed under its old values.
       at.index.delete(key);
