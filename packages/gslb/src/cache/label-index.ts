@@ -12,8 +12,8 @@ const manyLabels = "*";
 const indexed = new WeakSet<object>();
 
 /**
- * The objects of a namespace that a selector may match. If it requires a label value, few others are decoded. The first
- * such call adds an index to the informer, so clusters that use no selectors do not pay for it.
+ * The objects of a namespace that a selector may match. Uses an index if the selector has an `=` or `in` requirement.
+ * The first such call builds the index, so clusters that use no selectors do not pay for it.
  */
 export function candidatesFor<T extends KubeObject>(
   informer: Informer<T>,
@@ -31,10 +31,17 @@ export function candidatesFor<T extends KubeObject>(
   const fewest = required
     .map(({ key, values }) => values.map((value) => keysOf(`${key}=${value}`)))
     .reduce((a, b) => (totalSize(a) <= totalSize(b) ? a : b));
-  const keys = new Set([...new Set([...fewest, keysOf(manyLabels)])].flatMap((each) => [...each]));
+  const distinctBuckets = new Set([...fewest, keysOf(manyLabels)]);
+  const keys = new Set([...distinctBuckets].flatMap((bucket) => [...bucket]));
   return [...keys]
     .filter((key) => parseObjectKey(key).namespace === namespace)
     .map((key) => lister.get(key)!);
+}
+
+/** What the index takes for an object with unusually many labels. The cost of any cached object covers the first eight. */
+export function labelIndexBytes({ metadata }: KubeObject): number {
+  const count = Object.keys(metadata.labels ?? {}).length;
+  return count > labelsMax ? 0 : 48 * Math.max(0, count - 8);
 }
 
 function bucketsOf({ metadata: { namespace = "", labels } }: KubeObject): readonly string[] {

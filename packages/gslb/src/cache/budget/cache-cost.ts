@@ -1,5 +1,6 @@
 import { objectKey, type EndpointSlice, type KubeObject } from "@meridian/kube";
 import { serviceKeyOf } from "../cache-transforms.ts";
+import { labelIndexBytes } from "../label-index.ts";
 import { referenceTarget } from "../../references/reference-target.ts";
 import type { Gslb } from "../../resources/gslb.ts";
 import { servedBytes } from "../../resources/record-cost.ts";
@@ -24,7 +25,7 @@ export function cacheDemandOf(
     kind,
     key,
     since: Date.parse(object.metadata.creationTimestamp ?? "") || 0,
-    bytes: entryBytes + jsonBytes(json),
+    bytes: entryBytes + jsonBytes(json) + labelIndexBytes(object),
     usedAs: (kind === "EndpointSlice" && serviceKeyOf(object as EndpointSlice)?.[0]) || key,
     served: undefined,
   };
