@@ -9,6 +9,7 @@ import { targetStatesOf } from "../decide/target-states.ts";
 import { parametersOf, strategyTable } from "../policy/strategy-table.ts";
 import type { Steps } from "../tasks/steps.ts";
 import type { BalancerReadings } from "./metric-sources.ts";
+import type { MetricInParts } from "./streamed-metrics.ts";
 
 type Labels = readonly (readonly [name: string, value: string])[];
 
@@ -116,6 +117,9 @@ export function registerPerGslbMetrics(registry: Registry, readings: BalancerRea
       aggregator: "sum",
       values: texts.map(lineOf),
     });
+    const header = `# HELP ${name} ${help}\n# TYPE ${name} ${type}`;
+    const parts: MetricInParts["parts"] = async () =>
+      [header, ...(await lines()).of(name)].map((text) => `${text}\n`);
     const family = {
       name,
       help,
@@ -125,10 +129,7 @@ export function registerPerGslbMetrics(registry: Registry, readings: BalancerRea
       get: async () => valuesOf((await lines()).of(name).flatMap((chunk) => chunk.split("\n"))),
       // `registry.metrics()` calls this instead of `get`.
       getForPromString: async () => valuesOf((await lines()).of(name)),
-      parts: async () =>
-        [`# HELP ${name} ${help}\n# TYPE ${name} ${type}`, ...(await lines()).of(name)].map(
-          (text) => `${text}\n`,
-        ),
+      parts,
       reset() {},
     };
     registry.registerMetric(family as unknown as Gauge);

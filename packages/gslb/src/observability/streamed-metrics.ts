@@ -1,6 +1,6 @@
 import { WorkSlices } from "@meridian/dns";
 import type { Clock, MetricsText } from "@meridian/runtime";
-import type { Registry } from "prom-client";
+import { Registry } from "prom-client";
 
 /** A metric that has too many series to format as one string. */
 export interface MetricInParts {
@@ -9,10 +9,11 @@ export interface MetricInParts {
 }
 
 /**
- * Serves a registry's text in parts, and lets other work run between them. With 10,000 hosts it has about 30 MB, and joining,
- * encoding and freeing that would each delay a failover.
+ * Serves a registry's text in parts, and lets other work run between them. With 10,000 hosts it has tens of megabytes,
+ * and joining and encoding those at once would delay a failover. An OpenMetrics registry is returned as it is.
  */
 export function streamedMetrics(registry: Registry, clock: Clock): MetricsText {
+  if (registry.contentType !== Registry.PROMETHEUS_CONTENT_TYPE) return registry;
   return {
     contentType: registry.contentType,
     metrics: () => registry.metrics(),
@@ -20,7 +21,7 @@ export function streamedMetrics(registry: Registry, clock: Clock): MetricsText {
       const slices = new WorkSlices(clock);
       const metrics = registry.getMetricsAsArray() as ({ readonly name: string } & Partial<MetricInParts>)[];
       // Request these together, because they share one iteration over the Gslbs.
-      const large = await Promise.all(metrics.map((metric) => metric.parts?.()));
+      const large = await Promise.all(metrics.map(async (metric) => metric.parts?.()));
       const parts: string[] = [];
       for (const [index, { name }] of metrics.entries()) {
         await slices.pause();
@@ -35,9 +36,11 @@ export function streamedMetrics(registry: Registry, clock: Clock): MetricsText {
   };
 }
 
-async function* withPauses(parts: readonly string[], slices: WorkSlices): AsyncIterable<string> {
-  for (const part of parts) {
+/** Empties `parts` as it goes, so that a slow reader holds only what it has not read. */
+async function* withPauses(parts: string[], slices: WorkSlices): AsyncIterable<string> {
+  parts.reverse();
+  while (parts.length > 0) {
     await slices.pause();
-    yield part;
+    yield parts.pop()!;
   }
 }

@@ -42,9 +42,9 @@ export class GslbClient {
    */
   async writeStatus(gslb: Gslb, desired: GslbStatus, signal: AbortSignal): Promise<boolean> {
     const key = objectKey(gslb.metadata);
-    const cached = this.#options.cache.gslbs.lister.get(key);
     const slices = new WorkSlices(this.#clock);
     if (deepEqual(gslb.status, desired)) return true;
+    const cached = this.#options.cache.gslbs.lister.get(key);
     // Comparing and encoding a large status each take tens of milliseconds.
     await slices.pause();
     try {

@@ -17,12 +17,13 @@ export function fitHeapToContainer(): void {
 }
 
 /**
- * In V8 13 and 14 (Node 24 to 26), 64 MiB of new buffers start a major collection, and until it ends every further buffer
+ * In V8 13.6 to 14.6 (Node 24 to 26), 64 MiB of new buffers start a major collection, and until it ends every further buffer
  * costs a marking step of several milliseconds. A failover allocates dozens. This counts buffers with the heap instead.
  * See https://github.com/nodejs/node/issues/61967.
  */
 export function countBuffersWithHeap(): void {
-  if (/^1[34]\./.test(process.versions.v8)) setFlagsFromString("--external-memory-accounted-in-global-limit");
+  if (/^(13\.[6-9]|14\.[0-6])\./.test(process.versions.v8))
+    setFlagsFromString("--external-memory-accounted-in-global-limit");
 }
 
 /**
