@@ -78,7 +78,7 @@ const results: SingleSection = {
   },
 };
 
-/** The chart's memory limit, and the most hosts that fit in it twice, as they must when another Gslb takes them over. */
+/** The chart's memory limit. During a takeover, two Gslbs hold the same hosts; 4,000 hosts still fit. */
 const defaultLimit = { MiB: 256, hostsMax: 4_000 };
 const scrapeIntervalMs = 5_000;
 const small = { namespace: namespaceName, name: appName(0) };
@@ -98,7 +98,12 @@ export function runFairnessBench(options: BenchRunOptions<FairnessSettings>): Pr
     ...sizes.map((hosts) => caseOf(largeGslb(hosts), hosts > defaultLimit.hostsMax ? 512 : defaultLimit.MiB)),
     ...[largeEndpoint(endpointNames), gslbsByLabel(gslbs)].map((load) => caseOf(load, defaultLimit.MiB)),
   ];
-  return runImageBench(options, { results, limits: "memory limits as in the headings", cases });
+  return runImageBench(options, {
+    results,
+    limits: "memory limits as in the headings",
+    cases,
+    needsRealControlPlane: false,
+  });
 }
 
 async function measureLoad(

@@ -27,6 +27,8 @@ export interface ImageBench {
   /** Describes the container's limits in the results. */
   readonly limits: string;
   readonly cases: readonly ImageCase[];
+  /** Whether the cases start etcd and kube-apiserver. Default: true. */
+  readonly needsRealControlPlane?: boolean;
 }
 
 /** One case for each number of Gslbs. */
@@ -61,9 +63,10 @@ export function withLimitAndSnapshot(
 /** Measures the operator's image in each case. Returns what failed, an OOM kill included. */
 export async function runImageBench(
   options: BenchRunOptions<object>,
-  { results, limits, cases }: ImageBench,
+  { results, limits, cases, needsRealControlPlane = true }: ImageBench,
 ): Promise<readonly string[]> {
-  const skipReason = (await imageAbsence()) ?? (await realControlPlaneAbsence());
+  const skipReason =
+    (await imageAbsence()) ?? (needsRealControlPlane ? await realControlPlaneAbsence() : undefined);
   if (skipReason !== undefined) {
     console.error(`${results.name} is skipped: ${skipReason}`);
     return process.env["CI"] === "true" ? [skipReason] : [];
