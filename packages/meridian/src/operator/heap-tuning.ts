@@ -17,16 +17,6 @@ export function fitHeapToContainer(): void {
 }
 
 /**
- * In V8 13.6 to 14.6 (Node 24 to 26), 64 MiB of new buffers start a major collection, and until it ends every further buffer
- * costs a marking step of several milliseconds. A failover allocates dozens. This counts buffers with the heap instead.
- * See https://github.com/nodejs/node/issues/61967.
- */
-export function countBuffersWithHeap(): void {
-  if (/^(13\.[6-9]|14\.[0-6])\./.test(process.versions.v8))
-    setFlagsFromString("--external-memory-accounted-in-global-limit");
-}
-
-/**
  * V8 gives its heap half of the container's memory, which is less than a full budget of Gslbs needs during a failover.
  * The limit is fixed at startup, so this replaces the process with one that has a higher limit. Older versions of Node
  * cannot do that, and a limit that the user has set is kept.

@@ -30,7 +30,7 @@ import { pinoLogger } from "../pino-logger.ts";
 import { openTracer } from "../tracing/open-tracer.ts";
 import { startBalancer, type Balancer } from "./balancer.ts";
 import { defaultCrds } from "./default-crds.ts";
-import { countBuffersWithHeap, fitHeapToContainer } from "./heap-tuning.ts";
+import { fitHeapToContainer } from "./heap-tuning.ts";
 import { metricsEndpoints } from "./listen-addresses.ts";
 import { MissingPermissions } from "./missing-permissions.ts";
 import type { OperatorOptions } from "./operator-command-options.ts";
@@ -47,7 +47,6 @@ export async function runOperator(
   closing: ClosingStack,
 ): Promise<number> {
   fitHeapToContainer();
-  countBuffersWithHeap();
   const settings = await read(terminal, options);
   if (settings.config === undefined) {
     const log = pinoLogger({ format: terminal.interactive ? "pretty" : "json", level: "error" });
