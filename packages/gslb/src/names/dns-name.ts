@@ -9,13 +9,6 @@ export function canonicalName(name: string): string {
   return lower.endsWith(".") ? lower.slice(0, -1) : lower;
 }
 
-/** The number of labels of a name without a trailing dot. Allocates nothing. */
-export function labelCount(name: string): number {
-  let count = 1;
-  for (let dot = name.indexOf("."); dot >= 0; dot = name.indexOf(".", dot + 1)) count += 1;
-  return count;
-}
-
 /**
  * Whether `name` is at or below `zone`. Compares whole labels and ignores case, so `mycloud.example.com` is not in
  * `cloud.example.com`.

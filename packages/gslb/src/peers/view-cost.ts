@@ -1,7 +1,7 @@
 /* Estimates of the peak memory that a peer's data takes, in bytes. */
 
 import type { WireRecord } from "@meridian/dns";
-import { labelCount } from "../names/dns-name.ts";
+import { labelCount } from "../resources/record-cost.ts";
 
 /** WKS, NXT, NSEC, NSEC3 and CSYNC, in which each bit of a bitmap becomes a word of text. */
 const bitmapTypes: ReadonlySet<number> = new Set([11, 30, 47, 50, 62]);

@@ -1,6 +1,5 @@
 /* Estimates of the peak memory that served records take, in bytes. They never depend on health, so a failover always fits. */
 
-import { labelCount } from "../names/dns-name.ts";
 import type { Gslb, GslbServer } from "./gslb.ts";
 
 /** The cost of a host includes this many addresses. */
@@ -24,4 +23,11 @@ export function servedBytes({ status }: Gslb, peerCount: number): number {
 /** Each label may be an empty non-terminal, which is stored under its full name. */
 export function nameBytes(name: string): number {
   return labelCount(name) * (34 + name.length);
+}
+
+/** Faster than `split`, which matters when thousands of hosts are counted in one step. */
+export function labelCount(name: string): number {
+  let count = 1;
+  for (let dot = name.indexOf("."); dot >= 0; dot = name.indexOf(".", dot + 1)) count += 1;
+  return count;
 }
