@@ -1,4 +1,6 @@
 import assert from "node:assert/strict";
+import { Readable } from "node:stream";
+import { text } from "node:stream/consumers";
 import { test } from "node:test";
 import { createApiServer, openMemoryStorage, requestBodyBytesMax } from "@meridian/apiserver";
 import { KubeClient } from "@meridian/controller";
@@ -75,7 +77,7 @@ async function startCluster(simulation: Simulation, tag: Tag, annotations: Setti
       const { signal } = new AbortController();
       const request = { method: "GET", target, headers: {}, body: new Uint8Array(), client, signal };
       const { status, body } = await cluster.balancer.metrics(request);
-      return `${status} ${new TextDecoder().decode(body as Uint8Array).trim()}`;
+      return `${status} ${(await text(Readable.from(body instanceof Uint8Array ? [body] : body))).trim()}`;
     },
   };
   const handler: HttpHandler = async (request) =>
