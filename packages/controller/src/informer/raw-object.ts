@@ -75,7 +75,7 @@ export class RawObject<T> {
    */
   decode(): T {
     const value = this.decodeOnce();
-    if (this.#memo?.deref() === undefined) this.remember(value as object);
+    if (this.memoized === undefined) this.remember(value as object);
     return value;
   }
 
@@ -84,8 +84,8 @@ export class RawObject<T> {
    * expensive when many objects are decoded at once.
    */
   decodeOnce(): T {
-    const known = this.#memo?.deref();
-    if (known !== undefined) return known as T;
+    const known = this.memoized;
+    if (known !== undefined) return known;
     const value = this.slab.complete(this.#parse()) as { readonly metadata?: ObjectMeta | null };
     // With duplicate fields, the scanner takes the first and JSON.parse the last. Never confuse two objects.
     const differing = this.#differingField(value.metadata ?? {});

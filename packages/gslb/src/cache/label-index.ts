@@ -38,7 +38,10 @@ export function candidatesFor<T extends KubeObject>(
     .map((key) => lister.get(key)!);
 }
 
-/** What the index takes for an object with unusually many labels. The cost of any cached object covers the first eight. */
+/**
+ * The index's memory for an object, in addition to the fixed cost of a cached object, which covers eight labels. Above
+ * `labelsMax`, the object has a single entry.
+ */
 export function labelIndexBytes({ metadata }: KubeObject): number {
   const count = Object.keys(metadata.labels ?? {}).length;
   return count > labelsMax ? 0 : 48 * Math.max(0, count - 8);
