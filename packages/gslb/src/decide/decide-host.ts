@@ -7,7 +7,7 @@ import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import { candidatesOf } from "./candidates.ts";
 import type { PeerView } from "./peer-view.ts";
 import type { DecideInput, Decision, Deferral, LocalTargets } from "./decision.ts";
-import { decide, decisionFor, preferredClusters } from "./strategy.ts";
+import { decide, decisionFor, preferredClusters, type Decider } from "./strategy.ts";
 import { externalFallbackOf, fallbackOf } from "./traffic/all-down.ts";
 import { failbackLabels } from "./traffic/failback-labels.ts";
 import { failbackDeferrals, fleetDeferrals, waitDeadlines } from "./traffic/failback.ts";
@@ -60,7 +60,7 @@ export interface HostDecision {
 }
 
 /** Applies drains, flap damping, the failback delay, the slow start and the all-down policy to a host's strategy. */
-export function decideHost(facts: HostFacts): HostDecision {
+export function decideHost(facts: HostFacts, decider: Decider = decide): HostDecision {
   const { host, policy, self, now } = facts;
   const { strategy, splitBrainThresholdSeconds } = policy;
   const views =
@@ -69,15 +69,17 @@ export function decideHost(facts: HostFacts): HostDecision {
   const local = isEligible(strategy, self) ? facts.local : { ...facts.local, addresses: noTargets };
   const input: DecideInput = { strategy, self, local, peers: views, splitBrainThresholdSeconds, now };
   const deferrals = fleetDeferrals(facts);
-  if (hasHostReport(policy)) return decideWithStandings({ ...facts, local }, { ...input, deferrals });
+  if (hasHostReport(policy))
+    return decideWithStandings({ ...facts, local }, { ...input, deferrals }, decider);
   const fallback = fallbackOf(policy, { views, members: [], deferrals });
-  const decision = decide({ ...input, deferrals, fallback });
+  const decision = decider({ ...input, deferrals, fallback });
   return { decision, views, deferrals, standing: {}, labels: {}, deadlines: endsOf(deferrals) };
 }
 
 function decideWithStandings(
   facts: HostFacts,
   input: DecideInput & { readonly deferrals: readonly Deferral[] },
+  decider: Decider,
 ): HostDecision {
   const { host, policy, now } = facts;
   const seen = membersOf(candidatesOf(input), input);
@@ -110,7 +112,7 @@ function decideWithStandings(
   const openText = state !== undefined || dropped.length > 0 ? hostReportText(host, report) : undefined;
   const delaySeconds = policy.failbackDelaySeconds;
   return {
-    decision: decide({ ...agreed, deferrals, fallback }),
+    decision: decider({ ...agreed, deferrals, fallback }),
     views,
     deferrals,
     standing: {

@@ -21,7 +21,7 @@ import type { HostPlan, RefusedHost } from "./host-plan.ts";
 import { allDownModeOf, storedHosts, type StoredHost } from "./host-records.ts";
 import { nextOutageReportAt, peerHasGslb } from "./peer-view.ts";
 import { answerHost, planHost, type AnswerInputs } from "./plan-host.ts";
-import { answeredClusters } from "./strategy.ts";
+import { answeredClusters, memoizedDecider } from "./strategy.ts";
 
 /** The desired records and status of a Gslb, with the decisions behind them. */
 export interface GslbPlan {
@@ -77,6 +77,7 @@ export function* planInSteps(
 
   const isGone = reference.kind === "failed" && reference.gone;
   const backend = memoizedBackends(snapshot);
+  const decider = memoizedDecider();
   // The check does not depend on the spec, so an invalid spec does not bring a failing address back.
   const healthCheck =
     policy.policy?.healthCheck ?? readHealthCheck(new AnnotationReader(gslb.metadata.annotations));
@@ -96,6 +97,7 @@ export function* planInSteps(
       exposed: addresses(server.host),
       stored,
       backend,
+      decider,
       isGone,
       before: previous.get(server.host),
     });
@@ -188,9 +190,10 @@ export function* replanRecords(
 ): Steps<readonly DnsEndpointRecord[]> {
   const { policy } = parsed;
   const stored = storedHosts(current);
+  const decider = memoizedDecider();
   const records: DnsEndpointRecord[] = [];
   for (const before of hosts) {
-    const host = answerHost(before, { snapshot, policy, stored: stored(before.host), before });
+    const host = answerHost(before, { snapshot, policy, decider, stored: stored(before.host), before });
     records.push(...host.records);
     onHost(host.plan, parsed);
     yield;
@@ -349,7 +352,7 @@ function* healthyRecords(
     const name = record.dnsName ?? "";
     const targets = allDownModeOf(record) === undefined ? (record.targets ?? []) : [];
     if (targets.length > 0 && !isLocalTargetsName(name) && !refused.has(canonicalName(name)))
-      healthy[name] = [...(healthy[name] ?? []), ...targets];
+      healthy[name] = (healthy[name] ?? []).concat(targets);
     yield;
   }
   return healthy;

@@ -16,7 +16,7 @@ import type { TableFields } from "../policy/policy-table.ts";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import { minReadyAnnotation } from "../resources/gslb-annotations.ts";
 import { truncatedList } from "../text/phrases.ts";
-import { decideHost } from "./decide-host.ts";
+import { decideHost, type HostFacts } from "./decide-host.ts";
 import { peerWithLiveGslb } from "./deletion-grace.ts";
 import { fallbackNameProblem, withoutAlias } from "./fallback-name.ts";
 import type { GslbPolicy } from "./gslb-policy.ts";
@@ -40,6 +40,7 @@ import {
 } from "./host-records.ts";
 import { expiresAt, viewAt } from "./peer-view.ts";
 import { publishable, withSafeguards } from "./safeguards.ts";
+import type { Decider } from "./strategy.ts";
 import { sealedReportText, withPrivateTargets } from "./traffic/private-targets.ts";
 import { steadyTraffic } from "./traffic/traffic-state.ts";
 
@@ -54,6 +55,7 @@ export interface HostContext {
   readonly exposed: FamilyTargets;
   readonly stored: (host: string) => StoredHost;
   readonly backend: GslbSnapshot["backend"];
+  readonly decider: Decider;
   readonly isGone: boolean;
   /** The host's previous plan. */
   readonly before: HostPlan | undefined;
@@ -71,6 +73,7 @@ export type AnswerInputs = Pick<
 interface AnswerContext {
   readonly snapshot: AnswerInputs;
   readonly policy: GslbPolicy | undefined;
+  readonly decider: Decider;
   readonly stored: StoredHost;
   readonly before: HostPlan | undefined;
 }
@@ -139,6 +142,7 @@ export function planHost(server: Server, context: HostContext): PlannedHost {
   return answerHost(cause === undefined ? local : { ...local, cause }, {
     snapshot,
     policy,
+    decider: context.decider,
     stored,
     before: context.before,
   });
@@ -201,7 +205,7 @@ function judgeFromOutside(
 
 /** Plans a host's records from its local state, which is known, and the state of the fleet. */
 export function answerHost(planned: LocalHost, context: AnswerContext): PlannedHost {
-  const { snapshot, policy, stored, before } = context;
+  const { snapshot, policy, decider, stored, before } = context;
   const threshold = policy?.splitBrainThresholdSeconds ?? 0;
   const views = snapshot.views(planned.host).map((view) => viewAt(view, threshold, snapshot.now));
   const local = judgeFromOutside(planned, views, context);
@@ -218,7 +222,7 @@ export function answerHost(planned: LocalHost, context: AnswerContext): PlannedH
   if (policy === undefined)
     return keepAnswer({ ...local, published, views, held: true }, { held, healthy }, context);
 
-  const { labels, deadlines, ...decided } = decideHost({
+  const facts: HostFacts = {
     host,
     policy: local.aliasProblem === undefined ? policy : withoutAlias(policy),
     self: snapshot.geoTag,
@@ -235,7 +239,8 @@ export function answerHost(planned: LocalHost, context: AnswerContext): PlannedH
     state: snapshot.hostState?.(host),
     stored: stored.answers,
     now: snapshot.now,
-  });
+  };
+  const { labels, deadlines, ...decided } = decideHost(facts, decider);
   const { decision } = decided;
   const expiries = [...decided.views.flatMap((view) => expiresAt(view, threshold) ?? []), ...deadlines];
   // Serve a non-empty stored answer until every peer has been queried, so that a restart does not cause a failover.

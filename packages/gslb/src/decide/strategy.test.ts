@@ -5,7 +5,7 @@ import { noTargets, type FamilyTargets } from "../names/address-family.ts";
 import type { Strategy } from "../policy/strategy-type.ts";
 import type { PeerState, PeerView } from "./peer-view.ts";
 import type { DecideInput, Deferral } from "./decision.ts";
-import { answeredTargets, decide } from "./strategy.ts";
+import { answeredTargets, decide, memoizedDecider } from "./strategy.ts";
 
 const now = 1_000_000;
 
@@ -399,5 +399,49 @@ test("no further deferral removes a family from an answer", () => {
       },
     ),
     { numRuns: 2000 },
+  );
+});
+
+test("a memoized decider shares a decision between equal inputs, also at different times", () => {
+  const decider = memoizedDecider();
+  const first = decider(input(failover("us"), { peers: [us] }));
+  const later = input(failover("us"), { peers: [{ ...us, asOf: now }], now: now + 1 });
+  assert.equal(decider(structuredClone(later)), first);
+});
+
+test("a memoized decider follows a change of any one input", () => {
+  const fallback = (address: string) => ({ mode: "fallback" as const, targets: { A: [address], AAAA: [] } });
+  const changes: readonly Partial<DecideInput>[] = [
+    { strategy: { type: "roundRobin" } },
+    { strategy: failover("us") },
+    { strategy: { ...failover("za"), hasInternalAnswers: true } },
+    { self: "eu" },
+    { self: "us" },
+    { local: { healthy: false, targets: noTargets } },
+    { local: { healthy: false, targets: noTargets, cause: "its proxy is down" } },
+    { local: { healthy: true, targets: { A: ["10.0.0.1"], AAAA: [] } } },
+    { peers: [] },
+    { peers: [us, za] },
+    { peers: [za, view("us", "fresh", ["198.51.100.2"])] },
+    { peers: [view("us", "unreachable", ["198.51.100.1"])] },
+    { splitBrainThresholdSeconds: 30 },
+    { now },
+    { now: now + 60_000 },
+    { deferrals: [] },
+    { deferrals: [{ geoTag: "us", rule: "Drained", text: "is drained" }] },
+    { deferrals: [{ geoTag: "us", rule: "Drained", text: "is drained", share: 50 }] },
+    { fallback: fallback("192.0.2.8") },
+    { fallback: fallback("192.0.2.9") },
+  ];
+  fc.assert(
+    fc.property(fc.array(fc.constantFrom(...changes), { minLength: 10 }), (sequence) => {
+      const decider = memoizedDecider();
+      let current = input(failover("eu"));
+      for (const change of sequence) {
+        current = { ...current, ...change };
+        assert.deepEqual(decider(current), decide(current));
+      }
+    }),
+    { numRuns: 300 },
   );
 });

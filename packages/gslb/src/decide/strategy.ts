@@ -1,3 +1,4 @@
+import { deepEqual } from "@meridian/kube";
 import {
   addressFamilies,
   hasTargets,
@@ -34,7 +35,32 @@ import { deferralReason, lastResortReason, reasonOf, worded } from "./reason-tex
  * that also has IPv6. The exception is a family that a deferral would remove from the answer: see `lastResortOf`.
  */
 export function decide(input: DecideInput): Decision {
-  const candidates = candidatesOf(input);
+  return decideAmong(candidatesOf(input), input);
+}
+
+export type Decider = typeof decide;
+
+/** With the candidates, everything that a decision depends on. */
+type Rules = Pick<DecideInput, "strategy" | "self" | "deferrals" | "fallback">;
+
+/**
+ * Returns a `decide` that reuses its last decision while the inputs are equal, as they are for most hosts of a Gslb.
+ * Those hosts then share one object, which saves memory and shortens garbage collections.
+ */
+export function memoizedDecider(): Decider {
+  let last: { readonly inputs: unknown; readonly decision: Decision } | undefined;
+  return (input) => {
+    const { strategy, self, deferrals, fallback } = input;
+    const rules: Rules = { strategy, self, deferrals, fallback };
+    const candidates = candidatesOf(input);
+    const inputs = [candidates, rules];
+    if (last === undefined || !deepEqual(last.inputs, inputs))
+      last = { inputs, decision: decideAmong(candidates, rules) };
+    return last.decision;
+  };
+}
+
+function decideAmong(candidates: readonly Candidate[], input: Rules): Decision {
   const decision = selectInSteps(candidates, input);
   if (input.strategy.hasInternalAnswers !== true) return decision;
   const fallback = input.fallback && { ...input.fallback, targets: publicTargets(input.fallback.targets) };
@@ -54,7 +80,7 @@ function withPublicTargets(candidate: Candidate): Candidate {
  * Selects once for each part of the answers that the gradual moves treat alike. A moving cluster is thus still the last
  * resort in the answers that it has given up, and one that fails leaves all answers at once.
  */
-function selectInSteps(candidates: readonly Candidate[], input: DecideInput): Decision {
+function selectInSteps(candidates: readonly Candidate[], input: Rules): Decision {
   const { deferrals = [], self, strategy } = input;
   if (deferrals.every(({ share }) => share === undefined)) return select(candidates, input);
   const byPriority = candidates
@@ -84,7 +110,7 @@ function selectInSteps(candidates: readonly Candidate[], input: DecideInput): De
   return { targets, reasons, steps: steps.map((step) => ({ percent: step.percent, targets: step.targets })) };
 }
 
-function select(all: readonly Candidate[], input: DecideInput): Decision {
+function select(all: readonly Candidate[], input: Rules): Decision {
   const { strategy, self, deferrals = [], fallback } = input;
   const candidates = all.map((candidate) => withDeferral(candidate, deferrals));
   const healthy = candidates.filter(({ serves }) => serves);
