@@ -3,7 +3,7 @@ import { test, type TestContext } from "node:test";
 import { Informer } from "@meridian/controller";
 import { testApi } from "@meridian/controller/testing";
 import { ingressType, matchesLabels, parseLabelSelector, type KubeObject } from "@meridian/kube";
-import { candidatesFor } from "./label-index.ts";
+import { candidatesFor, labelIndexBytes } from "./label-index.ts";
 
 const ingress = (namespace: string, name: string, labels?: Record<string, string>) => ({
   apiVersion: "networking.k8s.io/v1",
@@ -84,4 +84,12 @@ test("the index follows new, relabelled and deleted objects", async (t) => {
   truth.remove(ingressType, { namespace: "shop", name: "b" });
   await clock.until(() => !informer.lister.has("shop/b"));
   assert.deepEqual([matching("app=a", "shop"), matching("app=moved", "shop")], [["c"], ["a"]]);
+});
+
+test("the budget counts each label after the eighth, unless the object has too many to be indexed", () => {
+  const bytesOf = (count: number) => {
+    const labels = Array.from({ length: count }, (_, index) => [`label-${index}`, "x"] as const);
+    return labelIndexBytes(ingress("shop", "a", Object.fromEntries(labels)));
+  };
+  assert.deepEqual([0, 8, 9, 32, 33].map(bytesOf), [0, 0, 48, 1_152, 0]);
 });
