@@ -3,7 +3,8 @@ import { test, type TestContext } from "node:test";
 import { Informer } from "@meridian/controller";
 import { testApi } from "@meridian/controller/testing";
 import { ingressType, matchesLabels, parseLabelSelector, type KubeObject } from "@meridian/kube";
-import { candidatesFor, labelIndexBytes } from "./label-index.ts";
+import { cacheDemandOf } from "./budget/cache-cost.ts";
+import { candidatesFor } from "./label-index.ts";
 
 const ingress = (namespace: string, name: string, labels?: Record<string, string>) => ({
   apiVersion: "networking.k8s.io/v1",
@@ -89,7 +90,8 @@ test("the index follows new, relabelled and deleted objects", async (t) => {
 test("the budget counts each label after the eighth, unless the object has too many to be indexed", () => {
   const bytesOf = (count: number) => {
     const labels = Array.from({ length: count }, (_, index) => [`label-${index}`, "x"] as const);
-    return labelIndexBytes(ingress("shop", "a", Object.fromEntries(labels)));
+    const object = ingress("shop", "a", Object.fromEntries(labels));
+    return cacheDemandOf(object, new Uint8Array(), { kind: "Ingress", peerCount: 0 }).bytes;
   };
-  assert.deepEqual([0, 8, 9, 32, 33].map(bytesOf), [0, 0, 48, 1_152, 0]);
+  assert.deepEqual([0, 8, 9, 32, 33].map(bytesOf), [600, 600, 648, 1_752, 600]);
 });

@@ -351,6 +351,7 @@ function* healthyRecords(
   for (const record of [...records.filter((each) => !isIpv6(each)), ...records.filter(isIpv6)]) {
     const name = record.dnsName ?? "";
     const targets = allDownModeOf(record) === undefined ? (record.targets ?? []) : [];
+    // Unlike a spread, `concat` allocates no spare capacity, which the status would hold for every host.
     if (targets.length > 0 && !isLocalTargetsName(name) && !refused.has(canonicalName(name)))
       healthy[name] = (healthy[name] ?? []).concat(targets);
     yield;

@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { finish } from "../tasks/steps.ts";
-import { now, plan, view, type Given } from "../testdata/gslb-plans.ts";
+import { now, plan, server, view, type Given } from "../testdata/gslb-plans.ts";
+import type { HostPlan } from "./host-plan.ts";
 import { steadyTraffic } from "./traffic/traffic-state.ts";
 import { replanRecords } from "./plan-gslb.ts";
 
@@ -41,4 +42,22 @@ test("a new host follows the peers that have answered, without waiting for one t
   const views = [view("us", "fresh", "198.51.100.1"), view("za", "unknown")];
   const { records } = plan({ ...standby, views, stored: before.records!, before });
   assert.deepEqual(records?.at(-1)?.targets, ["198.51.100.1"]);
+});
+
+test("hosts with equal inputs share one decision, in a full plan and in a replan", () => {
+  const [a, b, c] = ["a", "b", "c"].map((name) => server(`${name}.cloud.example.com`));
+  const servers = [a!, b!, { ...c!, services: [] }];
+  for (const annotations of [{}, { "meridian/failback-delay": "1m" }]) {
+    const before = plan({ servers, annotations });
+    const replanned: HostPlan[] = [];
+    const snapshot = { geoTag: "eu", views: () => [view("us", "empty")], now };
+    finish(replanRecords(before, { current: before.records!, snapshot }, (host) => replanned.push(host)));
+    for (const hosts of [before.hosts, replanned]) {
+      assert.equal(hosts[0]!.decision, hosts[1]!.decision);
+      assert.deepEqual(
+        hosts.map(({ decision }) => decision!.targets.has("eu")),
+        [true, true, false],
+      );
+    }
+  }
 });

@@ -40,27 +40,27 @@ export function decide(input: DecideInput): Decision {
 
 export type Decider = typeof decide;
 
-/** With the candidates, everything that a decision depends on. */
-type Rules = Pick<DecideInput, "strategy" | "self" | "deferrals" | "fallback">;
+/** Everything that a decision depends on, apart from the candidates. Plain data only: `deepEqual` cannot compare Maps. */
+type SelectionInput = Pick<DecideInput, "strategy" | "self" | "deferrals" | "fallback">;
 
 /**
  * Returns a `decide` that reuses its last decision while the inputs are equal, as they are for most hosts of a Gslb.
- * Those hosts then share one object, which saves memory and shortens garbage collections.
+ * Those hosts then share one object, which saves memory.
  */
 export function memoizedDecider(): Decider {
   let last: { readonly inputs: unknown; readonly decision: Decision } | undefined;
   return (input) => {
     const { strategy, self, deferrals, fallback } = input;
-    const rules: Rules = { strategy, self, deferrals, fallback };
+    const selection: SelectionInput = { strategy, self, deferrals, fallback };
     const candidates = candidatesOf(input);
-    const inputs = [candidates, rules];
+    const inputs = [candidates, selection];
     if (last === undefined || !deepEqual(last.inputs, inputs))
-      last = { inputs, decision: decideAmong(candidates, rules) };
+      last = { inputs, decision: decideAmong(candidates, selection) };
     return last.decision;
   };
 }
 
-function decideAmong(candidates: readonly Candidate[], input: Rules): Decision {
+function decideAmong(candidates: readonly Candidate[], input: SelectionInput): Decision {
   const decision = selectInSteps(candidates, input);
   if (input.strategy.hasInternalAnswers !== true) return decision;
   const fallback = input.fallback && { ...input.fallback, targets: publicTargets(input.fallback.targets) };
@@ -80,7 +80,7 @@ function withPublicTargets(candidate: Candidate): Candidate {
  * Selects once for each part of the answers that the gradual moves treat alike. A moving cluster is thus still the last
  * resort in the answers that it has given up, and one that fails leaves all answers at once.
  */
-function selectInSteps(candidates: readonly Candidate[], input: Rules): Decision {
+function selectInSteps(candidates: readonly Candidate[], input: SelectionInput): Decision {
   const { deferrals = [], self, strategy } = input;
   if (deferrals.every(({ share }) => share === undefined)) return select(candidates, input);
   const byPriority = candidates
@@ -110,7 +110,7 @@ function selectInSteps(candidates: readonly Candidate[], input: Rules): Decision
   return { targets, reasons, steps: steps.map((step) => ({ percent: step.percent, targets: step.targets })) };
 }
 
-function select(all: readonly Candidate[], input: Rules): Decision {
+function select(all: readonly Candidate[], input: SelectionInput): Decision {
   const { strategy, self, deferrals = [], fallback } = input;
   const candidates = all.map((candidate) => withDeferral(candidate, deferrals));
   const healthy = candidates.filter(({ serves }) => serves);
