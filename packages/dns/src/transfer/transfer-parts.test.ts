@@ -59,6 +59,19 @@ test("a journal returns the deltas since a serial, or undefined for an unknown s
   assert.equal(kept.since(5), undefined);
 });
 
+test("a journal returns records unchanged, up to the largest values of their fields", () => {
+  const owner = nameFromText(`${"A.".repeat(126)}b`);
+  const rdata = Uint8Array.from({ length: 65_535 }, (_, index) => index);
+  const delta = step(
+    1,
+    [{ owner, type: 65_535, ttl: 2 ** 32 - 1, rdata }],
+    [{ ...a("p.test"), rdata: new Uint8Array() }],
+  );
+  const { journal: kept, emit } = journal(100_000);
+  emit(delta);
+  assert.deepEqual(kept.since(1), [delta]);
+});
+
 test("a journal drops the oldest deltas at its size limit, and any delta that exceeds it", () => {
   const one = step(1, [], [a("n1.p.test")]);
   const { journal: kept, emit } = journal(1_000);

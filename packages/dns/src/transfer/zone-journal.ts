@@ -2,9 +2,17 @@ import { octetsKey } from "../message/octets.ts";
 import { typeSoa } from "../message/type-numbers.ts";
 import { foldName } from "../name/name.ts";
 import type { WireRecord, ZoneDelta } from "../zone/wire-record.ts";
+import { packRecords, unpackRecords } from "./packed-records.ts";
 
 export interface JournaledZone {
   observe(listener: (delta: ZoneDelta) => void): Disposable;
+}
+
+/** As objects, the records would take several times the memory that the size limit counts. */
+interface PackedDelta extends Pick<ZoneDelta, "fromSerial" | "toSerial"> {
+  readonly removed: string;
+  readonly added: string;
+  readonly octets: number;
 }
 
 /**
@@ -13,7 +21,7 @@ export interface JournaledZone {
  */
 export class ZoneJournal {
   readonly #octetsMax: number;
-  #steps: { readonly delta: ZoneDelta; readonly octets: number }[] = [];
+  #steps: PackedDelta[] = [];
   #octets = 0;
 
   constructor(zone: JournaledZone, options: { readonly octetsMax: number }) {
@@ -27,19 +35,26 @@ export class ZoneJournal {
 
   /** Returns the deltas from `serial` to the newest, oldest first, or `undefined` if they are not all stored. */
   since(serial: number): readonly ZoneDelta[] | undefined {
-    const first = this.#steps.findIndex(({ delta }) => delta.fromSerial === serial);
-    return first < 0 ? undefined : this.#steps.slice(first).map(({ delta }) => delta);
+    const first = this.#steps.findIndex(({ fromSerial }) => fromSerial === serial);
+    return first < 0 ? undefined : this.#steps.slice(first).map(unpackDelta);
   }
 
   #append(delta: ZoneDelta): void {
-    if (delta.isAnew === true) {
+    const octets = recordOctets(delta.removed) + recordOctets(delta.added);
+    if (delta.isAnew === true || octets > this.#octetsMax) {
       this.#forget();
       return;
     }
     // A gap in the serials means that the zone was reloaded, so the stored deltas are useless.
-    if (this.#steps.length > 0 && this.#steps.at(-1)!.delta.toSerial !== delta.fromSerial) this.#forget();
-    const octets = recordOctets(delta.removed) + recordOctets(delta.added);
-    this.#steps.push({ delta, octets });
+    if (this.#steps.length > 0 && this.#steps.at(-1)!.toSerial !== delta.fromSerial) this.#forget();
+    const { fromSerial, toSerial, removed, added } = delta;
+    this.#steps.push({
+      fromSerial,
+      toSerial,
+      removed: packRecords(removed),
+      added: packRecords(added),
+      octets,
+    });
     this.#octets += octets;
     let dropped = 0;
     while (this.#octets > this.#octetsMax) this.#octets -= this.#steps[dropped++]!.octets;
@@ -50,6 +65,10 @@ export class ZoneJournal {
     this.#steps = [];
     this.#octets = 0;
   }
+}
+
+function unpackDelta({ fromSerial, toSerial, removed, added }: PackedDelta): ZoneDelta {
+  return { fromSerial, toSerial, removed: unpackRecords(removed), added: unpackRecords(added) };
 }
 
 /** Condenses several deltas into one with the same effect, as RFC 1995 allows. Changes that cancel out are omitted. */
