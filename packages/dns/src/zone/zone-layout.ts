@@ -57,7 +57,7 @@ export const node = {
   /** All nodes form a doubly linked list, newest first. */
   next: 5,
   previous: 6,
-  /** Name length in the low 8 bits, and `nodeFlag` bits. */
+  /** Name length in the low 8 bits, then `nodeFlag` bits, then `nodeHolds`. */
   info: 7,
   name: 8,
 } as const;
@@ -70,7 +70,12 @@ export const nodeFlag = {
   dead: 0x400,
   /** Owns only NSEC3 records and their signatures, so queries treat the name as nonexistent (RFC 5155 §7.2.8). */
   hidden: 0x800,
+  /** In the hash table, but not part of the zone: only a hold keeps it. See `ZoneTree.hold`. */
+  dormant: 0x1000,
 } as const;
+
+/** The number of holds on a node and the nodes below it. */
+export const nodeHolds = { one: 0x2000, mask: 0x7fff_e000 } as const;
 
 /** Word offsets in a content block, which holds all RRsets of one owner, stored consecutively. */
 export const content = {

@@ -1,9 +1,17 @@
 import { LookupName } from "../name/lookup-name.ts";
-import { countLabels, isWildcardName, type Name } from "../name/name.ts";
+import { countLabels, type Name } from "../name/name.ts";
 import { Arena } from "./arena.ts";
 import { DenialIndex } from "./denial-index.ts";
 import { NodeTable } from "./node-table.ts";
-import { content, contentFlag, header, node as nodeWord, nodeFlag, set as setWord } from "./zone-layout.ts";
+import {
+  content,
+  contentFlag,
+  header,
+  node as nodeWord,
+  nodeFlag,
+  nodeHolds,
+  set as setWord,
+} from "./zone-layout.ts";
 import { ZoneView } from "./zone-view.ts";
 
 /** An owner's new content block from `ContentBuilder`, or `undefined` to remove the owner. */
@@ -77,6 +85,8 @@ export class ZoneTree {
     this.#view = new ZoneView(this.#arena.memory);
     this.#lookup.set(origin);
     this.apex = this.#addNode(origin, { parent: 0, hash: this.#lookup.hashes[0]! });
+    this.#arena.words[header.apex] = this.apex;
+    this.#activate(this.apex);
   }
 
   get memory(): SharedArrayBuffer {
@@ -159,7 +169,7 @@ export class ZoneTree {
 
   *nodes(): IterableIterator<number> {
     for (let at = this.#head; at !== 0; at = this.#arena.words[at + nodeWord.next]!)
-      if ((this.#arena.words[at + nodeWord.info]! & nodeFlag.dead) === 0) yield at;
+      if ((this.#arena.words[at + nodeWord.info]! & (nodeFlag.dead | nodeFlag.dormant)) === 0) yield at;
   }
 
   /** Applies changes atomically. @throws DnsError `TooLarge`, in which case nothing is changed */
@@ -171,10 +181,7 @@ export class ZoneTree {
     const blocks = new Int32Array(stored);
     for (let index = 0; index < stored; index++) blocks[index] = this.#store(owners[index]!.words);
     const only = stored === 0 && owners.length === 1 ? this.#store(owners[0]!.words) : 0;
-    const sequence = arena.words[header.sequence]!;
-    // An atomic read-modify-write, so that the CPU cannot move the following writes before it.
-    Atomics.add(arena.words, header.sequence, 1);
-    try {
+    this.#whileLocked(() => {
       for (let index = 0; index < owners.length; index++)
         this.#put(owners[index]!.name, stored === 0 ? only : blocks[index]!);
       this.#nsec.apply();
@@ -185,6 +192,60 @@ export class ZoneTree {
         if (former !== 0) this.#free(former - content.sets);
       }
       this.#writeSerial(serial);
+    });
+  }
+
+  /**
+   * Allocates the nodes that a change needs, and keeps those that it removes, until the result is disposed. Readers see no
+   * difference. `publish` then only flags these nodes, which matters for names with many empty non-terminals.
+   *
+   * @returns `undefined` if there is nothing to hold, or the number of holds is at its limit
+   * @throws DnsError `TooLarge`
+   */
+  hold(change: OwnerChange): Disposable | undefined {
+    if (this.#holdsOf(this.apex) === nodeHolds.mask) return undefined;
+    let node = this.find(change.name);
+    if ((node === 0) === (change.words === undefined)) return undefined;
+    if (node === 0) {
+      this.#reserve([change], undefined);
+      this.#whileLocked(() => (node = this.#ensure(change.name)));
+    }
+    const { words } = this.#arena;
+    for (let at = node; at !== 0; at = words[at + nodeWord.parent]!)
+      words[at + nodeWord.info]! += nodeHolds.one;
+    return {
+      [Symbol.dispose]: () => {
+        this.#whileLocked(() => this.#release(node));
+        node = 0;
+      },
+    };
+  }
+
+  #release(from: number): void {
+    const { words } = this.#arena;
+    for (let at = from; at !== 0;) {
+      const parent = words[at + nodeWord.parent]!;
+      words[at + nodeWord.info]! -= nodeHolds.one;
+      if (this.#isDormant(at)) this.#removeUnlessHeld(at);
+      at = parent;
+    }
+  }
+
+  #holdsOf(node: number): number {
+    return this.#arena.words[node + nodeWord.info]! & nodeHolds.mask;
+  }
+
+  #isDormant(node: number): boolean {
+    return (this.#arena.words[node + nodeWord.info]! & nodeFlag.dormant) !== 0;
+  }
+
+  #whileLocked(change: () => void): void {
+    const arena = this.#arena;
+    const sequence = arena.words[header.sequence]!;
+    // An atomic read-modify-write, so that the CPU cannot move the following writes before it.
+    Atomics.add(arena.words, header.sequence, 1);
+    try {
+      change();
     } finally {
       // Readers wait for an even number.
       Atomics.store(arena.words, header.sequence, sequence + 2);
@@ -244,7 +305,7 @@ export class ZoneTree {
       if ((given[content.info]! & contentFlag.nsec3) !== 0) hashedDenials++;
       lookup.set(name);
       // The loop ends at the apex at the latest, which always exists.
-      for (let label = 0; this.view.find(lookup, label) === 0; label++) {
+      for (let label = 0; this.view.findAllocated(lookup, label) === 0; label++) {
         words += nodeWords(lookup.length - lookup.starts[label]!);
         hashes.push(lookup.hashes[label]!);
       }
@@ -271,6 +332,7 @@ export class ZoneTree {
     const { words } = this.#arena;
     const node = contentAt === 0 ? this.find(name) : this.#ensure(name);
     if (node === 0) return;
+    this.#activate(node);
     const former = words[node + nodeWord.content]!;
     this.#remember(node, former);
     words[node + nodeWord.content] = contentAt;
@@ -303,13 +365,13 @@ export class ZoneTree {
     else index.add(node);
   }
 
-  /** Returns the node of a name in the zone, creating it and any missing ancestors. */
+  /** Returns the node of a name in the zone, creating it and any missing ancestors as dormant nodes. */
   #ensure(name: Name): number {
     const lookup = this.#lookup;
     lookup.set(name);
     let label = 0;
-    let node = this.view.find(lookup, label);
-    while (node === 0) node = this.view.find(lookup, ++label);
+    let node = this.view.findAllocated(lookup, label);
+    while (node === 0) node = this.view.findAllocated(lookup, ++label);
     while (label > 0) {
       label--;
       // A subarray would move each small array off the V8 heap.
@@ -332,19 +394,27 @@ export class ZoneTree {
     words[at + nodeWord.children] = 0;
     words[at + nodeWord.next] = this.#head;
     words[at + nodeWord.previous] = 0;
-    words[at + nodeWord.info] = name.length;
+    words[at + nodeWord.info] = name.length | nodeFlag.dormant;
     for (let index = 0; index < name.length; index++) octets[(at + nodeWord.name) * 4 + index] = name[index]!;
     if (this.#head !== 0) words[this.#head + nodeWord.previous] = at;
     this.#head = at;
-    if (parent !== 0) {
-      words[parent + nodeWord.children]!++;
-      if (isWildcardName(name)) words[parent + nodeWord.wildcard] = at;
-    } else {
-      words[header.apex] = at;
-    }
-    words[header.names]!++;
     this.#table.insert(hash, at);
     return at;
+  }
+
+  /** Makes a node and its ancestors part of the zone, if they are dormant. */
+  #activate(from: number): void {
+    const { words, octets } = this.#arena;
+    for (let at = from; this.#isDormant(at);) {
+      const parent = words[at + nodeWord.parent]!;
+      words[at + nodeWord.info]! &= ~nodeFlag.dormant;
+      words[header.names]!++;
+      if (parent === 0) return;
+      words[parent + nodeWord.children]!++;
+      const nameAt = (at + nodeWord.name) * 4;
+      if (octets[nameAt] === 1 && octets[nameAt + 1] === asterisk) words[parent + nodeWord.wildcard] = at;
+      at = parent;
+    }
   }
 
   /** Removes an empty leaf node, and the empty non-terminals that existed only for it. */
@@ -353,17 +423,22 @@ export class ZoneTree {
     let at = from;
     while (at !== this.apex && words[at + nodeWord.children] === 0 && words[at + nodeWord.content] === 0) {
       const parent = words[at + nodeWord.parent]!;
-      this.#table.remove(words[at + nodeWord.hash]!, at);
+      words[at + nodeWord.info]! |= nodeFlag.dormant;
       words[header.names]!--;
       words[parent + nodeWord.children]!--;
       if (words[parent + nodeWord.wildcard] === at) words[parent + nodeWord.wildcard] = 0;
-      if (this.#pins.size === 0) this.#dropNode(at);
-      else {
-        words[at + nodeWord.info]! |= nodeFlag.dead;
-        this.#deadNodes.push(at);
-      }
+      this.#removeUnlessHeld(at);
       at = parent;
     }
+  }
+
+  #removeUnlessHeld(at: number): void {
+    if (this.#holdsOf(at) !== 0) return;
+    const { words } = this.#arena;
+    this.#table.remove(words[at + nodeWord.hash]!, at);
+    if (this.#pins.size === 0) return this.#dropNode(at);
+    words[at + nodeWord.info]! |= nodeFlag.dead;
+    this.#deadNodes.push(at);
   }
 
   #dropNode(at: number): void {
@@ -408,6 +483,7 @@ function nodeWords(nameOctets: number): number {
   return nodeWord.name + ((nameOctets + 3) >>> 2);
 }
 
+const asterisk = 0x2a;
 const denialMask = contentFlag.nsec | contentFlag.nsec3;
 const breakMask = nodeFlag.cut | nodeFlag.dname | nodeFlag.hidden;
 

@@ -2,7 +2,7 @@ import { LookupName } from "../name/lookup-name.ts";
 import type { Name } from "../name/name.ts";
 import { ReservedNameMatcher } from "../name/reserved-names.ts";
 import { hasRecords, readSet, type SetMemory } from "./content-reader.ts";
-import { content, header, node as nodeWord, segmentBits, set as setWord } from "./zone-layout.ts";
+import { content, header, node as nodeWord, nodeFlag, segmentBits, set as setWord } from "./zone-layout.ts";
 import type { ZoneSigner } from "./zone-signer.ts";
 
 /** A segment is never full, so only a read that races with a write reaches this limit. */
@@ -121,6 +121,12 @@ export class ZoneView implements SetMemory {
 
   /** The node named by the suffix that starts at label `label`, or 0. */
   find(name: LookupName, label: number): number {
+    const node = this.findAllocated(name, label);
+    return node !== 0 && (this.words[node + nodeWord.info]! & nodeFlag.dormant) === 0 ? node : 0;
+  }
+
+  /** Like `find`, but also returns a dormant node. */
+  findAllocated(name: LookupName, label: number): number {
     const hash = name.hashes[label]!;
     const { words } = this;
     const mask = words[header.mask]!;

@@ -158,6 +158,14 @@ export class Zone {
     return buildChanges(changes, { origin, builder: this.#builder, signedElsewhere: this.presigned });
   }
 
+  /**
+   * Makes `replacePrepared` faster for one owner that it adds or removes: the memory for the name is allocated now, or
+   * freed when the result is disposed. Answers are not affected.
+   */
+  hold(owner: PreparedChanges["contents"][number]): Disposable | undefined {
+    return this.tree.hold(owner);
+  }
+
   /** Like `replace`, for changes that this zone's `prepare` returned without problems. */
   replacePrepared({ contents }: PreparedChanges, options: ZoneStep = {}): boolean {
     return this.#apply(contents, options);
