@@ -31,8 +31,9 @@ let receivedMs = runtime.clock.now();
 const clock: Clock = { ...runtime.clock, now: () => receivedMs };
 
 // Raise V8's inlining limits so that the query path compiles as one unit. The flags apply to the whole process, since
-// there are none per thread. The compilation briefly takes about 30 MiB, which a small container cannot spare.
-if ((process.constrainedMemory() || Infinity) >= 256 * 2 ** 20) {
+// there are none per thread. Each compilation, also of other code, then takes longer and up to about 30 MiB, which a
+// small container cannot spare.
+if ((process.constrainedMemory() || Infinity) >= 2 ** 30) {
   setFlagsFromString("--max-inlined-bytecode-size=2000");
   setFlagsFromString("--max-inlined-bytecode-size-cumulative=10000");
   setFlagsFromString("--max-inlined-bytecode-size-absolute=10000");
