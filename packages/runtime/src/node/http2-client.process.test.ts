@@ -11,6 +11,7 @@ import { constants, createSecureServer } from "node:http2";
 import { connect, createServer, type AddressInfo, type Socket } from "node:net";
 import { after, describe, it } from "node:test";
 
+import { readBody } from "../index.ts";
 import { collect, toText } from "../testdata/contracts/contract-subject.ts";
 import { NodeHttpClient } from "./node-http-client.ts";
 import { createTestCertificates } from "./testdata/test-certificates.ts";
@@ -39,6 +40,26 @@ describe("the HTTP/2 client", () => {
     );
     const response = await client.request({ method: "GET", target: "/" });
     assert.equal(toText(await collect(response.body)), "done");
+  });
+
+  it("lets the event loop run between chunks that keep their reader busy, and loses none", async () => {
+    const sent = "0123456789".repeat(20_000);
+    const server = await startServer((stream) => {
+      stream.respond({ ":status": 200 });
+      stream.end(sent);
+    });
+    await using client = new NodeHttpClient({ origin: originOf(server), tls });
+    const { body } = await client.request({ method: "GET", target: "/" });
+    let received = "";
+    let hasYielded = true;
+    await readBody(body, (chunk) => {
+      assert.ok(hasYielded);
+      hasYielded = false;
+      setImmediate(() => (hasYielded = true));
+      received += toText(chunk);
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 7);
+    });
+    assert.equal(received, sent);
   });
 
   it("keeps an idle stream while the peer answers PINGs", async () => {

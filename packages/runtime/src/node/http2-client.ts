@@ -17,6 +17,8 @@ import { watchSession, type PingTimes } from "./session-ping.ts";
 /** Flow control windows, per stream and per connection. */
 const streamWindowBytes = 1024 * 1024;
 const sessionWindowBytes = 16 * 1024 * 1024;
+/** After a response has kept its reader busy for this long, other connections are read first. Node would deliver a whole window. */
+const busyMsMax = 5;
 /** Memory limit of a session. Above it, Node rejects responses that the server has already sent. */
 const sessionMemoryMegabytes = 128;
 
@@ -209,6 +211,7 @@ export class Http2Connection implements HttpTransport {
   ): Promise<void> {
     let failure: unknown;
     let consumerError: { readonly reason: unknown } | undefined;
+    let busyMs = 0;
     await new Promise<void>((resolve) => {
       const onClose = (): void => {
         if (!stream.readableEnded)
@@ -222,12 +225,18 @@ export class Http2Connection implements HttpTransport {
       stream.on("data", (chunk: Uint8Array) => {
         if (consumerError !== undefined || signal?.aborted === true) return;
         this.#noteActivity();
+        const startMs = performance.now();
         try {
           take(plainBytes(chunk));
         } catch (reason) {
           consumerError = { reason };
-          cancel(stream);
+          return cancel(stream);
         }
+        busyMs += performance.now() - startMs;
+        if (busyMs < busyMsMax) return;
+        busyMs = 0;
+        stream.pause();
+        setImmediate(() => stream.resume());
       });
     });
     this.#done(stream);
