@@ -53,12 +53,19 @@ test("a Gslb without hosts counts as one host", async () => {
   assert.deepEqual(calls, ["publish a", "yield"]);
 });
 
-test("a batch ends 20 ms after its first reconcile began", async () => {
+test("a batch ends after 10 ms of reconciles", async () => {
   const { calls, reconcile } = schedulerFixture(1);
-  await reconcile("a", 19);
+  await reconcile("a", 9);
   await reconcile("b", 1);
-  await reconcile("c", 19);
+  await reconcile("c", 9);
   assert.deepEqual(calls, ["publish a", "publish b", "yield"]);
+});
+
+test("reconciles that each empty the queue also yield after 10 ms", async () => {
+  const { state, calls, reconcile } = schedulerFixture(1);
+  state.isQueueEmpty = true;
+  for (const key of ["a", "b", "c"]) await reconcile(key, 6);
+  assert.deepEqual(calls, ["publish a", "publish b", "yield", "publish c"]);
 });
 
 test("a reconcile that throws still publishes the batch", async () => {
@@ -79,7 +86,7 @@ test("a Gslb is throttled by 0.5 ms for each host beyond 20, and requeued for th
   assert.equal(await isThrottled("small"), false);
   state.nowMs += 400;
   await scheduler.run("large", () => assert.fail("reconciled while throttled"));
-  assert.deepEqual(calls, ["requeue large 600", "yield"]);
+  assert.deepEqual(calls, ["requeue large 600"]);
   state.nowMs += 600;
   assert.equal(await isThrottled("large"), false);
 });

@@ -7,7 +7,7 @@ const batchHostsMax = 100;
  * A batch also ends after this long, which matters when CPU is scarce. A peer query takes several event loop iterations
  * at both ends. If it timed out, the peer would count as unreachable, which causes even more reconciles.
  */
-const batchMsMax = 20;
+const batchMsMax = 10;
 /**
  * A Gslb's planning cost grows with its hosts, and so does its number of triggers, because peers answer per host. This
  * delay limits a Gslb with 2,000 hosts to about one reconcile per second, which leaves time for other work.
@@ -34,7 +34,8 @@ export class ReconcileScheduler {
   /** Gslbs that have been reconciled but not yet published. */
   readonly #batch = new Set<string>();
   #batchHosts = 0;
-  #batchDeadlineMs = 0;
+  /** The time spent since the last pause. An empty queue does not reset it, because one read can deliver many events. */
+  #busyMs = 0;
   /** Aborted to end the pause between two batches. */
   #pause: AbortController | undefined;
   /** The namespace whose reconcile filled the last full batch. */
@@ -55,19 +56,21 @@ export class ReconcileScheduler {
    */
   async run(key: string, reconcile: () => void): Promise<void> {
     const { isQueueEmpty, enqueueAfter, exists, hostCount } = this.#options;
-    if (this.#batchHosts === 0) this.#batchDeadlineMs = this.#clock.monotonicMs() + batchMsMax;
+    const startMs = this.#clock.monotonicMs();
     const delayMs = this.#delayMs(key);
     try {
       if (delayMs > 0 && exists(key)) enqueueAfter(key, delayMs);
       else reconcile();
     } finally {
       this.#batchHosts += Math.max(1, hostCount(key));
-      const isFull = this.#batchHosts >= batchHostsMax || this.#clock.monotonicMs() >= this.#batchDeadlineMs;
+      this.#busyMs += this.#clock.monotonicMs() - startMs;
+      const isOverdue = this.#busyMs >= batchMsMax;
+      const isFull = this.#batchHosts >= batchHostsMax || isOverdue;
       const isUrgent = key === this.#urgent;
       if (isUrgent) this.#urgent = undefined;
       else if (isFull) this.#busyNamespace = namespaceOf(key);
       if (isFull || isUrgent || isQueueEmpty()) this.publishBatch();
-      if ((isFull || isUrgent) && !isQueueEmpty()) await this.#yieldToEventLoop();
+      if (isOverdue || ((isFull || isUrgent) && !isQueueEmpty())) await this.#yieldToEventLoop();
     }
   }
 
@@ -83,6 +86,7 @@ export class ReconcileScheduler {
   }
 
   async #yieldToEventLoop(): Promise<void> {
+    this.#busyMs = 0;
     this.#pause = new AbortController();
     await this.#clock.sleep(0, this.#pause.signal).catch(() => {});
     this.#pause = undefined;
