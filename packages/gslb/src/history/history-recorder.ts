@@ -132,10 +132,9 @@ export class HistoryRecorder extends EventEmitter<{ change: []; removed: [hosts:
     this.#facts = facts;
     fleet.on("refresh", () => this.#updateFacts());
     for (const key of [...gslbs.plans.keys(), ...peerOnlyHosts.keys]) note(key);
-    const first = this.#takeNoted();
     gslbs.on("records", note);
     peerOnlyHosts.on("records", note);
-    await this.#readAll(first, { signal, isLogged: false });
+    await this.#readNoted({ signal, isLogged: false });
     this.#initial = { at, facts, hosts: this.#hosts.names };
     this.#setStarted();
     for (;;) {
@@ -148,7 +147,7 @@ export class HistoryRecorder extends EventEmitter<{ change: []; removed: [hosts:
   /** Reads the plans that are waiting. */
   async catchUp(signal: AbortSignal): Promise<void> {
     this.#updateFacts();
-    await this.#readAll(this.#takeNoted(), { signal, isLogged: true });
+    await this.#readNoted({ signal, isLogged: true });
     await finishInSlices(this.#checkMissing(), new WorkSlices(this.#clock));
   }
 
@@ -171,13 +170,17 @@ export class HistoryRecorder extends EventEmitter<{ change: []; removed: [hosts:
     return all.sort((a, b) => a.at - b.at);
   }
 
-  async #readAll(
-    all: readonly (Noted & { readonly key: string })[],
-    { signal, isLogged }: { readonly signal: AbortSignal; readonly isLogged: boolean },
-  ): Promise<void> {
+  /** Takes the plans itself, because `run` never returns, and would keep its arguments in memory. */
+  async #readNoted({
+    signal,
+    isLogged,
+  }: {
+    readonly signal: AbortSignal;
+    readonly isLogged: boolean;
+  }): Promise<void> {
     const { geoTag, gslbs, peerOnlyHosts } = this.#options;
     let count = 0;
-    for (const { key, at, plan, isDeleted } of all) {
+    for (const { key, at, plan, isDeleted } of this.#takeNoted()) {
       const hosts = new Set<string>();
       for (const seen of plan === undefined
         ? peerOnlyHostsOf(key, peerOnlyHosts)
