@@ -35,6 +35,8 @@ export const batchRecordsMax = 200;
 const batchMsMax = 10;
 /** If an object changes more names, they are built in slices. The zone still takes all hosts in one update. */
 export const unslicedNamesMax = 400;
+/** So are fewer names with this many labels in total, because each label can be a new node in the zone. */
+const unslicedLabelsMax = 8_000;
 /** If an object has or had more records, they are also compared with the index in slices. */
 export const unslicedRecordsMax = 1_000;
 
@@ -166,8 +168,8 @@ export class ChangeScheduler {
     const names = new Set<string>();
     /** The names that are built at once, with every change that has one. A host thus changes owner in a single update. */
     const unsliced = new Set<string>();
-    const isLarge = ({ size }: ReadonlySet<string>): boolean =>
-      size > unslicedNamesMax && this.#slices.isRunning;
+    const isLarge = (changed: ReadonlySet<string>): boolean =>
+      (changed.size > unslicedNamesMax || labelCount(changed) > unslicedLabelsMax) && this.#slices.isRunning;
     for (const changed of changes.values()) {
       for (const name of changed) names.add(name);
       if (!isLarge(changed)) for (const name of changed) unsliced.add(name);
@@ -321,6 +323,12 @@ export class ChangeScheduler {
 function sizeOf(found: IndexedEndpoint | undefined): number {
   const records = found?.source.records ?? [];
   return records.reduce((sum, { targets }) => sum + Math.max(1, (targets?.length ?? 0) / 4), 0);
+}
+
+function labelCount(names: Iterable<string>): number {
+  let count = 0;
+  for (const name of names) count += name.split(".").length;
+  return count;
 }
 
 /** Objects whose changes have names in common, as when hosts move between them. */

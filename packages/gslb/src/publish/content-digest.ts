@@ -1,4 +1,4 @@
-import { createHash } from "node:crypto";
+import { hash as digest } from "node:crypto";
 import type { RecordSet } from "@meridian/dns";
 
 export type OwnerKind = "host" | "metadata";
@@ -10,7 +10,7 @@ export type OwnerKind = "host" | "metadata";
 export class ContentDigest {
   readonly #sum = Buffer.alloc(32);
   readonly #hostSum = Buffer.alloc(32);
-  readonly #owners = new Map<string, Buffer>();
+  readonly #owners = new Map<string, string>();
 
   /**
    * Replaces an owner's record sets. An empty list removes the owner. Its `kind` must not change.
@@ -20,7 +20,7 @@ export class ContentDigest {
   set(owner: string, sets: readonly RecordSet[], kind: OwnerKind = "host"): boolean {
     const before = this.#owners.get(owner);
     const hash = sets.length === 0 ? undefined : hashOf(owner, sets);
-    if (hash === undefined ? before === undefined : before?.equals(hash)) return false;
+    if (hash === before) return false;
     for (const each of [before, hash]) if (each !== undefined) this.#toggle(each, kind);
     if (hash === undefined) this.#owners.delete(owner);
     else this.#owners.set(owner, hash);
@@ -38,15 +38,14 @@ export class ContentDigest {
   }
 
   /** XOR both adds and removes a hash. */
-  #toggle(hash: Buffer, kind: OwnerKind): void {
+  #toggle(hash: string, kind: OwnerKind): void {
     for (const sum of kind === "host" ? [this.#sum, this.#hostSum] : [this.#sum])
-      for (let index = 0; index < hash.length; index += 1) sum[index]! ^= hash[index]!;
+      for (let index = 0; index < hash.length; index += 1) sum[index]! ^= hash.charCodeAt(index);
   }
 }
 
-function hashOf(owner: string, sets: readonly RecordSet[]): Buffer {
+/** One character per byte. A `Buffer` for each owner would lengthen the garbage collector's pauses. */
+function hashOf(owner: string, sets: readonly RecordSet[]): string {
   const lines = sets.map((set) => `${set.type} ${set.ttl} ${[...set.data].sort().join(" ")}`).sort();
-  return createHash("sha256")
-    .update([owner, ...lines].join("\n"))
-    .digest();
+  return digest("sha256", [owner, ...lines].join("\n"), "binary");
 }

@@ -1,5 +1,6 @@
 import type { RecordSet } from "@meridian/dns";
 import { deepEqual } from "@meridian/kube";
+import { getOrInsert } from "@meridian/runtime/internal";
 import { fallbackNameLabel } from "../decide/answer-labels.ts";
 import { defaultAnswerModes, type AnswerModes } from "../decide/answer-modes.ts";
 import { isInZone } from "../names/dns-name.ts";
@@ -31,6 +32,12 @@ export interface EndpointProblem {
   readonly message: string;
   /** Set if the records are served, and only the host's fallback name is refused. */
   readonly about?: "fallbackName";
+}
+
+/** A host's policy as TXT data, and the TTL of its answers. */
+export interface DeclaredPolicy {
+  readonly policyText: string;
+  readonly ttl: number;
 }
 
 /** `name` and `type` are canonical. */
@@ -154,8 +161,8 @@ export class RecordIndex {
   ): {
     readonly sets: readonly RecordSet[];
     readonly problems: readonly EndpointProblem[];
-    /** Set if the name is a host of a local Gslb: its policy as TXT data, and the TTL of its answers. */
-    readonly declared: { readonly policyText: string; readonly ttl: number } | undefined;
+    /** Set if the name is a host of a local Gslb. */
+    readonly declared: DeclaredPolicy | undefined;
   } {
     const active = (this.#names.get(name) ?? []).filter((claim) => !this.#isIgnored(claim));
     const { claims, problems } = withoutRefusedAlias(active.sort(byAge));
@@ -297,9 +304,7 @@ function acceptedClaim(cover: Cover | undefined): Claim | undefined {
   return cover?.hiddenOwner === undefined ? cover?.claim : undefined;
 }
 
-function declaredPolicy(
-  claim: Claim | undefined,
-): { readonly policyText: string; readonly ttl: number } | undefined {
+function declaredPolicy(claim: Claim | undefined): DeclaredPolicy | undefined {
   if (claim?.policyText === undefined || isLocalTargetsName(claim.name)) return undefined;
   return { policyText: claim.policyText, ttl: claim.ttl };
 }
@@ -438,49 +443,44 @@ function otherAddresses(claim: Claim, winners: ReadonlyMap<string, Claim>): Clai
   return isForeign ? other : undefined;
 }
 
+const noLabels = {};
+
 /** Groups an object's entries by name and type, and removes duplicate targets. */
 function* claimsOf(object: RecordSource, { recordTtl }: AnswerModes): Steps<Map<string, Claim>> {
-  const claims = new Map<
-    string,
-    Omit<MergedRecords, "targets" | "labels"> & { targets: Set<string>; labels: Record<string, string> }
-  >();
+  const { key, since, isOwn, policyText, isPeerOnly = false } = object;
+  const claims = new Map<string, Claim>();
+  // Only repeated entries are copied. The others share their targets and labels with the object.
+  const merged = new Map<string, { targets: Set<string>; labels: Record<string, string> }>();
   for (const record of object.records) {
     yield;
     const { dnsName = "", recordType = "A", recordTTL = 0 } = record;
     if (dnsName === "") continue;
     const name = canonicalOwner(dnsName);
     const type = canonicalType(recordType);
+    const targets = withoutDuplicates(record.targets ?? []);
+    const labels = record.labels ?? noLabels;
     const id = idOf({ name, type });
-    const before = claims.get(id);
-    if (before !== undefined) {
-      for (const target of record.targets ?? []) before.targets.add(target);
-      Object.assign(before.labels, record.labels);
+    const first = claims.get(id);
+    if (first === undefined) {
+      const ttl = recordTTL > 0 ? recordTTL : recordTtl;
+      claims.set(id, { name, type, ttl, labels, targets, key, since, isOwn, policyText, isPeerOnly });
       continue;
     }
-    claims.set(id, {
-      name,
-      type,
-      ttl: recordTTL > 0 ? recordTTL : recordTtl,
-      targets: new Set(record.targets),
-      labels: { ...record.labels },
-    });
+    const all = getOrInsert(merged, id, () => ({
+      targets: new Set(first.targets),
+      labels: { ...first.labels },
+    }));
+    for (const target of targets) all.targets.add(target);
+    Object.assign(all.labels, labels);
   }
-  const { key, since, isOwn, policyText, isPeerOnly = false } = object;
-  const merged = new Map<string, Claim>();
-  for (const [id, { name, type, ttl, targets, labels }] of claims) {
+  for (const [id, { targets, labels }] of merged) {
     yield;
-    merged.set(id, {
-      name,
-      type,
-      ttl,
-      labels,
-      targets: [...targets],
-      key,
-      since,
-      isOwn,
-      policyText,
-      isPeerOnly,
-    });
+    claims.set(id, { ...claims.get(id)!, targets: [...targets], labels });
   }
-  return merged;
+  return claims;
+}
+
+function withoutDuplicates(targets: readonly string[]): readonly string[] {
+  const distinct = new Set(targets);
+  return distinct.size === targets.length ? targets : [...distinct];
 }

@@ -321,6 +321,27 @@ test("a large change reaches the zone in one update, and another object does not
   assert.equal(countIn("_localtargets.cloud.example.com", "192.0.2.2"), unslicedNamesMax);
 });
 
+test("names with many labels are held in steps, and are added and removed in one update each", async (t) => {
+  const { publisher, authority, simulation, put } = createPublisherFixture();
+  publisher.setZone(cloud);
+  publisher.open();
+  await simulation.run({ untilMs: 1_000 });
+  const zone = authority.zone("cloud.example.com")!;
+  const { serial } = zone;
+  const { mock } = t.mock.method(zone, "hold");
+  put(
+    "demo/deep",
+    Array.from({ length: 100 }, (_, index) =>
+      a(`${"a.".repeat(99)}h${index}.cloud.example.com`, "192.0.2.1"),
+    ),
+  );
+  await simulation.run({ untilMs: 2_000 });
+  assert.deepEqual([mock.callCount(), zone.nameCount, zone.serial], [100, 10_001, serial + 1]);
+  put("demo/deep", undefined);
+  await simulation.run({ untilMs: 3_000 });
+  assert.deepEqual([mock.callCount(), zone.nameCount, zone.serial], [200, 1, serial + 2]);
+});
+
 test("many hosts change owner in one update, and another object does not wait for it", async () => {
   const { put, recordsWith, countIn, served, simulation, notes } = await largeChangeFixture();
   put("own/large", undefined);

@@ -1,6 +1,7 @@
 import { EventEmitter } from "node:events";
 import type { EventRecorder } from "@meridian/controller";
 import { Zone, type Authority, type DnsClient, type RecordProblem, type RecordSet } from "@meridian/dns";
+import { deepEqual } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
 import { getOrInsert } from "@meridian/runtime/internal";
 import type { ExplainedChallenge } from "../decide/acme-challenge.ts";
@@ -23,10 +24,11 @@ import { finish, type Steps } from "../tasks/steps.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 import type { ChallengeSource } from "./challenge-source.ts";
 import { ChangeScheduler, type SlicedBuild } from "./change-scheduler.ts";
+import { withHeldNames, type PreparedOwners } from "./held-names.ts";
 import type { IndexedEndpoint } from "./indexed-endpoint.ts";
 import { LiveZone } from "./live-zone.ts";
 import { LocalView } from "./local-view.ts";
-import { RecordIndex, type EndpointProblem, type RecordSource } from "./record-index.ts";
+import { RecordIndex, type DeclaredPolicy, type EndpointProblem, type RecordSource } from "./record-index.ts";
 import type { RecordProblems } from "./record-problems.ts";
 import { reservedSubtree } from "./reserved-names.ts";
 import type { SerialStore } from "./serial-store.ts";
@@ -60,14 +62,16 @@ interface PublishedZone {
   readonly zone: Zone;
   readonly view: LocalView;
   readonly live: LiveZone;
-  /** The policy of each host that this cluster declares, as a TXT record set. */
-  readonly policies: Map<string, RecordSet>;
+  /** The policy of each host that this cluster declares. */
+  readonly policies: Map<string, DeclaredPolicy>;
 }
 
 interface NameChange {
-  readonly contents: ReturnType<Zone["prepare"]>["contents"];
-  readonly declared?: { readonly policyText: string; readonly ttl: number } | undefined;
+  readonly contents: PreparedOwners;
+  readonly declared?: DeclaredPolicy | undefined;
 }
+
+type ZoneChanges = ReadonlyMap<PublishedZone, ReadonlyMap<string, NameChange>>;
 
 export interface ServedZone extends ZonePair {
   readonly negativeTtlSeconds: number;
@@ -323,7 +327,7 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
     yield* this.#apply(changes, sliced);
   }
 
-  #prepare(zone: Zone, name: string, sets: readonly RecordSet[]): NameChange["contents"] {
+  #prepare(zone: Zone, name: string, sets: readonly RecordSet[]): PreparedOwners {
     const changes = new Map([[name, sets]]);
     for (;;) {
       const { contents, problems } = zone.prepare(changes);
@@ -332,15 +336,13 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
     }
   }
 
-  *#apply(changes: ReadonlyMap<PublishedZone, ReadonlyMap<string, NameChange>>, sliced?: SlicedBuild): Steps {
+  *#apply(changes: ZoneChanges, sliced?: SlicedBuild): Steps {
     if (sliced === undefined) replaceNames(changes, () => true);
-    else {
-      // Only peers query `localtargets-` names, one host at a time. Updating them first halves the longest step.
-      replaceNames(changes, isLocalTargetsName);
-      yield;
-      replaceNames(changes, (name) => !isLocalTargetsName(name) && sliced.includes(name));
-      sliced.onServed();
-    }
+    else
+      yield* withHeldNames(
+        ownersOf(changes, () => true),
+        replaceInTwoSteps(changes, sliced),
+      );
     yield;
     for (const [published, named] of changes) yield* this.#updateView(published, named);
   }
@@ -350,13 +352,12 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
     const hosts = new Set<string>();
     for (const [name, { declared }] of named) {
       if (isLocalTargetsName(name)) hosts.add(hostOfLocalTargetsName(name));
-      else if (declared !== undefined || policies.has(name)) hosts.add(name);
+      else if (!deepEqual(declared, policies.get(name))) hosts.add(name);
     }
     for (const host of hosts) {
       yield;
       const declared = named.get(host)?.declared;
-      if (declared !== undefined)
-        policies.set(host, { name: host, type: "TXT", ttl: declared.ttl, data: [declared.policyText] });
+      if (declared !== undefined) policies.set(host, declared);
       else if (named.has(host)) policies.delete(host);
       if (!isPublishable(host, zone.origin)) continue;
       const policy = policies.get(host);
@@ -364,7 +365,7 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
       const addresses = zone
         .recordSetsOf(localTargetsName(host, zone.origin))
         .filter(({ type, data }) => (type === "A" || type === "AAAA") && data.length > 0);
-      const text = policy?.data[0] ?? publishedPolicyText(undefined);
+      const text = policy?.policyText ?? publishedPolicyText(undefined);
       const txtData = publishedText(host, zone.origin, text);
       // A hashed name needs a TXT record that spells out the host, even if there is no policy to publish.
       const needsText = policy !== undefined || (addresses.length > 0 && txtData !== text);
@@ -410,14 +411,28 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
   }
 }
 
+/** Only peers query `localtargets-` names, one host at a time. Updating them first halves the longest step. */
+function* replaceInTwoSteps(changes: ZoneChanges, sliced: SlicedBuild): Steps {
+  replaceNames(changes, isLocalTargetsName);
+  yield;
+  replaceNames(changes, (name) => !isLocalTargetsName(name) && sliced.includes(name));
+  sliced.onServed();
+}
+
 /** Applies the changes of the matching names, in one update per zone. */
-function replaceNames(
-  changes: ReadonlyMap<PublishedZone, ReadonlyMap<string, NameChange>>,
+function replaceNames(changes: ZoneChanges, matches: (name: string) => boolean): void {
+  for (const [zone, contents] of ownersOf(changes, matches)) zone.replacePrepared({ contents, problems: [] });
+}
+
+function ownersOf(
+  changes: ZoneChanges,
   matches: (name: string) => boolean,
-): void {
+): ReadonlyMap<Zone, PreparedOwners> {
+  const owners = new Map<Zone, PreparedOwners>();
   for (const [{ zone }, named] of changes) {
-    const contents: NameChange["contents"][number][] = [];
+    const contents: PreparedOwners[number][] = [];
     for (const [name, change] of named) if (matches(name)) contents.push(...change.contents);
-    zone.replacePrepared({ contents, problems: [] });
+    owners.set(zone, contents);
   }
+  return owners;
 }
