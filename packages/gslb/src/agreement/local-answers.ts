@@ -2,6 +2,7 @@ import type { Clock } from "@meridian/runtime";
 import type { ClusterCache } from "../cache/cluster-cache.ts";
 import { decisionOf } from "../decide/decision-record.ts";
 import type { GslbPlan } from "../decide/plan-gslb.ts";
+import { SharedValues } from "../decide/shared-values.ts";
 import type { ServedZones } from "../delegation/served-zones.ts";
 import { canonicalName, zoneOf } from "../names/dns-name.ts";
 import { readIndexedEndpoint } from "../publish/indexed-endpoint.ts";
@@ -24,6 +25,10 @@ interface ZonedAnswer {
   readonly answer: HostAnswer;
 }
 
+interface KeyedAnswer extends ZonedAnswer {
+  readonly key: string;
+}
+
 /** How many hosts are read before yielding to the event loop. */
 const batchSize = 200;
 /** The pause between batches while a burst of answers is being updated, which must get the CPU first. */
@@ -39,9 +44,10 @@ export class LocalAnswers {
   readonly #trees = new Map<string, AnswerTree>();
   /** The keys of the Gslbs and DNSEndpoints that have changed. */
   readonly #dirty = new Set<string>();
-  readonly #byKey = new Map<string, readonly ZonedAnswer[]>();
+  readonly #hostsByKey = new Map<string, readonly string[]>();
   /** The keys that have each host. There are two while a host changes owner. */
-  readonly #byHost = new Map<string, readonly (ZonedAnswer & { readonly key: string })[]>();
+  readonly #byHost = new Map<string, readonly KeyedAnswer[]>();
+  readonly #shared = new SharedValues();
 
   constructor(clock: Clock, inputs: LocalAnswersInputs) {
     this.#clock = clock;
@@ -104,18 +110,17 @@ export class LocalAnswers {
 
   /** Takes two steps per host. */
   *#replace(key: string, answers: Iterable<ZonedAnswer>): Steps {
-    const current = new Map<string, ZonedAnswer>();
-    for (const answer of answers) {
-      current.set(answer.host, answer);
+    const current = new Map<string, KeyedAnswer>();
+    for (const { host, zone, answer } of answers) {
+      current.set(host, { key, host, zone, answer: this.#shared.of(answer) });
       yield;
     }
-    const before = this.#byKey.get(key) ?? [];
-    if (current.size === 0) this.#byKey.delete(key);
-    else this.#byKey.set(key, [...current.values()]);
-    for (const host of new Set([...before.map((each) => each.host), ...current.keys()])) {
+    const before = this.#hostsByKey.get(key) ?? [];
+    if (current.size === 0) this.#hostsByKey.delete(key);
+    else this.#hostsByKey.set(key, [...current.keys()]);
+    for (const host of new Set([...before, ...current.keys()])) {
       const previous = this.#byHost.get(host) ?? [];
-      const own = current.get(host);
-      const all = [...previous.filter((each) => each.key !== key), ...(own ? [{ ...own, key }] : [])];
+      const all = previous.filter((each) => each.key !== key).concat(current.get(host) ?? []);
       if (all.length === 0) this.#byHost.delete(host);
       else this.#byHost.set(host, all);
       const served =

@@ -7,7 +7,8 @@ import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import { candidatesOf } from "./candidates.ts";
 import type { PeerView } from "./peer-view.ts";
 import type { DecideInput, Decision, Deferral, LocalTargets } from "./decision.ts";
-import { decide, decisionFor, preferredClusters, type Decider } from "./strategy.ts";
+import { SharedValues } from "./shared-values.ts";
+import { decisionFor, preferredClusters, sharedDecision } from "./strategy.ts";
 import { externalFallbackOf, fallbackOf } from "./traffic/all-down.ts";
 import { failbackLabels } from "./traffic/failback-labels.ts";
 import { failbackDeferrals, fleetDeferrals, waitDeadlines } from "./traffic/failback.ts";
@@ -60,7 +61,7 @@ export interface HostDecision {
 }
 
 /** Applies drains, flap damping, the failback delay, the slow start and the all-down policy to a host's strategy. */
-export function decideHost(facts: HostFacts, decider: Decider = decide): HostDecision {
+export function decideHost(facts: HostFacts, shared: SharedValues = new SharedValues()): HostDecision {
   const { host, policy, self, now } = facts;
   const { strategy, splitBrainThresholdSeconds } = policy;
   const views =
@@ -69,17 +70,16 @@ export function decideHost(facts: HostFacts, decider: Decider = decide): HostDec
   const local = isEligible(strategy, self) ? facts.local : { ...facts.local, addresses: noTargets };
   const input: DecideInput = { strategy, self, local, peers: views, splitBrainThresholdSeconds, now };
   const deferrals = fleetDeferrals(facts);
-  if (hasHostReport(policy))
-    return decideWithStandings({ ...facts, local }, { ...input, deferrals }, decider);
+  if (hasHostReport(policy)) return decideWithStandings({ ...facts, local }, { ...input, deferrals }, shared);
   const fallback = fallbackOf(policy, { views, members: [], deferrals });
-  const decision = decider({ ...input, deferrals, fallback });
+  const decision = sharedDecision({ ...input, deferrals, fallback }, shared);
   return { decision, views, deferrals, standing: {}, labels: {}, deadlines: endsOf(deferrals) };
 }
 
 function decideWithStandings(
   facts: HostFacts,
   input: DecideInput & { readonly deferrals: readonly Deferral[] },
-  decider: Decider,
+  shared: SharedValues,
 ): HostDecision {
   const { host, policy, now } = facts;
   const seen = membersOf(candidatesOf(input), input);
@@ -93,7 +93,8 @@ function decideWithStandings(
   const before = withStandings(membersOf(candidatesOf(agreed), agreed), facts);
   // A gradual drain counts only once it is complete. Otherwise its first step would end a wait, and move all traffic.
   const complete = deferralsOf(before).filter(({ share }) => share === undefined);
-  const picked = preferredClusters(decisionFor(decide({ ...agreed, deferrals: complete }), "internal"));
+  const preliminary = sharedDecision({ ...agreed, deferrals: complete }, shared);
+  const picked = preferredClusters(decisionFor(preliminary, "internal"));
   const members = withSlowStart(
     afterDecision({ members: before, picked, previous: previousAnswer(facts.stored) }, facts),
     facts,
@@ -112,7 +113,7 @@ function decideWithStandings(
   const openText = state !== undefined || dropped.length > 0 ? hostReportText(host, report) : undefined;
   const delaySeconds = policy.failbackDelaySeconds;
   return {
-    decision: decider({ ...agreed, deferrals, fallback }),
+    decision: sharedDecision({ ...agreed, deferrals, fallback }, shared),
     views,
     deferrals,
     standing: {

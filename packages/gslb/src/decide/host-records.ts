@@ -17,6 +17,7 @@ import {
 import type { GslbPolicy } from "./gslb-policy.ts";
 import type { PeerView } from "./peer-view.ts";
 import type { Decision } from "./decision.ts";
+import type { SharedValues } from "./shared-values.ts";
 import { answeredClusters, answeredTargets, decisionFor } from "./strategy.ts";
 import { weightLabels } from "./weight-labels.ts";
 
@@ -120,6 +121,19 @@ export function inWrittenOrder(records: readonly DnsEndpointRecord[]): readonly 
   const rankOf = ({ recordType }: DnsEndpointRecord): number =>
     writtenFamilies.findIndex((family) => family === recordType);
   return records.toSorted((a, b) => rankOf(a) - rankOf(b));
+}
+
+/** Returns equal records that share their targets and labels with those of other hosts. */
+export function withSharedParts(
+  records: readonly DnsEndpointRecord[],
+  shared: SharedValues,
+): readonly DnsEndpointRecord[] {
+  return records.map((record) => {
+    const copy = { ...record };
+    copy.targets &&= shared.of(copy.targets);
+    copy.labels &&= shared.of(copy.labels);
+    return copy;
+  });
 }
 
 /** One host's records in a stored DNSEndpoint. */

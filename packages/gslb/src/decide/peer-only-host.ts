@@ -2,13 +2,14 @@ import { noTargets } from "../names/address-family.ts";
 import type { PublishedPolicy } from "../policy/published-policy.ts";
 import type { ReportCipher } from "../protocol/sealed-report.ts";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
-import { decideHost, type HostStanding } from "./decide-host.ts";
+import { decideHost, type HostFacts, type HostStanding } from "./decide-host.ts";
 import { withoutGslb, type DecisionRecord } from "./decision-record.ts";
 import { fullFallback } from "./decision.ts";
 import { fallbackNameProblem, withoutAlias } from "./fallback-name.ts";
 import { decidedRecords, haveTargets, heldRecords, storedHosts } from "./host-records.ts";
 import { expiresAt, nextOutageReportAt, viewAt, type PeerView } from "./peer-view.ts";
 import { withSafeguards } from "./safeguards.ts";
+import { SharedValues } from "./shared-values.ts";
 import type { HostState } from "./traffic/standing.ts";
 import { steadyTraffic, type TrafficState } from "./traffic/traffic-state.ts";
 
@@ -49,7 +50,10 @@ export const defaultPolicy: PublishedPolicy = {
  * Plans the records of a host that has no Gslb in this cluster. It applies the peers' published policy to their local
  * targets, and so answers as they do. A host that no cluster serves keeps an empty record and gets NODATA.
  */
-export function planPeerOnlyHost(snapshot: PeerOnlyHostSnapshot): PeerOnlyHostPlan {
+export function planPeerOnlyHost(
+  snapshot: PeerOnlyHostSnapshot,
+  shared: SharedValues = new SharedValues(),
+): PeerOnlyHostPlan {
   const { host, policy = defaultPolicy, geoTag, fleet = steadyTraffic, state, stored, now } = snapshot;
   const threshold = policy.splitBrainThresholdSeconds;
   const held = withSafeguards(heldRecords(storedHosts(stored)(host), noTargets), policy.strategy, {
@@ -57,18 +61,19 @@ export function planPeerOnlyHost(snapshot: PeerOnlyHostSnapshot): PeerOnlyHostPl
     views: snapshot.views,
   });
   const allowsAlias = fallbackNameProblem(policy, { host, zone: snapshot.zone }) === undefined;
-  const { decision, views, deferrals, standing, labels, deadlines } = decideHost({
+  const facts: HostFacts = {
     host,
     policy: allowsAlias ? policy : withoutAlias(policy),
     self: geoTag,
     cipher: snapshot.cipher,
     local: withoutGslb,
-    views: snapshot.views.map((view) => viewAt(view, threshold, now)),
+    views: shared.of(snapshot.views.map((view) => viewAt(view, threshold, now))),
     fleet,
     state,
     stored: held,
     now,
-  });
+  };
+  const { decision, views, deferrals, standing, labels, deadlines } = decideHost(facts, shared);
   // Serve the stored answer until every peer has been queried, so that a restart does not cause a failover.
   const isHeld = views.some((view) => view.state === "unknown") && haveTargets(held);
   const records = isHeld

@@ -6,7 +6,7 @@ import { AnnotationReader } from "../policy/annotation-reader.ts";
 import { settingsOf } from "../policy/published-policy.ts";
 import { balancedHostProblem, isLocalTargetsName } from "../protocol/local-targets-name.ts";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
-import type { GslbStatus } from "../resources/gslb.ts";
+import type { GslbServer, GslbStatus } from "../resources/gslb.ts";
 import { finish, type Steps } from "../tasks/steps.ts";
 import { storedSettings } from "./answer-labels.ts";
 import { answeredPicks, weightsOf } from "./answer-shares.ts";
@@ -14,14 +14,21 @@ import { withAliases, withConditions, type ConditionOutcome } from "./conditions
 import { gslbConditions, missingGslbGraceEnd } from "./conditions/gslb-conditions.ts";
 import { policyDifference, type PolicyDifference } from "./conditions/policies-agree.ts";
 import { annotatedSettings, parseGslbPolicy, type ParsedPolicy } from "./gslb-policy.ts";
-import type { BackendState, ExposedOutcome, GslbSnapshot, Server } from "./gslb-snapshot.ts";
+import {
+  backendKey,
+  type BackendState,
+  type ExposedOutcome,
+  type GslbSnapshot,
+  type Server,
+} from "./gslb-snapshot.ts";
 import { readHealthCheck } from "./health/health-check-settings.ts";
 import { healthHistory } from "./health/health-labels.ts";
 import type { HostPlan, RefusedHost } from "./host-plan.ts";
 import { allDownModeOf, storedHosts, type StoredHost } from "./host-records.ts";
 import { nextOutageReportAt, peerHasGslb } from "./peer-view.ts";
 import { answerHost, planHost, type AnswerInputs } from "./plan-host.ts";
-import { answeredClusters, memoizedDecider } from "./strategy.ts";
+import { SharedValues } from "./shared-values.ts";
+import { answeredClusters } from "./strategy.ts";
 
 /** The desired records and status of a Gslb, with the decisions behind them. */
 export interface GslbPlan {
@@ -52,17 +59,21 @@ const localRecordsMax = 50_000;
  * @param before the Gslb's previous plan, from which grace periods continue
  */
 export function planGslb(snapshot: GslbSnapshot, before?: GslbPlan): GslbPlan {
-  return finish(planInSteps(snapshot, before, () => {}));
+  return finish(planInSteps(snapshot, before, {}));
 }
 
-/** Called in the step that plans a host. */
-export type HostListener = (host: HostPlan, policy: ParsedPolicy) => void;
+export interface PlanOptions {
+  /** Called in the step that plans a host. */
+  readonly onHost?: (host: HostPlan, policy: ParsedPolicy) => void;
+  /** Default: only the hosts of this plan share values. */
+  readonly shared?: SharedValues;
+}
 
 /** Like `planGslb`, with a step per host. Each host is planned from the state that the snapshot shows during its step. */
 export function* planInSteps(
   snapshot: GslbSnapshot,
   before: GslbPlan | undefined,
-  onHost: HostListener,
+  { onHost, shared = new SharedValues() }: PlanOptions,
 ): Steps<GslbPlan> {
   const { gslb, reference, now } = snapshot;
   const inherited = { ...storedSettings(snapshot.stored), defaultAddressFilter: snapshot.addressFilter };
@@ -77,7 +88,6 @@ export function* planInSteps(
 
   const isGone = reference.kind === "failed" && reference.gone;
   const backend = memoizedBackends(snapshot);
-  const decider = memoizedDecider();
   // The check does not depend on the spec, so an invalid spec does not bring a failing address back.
   const healthCheck =
     policy.policy?.healthCheck ?? readHealthCheck(new AnnotationReader(gslb.metadata.annotations));
@@ -97,7 +107,7 @@ export function* planInSteps(
       exposed: addresses(server.host),
       stored,
       backend,
-      decider,
+      shared,
       isGone,
       before: previous.get(server.host),
     });
@@ -105,7 +115,7 @@ export function* planInSteps(
     records.push(...host.records);
     for (const at of host.expiries) hostExpiries.add(at);
     hostExpiries.add(nextOutageReportAt(host.plan.views, now));
-    onHost(host.plan, policy);
+    onHost?.(host.plan, policy);
     yield;
   }
 
@@ -134,8 +144,7 @@ export function* planInSteps(
   // No records are served if another owner controls the DNSEndpoint.
   const healthy = snapshot.endpointProblem === undefined ? yield* healthyRecords(records, snapshot) : {};
   const answeredFrom = written && (yield* answeringClusters(hosts, snapshot, policy));
-  const serviceHealth = Object.fromEntries(hosts.map((host) => [host.host, host.health]));
-  yield;
+  const { serviceHealth, servers: statusServers } = yield* hostStatuses(hosts, shared);
   const proxies = reference.kind === "resolved" ? reference.proxies : gslb.status?.proxies;
   const status: GslbStatus = {
     geoTag: snapshot.geoTag,
@@ -144,20 +153,14 @@ export function* planInSteps(
     hosts: hosts.map((host) => host.host).join(", "),
     ...(answeredFrom && { answeredFrom }),
     loadBalancer: { exposedIps: exposedIps(snapshot, hosts) },
-    servers: hosts.map(({ host, services, outage }) => ({
-      host,
-      // Used if the reference fails later, so only Services that can be reached are listed.
-      services: services
-        .filter(({ isRefused = false }) => !isRefused && outage === undefined)
-        .map(({ name, namespace }) => ({ name, namespace })),
-    })),
+    servers: statusServers,
     ...(proxies && { proxies }),
     conditions: withAliases(
       withConditions(kept, conditions, {
         generation: gslb.metadata.generation,
         now,
       }),
-    ),
+    ).map((condition) => shared.of(condition)),
     ...(gslb.metadata.generation === undefined ? {} : { observedGeneration: gslb.metadata.generation }),
   };
   yield;
@@ -186,16 +189,15 @@ export function* planInSteps(
 export function* replanRecords(
   { hosts, policy: parsed }: GslbPlan,
   { current, snapshot }: { readonly current: readonly DnsEndpointRecord[]; readonly snapshot: AnswerInputs },
-  onHost: HostListener,
+  { onHost, shared = new SharedValues() }: PlanOptions,
 ): Steps<readonly DnsEndpointRecord[]> {
   const { policy } = parsed;
   const stored = storedHosts(current);
-  const decider = memoizedDecider();
   const records: DnsEndpointRecord[] = [];
   for (const before of hosts) {
-    const host = answerHost(before, { snapshot, policy, decider, stored: stored(before.host), before });
+    const host = answerHost(before, { snapshot, policy, shared, stored: stored(before.host), before });
     records.push(...host.records);
-    onHost(host.plan, parsed);
+    onHost?.(host.plan, parsed);
     yield;
   }
   return records;
@@ -227,6 +229,23 @@ function keptConditions(
     ],
   ]);
   return gslb.status?.conditions?.filter(({ type }) => isKept.get(type) ?? true);
+}
+
+function* hostStatuses(
+  hosts: readonly HostPlan[],
+  shared: SharedValues,
+): Steps<Required<Pick<GslbStatus, "serviceHealth" | "servers">>> {
+  const servers: GslbServer[] = [];
+  for (const { host, services, outage } of hosts) {
+    // Used if the reference fails later, so only Services that can be reached are listed.
+    const reachable = services.filter(({ isRefused = false }) => !isRefused && outage === undefined);
+    servers.push({
+      host,
+      services: shared.of(reachable.map(({ name, namespace }) => ({ name, namespace }))),
+    });
+    yield;
+  }
+  return { servers, serviceHealth: Object.fromEntries(hosts.map(({ host, health }) => [host, health])) };
 }
 
 /** While an answer is held, the previous value stays, so that a restart writes no status. */
@@ -334,7 +353,7 @@ function memoizedBackends({ backend }: GslbSnapshot): GslbSnapshot["backend"] {
   const known = new Map<string, BackendState>();
   return (service) => {
     if (service.isRefused === true) return { state: "notFound", readyEndpoints: 0 };
-    const key = `${service.namespace}/${service.name} ${service.ports?.join()}`;
+    const key = backendKey(service);
     const state = known.get(key) ?? backend(service);
     known.set(key, state);
     return state;
@@ -351,9 +370,8 @@ function* healthyRecords(
   for (const record of [...records.filter((each) => !isIpv6(each)), ...records.filter(isIpv6)]) {
     const name = record.dnsName ?? "";
     const targets = allDownModeOf(record) === undefined ? (record.targets ?? []) : [];
-    // Unlike a spread, `concat` allocates no spare capacity, which the status would hold for every host.
     if (targets.length > 0 && !isLocalTargetsName(name) && !refused.has(canonicalName(name)))
-      healthy[name] = (healthy[name] ?? []).concat(targets);
+      healthy[name] = healthy[name]?.concat(targets) ?? targets;
     yield;
   }
   return healthy;

@@ -36,11 +36,12 @@ import {
   inWrittenOrder,
   localTargetsRecords,
   withoutWithdrawnTargets,
+  withSharedParts,
   type StoredHost,
 } from "./host-records.ts";
 import { expiresAt, viewAt } from "./peer-view.ts";
 import { publishable, withSafeguards } from "./safeguards.ts";
-import type { Decider } from "./strategy.ts";
+import type { SharedValues } from "./shared-values.ts";
 import { sealedReportText, withPrivateTargets } from "./traffic/private-targets.ts";
 import { steadyTraffic } from "./traffic/traffic-state.ts";
 
@@ -55,7 +56,7 @@ export interface HostContext {
   readonly exposed: FamilyTargets;
   readonly stored: (host: string) => StoredHost;
   readonly backend: GslbSnapshot["backend"];
-  readonly decider: Decider;
+  readonly shared: SharedValues;
   readonly isGone: boolean;
   /** The host's previous plan. */
   readonly before: HostPlan | undefined;
@@ -73,7 +74,7 @@ export type AnswerInputs = Pick<
 interface AnswerContext {
   readonly snapshot: AnswerInputs;
   readonly policy: GslbPolicy | undefined;
-  readonly decider: Decider;
+  readonly shared: SharedValues;
   readonly stored: StoredHost;
   readonly before: HostPlan | undefined;
 }
@@ -87,7 +88,7 @@ export interface PlannedHost {
 
 /** Plans the records of one accepted host of a Gslb. */
 export function planHost(server: Server, context: HostContext): PlannedHost {
-  const { snapshot, policy, healthCheck, zone } = context;
+  const { snapshot, policy, healthCheck, zone, shared } = context;
   const { host, outage, unverifiable, downAddresses = {} } = server;
   const { exposed, filteredOut, emptyCause } = chosenAddresses(
     withoutAddresses(context.exposed, Object.keys(downAddresses)),
@@ -98,7 +99,7 @@ export function planHost(server: Server, context: HostContext): PlannedHost {
     snapshot.aliasRefusals?.find(({ name }) => name === canonicalName(host))?.message;
   const stored = context.stored(host);
   const history = healthHistory(stored);
-  const services = server.services.map((service) => planService(service, history, context));
+  const services = shared.of(server.services.map((service) => planService(service, history, context)));
   const states: BackendHealth[] = services.map(({ state }) => state);
   if (server.isServedWithoutService === true) states.push("healthy");
   let health: HostHealth = hostHealth(policy?.healthPolicy ?? "Any", states);
@@ -142,7 +143,7 @@ export function planHost(server: Server, context: HostContext): PlannedHost {
   return answerHost(cause === undefined ? local : { ...local, cause }, {
     snapshot,
     policy,
-    decider: context.decider,
+    shared,
     stored,
     before: context.before,
   });
@@ -205,9 +206,9 @@ function judgeFromOutside(
 
 /** Plans a host's records from its local state, which is known, and the state of the fleet. */
 export function answerHost(planned: LocalHost, context: AnswerContext): PlannedHost {
-  const { snapshot, policy, decider, stored, before } = context;
+  const { snapshot, policy, shared, stored, before } = context;
   const threshold = policy?.splitBrainThresholdSeconds ?? 0;
-  const views = snapshot.views(planned.host).map((view) => viewAt(view, threshold, snapshot.now));
+  const views = shared.of(snapshot.views(planned.host).map((view) => viewAt(view, threshold, snapshot.now)));
   const local = judgeFromOutside(planned, views, context);
   const { host, zone, health, cause } = local;
   const usable = withoutFailing(local.exposed, local.check);
@@ -240,7 +241,7 @@ export function answerHost(planned: LocalHost, context: AnswerContext): PlannedH
     stored: stored.answers,
     now: snapshot.now,
   };
-  const { labels, deadlines, ...decided } = decideHost(facts, decider);
+  const { labels, deadlines, ...decided } = decideHost(facts, shared);
   const { decision } = decided;
   const expiries = [...decided.views.flatMap((view) => expiresAt(view, threshold) ?? []), ...deadlines];
   // Serve a non-empty stored answer until every peer has been queried, so that a restart does not cause a failover.
@@ -252,7 +253,7 @@ export function answerHost(planned: LocalHost, context: AnswerContext): PlannedH
     : decidedRecords(host, policy, { published, decision, zone, labels });
   return {
     plan: { ...local, ...decided, held: isHeld, published },
-    records: withHealthLabels(records, local, stored),
+    records: withSharedParts(withHealthLabels(records, local, stored), shared),
     expiries,
   };
 }

@@ -30,7 +30,7 @@ test("after any change in the fleet, replanned records are those of a full plan,
         const before = plan({ ...local, ...from });
         if (before.records === undefined) continue;
         const snapshot = { geoTag: "eu", views: () => to.views, fleet: () => to.fleet, now };
-        const records = finish(replanRecords(before, { current: before.records, snapshot }, () => {}));
+        const records = finish(replanRecords(before, { current: before.records, snapshot }, {}));
         for (const stored of [before.records, records])
           assert.deepEqual(plan({ ...local, ...to, stored, before }).records, records);
       }
@@ -51,7 +51,13 @@ test("hosts with equal inputs share one decision, in a full plan and in a replan
     const before = plan({ servers, annotations });
     const replanned: HostPlan[] = [];
     const snapshot = { geoTag: "eu", views: () => [view("us", "empty")], now };
-    finish(replanRecords(before, { current: before.records!, snapshot }, (host) => replanned.push(host)));
+    finish(
+      replanRecords(
+        before,
+        { current: before.records!, snapshot },
+        { onHost: (host) => replanned.push(host) },
+      ),
+    );
     for (const hosts of [before.hosts, replanned]) {
       assert.equal(hosts[0]!.decision, hosts[1]!.decision);
       assert.deepEqual(

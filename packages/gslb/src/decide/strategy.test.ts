@@ -5,7 +5,8 @@ import { noTargets, type FamilyTargets } from "../names/address-family.ts";
 import type { Strategy } from "../policy/strategy-type.ts";
 import type { PeerState, PeerView } from "./peer-view.ts";
 import type { DecideInput, Deferral } from "./decision.ts";
-import { answeredTargets, decide, memoizedDecider } from "./strategy.ts";
+import { SharedValues } from "./shared-values.ts";
+import { answeredTargets, decide, sharedDecision } from "./strategy.ts";
 
 const now = 1_000_000;
 
@@ -402,14 +403,14 @@ test("no further deferral removes a family from an answer", () => {
   );
 });
 
-test("a memoized decider shares a decision between equal inputs, also at different times", () => {
-  const decider = memoizedDecider();
-  const first = decider(input(failover("us"), { peers: [us] }));
+test("equal inputs share a decision, also at different times", () => {
+  const shared = new SharedValues();
+  const first = sharedDecision(input(failover("us"), { peers: [us] }), shared);
   const later = input(failover("us"), { peers: [{ ...us, asOf: now }], now: now + 1 });
-  assert.equal(decider(structuredClone(later)), first);
+  assert.equal(sharedDecision(structuredClone(later), shared), first);
 });
 
-test("a memoized decider follows a change of any one input", () => {
+test("a shared decision follows a change of any one input", () => {
   const fallback = (address: string) => ({ mode: "fallback" as const, targets: { A: [address], AAAA: [] } });
   const changes: readonly Partial<DecideInput>[] = [
     { strategy: { type: "roundRobin" } },
@@ -435,11 +436,11 @@ test("a memoized decider follows a change of any one input", () => {
   ];
   fc.assert(
     fc.property(fc.array(fc.constantFrom(...changes), { minLength: 10 }), (sequence) => {
-      const decider = memoizedDecider();
+      const shared = new SharedValues();
       let current = input(failover("eu"));
       for (const change of sequence) {
         current = { ...current, ...change };
-        assert.deepEqual(decider(current), decide(current));
+        assert.deepEqual(sharedDecision(current, shared), decide(current));
       }
     }),
     { numRuns: 300 },

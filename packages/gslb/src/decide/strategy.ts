@@ -1,4 +1,3 @@
-import { deepEqual } from "@meridian/kube";
 import {
   addressFamilies,
   hasTargets,
@@ -23,6 +22,7 @@ import {
   type ReasonRule,
 } from "./decision.ts";
 import { deferralReason, lastResortReason, reasonOf, worded } from "./reason-text.ts";
+import type { SharedValues } from "./shared-values.ts";
 
 /**
  * Picks the clusters in one host's answer, and gives the reasons. The function is pure, and is shared by the
@@ -38,26 +38,15 @@ export function decide(input: DecideInput): Decision {
   return decideAmong(candidatesOf(input), input);
 }
 
-export type Decider = typeof decide;
-
-/** Everything that a decision depends on, apart from the candidates. Plain data only: `deepEqual` cannot compare Maps. */
+/** Everything that a decision depends on, apart from the candidates. It is compared as JSON. */
 type SelectionInput = Pick<DecideInput, "strategy" | "self" | "deferrals" | "fallback">;
 
-/**
- * Returns a `decide` that reuses its last decision while the inputs are equal, as they are for most hosts of a Gslb.
- * Those hosts then share one object, which saves memory.
- */
-export function memoizedDecider(): Decider {
-  let last: { readonly inputs: unknown; readonly decision: Decision } | undefined;
-  return (input) => {
-    const { strategy, self, deferrals, fallback } = input;
-    const selection: SelectionInput = { strategy, self, deferrals, fallback };
-    const candidates = candidatesOf(input);
-    const inputs = [candidates, selection];
-    if (last === undefined || !deepEqual(last.inputs, inputs))
-      last = { inputs, decision: decideAmong(candidates, selection) };
-    return last.decision;
-  };
+/** Like `decide`, but hosts with equal inputs get the same object, which is computed once. */
+export function sharedDecision(input: DecideInput, shared: SharedValues): Decision {
+  const { strategy, self, deferrals, fallback } = input;
+  const selection: SelectionInput = { strategy, self, deferrals, fallback };
+  const candidates = candidatesOf(input);
+  return shared.computed("decision", [candidates, selection], () => decideAmong(candidates, selection));
 }
 
 function decideAmong(candidates: readonly Candidate[], input: SelectionInput): Decision {

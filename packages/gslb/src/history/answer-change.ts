@@ -136,8 +136,8 @@ export function answerState({ decision, policy, views, absent, deleted }: Answer
   };
 }
 
-/** Equal for equal states, so that hosts can share one. */
-export function stateId({
+/** Has the same JSON for equal states, so that hosts can share one. */
+export function comparedParts({
   standings,
   deleted,
   picked,
@@ -146,8 +146,8 @@ export function stateId({
   shares,
   steps,
   settings,
-}: AnswerState): string {
-  return JSON.stringify([[...standings], deleted, [...picked], fallback, audiences, shares, steps, settings]);
+}: AnswerState): object {
+  return [[...standings], deleted, [...picked], fallback, audiences, shares, steps, settings];
 }
 
 /** The healthy clusters that get a share of the answers. */

@@ -1,5 +1,6 @@
 import type { Decision } from "../decide/decision.ts";
-import { answeredFrom, changeCause, stateId, type AnswerState } from "./answer-change.ts";
+import { SharedValues } from "../decide/shared-values.ts";
+import { answeredFrom, changeCause, comparedParts, type AnswerState } from "./answer-change.ts";
 import type { Change } from "./history-log.ts";
 
 /** A host as a plan has it. */
@@ -31,8 +32,7 @@ export class ServedHosts {
   readonly #self: string;
   readonly #states = new Map<string, AnswerState>();
   readonly #deleted = new Set<string>();
-  /** Most hosts have one of a few states. */
-  readonly #shared = new Map<string, AnswerState>();
+  readonly #shared = new SharedValues();
   readonly #shareSums = new Map<string, number>();
   #answeredCount = 0;
 
@@ -59,7 +59,7 @@ export class ServedHosts {
   added(host: string): HostChange {
     return {
       cause: "HostAdded",
-      move: { host, from: [], to: answeredFrom(this.#states.get(host) ?? unknown) },
+      move: { host, from: [], to: this.#answeredFrom(this.#states.get(host) ?? unknown) },
     };
   }
 
@@ -72,7 +72,7 @@ export class ServedHosts {
     if (before === after && wasDeleted === isDeleted) return [];
     this.#replace(host, after);
     if (before === undefined) return [this.added(host)];
-    const move = { host, from: answeredFrom(before), to: answeredFrom(after) };
+    const move = { host, from: this.#answeredFrom(before), to: this.#answeredFrom(after) };
     if (isDeleted && !wasDeleted) return [{ cause: "DeletionGrace", cluster: this.#self, move }];
     if (wasDeleted && !isDeleted && after.standings.get(this.#self) !== "absent")
       return [{ cause: "GslbCreated", cluster: this.#self, move }];
@@ -85,19 +85,18 @@ export class ServedHosts {
   }
 
   remove(host: string): HostChange {
-    const move = { host, from: answeredFrom(this.#states.get(host) ?? unknown), to: [] };
+    const move = { host, from: this.#answeredFrom(this.#states.get(host) ?? unknown), to: [] };
     const note = this.#deleted.delete(host) ? { note: "the deletion grace period has ended" } : {};
     this.#replace(host, undefined);
     return { cause: "HostRemoved", ...note, move };
   }
 
   #share(state: AnswerState): AnswerState {
-    const id = stateId(state);
-    const known = this.#shared.get(id);
-    if (known !== undefined) return known;
-    if (this.#shared.size >= 1_000) this.#shared.clear();
-    this.#shared.set(id, state);
-    return state;
+    return this.#shared.computed("state", comparedParts(state), () => state);
+  }
+
+  #answeredFrom(state: AnswerState): readonly string[] {
+    return this.#shared.of(answeredFrom(state));
   }
 
   #replace(host: string, state: AnswerState | undefined): void {

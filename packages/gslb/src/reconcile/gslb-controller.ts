@@ -8,8 +8,9 @@ import { areSameRecords, comparePlans } from "../decide/cluster-change.ts";
 import { parseGslbPolicy } from "../decide/gslb-policy.ts";
 import type { GslbSnapshot, ServiceRef } from "../decide/gslb-snapshot.ts";
 import { storedHosts } from "../decide/host-records.ts";
-import { planInSteps, replanRecords, type HostListener } from "../decide/plan-gslb.ts";
+import { planInSteps, replanRecords, type PlanOptions } from "../decide/plan-gslb.ts";
 import { recordDecisions, type LatestPlan } from "../decide/record-decisions.ts";
+import { SharedValues } from "../decide/shared-values.ts";
 import {
   EmbeddedIngressController,
   type EmbeddedIngressOptions,
@@ -35,7 +36,7 @@ import { OutdatedAnswers } from "./outdated-answers.ts";
 import { ReconcileScheduler } from "./reconcile-scheduler.ts";
 import { ReferenceIndex } from "./reference-index.ts";
 import { ServedPlans, type KnownPlan } from "./served-plans.ts";
-import type { ResolvedGslb, SnapshotBuilder } from "./snapshot-builder.ts";
+import type { LargeBackends, ResolvedGslb, SnapshotBuilder } from "./snapshot-builder.ts";
 import { TrackedHosts, type HostTracker } from "./tracked-hosts.ts";
 
 export interface GslbControllerOptions {
@@ -69,6 +70,7 @@ const sliceRetryMs = 5_000;
 interface AdmittedGslb extends ResolvedGslb {
   readonly requested: ResolvedGslb;
   readonly overBudget: OverBudget | undefined;
+  readonly largeBackends?: LargeBackends;
 }
 
 interface GslbControllerEvents {
@@ -102,6 +104,13 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
     addToBatch: (key) => this.#scheduler.addToBatch(key),
     publishNow: (key) => this.#scheduler.publishNow(key),
   });
+  readonly #planOptions: PlanOptions = {
+    shared: new SharedValues(),
+    // Runs before the records are published, so that peers never see a host's new targets with its old standing.
+    onHost: ({ host, standing }, { policy }) => {
+      if (standing !== undefined) this.#options.hostStates?.set(host, standing, policy);
+    },
+  };
   readonly #outdated = new OutdatedAnswers();
   /** The Gslbs whose sliced plan was cancelled. Their next plan is never cancelled, so that churn cannot starve them. */
   readonly #interrupted = new Set<string>();
@@ -284,7 +293,7 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
     const current = latest.planned;
     if (current === undefined) return;
     const snapshot = this.#options.snapshots.ofFleet();
-    const records = yield* replanRecords(latest.plan, { current, snapshot }, this.#keepStanding);
+    const records = yield* replanRecords(latest.plan, { current, snapshot }, this.#planOptions);
     if (yield* areSameRecords(records, current)) return;
     yield* this.#plans.prepare(records);
     this.#options.observer?.onAnswered?.(key);
@@ -305,7 +314,7 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
     }
   }
 
-  /** Yields only for a Gslb that is or was large, or to wait for one. */
+  /** Yields only for a Gslb that is or was large, that reads many objects, or that waits for such a Gslb. */
   *#resolveAndPlan(gslb: Gslb): Steps {
     const key = objectKey(gslb.metadata);
     let admitted = yield* this.#resolve(gslb);
@@ -324,8 +333,9 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
     this.#scheduler.throttle(key, hostCount);
     const isSliced = this.#isSliced(Math.max(hostCount, this.#trackedHosts.countOf(key)));
     if (isSliced) yield;
+    const largeBackends = yield* this.#options.snapshots.largeBackends(servicesOf(admitted));
     const span = this.#tracer.start("Reconcile", { "k8gb.gslb": key });
-    const steps = tracedSteps(span, this.#planAndPublish(admitted, span));
+    const steps = tracedSteps(span, this.#planAndPublish({ ...admitted, largeBackends }, span));
     if (isSliced) yield* steps;
     else finish(steps);
   }
@@ -381,7 +391,7 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
     if (snapshot === undefined) return;
     yield;
     const startedMs = this.#clock.monotonicMs();
-    const steps = planInSteps(snapshot, this.#latest(gslb)?.plan, this.#keepStanding);
+    const steps = planInSteps(snapshot, this.#latest(gslb)?.plan, this.#planOptions);
     const plan = yield* tracedSteps(span.child("gslbDNSEndpoint"), steps);
     yield;
 
@@ -404,7 +414,9 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
     yield* this.#plans.prepare(plan.records);
     yield;
     this.#options.observer?.onReconciled(key, changes);
-    const latest = { gslb, plan, exposed: snapshot.exposed, at: snapshot.now };
+    // The stored status is most of the object, and the plan has a newer one.
+    const { status: _stored, ...withoutStatus } = gslb;
+    const latest = { gslb: withoutStatus, plan, exposed: snapshot.exposed, at: snapshot.now };
     this.#interrupted.delete(key);
     servePlan({ ...latest, planned: plan.records });
     if (graceOf(gslb) === undefined) this.#writer.write({ ...latest, span }, changes);
@@ -416,19 +428,21 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
       this.controller.enqueueAfter(key, startedMs + plan.afterMs - this.#clock.monotonicMs());
   }
 
-  /** Runs before the records are published, so that peers never see a host's new targets with its old standing. */
-  readonly #keepStanding: HostListener = ({ host, standing }, { policy }) => {
-    if (standing !== undefined) this.#options.hostStates?.set(host, standing, policy);
-  };
-
   /** Returns `undefined` if the Gslb must be reconciled again first, as when its reference waits for an informer. */
-  #snapshot({ gslb, resolved, requested, overBudget }: AdmittedGslb): GslbSnapshot | undefined {
+  #snapshot({
+    gslb,
+    resolved,
+    requested,
+    overBudget,
+    largeBackends,
+  }: AdmittedGslb): GslbSnapshot | undefined {
     const key = objectKey(gslb.metadata);
     const reference = this.#ingresses.rejection(key) ?? resolved.outcome;
     if (reference.kind === "pending") return undefined;
     const readCount = resolved.reads.size;
     const state = {
       reference,
+      largeBackends,
       claims: this.claims,
       stored: this.#currentRecords(gslb),
       previousExposed: this.#plans.get(key)?.exposed,
@@ -498,10 +512,7 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
 
   /** Makes changes to the objects that were read for this Gslb trigger its reconcile. */
   #indexDependencies(gslb: Gslb, resolved: ResolvedReference): void {
-    const services = new Set<ServiceRef>();
-    for (const server of serversOf(gslb, resolved))
-      for (const service of server.services ?? []) services.add(service);
-    this.index.set(objectKey(gslb.metadata), resolved.reads, [...services]);
+    this.index.set(objectKey(gslb.metadata), resolved.reads, servicesOf({ gslb, resolved }));
   }
 
   /**
@@ -590,6 +601,13 @@ function* tracedSteps<T>(span: Span, steps: Steps<T>): Steps<T> {
   } finally {
     span.end(failure);
   }
+}
+
+function servicesOf({ gslb, resolved }: ResolvedGslb): readonly ServiceRef[] {
+  const services = new Set<ServiceRef>();
+  for (const server of serversOf(gslb, resolved))
+    for (const service of server.services ?? []) services.add(service);
+  return [...services];
 }
 
 function hostsOf(servers: readonly GslbServer[]): readonly string[] {

@@ -4,7 +4,9 @@ import { deepEqual, objectKey } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
 import type { PeerOnlyAdmission } from "../budget/peer-only-admission.ts";
 import type { DecisionRecord } from "../decide/decision-record.ts";
-import { planPeerOnlyHost } from "../decide/peer-only-host.ts";
+import { withSharedParts } from "../decide/host-records.ts";
+import { planPeerOnlyHost, type PeerOnlyHostSnapshot } from "../decide/peer-only-host.ts";
+import { SharedValues } from "../decide/shared-values.ts";
 import type { TrafficState } from "../decide/traffic/traffic-state.ts";
 import { canonicalName, zoneOf } from "../names/dns-name.ts";
 import type { PeerViews } from "../peers/peer-views.ts";
@@ -79,6 +81,7 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
   /** The hosts that wait to be planned, and those of them that have changed since the last microtask. */
   readonly #dirtyHosts = new Set<string>();
   readonly #touchedHosts = new Set<string>();
+  readonly #shared = new SharedValues();
   #batches = 0;
   #revision = 0;
 
@@ -307,7 +310,11 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
   #forEach(hosts: readonly string[], visit: (host: string) => void): void {
     const slices = this.#options.slices?.();
     if (slices?.isRunning !== true || hosts.length <= unslicedHostsMax) return hosts.forEach(visit);
-    slices.start(`peer-only batch ${++this.#batches}`, visitInSteps(this.byShard(hosts), visit));
+    slices.start(`peer-only batch ${++this.#batches}`, this.#visitByShard(hosts, visit));
+  }
+
+  *#visitByShard(hosts: readonly string[], visit: (host: string) => void): Steps {
+    for (const host of this.byShard(hosts)) yield visit(host);
   }
 
   #withdraw(host: string): void {
@@ -359,12 +366,7 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
 
   #plan(host: string): void {
     const known = this.#hosts.get(host)!;
-    const {
-      records: planned,
-      decision,
-      standing,
-      afterMs,
-    } = planPeerOnlyHost({
+    const snapshot: PeerOnlyHostSnapshot = {
       host,
       policy: known.policy,
       geoTag: this.#options.geoTag,
@@ -375,15 +377,16 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
       stored: known.records,
       views: this.#options.views.of(host),
       now: this.#runtime.clock.now(),
-    });
+    };
+    const { records: planned, decision, standing, afterMs } = planPeerOnlyHost(snapshot, this.#shared);
     // During a handover, the standing is the Gslb's.
     if (!this.#localHosts.has(host)) this.#options.hostStates?.set(host, standing, known.policy);
-    known.decision = { ...decision, zone: known.zone };
+    known.decision = { zone: known.zone, ...decision };
     const records = withPolicy(planned, known.policy);
     const { key } = known;
     if (afterMs !== undefined) this.controller.enqueueAfter(key, afterMs);
     if (deepEqual(records, known.records)) return;
-    known.records = records;
+    known.records = withSharedParts(records, this.#shared);
     this.#changed(key);
   }
 
@@ -407,8 +410,4 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
     if (this.#shards.isUpToDate(key) || !this.#options.isLeader()) return;
     await this.#shards.write(key, signal);
   }
-}
-
-function* visitInSteps(hosts: readonly string[], visit: (host: string) => void): Steps {
-  for (const host of hosts) yield visit(host);
 }

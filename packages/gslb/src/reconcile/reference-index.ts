@@ -39,13 +39,14 @@ export class ReferenceIndex {
   readonly #bySelection = new Map<string, Map<string, SelectorUsers>>();
 
   set(key: string, reads: RecordedReads, services: readonly ServiceRef[]): void {
-    this.remove(key);
     const entry: Entry = {
       services: [...new Set(services.map(({ namespace, name }) => `${namespace}/${name}`))],
       objects: [...reads.objects],
       kinds: [...reads.kinds],
       selections: [...reads.selections],
     };
+    if (deepEqual(entry, this.#entries.get(key))) return;
+    this.remove(key);
     this.#entries.set(key, entry);
     for (const service of entry.services) add(this.#byService, service, key);
     for (const object of entry.objects) add(this.#byObject, object, key);

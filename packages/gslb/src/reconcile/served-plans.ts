@@ -6,7 +6,7 @@ import { Handovers } from "./handovers.ts";
 import type { HostMove } from "./host-claims.ts";
 
 export interface KnownPlan extends LatestPlan {
-  readonly gslb: Gslb;
+  readonly gslb: Omit<Gslb, "status">;
   /** The plan's records, or newer ones from a burst until the Gslb is reconciled. */
   planned: GslbPlan["records"];
   /** What is served. It differs from `planned` while hosts move between Gslbs. */

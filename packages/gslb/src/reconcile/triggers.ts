@@ -11,7 +11,7 @@ import {
 import { serviceKeyOf } from "../cache/cache-transforms.ts";
 import type { ClusterCache } from "../cache/cluster-cache.ts";
 import type { ObjectPair } from "../cache/optional-informers.ts";
-import { countEndpoints, readyEndpoints, readyNodes, terminatingEndpoints } from "../decide/health/health.ts";
+import { EndpointCounter, readyEndpoints, readyNodes } from "../decide/health/health.ts";
 import type { ZoneDelegationController } from "../delegation/zone-delegation-controller.ts";
 import type { ZonePublisher } from "../publish/zone-publisher.ts";
 import type { SlicePart } from "../references/reference-source.ts";
@@ -132,7 +132,8 @@ function watchBackends({ cache, gslbs }: TriggerTargets): void {
 }
 
 function sizeOf(slice: EndpointSlice): readonly number[] {
-  return [countEndpoints([slice]).all, terminatingEndpoints([slice])];
+  const { all, terminating } = new EndpointCounter().add([slice]).counts;
+  return [all, terminating];
 }
 
 function readinessOf(slice: EndpointSlice): "ready" | "unready" | "empty" {

@@ -25,7 +25,7 @@ export interface GslbWriterOptions extends GslbClientOptions, WritingObservers {
 }
 
 export interface PlannedGslb extends LatestPlan {
-  readonly gslb: Gslb;
+  readonly gslb: Omit<Gslb, "status">;
   readonly span: Span;
 }
 

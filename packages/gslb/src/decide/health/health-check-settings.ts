@@ -80,7 +80,8 @@ const originForm = /^\/(?!\/)(?:[\w\-.~!$&'()*+,;=:@/?]|%[\da-fA-F]{2})*$/;
 export function readHealthCheck(reader: AnnotationReader): HealthCheck | undefined {
   if (!reader.has(names.protocol)) {
     for (const name of Object.values(names))
-      reader.forbid(name, `${names.protocol} is not set; set it to one of ${protocols.join(", ")}`);
+      if (reader.has(name))
+        reader.forbid(name, `${names.protocol} is not set; set it to one of ${protocols.join(", ")}`);
     return undefined;
   }
   let isValid = true;

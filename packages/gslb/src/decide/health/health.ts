@@ -54,32 +54,48 @@ export function countEndpoints(slices: readonly SliceEndpoints[]): {
   readonly ready: number;
   readonly all: number;
 } {
-  let counts = { ready: 0, all: 0 };
-  for (const family of new Set(slices.map(({ addressType }) => addressType))) {
-    const endpoints = slices.flatMap((slice) =>
-      slice.addressType === family ? (slice.endpoints ?? []) : [],
-    );
-    const current = endpoints.filter((each) => isReady(each) || each.conditions?.terminating !== true);
-    const ready = distinctAddresses(current.filter(isReady));
-    if (ready >= counts.ready) counts = { ready, all: distinctAddresses(current) };
-  }
-  return counts;
+  const { ready, all } = new EndpointCounter().add(slices).counts;
+  return { ready, all };
 }
 
-/** Counts the endpoints that `countEndpoints` leaves out, in the address family that has the most. */
-export function terminatingEndpoints(slices: readonly SliceEndpoints[]): number {
-  const counts = new Map<string | undefined, number>();
-  for (const { addressType, endpoints } of slices) {
-    const leaving = (endpoints ?? []).filter(
-      (each) => !isReady(each) && each.conditions?.terminating === true,
-    );
-    counts.set(addressType, (counts.get(addressType) ?? 0) + leaving.length);
-  }
-  return Math.max(0, ...counts.values());
-}
+/** Like `countEndpoints`, for slices that are read one after another. */
+export class EndpointCounter {
+  readonly #families = new Map<
+    string | undefined,
+    { ready: Set<string>; unready: Set<string>; terminating: number }
+  >();
 
-function distinctAddresses(endpoints: NonNullable<SliceEndpoints["endpoints"]>): number {
-  return new Set(endpoints.flatMap(({ addresses }) => addresses?.[0] ?? [])).size;
+  add(slices: readonly SliceEndpoints[]): this {
+    for (const { addressType, endpoints } of slices) {
+      const family = this.#families.get(addressType) ?? {
+        ready: new Set(),
+        unready: new Set(),
+        terminating: 0,
+      };
+      this.#families.set(addressType, family);
+      for (const endpoint of endpoints ?? []) {
+        const address = endpoint.addresses?.[0];
+        if (isReady(endpoint)) {
+          family.ready.add(address!);
+          family.unready.delete(address!);
+        } else if (endpoint.conditions?.terminating === true) family.terminating += 1;
+        else if (address !== undefined && !family.ready.has(address)) family.unready.add(address);
+      }
+    }
+    return this;
+  }
+
+  /** `terminating` counts the endpoints that `all` leaves out, in the address family that has the most. */
+  get counts(): { readonly ready: number; readonly all: number; readonly terminating: number } {
+    const counts = { ready: 0, all: 0, terminating: 0 };
+    for (const { ready, unready, terminating } of this.#families.values()) {
+      counts.terminating = Math.max(counts.terminating, terminating);
+      if (ready.size < counts.ready) continue;
+      counts.ready = ready.size;
+      counts.all = ready.size + unready.size;
+    }
+    return counts;
+  }
 }
 
 /** The part of an EndpointSlice that health depends on. */
