@@ -45,6 +45,8 @@ export interface BalancerOptions extends Pick<
   readonly dnsClient?: DnsClient;
   /** Where `/metrics`, `/healthz` and `/readyz` are served over plain HTTP. Default: not served. */
   readonly metrics?: Endpoint | readonly Endpoint[] | undefined;
+  /** Called when an operator starts, as after a configuration change, and when it becomes ready. */
+  readonly onReadyChange?: (isReady: boolean) => void;
   /** The RBAC permissions that `client` is denied. They are published, and `/readyz` lists them without failing. */
   readonly missingPermissions?: () => readonly string[];
   /**
@@ -162,10 +164,12 @@ export async function startBalancer(
   const run = (settings: OperatorConfig, before?: Operator): OperatorReplica => {
     registered.replace(() => {
       isReady = false;
+      options.onReadyChange?.(isReady);
       const started = (operator = start(settings, before));
       started.ready.then(
         () => {
           isReady ||= operator === started;
+          options.onReadyChange?.(isReady);
           wasEverReady = true;
         },
         () => {}, // the operator logs its own failure

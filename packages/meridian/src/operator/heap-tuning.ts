@@ -1,19 +1,48 @@
+import { totalmem } from "node:os";
+import { PerformanceObserver } from "node:perf_hooks";
 import { getHeapStatistics, setFlagsFromString } from "node:v8";
+import { MemoryPressure, smallContainerBytes } from "./memory-pressure.ts";
+import { lowerV8ThreadPriority } from "./thread-priority.ts";
 
-/** Node derives V8's heap limit from the container's memory limit, but never sets it below this. */
-const smallestHeapLimitBytes = 256 * 2 ** 20;
 /** Node itself, the DNS server's threads and the snapshot need the rest. */
 const heapShare = 0.7;
 
+const checkIntervalMs = 50;
+
+export interface HeapTuning {
+  /** Set it while the operator is not ready. */
+  isStarting: boolean;
+}
+
 /**
- * In a container that is not much larger than V8's smallest heap limit, V8 sees no memory pressure and lets garbage accumulate until the
- * kernel kills the process. There, make it collect earlier, at the cost of some CPU time.
+ * Keeps V8 within the container's memory limit, which it would otherwise exceed with garbage and unused pages.
+ * `--optimize-for-size` prevents that, but doubles the garbage collector's pauses, so it is on only while it is needed.
  */
-export function fitHeapToContainer(): void {
+export function fitHeapToContainer(): HeapTuning {
+  const tuning = { isStarting: true };
   const limitBytes = process.constrainedMemory();
-  if (!(limitBytes > 0) || limitBytes >= 2 * smallestHeapLimitBytes) return;
-  setFlagsFromString("--optimize-for-size");
-  setFlagsFromString("--heap-growing-percent=10");
+  if (!(limitBytes > 0) || limitBytes > totalmem()) return tuning;
+  if (limitBytes < smallContainerBytes) setFlagsFromString("--heap-growing-percent=10");
+  // The pool keeps up to 32 MiB of freed pages. Older versions of V8 have neither it nor the flag.
+  if (Number.parseInt(process.versions.v8) >= 14) setFlagsFromString("--no-large-page-pool");
+  // This costs about 20 MiB under load, which a smaller container cannot spare.
+  if (limitBytes >= 256 * 2 ** 20) lowerV8ThreadPriority();
+  const pressure = new MemoryPressure(limitBytes);
+  let isSaving = false;
+  let checkedAtMs = -Infinity;
+  const check = (): void => {
+    if (performance.now() - checkedAtMs < checkIntervalMs) return;
+    checkedAtMs = performance.now();
+    // Both are too low: the first counts the page cache as used, and the second Node's executable.
+    const freeBytes = Math.max(process.availableMemory(), limitBytes - process.memoryUsage.rss());
+    const mustSave = pressure.mustSave({ nowMs: checkedAtMs, freeBytes, isStarting: tuning.isStarting });
+    if (mustSave !== isSaving)
+      setFlagsFromString(mustSave ? "--optimize-for-size" : "--no-optimize-for-size");
+    isSaving = mustSave;
+  };
+  check();
+  new PerformanceObserver(check).observe({ type: "gc" });
+  return tuning;
 }
 
 /**

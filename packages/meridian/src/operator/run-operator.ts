@@ -30,7 +30,7 @@ import { pinoLogger } from "../pino-logger.ts";
 import { openTracer } from "../tracing/open-tracer.ts";
 import { startBalancer, type Balancer } from "./balancer.ts";
 import { defaultCrds } from "./default-crds.ts";
-import { fitHeapToContainer } from "./heap-tuning.ts";
+import { fitHeapToContainer, type HeapTuning } from "./heap-tuning.ts";
 import { metricsEndpoints } from "./listen-addresses.ts";
 import { MissingPermissions } from "./missing-permissions.ts";
 import type { OperatorOptions } from "./operator-command-options.ts";
@@ -46,7 +46,7 @@ export async function runOperator(
   options: OperatorOptions,
   closing: ClosingStack,
 ): Promise<number> {
-  fitHeapToContainer();
+  const heap = fitHeapToContainer();
   const settings = await read(terminal, options);
   if (settings.config === undefined) {
     const log = pinoLogger({ format: terminal.interactive ? "pretty" : "json", level: "error" });
@@ -55,7 +55,7 @@ export async function runOperator(
   }
   const log = operatorLogger(settings.config);
   try {
-    return await serve(terminal, options, { settings, log, closing });
+    return await serve(terminal, options, { settings, log, closing, heap });
   } catch (error) {
     logFailure(log, error);
     return 1;
@@ -66,12 +66,13 @@ interface Start {
   readonly settings: Extract<OperatorSettings, { readonly config: OperatorConfig }>;
   readonly log: Logger;
   readonly closing: ClosingStack;
+  readonly heap: HeapTuning;
 }
 
 async function serve(
   terminal: Terminal,
   options: OperatorOptions,
-  { settings, log, closing }: Start,
+  { settings, log, closing, heap }: Start,
 ): Promise<number> {
   const { config } = settings;
   const { version, commit } = programVersion;
@@ -114,6 +115,7 @@ async function serve(
       missingPermissions: () => permissions.list(),
       renewsLease: true,
       startsMuted: true,
+      onReadyChange: (isReady) => (heap.isStarting = !isReady),
       hostname: hostname(),
       tracer,
       openThreads: (authority) =>
