@@ -24,9 +24,9 @@ export interface TenantLoad {
 }
 
 const shared = "shared";
-const hostOf = (index: number): string => `h${index}.${benchZone}`;
+export const hostOf = (index: number): string => `h${index}.${benchZone}`;
 const counted = (count: number): string => count.toLocaleString("en-US");
-const indexes = (count: number): number[] => [...Array(count).keys()];
+export const indexes = (count: number): number[] => [...Array(count).keys()];
 
 export function largeGslb(hosts: number): TenantLoad {
   const place = { namespace: tenantNamespace, name: shared };
@@ -170,6 +170,10 @@ function gslbSteps(name: string, createGslbs: TenantStep["apply"]): readonly Ten
   return [created, fails, ...stepsAt(peerTag), recovers];
 }
 
-function create<T extends KubeObject>(client: KubeClient, type: ResourceType, object: T): Promise<unknown> {
+export function create<T extends KubeObject>(
+  client: KubeClient,
+  type: ResourceType,
+  object: T,
+): Promise<unknown> {
   return client.create(type, { ...object, metadata: { ...object.metadata, namespace: tenantNamespace } });
 }

@@ -1,0 +1,129 @@
+import type { KubeClient } from "@meridian/controller";
+import { forEachParallel } from "@meridian/runtime";
+import { gslb, ingress, service, slice, types } from "../../test/simulation/fleet/application.ts";
+import { benchZone } from "../gslb/fleet-addresses.ts";
+import {
+  create,
+  hostOf,
+  indexes,
+  setReady,
+  tenantNamespace,
+  type TenantLoad,
+  type TenantStep,
+} from "./tenant-loads.ts";
+
+type Change = TenantStep["apply"];
+
+const target = "192.0.2.10";
+const backend = { namespace: tenantNamespace, name: "backend" };
+
+/**
+ * Objects that the operator refuses, and objects that are costly for their size.
+ *
+ * @param scale 1,000 gives the sizes that the documentation states
+ */
+export function excessiveLoads(scale: number): readonly TenantLoad[] {
+  const refused = loadOf("Refused objects", {
+    "ACME challenges": repeated(scale / 5, (client, object) => {
+      const names = indexes(100).map((index) => `_acme-challenge.${hostOf(100 * object + index)}`);
+      const targets = ["a", "b"].map((letter) => letter.repeat(43));
+      return createRecords(client, `acme-${object}`, { names, recordType: "TXT", targets });
+    }),
+    "DNSEndpoints with the same names": repeated(scale / 2, (client, object) =>
+      createRecords(client, `same-${object}`, { names: indexes(20).map((index) => `same.${hostOf(index)}`) }),
+    ),
+    "a Gslb over the budget": async (client) => {
+      const rules = indexes(15 * scale).map((index) => ({ host: hostOf(index) }));
+      await create(client, types.ingress, { ...ingress("large", ""), spec: { rules } });
+      await create(client, types.gslb, gslb("large", { type: "roundRobin" }));
+    },
+    "names with 114 labels": repeated(2, (client, object) => {
+      const names = indexes(4 * scale).map((index) => "a.".repeat(110) + hostOf(2 * index + object));
+      return createRecords(client, `deep-${object}`, { names });
+    }),
+    "small Gslbs over the budget": repeated(scale, (client, index) => createGslb(client, `refused-${index}`)),
+  });
+  const costly = loadOf("Costly objects", {
+    "a Service with many endpoints": async (client) => {
+      await create(client, types.service, service(backend.name));
+      await create(client, types.slice, slice(backend.name, true));
+      await repeated(20, (_, index) => createSlice(client, index, scale))(client);
+    },
+    "Gslbs for that Service": repeated(scale / 10, (client, index) => createGslb(client, `app-${index}`)),
+    "its endpoints flap": repeated(scale, (client, index) => setReady(client, backend, index % 2 === 1)),
+    "unused Ingresses": repeated(5 * scale, (client, index) =>
+      create(client, types.ingress, ingress(`unused-${index}`, hostOf(index))),
+    ),
+    "selectors without label values": repeated(scale / 50, (client, index) => {
+      const { spec, ...rest } = gslb(`selector-${index}`, { type: "roundRobin" });
+      const matchExpressions = [{ key: `app-${index}`, operator: index % 2 ? "Exists" : "DoesNotExist" }];
+      const resourceRef = { apiVersion: "networking.k8s.io/v1", kind: "Ingress", matchExpressions };
+      return create(client, types.gslb, { ...rest, spec: { ...spec, resourceRef } });
+    }),
+  });
+  return [refused, costly];
+}
+
+/** Not all of these changes show in DNS, so each ends with a record in the tenant's oldest DNSEndpoint, which is never refused. */
+function loadOf(name: string, changes: Readonly<Record<string, Change>>): TenantLoad {
+  const steps = Object.entries(changes).map(([step, change], index): TenantStep => {
+    const dnsName = `step-${index}.${benchZone}`;
+    const marker = { namespace: tenantNamespace, name: "a-marker" };
+    const body = { spec: { endpoints: [{ dnsName, recordType: "A", targets: [target] }] } };
+    return {
+      name: step,
+      apply: async (client) => {
+        if (index === 0) await createRecords(client, marker.name, { names: [] });
+        await change(client);
+        await client.patch(types.endpoint, marker, { type: "merge", body });
+      },
+      answer: { name: dnsName, target },
+    };
+  });
+  return { name, steps, followsPeers: false };
+}
+
+function repeated(count: number, change: (client: KubeClient, index: number) => Promise<unknown>): Change {
+  return (client) =>
+    forEachParallel(indexes(Math.ceil(count)), 2, async (index) => void (await change(client, index)));
+}
+
+interface Records {
+  readonly names: readonly string[];
+  readonly recordType?: string;
+  readonly targets?: readonly string[];
+}
+
+function createRecords(
+  client: KubeClient,
+  name: string,
+  { names, recordType = "A", targets = [target] }: Records,
+): Promise<unknown> {
+  return create(client, types.endpoint, {
+    apiVersion: "externaldns.k8s.io/v1alpha1",
+    kind: "DNSEndpoint",
+    metadata: { name, labels: { "k8gb.io/dnstype": "local" } },
+    spec: { endpoints: names.map((dnsName) => ({ dnsName, recordType, targets })) },
+  });
+}
+
+async function createGslb(client: KubeClient, name: string): Promise<void> {
+  await create(client, types.ingress, {
+    ...ingress(backend.name, `tenant-${name}.${benchZone}`),
+    metadata: { name },
+  });
+  await create(client, types.gslb, gslb(name, { type: "roundRobin" }));
+}
+
+function createSlice(client: KubeClient, number: number, size: number): Promise<unknown> {
+  const { metadata, ...rest } = slice(backend.name, true);
+  const endpoints = indexes(size).map((index) => ({
+    addresses: [`10.${number}.${index >> 8}.${index & 255}`],
+    conditions: { ready: true },
+  }));
+  return create(client, types.slice, {
+    ...rest,
+    metadata: { ...metadata, name: `backend-${number}` },
+    endpoints,
+  });
+}
