@@ -12,7 +12,7 @@ import {
 import type { Runtime } from "@meridian/runtime";
 import type { CacheBudget } from "./budget/cache-budget.ts";
 import type { BackendState, ServiceRef } from "../decide/gslb-snapshot.ts";
-import { backendState, backendStateInSteps } from "../references/backend-state.ts";
+import { backendState } from "../references/backend-state.ts";
 import { exposedServiceKeys } from "../references/exposed-services.ts";
 import type { CacheState, ReferenceSource, Selection } from "../references/reference-source.ts";
 import type { DnsEndpoint } from "../resources/dns-endpoint.ts";
@@ -21,7 +21,6 @@ import { legacyGslbs } from "../resources/legacy-gslb.ts";
 import { kindName, type ObjectKind } from "../resources/object-kind.ts";
 import { dnsEndpointType, gslbType, zoneDelegationType } from "../resources/resource-types.ts";
 import type { ZoneDelegation } from "../resources/zone-delegation.ts";
-import type { Steps } from "../tasks/steps.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 import { EffectiveGslbs } from "./effective-gslbs.ts";
 import { trimService, trimEndpointSlice, serviceKeyOf } from "./cache-transforms.ts";
@@ -29,7 +28,6 @@ import { GslbsWithGrace } from "./gslbs-with-grace.ts";
 import { candidatesFor } from "./label-index.ts";
 import { OptionalInformers } from "./optional-informers.ts";
 import type { OptionalInformer } from "./optional-informer.ts";
-import { scanObjects } from "./scan-objects.ts";
 
 export interface ClusterCacheOptions {
   readonly client: KubeClient;
@@ -40,8 +38,6 @@ export interface ClusterCacheOptions {
   readonly deletionGraceSeconds?: number | undefined;
 }
 
-/** Kubernetes fills an EndpointSlice with 100 endpoints by default, and allows 1,000. */
-const unslicedEndpointSlicesMax = 10;
 const byService = "service";
 const byExposure = "exposure";
 
@@ -119,18 +115,6 @@ export class ClusterCache implements ReferenceSource {
     return backendState(this.services.lister.get(key), this.slicesOf(key), ports);
   }
 
-  /** Like `backend`, with a step per EndpointSlice. `undefined` for a Service with few of them. */
-  *largeBackend({ namespace, name, ports }: ServiceRef): Steps<BackendState | undefined> {
-    const key = `${namespace}/${name}`;
-    const sliceKeys = (): ReadonlySet<string> => this.slices.lister.keysByIndex(byService, key);
-    if (sliceKeys().size <= unslicedEndpointSlicesMax) return undefined;
-    return yield* backendStateInSteps(
-      this.services.lister.get(key),
-      scanObjects(this.slices.lister, sliceKeys),
-      ports,
-    );
-  }
-
   slicesOf(serviceKey: string): readonly EndpointSlice[] {
     return this.slices.lister.byIndex(byService, serviceKey);
   }
@@ -147,7 +131,7 @@ export class ClusterCache implements ReferenceSource {
     return (this.#core(kind)?.lister ?? this.optional.of(kind)).get(key);
   }
 
-  candidates<T extends KubeObject>({ kind, selector, namespace }: Selection<T>): Iterable<T> {
+  candidates<T extends KubeObject>({ kind, selector, namespace }: Selection<T>): readonly T[] {
     const informer = this.#core(kind) ?? this.optional.of(kind).informer;
     return informer === undefined ? [] : candidatesFor(informer, selector, namespace);
   }

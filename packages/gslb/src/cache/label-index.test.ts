@@ -20,9 +20,8 @@ async function startInformer(t: TestContext, objects: readonly KubeObject[]) {
   t.after(() => stop.abort());
   void informer.run(stop.signal);
   await clock.outcome(informer.synced);
-  const candidates = (selector: string, namespace?: string) => [
-    ...candidatesFor(informer, parseLabelSelector(selector), namespace),
-  ];
+  const candidates = (selector: string, namespace?: string) =>
+    candidatesFor(informer, parseLabelSelector(selector), namespace);
   const matching = (selector: string, namespace?: string) =>
     candidates(selector, namespace)
       .filter(({ metadata }) => matchesLabels(parseLabelSelector(selector), metadata.labels))

@@ -1,7 +1,6 @@
 import type { Informer } from "@meridian/controller";
-import type { KubeObject, LabelSelector } from "@meridian/kube";
+import { parseObjectKey, type KubeObject, type LabelSelector } from "@meridian/kube";
 import { textHash } from "../decide/text-hash.ts";
-import { scanObjects } from "./scan-objects.ts";
 
 const indexName = "labels";
 /** Labels are hashed into a fixed number of buckets, so that unique labels cost no more memory than shared ones. */
@@ -18,23 +17,12 @@ const indexed = new WeakSet<object>();
  */
 export function candidatesFor<T extends KubeObject>(
   informer: Informer<T>,
-  selector: LabelSelector,
-  namespace: string | undefined,
-): Iterable<T> {
-  return scanObjects(informer.lister, () => candidateKeys(informer, selector, namespace));
-}
-
-function candidateKeys<T extends KubeObject>(
-  informer: Informer<T>,
   { requirements }: LabelSelector,
   namespace: string | undefined,
-): readonly string[] {
+): readonly T[] {
   const { lister } = informer;
   const required = requirements.filter(({ operator }) => operator === "=" || operator === "in");
-  if (namespace === undefined) return [...lister.keys()];
-  const prefix = `${namespace}/`;
-  const isInNamespace = (key: string): boolean => key.startsWith(prefix);
-  if (required.length === 0) return [...lister.keys()].filter(isInNamespace);
+  if (namespace === undefined || required.length === 0) return lister.list(namespace);
   if (!indexed.has(informer)) informer.addIndex(indexName, bucketsOf);
   indexed.add(informer);
 
@@ -45,7 +33,9 @@ function candidateKeys<T extends KubeObject>(
     .reduce((a, b) => (totalSize(a) <= totalSize(b) ? a : b));
   const distinctBuckets = new Set([...fewest, keysOf(manyLabels)]);
   const keys = new Set([...distinctBuckets].flatMap((bucket) => [...bucket]));
-  return [...keys].filter(isInNamespace);
+  return [...keys]
+    .filter((key) => parseObjectKey(key).namespace === namespace)
+    .map((key) => lister.get(key)!);
 }
 
 /**

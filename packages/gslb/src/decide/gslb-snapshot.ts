@@ -218,8 +218,3 @@ export interface GeoAvailability {
   /** An error in the database or the geo map, if any. */
   readonly problem?: { readonly reason: string; readonly message: string };
 }
-
-/** Equal for references that have the same `BackendState`. */
-export function backendKey({ namespace, name, ports }: ServiceRef): string {
-  return `${namespace}/${name} ${ports?.join()}`;
-}

@@ -14,13 +14,7 @@ import { withAliases, withConditions, type ConditionOutcome } from "./conditions
 import { gslbConditions, missingGslbGraceEnd } from "./conditions/gslb-conditions.ts";
 import { policyDifference, type PolicyDifference } from "./conditions/policies-agree.ts";
 import { annotatedSettings, parseGslbPolicy, type ParsedPolicy } from "./gslb-policy.ts";
-import {
-  backendKey,
-  type BackendState,
-  type ExposedOutcome,
-  type GslbSnapshot,
-  type Server,
-} from "./gslb-snapshot.ts";
+import type { BackendState, ExposedOutcome, GslbSnapshot, Server } from "./gslb-snapshot.ts";
 import { readHealthCheck } from "./health/health-check-settings.ts";
 import { healthHistory } from "./health/health-labels.ts";
 import type { HostPlan, RefusedHost } from "./host-plan.ts";
@@ -353,7 +347,7 @@ function memoizedBackends({ backend }: GslbSnapshot): GslbSnapshot["backend"] {
   const known = new Map<string, BackendState>();
   return (service) => {
     if (service.isRefused === true) return { state: "notFound", readyEndpoints: 0 };
-    const key = backendKey(service);
+    const key = `${service.namespace}/${service.name} ${service.ports?.join()}`;
     const state = known.get(key) ?? backend(service);
     known.set(key, state);
     return state;

@@ -9,7 +9,7 @@ export class SharedValues {
   readonly #values = new Map<string, unknown>();
   #keyLength = 0;
 
-  /** Returns an earlier value with the same JSON, or else this one. It must not contain a Map or a Set, which JSON omits. */
+  /** Returns an earlier value with the same JSON, or else this one. JSON omits the contents of a Map or Set, and writes `Infinity` as `null`. */
   of<T extends object>(value: T): T {
     return this.#get(JSON.stringify(value), () => value);
   }

@@ -35,7 +35,7 @@ export const batchRecordsMax = 200;
 const batchMsMax = 10;
 /** If an object changes more names, they are built in slices. The zone still takes all hosts in one update. */
 export const unslicedNamesMax = 400;
-/** So are fewer names with this many labels in total, because each label can be a new node in the zone. */
+/** A change with more labels in total is also built in slices, because each label can be a new node in the zone. */
 const unslicedLabelsMax = 8_000;
 /** If an object has or had more records, they are also compared with the index in slices. */
 export const unslicedRecordsMax = 1_000;

@@ -24,7 +24,7 @@ import { finish, type Steps } from "../tasks/steps.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 import type { ChallengeSource } from "./challenge-source.ts";
 import { ChangeScheduler, type SlicedBuild } from "./change-scheduler.ts";
-import { withHeldNames, type PreparedOwners } from "./held-names.ts";
+import { withPreallocatedNames, type PreparedOwners } from "./preallocated-names.ts";
 import type { IndexedEndpoint } from "./indexed-endpoint.ts";
 import { LiveZone } from "./live-zone.ts";
 import { LocalView } from "./local-view.ts";
@@ -324,7 +324,8 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
       const change = { contents: this.#prepare(published.zone, name, sets), declared: resolved.declared };
       getOrInsert(changes, published, () => new Map<string, NameChange>()).set(name, change);
     }
-    yield* this.#apply(changes, sliced);
+    const update = this.#apply(changes, sliced);
+    yield* sliced === undefined ? update : withPreallocatedNames(ownersOf(changes), update);
   }
 
   #prepare(zone: Zone, name: string, sets: readonly RecordSet[]): PreparedOwners {
@@ -338,11 +339,13 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
 
   *#apply(changes: ZoneChanges, sliced?: SlicedBuild): Steps {
     if (sliced === undefined) replaceNames(changes, () => true);
-    else
-      yield* withHeldNames(
-        ownersOf(changes, () => true),
-        replaceInTwoSteps(changes, sliced),
-      );
+    else {
+      // Only peers query `localtargets-` names, one host at a time. Updating them first halves the longest step.
+      replaceNames(changes, isLocalTargetsName);
+      yield;
+      replaceNames(changes, (name) => !isLocalTargetsName(name) && sliced.includes(name));
+      sliced.onServed();
+    }
     yield;
     for (const [published, named] of changes) yield* this.#updateView(published, named);
   }
@@ -411,14 +414,6 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
   }
 }
 
-/** Only peers query `localtargets-` names, one host at a time. Updating them first halves the longest step. */
-function* replaceInTwoSteps(changes: ZoneChanges, sliced: SlicedBuild): Steps {
-  replaceNames(changes, isLocalTargetsName);
-  yield;
-  replaceNames(changes, (name) => !isLocalTargetsName(name) && sliced.includes(name));
-  sliced.onServed();
-}
-
 /** Applies the changes of the matching names, in one update per zone. */
 function replaceNames(changes: ZoneChanges, matches: (name: string) => boolean): void {
   for (const [zone, contents] of ownersOf(changes, matches)) zone.replacePrepared({ contents, problems: [] });
@@ -426,7 +421,7 @@ function replaceNames(changes: ZoneChanges, matches: (name: string) => boolean):
 
 function ownersOf(
   changes: ZoneChanges,
-  matches: (name: string) => boolean,
+  matches: (name: string) => boolean = () => true,
 ): ReadonlyMap<Zone, PreparedOwners> {
   const owners = new Map<Zone, PreparedOwners>();
   for (const [{ zone }, named] of changes) {

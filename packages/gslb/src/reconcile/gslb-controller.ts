@@ -36,7 +36,7 @@ import { OutdatedAnswers } from "./outdated-answers.ts";
 import { ReconcileScheduler } from "./reconcile-scheduler.ts";
 import { ReferenceIndex } from "./reference-index.ts";
 import { ServedPlans, type KnownPlan } from "./served-plans.ts";
-import type { LargeBackends, ResolvedGslb, SnapshotBuilder } from "./snapshot-builder.ts";
+import type { ResolvedGslb, SnapshotBuilder } from "./snapshot-builder.ts";
 import { TrackedHosts, type HostTracker } from "./tracked-hosts.ts";
 
 export interface GslbControllerOptions {
@@ -70,7 +70,6 @@ const sliceRetryMs = 5_000;
 interface AdmittedGslb extends ResolvedGslb {
   readonly requested: ResolvedGslb;
   readonly overBudget: OverBudget | undefined;
-  readonly largeBackends?: LargeBackends;
 }
 
 interface GslbControllerEvents {
@@ -314,7 +313,7 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
     }
   }
 
-  /** Yields only for a Gslb that is or was large, that reads many objects, or that waits for such a Gslb. */
+  /** Yields only for a Gslb that is or was large, or to wait for one. */
   *#resolveAndPlan(gslb: Gslb): Steps {
     const key = objectKey(gslb.metadata);
     let admitted = yield* this.#resolve(gslb);
@@ -333,9 +332,8 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
     this.#scheduler.throttle(key, hostCount);
     const isSliced = this.#isSliced(Math.max(hostCount, this.#trackedHosts.countOf(key)));
     if (isSliced) yield;
-    const largeBackends = yield* this.#options.snapshots.largeBackends(servicesOf(admitted));
     const span = this.#tracer.start("Reconcile", { "k8gb.gslb": key });
-    const steps = tracedSteps(span, this.#planAndPublish({ ...admitted, largeBackends }, span));
+    const steps = tracedSteps(span, this.#planAndPublish(admitted, span));
     if (isSliced) yield* steps;
     else finish(steps);
   }
@@ -429,20 +427,13 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
   }
 
   /** Returns `undefined` if the Gslb must be reconciled again first, as when its reference waits for an informer. */
-  #snapshot({
-    gslb,
-    resolved,
-    requested,
-    overBudget,
-    largeBackends,
-  }: AdmittedGslb): GslbSnapshot | undefined {
+  #snapshot({ gslb, resolved, requested, overBudget }: AdmittedGslb): GslbSnapshot | undefined {
     const key = objectKey(gslb.metadata);
     const reference = this.#ingresses.rejection(key) ?? resolved.outcome;
     if (reference.kind === "pending") return undefined;
     const readCount = resolved.reads.size;
     const state = {
       reference,
-      largeBackends,
       claims: this.claims,
       stored: this.#currentRecords(gslb),
       previousExposed: this.#plans.get(key)?.exposed,

@@ -2,14 +2,11 @@ import { objectKey } from "@meridian/kube";
 import type { Clock } from "@meridian/runtime";
 import type { ClusterCache } from "../cache/cluster-cache.ts";
 import type { HealthChecks } from "../checks/health-checks.ts";
-import {
-  backendKey,
-  type BackendState,
-  type ExposedOutcome,
-  type GeoAvailability,
-  type GslbSnapshot,
-  type RecordRefusal,
-  type ServiceRef,
+import type {
+  ExposedOutcome,
+  GeoAvailability,
+  GslbSnapshot,
+  RecordRefusal,
 } from "../decide/gslb-snapshot.ts";
 import { storedHosts, type StoredHost } from "../decide/host-records.ts";
 import type { AnswerInputs } from "../decide/plan-host.ts";
@@ -24,13 +21,10 @@ import type { ResolvedReference } from "../references/resolve-reference.ts";
 import { graceOf } from "../resources/deleted-gslb.ts";
 import type { Gslb } from "../resources/gslb.ts";
 import { endpointProblem } from "../status/desired-dns-endpoint.ts";
-import type { Steps } from "../tasks/steps.ts";
 import type { HostClaims } from "./host-claims.ts";
 
 export interface SnapshotSources {
-  readonly cache: Pick<EndpointCache, "endpoints"> &
-    Pick<ClusterCache, "backend"> &
-    Partial<Pick<ClusterCache, "largeBackend">>;
+  readonly cache: Pick<EndpointCache, "endpoints"> & Pick<ClusterCache, "backend">;
   readonly views: Pick<PeerViews, "of">;
   readonly fleet?: GslbSnapshot["fleet"];
   readonly hostState?: GslbSnapshot["hostState"];
@@ -67,11 +61,7 @@ export interface ResolvedGslb {
 interface ControllerState extends Pick<GslbSnapshot, "reference" | "stored" | "endpointRefusal"> {
   readonly claims: Pick<HostClaims, "holder">;
   readonly previousExposed: ExposedOutcome | undefined;
-  readonly largeBackends?: LargeBackends | undefined;
 }
-
-/** The health of Services with many endpoints, by `backendKey`. */
-export type LargeBackends = ReadonlyMap<string, BackendState | undefined>;
 
 /** Collects the input of `planInSteps` from in-memory state. */
 export class SnapshotBuilder {
@@ -104,7 +94,7 @@ export class SnapshotBuilder {
       exposed,
       zones: sources.zones(),
       otherHolder: (host) => (claims.holder(host) === key ? undefined : claims.holder(host)),
-      backend: (service) => state.largeBackends?.get(backendKey(service)) ?? sources.cache.backend(service),
+      backend: (service) => sources.cache.backend(service),
       views: (host) => sources.views.of(host),
       fleet: sources.fleet,
       hostState: sources.hostState,
@@ -124,18 +114,6 @@ export class SnapshotBuilder {
       geo: sources.geo?.(),
       now: this.#clock.now(),
     };
-  }
-
-  /** Reads ahead what would take a plan too long. Yields only if one of the Services has many endpoints. */
-  *largeBackends(services: Iterable<ServiceRef>): Steps<LargeBackends> {
-    const { cache } = this.#sources;
-    const states = new Map<string, BackendState | undefined>();
-    if (cache.largeBackend === undefined) return states;
-    for (const service of services) {
-      const key = backendKey(service);
-      if (!states.has(key)) states.set(key, yield* cache.largeBackend(service));
-    }
-    return states;
   }
 
   ofFleet(): AnswerInputs {

@@ -8,10 +8,6 @@ import {
 } from "@meridian/kube";
 import { ownAnnotations } from "../resources/gslb-annotations.ts";
 import { kindName, type ObjectKind } from "../resources/object-kind.ts";
-import type { Steps } from "../tasks/steps.ts";
-
-/** A selector with more candidates takes a step for each further one. */
-const unslicedCandidatesMax = 100;
 
 /** The state of a kind's informer cache. Its contents are reliable only when it is `complete`. */
 export type CacheState =
@@ -33,7 +29,7 @@ export interface ReferenceSource {
   /** The Services that have this key among their `exposedServiceKeys`. */
   exposedServices(indexKey: string): readonly Service[];
   /** The objects that the selector matches, and possibly others of that kind and namespace. */
-  candidates<T extends KubeObject>(selection: Selection<T>): Iterable<T>;
+  candidates<T extends KubeObject>(selection: Selection<T>): readonly T[];
   /** Why an object that exists is not cached, if it is not. */
   omission?(kind: Pick<ObjectKind, "group" | "plural">, key: string): string | undefined;
 }
@@ -141,25 +137,12 @@ export class RecordedReads {
     selector: LabelSelector,
     namespace?: string,
   ): readonly T[] {
-    return [...this.#candidates({ kind, selector, namespace })]
+    this.#kinds.add(kindName(kind));
+    const selection = { kind, selector, namespace };
+    this.#selections.push(selection);
+    return this.#source
+      .candidates(selection)
       .filter((object) => matchesLabels(selector, object.metadata.labels))
       .toSorted((a, b) => (objectKey(a.metadata) < objectKey(b.metadata) ? -1 : 1));
-  }
-
-  /** Like `select`, but returns only the names, and yields if there are many candidates. */
-  *selectNames(selection: Selection): Steps<readonly string[]> {
-    const names: string[] = [];
-    let count = 0;
-    for (const { metadata } of this.#candidates(selection)) {
-      if (matchesLabels(selection.selector, metadata.labels)) names.push(metadata.name ?? "");
-      if (++count > unslicedCandidatesMax) yield;
-    }
-    return names.sort();
-  }
-
-  #candidates<T extends KubeObject>(selection: Selection<T>): Iterable<T> {
-    this.#kinds.add(kindName(selection.kind));
-    this.#selections.push(selection);
-    return this.#source.candidates(selection);
   }
 }

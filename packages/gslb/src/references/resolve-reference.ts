@@ -38,7 +38,7 @@ export function resolveReference(gslb: Gslb, source: ReferenceSource): ResolvedR
   return finish(resolveInSteps(gslb, source));
 }
 
-/** Like `resolveReference`. Yields only if the object has many hosts, or the selector many candidates. */
+/** Like `resolveReference`. Yields only if the object has many hosts. */
 export function* resolveInSteps(gslb: Gslb, source: ReferenceSource): Steps<ResolvedReference> {
   const reads = new RecordedReads(source);
   const target = referenceTarget(gslb);
@@ -62,7 +62,7 @@ export function* resolveInSteps(gslb: Gslb, source: ReferenceSource): Steps<Reso
   const found =
     target.by === "name"
       ? findObject(reads, target.kind.objects, { key: target.key, namedBy: "spec.resourceRef" })
-      : yield* bySelector(target, reads);
+      : bySelector(target, reads);
   if (found.is === "pending")
     return { target, reads, outcome: { kind: "pending" }, objectAddresses: () => addressesOfMissing(found) };
   if (found.is === "missing") return failed({ target, reads }, found.why);
@@ -117,19 +117,16 @@ function* outcomeOf(routing: Routing, gslb: Gslb, reads: RecordedReads): Steps<R
   };
 }
 
-function* bySelector(
+function bySelector(
   { kind: { objects }, namespace, selector }: Extract<ReferenceTarget, { by: "selector" }>,
   reads: RecordedReads,
-): Steps<Found<KubeObject>> {
-  const found = yield* reads.selectNames({ kind: objects, selector, namespace });
+): Found<KubeObject> {
+  const found = reads.select(objects, selector, namespace);
   if (found.length === 1)
-    return findObject(reads, objects, {
-      key: objectKey({ namespace, name: found[0]! }),
-      namedBy: "spec.resourceRef",
-    });
+    return findObject(reads, objects, { key: objectKey(found[0]!.metadata), namedBy: "spec.resourceRef" });
   const unavailable = unavailableKind(reads, objects);
   if (unavailable !== undefined) return unavailable;
-  const names = found.length === 0 ? "" : ` (${found.join(", ")})`;
+  const names = found.length === 0 ? "" : ` (${found.map(({ metadata }) => metadata.name).join(", ")})`;
   const message = `exactly 1 ${objects.kind} resource expected but ${found.length} were found in namespace ${namespace}${names}; correct the labels or the selector of spec.resourceRef`;
   const isNone = found.length === 0;
   return { is: "missing", why: { reason: isNone ? "NotFound" : "NotExactlyOne", message, gone: isNone } };

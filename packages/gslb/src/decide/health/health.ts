@@ -54,48 +54,43 @@ export function countEndpoints(slices: readonly SliceEndpoints[]): {
   readonly ready: number;
   readonly all: number;
 } {
-  const { ready, all } = new EndpointCounter().add(slices).counts;
+  const { ready, all } = endpointCounts(slices);
   return { ready, all };
 }
 
-/** Like `countEndpoints`, for slices that are read one after another. */
-export class EndpointCounter {
-  readonly #families = new Map<
-    string | undefined,
-    { ready: Set<string>; unready: Set<string>; terminating: number }
-  >();
+interface EndpointCounts {
+  ready: number;
+  all: number;
+  /** The endpoints that `all` leaves out, in the address family that has the most. */
+  terminating: number;
+}
 
-  add(slices: readonly SliceEndpoints[]): this {
-    for (const { addressType, endpoints } of slices) {
-      const family = this.#families.get(addressType) ?? {
-        ready: new Set(),
-        unready: new Set(),
-        terminating: 0,
-      };
-      this.#families.set(addressType, family);
-      for (const endpoint of endpoints ?? []) {
-        const address = endpoint.addresses?.[0];
-        if (isReady(endpoint)) {
-          family.ready.add(address!);
-          family.unready.delete(address!);
-        } else if (endpoint.conditions?.terminating === true) family.terminating += 1;
-        else if (address !== undefined && !family.ready.has(address)) family.unready.add(address);
-      }
-    }
-    return this;
+/** Like `countEndpoints`, and also counts the terminating ones. */
+export function endpointCounts(slices: readonly SliceEndpoints[]): Readonly<EndpointCounts> {
+  let counts: EndpointCounts = { ready: 0, all: 0, terminating: 0 };
+  for (const family of new Set(slices.map(({ addressType }) => addressType))) {
+    const own = countFamily(slices.filter(({ addressType }) => addressType === family));
+    const terminating = Math.max(counts.terminating, own.terminating);
+    counts = { ...(own.ready >= counts.ready ? own : counts), terminating };
   }
+  return counts;
+}
 
-  /** `terminating` counts the endpoints that `all` leaves out, in the address family that has the most. */
-  get counts(): { readonly ready: number; readonly all: number; readonly terminating: number } {
-    const counts = { ready: 0, all: 0, terminating: 0 };
-    for (const { ready, unready, terminating } of this.#families.values()) {
-      counts.terminating = Math.max(counts.terminating, terminating);
-      if (ready.size < counts.ready) continue;
-      counts.ready = ready.size;
-      counts.all = ready.size + unready.size;
+/** Reads each endpoint once, because every Gslb of a large Service calls this after every change. */
+function countFamily(slices: readonly SliceEndpoints[]): EndpointCounts {
+  const addresses = new Set<string>();
+  const unready: string[] = [];
+  let terminating = 0;
+  for (const { endpoints } of slices)
+    for (const endpoint of endpoints ?? []) {
+      const address = endpoint.addresses?.[0];
+      if (isReady(endpoint)) addresses.add(address!);
+      else if (endpoint.conditions?.terminating === true) terminating += 1;
+      else if (address !== undefined) unready.push(address);
     }
-    return counts;
-  }
+  const ready = addresses.size;
+  for (const address of unready) addresses.add(address);
+  return { ready, all: addresses.size, terminating };
 }
 
 /** The part of an EndpointSlice that health depends on. */
