@@ -2,7 +2,6 @@ import { totalmem } from "node:os";
 import { PerformanceObserver } from "node:perf_hooks";
 import { getHeapStatistics, setFlagsFromString } from "node:v8";
 import { MemoryPressure, smallContainerBytes } from "./memory-pressure.ts";
-import { lowerV8ThreadPriority } from "./thread-priority.ts";
 
 /** Node itself, the DNS server's threads and the snapshot need the rest. */
 const heapShare = 0.7;
@@ -25,20 +24,20 @@ export function fitHeapToContainer(): HeapTuning {
   if (limitBytes < smallContainerBytes) setFlagsFromString("--heap-growing-percent=10");
   // The pool keeps up to 32 MiB of freed pages. Older versions of V8 have neither it nor the flag.
   if (Number.parseInt(process.versions.v8) >= 14) setFlagsFromString("--no-large-page-pool");
-  // This costs about 20 MiB under load, which a smaller container cannot spare.
-  if (limitBytes >= 256 * 2 ** 20) lowerV8ThreadPriority();
   const pressure = new MemoryPressure(limitBytes);
-  let isSaving = false;
+  let isOn = false;
   let checkedAtMs = -Infinity;
   const check = (): void => {
     if (performance.now() - checkedAtMs < checkIntervalMs) return;
     checkedAtMs = performance.now();
-    // Both are too low: the first counts the page cache as used, and the second Node's executable.
-    const freeBytes = Math.max(process.availableMemory(), limitBytes - process.memoryUsage.rss());
-    const mustSave = pressure.mustSave({ nowMs: checkedAtMs, freeBytes, isStarting: tuning.isStarting });
-    if (mustSave !== isSaving)
-      setFlagsFromString(mustSave ? "--optimize-for-size" : "--no-optimize-for-size");
-    isSaving = mustSave;
+    const freeBytes = process.availableMemory();
+    const isNeeded = pressure.shouldOptimizeForSize({
+      nowMs: checkedAtMs,
+      freeBytes,
+      isStarting: tuning.isStarting,
+    });
+    if (isNeeded !== isOn) setFlagsFromString(isNeeded ? "--optimize-for-size" : "--no-optimize-for-size");
+    isOn = isNeeded;
   };
   check();
   new PerformanceObserver(check).observe({ type: "gc" });

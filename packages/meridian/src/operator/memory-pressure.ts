@@ -1,7 +1,7 @@
 const mebibyte = 2 ** 20;
-/** With less free memory, V8 must save. It covers what can be allocated before that takes effect. */
+/** With less free memory, V8 must optimize for size. It covers what can be allocated before that takes effect. */
 const reserveBytes = 88 * mebibyte;
-/** Saving frees memory, so stopping at once would keep the usage near the limit. */
+/** That frees memory, so stopping at once would keep the usage near the limit. */
 const holdMs = 60_000;
 /** Node never sets V8's heap limit below half of this, which is too much for a smaller container. */
 export const smallContainerBytes: number = 512 * mebibyte;
@@ -13,7 +13,7 @@ export interface MemoryReading {
   readonly nowMs: number;
 }
 
-/** Decides when V8 must save memory, at the cost of longer garbage collections. */
+/** Decides when V8 must optimize for size, at the cost of longer garbage collections. */
 export class MemoryPressure {
   readonly #limitBytes: number;
   #shortAtMs = -Infinity;
@@ -22,7 +22,7 @@ export class MemoryPressure {
     this.#limitBytes = limitBytes;
   }
 
-  mustSave({ freeBytes, isStarting, nowMs }: MemoryReading): boolean {
+  shouldOptimizeForSize({ freeBytes, isStarting, nowMs }: MemoryReading): boolean {
     if (freeBytes < reserveBytes) this.#shortAtMs = nowMs;
     if (this.#limitBytes <= 2 * reserveBytes || nowMs - this.#shortAtMs < holdMs) return true;
     // A start has long steps, during which there are no readings.
