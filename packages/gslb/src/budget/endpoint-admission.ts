@@ -40,7 +40,8 @@ export class EndpointAdmission {
       return found;
     }
     const admitted = cutTo(found, refused.grantedBytes);
-    const message = `only the first ${admitted.source.records.length} of ${records.length} entries of spec.endpoints are served: ${refused.message}`;
+    const count = admitted.source.records.length;
+    const message = `${count === 0 ? "none" : `only the first ${count}`} of ${records.length} entries of spec.endpoints are served: ${refused.message}`;
     if (this.#reported.get(key) !== message)
       this.#events.record(found.object, { type: "Warning", reason: "OverBudget", message });
     this.#reported.set(key, message);
