@@ -187,6 +187,38 @@ describe("limits under a cgroup", { skip: (await imageAbsence()) ?? false }, () 
     }
   });
 
+  test("the memory of deleted records is available for new hosts", async () => {
+    await using cluster = await startLimitsCluster(image);
+    await createApplication(cluster);
+    await using operator = await cluster.startOperator();
+    await operator.untilAnswered(hostOf(application), ["192.0.2.1"]);
+    const endpoints = Array.from({ length: 4_500 }, (_, index) => ({
+      dnsName: `${"a.".repeat(110)}d${index}.cloud.example.com`,
+      recordType: "A",
+      targets: ["192.0.2.3"],
+    }));
+    const metadata = { name: "deep", labels: { "k8gb.io/dnstype": "local" } };
+    const object = {
+      apiVersion: "externaldns.k8s.io/v1alpha1",
+      kind: "DNSEndpoint",
+      metadata,
+      spec: { endpoints },
+    };
+    await cluster.kubectl("-n default create -f -", JSON.stringify(object));
+    await operator.untilAnswered(endpoints.at(-1)!.dnsName, ["192.0.2.3"]);
+    await cluster.kubectl("-n default delete dnsendpoint deep");
+    await setHosts(cluster, 8_500);
+    await eventually(
+      "the status lists the new hosts",
+      async () => {
+        const health = "jsonpath={.status.serviceHealth.h8499\\.cloud\\.example\\.com}";
+        assert.equal(await cluster.kubectl(`-n e2e get gslbs.k8gb.io web -o ${health}`), "Healthy");
+      },
+      { withinMs: 120_000 },
+    );
+    await operator.untilAnswered("h8499.cloud.example.com", ["192.0.2.1"]);
+  });
+
   test("the operator starts with 30 MB of TXT records, and refuses those that do not fit", async () => {
     await using cluster = await startLimitsCluster(image);
     await createApplication(cluster);

@@ -31,6 +31,7 @@ export class Arena {
   #top: number;
   /** Head of the free list of each size class, or 0. The first word of a free block points to the next one. */
   readonly #free: Int32Array = new Int32Array(classCount);
+  #freeWords = 0;
   readonly #growable: Growable;
 
   /** @param fixedWords words reserved for the caller at the start; the first holds the size in bytes, for readers */
@@ -48,6 +49,11 @@ export class Arena {
     return this.#top * 4;
   }
 
+  /** The part of `usedOctets` that is in freed blocks. */
+  get freeOctets(): number {
+    return this.#freeWords * 4;
+  }
+
   /**
    * Ensures that `blocks` blocks with a total of `words` words can be allocated without growing.
    *
@@ -62,12 +68,13 @@ export class Arena {
   allocate(words: number): number {
     const units = Math.ceil(words / unitWords);
     const index = classOf(units);
+    const size = unitsOf(index) * unitWords;
     const free = this.#free[index]!;
     if (free !== 0) {
       this.#free[index] = this.words[free]!;
+      this.#freeWords -= size;
       return free;
     }
-    const size = unitsOf(index) * unitWords;
     const room = lineWords - (this.#top % lineWords);
     const gap = size <= lineWords && size > room ? room : 0;
     const at = this.#top + gap;
@@ -82,6 +89,7 @@ export class Arena {
     const index = classOf(Math.ceil(words / unitWords));
     this.words[at] = this.#free[index]!;
     this.#free[index] = at;
+    this.#freeWords += unitsOf(index) * unitWords;
   }
 
   #growTo(words: number): void {

@@ -81,3 +81,24 @@ test("a hold allocates a name's nodes, and they are reused after its release", (
   }
   assert.equal(sizes.size, 1);
 });
+
+test("compacting releases the memory of removed names, and changes nothing else", () => {
+  const [sparse, plain] = [servedZone(), servedZone()];
+  const deep = Array.from({ length: 500 }, (_, index) => `${"a.".repeat(100)}h${index}.test`);
+  for (const { zone } of [sparse, plain]) {
+    for (const name of names.slice(0, 4)) zone.replace(changeOf(name, true));
+    for (const exists of [true, false])
+      zone.replace(new Map(deep.flatMap((name) => [...changeOf(name, exists)])));
+  }
+  const deltas: unknown[] = [];
+  sparse.zone.observe((delta) => deltas.push(delta));
+  sparse.zone.compactIfSparse();
+  const { tree } = sparse.zone;
+  assert.ok(tree.usedOctets < 10_000 && plain.zone.tree.usedOctets > 5_000_000);
+  assert.deepEqual([sparse.state(), deltas], [plain.state(), []]);
+
+  for (const { zone } of [sparse, plain]) zone.replace(changeOf("*.test", true));
+  sparse.zone.compactIfSparse();
+  assert.equal(sparse.zone.tree, tree);
+  assert.deepEqual([sparse.state(), deltas.length], [plain.state(), 1]);
+});

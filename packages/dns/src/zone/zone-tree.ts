@@ -107,6 +107,23 @@ export class ZoneTree {
     return this.#arena.usedOctets;
   }
 
+  /** Whether a copy would save enough memory to be worth it. False during a hold, which a copy would lose. */
+  get isSparse(): boolean {
+    const { freeOctets, usedOctets } = this.#arena;
+    return freeOctets > Math.max(sparseBytesMin, usedOctets / 2) && this.#holdsOf(this.apex) === 0;
+  }
+
+  /** Returns a tree with the same owners and no freed blocks. Publish its negative SOA before it is served. */
+  copy(): ZoneTree {
+    const copy = new ZoneTree(this.origin, this.seed);
+    const { view } = this;
+    for (const node of this.nodes()) {
+      const at = this.contentOf(node);
+      if (at !== 0) copy.insert({ name: view.nameOf(node), words: view.words.subarray(at) });
+    }
+    return copy;
+  }
+
   /** Changes with every published change. */
   get generation(): number {
     return this.#arena.words[header.sequence]!;
@@ -483,6 +500,7 @@ function nodeWords(nameOctets: number): number {
   return nodeWord.name + ((nameOctets + 3) >>> 2);
 }
 
+const sparseBytesMin = 4 * 2 ** 20;
 const asterisk = 0x2a;
 const denialMask = contentFlag.nsec | contentFlag.nsec3;
 const breakMask = nodeFlag.cut | nodeFlag.dname | nodeFlag.hidden;

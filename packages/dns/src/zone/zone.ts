@@ -248,18 +248,34 @@ export class Zone {
     else this.#swapTree(other, apex);
   }
 
-  #swapTree(other: Zone, apex: ZoneApex): void {
-    const { signing, ready, soa } = this;
+  /**
+   * Moves the records to new memory if over half of the zone's memory is unused, because it never shrinks otherwise. The
+   * serial and the answers stay the same. It takes time in proportion to the remaining records.
+   */
+  compactIfSparse(): void {
+    if (!this.#tree.isSparse) return;
+    const tree = this.#tree.copy();
+    tree.publish({ owners: [], serial: this.serial, negativeSoa: buildNegativeSoa(this.#builder, this.soa) });
+    this.#serveFrom(tree);
+  }
+
+  #serveFrom(tree: ZoneTree): void {
+    const { signing, ready } = this;
     const server = this.#tree.servedBy;
-    // The other zone has no readers yet.
-    other.#commit({ contents: [], apex, exact: other.serial });
     this.#tree.servedBy = undefined;
-    this.#tree = other.#tree;
-    this.#tree.servedBy = server;
-    this.#tree.ready = ready;
-    this.#apex = other.#apex;
+    this.#tree = tree;
+    tree.servedBy = server;
+    tree.ready = ready;
     this.signing = signing;
     server?.treeReplaced();
+  }
+
+  #swapTree(other: Zone, apex: ZoneApex): void {
+    const { soa } = this;
+    // The other zone has no readers yet.
+    other.#commit({ contents: [], apex, exact: other.serial });
+    this.#apex = other.#apex;
+    this.#serveFrom(other.#tree);
     if (!this.#deltas.isObserved) return;
     this.#deltas.emit({
       origin: this.#tree.origin,

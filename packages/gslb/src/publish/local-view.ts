@@ -174,6 +174,7 @@ export class LocalView {
     const contents = [...changes.values()].flat();
     // The same serial means the same records. Another order of them would make the zone increment its serial.
     if (before !== serial) zone.replacePrepared({ contents, problems: [] }, { serial });
+    zone.compactIfSparse();
     if (before === undefined) {
       // The first serial need not be newer than the placeholder.
       zone.load(new Map(), serial);

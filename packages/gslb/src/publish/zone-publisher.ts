@@ -326,6 +326,8 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
     }
     const update = this.#apply(changes, sliced);
     yield* sliced === undefined ? update : withPreallocatedNames(ownersOf(changes), update);
+    // The budget gives the memory of removed records to other objects.
+    for (const { zone } of changes.keys()) zone.compactIfSparse();
   }
 
   #prepare(zone: Zone, name: string, sets: readonly RecordSet[]): PreparedOwners {
