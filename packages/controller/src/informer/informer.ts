@@ -308,6 +308,16 @@ export class Informer<T extends ObjectLike = KubeObject> {
   }
 
   /**
+   * Returns a live map from object keys to values that are computed on arrival, for readers that need a small part of
+   * many objects and cannot afford to decode them. `undefined` values are left out.
+   *
+   * @param name identifies `summaryOf` in the log if it throws
+   */
+  addSummaries<S>(name: string, summaryOf: (object: T) => S | undefined): ReadonlyMap<string, S> {
+    return this.#cache.store.addSummaries(name, summaryOf);
+  }
+
+  /**
    * Like `lister.get`, but does not keep the decoded object for the next call. That saves memory
    * when each of many objects is read once.
    */

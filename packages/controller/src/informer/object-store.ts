@@ -6,12 +6,20 @@ import type { RawObject } from "./raw-object.ts";
 /** Called when an index function throws. The object is left out of that index. */
 export type OnIndexError = (error: unknown, about: { readonly index: string; readonly key: string }) => void;
 
+/** An index or a map of summaries. It changes in the same step as the objects. */
+interface View<T> {
+  readonly name: string;
+  put(key: string, object: T): void;
+  delete(key: string): void;
+}
+
 /** Objects by key, with their indexes, like client-go's `Indexer`. Readers never see a partly applied change. */
 export class ObjectStore<T> implements Lister<T> {
   #objects = new Map<string, RawObject<T>>();
   /** The namespace index, built on first use. */
   #namespaces: ObjectIndex<string> | undefined;
   readonly #indexes = new Map<string, ObjectIndex<T>>();
+  readonly #views: View<T>[] = [];
   readonly #onIndexError: OnIndexError;
 
   constructor(onIndexError: OnIndexError) {
@@ -80,39 +88,60 @@ export class ObjectStore<T> implements Lister<T> {
     }
     const index = new ObjectIndex<T>(valuesOf);
     this.#indexes.set(name, index);
-    // A memoized object stays in memory until the current job ends, and here that would be all of them.
-    for (const [key, object] of this.#objects) this.#index({ name, index }, key, () => object.decodeOnce());
+    this.#addView({ name, put: (key, object) => index.put(key, object), delete: (key) => index.delete(key) });
+  }
+
+  /** Keeps a value for each object, present and future, unless it is `undefined`. */
+  addSummaries<S>(name: string, summaryOf: (object: T) => S | undefined): ReadonlyMap<string, S> {
+    const summaries = new Map<string, S>();
+    const put = (key: string, object: T): void => {
+      const summary = summaryOf(object);
+      if (summary === undefined) summaries.delete(key);
+      else summaries.set(key, summary);
+    };
+    this.#addView({ name, put, delete: (key) => summaries.delete(key) });
+    return summaries;
   }
 
   /** Fills an empty store, taking ownership of the map. */
   adopt(objects: Map<string, RawObject<T>>): void {
     this.#objects = objects;
     if (this.#namespaces !== undefined) for (const key of objects.keys()) this.#namespaces.put(key, key);
-    for (const [name, index] of this.#indexes) {
-      for (const [key, object] of objects) this.#index({ name, index }, key, () => object.decode());
-    }
+    if (this.#views.length > 0) this.#fill(this.#views);
   }
 
   put(key: string, object: RawObject<T>): void {
     this.#objects.set(key, object);
     this.#namespaces?.put(key, key);
-    for (const [name, index] of this.#indexes) this.#index({ name, index }, key, () => object.decode());
+    this.#update(this.#views, key, () => object.decode());
   }
 
   delete(key: string): void {
     this.#objects.delete(key);
     this.#namespaces?.delete(key);
-    for (const index of this.#indexes.values()) index.delete(key);
+    for (const view of this.#views) view.delete(key);
   }
 
-  #index(at: { readonly name: string; readonly index: ObjectIndex<T> }, key: string, decode: () => T): void {
-    try {
-      at.index.put(key, decode());
-    } catch (error) {
-      // Do not leave the object indexed under its old values.
-      at.index.delete(key);
-      this.#onIndexError(error, { index: at.name, key });
-    }
+  #addView(view: View<T>): void {
+    this.#views.push(view);
+    this.#fill([view]);
+  }
+
+  #fill(views: readonly View<T>[]): void {
+    // A memoized object stays in memory until the current job ends, and here that would be all of them.
+    for (const [key, object] of this.#objects) this.#update(views, key, () => object.decodeOnce());
+  }
+
+  #update(views: readonly View<T>[], key: string, decode: () => T): void {
+    let object: T | undefined;
+    for (const view of views)
+      try {
+        view.put(key, (object ??= decode()));
+      } catch (error) {
+        // Do not leave the object indexed under its old values.
+        view.delete(key);
+        this.#onIndexError(error, { index: view.name, key });
+      }
   }
 
   #at(keys: ReadonlySet<string>): readonly T[] {
