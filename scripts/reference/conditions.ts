@@ -133,6 +133,12 @@ const gslbConditions: readonly Condition[] = [
         "Check its RBAC permissions, and the [chart value](../references.md#kinds) that grants them.",
       ],
       [
+        "TooComplex",
+        "False",
+        "The referenced object or the selector is [too complex](../limits.md#complex-references) to resolve.",
+        "Simplify it, or split it between several Gslbs.",
+      ],
+      [
         "RefNotPermitted",
         "False",
         "A route's backend is in another namespace, and no ReferenceGrant allows it.",

@@ -99,7 +99,8 @@ export function checkManifests(manifests: readonly PlanManifest[]): CheckedManif
       const owner = isCanary ? key : getOrInsert(owners, canonicalName(host), () => key);
       return owner === key ? [] : `host ${host} is also used by Gslb ${owner}; remove it from one of the two`;
     });
-    report(source, "error", [...settingProblems(gslb), ...hostProblems]);
+    const tooComplex = outcome.kind === "failed" && outcome.reason === "TooComplex" ? [outcome.message] : [];
+    report(source, "error", [...settingProblems(gslb), ...tooComplex, ...hostProblems]);
     report(source, "warning", [...strategyWarnings(gslb), ...warnings]);
   }
   const drains = manifests.flatMap((source): CheckedManifests["drains"] => {

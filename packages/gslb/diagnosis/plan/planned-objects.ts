@@ -3,10 +3,10 @@ import {
   endpointSliceType,
   isForbidden,
   isNotFound,
+  matchesLabels,
   objectKey,
   type EndpointSlice,
   type KubeObject,
-  type Service,
 } from "@meridian/kube";
 import { getOrInsert } from "@meridian/runtime/internal";
 import * as v from "valibot";
@@ -15,6 +15,7 @@ import type { BackendState, ServiceRef } from "../../src/decide/gslb-snapshot.ts
 import { backendState } from "../../src/references/backend-state.ts";
 import { exposedServiceKeys } from "../../src/references/exposed-services.ts";
 import type { CacheState, ReferenceSource, Selection } from "../../src/references/reference-source.ts";
+import { sliceSummary, type SliceSummary } from "../../src/references/service-ports.ts";
 import { kindName, kindOf, serviceObjects, type ObjectKind } from "../../src/resources/object-kind.ts";
 import { parseJson } from "../../src/resources/stored-json.ts";
 
@@ -93,23 +94,29 @@ export class PlannedObjects implements ReferenceSource {
     return this.#objects(kind).get(key);
   }
 
-  candidates<T extends KubeObject>({ kind, namespace }: Selection<T>): readonly T[] {
-    return [...this.#objects(kind).values()].filter(
-      ({ metadata }) => namespace === undefined || metadata.namespace === namespace,
-    );
+  matching({ kind, selector, namespace }: Selection): readonly string[] {
+    return [...this.#objects(kind)]
+      .filter(([, { metadata }]) => namespace === undefined || metadata.namespace === namespace)
+      .flatMap(([key, { metadata }]) => (matchesLabels(selector, metadata.labels) ? key : []))
+      .sort();
   }
 
   slicesOf(serviceKey: string): readonly EndpointSlice[] {
     return this.#index(sliceObjects, (slice) => serviceKeyOf(slice) ?? []).get(serviceKey) ?? [];
   }
 
-  exposedServices(indexKey: string): readonly Service[] {
-    return this.#index(serviceObjects, exposedServiceKeys).get(indexKey) ?? [];
+  sliceSummaries(serviceKey: string): readonly SliceSummary[] {
+    return this.slicesOf(serviceKey).map(sliceSummary);
+  }
+
+  exposedServices(indexKey: string): readonly string[] {
+    const services = this.#index(serviceObjects, exposedServiceKeys).get(indexKey) ?? [];
+    return services.map(({ metadata }) => objectKey(metadata));
   }
 
   backend({ namespace, name, ports }: ServiceRef): BackendState {
     const key = `${namespace}/${name}`;
-    return backendState(this.get(serviceObjects, key), this.slicesOf(key), ports);
+    return backendState(this.get(serviceObjects, key), this.sliceSummaries(key), ports);
   }
 
   #objects<T extends KubeObject>(kind: ObjectKind<T>): ReadonlyMap<string, T> {

@@ -13,8 +13,8 @@ import type { Runtime } from "@meridian/runtime";
 import type { CacheBudget } from "./budget/cache-budget.ts";
 import type { BackendState, ServiceRef } from "../decide/gslb-snapshot.ts";
 import { backendState } from "../references/backend-state.ts";
-import { exposedServiceKeys } from "../references/exposed-services.ts";
 import type { CacheState, ReferenceSource, Selection } from "../references/reference-source.ts";
+import { sliceSummary, type SliceSummary } from "../references/service-ports.ts";
 import type { DnsEndpoint } from "../resources/dns-endpoint.ts";
 import type { Gslb } from "../resources/gslb.ts";
 import { legacyGslbs } from "../resources/legacy-gslb.ts";
@@ -25,7 +25,8 @@ import type { TaskScope } from "../tasks/task-scope.ts";
 import { EffectiveGslbs } from "./effective-gslbs.ts";
 import { trimService, trimEndpointSlice, serviceKeyOf } from "./cache-transforms.ts";
 import { GslbsWithGrace } from "./gslbs-with-grace.ts";
-import { candidatesFor } from "./label-index.ts";
+import { ExposureIndex } from "./exposure-index.ts";
+import { LabelIndex } from "./label-index.ts";
 import { OptionalInformers } from "./optional-informers.ts";
 import type { OptionalInformer } from "./optional-informer.ts";
 
@@ -39,7 +40,6 @@ export interface ClusterCacheOptions {
 }
 
 const byService = "service";
-const byExposure = "exposure";
 
 /** The informer caches for everything that the operator reads from its cluster. */
 export class ClusterCache implements ReferenceSource {
@@ -55,6 +55,10 @@ export class ClusterCache implements ReferenceSource {
   /** Informers for kinds that the cluster may not have. */
   readonly optional: OptionalInformers;
   readonly budget: CacheBudget | undefined;
+  readonly #sliceSummaries: ReadonlyMap<string, SliceSummary>;
+  readonly #exposure: ExposureIndex;
+  /** By the `kindName` of the referenced kinds that are always watched. */
+  readonly #labels: ReadonlyMap<string, LabelIndex>;
 
   constructor(
     runtime: Pick<Runtime, "clock" | "random" | "log">,
@@ -84,7 +88,9 @@ export class ClusterCache implements ReferenceSource {
     this.services = informer(serviceType, trimService);
     // A failover starts with one of these events, which must not wait for the status of a large Gslb to arrive.
     this.slices = informer(endpointSliceType, trimEndpointSlice, { secondConnection: true });
-    this.services.addIndex(byExposure, exposedServiceKeys);
+    this.#exposure = new ExposureIndex(this.services);
+    this.#labels = new Map(this.#referenced.map((each) => [kindName(each.type), new LabelIndex(each)]));
+    this.#sliceSummaries = this.slices.addSummaries("endpoints", sliceSummary);
     this.slices.addIndex(byService, (slice) => serviceKeyOf(slice) ?? []);
   }
 
@@ -94,6 +100,10 @@ export class ClusterCache implements ReferenceSource {
 
   get #required(): readonly Informer[] {
     return [this.canonicalGslbs, this.zones, this.endpoints, this.ingresses, this.services, this.slices];
+  }
+
+  get #referenced(): readonly Informer[] {
+    return [this.ingresses, this.services];
   }
 
   /** The names of the operator's own CRDs that have been deleted. Empty if RBAC forbids listing CRDs. */
@@ -112,15 +122,20 @@ export class ClusterCache implements ReferenceSource {
 
   backend({ namespace, name, ports }: ServiceRef): BackendState {
     const key = `${namespace}/${name}`;
-    return backendState(this.services.lister.get(key), this.slicesOf(key), ports);
+    return backendState(this.services.lister.get(key), this.sliceSummaries(key), ports);
   }
 
   slicesOf(serviceKey: string): readonly EndpointSlice[] {
     return this.slices.lister.byIndex(byService, serviceKey);
   }
 
-  exposedServices(indexKey: string): readonly Service[] {
-    return this.services.lister.byIndex(byExposure, indexKey);
+  sliceSummaries(serviceKey: string): readonly SliceSummary[] {
+    const keys = this.slices.lister.keysByIndex(byService, serviceKey);
+    return [...keys].flatMap((key) => this.#sliceSummaries.get(key) ?? []);
+  }
+
+  exposedServices(indexKey: string): readonly string[] {
+    return this.#exposure.keysOf(indexKey);
   }
 
   state(kind: ObjectKind): CacheState {
@@ -131,9 +146,9 @@ export class ClusterCache implements ReferenceSource {
     return (this.#core(kind)?.lister ?? this.optional.of(kind)).get(key);
   }
 
-  candidates<T extends KubeObject>({ kind, selector, namespace }: Selection<T>): readonly T[] {
-    const informer = this.#core(kind) ?? this.optional.of(kind).informer;
-    return informer === undefined ? [] : candidatesFor(informer, selector, namespace);
+  matching({ kind, selector, namespace }: Selection): readonly string[] {
+    const labels = this.#labels.get(kindName(kind)) ?? this.optional.of(kind).labels;
+    return labels?.matching(selector, namespace) ?? [];
   }
 
   omission(kind: Pick<ObjectKind, "group" | "plural">, key: string): string | undefined {
@@ -142,7 +157,6 @@ export class ClusterCache implements ReferenceSource {
 
   /** The informer for a referenced kind that is always watched. */
   #core<T extends KubeObject>(kind: ObjectKind<T>): Informer<T> | undefined {
-    const cache: readonly Informer[] = [this.ingresses, this.services];
-    return cache.find(({ type }) => kindName(type) === kindName(kind)) as Informer<T> | undefined;
+    return this.#referenced.find(({ type }) => kindName(type) === kindName(kind)) as Informer<T> | undefined;
   }
 }

@@ -2,9 +2,9 @@ import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { Informer } from "@meridian/controller";
 import { testApi } from "@meridian/controller/testing";
-import { ingressType, matchesLabels, parseLabelSelector, type KubeObject } from "@meridian/kube";
+import { ingressType, parseLabelSelector, parseObjectKey, type KubeObject } from "@meridian/kube";
 import { cacheDemandOf } from "./budget/cache-cost.ts";
-import { candidatesFor } from "./label-index.ts";
+import { LabelIndex } from "./label-index.ts";
 
 const ingress = (namespace: string, name: string, labels?: Record<string, string>) => ({
   apiVersion: "networking.k8s.io/v1",
@@ -20,29 +20,27 @@ async function startInformer(t: TestContext, objects: readonly KubeObject[]) {
   t.after(() => stop.abort());
   void informer.run(stop.signal);
   await clock.outcome(informer.synced);
+  const index = new LabelIndex(informer);
   const candidates = (selector: string, namespace?: string) =>
-    candidatesFor(informer, parseLabelSelector(selector), namespace);
+    index.candidates(parseLabelSelector(selector), namespace);
   const matching = (selector: string, namespace?: string) =>
-    candidates(selector, namespace)
-      .filter(({ metadata }) => matchesLabels(parseLabelSelector(selector), metadata.labels))
-      .map(({ metadata }) => metadata.name)
-      .sort();
+    index.matching(parseLabelSelector(selector), namespace).map((key) => parseObjectKey(key).name);
   return { truth, clock, informer, candidates, matching };
 }
 
-test("a selector for one of 1,000 applications decodes few others, whatever labels they share", async (t) => {
+test("a selector for one of 1,000 applications is matched against few others, whatever labels they share", async (t) => {
   const names = Array.from({ length: 1_000 }, (_, index) => `app-${index}`);
   const objects = names.map((name) =>
     ingress("shop", name, { component: "web", instance: name, tier: "front" }),
   );
   const { candidates, matching } = await startInformer(t, objects);
-  let decoded = 0;
+  let matched = 0;
   for (const name of names) {
     const selector = `component=web,instance=${name},tier=front`;
-    decoded += candidates(selector, "shop").length;
+    matched += candidates(selector, "shop").length;
     assert.deepEqual(matching(selector, "shop"), [name]);
   }
-  assert.ok(decoded < 3_000, `${decoded} objects were decoded`);
+  assert.ok(matched < 3_000, `${matched} objects were matched`);
 });
 
 test("every kind of selector finds its objects once, and only in its namespace", async (t) => {
@@ -87,11 +85,18 @@ test("the index follows new, relabelled and deleted objects", async (t) => {
   assert.deepEqual([matching("app=a", "shop"), matching("app=moved", "shop")], [["c"], ["a"]]);
 });
 
-test("the budget counts each label after the eighth, unless the object has too many to be indexed", () => {
+test("the budget counts each label after the eighth", () => {
   const bytesOf = (count: number) => {
     const labels = Array.from({ length: count }, (_, index) => [`label-${index}`, "x"] as const);
     const object = ingress("shop", "a", Object.fromEntries(labels));
     return cacheDemandOf(object, new Uint8Array(), { kind: "Ingress", peerCount: 0 }).bytes;
   };
-  assert.deepEqual([0, 8, 9, 32, 33].map(bytesOf), [600, 600, 648, 1_752, 600]);
+  assert.deepEqual([0, 8, 9, 32, 33].map(bytesOf), [600, 600, 696, 2_904, 3_000]);
+});
+
+test("matching decodes no object", async (t) => {
+  const { matching } = await startInformer(t, [ingress("shop", "a", { app: "a" }), ingress("shop", "b")]);
+  const parse = t.mock.method(JSON, "parse");
+  assert.deepEqual([matching("!app", "shop"), matching("app=a", "shop")], [["b"], ["a"]]);
+  assert.equal(parse.mock.callCount(), 0);
 });

@@ -1,5 +1,5 @@
 import type { Informer } from "@meridian/controller";
-import { parseObjectKey, type KubeObject, type LabelSelector } from "@meridian/kube";
+import { matchesLabels, type KubeObject, type LabelSelector } from "@meridian/kube";
 import { textHash } from "../decide/text-hash.ts";
 
 const indexName = "labels";
@@ -9,48 +9,52 @@ const buckets = Array.from({ length: 4_096 }, (_, index) => String(index));
 const labelsMax = 32;
 const manyLabels = "*";
 
-const indexed = new WeakSet<object>();
+/** Matches label selectors against an informer's objects, without decoding any. */
+export class LabelIndex<T extends KubeObject = KubeObject> {
+  readonly #lister: Pick<Informer["lister"], "keys" | "keysByIndex">;
+  readonly #labels: ReadonlyMap<string, Readonly<Record<string, string>>>;
 
-/**
- * The objects of a namespace that a selector may match. Uses an index if the selector has an `=` or `in` requirement.
- * The first such call builds the index, so clusters that use no selectors do not pay for it.
- */
-export function candidatesFor<T extends KubeObject>(
-  informer: Informer<T>,
-  { requirements }: LabelSelector,
-  namespace: string | undefined,
-): readonly T[] {
-  const { lister } = informer;
-  const required = requirements.filter(({ operator }) => operator === "=" || operator === "in");
-  if (namespace === undefined || required.length === 0) return lister.list(namespace);
-  if (!indexed.has(informer)) informer.addIndex(indexName, bucketsOf);
-  indexed.add(informer);
+  constructor(informer: Informer<T>) {
+    this.#lister = informer.lister;
+    this.#labels = informer.addSummaries(indexName, ({ metadata }) => metadata.labels ?? undefined);
+    informer.addIndex(indexName, bucketsOf);
+  }
 
-  const keysOf = (label: string): ReadonlySet<string> =>
-    lister.keysByIndex(indexName, bucketOf(namespace, label));
-  const fewest = required
-    .map(({ key, values }) => values.map((value) => keysOf(`${key}=${value}`)))
-    .reduce((a, b) => (totalSize(a) <= totalSize(b) ? a : b));
-  const distinctBuckets = new Set([...fewest, keysOf(manyLabels)]);
-  const keys = new Set([...distinctBuckets].flatMap((bucket) => [...bucket]));
-  return [...keys]
-    .filter((key) => parseObjectKey(key).namespace === namespace)
-    .map((key) => lister.get(key)!);
+  /** The sorted keys of the matching objects, in one namespace or in all. */
+  matching(selector: LabelSelector, namespace: string | undefined): readonly string[] {
+    return this.candidates(selector, namespace)
+      .filter((key) => matchesLabels(selector, this.#labels.get(key)))
+      .sort();
+  }
+
+  /** The keys of the objects that may match. An `=` or `in` requirement narrows them down. */
+  candidates({ requirements }: LabelSelector, namespace: string | undefined): readonly string[] {
+    if (namespace === undefined) return [...this.#lister.keys()];
+    const prefix = `${namespace}/`;
+    const inNamespace = (keys: Iterable<string>): string[] =>
+      [...keys].filter((key) => key.startsWith(prefix));
+    const required = requirements.filter(({ operator }) => operator === "=" || operator === "in");
+    if (required.length === 0) return inNamespace(this.#lister.keys());
+
+    const keysOf = (label: string): ReadonlySet<string> =>
+      this.#lister.keysByIndex(indexName, bucketOf(namespace, label));
+    const fewest = required
+      .map(({ key, values }) => values.map((value) => keysOf(`${key}=${value}`)))
+      .reduce((a, b) => (totalSize(a) <= totalSize(b) ? a : b));
+    const distinctBuckets = new Set([...fewest, keysOf(manyLabels)]);
+    return [...new Set([...distinctBuckets].flatMap(inNamespace))];
+  }
 }
 
-/**
- * The index's memory for an object, in addition to the fixed cost of a cached object, which covers eight labels. Above
- * `labelsMax`, the object has a single entry.
- */
+/** The index's memory for an object, in addition to the fixed cost of a cached object, which covers eight labels. */
 export function labelIndexBytes({ metadata }: KubeObject): number {
-  const count = Object.keys(metadata.labels ?? {}).length;
-  return count > labelsMax ? 0 : 48 * Math.max(0, count - 8);
+  return 96 * Math.max(0, Object.keys(metadata.labels ?? {}).length - 8);
 }
 
 function bucketsOf({ metadata: { namespace = "", labels } }: KubeObject): readonly string[] {
-  const entries = Object.entries(labels ?? {});
-  if (entries.length > labelsMax) return [bucketOf(namespace, manyLabels)];
-  return entries.map(([key, value]) => bucketOf(namespace, `${key}=${value}`));
+  const names = Object.keys(labels ?? {});
+  if (names.length > labelsMax) return [bucketOf(namespace, manyLabels)];
+  return names.map((name) => bucketOf(namespace, `${name}=${labels![name]}`));
 }
 
 function bucketOf(namespace: string, label: string): string {

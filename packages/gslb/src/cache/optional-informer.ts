@@ -19,6 +19,7 @@ import type { CacheBudget } from "./budget/cache-budget.ts";
 import type { CacheState } from "../references/reference-source.ts";
 import type { ObjectKind } from "../resources/object-kind.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
+import { LabelIndex } from "./label-index.ts";
 
 export interface OptionalInformerOptions {
   readonly client: CollectionClient;
@@ -30,6 +31,7 @@ export interface OptionalInformerOptions {
 interface RunningInformer<T extends KubeObject> {
   readonly version: string;
   readonly informer: Informer<T>;
+  readonly labels: LabelIndex<T>;
   readonly tasks: TaskScope;
 }
 
@@ -61,6 +63,10 @@ export class OptionalInformer<T extends KubeObject = KubeObject> {
   /** The informer that is being read. */
   get informer(): Informer<T> | undefined {
     return this.#current?.informer;
+  }
+
+  get labels(): LabelIndex<T> | undefined {
+    return this.#current?.labels;
   }
 
   /** By `namespace/name`. */
@@ -113,6 +119,7 @@ export class OptionalInformer<T extends KubeObject = KubeObject> {
     };
     const { budget } = this.#options;
     const informer = budget?.informer(options) ?? new Informer<T>(this.#runtime, options);
+    const labels = new LabelIndex(informer);
     const previous = this.#current?.informer;
     const registration = informer.addHandler(this.#forwarder(previous));
     const tasks = this.#options.tasks.child();
@@ -125,7 +132,7 @@ export class OptionalInformer<T extends KubeObject = KubeObject> {
     });
     if (previous !== undefined)
       void registration.synced.then(() => this.#reportDeleted(previous, (key) => !informer.lister.has(key)));
-    return { version, informer, tasks };
+    return { version, informer, labels, tasks };
   }
 
   /** Forwards an informer's events to the handlers. Objects that the previous informer had are reported as updates. */

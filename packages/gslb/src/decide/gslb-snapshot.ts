@@ -63,6 +63,8 @@ export interface ReferenceFailure {
     | "UnsupportedKind"
     | "InvalidReference"
     | "NotOwned"
+    /** Resolving the object would take too much memory or time. */
+    | "TooComplex"
     /** The kind's CRD is not installed. */
     | "KindNotServed"
     /** Objects of the kind cannot be read. */
@@ -89,6 +91,8 @@ export interface ReferenceProblem {
     | "RouteInvalid"
     /** The proxy at some of the addresses is down. */
     | "DataPlaneUnavailable"
+    /** Checking the proxy at each address would take too long. */
+    | "TooComplex"
     | "InvalidAnnotation"
     /** `spec.ingress` differs from an Ingress of the Gslb's name that has another owner. */
     | "NotOwned"

@@ -7,3 +7,11 @@ export function textHash(text: string): number {
   }
   return hash >>> 0;
 }
+
+/** Extends `textHash` to 53 bits, so that a collision among 100,000 strings has a probability of about one in a million. */
+export function wideTextHash(text: string): number {
+  let high = 0;
+  for (let index = 0; index < text.length; index += 1)
+    high = Math.imul(high ^ (high >>> 15) ^ text.charCodeAt(index), 0x9e3779b1);
+  return (high >>> 11) * 2 ** 32 + textHash(text);
+}

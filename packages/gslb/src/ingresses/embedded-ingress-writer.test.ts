@@ -33,8 +33,9 @@ async function write(server: FakeObjects, given: Gslb = gslb): Promise<string | 
   const source: ReferenceSource = {
     state: () => ({ is: "complete" }),
     get: ({ kind }) => (kind === "Ingress" ? stored(server) : undefined) as never,
-    candidates: () => [],
+    matching: () => [],
     slicesOf: () => [],
+    sliceSummaries: () => [],
     exposedServices: () => [],
   };
   const outcome = refused ?? resolveReference(given, source).outcome;

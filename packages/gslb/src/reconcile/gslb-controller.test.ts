@@ -38,8 +38,9 @@ function controllerFixture(
     ingresses: { lister: { get: () => undefined } },
     state: () => ({ is: "complete" }),
     get: ({ kind }, key) => (kind === "Ingress" ? embeddedIngress(parts.cached(key)) : undefined) as never,
-    candidates: () => [],
+    matching: () => [],
     slicesOf: () => [],
+    sliceSummaries: () => [],
     exposedServices: () => [],
     backend: () => ({ state: "healthy", readyEndpoints: 1 }),
   };

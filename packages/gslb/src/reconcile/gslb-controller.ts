@@ -330,7 +330,9 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
     const hostCount = serversOf(admitted.gslb, admitted.resolved).length;
     // Throttle before planning, so that a failing Gslb is throttled too.
     this.#scheduler.throttle(key, hostCount);
-    const isSliced = this.#isSliced(Math.max(hostCount, this.#trackedHosts.countOf(key)));
+    const isSliced =
+      this.#isSliced(Math.max(hostCount, this.#trackedHosts.countOf(key))) ||
+      admitted.resolved.reads.cost.isHigh;
     if (isSliced) yield;
     const span = this.#tracer.start("Reconcile", { "k8gb.gslb": key });
     const steps = tracedSteps(span, this.#planAndPublish(admitted, span));

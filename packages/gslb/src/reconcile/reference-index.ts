@@ -11,6 +11,16 @@ import {
   type SlicePart,
 } from "../references/reference-source.ts";
 import { kindName, serviceObjects, type ObjectKind } from "../resources/object-kind.ts";
+import { groupBy } from "../text/group-by.ts";
+
+/** The budget covers the entries for a Gslb's served Services, but even a refused Gslb can have read thousands of objects. */
+const otherDependenciesMax = 64;
+
+/** Each turns a dependency key into one for more objects: those of the kind in the namespace, and all of the kind. */
+const widenings: readonly ((dependency: string) => string)[] = [
+  (dependency) => dependency.split("/", 1)[0]!,
+  (dependency) => dependency.split(" ", 1)[0]!,
+];
 
 interface SelectorUsers {
   readonly selector: LabelSelector;
@@ -39,9 +49,10 @@ export class ReferenceIndex {
   readonly #bySelection = new Map<string, Map<string, SelectorUsers>>();
 
   set(key: string, reads: RecordedReads, services: readonly ServiceRef[]): void {
+    const serviceKeys = [...new Set(services.map(({ namespace, name }) => `${namespace}/${name}`))];
     const entry: Entry = {
-      services: [...new Set(services.map(({ namespace, name }) => `${namespace}/${name}`))],
-      objects: [...reads.objects],
+      services: serviceKeys,
+      objects: widened([...reads.objects], otherDependenciesMax + 2 * serviceKeys.length),
       kinds: [...reads.kinds],
       selections: [...reads.selections],
     };
@@ -67,7 +78,7 @@ export class ReferenceIndex {
     const entry = this.#entries.get(key);
     const selectors = new Set(entry?.selections.map(({ selector }) => formatLabelSelector(selector)));
     return (
-      [...reads.objects].every((object) => this.#byObject.get(object)?.has(key)) &&
+      [...reads.objects].every((object) => this.#readersOf(object).some((keys) => keys.has(key))) &&
       reads.selections.every(({ selector }) => selectors.has(formatLabelSelector(selector)))
     );
   }
@@ -96,7 +107,7 @@ export class ReferenceIndex {
 
   /** Gslbs that read this part of a Service's EndpointSlices. */
   ofSlices(serviceKey: string, part: SlicePart): Iterable<string> {
-    return this.#byObject.get(slicesDependency(serviceKey, part)) ?? [];
+    return this.#readersOf(slicesDependency(serviceKey, part)).flatMap((keys) => [...keys]);
   }
 
   /** Gslbs that read objects of a kind. They are enqueued when that kind's informer changes state. */
@@ -121,7 +132,8 @@ export class ReferenceIndex {
       if (!isSame || !deepEqual(before, after))
         reads.push(...[...before!, ...after!].map(exposedServicesDependency));
     }
-    for (const read of reads) for (const key of this.#byObject.get(read) ?? []) keys.add(key);
+    for (const readers of new Set(reads.flatMap((read) => this.#readersOf(read))))
+      for (const key of readers) keys.add(key);
     for (const scope of [scopeOf(kind, namespace), scopeOf(kind, undefined)])
       for (const { selector, keys: users } of this.#bySelection.get(scope)?.values() ?? []) {
         const matchedBefore = old !== undefined && matchesLabels(selector, old.metadata.labels);
@@ -130,6 +142,27 @@ export class ReferenceIndex {
       }
     return keys;
   }
+
+  #readersOf(dependency: string): readonly ReadonlySet<string>[] {
+    const all = [dependency, ...widenings.map((widen) => widen(dependency))];
+    return all.flatMap((each) => this.#byObject.get(each) ?? []);
+  }
+}
+
+/** Replaces the largest groups of dependencies with one entry each, until at most `max` are left. That only adds reconciles. */
+function widened(dependencies: readonly string[], max: number): readonly string[] {
+  let kept = dependencies;
+  for (const widen of widenings) {
+    let excess = kept.length - max;
+    if (excess <= 0) break;
+    const groups = groupBy(kept, widen).sort((a, b) => b.length - a.length);
+    kept = groups.flatMap((group) => {
+      if (excess <= 0 || group.length === 1) return group;
+      excess -= group.length - 1;
+      return widen(group[0]);
+    });
+  }
+  return kept;
 }
 
 function scopeOf(kind: ObjectKind, namespace: string | undefined): string {

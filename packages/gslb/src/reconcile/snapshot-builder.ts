@@ -131,12 +131,14 @@ export class SnapshotBuilder {
 
   /** Reads the objects that `build` will need, so that their informers start. Sends no DNS queries. */
   warmUp({ gslb, resolved }: ResolvedGslb): void {
-    exposedAddresses(gslb, {
-      objectAddresses: resolved.objectAddresses,
-      override: this.#sources.exposedOverride,
-      lookUp: () => ({ state: "pending" }),
-      isBalanced: () => false,
-    });
+    const read = (): unknown =>
+      exposedAddresses(gslb, {
+        objectAddresses: resolved.objectAddresses,
+        override: this.#sources.exposedOverride,
+        lookUp: () => ({ state: "pending" }),
+        isBalanced: () => false,
+      });
+    resolved.reads.cost.inOneStep(read, () => undefined);
   }
 
   /** Stops resolving the load balancer hostnames of a deleted Gslb. */

@@ -11,7 +11,7 @@ import {
 import { serviceKeyOf } from "../cache/cache-transforms.ts";
 import type { ClusterCache } from "../cache/cluster-cache.ts";
 import type { ObjectPair } from "../cache/optional-informers.ts";
-import { endpointCounts, readyEndpoints, readyNodes } from "../decide/health/health.ts";
+import { endpointCounts, endpointSummary, readyEndpoints, readyNodes } from "../decide/health/health.ts";
 import type { ZoneDelegationController } from "../delegation/zone-delegation-controller.ts";
 import type { ZonePublisher } from "../publish/zone-publisher.ts";
 import type { SlicePart } from "../references/reference-source.ts";
@@ -132,7 +132,7 @@ function watchBackends({ cache, gslbs }: TriggerTargets): void {
 }
 
 function sizeOf(slice: EndpointSlice): readonly number[] {
-  const { all, terminating } = endpointCounts([slice]);
+  const { all, terminating } = endpointCounts([endpointSummary(slice)]);
   return [all, terminating];
 }
 

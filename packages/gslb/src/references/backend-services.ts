@@ -1,9 +1,13 @@
-import type { EndpointSlice, Service } from "@meridian/kube";
+import type { Service } from "@meridian/kube";
+import { getOrInsert } from "@meridian/runtime/internal";
 import type { ReferenceProblem, Server, ServiceRef } from "../decide/gslb-snapshot.ts";
 import { serviceObjects } from "../resources/object-kind.ts";
+import type { Steps } from "../tasks/steps.ts";
+import { counted } from "../text/phrases.ts";
 import { backendOfHost, type Backend, type ServiceBackend } from "./backend.ts";
 import type { RecordedReads } from "./reference-source.ts";
-import { targetPorts, type ServicePort } from "./service-ports.ts";
+import { hostsAndBackends, itemCost, textCost, TooComplexError, valueCost } from "./resolution-cost.ts";
+import { targetPortsIn, type ServicePort, type SliceSummary } from "./service-ports.ts";
 
 export type HostBackends = Pick<Server, "services" | "unverifiable" | "isServedWithoutService">;
 
@@ -15,20 +19,30 @@ interface CheckedBackend {
 
 /** Limits chains of ExternalName Services, which can form a loop. */
 const aliasesMax = 8;
+/** A host is planned in one step, which reads all its Services. */
+const hostServicesMax = 1_000;
+
+interface BackendOptions {
+  readonly assumesHealthy: boolean;
+  /** Whether each port in use needs endpoints of its own. */
+  readonly countsEachPort: boolean;
+}
 
 /** Finds the Services whose endpoints decide the health of a Gslb's hosts. */
 export class BackendServices {
   readonly #reads: RecordedReads;
-  readonly #assumesHealthy: boolean;
+  readonly #options: BackendOptions;
   readonly #missingPorts = new Set<string>();
   /** Messages about Services whose health check is coarser than their routing. */
   readonly #notes = new Set<string>();
   /** Many hosts can share one backend object. */
   readonly #checked = new Map<Backend, CheckedBackend>();
+  /** The Services, each with its ports in use, whose planning has been counted. */
+  readonly #planned = new Set<string>();
 
-  constructor(reads: RecordedReads, { assumesHealthy }: { readonly assumesHealthy: boolean }) {
+  constructor(reads: RecordedReads, options: BackendOptions) {
     this.#reads = reads;
-    this.#assumesHealthy = assumesHealthy;
+    this.#options = options;
   }
 
   get problems(): readonly ReferenceProblem[] {
@@ -39,32 +53,52 @@ export class BackendServices {
     return [...this.#notes];
   }
 
-  of(all: readonly Backend[]): HostBackends {
+  /** Takes a step for each backend that no earlier host had. */
+  *of(all: readonly Backend[]): Steps<HostBackends> {
     // A proxy response counts only if it is the sole backend. Otherwise an HTTP-to-HTTPS redirect would hide an outage.
     const hasOnlyResponses = all.every(isResponse);
     const backends = hasOnlyResponses ? all : all.filter((backend) => !isResponse(backend));
-    const services = new Map<string, ServiceRef>();
+    const references = new Map<string, ServiceRef[]>();
     const unverifiable = new Set<string>();
     for (const backend of backends) {
-      const checked = this.#checked.get(backend) ?? this.#check(backend);
-      this.#checked.set(backend, checked);
-      if (checked.unverifiable !== undefined) unverifiable.add(checked.unverifiable);
+      if (!this.#checked.has(backend)) yield;
+      const checked = getOrInsert(this.#checked, backend, () => this.#check(backend));
       const { service } = checked;
-      if (service === undefined || (checked.unverifiable !== undefined && this.#assumesHealthy)) continue;
-      const key = `${service.namespace}/${service.name}`;
-      // One usable reference to a Service is enough.
-      const other = services.get(key);
-      if (other === undefined || other.isRefused === true) services.set(key, service);
-      else if (service.isRefused !== true) services.set(key, withPortsOf(other, service));
+      const name = checked.unverifiable ?? service?.name ?? "";
+      this.#reads.cost.checkName(name);
+      this.#reads.cost.spend(textCost(name), hostsAndBackends);
+      if (checked.unverifiable !== undefined) unverifiable.add(checked.unverifiable);
+      if (service !== undefined && (checked.unverifiable === undefined || !this.#options.assumesHealthy))
+        getOrInsert(references, `${service.namespace}/${service.name}`, () => []).push(service);
+      if (Math.max(references.size, unverifiable.size) > hostServicesMax)
+        throw new TooComplexError(`routes a host to over ${counted(hostServicesMax, "backend")}`);
     }
-    const found = { services: [...services.values()] };
+    yield;
+    const found = { services: [...references.values()].map(mergedReference) };
+    this.#spendOnPlanning(found.services);
+    this.#reads.cost.spend(itemCost * unverifiable.size, hostsAndBackends);
     if (unverifiable.size > 0)
-      return this.#assumesHealthy
+      return this.#options.assumesHealthy
         ? { ...found, isServedWithoutService: true }
         : { ...found, unverifiable: [...unverifiable] };
     if (backends.length === 0 || !hasOnlyResponses) return found;
     this.#notes.add("a host that only has redirects or fixed responses is healthy without any Service");
     return { ...found, isServedWithoutService: true };
+  }
+
+  /** Counts the plan's work for a host, which is one step. The plan reuses its results for later hosts. */
+  #spendOnPlanning(services: readonly ServiceRef[]): void {
+    const reads = this.#reads;
+    for (const { namespace, name, ports, isRefused } of services) {
+      const key = `${namespace}/${name}`;
+      reads.cost.spend(itemCost + textCost(key), "combinations of hosts and Services");
+      const use = `${key} ${ports?.join()}`;
+      if (isRefused === true || this.#planned.has(use)) continue;
+      this.#planned.add(use);
+      const times = this.#options.countsEachPort ? (ports?.length ?? 1) : 1;
+      const cost = valueCost(reads.get(serviceObjects, key)) + reads.countingCost(key);
+      reads.cost.spend(times * cost, "Service ports or endpoints");
+    }
   }
 
   #check(backend: Backend): CheckedBackend {
@@ -84,9 +118,10 @@ export class BackendServices {
     const ports = service.spec?.ports ?? [];
     // A headless Service need not list any port.
     if (port === undefined || ports.length === 0) return { service: { namespace, name } };
+    this.#reads.cost.spend(ports.length, "combinations of backends and ports");
     const used =
       typeof containerPort === "number"
-        ? findContainerPort(ports, containerPort, this.#reads.slicesOf(`${namespace}/${name}`, "readiness"))
+        ? findContainerPort(ports, containerPort, this.#reads.sliceSummaries(`${namespace}/${name}`))
         : findPort(ports, { ...backend, port });
     if (used !== undefined)
       return { service: { namespace, name, ...(ports.length > 1 && { ports: [used.name ?? ""] }) } };
@@ -138,15 +173,20 @@ function findPort(
 function findContainerPort(
   ports: readonly ServicePort[],
   number: number,
-  slices: readonly EndpointSlice[],
+  slices: readonly SliceSummary[],
 ): ServicePort | undefined {
+  const targetsOf = targetPortsIn(slices);
   return (
-    ports.find((port) => targetPorts(port, slices).includes(number)) ??
-    ports.find((port) => targetPorts(port, slices).length === 0)
+    ports.find((port) => targetsOf(port).includes(number)) ??
+    ports.find((port) => targetsOf(port).length === 0)
   );
 }
 
-/** Merges two references to one Service. */
-function withPortsOf({ ports, ...service }: ServiceRef, other: ServiceRef): ServiceRef {
-  return ports && other.ports ? { ...service, ports: [...new Set([...ports, ...other.ports])] } : service;
+/** Merges the references to one Service. One usable reference is enough. */
+function mergedReference(references: readonly ServiceRef[]): ServiceRef {
+  const usable = references.filter(({ isRefused }) => isRefused !== true);
+  if (usable.length <= 1) return usable[0] ?? references[0]!;
+  const { ports: _ports, ...service } = usable[0]!;
+  if (usable.some(({ ports }) => ports === undefined)) return service;
+  return { ...service, ports: [...new Set(usable.flatMap(({ ports = [] }) => ports))] };
 }

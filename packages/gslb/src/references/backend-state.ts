@@ -1,12 +1,12 @@
-import type { EndpointSlice, Service } from "@meridian/kube";
+import type { Service } from "@meridian/kube";
 import type { BackendState, ServiceRef } from "../decide/gslb-snapshot.ts";
 import { endpointCounts } from "../decide/health/health.ts";
-import { slicesServing } from "./service-ports.ts";
+import { slicesServing, type SliceSummary } from "./service-ports.ts";
 
 /** A Service's health: whether it exists, and whether one of the ports in use has a ready endpoint. */
 export function backendState(
   service: Service | undefined,
-  allSlices: readonly EndpointSlice[],
+  allSlices: readonly SliceSummary[],
   ports: ServiceRef["ports"],
 ): BackendState {
   if (service === undefined) return { state: "notFound", readyEndpoints: 0 };

@@ -28,6 +28,16 @@ export function hasIssuer(object: KubeObject): boolean {
 
 /** Finds the hosts of a referenced object whose certificate may be on its way. */
 export function certificateRequests(object: KubeObject, reads: RecordedReads): ProbeFacts["certificate"] {
+  const hosts = reads.cost.inOneStep(
+    () => solverHosts(object, reads),
+    () => [],
+  );
+  const solving = new Set(hosts.map((host) => canonicalName(String(host))));
+  const isRequested = hasIssuer(object);
+  return (host) => (solving.has(canonicalName(host)) ? "solving" : isRequested ? "requested" : undefined);
+}
+
+function solverHosts(object: KubeObject, reads: RecordedReads): readonly string[] {
   const { namespace } = object.metadata;
   // A solver can also add its path to the Ingress itself.
   const ingresses = [
@@ -38,7 +48,7 @@ export function certificateRequests(object: KubeObject, reads: RecordedReads): P
     object.apiVersion?.startsWith(gatewayGroup) === true
       ? reads.select(httpRouteObjects, solvers, namespace)
       : [];
-  const hosts = [
+  return [
     ...ingresses
       .flatMap(({ spec }) => spec?.rules ?? [])
       .flatMap(({ host, http }) =>
@@ -46,7 +56,4 @@ export function certificateRequests(object: KubeObject, reads: RecordedReads): P
       ),
     ...routes.flatMap(({ spec }) => spec?.hostnames ?? []),
   ];
-  const solving = new Set(hosts.map((host) => canonicalName(String(host))));
-  const isRequested = hasIssuer(object);
-  return (host) => (solving.has(canonicalName(host)) ? "solving" : isRequested ? "requested" : undefined);
 }

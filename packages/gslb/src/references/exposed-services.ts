@@ -3,10 +3,18 @@ import { splitFamilies } from "../names/address-family.ts";
 import { canonicalName } from "../names/dns-name.ts";
 import type { RecordedReads } from "./reference-source.ts";
 
+/** Only this many of a Service's addresses, labels and selector labels are indexed, because each takes memory and time. */
+export const indexedMax = 1_000;
+const loadBalancerKey = "type LoadBalancer";
+
 /** A Service's external addresses: those of its load balancer, or else `spec.externalIPs`. */
-export function externalAddresses({ spec, status }: Service): readonly LoadBalancerIngress[] {
-  const assigned = spec?.type === "LoadBalancer" ? (status?.loadBalancer?.ingress ?? []) : [];
-  return assigned.length > 0 ? assigned : (spec?.externalIPs ?? []).map((ip) => ({ ip }));
+export function externalAddresses(service: Service): readonly LoadBalancerIngress[] {
+  const assigned = assignedAddresses(service);
+  return assigned.length > 0 ? assigned : (service.spec?.externalIPs ?? []).map((ip) => ({ ip }));
+}
+
+function assignedAddresses({ spec, status }: Service): readonly LoadBalancerIngress[] {
+  return spec?.type === "LoadBalancer" ? (status?.loadBalancer?.ingress ?? []) : [];
 }
 
 /** Whether a Service can be reached from outside the cluster. */
@@ -18,8 +26,10 @@ export function isExposed(spec: Service["spec"]): boolean {
 export function exposedServiceKeys(service: Service): readonly string[] {
   const { metadata, spec = {} } = service;
   if (!isExposed(spec)) return [];
+  const external = (spec.externalIPs ?? []).slice(0, indexedMax).map((ip) => ({ ip }));
   return [
-    ...addressKeys([...externalAddresses(service), ...(spec.externalIPs ?? []).map((ip) => ({ ip }))]),
+    ...(spec.type === "LoadBalancer" ? [loadBalancerKey] : []),
+    ...addressKeys([...assignedAddresses(service).slice(0, indexedMax), ...external]),
     ...labelKeys(metadata.labels ?? {}),
     ...labelKeys(spec.selector ?? {}),
   ];
@@ -31,6 +41,10 @@ export function servicesWithAnyLabel(
   reads: RecordedReads,
 ): readonly Service[] {
   return reads.exposedServices(labelKeys(labels));
+}
+
+export function loadBalancerServices(reads: RecordedReads): readonly Service[] {
+  return reads.exposedServices([loadBalancerKey]);
 }
 
 /** The exposed Services that have an address or a load balancer name. */
@@ -47,5 +61,7 @@ function addressKeys(addresses: readonly LoadBalancerIngress[]): readonly string
 }
 
 function labelKeys(labels: Readonly<Record<string, string>>): readonly string[] {
-  return Object.entries(labels).map(([name, value]) => `label ${name}=${value}`);
+  return Object.keys(labels)
+    .slice(0, indexedMax)
+    .map((name) => `label ${name}=${labels[name]}`);
 }

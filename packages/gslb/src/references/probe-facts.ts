@@ -1,4 +1,5 @@
 import type { Service } from "@meridian/kube";
+import { getOrInsert } from "@meridian/runtime/internal";
 import type { ExposedOutcome } from "../decide/gslb-snapshot.ts";
 import type { ProbeFacts } from "../decide/health/health-check-plan.ts";
 import { readHealthCheck } from "../decide/health/health-check-settings.ts";
@@ -6,7 +7,7 @@ import { splitFamilies } from "../names/address-family.ts";
 import { AnnotationReader } from "../policy/annotation-reader.ts";
 import type { Gslb } from "../resources/gslb.ts";
 import { certificateRequests } from "./certificate-requests.ts";
-import { servicesAt } from "./exposed-services.ts";
+import { indexedMax, servicesAt } from "./exposed-services.ts";
 import type { ResolvedReference } from "./resolve-reference.ts";
 
 /** Reads what a Gslb's active check depends on. `undefined` if it has none. */
@@ -21,24 +22,33 @@ export function probeFacts(
     ...(targets?.A ?? []),
     ...(targets?.AAAA ?? []),
   ]);
-  const inCluster = addresses.filter((ip) =>
-    servicesAt({ ip }, reads).some((service) => isHandledOnNode(service, ip, check.port)),
-  );
+  const handled = new Map<Service, ReadonlySet<string>>();
+  const isInCluster = (ip: string): boolean =>
+    servicesAt({ ip }, reads).some((service) =>
+      getOrInsert(handled, service, () => handledOnNode(service, check.port)).has(ip),
+    );
   const needsCertificate = object !== undefined && check.http?.verifyCertificate === true;
   return {
-    inCluster: new Set(inCluster),
+    inCluster: new Set(
+      reads.cost.inOneStep(
+        () => addresses.filter(isInCluster),
+        () => [],
+      ),
+    ),
     certificate: needsCertificate ? certificateRequests(object, reads) : () => undefined,
   };
 }
 
 /** kube-proxy translates external IPs, and load balancer IPs whose `ipMode` is not `Proxy` (KEP-1860). */
-function isHandledOnNode({ spec, status }: Service, address: string, port: number): boolean {
+function handledOnNode({ spec, status }: Service, port: number): ReadonlySet<string> {
+  const hasPort = (spec?.ports ?? []).some(
+    (each) => each.port === port && (each.protocol ?? "TCP") === "TCP",
+  );
+  if (!hasPort) return new Set();
   const virtual = (status?.loadBalancer?.ingress ?? []).flatMap(({ ip, ipMode }) =>
     ipMode === "Proxy" ? [] : (ip ?? []),
   );
-  const { A, AAAA } = splitFamilies([...virtual, ...(spec?.externalIPs ?? [])]).targets;
-  return (
-    [...A, ...AAAA].includes(address) &&
-    (spec?.ports ?? []).some((each) => each.port === port && (each.protocol ?? "TCP") === "TCP")
-  );
+  const indexed = [virtual, spec?.externalIPs ?? []].flatMap((list) => list.slice(0, indexedMax));
+  const { A, AAAA } = splitFamilies(indexed).targets;
+  return new Set([...A, ...AAAA]);
 }

@@ -1,20 +1,24 @@
 import { objectKey, type KubeObject, type LoadBalancerIngress, type Service } from "@meridian/kube";
 import { getOrInsert } from "@meridian/runtime/internal";
 import type { ProxyPort } from "../decide/gslb-snapshot.ts";
-import { readyEndpoints } from "../decide/health/health.ts";
 import type { Gslb } from "../resources/gslb.ts";
 import { serviceObjects } from "../resources/object-kind.ts";
 import { servicesAt } from "./exposed-services.ts";
 import { teardownOf, type Frontend } from "./kinds/reference-kind.ts";
 import type { RecordedReads } from "./reference-source.ts";
-import { slicesServing, targetPorts, type ServicePort } from "./service-ports.ts";
+import { slicesServing, targetPortsIn, type ServicePort } from "./service-ports.ts";
 
-/** The Service port through which a host's traffic reaches a proxy. */
+/** The ports of a Service through which a host's traffic reaches a proxy. */
 export interface Proxy {
   readonly service: Service;
-  readonly port: ServicePort;
+  readonly ports: readonly ServicePort[];
 }
 
+/** Makes the test for the ports of one Service. */
+type PortRule = (service: Service) => (port: ServicePort) => boolean;
+
+/** The message of an outage is repeated for each host. */
+export const servicesNamedMax = 10;
 const httpPort: ProxyPort = { protocol: "TCP", numbers: [80, 443] };
 const httpsPort: ProxyPort = { protocol: "TCP", numbers: [443, 80] };
 
@@ -33,31 +37,43 @@ export function proxiesAmong(
   { protocol, numbers, names = [], mayBeTargetPort = false }: ProxyPort,
   { reads, known = [] }: { readonly reads: RecordedReads; readonly known?: readonly string[] },
 ): readonly Proxy[] {
-  const candidates = services.flatMap((service) =>
-    (service.spec?.ports ?? []).flatMap((port) =>
-      (port.protocol ?? "TCP") === protocol ? [{ service, port }] : [],
-    ),
-  );
-  const targetsOf = ({ service, port }: Proxy): readonly number[] =>
-    targetPorts(port, reads.slicesOf(objectKey(service.metadata), "readiness"));
-  const rules: ((proxy: Proxy) => boolean)[] = [
-    ({ port }) => names.includes(port.name ?? ""),
+  const wantedNames = new Set(names);
+  const targetsOf = ({ metadata }: Service): ((port: ServicePort) => readonly number[]) =>
+    targetPortsIn(reads.sliceSummaries(objectKey(metadata)));
+  const rules: PortRule[] = [
+    () =>
+      ({ name = "" }) =>
+        wantedNames.has(name),
     ...numbers.map(
-      (number) =>
-        ({ port }: Proxy) =>
-          port.port === number,
+      (number): PortRule =>
+        () =>
+        ({ port }) =>
+          port === number,
     ),
   ];
   if (mayBeTargetPort)
     rules.push(
-      (proxy) => targetsOf(proxy).some((target) => numbers.includes(target)),
+      (service) => {
+        const targets = targetsOf(service);
+        return (port) => targets(port).some((target) => numbers.includes(target));
+      },
       // Without Pods, nothing says which number a named target port stands for.
-      (proxy) =>
-        targetsOf(proxy).length === 0 &&
-        (httpPort.numbers.includes(proxy.port.port) || known.includes(objectKey(proxy.service.metadata))),
+      (service) => {
+        const targets = targetsOf(service);
+        const isKnown = known.includes(objectKey(service.metadata));
+        return (port) => targets(port).length === 0 && (isKnown || httpPort.numbers.includes(port.port));
+      },
     );
+  const candidates = services.flatMap((service) => {
+    const all = service.spec?.ports ?? [];
+    reads.spendOnService(objectKey(service.metadata), 8 + all.length);
+    const ports = all.filter((port) => (port.protocol ?? "TCP") === protocol);
+    return ports.length > 0 ? { service, ports } : [];
+  });
   for (const rule of rules) {
-    const matching = candidates.filter(rule);
+    const matching = candidates
+      .map(({ service, ports }) => ({ service, ports: ports.filter(rule(service)) }))
+      .filter(({ ports }) => ports.length > 0);
     if (matching.length > 0) return matching;
   }
   return [];
@@ -67,29 +83,39 @@ export function proxiesAmong(
 export function proxyOutage(proxies: readonly Proxy[], reads: RecordedReads): string | undefined {
   if (proxies.length === 0 || !proxies.every((proxy) => isDown(proxy, reads))) return undefined;
   return keysOf(proxies)
+    .slice(0, servicesNamedMax)
     .map((key) => `the proxy's Service ${key} has no ready endpoint`)
     .join("; ");
 }
 
 /** Whether EndpointSlices describe the proxy. A Service without them can be served by other means, such as eBPF. */
 export function isTracked({ service }: Proxy, reads: RecordedReads): boolean {
-  const slices = reads.slicesOf(objectKey(service.metadata), "readiness");
+  const slices = reads.sliceSummaries(objectKey(service.metadata));
   return Object.keys(service.spec?.selector ?? {}).length > 0
     ? slices.length > 0
-    : slices.some(({ endpoints }) => (endpoints ?? []).length > 0);
+    : slices.some(({ size }) => size > 0);
 }
 
 function isDown(proxy: Proxy, reads: RecordedReads): boolean {
-  const { service, port } = proxy;
-  const slices = reads.slicesOf(objectKey(service.metadata), "readiness");
+  const { service, ports } = proxy;
+  const names = ports.map(({ name = "" }) => name);
+  const slices = reads.sliceSummaries(objectKey(service.metadata));
   return (
-    isTracked(proxy, reads) &&
-    slicesServing(service, slices, [port.name ?? ""]).every((each) => readyEndpoints(each) === 0)
+    isTracked(proxy, reads) && slicesServing(service, slices, names).every(({ ready }) => ready.length === 0)
   );
 }
 
 export function keysOf(proxies: readonly Proxy[]): readonly string[] {
   return [...new Set(proxies.map(({ service }) => objectKey(service.metadata)))];
+}
+
+/** Memoizes a function of Services. A proxy on every node has hundreds of addresses, all with the same Services. */
+export function oncePerServices<T>(
+  compute: (services: readonly Service[]) => T,
+): (services: readonly Service[]) => T {
+  const known = new Map<string, T>();
+  return (services) =>
+    getOrInsert(known, services.map(({ metadata }) => objectKey(metadata)).join(), () => compute(services));
 }
 
 export interface ProxyAddresses {
@@ -112,9 +138,9 @@ export function proxyState(
     addresses.length > 0
       ? addresses.map((address) => servicesAt(address, reads))
       : [known.flatMap((key) => reads.get(serviceObjects, key) ?? [])];
-  const found = candidates.map((services) => proxiesAmong(services, port, { reads, known }));
+  const found = candidates.map(oncePerServices((services) => proxiesAmong(services, port, { reads, known })));
   const isIdentified = found.every((proxies) => proxies.length > 0);
-  const proxies = found.flat();
+  const proxies = [...new Set(found)].flat();
   return {
     port,
     proxies: keysOf(proxies),

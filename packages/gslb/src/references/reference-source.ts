@@ -1,13 +1,9 @@
-import {
-  matchesLabels,
-  objectKey,
-  type EndpointSlice,
-  type KubeObject,
-  type LabelSelector,
-  type Service,
-} from "@meridian/kube";
+import { type EndpointSlice, type KubeObject, type LabelSelector, type Service } from "@meridian/kube";
+import { readyNodes } from "../decide/health/health.ts";
 import { ownAnnotations } from "../resources/gslb-annotations.ts";
-import { kindName, type ObjectKind } from "../resources/object-kind.ts";
+import { kindName, serviceObjects, type ObjectKind } from "../resources/object-kind.ts";
+import { decodingCost, itemCost, ResolutionCost } from "./resolution-cost.ts";
+import type { SliceSummary } from "./service-ports.ts";
 
 /** The state of a kind's informer cache. Its contents are reliable only when it is `complete`. */
 export type CacheState =
@@ -26,10 +22,12 @@ export interface ReferenceSource {
   get<T extends KubeObject>(kind: ObjectKind<T>, key: string): T | undefined;
   /** The EndpointSlices of a Service, by its `namespace/name`. */
   slicesOf(serviceKey: string): readonly EndpointSlice[];
-  /** The Services that have this key among their `exposedServiceKeys`. */
-  exposedServices(indexKey: string): readonly Service[];
-  /** The objects that the selector matches, and possibly others of that kind and namespace. */
-  candidates<T extends KubeObject>(selection: Selection<T>): readonly T[];
+  /** Like `slicesOf`, but decodes nothing. */
+  sliceSummaries(serviceKey: string): readonly SliceSummary[];
+  /** The keys of the Services that have this key among their `exposedServiceKeys`. */
+  exposedServices(indexKey: string): readonly string[];
+  /** The sorted keys of the objects that the selector matches. */
+  matching(selection: Selection): readonly string[];
   /** Why an object that exists is not cached, if it is not. */
   omission?(kind: Pick<ObjectKind, "group" | "plural">, key: string): string | undefined;
 }
@@ -62,13 +60,19 @@ export interface Selection<T extends KubeObject = KubeObject> {
  * dependency can change the result.
  */
 export class RecordedReads {
+  readonly cost: ResolutionCost = new ResolutionCost();
+  readonly #namespace: string;
   readonly #source: ReferenceSource;
   readonly #objects = new Set<string>();
   readonly #selections: Selection[] = [];
   readonly #kinds = new Set<string>();
   #annotated: Map<string, KubeObject> | undefined;
+  /** The exposed Services whose decoding has been counted. */
+  #exposed: Set<string> | undefined;
 
-  constructor(source: ReferenceSource) {
+  /** @param namespace that of the Gslb */
+  constructor(source: ReferenceSource, namespace: string) {
+    this.#namespace = namespace;
     this.#source = source;
   }
 
@@ -102,9 +106,12 @@ export class RecordedReads {
 
   get<T extends KubeObject>(kind: ObjectKind<T>, key: string): T | undefined {
     this.#kinds.add(kindName(kind));
+    this.cost.checkName(key);
     const dependency = objectDependency(kind, key);
+    const isFirst = !this.#objects.has(dependency);
     this.#objects.add(dependency);
     const object = this.#source.get(kind, key);
+    if (isFirst) this.#spendOnObject(object);
     if (object !== undefined && ownAnnotations(object) !== undefined)
       (this.#annotated ??= new Map()).set(dependency, object);
     return object;
@@ -115,34 +122,90 @@ export class RecordedReads {
     return this.#source.omission?.(kind, key);
   }
 
-  slicesOf(serviceKey: string, part: SlicePart): readonly EndpointSlice[] {
-    this.#objects.add(slicesDependency(serviceKey, part));
-    return this.#source.slicesOf(serviceKey);
+  /** The EndpointSlices of a Service, for a reader that needs only their ports and whether any endpoint is ready. */
+  sliceSummaries(serviceKey: string): readonly SliceSummary[] {
+    this.#objects.add(slicesDependency(serviceKey, "readiness"));
+    const slices = this.#source.sliceSummaries(serviceKey);
+    this.spendOnService(serviceKey, portCount(slices));
+    return slices;
+  }
+
+  /** The nodes on which a Service has ready endpoints, sorted. */
+  readyNodes(serviceKey: string): readonly string[] {
+    this.#objects.add(slicesDependency(serviceKey, "nodes"));
+    for (const { size } of this.#source.sliceSummaries(serviceKey))
+      this.cost.spend(itemCost + 8 * size, "endpoints");
+    return [...new Set(this.#source.slicesOf(serviceKey).flatMap(readyNodes))].sort();
+  }
+
+  /** What it costs a plan to count the endpoints of a Service once. */
+  countingCost(serviceKey: string): number {
+    const slices = this.#source.sliceSummaries(serviceKey);
+    return slices.reduce((sum, { size }) => sum + (size >> 2), portCount(slices));
   }
 
   /** The exposed Services that have any of these index keys, sorted by name. */
   exposedServices(indexKeys: readonly string[]): readonly Service[] {
-    const found = new Map<string, Service>();
+    const found = new Set<string>();
     for (const indexKey of indexKeys) {
+      this.cost.spend(itemCost / 2, "addresses or selector labels");
+      this.cost.checkName(indexKey);
       this.#objects.add(exposedServicesDependency(indexKey));
-      for (const service of this.#source.exposedServices(indexKey))
-        found.set(objectKey(service.metadata), service);
+      for (const key of this.#source.exposedServices(indexKey)) {
+        this.spendOnService(key, 8);
+        found.add(key);
+      }
     }
-    return [...found.keys()].sort().map((key) => found.get(key)!);
+    return [...found].sort().map((key) => {
+      const service = this.#source.get(serviceObjects, key)!;
+      if (this.#isOwn(key) && !(this.#exposed ??= new Set()).has(key)) {
+        this.#exposed.add(key);
+        this.#spendOnObject(service);
+      }
+      return service;
+    });
   }
 
-  /** Objects whose labels match, in the order of their keys, in one namespace or in all. */
+  /**
+   * Counts work on a Service only if it is in the Gslb's namespace. Any other namespace can make its Services look like
+   * the proxy's, and must not be able to take this Gslb past a limit.
+   */
+  spendOnService(serviceKey: string, cost: number): void {
+    if (this.#isOwn(serviceKey)) this.cost.spend(cost, "combinations of addresses, Services and ports");
+  }
+
+  /** The sorted keys of the objects whose labels match, in one namespace or in all. */
+  selectKeys(kind: ObjectKind, selector: LabelSelector, namespace?: string): readonly string[] {
+    this.#kinds.add(kindName(kind));
+    const selection = { kind, selector, namespace };
+    this.#selections.push(selection);
+    return this.#source.matching(selection);
+  }
+
+  /** Like `selectKeys`, and decodes the objects. */
   select<T extends KubeObject>(
     kind: ObjectKind<T>,
     selector: LabelSelector,
     namespace?: string,
   ): readonly T[] {
-    this.#kinds.add(kindName(kind));
-    const selection = { kind, selector, namespace };
-    this.#selections.push(selection);
-    return this.#source
-      .candidates(selection)
-      .filter((object) => matchesLabels(selector, object.metadata.labels))
-      .toSorted((a, b) => (objectKey(a.metadata) < objectKey(b.metadata) ? -1 : 1));
+    return this.selectKeys(kind, selector, namespace).map((key) => {
+      const object = this.#source.get(kind, key)!;
+      this.#spendOnObject(object);
+      return object;
+    });
   }
+
+  #isOwn(key: string): boolean {
+    return key.startsWith(`${this.#namespace}/`);
+  }
+
+  /** Nodes are free, because no tenant controls their number. */
+  #spendOnObject(object: KubeObject | undefined): void {
+    if (this.cost.isCounting && object?.kind !== "Node")
+      this.cost.spend(decodingCost(object), "or too large related objects");
+  }
+}
+
+function portCount(slices: readonly SliceSummary[]): number {
+  return slices.reduce((sum, { ports }) => sum + 1 + ports.length, 0);
 }

@@ -6,6 +6,9 @@ import { ingressKind } from "./kinds/ingress/ingress-kind.ts";
 import type { ReferenceKind } from "./kinds/reference-kind.ts";
 import { referenceKindOf, supportedText } from "./kinds/reference-kinds.ts";
 
+/** A selector may be matched against every object of its namespace in one step. */
+const selectorSizeMax = 128;
+
 export type ReferenceTarget =
   /** The Ingress created from `spec.ingress`, which has the Gslb's name. */
   | { readonly by: "embedded"; readonly kind: ReferenceKind; readonly key: string }
@@ -39,10 +42,15 @@ export function referenceTarget(gslb: Gslb): ReferenceTarget {
     );
   const namespace = ref.namespace === undefined || ref.namespace === "" ? ownNamespace : ref.namespace;
   if (ref.name !== undefined && ref.name !== "") return { by: "name", kind, key: `${namespace}/${ref.name}` };
-  if (!hasSelector(ref))
+  if (selectorSize(ref) === 0)
     return nothing(
       "InvalidReference",
       "neither name nor label selector specified in ResourceRef; set spec.resourceRef.name or spec.resourceRef.matchLabels",
+    );
+  if (selectorSize(ref) > selectorSizeMax)
+    return nothing(
+      "TooComplex",
+      `the label selector of spec.resourceRef has over ${selectorSizeMax} keys and values; use fewer, or set spec.resourceRef.name`,
     );
   try {
     return { by: "selector", kind, namespace, selector: labelSelectorFromSpec(ref) };
@@ -71,8 +79,9 @@ function isEmpty(ref: ResourceReference): boolean {
   );
 }
 
-function hasSelector(ref: ResourceReference): boolean {
-  return Object.keys(ref.matchLabels ?? {}).length > 0 || (ref.matchExpressions ?? []).length > 0;
+function selectorSize({ matchLabels, matchExpressions }: ResourceReference): number {
+  const labelsSize = 2 * Object.keys(matchLabels ?? {}).length;
+  return (matchExpressions ?? []).reduce((sum, { values }) => sum + 1 + (values?.length ?? 0), labelsSize);
 }
 
 function nothing(reason: ReferenceFailure["reason"], message: string): ReferenceTarget {

@@ -1,10 +1,11 @@
-import { objectKey, type Ingress, type KubeObject } from "@meridian/kube";
+import { objectKey, parseObjectKey, type Ingress, type KubeObject } from "@meridian/kube";
 import type { ReferenceFailure, ReferenceOutcome } from "../decide/gslb-snapshot.ts";
 import { canonicalName } from "../names/dns-name.ts";
 import { graceOf } from "../resources/deleted-gslb.ts";
 import { ignoreDataPlaneAnnotation, isAnnotationTrue } from "../resources/gslb-annotations.ts";
 import type { Gslb } from "../resources/gslb.ts";
 import { finish, type Steps } from "../tasks/steps.ts";
+import { truncatedList } from "../text/phrases.ts";
 import { embeddedRouting } from "./kinds/ingress/embedded-routing.ts";
 import { findObject, omittedObject, unavailableKind, type Found } from "./find-object.ts";
 import {
@@ -18,7 +19,11 @@ import {
 import { misplacedAnnotations } from "./misplaced-annotations.ts";
 import { RecordedReads, type ReferenceSource } from "./reference-source.ts";
 import { referenceTarget, type ReferenceTarget } from "./reference-target.ts";
+import { TooComplexError } from "./resolution-cost.ts";
 import { serverList } from "./server-list.ts";
+
+/** A condition has no room for more problems or notes. */
+const messagesMax = 100;
 
 /** The hosts and addresses of the object that a Gslb refers to. */
 export interface ResolvedReference {
@@ -38,9 +43,9 @@ export function resolveReference(gslb: Gslb, source: ReferenceSource): ResolvedR
   return finish(resolveInSteps(gslb, source));
 }
 
-/** Like `resolveReference`. Yields only if the object has many hosts. */
+/** Like `resolveReference`. Yields only if the object has many hosts, or is costly to resolve. */
 export function* resolveInSteps(gslb: Gslb, source: ReferenceSource): Steps<ResolvedReference> {
-  const reads = new RecordedReads(source);
+  const reads = new RecordedReads(source, gslb.metadata.namespace ?? "");
   const target = referenceTarget(gslb);
   if (target.by === "nothing") return failed({ target, reads }, target.why);
   const ignoresStatus = isAnnotationTrue(gslb, ignoreDataPlaneAnnotation);
@@ -52,7 +57,11 @@ export function* resolveInSteps(gslb: Gslb, source: ReferenceSource): Steps<Reso
       target,
       reads,
       object: stored,
-      outcome: yield* outcomeOf(embeddedRouting(gslb, stored, reads), gslb, reads),
+      outcome: yield* outcomeOf(() => embeddedRouting(gslb, stored, reads), {
+        gslb,
+        reads,
+        subject: "spec.ingress",
+      }),
       objectAddresses: () =>
         stored === undefined
           ? addressesFrom([])
@@ -68,13 +77,18 @@ export function* resolveInSteps(gslb: Gslb, source: ReferenceSource): Steps<Reso
   if (found.is === "missing") return failed({ target, reads }, found.why);
 
   const { object } = found;
+  const subject = `${target.kind.objects.kind} ${objectKey(object.metadata)}`;
+  const context = { gslb, reads, subject };
   const malformed = (error: unknown): string =>
-    `${target.kind.objects.kind} ${objectKey(object.metadata)} is malformed: ${(error as Error).message}; correct it, or its CustomResourceDefinition`;
+    `${subject} is malformed: ${(error as Error).message}; correct it, or its CustomResourceDefinition`;
   // A CRD without a schema lets malformed objects in, and one of them must not stop the other Gslbs.
   const objectAddresses = (gateways?: readonly string[]): ObjectAddresses => {
     try {
-      return target.kind.objectAddresses(object, { reads, gateways, ignoresStatus });
+      const addresses = target.kind.objectAddresses(object, { reads, gateways, ignoresStatus });
+      reads.cost.spend(16 * addresses.entries.length, "addresses");
+      return addresses;
     } catch (error) {
+      if (error instanceof TooComplexError) throw error;
       return { ...addressProblem(malformed(error)), isUnknown: true };
     }
   };
@@ -84,19 +98,44 @@ export function* resolveInSteps(gslb: Gslb, source: ReferenceSource): Steps<Reso
       reads,
       object,
       objectAddresses,
-      outcome: yield* outcomeOf(target.kind.routing(object, gslb, reads), gslb, reads),
+      outcome: yield* outcomeOf(() => target.kind.routing(object, gslb, reads), context),
     };
   } catch (error) {
     return {
       target,
       reads,
       objectAddresses,
-      outcome: yield* outcomeOf(unusable(malformed(error)), gslb, reads),
+      outcome: yield* outcomeOf(() => unusable(malformed(error)), context),
     };
   }
 }
 
-function* outcomeOf(routing: Routing, gslb: Gslb, reads: RecordedReads): Steps<ResolvedReference["outcome"]> {
+interface OutcomeContext {
+  readonly gslb: Gslb;
+  readonly reads: RecordedReads;
+  /** Names the referenced object in messages. */
+  readonly subject: string;
+}
+
+function* outcomeOf(
+  route: () => Routing | Steps<Routing>,
+  context: OutcomeContext,
+): Steps<ResolvedReference["outcome"]> {
+  try {
+    return yield* context.reads.cost.inSteps(routedOutcome(route, context));
+  } catch (error) {
+    if (!(error instanceof TooComplexError)) throw error;
+    const message = `${context.subject} ${error.message}; simplify it, or split it between several Gslbs`;
+    return { kind: "failed", reason: "TooComplex", message, gone: false };
+  }
+}
+
+function* routedOutcome(
+  route: () => Routing | Steps<Routing>,
+  { gslb, reads }: OutcomeContext,
+): Steps<ResolvedReference["outcome"]> {
+  const started = route();
+  const routing = "is" in started ? started : yield* started;
   if (routing.is === "pending") return { kind: "pending" };
   if (routing.is === "missing") return { kind: "failed", ...routing.why };
   const grace = graceOf(gslb);
@@ -104,14 +143,14 @@ function* outcomeOf(routing: Routing, gslb: Gslb, reads: RecordedReads): Steps<R
     ? routing.hosts.filter(({ host }) => grace.hosts.has(canonicalName(host)))
     : routing.hosts;
   const { servers, notes, proxies, ...list } = yield* serverList(hosts, gslb, reads);
-  const problems = [...routing.problems, ...list.problems];
+  const problems = [...routing.problems, ...list.problems].slice(0, messagesMax);
   const warnings = misplacedAnnotations(gslb, reads.annotated);
   return {
     kind: "resolved",
     servers,
     ...(problems.length > 0 && { problems }),
     ...(proxies.length > 0 && { proxies }),
-    ...(notes.length > 0 && { notes }),
+    ...(notes.length > 0 && { notes: notes.slice(0, messagesMax) }),
     ...(warnings.length > 0 && { warnings }),
     ...(routing.isCanary === true && { isCanary: true }),
   };
@@ -121,12 +160,12 @@ function bySelector(
   { kind: { objects }, namespace, selector }: Extract<ReferenceTarget, { by: "selector" }>,
   reads: RecordedReads,
 ): Found<KubeObject> {
-  const found = reads.select(objects, selector, namespace);
-  if (found.length === 1)
-    return findObject(reads, objects, { key: objectKey(found[0]!.metadata), namedBy: "spec.resourceRef" });
+  const found = reads.selectKeys(objects, selector, namespace);
+  if (found.length === 1) return findObject(reads, objects, { key: found[0]!, namedBy: "spec.resourceRef" });
   const unavailable = unavailableKind(reads, objects);
   if (unavailable !== undefined) return unavailable;
-  const names = found.length === 0 ? "" : ` (${found.map(({ metadata }) => metadata.name).join(", ")})`;
+  const all = found.map((key) => parseObjectKey(key).name);
+  const names = found.length === 0 ? "" : ` (${truncatedList(all, 10)})`;
   const message = `exactly 1 ${objects.kind} resource expected but ${found.length} were found in namespace ${namespace}${names}; correct the labels or the selector of spec.resourceRef`;
   const isNone = found.length === 0;
   return { is: "missing", why: { reason: isNone ? "NotFound" : "NotExactlyOne", message, gone: isNone } };

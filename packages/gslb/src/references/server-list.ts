@@ -8,11 +8,13 @@ import {
   booleanAnnotationProblems,
 } from "../resources/gslb-annotations.ts";
 import type { Gslb, GslbProxy } from "../resources/gslb.ts";
-import { unslicedHostsMax, type Steps } from "../tasks/steps.ts";
+import type { Steps } from "../tasks/steps.ts";
+import { groupBy } from "../text/group-by.ts";
 import { BackendServices } from "./backend-services.ts";
 import type { Backend } from "./backend.ts";
 import type { Frontend, HostRouting } from "./kinds/reference-kind.ts";
 import type { RecordedReads } from "./reference-source.ts";
+import { hostsAndBackends, valueCost } from "./resolution-cost.ts";
 
 export interface ServerList {
   readonly servers: readonly Server[];
@@ -27,32 +29,40 @@ export function* serverList(
   gslb: Gslb,
   reads: RecordedReads,
 ): Steps<ServerList> {
-  const isLarge = rules.length > unslicedHostsMax;
-  const hosts = new Map<string, { host: string; backends: Set<Backend>; frontends: Set<Frontend> }>();
+  const { cost } = reads;
+  cost.setHostCount(rules.length);
+  const hosts = new Map<string, HostRouting[]>();
   for (const rule of rules) {
-    if (isLarge) yield;
+    yield;
     const host = withoutFinalDot(rule.host);
-    if (host === "") continue;
-    const merged = hosts.get(canonicalName(host)) ?? { host, backends: new Set(), frontends: new Set() };
-    hosts.set(canonicalName(host), merged);
-    for (const backend of rule.backends) merged.backends.add(backend);
-    if (rule.frontend !== undefined) merged.frontends.add(rule.frontend);
+    if (host !== "") getOrInsert(hosts, canonicalName(host), () => []).push(rule);
   }
   const services = new BackendServices(reads, {
     assumesHealthy: isAnnotationTrue(gslb, assumeHealthyAnnotation),
+    countsEachPort: gslb.spec?.serviceHealthPolicy === "All",
   });
   const ignoresStatus = isAnnotationTrue(gslb, ignoreDataPlaneAnnotation);
-  // The hosts of an Ingress share their frontends, and then their data plane is judged once.
-  const states = new Map<Frontend, FrontendState>();
+  // Hosts with equal states share one, and then their data plane is judged once.
+  const states = new Map<Frontend | string, FrontendState>();
   const stateOf = (frontends: readonly Frontend[]): FrontendState => {
-    const state = (): FrontendState =>
-      frontendState(ignoresStatus ? frontends.map(({ gateway }) => ({ gateway })) : frontends);
-    return frontends.length === 1 ? getOrInsert(states, frontends[0]!, state) : state();
+    const shared = (): FrontendState => {
+      cost.spend(8 * frontends.length, "combinations of hosts and listeners");
+      const state = frontendState(ignoresStatus ? frontends.map(({ gateway }) => ({ gateway })) : frontends);
+      return getOrInsert(states, JSON.stringify(state), () => state);
+    };
+    return frontends.length === 1 ? getOrInsert(states, frontends[0]!, shared) : shared();
   };
   const servers: Server[] = [];
-  for (const { host, backends, frontends } of hosts.values()) {
-    servers.push({ host, ...services.of([...backends]), ...stateOf([...frontends]) });
-    if (isLarge) yield;
+  for (const own of hosts.values()) {
+    const backends = new Set<Backend>();
+    for (const list of new Set(own.map((rule) => rule.backends))) {
+      cost.spend(2 * list.length, hostsAndBackends);
+      for (const backend of list) backends.add(backend);
+    }
+    const state = stateOf(distinct(own.map(({ frontend }) => frontend)));
+    cost.spend(8 * valueCost(state.gateways), "combinations of hosts and Gateways");
+    servers.push({ host: withoutFinalDot(own[0]!.host), ...(yield* services.of([...backends])), ...state });
+    yield;
   }
   const invalid = booleanAnnotationProblems(gslb).map((message) => ({
     reason: "InvalidAnnotation" as const,
@@ -82,7 +92,9 @@ function frontendState(frontends: readonly Frontend[]): FrontendState {
   const accepting = frontends.filter(({ outage }) => outage === undefined);
   const running = accepting.filter(({ proxyOutage }) => proxyOutage === undefined);
   const gateways = distinct((running.length > 0 ? running : frontends).map(({ gateway }) => gateway));
-  const ports = distinct(accepting.map(({ port }) => port));
+  const ports = groupBy(distinct(accepting.map(({ port }) => port)), (port) => JSON.stringify(port)).map(
+    ([port]) => port,
+  );
   const hasKnownProxy = accepting.some(({ proxies = [] }) => proxies.length > 0);
   const state = {
     ...(gateways.length > 0 && { gateways }),

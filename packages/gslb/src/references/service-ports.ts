@@ -1,6 +1,17 @@
 import type { EndpointSlice, Service } from "@meridian/kube";
+import { getOrInsert } from "@meridian/runtime/internal";
+import { endpointSummary, type EndpointSummary } from "../decide/health/health.ts";
 
 export type ServicePort = NonNullable<NonNullable<Service["spec"]>["ports"]>[number];
+
+/** What health needs of an EndpointSlice. It is cached, so that no reconcile decodes the endpoints of a large Service. */
+export interface SliceSummary extends EndpointSummary {
+  readonly ports: NonNullable<EndpointSlice["ports"]>;
+}
+
+export function sliceSummary(slice: EndpointSlice): SliceSummary {
+  return Object.assign(endpointSummary(slice), { ports: slice.ports ?? [] });
+}
 
 /**
  * The EndpointSlices whose endpoints receive the traffic of some of a Service's ports. Pods that lack a named target
@@ -10,31 +21,37 @@ export type ServicePort = NonNullable<NonNullable<Service["spec"]>["ports"]>[num
  */
 export function slicesServing(
   { spec }: Service,
-  slices: readonly EndpointSlice[],
+  slices: readonly SliceSummary[],
   names?: readonly string[],
-): readonly EndpointSlice[] {
+): readonly SliceSummary[] {
   const all = spec?.ports ?? [];
-  const wanted = all.filter(({ name = "" }) => names?.includes(name) ?? true);
+  const used = names && new Set(names);
+  const wanted = all.filter((port) => used?.has(nameOf(port)) ?? true);
   if (wanted.length === 0) return slices;
-  return slices.filter((slice) => {
-    if (wanted.some((port) => slicePort(slice, port) !== undefined)) return true;
+  const wantedNames = new Set(wanted.map(nameOf));
+  let allNames: ReadonlySet<string> | undefined;
+  const hasNumericTarget = !wanted.every(hasNamedTarget);
+  return slices.filter(({ ports }) => {
+    if (ports.some((port) => wantedNames.has(nameOf(port)))) return true;
     // ingress-nginx falls back to a numeric target port, so a hand-written slice need not list the port.
-    const listsOtherPorts = all.some((port) => slicePort(slice, port) !== undefined);
-    return !listsOtherPorts && !wanted.every(hasNamedTarget);
+    return (
+      hasNumericTarget && !ports.some((port) => (allNames ??= new Set(all.map(nameOf))).has(nameOf(port)))
+    );
   });
 }
 
-/** The container ports that a Service port leads to. Empty for a named target port that no Pod has. */
-export function targetPorts(port: ServicePort, slices: readonly EndpointSlice[]): readonly number[] {
-  if (!hasNamedTarget(port)) return [Number(port.targetPort || port.port)];
-  return slices.flatMap((slice) => slicePort(slice, port)?.port ?? []);
+/** Looks up the container ports that a Service port leads to. There are none for a named target port that no Pod has. */
+export function targetPortsIn(slices: readonly SliceSummary[]): (port: ServicePort) => readonly number[] {
+  const byName = new Map<string, number[]>();
+  for (const { ports } of slices)
+    for (const each of ports)
+      if (typeof each.port === "number") getOrInsert(byName, nameOf(each), () => []).push(each.port);
+  return (port) =>
+    hasNamedTarget(port) ? (byName.get(nameOf(port)) ?? []) : [Number(port.targetPort || port.port)];
 }
 
-function slicePort(
-  { ports }: EndpointSlice,
-  { name = "" }: ServicePort,
-): { readonly port?: number | null } | undefined {
-  return ports?.find((each) => (each.name ?? "") === name);
+function nameOf({ name }: { readonly name?: string | null }): string {
+  return name ?? "";
 }
 
 function hasNamedTarget({ targetPort }: ServicePort): boolean {

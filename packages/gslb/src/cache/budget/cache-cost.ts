@@ -1,5 +1,6 @@
 import { objectKey, type EndpointSlice, type KubeObject } from "@meridian/kube";
 import { serviceKeyOf } from "../cache-transforms.ts";
+import { exposureIndexBytes } from "../exposure-index.ts";
 import { labelIndexBytes } from "../label-index.ts";
 import { referenceTarget } from "../../references/reference-target.ts";
 import type { Gslb } from "../../resources/gslb.ts";
@@ -25,13 +26,19 @@ export function cacheDemandOf(
     kind,
     key,
     since: Date.parse(object.metadata.creationTimestamp ?? "") || 0,
-    bytes: entryBytes + jsonBytes(json) + labelIndexBytes(object),
+    bytes: entryBytes + jsonBytes(json) + labelIndexBytes(object) + indexBytes(object, kind),
     usedAs: (kind === "EndpointSlice" && serviceKeyOf(object as EndpointSlice)?.[0]) || key,
     served: undefined,
   };
   if (kind !== "Gslb") return demand;
   const served = servedBy(object, peerCount);
   return { ...demand, served, bytes: gslbFactor * demand.bytes + (served === undefined ? idleGslbBytes : 0) };
+}
+
+function indexBytes(object: KubeObject, kind: string): number {
+  if (kind === "Service") return exposureIndexBytes(object);
+  // A slice's summary keeps its ports decoded.
+  return kind === "EndpointSlice" ? 64 * Math.max(0, ((object as EndpointSlice).ports?.length ?? 0) - 8) : 0;
 }
 
 /** Ordinary JSON has about one value per 16 bytes. Denser JSON is charged per value, because decoding it costs more. */

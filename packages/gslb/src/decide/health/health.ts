@@ -1,4 +1,5 @@
 import type { ServiceHealthPolicy } from "../../resources/gslb.ts";
+import { wideTextHash } from "../text-hash.ts";
 
 /** The health of one Service: it has a ready endpoint, has none, or does not exist. */
 export type BackendHealth = "healthy" | "unhealthy" | "notFound";
@@ -54,7 +55,7 @@ export function countEndpoints(slices: readonly SliceEndpoints[]): {
   readonly ready: number;
   readonly all: number;
 } {
-  const { ready, all } = endpointCounts(slices);
+  const { ready, all } = endpointCounts(slices.map(endpointSummary));
   return { ready, all };
 }
 
@@ -66,7 +67,7 @@ interface EndpointCounts {
 }
 
 /** Like `countEndpoints`, and also counts the terminating ones. */
-export function endpointCounts(slices: readonly SliceEndpoints[]): Readonly<EndpointCounts> {
+export function endpointCounts(slices: readonly EndpointSummary[]): Readonly<EndpointCounts> {
   let counts: EndpointCounts = { ready: 0, all: 0, terminating: 0 };
   for (const family of new Set(slices.map(({ addressType }) => addressType))) {
     const own = countFamily(slices.filter(({ addressType }) => addressType === family));
@@ -76,21 +77,59 @@ export function endpointCounts(slices: readonly SliceEndpoints[]): Readonly<Endp
   return counts;
 }
 
-/** Reads each endpoint once, because every Gslb of a large Service calls this after every change. */
-function countFamily(slices: readonly SliceEndpoints[]): EndpointCounts {
-  const addresses = new Set<string>();
+function countFamily(slices: readonly EndpointSummary[]): EndpointCounts {
+  const ready = slices.map((slice) => slice.ready);
+  const unready = slices.map((slice) => slice.unready).filter(({ length }) => length > 0);
+  const readyCount = countDistinct(ready);
+  return {
+    ready: readyCount,
+    all: unready.length === 0 ? readyCount : countDistinct([...ready, ...unready]),
+    terminating: slices.reduce((sum, { terminating }) => sum + terminating, 0),
+  };
+}
+
+/** Sorts a typed array, which allocates far less than a set of that many numbers. */
+function countDistinct(lists: readonly (readonly number[])[]): number {
+  const all = new Float64Array(lists.reduce((sum, { length }) => sum + length, 0));
+  let filled = 0;
+  for (const list of lists) {
+    all.set(list, filled);
+    filled += list.length;
+  }
+  all.sort();
+  let count = 0;
+  for (let at = 0; at < all.length; at++) if (at === 0 || all[at] !== all[at - 1]) count += 1;
+  return count;
+}
+
+/** The endpoints of a slice, in a form that is small enough to keep. The lists hold hashes of addresses. */
+export interface EndpointSummary {
+  readonly addressType: string | undefined;
+  readonly ready: readonly number[];
+  readonly unready: readonly number[];
+  readonly terminating: number;
+  /** The number of all endpoints. */
+  readonly size: number;
+}
+
+export function endpointSummary({ addressType, endpoints }: SliceEndpoints): EndpointSummary {
+  const ready: string[] = [];
   const unready: string[] = [];
   let terminating = 0;
-  for (const { endpoints } of slices)
-    for (const endpoint of endpoints ?? []) {
-      const address = endpoint.addresses?.[0];
-      if (isReady(endpoint)) addresses.add(address!);
-      else if (endpoint.conditions?.terminating === true) terminating += 1;
-      else if (address !== undefined) unready.push(address);
-    }
-  const ready = addresses.size;
-  for (const address of unready) addresses.add(address);
-  return { ready, all: addresses.size, terminating };
+  for (const endpoint of endpoints ?? []) {
+    const address = endpoint.addresses?.[0];
+    if (isReady(endpoint)) ready.push(address!);
+    else if (endpoint.conditions?.terminating === true) terminating += 1;
+    else if (address !== undefined) unready.push(address);
+  }
+  const size = endpoints?.length ?? 0;
+  return {
+    addressType,
+    ready: ready.map(wideTextHash),
+    unready: unready.map(wideTextHash),
+    terminating,
+    size,
+  };
 }
 
 /** The part of an EndpointSlice that health depends on. */

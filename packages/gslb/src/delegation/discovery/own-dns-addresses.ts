@@ -1,4 +1,12 @@
-import { objectKey, type Ingress, type LoadBalancerIngress, type Service } from "@meridian/kube";
+import {
+  matchesLabels,
+  objectKey,
+  parseLabelSelector,
+  type LabelSelector,
+  type Ingress,
+  type LoadBalancerIngress,
+  type Service,
+} from "@meridian/kube";
 import type { OperatorConfig } from "../../config/operator-config.ts";
 import { splitFamilies, type AddressFamily } from "../../names/address-family.ts";
 import { knownAddresses, type AddressLookupState } from "../../references/addresses/exposed-addresses.ts";
@@ -11,8 +19,11 @@ export type OwnAddressConfig = Pick<
   "dnsAddresses" | "exposedAddresses" | "dnsServiceType" | "podNamespace"
 >;
 
+export const ipSourceSelector: LabelSelector = parseLabelSelector("k8gb.io/ip-source=true");
+
 export interface OwnAddressSources {
   readonly services: (namespace: string) => readonly Service[];
+  /** Must include the first Ingress, by key, that `ipSourceSelector` matches. */
   readonly ingresses: () => readonly Ingress[];
   readonly lookUp: (hostname: string) => AddressLookupState;
 }
@@ -87,7 +98,7 @@ function addressesOf(entry: LoadBalancerIngress, lookUp: OwnAddressSources["look
 function ofLabelledIngress(sources: OwnAddressSources): OwnAddresses {
   const labelled = sources
     .ingresses()
-    .filter(({ metadata: { labels } }) => labels?.["k8gb.io/ip-source"] === "true")
+    .filter(({ metadata: { labels } }) => matchesLabels(ipSourceSelector, labels))
     .sort((a, b) => (objectKey(a.metadata) < objectKey(b.metadata) ? -1 : 1));
   const ingress = labelled[0];
   if (ingress === undefined)

@@ -4,6 +4,7 @@ import type { ClusterCache } from "../../cache/cluster-cache.ts";
 import { CoreDnsConfigMap } from "../../delegation/coredns-config-map.ts";
 import { FleetLookup } from "../../delegation/discovery/fleet-lookup.ts";
 import {
+  ipSourceSelector,
   ownAddressKey,
   ownDnsAddresses,
   type OwnAddresses,
@@ -19,6 +20,7 @@ import { localTargetsZone, nameServerName, type ZonePair } from "../../names/zon
 import type { Instrumentation } from "../../observability/instrumentation.ts";
 import { lookUpAddresses } from "../../references/addresses/address-cache.ts";
 import { dnsTypeLabel, type DnsEndpoint } from "../../resources/dns-endpoint.ts";
+import { ingressObjects } from "../../resources/object-kind.ts";
 import type { TaskScope } from "../../tasks/task-scope.ts";
 import type { OperatorOptions } from "../options.ts";
 import type { Sources } from "../sources.ts";
@@ -93,7 +95,11 @@ export function assembleDelegation(runtime: Runtime, options: Options, inputs: I
       addresses.reading(ownAddressKey, (lookUp) =>
         ownDnsAddresses(config, {
           services: (inNamespace) => cache.services.lister.list(inNamespace),
-          ingresses: () => cache.ingresses.lister.list(),
+          ingresses: () =>
+            cache
+              .matching({ kind: ingressObjects, selector: ipSourceSelector })
+              .slice(0, 1)
+              .map((key) => cache.get(ingressObjects, key)!),
           lookUp,
         }),
       ),

@@ -4,8 +4,9 @@ import { familyOf } from "../../names/address-family.ts";
 import { healthCheckAnnotations } from "../../resources/gslb-annotations.ts";
 import { truncatedList } from "../../text/phrases.ts";
 import { servicesAt } from "../exposed-services.ts";
-import { isTracked, proxiesAmong, proxyOutage } from "../proxies.ts";
+import { isTracked, oncePerServices, proxiesAmong, proxyOutage } from "../proxies.ts";
 import type { RecordedReads } from "../reference-source.ts";
+import { itemCost } from "../resolution-cost.ts";
 import { objectSource } from "./exposed-addresses.ts";
 
 type Resolved = Extract<ReferenceOutcome, { kind: "resolved" }>;
@@ -27,6 +28,16 @@ const addressesNamedMax = 4;
 
 /** Judges each address of each host by the Service that carries the host's traffic there, wherever the address comes from. */
 export function withAddressHealth(reference: Resolved, facts: AddressFacts): Resolved {
+  return facts.reads.cost.inOneStep(
+    () => judgeHosts(reference, facts),
+    (error) => {
+      const message = `the proxy is not checked at each address, because the Gslb ${error.message}; use fewer`;
+      return { ...reference, problems: [...(reference.problems ?? []), { reason: "TooComplex", message }] };
+    },
+  );
+}
+
+function judgeHosts(reference: Resolved, facts: AddressFacts): Resolved {
   const known = reference.proxies?.map(({ service }) => service) ?? [];
   /** Many hosts share their data plane and their addresses. */
   const verdicts = new Map<ExposedOutcome, Map<DataPlane, Verdict>>();
@@ -76,13 +87,15 @@ function judge(
   const leadsToKnownProxy = dataPlane.hasKnownProxy && exposed.source !== objectSource;
   const down = new Map<string, string>();
   const unchecked: string[] = [];
+  const stateOf = oncePerServices((services) => {
+    reads.cost.spend(itemCost * dataPlane.ports.length, "combinations of addresses and listeners");
+    const proxies = dataPlane.ports.flatMap((port) => proxiesAmong(services, port, { reads, known }));
+    if (proxies.length === 0) return { why: host.outage, isChecked: leadsToKnownProxy };
+    return { why: proxyOutage(proxies, reads), isChecked: proxies.every((each) => isTracked(each, reads)) };
+  });
   for (const ip of addresses) {
     const hostname = hostnames?.get(ip);
-    const services = servicesAt(hostname === undefined ? { ip } : { ip, hostname }, reads);
-    const proxies = dataPlane.ports.flatMap((port) => proxiesAmong(services, port, { reads, known }));
-    const why = proxies.length > 0 ? proxyOutage(proxies, reads) : host.outage;
-    const isChecked =
-      proxies.length > 0 ? proxies.every((each) => isTracked(each, reads)) : leadsToKnownProxy;
+    const { why, isChecked } = stateOf(servicesAt(hostname === undefined ? { ip } : { ip, hostname }, reads));
     if (why !== undefined) down.set(ip, why);
     else if (!isChecked) unchecked.push(hostname ?? ip);
   }

@@ -1,10 +1,16 @@
 import type { ExposedOutcome, Server } from "../../decide/gslb-snapshot.ts";
 import { noTargets } from "../../names/address-family.ts";
+import { exposedAddressesAnnotation } from "../../resources/gslb-annotations.ts";
 import type { Gslb } from "../../resources/gslb.ts";
 import { groupBy } from "../../text/group-by.ts";
 import type { ResolvedReference } from "../resolve-reference.ts";
 import { keepAddresses, type AddressGrace } from "./address-grace.ts";
-import { exposedAddresses, hasConfiguredAddresses, type ExposedSources } from "./exposed-addresses.ts";
+import {
+  exposedAddresses,
+  hasConfiguredAddresses,
+  objectSource,
+  type ExposedSources,
+} from "./exposed-addresses.ts";
 
 export interface HostAddressSources
   extends Omit<ExposedSources, "objectAddresses">, Pick<AddressGrace, "before" | "graceMs" | "clock"> {
@@ -18,13 +24,30 @@ export function hostAddresses(
   resolved: ResolvedReference,
   sources: HostAddressSources,
 ): ExposedOutcome {
+  return resolved.reads.cost.inOneStep(
+    () => addressesByGateway(gslb, resolved, sources),
+    // Without targets, the last known addresses are used.
+    ({ message }) => ({
+      source: objectSource,
+      problem: `${objectSource} ${message}; annotate the Gslb with ${exposedAddressesAnnotation}`,
+    }),
+  );
+}
+
+function addressesByGateway(
+  gslb: Gslb,
+  resolved: ResolvedReference,
+  sources: HostAddressSources,
+): ExposedOutcome {
   const { outcome, objectAddresses } = resolved;
   if (outcome.kind !== "resolved") return exposedAddresses(gslb, { ...sources, objectAddresses });
   const isConfigured = hasConfiguredAddresses(gslb, sources.override);
+  const configured = isConfigured ? exposedAddresses(gslb, { ...sources, objectAddresses }) : undefined;
 
   const addressesOf = (server: Server | undefined, last?: readonly string[]): ExposedOutcome => {
     const { host = "", gateways, outage, unready } = server ?? {};
-    const found = exposedAddresses(gslb, { ...sources, objectAddresses: () => objectAddresses(gateways) });
+    const found =
+      configured ?? exposedAddresses(gslb, { ...sources, objectAddresses: () => objectAddresses(gateways) });
     // No grace period: the host is down for a known reason, which a condition reports.
     if (outage !== undefined) return found;
     const current =

@@ -1,5 +1,4 @@
 import { labelSelectorFromSpec, objectKey, type Service } from "@meridian/kube";
-import { readyNodes } from "../../decide/health/health.ts";
 import { exposedAddressesAnnotation } from "../../resources/gslb-annotations.ts";
 import { excludedLabel, nodeObjects, type Node } from "../../resources/node.ts";
 import { unavailableKind } from "../find-object.ts";
@@ -39,8 +38,7 @@ export function nodeAddresses(service: Service, reads: RecordedReads): ObjectAdd
 const everyNode = labelSelectorFromSpec({});
 
 function nodesBehind(serviceKey: string, reads: RecordedReads): readonly Node[] {
-  const names = new Set(reads.slicesOf(serviceKey, "nodes").flatMap(readyNodes));
-  return [...names].sort().flatMap((name) => reads.get(nodeObjects, name) ?? []);
+  return reads.readyNodes(serviceKey).flatMap((name) => reads.get(nodeObjects, name) ?? []);
 }
 
 function takesTraffic({ metadata, status }: Node): boolean {

@@ -3,6 +3,8 @@ import type { ProxyPort, ReferenceProblem } from "../../decide/gslb-snapshot.ts"
 import { exposedAddressesAnnotation, hostnameAnnotation } from "../../resources/gslb-annotations.ts";
 import type { Gslb } from "../../resources/gslb.ts";
 import type { ObjectKind } from "../../resources/object-kind.ts";
+import type { Steps } from "../../tasks/steps.ts";
+import { truncatedList } from "../../text/phrases.ts";
 import type { Backend } from "../backend.ts";
 import { externalAddresses } from "../exposed-services.ts";
 import type { Found, NotFound } from "../find-object.ts";
@@ -62,8 +64,11 @@ export interface AddressQuery {
 /** A kind that a Gslb may refer to. */
 export interface ReferenceKind {
   readonly objects: ObjectKind;
-  /** Other objects must be read through `reads`, so that their changes trigger a reconcile. */
-  routing(object: KubeObject, gslb: Gslb, reads: RecordedReads): Routing;
+  /**
+   * Other objects must be read through `reads`, so that their changes trigger a reconcile. Work that is not linear in
+   * the object's size must be counted in `reads.cost`, and split into steps if real objects can need much of it.
+   */
+  routing(object: KubeObject, gslb: Gslb, reads: RecordedReads): Routing | Steps<Routing>;
   /** Called only if neither the Gslb nor the configuration lists the addresses. */
   objectAddresses(object: KubeObject, query: AddressQuery): ObjectAddresses;
   /** What the two functions read of the status. Other changes to it trigger no reconcile. */
@@ -124,8 +129,8 @@ export function addressesOfOnly(
   if (withAddresses.length === 1) return addressesFrom(externalAddresses(withAddresses[0]!));
   if (withAddresses.length === 0 && services.some(({ spec }) => spec?.type === "LoadBalancer"))
     return addressesFrom([]);
-  const names = withAddresses.map(({ metadata }) => objectKey(metadata)).join(", ");
-  const problem = `exactly one Service with a load balancer or externalIPs must ${rule}, but ${names === "" ? "none does" : `${names} do`}; ${remedy}, or annotate the Gslb with ${exposedAddressesAnnotation}`;
+  const names = withAddresses.map(({ metadata }) => objectKey(metadata));
+  const problem = `exactly one Service with a load balancer or externalIPs must ${rule}, but ${names.length === 0 ? "none does" : `${truncatedList(names, 10)} do`}; ${remedy}, or annotate the Gslb with ${exposedAddressesAnnotation}`;
   // Adding a second Service must not withdraw the addresses of the first.
   return { ...addressProblem(problem), isUnknown: withAddresses.length > 1 };
 }

@@ -8,9 +8,11 @@ import {
   type HttpProxy,
 } from "../../../resources/contour.ts";
 import type { Gslb } from "../../../resources/gslb.ts";
+import type { Steps } from "../../../tasks/steps.ts";
 import { failure, fixedResponse, isAcmeChallenge, redirect, type Backend } from "../../backend.ts";
 import { webFrontends } from "../../proxies.ts";
 import type { RecordedReads } from "../../reference-source.ts";
+import { itemCost } from "../../resolution-cost.ts";
 import { currentCondition } from "../gateway-api/gateway-status.ts";
 import { addressesFrom, routed, unusable, type ReferenceKind, type Routing } from "../reference-kind.ts";
 
@@ -24,7 +26,7 @@ export const httpProxyKind: ReferenceKind = {
 
 const includesMax = 1_000;
 
-function httpProxyRouting(root: HttpProxy, gslb: Gslb, reads: RecordedReads): Routing {
+function* httpProxyRouting(root: HttpProxy, gslb: Gslb, reads: RecordedReads): Steps<Routing> {
   const { fqdn = "", tls } = root.spec?.virtualhost ?? {};
   if (fqdn === "")
     return unusable(
@@ -40,10 +42,13 @@ function httpProxyRouting(root: HttpProxy, gslb: Gslb, reads: RecordedReads): Ro
       const message = `Contour cannot serve ${fault.isFatal ? "" : "a part of "}HTTPProxy ${key}: ${fault.message}`;
       problems.push({ reason: "RouteInvalid", message });
     }
-    backends.push(...(fault?.isFatal === true ? failure : backendsOf(proxy)));
+    yield;
+    for (const backend of fault?.isFatal === true ? failure : backendsOf(proxy)) backends.push(backend);
     for (const { name, namespace } of fault?.isFatal === true ? [] : includesOf(proxy)) {
       const childKey = `${namespace || proxy.metadata.namespace}/${name}`;
       if (proxies.has(childKey) || proxies.size > includesMax) continue;
+      yield;
+      reads.cost.spend(itemCost, "includes");
       const child = reads.get(httpProxyObjects, childKey);
       if (child !== undefined && child.spec?.virtualhost === undefined) {
         proxies.set(childKey, child);

@@ -5,6 +5,7 @@ import { conditionText, failedCondition, listenerFailure } from "./gateway-statu
 import { gatewayState, listenerProxy } from "./gateways.ts";
 import { absenceOf, type Frontend } from "../reference-kind.ts";
 import type { RecordedReads } from "../../reference-source.ts";
+import { itemCost } from "../../resolution-cost.ts";
 import { routeFault, type RouteFault } from "./route-faults.ts";
 import { acceptanceOf, gatewayOf, listenerOwnerOf, parentName, refusalOf } from "./route-parents.ts";
 
@@ -62,6 +63,7 @@ export function attachmentOf(
     state.outage ?? (unprogrammed && `${name} is not programmed: ${conditionText(unprogrammed)}`);
   const frontend = { ...state, gateway: name, outage };
 
+  reads.cost.spend(itemCost * (1 + (owner.spec?.listeners?.length ?? 0)), "parents and listeners");
   const selected = selectedListeners(owner, parent, route);
   // If the route's status says that it is accepted, that overrides the allowedRoutes check.
   const isAccepted = acceptanceOf(parent, route)?.status === "True";

@@ -1,4 +1,5 @@
 import { labelSelectorFromSpec, objectKey } from "@meridian/kube";
+import { getOrInsert } from "@meridian/runtime/internal";
 import type { ReferenceProblem } from "../../../decide/gslb-snapshot.ts";
 import {
   gatewayGroup,
@@ -10,6 +11,7 @@ import {
 import { failure, isAcmeChallenge, redirect, type Backend } from "../../backend.ts";
 import { unavailableKind, type Found } from "../../find-object.ts";
 import type { RecordedReads } from "../../reference-source.ts";
+import { itemCost } from "../../resolution-cost.ts";
 
 export interface RouteBackends {
   readonly backends: readonly Backend[];
@@ -34,8 +36,9 @@ export function routeBackends(route: Route, reads: RecordedReads): Found<RouteBa
   const unavailable = crossNamespace.length === 0 ? undefined : unavailableKind(reads, referenceGrantObjects);
   if (unavailable?.is === "pending") return unavailable;
 
-  const refused =
-    unavailable === undefined ? crossNamespace.filter((target) => !isGranted(target, route, reads)) : [];
+  reads.cost.spend(itemCost * targets.length, "backends");
+  const isGranted = grantChecker(route, reads);
+  const refused = unavailable === undefined ? crossNamespace.filter((target) => !isGranted(target)) : [];
   const problems: ReferenceProblem[] = [...new Set(refused.map(objectKey))].map((key) => ({
     reason: "RefNotPermitted",
     message: `no ReferenceGrant in the namespace of ${key} allows ${route.kind} ${objectKey(route.metadata)} to reference it; create one, or remove the backend`,
@@ -92,18 +95,26 @@ function proxyResponses({ backendRefs = [], filters = [] }: RouteRule): readonly
 
 const everyGrant = labelSelectorFromSpec({});
 
-export function isGranted(target: Target, route: Route, reads: RecordedReads): boolean {
-  return reads
-    .select(referenceGrantObjects, everyGrant, target.namespace)
-    .some(
-      ({ spec }) =>
-        (spec?.from ?? []).some(
-          ({ group, kind, namespace }) =>
-            group === gatewayGroup && kind === route.kind && namespace === route.metadata.namespace,
-        ) &&
-        (spec?.to ?? []).some(
-          ({ group, kind, name = "" }) =>
-            group === target.group && kind === target.kind && (name === "" || name === target.name),
-        ),
+export type IsGranted = (target: Target) => boolean;
+
+/** Reads the ReferenceGrants of each namespace once. */
+export function grantChecker(route: Route, reads: RecordedReads): IsGranted {
+  const grantedIn = (targetNamespace: string): ReadonlySet<string> =>
+    new Set(
+      reads
+        .select(referenceGrantObjects, everyGrant, targetNamespace)
+        .filter(({ spec }) =>
+          (spec?.from ?? []).some(
+            ({ group, kind, namespace }) =>
+              group === gatewayGroup && kind === route.kind && namespace === route.metadata.namespace,
+          ),
+        )
+        .flatMap(({ spec }) => spec?.to ?? [])
+        .map(({ group, kind, name = "" }) => `${group} ${kind} ${name}`),
     );
+  const byNamespace = new Map<string, ReadonlySet<string>>();
+  return ({ group, kind, namespace, name }) => {
+    const granted = getOrInsert(byNamespace, namespace, () => grantedIn(namespace));
+    return granted.has(`${group} ${kind} ${name}`) || granted.has(`${group} ${kind} `);
+  };
 }

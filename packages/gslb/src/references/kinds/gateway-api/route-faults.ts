@@ -1,5 +1,4 @@
 import { objectKey } from "@meridian/kube";
-import { readyEndpoints } from "../../../decide/health/health.ts";
 import type {
   BackendReference,
   ParentReference,
@@ -10,7 +9,7 @@ import type {
 import { serviceObjects } from "../../../resources/object-kind.ts";
 import type { RecordedReads } from "../../reference-source.ts";
 import { conditionText } from "./gateway-status.ts";
-import { applicationRules, isGranted } from "./route-backends.ts";
+import { applicationRules, grantChecker, type IsGranted } from "./route-backends.ts";
 import { faultConditions, parentName } from "./route-parents.ts";
 
 /** A controller's report that it cannot serve a part of a route. */
@@ -41,8 +40,10 @@ function breaksMainRule(route: Route, reads: RecordedReads): boolean {
   const all = route.spec?.rules ?? [];
   const backends = all.flatMap(({ backendRefs = [] }) => backendRefs);
   const mirrors = all.flatMap(filtersOf).flatMap(({ requestMirror }) => requestMirror?.backendRef ?? []);
+  const isGranted = grantChecker(route, reads);
   // That explains the condition, and the backends' health already accounts for it.
-  if ([...backends, ...mirrors].some((backend) => isUnusable(backend, route, reads))) return false;
+  if ([...backends, ...mirrors].some((backend) => isUnusable(backend, route, { reads, isGranted })))
+    return false;
 
   const filters = all.flatMap(filtersOf).flatMap(extensionOf);
   const foreign = backends.filter((backend) => !isService(backend));
@@ -66,17 +67,22 @@ function breaksMainRule(route: Route, reads: RecordedReads): boolean {
 }
 
 /** Some controllers also report a Service without ready endpoints. */
-function isUnusable(backend: BackendReference, route: Route, reads: RecordedReads): boolean {
+function isUnusable(
+  backend: BackendReference,
+  route: Route,
+  { reads, isGranted }: { readonly reads: RecordedReads; readonly isGranted: IsGranted },
+): boolean {
   if (!isService(backend)) return false;
   const { namespace = route.metadata.namespace ?? "", name, port } = backend;
   const target = { group: "", kind: "Service", namespace, name };
   const service = reads.get(serviceObjects, objectKey(target));
   if (service === undefined) return true;
   const { type, ports = [] } = service.spec ?? {};
-  if (namespace !== route.metadata.namespace && !isGranted(target, route, reads)) return true;
+  if (namespace !== route.metadata.namespace && !isGranted(target)) return true;
+  reads.cost.spend(ports.length, "combinations of backends and ports");
   if (type === "ExternalName") return false;
   if (port !== undefined && ports.length > 0 && !ports.some((each) => each.port === port)) return true;
-  return reads.slicesOf(objectKey(target), "readiness").every((slice) => readyEndpoints(slice) === 0);
+  return reads.sliceSummaries(objectKey(target)).every(({ ready }) => ready.length === 0);
 }
 
 function matchesEverything({ matches = [] }: RouteRule): boolean {

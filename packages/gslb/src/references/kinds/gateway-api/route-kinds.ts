@@ -9,6 +9,8 @@ import {
   type Route,
 } from "../../../resources/gateway-api.ts";
 import type { ObjectKind } from "../../../resources/object-kind.ts";
+import type { Steps } from "../../../tasks/steps.ts";
+import { itemCost, textCost, type ResolutionCost } from "../../resolution-cost.ts";
 import { gatewayAddresses } from "./gateways.ts";
 import { commonHost } from "../listener-hosts.ts";
 import { annotatedHost, routed, type Frontend, type ReferenceKind, type Routing } from "../reference-kind.ts";
@@ -46,19 +48,25 @@ interface ListenerHost {
  * Intersects a route's host names with those of its listeners. A host that no listener serves stays in the result
  * without backends, so that it is still answered with the other clusters.
  */
-function routeRouting(route: Route, hostnames: readonly string[], context: RouteContext): Routing {
-  const attachments = parentsOf(route).map((parent) => attachmentOf(parent, route, context));
+function* routeRouting(route: Route, hostnames: readonly string[], context: RouteContext): Steps<Routing> {
+  const { cost } = context.reads;
+  const attachments: Attachment[] = [];
+  for (const parent of parentsOf(route)) {
+    attachments.push(attachmentOf(parent, route, context));
+    yield;
+  }
   const accepting = attachments.filter(isServing);
   if (accepting.some(({ notFound }) => notFound?.is === "pending")) return { is: "pending" };
 
-  const matches = hostnames.map((host) =>
-    attachments.length === 0 ? [{ host }] : matchesOf(host, accepting),
-  );
+  const matches: readonly ListenerHost[][] =
+    attachments.length === 0
+      ? hostnames.map((host) => [{ host }])
+      : yield* matchesOf(hostnames, accepting, cost);
   let served = matches.flat();
   let unserved = hostnames.filter((_host, index) => matches[index]!.length === 0);
   if (hostnames.length === 0) {
-    served = listenerHosts(accepting);
-    unserved = served.length > 0 ? [] : listenerHosts(attachments).map(({ host }) => host);
+    served = yield* listenerHosts(accepting, cost);
+    unserved = served.length > 0 ? [] : (yield* listenerHosts(attachments, cost)).map(({ host }) => host);
     const notFound = attachments.find((each) => each.notFound?.is === "missing")?.notFound;
     if (served.length + unserved.length === 0 && notFound !== undefined) return notFound;
   }
@@ -81,21 +89,35 @@ function faultProblems(attachments: readonly Attachment[]): readonly ReferencePr
   );
 }
 
-function matchesOf(routeHost: string, attachments: readonly Attachment[]): ListenerHost[] {
-  return attachments
-    .flatMap(({ listeners }) => listeners)
-    .flatMap(({ hostname, frontend }) => {
+/** The listeners that match each host. */
+function* matchesOf(
+  routeHosts: readonly string[],
+  attachments: readonly Attachment[],
+  cost: ResolutionCost,
+): Steps<ListenerHost[][]> {
+  const listeners = attachments.flatMap((attachment) => attachment.listeners);
+  const matches: ListenerHost[][] = [];
+  for (const routeHost of routeHosts) {
+    const own = listeners.flatMap(({ hostname, frontend }) => {
       const host = commonHost(hostname, routeHost);
+      cost.spend(
+        textCost(routeHost) + (host === undefined ? 0 : itemCost),
+        "combinations of hosts and listeners",
+      );
       return host === undefined ? [] : [{ host, frontend }];
     });
+    matches.push(own);
+    yield;
+  }
+  return matches;
 }
 
 /** A route without host names serves those of its listeners, on every listener that matches them. */
-function listenerHosts(attachments: readonly Attachment[]): ListenerHost[] {
-  const names = attachments.flatMap(({ listeners }) => listeners.flatMap(({ hostname }) => hostname || []));
-  return [...new Set(names)].flatMap((name) =>
-    matchesOf(name, attachments).filter(({ host }) => host === name),
-  );
+function* listenerHosts(attachments: readonly Attachment[], cost: ResolutionCost): Steps<ListenerHost[]> {
+  const all = attachments.flatMap(({ listeners }) => listeners.flatMap(({ hostname }) => hostname || []));
+  const names = [...new Set(all)];
+  const matches = yield* matchesOf(names, attachments, cost);
+  return matches.flatMap((own, index) => own.filter(({ host }) => host === names[index]));
 }
 
 function attachmentProblems(

@@ -1,4 +1,5 @@
 import type { Ingress, IngressBackend } from "@meridian/kube";
+import { getOrInsert } from "@meridian/runtime/internal";
 import type { ReferenceProblem } from "../../../decide/gslb-snapshot.ts";
 import { canonicalName } from "../../../names/dns-name.ts";
 import type { Gslb } from "../../../resources/gslb.ts";
@@ -7,6 +8,7 @@ import { failure, isAcmeChallenge, redirect, type Backend } from "../../backend.
 
 import { webFrontends } from "../../proxies.ts";
 import type { RecordedReads } from "../../reference-source.ts";
+import { hostsAndBackends } from "../../resolution-cost.ts";
 import { addressesFrom, type ReferenceKind, type RoutedHosts } from "../reference-kind.ts";
 import {
   albActionBackends,
@@ -26,9 +28,15 @@ export const ingressKind: ReferenceKind = {
 /** The hosts of an Ingress, in the order of its rules. */
 export function ingressRouting(ingress: Ingress, gslb: Gslb, reads: RecordedReads): RoutedHosts {
   const problems = new Map<string, ReferenceProblem>();
+  const actions = new Map<string, ReturnType<typeof albActionBackends>>();
   const resolve = (backend: IngressBackend): readonly Backend[] => {
-    const found = backendsOf(backend, ingress);
-    if (!("reason" in found)) return found;
+    const { name = "", port } = backend.service ?? {};
+    if (name === "" || port?.name !== albActionPort) return backendsOf(backend, ingress);
+    const found = getOrInsert(actions, name, () => albActionBackends(ingress, name));
+    if (!("reason" in found)) {
+      reads.cost.spend(found.length, hostsAndBackends);
+      return found;
+    }
     problems.set(found.message, found);
     return failure;
   };
@@ -52,25 +60,24 @@ export function ingressRouting(ingress: Ingress, gslb: Gslb, reads: RecordedRead
   const frontendOf = webFrontends(ingress, ingress.status?.loadBalancer?.ingress ?? [], { gslb, reads });
   const hasTls = tlsHosts(ingress);
   const forAllHosts = isIdleCanary(ingress) ? [] : redirectsEverything(ingress) ? redirect : undefined;
-  const hosts = rules.map(({ host, backends }) => {
+  const hosts = rules.flatMap(({ host, backends }) => {
     const frontend = frontendOf({ hasTls: hasTls(host) });
     if (forAllHosts !== undefined) return { host, frontend, backends: forAllHosts };
-    const hasApplication = hostsWithApplication.has(canonicalName(host));
-    return { host, frontend, backends: hasApplication ? backends : [...backends, ...fallback()] };
+    const own = { host, frontend, backends };
+    if (hostsWithApplication.has(canonicalName(host))) return own;
+    // All hosts share the one list, which can be long.
+    const inherited = { host, frontend, backends: fallback() };
+    return backends.length === 0 ? inherited : [own, inherited];
   });
   return { is: "routed", hosts, problems: [...problems.values()], isCanary: isCanary(ingress) };
 }
 
-function backendsOf(
-  { service, resource }: IngressBackend,
-  ingress: Ingress,
-): readonly Backend[] | ReferenceProblem {
+function backendsOf({ service, resource }: IngressBackend, ingress: Ingress): readonly Backend[] {
   const { namespace = "" } = ingress.metadata;
   if (resource !== undefined)
     return [{ is: "unverifiable", description: `${resource.kind} ${namespace}/${resource.name}` }];
   const { name = "", port } = service ?? {};
   if (name === "") return [];
-  if (port?.name === albActionPort) return albActionBackends(ingress, name);
   return [{ is: "service", namespace, name, port: port?.name || port?.number, acceptsTargetPort: true }];
 }
 

@@ -1,4 +1,4 @@
-import { labelSelectorFromSpec, objectKey, type Service } from "@meridian/kube";
+import { objectKey, type Service } from "@meridian/kube";
 import type { ProxyPort } from "../../../decide/gslb-snapshot.ts";
 import {
   istioGatewayObjects,
@@ -6,12 +6,12 @@ import {
   type IstioServer,
   type VirtualService,
 } from "../../../resources/istio.ts";
-import { serviceObjects } from "../../../resources/object-kind.ts";
-import { externalAddresses, servicesWithAnyLabel } from "../../exposed-services.ts";
+import { externalAddresses, loadBalancerServices, servicesWithAnyLabel } from "../../exposed-services.ts";
 import { findObject, type Found } from "../../find-object.ts";
-import { keysOf, proxiesAmong, proxyOutage, webPort } from "../../proxies.ts";
+import { keysOf, proxiesAmong, proxyOutage, servicesNamedMax, webPort } from "../../proxies.ts";
 import { addressesOfOnly, teardownOf, type Frontend, type ObjectAddresses } from "../reference-kind.ts";
 import type { RecordedReads } from "../../reference-source.ts";
+import { itemCost, valueCost } from "../../resolution-cost.ts";
 
 type Labels = Readonly<Record<string, string>>;
 
@@ -51,9 +51,8 @@ export function findGateway(
 export function gatewayServices({ spec }: IstioGateway, reads: RecordedReads): readonly Service[] {
   const selector = spec?.selector ?? {};
   const exposed =
-    Object.keys(selector).length > 0
-      ? servicesWithAnyLabel(selector, reads)
-      : reads.select(serviceObjects, labelSelectorFromSpec({})).filter(isLoadBalancer);
+    Object.keys(selector).length > 0 ? servicesWithAnyLabel(selector, reads) : loadBalancerServices(reads);
+  reads.cost.spend(itemCost * valueCost(selector), "selector labels");
   const labelled = exposed.filter(({ metadata }) => containsLabels(metadata.labels ?? {}, selector));
   const selecting = exposed.filter(({ spec: { selector: pods = {} } = {} }) =>
     Object.keys(pods).length > 0 ? containsLabels(pods, selector) || containsLabels(selector, pods) : false,
@@ -99,13 +98,14 @@ export function serverState(
     return { outage, proxies: outage === undefined ? proxies : [] };
   });
   const outages = states.map(({ outage }) => outage);
-  if (outages.length > 0 && !outages.includes(undefined)) return { outage: outages.join("; ") };
+  if (outages.length > 0 && !outages.includes(undefined))
+    return { outage: outages.slice(0, servicesNamedMax).join("; ") };
   const proxies = states.flatMap((state) => state.proxies);
   return { port, proxies: keysOf(proxies), proxyOutage: proxyOutage(proxies, reads) };
 }
 
 export function containsLabels(labels: Labels, part: Labels): boolean {
-  return Object.entries(part).every(([name, value]) => labels[name] === value);
+  return Object.keys(part).every((name) => labels[name] === part[name]);
 }
 
 function isLoadBalancer({ spec }: Service): boolean {

@@ -1,3 +1,4 @@
+import { getOrInsert } from "@meridian/runtime/internal";
 import { canonicalName } from "../../../names/dns-name.ts";
 import type { IstioMatch, IstioRoute, IstioServer, VirtualService } from "../../../resources/istio.ts";
 import {
@@ -8,6 +9,7 @@ import {
   redirect,
   type Backend,
 } from "../../backend.ts";
+import { hostsAndBackends, textCost, valueCost, type ResolutionCost } from "../../resolution-cost.ts";
 import { commonIstioHost } from "../listener-hosts.ts";
 import { containsLabels, gatewayKeys } from "./istio-gateways.ts";
 
@@ -29,10 +31,13 @@ export type FindDelegate = (delegate: NonNullable<IstioRoute["delegate"]>) => Vi
 export class IstioRoutes {
   readonly #virtualService: VirtualService;
   readonly #findDelegate: FindDelegate;
+  readonly #cost: ResolutionCost;
+  readonly #matchCosts = new Map<IstioRoute, number>();
   /** Shared by all hosts, so that each backend is checked once. */
   readonly #backends = new Map<IstioRoute, readonly Backend[]>();
 
-  constructor(virtualService: VirtualService, findDelegate: FindDelegate) {
+  constructor(virtualService: VirtualService, findDelegate: FindDelegate, cost: ResolutionCost) {
+    this.#cost = cost;
     this.#virtualService = virtualService;
     this.#findDelegate = findDelegate;
   }
@@ -56,12 +61,17 @@ export class IstioRoutes {
     const backends: Backend[] = [];
     for (const route of routes) {
       const { match = [], delegate } = route;
+      this.#cost.spend(
+        getOrInsert(this.#matchCosts, route, () => matchCost(route)) * textCost(traffic.host),
+        hostsAndBackends,
+      );
       const matches = match.length === 0 ? [{}] : match.filter((each) => applies(each, namespace, traffic));
       // Istio follows one level of delegation.
       if (matches.length === 0 || (delegate !== undefined && !isRoot)) continue;
       const target =
         delegate === undefined ? this.#own(route, namespace) : this.#delegated(delegate, traffic);
-      backends.push(...target.backends);
+      this.#cost.spend(2 * target.backends.length, hostsAndBackends);
+      for (const backend of target.backends) backends.push(backend);
       if (target.isExhaustive && matches.some((each) => matchesEverything(each, traffic)))
         return { backends, isExhaustive: true };
     }
@@ -88,6 +98,11 @@ interface Followed {
   readonly backends: readonly Backend[];
   /** Whether every request is handled, so that none is left for later routes. */
   readonly isExhaustive: boolean;
+}
+
+/** A route with one ordinary condition costs 1. */
+function matchCost({ match = [], delegate }: IstioRoute): number {
+  return Math.max(1, valueCost(match) - 3) + (delegate === undefined ? 0 : valueCost(delegate));
 }
 
 function routeListsOf({ port, tls }: IstioServer): readonly ("http" | "tls" | "tcp")[] {

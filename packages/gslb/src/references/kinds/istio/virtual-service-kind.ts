@@ -3,6 +3,8 @@ import { getOrInsert } from "@meridian/runtime/internal";
 import type { ReferenceProblem } from "../../../decide/gslb-snapshot.ts";
 import { exposedAddressesAnnotation } from "../../../resources/gslb-annotations.ts";
 import { virtualServiceObjects, type IstioServer, type VirtualService } from "../../../resources/istio.ts";
+import type { Steps } from "../../../tasks/steps.ts";
+import { truncatedList } from "../../../text/phrases.ts";
 import {
   boundGateways,
   findGateway,
@@ -25,6 +27,7 @@ import {
   type Routing,
 } from "../reference-kind.ts";
 import type { RecordedReads } from "../../reference-source.ts";
+import { itemCost, textCost, type ResolutionCost } from "../../resolution-cost.ts";
 
 /** An Istio VirtualService: its hosts are served by the Gateways that it is bound to. */
 export const virtualServiceKind: ReferenceKind = {
@@ -38,7 +41,10 @@ export const virtualServiceKind: ReferenceKind = {
     return mergeAddresses(
       gateways.map((key) => {
         const found = findGateway(key, object, reads);
-        return found.is === "found" ? istioGatewayAddresses(found.object, reads) : addressesOfMissing(found);
+        const addresses =
+          found.is === "found" ? istioGatewayAddresses(found.object, reads) : addressesOfMissing(found);
+        reads.cost.spend(itemCost + addresses.entries.length, "Gateways and addresses");
+        return addresses;
       }),
     );
   },
@@ -46,47 +52,58 @@ export const virtualServiceKind: ReferenceKind = {
 
 /** A Gateway that a VirtualService is bound to. */
 interface Binding extends Pick<Traffic, "gateway" | "workload"> {
-  readonly servers: readonly IstioServer[];
+  readonly hosts: readonly { readonly server: IstioServer; readonly name: string }[];
   readonly frontendOf: (server: IstioServer) => Frontend;
 }
+
+const hostsAndServers = "combinations of hosts and Gateway servers";
 
 /** A placeholder for a Gateway whose servers are unknown. */
 const anyServer: IstioServer = { hosts: ["*"] };
 const meshBinding: Binding = {
   gateway: meshGateway,
   workload: { labels: {} },
-  servers: [anyServer],
+  hosts: [{ server: anyServer, name: "*" }],
   frontendOf: () => ({}),
 };
 
-function virtualServiceRouting(virtualService: VirtualService, reads: RecordedReads): Routing {
+function* virtualServiceRouting(virtualService: VirtualService, reads: RecordedReads): Steps<Routing> {
+  const { cost } = reads;
   const key = objectKey(virtualService.metadata);
   const gateways = boundGateways(virtualService);
-  const bindings =
-    gateways.length === 0 ? [meshBinding] : gateways.map((each) => bindingOf(each, virtualService, reads));
-  if (!bindings.every((binding) => binding !== "pending")) return { is: "pending" };
+  const bindings = gateways.length === 0 ? [meshBinding] : [];
+  for (const gateway of gateways) {
+    const binding = bindingOf(gateway, virtualService, reads);
+    if (binding === "pending") return { is: "pending" };
+    bindings.push(binding);
+    yield;
+  }
 
   const problems = new Map<string, ReferenceProblem>();
-  const report = (problem: ReferenceProblem): void => void problems.set(problem.message, problem);
-  const routes = new IstioRoutes(virtualService, delegateFinder(virtualService, reads, report));
-  const hosts = (virtualService.spec?.hosts ?? [])
-    .filter((host) => !isMeshName(host))
-    .flatMap((host): readonly HostRouting[] => {
-      const arriving = bindings.flatMap((binding) => trafficOf(host, binding, virtualService));
-      if (arriving.length === 0)
-        report({
-          reason: "NoMatchingListenerHostname",
-          message: `no server of Gateway ${gateways.join(", ")} accepts host ${host} from VirtualService ${key}; correct the Gateway's spec.servers[].hosts, or the VirtualService's spec.hosts or spec.exportTo`,
-        });
-      const rules = arriving.map(({ frontend, ...traffic }) => {
-        const backends = routes.backends(traffic);
-        // A Gateway without a route for the host must not contribute its addresses.
-        return backends.every(({ is }) => is === "failure")
-          ? { host: traffic.host, backends }
-          : { host: traffic.host, backends, frontend };
-      });
-      return rules.length > 0 ? rules : [{ host, backends: [] }];
+  const report = (problem: ReferenceProblem): void => {
+    cost.spend(8 * textCost(problem.message), "errors");
+    problems.set(problem.message, problem);
+  };
+  const routes = new IstioRoutes(virtualService, delegateFinder(virtualService, reads, report), cost);
+  const hosts: HostRouting[] = [];
+  for (const host of virtualService.spec?.hosts ?? []) {
+    if (isMeshName(host)) continue;
+    const countBefore = hosts.length;
+    for (const { frontend, ...traffic } of trafficOf(host, bindings, cost)) {
+      const backends = routes.backends(traffic);
+      // A Gateway without a route for the host must not contribute its addresses.
+      const isRouted = backends.some(({ is }) => is !== "failure");
+      hosts.push({ host: traffic.host, backends, ...(isRouted && { frontend }) });
+      yield;
+    }
+    if (hosts.length > countBefore) continue;
+    report({
+      reason: "NoMatchingListenerHostname",
+      message: `no server of Gateway ${truncatedList(gateways, 10)} accepts host ${host} from VirtualService ${key}; correct the Gateway's spec.servers[].hosts, or the VirtualService's spec.hosts or spec.exportTo`,
     });
+    hosts.push({ host, backends: [] });
+    yield;
+  }
   return routed(hosts, [...problems.values()]);
 }
 
@@ -104,33 +121,49 @@ function bindingOf(
   const services = gatewayServices(found.object, reads);
   const frontends = new Map<IstioServer, Frontend>();
   const only = services.length === 1 ? services[0] : undefined;
+  reads.cost.spend(virtualService.spec?.exportTo?.length ?? 0, "entries in spec.exportTo");
+  const isExported = only === undefined || isExportedTo(virtualService, only.metadata.namespace ?? "");
+  const { namespace } = virtualService.metadata;
   return {
     gateway,
-    servers: servers.length > 0 ? servers : [anyServer],
+    hosts: isExported ? serverHosts(gateway, servers.length > 0 ? servers : [anyServer], namespace) : [],
     workload: { namespace: only?.metadata.namespace, labels: { ...selector, ...only?.spec?.selector } },
     frontendOf: (server) =>
       getOrInsert(frontends, server, () => ({ gateway, ...serverState(server, services, reads) })),
   };
 }
 
-/** The servers of a Gateway that accept a host. If a wildcard matches a specific name, the specific name is used. */
-function trafficOf(
-  host: string,
-  { servers, frontendOf, ...binding }: Binding,
-  virtualService: VirtualService,
-): readonly (Traffic & { readonly frontend: Frontend })[] {
-  const { namespace } = binding.workload;
-  if (namespace !== undefined && !isExportedTo(virtualService, namespace)) return [];
-  const [gatewayNamespace] = binding.gateway.split("/");
+/** The host names on a Gateway's servers that a namespace may use. */
+function serverHosts(
+  gateway: string,
+  servers: readonly IstioServer[],
+  namespace: string | undefined,
+): Binding["hosts"] {
+  const [gatewayNamespace] = gateway.split("/");
   return servers.flatMap((server) =>
     (server.hosts ?? []).flatMap((entry) => {
       const [from = "", name = ""] = entry.includes("/") ? entry.split("/") : ["*", entry];
-      const isSelected =
-        from === "*" || (from === "." ? gatewayNamespace : from) === virtualService.metadata.namespace;
-      const common = isSelected ? commonIstioHost(name, host) : undefined;
-      return common === undefined ? [] : [{ ...binding, server, host: common, frontend: frontendOf(server) }];
+      const isSelected = from === "*" || (from === "." ? gatewayNamespace : from) === namespace;
+      return isSelected ? { server, name } : [];
     }),
   );
+}
+
+/** The servers that accept a host. If a wildcard matches a specific name, the specific name is used. */
+function* trafficOf(
+  host: string,
+  bindings: readonly Binding[],
+  cost: ResolutionCost,
+): Iterable<Traffic & { readonly frontend: Frontend }> {
+  cost.spend(bindings.length, hostsAndServers);
+  for (const { gateway, workload, hosts, frontendOf } of bindings)
+    for (const { server, name } of hosts) {
+      cost.spend(Math.max(textCost(name), textCost(host)), hostsAndServers);
+      const common = commonIstioHost(name, host);
+      if (common === undefined) continue;
+      cost.spend(itemCost, hostsAndServers);
+      yield { gateway, workload, server, host: common, frontend: frontendOf(server) };
+    }
 }
 
 function delegateFinder(
@@ -139,8 +172,7 @@ function delegateFinder(
   report: (problem: ReferenceProblem) => void,
 ): FindDelegate {
   const { namespace: rootNamespace = "" } = metadata;
-  return ({ name, namespace }) => {
-    const key = `${namespace || rootNamespace}/${name}`;
+  const find = (key: string): VirtualService | undefined => {
     const delegate = reads.get(virtualServiceObjects, key);
     const isUsable =
       delegate !== undefined &&
@@ -152,6 +184,12 @@ function delegateFinder(
       message: `VirtualService ${objectKey(metadata)} delegates to ${key}, which must exist, have no spec.hosts and be exported to namespace ${rootNamespace}`,
     });
     return undefined;
+  };
+  const found = new Map<string, VirtualService | undefined>();
+  return ({ name, namespace }) => {
+    const key = `${namespace || rootNamespace}/${name}`;
+    if (!found.has(key)) found.set(key, find(key));
+    return found.get(key);
   };
 }
 

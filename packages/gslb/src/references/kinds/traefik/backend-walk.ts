@@ -5,6 +5,7 @@ import { traefikServiceObjects, type TraefikBackend } from "../../../resources/t
 import { failure, redirect, type Backend } from "../../backend.ts";
 import { findObject } from "../../find-object.ts";
 import type { RecordedReads } from "../../reference-source.ts";
+import { hostsAndBackends, itemCost } from "../../resolution-cost.ts";
 
 const traefikServicesMax = 100;
 
@@ -26,6 +27,7 @@ export class BackendWalk {
 
   ofRule(references: readonly TraefikBackend[], owner: KubeObject): readonly Backend[] {
     if (references.length === 0) return [{ is: "unverifiable", description: "a rule without services" }];
+    this.#reads.cost.spend(itemCost * references.length, "backends");
     // Traefik drops the whole rule if one of its Services is missing, even one with weight 0.
     const missing = references
       .map((reference) => ({
@@ -50,7 +52,9 @@ export class BackendWalk {
       this.#followed.set(key, []);
       this.#followed.set(key, this.#follow(key, owner));
     }
-    return this.#followed.get(key)!;
+    const backends = this.#followed.get(key)!;
+    this.#reads.cost.spend(4 * backends.length, hostsAndBackends);
+    return backends;
   }
 
   #follow(key: string, owner: KubeObject): readonly Backend[] {

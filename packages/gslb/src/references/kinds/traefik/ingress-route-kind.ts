@@ -2,10 +2,12 @@ import type { Service } from "@meridian/kube";
 import type { ProxyPort } from "../../../decide/gslb-snapshot.ts";
 import type { Gslb } from "../../../resources/gslb.ts";
 import { ingressRouteObjects, type IngressRoute } from "../../../resources/traefik.ts";
-import { isAcmeChallenge } from "../../backend.ts";
+import type { Steps } from "../../../tasks/steps.ts";
+import { isAcmeChallenge, type Backend } from "../../backend.ts";
 import { servicesWithAnyLabel } from "../../exposed-services.ts";
 import { keysOf, proxiesAmong, proxyOutage, webPort } from "../../proxies.ts";
 import type { RecordedReads } from "../../reference-source.ts";
+import { itemCost } from "../../resolution-cost.ts";
 import {
   addressesOfOnly,
   annotatedHost,
@@ -30,16 +32,22 @@ export const ingressRouteKind: ReferenceKind = {
     }),
 };
 
-function ingressRouteRouting(route: IngressRoute, gslb: Gslb, reads: RecordedReads): Routing {
+function* ingressRouteRouting(route: IngressRoute, gslb: Gslb, reads: RecordedReads): Steps<Routing> {
   const walk = new BackendWalk(reads);
-  const rules = (route.spec?.routes ?? []).map(({ match = "", services = [] }) => {
+  const rules: { readonly hosts: readonly string[]; readonly backends: readonly Backend[] }[] = [];
+  for (const { match = "", services = [] } of route.spec?.routes ?? []) {
+    reads.cost.spend(itemCost + (match.length >> 1), "or too long rules");
     const matchers = ruleMatchers(match);
     const valuesOf = (...names: string[]): readonly string[] =>
       matchers.flatMap(({ name, values }) => (names.includes(name) ? values : []));
     const paths = valuesOf("path", "pathprefix", "pathregexp");
     const isSolver = paths.length > 0 && paths.every(isAcmeChallenge);
-    return { hosts: valuesOf("host", "hostheader"), backends: isSolver ? [] : walk.ofRule(services, route) };
-  });
+    rules.push({
+      hosts: valuesOf("host", "hostheader"),
+      backends: isSolver ? [] : walk.ofRule(services, route),
+    });
+    yield;
+  }
   if (walk.isPending) return { is: "pending" };
 
   const port = portOf(route);
@@ -51,7 +59,7 @@ function ingressRouteRouting(route: IngressRoute, gslb: Gslb, reads: RecordedRea
   const host = annotatedHost(gslb, "Traefik rule without Host()");
   if (host.is !== "found") return host;
   return routed(
-    [{ host: host.object, backends: rules.flatMap(({ backends }) => backends), frontend }],
+    [{ backends: [] }, ...rules].map(({ backends }) => ({ host: host.object, backends, frontend })),
     walk.problems,
   );
 }
@@ -65,7 +73,7 @@ function portOf({ spec }: IngressRoute): ProxyPort {
 function traefikServices(route: IngressRoute, reads: RecordedReads): readonly Service[] {
   const labelled = servicesWithAnyLabel(traefikLabel, reads);
   if (!isInOneNamespace(labelled)) return labelled;
-  return [...new Set(proxiesAmong(labelled, portOf(route), { reads }).map(({ service }) => service))];
+  return proxiesAmong(labelled, portOf(route), { reads }).map(({ service }) => service);
 }
 
 function isInOneNamespace(services: readonly Service[]): boolean {

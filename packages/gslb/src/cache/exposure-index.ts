@@ -1,0 +1,55 @@
+import type { Informer } from "@meridian/controller";
+import type { Service } from "@meridian/kube";
+import { exposedServiceKeys, isExposed } from "../references/exposed-services.ts";
+import { decodingCost } from "../references/resolution-cost.ts";
+
+const indexName = "exposure";
+/**
+ * Any namespace can give its Services the address or the labels of a proxy, and every Gslb behind that proxy then reads
+ * them. So a lookup stops reading a namespace at this `decodingCost`: about 150 ordinary Services, or 2,000 ports.
+ */
+const namespaceCostMax = 10_000;
+
+interface ExposedService {
+  readonly namespace: string;
+  /** Sorts by age. */
+  readonly rank: string;
+  readonly cost: number;
+}
+
+/** Finds exposed Services by their `exposedServiceKeys`. */
+export class ExposureIndex {
+  readonly #lister: Informer<Service>["lister"];
+  readonly #services: ReadonlyMap<string, ExposedService>;
+
+  constructor(informer: Informer<Service>) {
+    this.#lister = informer.lister;
+    this.#services = informer.addSummaries(indexName, summaryOf);
+    informer.addIndex(indexName, exposedServiceKeys);
+  }
+
+  /** The keys of each namespace's oldest Services, so that no Service displaces an older one or one of another namespace. */
+  keysOf(indexKey: string): readonly string[] {
+    const summary = (key: string): ExposedService => this.#services.get(key)!;
+    const spent = new Map<string, number>();
+    return [...this.#lister.keysByIndex(indexName, indexKey)]
+      .sort((a, b) => (summary(a).rank < summary(b).rank ? -1 : 1))
+      .filter((key) => {
+        const { namespace, cost } = summary(key);
+        const before = spent.get(namespace) ?? 0;
+        spent.set(namespace, before + cost);
+        return before < namespaceCostMax;
+      });
+  }
+}
+
+/** The index's memory for a Service, in addition to the fixed cost of a cached object, which covers 16 entries. */
+export function exposureIndexBytes(service: Service): number {
+  return 256 * Math.max(0, exposedServiceKeys(service).length - 16);
+}
+
+function summaryOf(service: Service): ExposedService | undefined {
+  if (!isExposed(service.spec)) return undefined;
+  const { namespace = "", name, creationTimestamp } = service.metadata;
+  return { namespace, rank: `${creationTimestamp} ${name}`, cost: decodingCost(service) };
+}
