@@ -61,7 +61,33 @@ export function excessiveLoads(scale: number): readonly TenantLoad[] {
       return create(client, types.gslb, { ...rest, spec: { ...spec, resourceRef } });
     }),
   });
-  return [refused, costly];
+  const complex = loadOf("Complex references", {
+    "hosts that share many paths": (client) =>
+      createRules(client, "paths", [
+        { http: { paths: indexes(5 * scale).map((index) => pathTo(`s${index % 500}`, 80)) } },
+        ...indexes(5 * scale).map((index) => ({ host: hostOf(index) })),
+      ]),
+    "paths to many ports": async (client) => {
+      const ports = indexes(5 * scale).map((index) => ({ name: `p${index}`, port: index + 1 }));
+      await create(client, types.service, { ...service("ports"), spec: { ports } });
+      const paths = ports.map(({ port }) => pathTo("ports", port));
+      await createRules(client, "ports", [{ host: hostOf(0), http: { paths } }]);
+    },
+    "Gslbs for one large Ingress": async (client) => {
+      const rules = indexes(9.5 * scale).map((index) => ({
+        host: hostOf(index),
+        http: { paths: [pathTo(`s${index}`, 80)] },
+      }));
+      await createRules(client, "large", rules);
+      await repeated(scale / 5, (_, index) =>
+        create(client, types.gslb, {
+          ...gslb("large", { type: "roundRobin" }),
+          metadata: { name: `copy-${index}` },
+        }),
+      )(client);
+    },
+  });
+  return [refused, costly, complex];
 }
 
 /** Not all of these changes show in DNS, so each ends with a record in the tenant's oldest DNSEndpoint, which is never refused. */
@@ -113,6 +139,15 @@ async function createGslb(client: KubeClient, name: string): Promise<void> {
     metadata: { name },
   });
   await create(client, types.gslb, gslb(name, { type: "roundRobin" }));
+}
+
+async function createRules(client: KubeClient, name: string, rules: readonly object[]): Promise<void> {
+  await create(client, types.ingress, { ...ingress(name, ""), spec: { rules } });
+  await create(client, types.gslb, gslb(name, { type: "roundRobin" }));
+}
+
+function pathTo(name: string, number: number): object {
+  return { path: "/", pathType: "Prefix", backend: { service: { name, port: { number } } } };
 }
 
 function createSlice(client: KubeClient, number: number, size: number): Promise<unknown> {

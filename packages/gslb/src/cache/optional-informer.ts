@@ -19,7 +19,6 @@ import type { CacheBudget } from "./budget/cache-budget.ts";
 import type { CacheState } from "../references/reference-source.ts";
 import type { ObjectKind } from "../resources/object-kind.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
-import { LabelIndex } from "./label-index.ts";
 
 export interface OptionalInformerOptions {
   readonly client: CollectionClient;
@@ -31,7 +30,6 @@ export interface OptionalInformerOptions {
 interface RunningInformer<T extends KubeObject> {
   readonly version: string;
   readonly informer: Informer<T>;
-  readonly labels: LabelIndex<T>;
   readonly tasks: TaskScope;
 }
 
@@ -63,10 +61,6 @@ export class OptionalInformer<T extends KubeObject = KubeObject> {
   /** The informer that is being read. */
   get informer(): Informer<T> | undefined {
     return this.#current?.informer;
-  }
-
-  get labels(): LabelIndex<T> | undefined {
-    return this.#current?.labels;
   }
 
   /** By `namespace/name`. */
@@ -119,7 +113,6 @@ export class OptionalInformer<T extends KubeObject = KubeObject> {
     };
     const { budget } = this.#options;
     const informer = budget?.informer(options) ?? new Informer<T>(this.#runtime, options);
-    const labels = new LabelIndex(informer);
     const previous = this.#current?.informer;
     const registration = informer.addHandler(this.#forwarder(previous));
     const tasks = this.#options.tasks.child();
@@ -132,7 +125,7 @@ export class OptionalInformer<T extends KubeObject = KubeObject> {
     });
     if (previous !== undefined)
       void registration.synced.then(() => this.#reportDeleted(previous, (key) => !informer.lister.has(key)));
-    return { version, informer, labels, tasks };
+    return { version, informer, tasks };
   }
 
   /** Forwards an informer's events to the handlers. Objects that the previous informer had are reported as updates. */
