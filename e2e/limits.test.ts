@@ -18,6 +18,11 @@ const longList = `a: [${"1,".repeat(1_400_000)}1]\n`;
 const secret = Buffer.alloc(32, 1).toString("base64");
 const keyText = `key "meridian-peers" { algorithm hmac-sha256; secret "${secret}"; };\n`;
 const application = { name: "web", strategy: "{ type: roundRobin }" };
+const pathTo = (name: string) => ({
+  path: "/",
+  pathType: "Prefix",
+  backend: { service: { name, port: { name: "http" } } },
+});
 let image: Image;
 let folder: string;
 
@@ -183,6 +188,73 @@ describe("limits under a cgroup", { skip: (await imageAbsence()) ?? false }, () 
           /1 of 20001 hosts are served/,
         );
       });
+      await operator.untilAnswered(hostOf(application), ["192.0.2.1"]);
+    }
+  });
+
+  test("a host keeps following its Service after its Ingress has become too complex, also after a restart", async () => {
+    await using cluster = await startLimitsCluster(image);
+    await createApplication(cluster);
+    for (const isRestart of [false, true]) {
+      await using operator = await cluster.startOperator();
+      await operator.untilAnswered(hostOf(application), ["192.0.2.1"]);
+      if (!isRestart) {
+        const paths = Array.from({ length: 5_000 }, (_, index) => pathTo(`s${index % 500}`));
+        const hosts = Array.from({ length: 5_000 }, (_, index) => ({ host: `h${index}.cloud.example.com` }));
+        const rules = [
+          { host: hostOf(application), http: { paths: [pathTo("web")] } },
+          { http: { paths } },
+          ...hosts,
+        ];
+        await writeFile(`${folder}/patch.json`, JSON.stringify({ spec: { rules } }));
+        await cluster.kubectl(`-n e2e patch ingress web --type=merge --patch-file=${folder}/patch.json`);
+      }
+      await untilLogged(operator.container, /Ingress e2e\/web has too many combinations/);
+      await eventually("the refusal is reported", async () => {
+        assert.match(await cluster.kubectl("-n e2e get gslbs.k8gb.io web -o json"), /"reason": "TooComplex"/);
+        assert.match(
+          await operator.metrics(),
+          /^meridian_gslb_false_conditions\{.*name="web".*reason="TooComplex"\} 1$/m,
+        );
+      });
+      for (const ready of [false, true]) {
+        const patch = JSON.stringify([
+          { op: "replace", path: "/endpoints/0/conditions/ready", value: ready },
+        ]);
+        await cluster.kubectl(`-n e2e patch endpointslice web-1 --type=json -p ${patch}`);
+        await operator.untilAnswered(`localtargets-${hostOf(application)}`, ready ? ["192.0.2.1"] : []);
+      }
+    }
+  });
+
+  test("300 refused Gslbs can refer to one large Ingress, also at a restart", async () => {
+    await using cluster = await startLimitsCluster(image);
+    await createApplication(cluster);
+    const resourceRef = { apiVersion: "networking.k8s.io/v1", kind: "Ingress", name: "large" };
+    const rules = Array.from({ length: 9_500 }, (_, index) => ({
+      host: `h${index}.cloud.example.com`,
+      http: { paths: [pathTo(`s${index}`)] },
+    }));
+    const { name, ...type } = resourceRef;
+    await cluster.kubectl(
+      "-n default create -f -",
+      JSON.stringify({ ...type, metadata: { name }, spec: { rules } }),
+    );
+    const items = Array.from({ length: 300 }, (_, index) => ({
+      apiVersion: "k8gb.io/v1beta1",
+      kind: "Gslb",
+      metadata: { name: `g${index}` },
+      spec: { resourceRef, strategy: { type: "roundRobin" } },
+    }));
+    for (const isRestart of [false, true]) {
+      await using operator = await cluster.startOperator();
+      await operator.untilAnswered(hostOf(application), ["192.0.2.1"]);
+      if (!isRestart)
+        await cluster.kubectl(
+          "-n default create -f -",
+          JSON.stringify({ apiVersion: "v1", kind: "List", items }),
+        );
+      await untilLogged(operator.container, /(an object exceeds the memory budget.*){3}/s);
       await operator.untilAnswered(hostOf(application), ["192.0.2.1"]);
     }
   });

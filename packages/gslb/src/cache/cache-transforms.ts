@@ -1,5 +1,5 @@
 import type { EndpointSlice, ObjectMeta, Service } from "@meridian/kube";
-import { isExposed } from "../references/exposed-services.ts";
+import { indexedMax, isExposed } from "../references/exposed-services.ts";
 import { ownAnnotations } from "../resources/gslb-annotations.ts";
 import { omitUndefined } from "../resources/omit-undefined.ts";
 
@@ -9,14 +9,15 @@ export const serviceNameLabel = "kubernetes.io/service-name";
 export function trimService({ apiVersion, kind, metadata, spec, status }: Service): Service {
   const { type, clusterIP, clusterIPs, ipFamilies, externalTrafficPolicy, externalIPs, externalName } =
     spec ?? {};
-  const { labels, deletionTimestamp } = metadata;
+  const { deletionTimestamp } = metadata;
+  const labels = firstLabels(metadata.labels);
   const { loadBalancer } = status ?? {};
   const annotations = ownAnnotations({ metadata });
   const ports = spec?.ports?.map(({ name, port, targetPort, protocol }) => ({
     port,
     ...omitUndefined({ name, targetPort, protocol: protocol === "TCP" ? undefined : protocol }),
   }));
-  const selector = isExposed(spec) ? spec?.selector : undefined;
+  const selector = isExposed(spec) ? firstLabels(spec?.selector) : undefined;
   return {
     apiVersion,
     kind,
@@ -34,6 +35,13 @@ export function trimService({ apiVersion, kind, metadata, spec, status }: Servic
     }),
     ...(loadBalancer === undefined ? {} : { status: { loadBalancer } }),
   };
+}
+
+/** Every Gslb behind a proxy may decode the Service, and a map with very many keys is slow to decode. */
+function firstLabels(labels: ObjectMeta["labels"]): ObjectMeta["labels"] {
+  const names = Object.keys(labels ?? {});
+  if (names.length <= indexedMax) return labels;
+  return Object.fromEntries(names.slice(0, indexedMax).map((name) => [name, labels![name]!]));
 }
 
 /** Keeps only the readiness, first address, node and Pod of each endpoint, and the ports. */

@@ -57,8 +57,7 @@ export class ClusterCache implements ReferenceSource {
   readonly budget: CacheBudget | undefined;
   readonly #sliceSummaries: ReadonlyMap<string, SliceSummary>;
   readonly #exposure: ExposureIndex;
-  /** By the `kindName` of the referenced kinds that are always watched. */
-  readonly #labels: ReadonlyMap<string, LabelIndex>;
+  readonly #labels = new WeakMap<object, LabelIndex>();
 
   constructor(
     runtime: Pick<Runtime, "clock" | "random" | "log">,
@@ -84,12 +83,12 @@ export class ClusterCache implements ReferenceSource {
     });
     this.zones = new Informer<ZoneDelegation>(runtime, { client, type: zoneDelegationType });
     this.endpoints = informer<DnsEndpoint>(dnsEndpointType, dropManagedFields, { decodeAhead: true });
-    this.ingresses = informer<Ingress>(ingressType, dropManagedFields);
+    this.ingresses = informer<Ingress>(ingressType, dropManagedFields, { decodeAhead: true });
     this.services = informer(serviceType, trimService);
     // A failover starts with one of these events, which must not wait for the status of a large Gslb to arrive.
     this.slices = informer(endpointSliceType, trimEndpointSlice, { secondConnection: true });
     this.#exposure = new ExposureIndex(this.services);
-    this.#labels = new Map(this.#referenced.map((each) => [kindName(each.type), new LabelIndex(each)]));
+    for (const each of this.#referenced) this.#labels.set(each, new LabelIndex(each));
     this.#sliceSummaries = this.slices.addSummaries("endpoints", sliceSummary);
     this.slices.addIndex(byService, (slice) => serviceKeyOf(slice) ?? []);
   }
@@ -147,8 +146,11 @@ export class ClusterCache implements ReferenceSource {
   }
 
   matching({ kind, selector, namespace }: Selection): readonly string[] {
-    const labels = this.#labels.get(kindName(kind)) ?? this.optional.of(kind).labels;
-    return labels?.matching(selector, namespace) ?? [];
+    const informer = this.#core(kind) ?? this.optional.of(kind).informer;
+    if (informer === undefined) return [];
+    // An optional informer may start while answers are served, so its objects are decoded only if a selector needs that.
+    if (!this.#labels.has(informer)) this.#labels.set(informer, new LabelIndex(informer));
+    return this.#labels.get(informer)!.matching(selector, namespace);
   }
 
   omission(kind: Pick<ObjectKind, "group" | "plural">, key: string): string | undefined {

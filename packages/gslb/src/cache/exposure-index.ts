@@ -6,9 +6,9 @@ import { decodingCost } from "../references/resolution-cost.ts";
 const indexName = "exposure";
 /**
  * Any namespace can give its Services the address or the labels of a proxy, and every Gslb behind that proxy then reads
- * them. So a lookup stops reading a namespace at this `decodingCost`: about 150 ordinary Services, or 2,000 ports.
+ * them. So a lookup stops reading a namespace at this `decodingCost`: about 100 ordinary Services, or 2,000 ports.
  */
-const namespaceCostMax = 10_000;
+const namespaceCostMax = 30_000;
 
 interface ExposedService {
   readonly namespace: string;

@@ -102,7 +102,9 @@ export class OptionalInformer<T extends KubeObject = KubeObject> {
     const options: InformerOptions<T> = {
       client: this.#options.client,
       type,
-      transform: (object) => dropManagedFields(this.kind.trim?.(object) ?? object),
+      ...(this.kind.trim === undefined
+        ? { transform: dropManagedFields, decodeAhead: true }
+        : { transform: (object) => dropManagedFields(this.kind.trim!(object)) }),
       onFailure: (error, { failures }) => {
         const isForbidden = isStatusError(error) && (error.code === 401 || error.code === 403);
         // A new CRD may not be served yet, so a 404 is only conclusive for the core group.

@@ -19,6 +19,9 @@ export class GslbLog {
     const changed = new Map(clusters.slice(0, reportedHostsMax).map((change) => [change.host, change]));
     if (before?.policy.policy?.strategyName !== after.policy.policy?.strategyName)
       this.#log.debug("Resolved strategy", { gslb: key, strategy: after.policy.policy?.strategyName });
+    const problem = complexityProblem(after);
+    if (problem !== undefined && complexityProblem(before) === undefined)
+      this.#log.warn("a Gslb's reference is too complex", { gslb: key, problem });
     const isOutsideZones = findCondition(after.status.conditions, "Accepted")?.reason === "HostOutsideZones";
     if (isOutsideZones && after.hosts.length === 0 && before?.hosts.length !== 0)
       this.#log.info("Skipping reconciliation: ZoneDelegation is not present or Status is empty", {
@@ -52,4 +55,9 @@ export class GslbLog {
       { ...fields, cluster: this.#geoTag, role },
     );
   }
+}
+
+function complexityProblem(plan: GslbPlan | undefined): string | undefined {
+  const condition = findCondition(plan?.status.conditions, "ResolvedRefs");
+  return condition?.reason === "TooComplex" ? condition.message : undefined;
 }

@@ -28,6 +28,7 @@ function controllerFixture(
     readonly onPlan: () => void;
     readonly onDecide?: (host: string) => void;
     readonly onEvent?: (reason: string) => void;
+    readonly onRead?: (key: string) => void;
     readonly onRemoveHost?: () => void;
     readonly admission?: GslbAdmission;
   },
@@ -37,7 +38,10 @@ function controllerFixture(
     endpoints: { lister: { get: () => undefined } },
     ingresses: { lister: { get: () => undefined } },
     state: () => ({ is: "complete" }),
-    get: ({ kind }, key) => (kind === "Ingress" ? embeddedIngress(parts.cached(key)) : undefined) as never,
+    get: ({ kind }, key) => {
+      parts.onRead?.(key);
+      return (kind === "Ingress" ? embeddedIngress(parts.cached(key)) : undefined) as never;
+    },
     matching: () => [],
     slicesOf: () => [],
     sliceSummaries: () => [],
@@ -125,6 +129,40 @@ test("a Gslb with thousands of hosts is throttled", async () => {
 });
 
 const hostOf = (key: string): string => `${key.split("/")[1]}.cloud.example.com`;
+
+test("a namespace whose references are slow is planned after the start, and the others before it", async () => {
+  const simulation = new Simulation({ seed: 1 });
+  const { runtime } = simulation.node({ name: "eu", addresses: ["10.0.0.1"] });
+  const { clock } = runtime;
+  const monotonicMs = clock.monotonicMs.bind(clock);
+  let busyMs = 0;
+  clock.monotonicMs = () => monotonicMs() + busyMs;
+  const gslbs = controllerFixture(runtime, {
+    cached: (key) => ({
+      apiVersion: "k8gb.io/v1beta1",
+      kind: "Gslb",
+      metadata: { namespace: key.split("/")[0]!, name: key.split("/")[1]!, uid: key },
+      spec: {
+        strategy: { type: "roundRobin" },
+        ingress: { rules: [{ host: hostOf(key), http: { paths: [] } }] },
+      },
+    }),
+    updateStatus: echo,
+    onPlan() {},
+    onRead: (key) => (busyMs += key.startsWith("slow/") ? 3_000 : 1),
+  });
+  const keys = ["fast/a", "fast/b", "fast/c", "slow/d", "slow/e", "slow/f"];
+  const stop = new AbortController();
+  const running = [gslbs.run(stop.signal)];
+  for (const key of keys) gslbs.controller.enqueue(key);
+  await simulation.complete(gslbs.controller.idle());
+  assert.deepEqual([...gslbs.plans.keys()].sort(), keys.slice(0, -1));
+  running.push(gslbs.slices.run(stop.signal));
+  await simulation.complete(clock.sleep(100));
+  assert.deepEqual([...gslbs.plans.keys()].sort(), keys);
+  stop.abort();
+  await simulation.complete(Promise.all(running));
+});
 
 /** The hosts in the order of their decisions, after a change in the fleet that outdates 61 Gslbs. */
 async function decidedInBurst(

@@ -19,7 +19,12 @@ import { canonicalName, zoneOf } from "../names/dns-name.ts";
 import { balancedHostProblem } from "../protocol/local-targets-name.ts";
 import { gslbRecordSource, type IndexedEndpoint } from "../publish/indexed-endpoint.ts";
 import type { ReferenceSource } from "../references/reference-source.ts";
-import { resolveInSteps, type ResolvedReference } from "../references/resolve-reference.ts";
+import {
+  pendingReference,
+  resolveInSteps,
+  resolveReference,
+  type ResolvedReference,
+} from "../references/resolve-reference.ts";
 import { graceOf } from "../resources/deleted-gslb.ts";
 import type { DnsEndpoint, DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import type { Gslb, GslbServer } from "../resources/gslb.ts";
@@ -37,6 +42,7 @@ import { ReconcileScheduler } from "./reconcile-scheduler.ts";
 import { ReferenceIndex } from "./reference-index.ts";
 import { ServedPlans, type KnownPlan } from "./served-plans.ts";
 import type { ResolvedGslb, SnapshotBuilder } from "./snapshot-builder.ts";
+import { StartupAllowance } from "./startup-allowance.ts";
 import { TrackedHosts, type HostTracker } from "./tracked-hosts.ts";
 
 export interface GslbControllerOptions {
@@ -95,6 +101,7 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
   readonly #options: GslbControllerOptions;
   readonly #tracer: Tracer;
   readonly #scheduler: ReconcileScheduler;
+  readonly #startup: StartupAllowance;
   readonly #writer: GslbWriter;
   readonly #ingresses: EmbeddedIngressController;
   readonly #trackedHosts: TrackedHosts;
@@ -122,6 +129,7 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
     this.#options = options;
     this.#clock = runtime.clock;
     this.slices = new SlicedWork(runtime, "gslb-slices");
+    this.#startup = new StartupAllowance(runtime);
     this.#tracer = options.tracer ?? silentTracer;
     const isQueueEmpty = (): boolean => this.controller.counts.queued === 0;
     const onRejectionChange = (key: string): void => this.controller.enqueue(key);
@@ -305,8 +313,11 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
     if (gslb === undefined) return this.#onDeleted(key);
     try {
       const steps = this.#resolveAndPlan(gslb);
-      if (!this.slices.isRunning) finish(steps);
-      else if (steps.next().done !== true) this.slices.start(key, this.#thenPublish(key, steps));
+      if (!this.slices.isRunning) return finish(steps);
+      if (steps.next().done === true) return;
+      // Any number of Gslbs can wait for their turn, so they start again then, and hold no partial result meanwhile.
+      const rest = this.slices.isBusyWithNamespaceOf(key) ? this.#resolveAndPlan(gslb) : steps;
+      this.slices.start(key, this.#thenPublish(key, rest));
     } catch (error) {
       this.#options.observer?.onFailure(key);
       throw error;
@@ -365,13 +376,30 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
 
   /** Checks the budget before any host is claimed, tracked or planned. Yields only for a large Gslb. */
   *#resolve(gslb: Gslb): Steps<AdmittedGslb> {
-    const requested = { gslb, resolved: yield* resolveInSteps(gslb, this.#options.cache) };
+    const resolved = this.slices.isRunning
+      ? yield* resolveInSteps(gslb, this.#options.cache)
+      : this.#resolveAtStartup(gslb);
+    const requested = { gslb, resolved };
     const isSliced = this.#isSliced(serversOf(gslb, requested.resolved).length);
     if (isSliced) yield;
     const overBudget = this.#checkBudget(requested);
     const admitted = { ...(overBudget?.limit(requested) ?? requested), requested, overBudget };
     if (isSliced) yield;
     return admitted;
+  }
+
+  #resolveAtStartup(gslb: Gslb): ResolvedReference {
+    const { cache } = this.#options;
+    const resolved = this.#startup.run(gslb, () => resolveReference(gslb, cache));
+    if (resolved !== undefined) return resolved;
+    // Slices run once the zones are served.
+    const key = objectKey(gslb.metadata);
+    if (!this.slices.has(`${key} deferred`)) this.slices.start(`${key} deferred`, this.#enqueueInSlice(key));
+    return pendingReference(gslb, cache);
+  }
+
+  *#enqueueInSlice(key: string): Steps {
+    yield this.controller.enqueue(key);
   }
 
   #checkBudget(requested: ResolvedGslb): OverBudget | undefined {

@@ -162,7 +162,8 @@ function findPort(
   ports: readonly ServicePort[],
   { port: wanted, acceptsTargetPort = false, protocol = "TCP" }: ServiceBackend,
 ): ServicePort | undefined {
-  const isWanted = (value: unknown): boolean => String(value) === String(wanted);
+  const [text, number] = [String(wanted), /^[1-9]\d*$/.test(String(wanted)) ? Number(wanted) : NaN];
+  const isWanted = (value: unknown): boolean => value === text || value === number;
   const direct = ports.filter(({ name, port }) => isWanted(name) || isWanted(port));
   const matching =
     direct.length > 0 || !acceptsTargetPort ? direct : ports.filter(({ targetPort }) => isWanted(targetPort));

@@ -3,14 +3,14 @@ import { counted } from "../text/phrases.ts";
 
 /*
  * Objects multiply each other: 5,000 hosts that share 5,000 paths fit into one Ingress, and make 25 million backends. So the
- * work on a reference is counted before it is done. The unit is about one comparison, or one decoded JSON value. Unlike
+ * work on a reference is counted before it is done. The unit is about one comparison. Unlike
  * time, the count is the same in every replica.
  */
 
 /** The cost of keeping a backend or a rule for a host, and of looking up an object. */
 export const itemCost = 40;
 /** A reference that costs more is resolved and planned in slices. */
-const unslicedCostMax = 40_000;
+const unslicedCostMax = 25_000;
 /** Limits the delay for other Gslbs, because a step cannot be interrupted. */
 const stepCostMax = 200_000;
 /** Limits the memory of partial results, which the budget has not admitted yet. */
@@ -24,6 +24,7 @@ export class TooComplexError extends Error {}
 
 /** Counts the work for one Gslb's reference. Only the work inside `inSteps` and `inOneStep` is counted. */
 export class ResolutionCost {
+  readonly #byCause = new Map<string, number>();
   #total = 0;
   #stepStart: number | undefined;
   #hasManyHosts = false;
@@ -44,8 +45,11 @@ export class ResolutionCost {
   spend(cost: number, what: string): void {
     if (this.#stepStart === undefined) return;
     this.#total += cost;
+    this.#byCause.set(what, (this.#byCause.get(what) ?? 0) + cost);
     if (this.#total - this.#stepStart > stepCostMax) throw overLimit(what, stepCostMax, "at once");
-    if (this.#total > totalCostMax) throw overLimit(what, totalCostMax, "in total");
+    if (this.#total <= totalCostMax) return;
+    const [largest] = [...this.#byCause].reduce((a, b) => (b[1] > a[1] ? b : a));
+    throw overLimit(largest, totalCostMax, "in total");
   }
 
   /** @throws TooComplexError for a name that no object can have, because every Gslb would keep a copy of it */
@@ -107,5 +111,5 @@ export function valueCost(value: unknown): number {
 }
 
 export function decodingCost(object: object | undefined): number {
-  return itemCost + valueCost(object);
+  return itemCost + 4 * valueCost(object);
 }

@@ -43,6 +43,16 @@ export function resolveReference(gslb: Gslb, source: ReferenceSource): ResolvedR
   return finish(resolveInSteps(gslb, source));
 }
 
+/** A reference that has not been resolved yet. */
+export function pendingReference(gslb: Gslb, source: ReferenceSource): ResolvedReference {
+  return {
+    target: referenceTarget(gslb),
+    reads: new RecordedReads(source, gslb.metadata.namespace ?? ""),
+    outcome: { kind: "pending" },
+    objectAddresses: () => addressesOfMissing({ is: "pending" }),
+  };
+}
+
 /** Like `resolveReference`. Yields only if the object has many hosts, or is costly to resolve. */
 export function* resolveInSteps(gslb: Gslb, source: ReferenceSource): Steps<ResolvedReference> {
   const reads = new RecordedReads(source, gslb.metadata.namespace ?? "");
@@ -72,8 +82,7 @@ export function* resolveInSteps(gslb: Gslb, source: ReferenceSource): Steps<Reso
     target.by === "name"
       ? findObject(reads, target.kind.objects, { key: target.key, namedBy: "spec.resourceRef" })
       : bySelector(target, reads);
-  if (found.is === "pending")
-    return { target, reads, outcome: { kind: "pending" }, objectAddresses: () => addressesOfMissing(found) };
+  if (found.is === "pending") return { ...pendingReference(gslb, source), reads };
   if (found.is === "missing") return failed({ target, reads }, found.why);
 
   const { object } = found;

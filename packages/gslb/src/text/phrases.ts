@@ -16,7 +16,8 @@ export function truncatedList(names: readonly string[], max: number): string {
 
 /** "1 host", "10,000 hosts". */
 export function counted(count: number, noun: string): string {
-  return `${count.toLocaleString("en-US")} ${noun}${count === 1 ? "" : "s"}`;
+  // The first call of `toLocaleString` would block the event loop while it loads locale data.
+  return `${String(count).replace(/\B(?=(\d{3})+$)/g, ",")} ${noun}${count === 1 ? "" : "s"}`;
 }
 
 /** Formats a share from 0 to 1. Never rounds to 0% or 100%, because either would suggest that some cluster gets no traffic. */

@@ -43,7 +43,9 @@ function* httpProxyRouting(root: HttpProxy, gslb: Gslb, reads: RecordedReads): S
       problems.push({ reason: "RouteInvalid", message });
     }
     yield;
-    for (const backend of fault?.isFatal === true ? failure : backendsOf(proxy)) backends.push(backend);
+    const own = fault?.isFatal === true ? failure : backendsOf(proxy);
+    reads.cost.spend(itemCost * own.length, "backends");
+    backends.push(...own);
     for (const { name, namespace } of fault?.isFatal === true ? [] : includesOf(proxy)) {
       const childKey = `${namespace || proxy.metadata.namespace}/${name}`;
       if (proxies.has(childKey) || proxies.size > includesMax) continue;

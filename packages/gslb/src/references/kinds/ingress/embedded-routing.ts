@@ -2,6 +2,7 @@ import { objectKey, type Ingress } from "@meridian/kube";
 import { canonicalName } from "../../../names/dns-name.ts";
 import { embeddedIngress, hasEmbeddedSpec, isEmbeddedBy } from "../../../resources/embedded-ingress.ts";
 import type { Gslb } from "../../../resources/gslb.ts";
+import type { Steps } from "../../../tasks/steps.ts";
 import type { RecordedReads } from "../../reference-source.ts";
 import { routed, type Routing } from "../reference-kind.ts";
 import { ingressRouting } from "./ingress-kind.ts";
@@ -11,17 +12,21 @@ import { ingressRouting } from "./ingress-kind.ts";
  * often decide who may use a host, and embedding one must not bypass them. Hosts that were admitted before stay
  * claimed.
  */
-export function embeddedRouting(gslb: Gslb, stored: Ingress | undefined, reads: RecordedReads): Routing {
-  if (stored !== undefined && isEmbeddedBy(stored, gslb)) return ingressRouting(stored, gslb, reads);
+export function* embeddedRouting(
+  gslb: Gslb,
+  stored: Ingress | undefined,
+  reads: RecordedReads,
+): Steps<Routing> {
+  if (stored !== undefined && isEmbeddedBy(stored, gslb)) return yield* ingressRouting(stored, gslb, reads);
   const desired = embeddedIngress(gslb);
-  const wanted = ingressRouting(desired, gslb, reads).hosts;
+  const { hosts: wanted } = yield* ingressRouting(desired, gslb, reads);
   const admitted = new Set(gslb.status?.servers?.map(({ host = "" }) => canonicalName(host)));
   const kept = wanted.filter(({ host }) => admitted.has(canonicalName(host)));
   if (stored === undefined) return admitted.size === 0 ? { is: "pending" } : routed(kept);
 
   // The Ingress has another owner. The data plane serves it, so it determines the backends of hosts that both list.
   const wantedNames = new Set(wanted.map(({ host }) => canonicalName(host)));
-  const actual = ingressRouting(stored, gslb, reads);
+  const actual = yield* ingressRouting(stored, gslb, reads);
   const hosts = [
     ...actual.hosts.filter(({ host }) => wantedNames.has(canonicalName(host))),
     ...kept.map(({ host }) => ({ host, backends: [] })),

@@ -4,12 +4,12 @@ import type { ReferenceProblem } from "../../../decide/gslb-snapshot.ts";
 import { canonicalName } from "../../../names/dns-name.ts";
 import type { Gslb } from "../../../resources/gslb.ts";
 import { ingressObjects } from "../../../resources/object-kind.ts";
+import type { Steps } from "../../../tasks/steps.ts";
 import { failure, isAcmeChallenge, redirect, type Backend } from "../../backend.ts";
-
 import { webFrontends } from "../../proxies.ts";
 import type { RecordedReads } from "../../reference-source.ts";
-import { hostsAndBackends } from "../../resolution-cost.ts";
-import { addressesFrom, type ReferenceKind, type RoutedHosts } from "../reference-kind.ts";
+import { hostsAndBackends, itemCost } from "../../resolution-cost.ts";
+import { addressesFrom, type HostRouting, type ReferenceKind, type RoutedHosts } from "../reference-kind.ts";
 import {
   albActionBackends,
   albActionPort,
@@ -26,7 +26,8 @@ export const ingressKind: ReferenceKind = {
 };
 
 /** The hosts of an Ingress, in the order of its rules. */
-export function ingressRouting(ingress: Ingress, gslb: Gslb, reads: RecordedReads): RoutedHosts {
+export function* ingressRouting(ingress: Ingress, gslb: Gslb, reads: RecordedReads): Steps<RoutedHosts> {
+  reads.cost.setHostCount(ingress.spec?.rules?.length ?? 0);
   const problems = new Map<string, ReferenceProblem>();
   const actions = new Map<string, ReturnType<typeof albActionBackends>>();
   const resolve = (backend: IngressBackend): readonly Backend[] => {
@@ -40,18 +41,19 @@ export function ingressRouting(ingress: Ingress, gslb: Gslb, reads: RecordedRead
     problems.set(found.message, found);
     return failure;
   };
-  const rules = (ingress.spec?.rules ?? []).map(({ host = "", http }) => ({
-    host,
-    backends: (http?.paths ?? [])
-      .filter(({ path }) => !isAcmeChallenge(path))
-      .flatMap(({ backend }) => resolve(backend)),
-  }));
+  const rules: HostRouting[] = [];
   // If a host has a path to an application, the default backend is usually an error page and must not hide an outage.
-  const hostsWithApplication = new Set(
-    rules
-      .filter(({ backends }) => backends.some(({ is }) => is !== "response"))
-      .map(({ host }) => canonicalName(host)),
-  );
+  const hostsWithApplication = new Set<string>();
+  for (const { host = "", http } of ingress.spec?.rules ?? []) {
+    const paths = http?.paths ?? [];
+    reads.cost.spend(itemCost + 8 * paths.length, "rules or paths");
+    yield;
+    const backends = paths
+      .filter(({ path }) => !isAcmeChallenge(path))
+      .flatMap(({ backend }) => resolve(backend));
+    if (backends.some(({ is }) => is !== "response")) hostsWithApplication.add(canonicalName(host));
+    rules.push({ host, backends });
+  }
   const { defaultBackend } = ingress.spec ?? {};
   const forAnyHost = rules.flatMap(({ host, backends }) => (host === "" ? backends : []));
   let defaults: readonly Backend[] | undefined;
@@ -60,15 +62,16 @@ export function ingressRouting(ingress: Ingress, gslb: Gslb, reads: RecordedRead
   const frontendOf = webFrontends(ingress, ingress.status?.loadBalancer?.ingress ?? [], { gslb, reads });
   const hasTls = tlsHosts(ingress);
   const forAllHosts = isIdleCanary(ingress) ? [] : redirectsEverything(ingress) ? redirect : undefined;
-  const hosts = rules.flatMap(({ host, backends }) => {
+  const hosts: HostRouting[] = [];
+  for (const { host, backends } of rules) {
     const frontend = frontendOf({ hasTls: hasTls(host) });
-    if (forAllHosts !== undefined) return { host, frontend, backends: forAllHosts };
-    const own = { host, frontend, backends };
-    if (hostsWithApplication.has(canonicalName(host))) return own;
-    // All hosts share the one list, which can be long.
-    const inherited = { host, frontend, backends: fallback() };
-    return backends.length === 0 ? inherited : [own, inherited];
-  });
+    const usesFallback = forAllHosts === undefined && !hostsWithApplication.has(canonicalName(host));
+    if (!usesFallback || backends.length > 0)
+      hosts.push({ host, frontend, backends: forAllHosts ?? backends });
+    // A rule of its own, because a copy of a long list for each host would not fit into memory.
+    if (usesFallback) hosts.push({ host, frontend, backends: fallback() });
+    yield;
+  }
   return { is: "routed", hosts, problems: [...problems.values()], isCanary: isCanary(ingress) };
 }
 

@@ -69,6 +69,8 @@ const meshBinding: Binding = {
 
 function* virtualServiceRouting(virtualService: VirtualService, reads: RecordedReads): Steps<Routing> {
   const { cost } = reads;
+  cost.setHostCount(virtualService.spec?.hosts?.length ?? 0);
+  yield;
   const key = objectKey(virtualService.metadata);
   const gateways = boundGateways(virtualService);
   const bindings = gateways.length === 0 ? [meshBinding] : [];

@@ -1,0 +1,184 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { KubeObject } from "@meridian/kube";
+import { fakeSource } from "../testdata/fake-source.ts";
+import {
+  gatewayApi,
+  istio,
+  object,
+  referTo,
+  route,
+  serversText,
+  to,
+  toHosts,
+  virtualService,
+} from "../testdata/routing-objects.ts";
+import { withAddressHealth } from "./addresses/address-health.ts";
+import { resolveInSteps, resolveReference } from "./resolve-reference.ts";
+
+const times = <T>(count: number, make: (index: number) => T) =>
+  Array.from({ length: count }, (_, index) => make(index));
+const hosts = (count: number) => times(count, (index) => `h${index}.x`);
+const names = (count: number) => times(count, (index) => `s${index}`);
+const path = (name: string, port: object = { number: 80 }) => ({
+  path: "/",
+  backend: { service: { name, port } },
+});
+const ingress = (rules: readonly object[]) =>
+  object("networking.k8s.io/v1", "Ingress", { name: "app", spec: { rules } });
+const sharedPaths = (hostCount: number, services: readonly string[]) =>
+  ingress([
+    { http: { paths: services.map((name) => path(name)) } },
+    ...hosts(hostCount).map((host) => ({ host })),
+  ]);
+const ports = (count: number) => times(count, (index) => ({ name: `p${index}`, port: index + 1 }));
+const istioRoutes = (hostCount: number, routes: number) =>
+  virtualService({ hosts: hosts(hostCount), ...toHosts(...times(routes, () => "s")) });
+const istioServers = (count: number, serverHosts: readonly string[]) => [
+  virtualService({ hosts: hosts(1_000), gateways: ["edge"], ...toHosts("s") }),
+  object(`${istio}/v1`, "Gateway", {
+    name: "edge",
+    spec: { servers: times(count, () => ({ hosts: serverHosts })) },
+  }),
+];
+const traefik = (kind: string, spec: object) => object("traefik.io/v1alpha1", kind, { name: "app", spec });
+const contour = (name: string, spec: object) => object("projectcontour.io/v1", "HTTPProxy", { name, spec });
+
+/** Resolves a reference to the first object. */
+function resolve(objects: readonly KubeObject[]) {
+  const steps = resolveInSteps(referTo(objects[0]!), fakeSource(objects));
+  for (let pauses = 0; ; pauses++) {
+    const step = steps.next();
+    if (step.done) return { ...step.value, pauses };
+  }
+}
+
+const excessive: Record<string, readonly [RegExp, () => readonly KubeObject[]]> = {
+  "hosts that share many Services": [/hosts and Services/, () => [sharedPaths(5_000, names(900))]],
+  "hosts that share many paths": [
+    /hosts, rules and backends/,
+    () => [
+      sharedPaths(
+        5_000,
+        times(5_000, () => "s"),
+      ),
+    ],
+  ],
+  "a host with many Services": [/routes a host to over 1,000 backends/, () => [sharedPaths(1, names(1_001))]],
+  "paths to the ports of a large Service": [
+    /backends and ports/,
+    () => [
+      ingress([{ host: "a.x", http: { paths: times(5_000, (index) => path("s", { number: index + 1 })) } }]),
+      object("v1", "Service", { name: "s", spec: { ports: ports(5_000) } }),
+    ],
+  ],
+  "paths to a large ALB action": [
+    /hosts, rules and backends/,
+    () => {
+      const plain = ingress([
+        { host: "a.x", http: { paths: times(3_000, () => path("a", { name: "use-annotation" })) } },
+      ]);
+      const action = {
+        type: "forward",
+        forwardConfig: { targetGroups: times(3_000, () => ({ serviceName: "s" })) },
+      };
+      const annotations = { "alb.ingress.kubernetes.io/actions.a": JSON.stringify(action) };
+      return [{ ...plain, metadata: { ...plain.metadata, annotations } }];
+    },
+  ],
+  "Istio hosts with many routes": [/hosts, rules and backends/, () => [istioRoutes(3_000, 3_000)]],
+  "Istio hosts on many servers": [/combinations of hosts/, () => istioServers(3_000, ["*"])],
+  "a very long destination": [
+    /a name with over 1,000 characters/,
+    () => [virtualService({ hosts: hosts(1), ...toHosts("s".repeat(2_000)) })],
+  ],
+  "Traefik rules that share a large TraefikService": [
+    /hosts, rules and backends/,
+    () => [
+      traefik("IngressRoute", {
+        routes: hosts(3_000).map((host) => ({
+          match: `Host("${host}")`,
+          services: [{ kind: "TraefikService", name: "app" }],
+        })),
+      }),
+      traefik("TraefikService", { weighted: { services: names(900).map((name) => ({ name })) } }),
+    ],
+  ],
+  "many large HTTPProxies": [
+    /in total/,
+    () => {
+      const routes = times(4_000, () => ({ services: [{ name: "s" }] }));
+      const root = contour("app", {
+        virtualhost: { fqdn: "a.x" },
+        includes: names(100).map((name) => ({ name })),
+      });
+      return [root, ...names(100).map((name) => contour(name, { routes }))];
+    },
+  ],
+};
+
+for (const [name, [cause, objects]] of Object.entries(excessive))
+  test(`too complex: ${name}`, () => {
+    const text = serversText(resolve(objects()).outcome);
+    assert.match(text, /^TooComplex: \w+ demo\/app .*; simplify it, or split it between several Gslbs$/);
+    assert.match(text, cause);
+  });
+
+const large: Record<string, readonly [number, () => readonly KubeObject[]]> = {
+  "20,000 hosts with two Services": [20_000, () => [sharedPaths(20_000, names(2))]],
+  "a host with 1,000 Services": [1, () => [sharedPaths(1, names(1_000))]],
+  "1,000 Istio hosts with 500 routes": [1_000, () => [istioRoutes(1_000, 500)]],
+  "1,000 Istio hosts that two servers list": [1_000, () => istioServers(2, hosts(1_000))],
+  "the most parents, listeners and hosts that the Gateway API allows": [
+    16,
+    () => [
+      route("HTTPRoute", {
+        hostnames: hosts(16),
+        parentRefs: names(32).map((name) => ({ name })),
+        ...to({ name: "s" }),
+      }),
+      ...names(32).map((name) =>
+        object(`${gatewayApi}/v1`, "Gateway", { name, spec: { listeners: ports(64) } }),
+      ),
+    ],
+  ],
+};
+
+for (const [name, [hostCount, objects]] of Object.entries(large))
+  test(`resolved in slices: ${name}`, () => {
+    const { outcome, pauses } = resolve(objects());
+    assert.equal(outcome.kind === "resolved" ? outcome.servers.length : serversText(outcome), hostCount);
+    assert.ok(pauses > hostCount, `${pauses} pauses`);
+  });
+
+test("an ordinary reference is resolved at once", () => {
+  assert.equal(resolve([sharedPaths(20, names(10))]).pauses, 0);
+});
+
+test("a selector with too many values is refused", () => {
+  const textFor = (count: number) => {
+    const gslb = referTo(ingress([]));
+    const matchExpressions = [{ key: "app", operator: "In", values: names(count) }];
+    const spec = { resourceRef: { ...gslb.spec?.resourceRef, name: "", matchExpressions } };
+    return serversText(resolveReference({ ...gslb, spec }, fakeSource([])).outcome);
+  };
+  assert.match(textFor(127), /^NotFound gone/);
+  assert.match(
+    textFor(128),
+    /^TooComplex: the label selector of spec.resourceRef has over 128 keys and values/,
+  );
+});
+
+test("only Services in the Gslb's own namespace can make the check of its proxy too complex", () => {
+  const reasonsWith = (namespace: string) => {
+    const spec = { externalIPs: ["192.0.2.1"], ports: ports(5_000) };
+    const services = names(50).map((name) => object("v1", "Service", { name, namespace, spec }));
+    const { outcome, reads } = resolve([sharedPaths(1, ["app"]), ...services]);
+    assert.ok(outcome.kind === "resolved");
+    const exposed = { source: "test", targets: { A: ["192.0.2.1"], AAAA: [] } };
+    return withAddressHealth(outcome, { reads, exposed, lastKnown: [] }).problems?.map(
+      ({ reason }) => reason,
+    );
+  };
+  assert.deepEqual([reasonsWith("demo"), reasonsWith("other")], [["TooComplex"], undefined]);
+});
