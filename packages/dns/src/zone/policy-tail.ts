@@ -159,14 +159,21 @@ function buildGeo(writer: TailWriter, set: WireSet, { groups, weights = [] }: Po
 
   // A record may be in several groups, as when clusters share an address.
   const members = weights.map(({ weight, tag = "", data }) => ({ weight, tag, own: new Set(keysOf(data)) }));
-  const rest = new Set(keys.filter((key) => !members.some(({ own }) => own.has(key))));
+  const rest = new Set(keys);
+  for (const { own } of members) for (const key of own) rest.delete(key);
   if (members.length > 0 && rest.size > 0) members.push({ weight: 0, tag: "", own: rest });
   checkTotal(members.reduce((sum, { weight }) => sum + weight, 0));
   writer.push(members.length);
+  const indexes = new Map(keys.map((key, index) => [key, index]));
   for (const { weight, tag, own } of members) {
     const bitmap = new Int32Array((keys.length + 31) >>> 5);
-    for (const [index, key] of keys.entries()) if (own.has(key)) bitmap[index >>> 5]! |= 1 << (index & 31);
-    for (const word of [weight, geoTagId(tag), ...bitmap]) writer.push(word);
+    for (const key of own) {
+      const index = indexes.get(key);
+      if (index !== undefined) bitmap[index >>> 5]! |= 1 << (index & 31);
+    }
+    writer.push(weight);
+    writer.push(geoTagId(tag));
+    writer.pushOctets(new Uint8Array(bitmap.buffer));
   }
   return setFlag.geo | setFlag.located;
 }
