@@ -102,3 +102,29 @@ test("compacting releases the memory of removed names, and changes nothing else"
   assert.equal(sparse.zone.tree, tree);
   assert.deepEqual([sparse.state(), deltas.length], [plain.state(), 1]);
 });
+
+test("compacting in steps keeps the changes that are made between them", () => {
+  const data = Array.from({ length: 7 }, (_, at) => `192.0.2.${at} 6 65535`);
+  const owners = Array.from({ length: 80 }, (_, at) => `h${at}.test`);
+  const large = servedZone().zone.prepare(
+    new Map(owners.map((name) => [name, [{ name, type: "WKS", ttl: 1, data }]])),
+  );
+  const change = fc.tuple(fc.constantFrom(...names), fc.boolean());
+  fc.assert(
+    fc.property(fc.array(change, { minLength: 30 }), (changes) => {
+      const [sparse, plain] = [servedZone(), servedZone()];
+      for (const { zone } of [sparse, plain]) {
+        for (const name of names.slice(0, 6)) zone.replace(changeOf(name, true));
+        zone.replacePrepared(large);
+        zone.replace(new Map(owners.map((name) => [name, []])));
+      }
+      const steps = sparse.zone.compactInSteps();
+      while (steps.next().done !== true)
+        for (const [name, exists] of changes.splice(0, 4))
+          for (const { zone } of [sparse, plain]) zone.replace(changeOf(name, exists));
+      assert.ok(sparse.zone.tree.usedOctets < 10_000);
+      assert.deepEqual(sparse.state(), plain.state());
+    }),
+    { numRuns: 15, seed: 1 },
+  );
+});

@@ -113,15 +113,29 @@ export class ZoneTree {
     return freeOctets > Math.max(sparseBytesMin, usedOctets / 2) && this.#holdsOf(this.apex) === 0;
   }
 
-  /** Returns a tree with the same owners and no freed blocks. Publish its negative SOA before it is served. */
-  copy(): ZoneTree {
+  /**
+   * Builds a tree with the same owners, including the changes between its steps. Publish its negative SOA before it is served.
+   *
+   * @returns `undefined` if there is a hold at the end, which the copy would lose
+   */
+  *copy(): Generator<void, ZoneTree | undefined, void> {
     const copy = new ZoneTree(this.origin, this.seed);
-    const { view } = this;
-    for (const node of this.nodes()) {
-      const at = this.contentOf(node);
-      if (at !== 0) copy.insert({ name: view.nameOf(node), words: view.words.subarray(at) });
+    const copyOwner = (node: number): void => {
+      const name = this.view.nameOf(node);
+      // A removed name may have come back as another node.
+      const current = this.find(name);
+      const at = current === 0 ? 0 : this.contentOf(current);
+      copy.insert({ name, words: at === 0 ? undefined : this.view.words.subarray(at) });
+    };
+    const pin = this.pin();
+    try {
+      for (const { node } of this.pinnedContents(pin)) yield copyOwner(node);
+      if (this.#holdsOf(this.apex) !== 0) return undefined;
+      for (const node of pin.before.keys()) copyOwner(node);
+      return copy;
+    } finally {
+      this.unpin(pin);
     }
-    return copy;
   }
 
   /** Changes with every published change. */

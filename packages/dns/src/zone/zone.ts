@@ -253,8 +253,15 @@ export class Zone {
    * serial and the answers stay the same. It takes time in proportion to the remaining records.
    */
   compactIfSparse(): void {
-    if (!this.#tree.isSparse) return;
-    const tree = this.#tree.copy();
+    for (const steps = this.compactInSteps(); steps.next().done !== true;);
+  }
+
+  /** Like `compactIfSparse`, with one step per owner. The zone can be queried and changed between the steps. */
+  *compactInSteps(): Generator<void, void, void> {
+    const sparse = this.#tree;
+    if (!sparse.isSparse) return;
+    const tree = yield* sparse.copy();
+    if (this.#tree !== sparse || tree === undefined || tree.seed !== sparse.seed) return;
     tree.publish({ owners: [], serial: this.serial, negativeSoa: buildNegativeSoa(this.#builder, this.soa) });
     this.#serveFrom(tree);
   }
