@@ -151,6 +151,7 @@ export function typeFromText(text: string): number {
   throw new DnsError("BadRecord", `unknown record type ${JSON.stringify(text)}; write its number as TYPEnnn`);
 }
 
+/** Whether the text is a known mnemonic of a record type, or has the form `TYPE1`. */
 export function isTypeText(text: string): boolean {
   return findNumber(text, { known: inputTypeNumbers, prefix: "TYPE" }) !== undefined;
 }

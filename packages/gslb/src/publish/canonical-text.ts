@@ -1,4 +1,4 @@
-import { foldNameText, foldTypeText } from "@meridian/dns";
+import { foldNameText, foldTypeText, isTypeText } from "@meridian/dns";
 import { canonicalName } from "../names/dns-name.ts";
 
 /** Names without escapes, which can vary only in case and the final dot. Nearly all names match. */
@@ -19,9 +19,6 @@ export function canonicalOwner(text: string): string {
 
 /** Normalises a record type: `TYPE1` (RFC 3597 §5) becomes `A`. */
 export function canonicalType(text: string): string {
-  try {
-    return foldTypeText(text);
-  } catch {
-    return text.toUpperCase();
-  }
+  // An exception for each of thousands of unknown types would be slow.
+  return isTypeText(text) ? foldTypeText(text) : text.toUpperCase();
 }
