@@ -139,11 +139,11 @@ function sumByNamespace(
 }
 
 function byKind(a: Demand, b: Demand): number {
-  return kindOrder.indexOf(a.kind) - kindOrder.indexOf(b.kind);
+  return a.kind === b.kind ? 0 : kindOrder.indexOf(a.kind) - kindOrder.indexOf(b.kind);
 }
 
-function byAge(a: Demand, b: Demand): number {
-  const field = (["since", "namespace", "name"] as const).find((each) => a[each] !== b[each]);
-  if (field === undefined) return 0;
-  return a[field] < b[field] ? -1 : 1;
+export function byAge(a: Demand, b: Demand): number {
+  if (a.since !== b.since) return a.since < b.since ? -1 : 1;
+  if (a.namespace !== b.namespace) return a.namespace < b.namespace ? -1 : 1;
+  return a.name < b.name ? -1 : Number(a.name > b.name);
 }

@@ -1,9 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { testApi } from "@meridian/controller/testing";
+import { Simulation } from "@meridian/runtime/sim";
 import { mebibyte, parseBudgetConfig } from "../config/budget-config.ts";
 import { EnvironmentReader } from "../config/environment-reader.ts";
-import { BudgetLedger } from "./budget-ledger.ts";
+import { BudgetLedger, manyRefusals } from "./budget-ledger.ts";
 
 /** The refusal of a Gslb of 203 MiB, while another namespace holds `otherMiB`. */
 function refusal(limitMiB: number, otherMiB: number, settings = {}): string | undefined {
@@ -30,3 +31,39 @@ for (const [otherMiB, neededMiB] of [
 test("a refusal names no memory limit if a setting overrides the defaults", () => {
   assert.match(refusal(256, 1, { MERIDIAN_BUDGET_OBJECT_MIB: "5" })!, /or that setting$/);
 });
+
+for (const kind of ["Gslb", "DNSEndpoint"] as const)
+  test(`further refused ${kind}s need no allocation, and are admitted once there is room`, async () => {
+    const simulation = new Simulation({ seed: 1 });
+    const { runtime } = simulation.node({ name: "eu", addresses: ["10.0.0.1"] });
+    const limits = { totalBytes: 2_000, namespaceBytes: 1_000, objectBytes: 1_000, hasDefaultLimits: true };
+    const ledger = new BudgetLedger(runtime, limits);
+    const demand = (at: number) => ({
+      kind,
+      namespace: "tenant",
+      name: `o${at}`,
+      since: `${1000 + at}`,
+      bytes: 1,
+      heldBytes: 0,
+    });
+    let visits = 0;
+    ledger.record({
+      ...demand(0),
+      get bytes() {
+        visits += 1;
+        return 1_000;
+      },
+    });
+    for (let at = 1; at <= manyRefusals; at += 1) ledger.request(demand(at));
+    visits = 0;
+    for (let at = 200; at < 300; at += 1) assert.equal(ledger.request(demand(at))?.limit, "namespace");
+    assert.equal(visits, 0);
+    assert.equal(ledger.request({ ...demand(300), namespace: "other" }), undefined);
+
+    const changed = new Set<string>();
+    ledger.on("change", (_, key) => changed.add(key));
+    ledger.release(kind, "tenant/o0");
+    const isRefused = ledger.request(demand(301)) !== undefined;
+    await simulation.run({ untilMs: 1_000 });
+    assert.deepEqual([ledger.reading.refused, changed.size], [[], manyRefusals + 100 + Number(isRefused)]);
+  });

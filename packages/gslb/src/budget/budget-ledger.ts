@@ -1,6 +1,7 @@
 import { EventEmitter } from "node:events";
 import { deepEqual, objectKey } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
+import { getOrInsert } from "@meridian/runtime/internal";
 import {
   mebibyte,
   mebibytesText,
@@ -8,7 +9,15 @@ import {
   type BudgetReading,
   type OverBudgetObject,
 } from "../config/budget-config.ts";
-import { allocate, heldCeiling, sharesOf, type BudgetLimits, type Demand, type Refusal } from "./allocate.ts";
+import {
+  allocate,
+  byAge,
+  heldCeiling,
+  sharesOf,
+  type BudgetLimits,
+  type Demand,
+  type Refusal,
+} from "./allocate.ts";
 
 /** An object that is not served in full. */
 export interface RefusedObject extends OverBudgetObject {
@@ -24,6 +33,17 @@ interface BudgetLedgerEvents {
 
 /** Changes of other objects' grants are collected for this long. */
 const settleMs = 50;
+/** With this many refused objects, further ones are refused without an allocation each. */
+export const manyRefusals = 100;
+
+/** A refusal, and what its message was made from. */
+interface Described {
+  readonly object: RefusedObject;
+  readonly demand: Demand;
+  readonly limit: Refusal["limit"];
+  readonly cacheBytes: number;
+  readonly neededBytes: number;
+}
 
 /** Keeps every object's demand, and allocates the budget again when that can make a difference. */
 export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
@@ -32,7 +52,9 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
   readonly #demands = new Map<string, Demand>();
   readonly #bytesByNamespace = new Map<string, number>();
   readonly #changed = new Map<string, Pick<Demand, "kind" | "namespace" | "name">>();
-  #refused: ReadonlyMap<string, RefusedObject> = new Map();
+  readonly #refused = new Map<string, Described>();
+  /** By namespace and kind, the smallest object for which the last allocation had no room at all. */
+  readonly #blocked = new Map<string, Partial<Record<Demand["kind"], Described>>>();
   #bytes = 0;
   #heldBytes = 0;
   #cacheBytes = 0;
@@ -47,11 +69,15 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
 
   get reading(): BudgetReading {
     let usedBytes = this.#bytes + this.#cacheBytes;
-    for (const [id, { grantedBytes }] of this.#refused) {
+    for (const [id, { object }] of this.#refused) {
       const bytes = this.#demands.get(id)?.bytes;
-      if (bytes !== undefined) usedBytes -= Math.max(0, bytes - grantedBytes);
+      if (bytes !== undefined) usedBytes -= Math.max(0, bytes - object.grantedBytes);
     }
-    return { limitBytes: this.#limits.totalBytes, usedBytes, refused: [...this.#refused.values()] };
+    return {
+      limitBytes: this.#limits.totalBytes,
+      usedBytes,
+      refused: Array.from(this.#refused.values(), ({ object }) => object),
+    };
   }
 
   /** Sets the part of the total that the informer caches take. */
@@ -68,13 +94,30 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
   /** Records an object's demand. @returns why it is not granted in full, if it is not */
   request(demand: Demand): RefusedObject | undefined {
     const id = idOf(demand.kind, objectKey(demand));
+    const blocked =
+      this.grantedBytes(demand.kind, objectKey(demand)) === 0 ? this.#blockedBefore(demand) : undefined;
     this.record(demand);
     // Served hosts need no allocation, which takes time in proportion to all objects.
     const isHeld =
       demand.bytes === demand.heldBytes && this.#heldBytes <= heldCeiling * this.#limits.totalBytes;
-    if (!isHeld || this.#refused.has(id)) this.#allocate();
+    if (blocked !== undefined && this.#isOutdated)
+      this.#refuse(id, this.#demands.get(id)!, {
+        limit: (this.#refused.get(id) ?? blocked).limit,
+        grantedBytes: 0,
+      });
+    else if (!isHeld || this.#refused.has(id)) this.#allocate();
     this.#changed.delete(id);
-    return this.#refused.get(id);
+    return this.#refused.get(id)?.object;
+  }
+
+  /** An older object whose refusal implies this one's. If room has been freed since, the scheduled allocation corrects that. */
+  #blockedBefore(demand: Demand): Described | undefined {
+    if (this.#refused.size < manyRefusals || demand.heldBytes > 0 || demand.replacedBytes !== undefined)
+      return undefined;
+    const blocked = this.#blocked.get(demand.namespace)?.[demand.kind];
+    return blocked && blocked.demand.bytes <= demand.bytes && byAge(blocked.demand, demand) < 0
+      ? blocked
+      : undefined;
   }
 
   release(kind: Demand["kind"], key: string): void {
@@ -85,7 +128,7 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
   /** 0 for an unknown object. */
   grantedBytes(kind: Demand["kind"], key: string): number {
     const id = idOf(kind, key);
-    return this.#refused.get(id)?.grantedBytes ?? this.#demands.get(id)?.bytes ?? 0;
+    return this.#refused.get(id)?.object.grantedBytes ?? this.#demands.get(id)?.bytes ?? 0;
   }
 
   #replace(id: string, demand: Demand | undefined): void {
@@ -95,7 +138,7 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
     else this.#count(this.#demands.set(id, demand).get(id)!, 1);
     // The `replacedBytes` of a refused Gslb may have grown, and only a new request updates them.
     if (demand?.kind === "Zone" && demand.heldBytes > (before?.heldBytes ?? 0))
-      for (const [other, object] of this.#refused)
+      for (const [other, { object }] of this.#refused)
         if (object.kind === "Gslb" && object.limit === "total") this.#changed.set(other, object);
     if (this.#refused.size > 0 || (demand !== undefined && !this.#fits(demand))) this.#invalidate();
   }
@@ -135,25 +178,52 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
   #allocate(): void {
     if (!this.#isOutdated) return;
     this.#isOutdated = false;
-    const before = this.#refused;
-    const refusals = [...allocate([...this.#demands.values()], this.#limits, this.#cacheBytes)];
-    this.#refused = new Map(
-      refusals.map(([demand, refusal]) => [
-        idOf(demand.kind, objectKey(demand)),
-        this.#describe(demand, refusal),
-      ]),
-    );
-    for (const [id, object] of new Map([...before, ...this.#refused])) {
-      const [old, now] = [before.get(id), this.#refused.get(id)];
-      if (!this.#demands.has(id) || deepEqual(old, now)) continue;
+    const refusals = allocate([...this.#demands.values()], this.#limits, this.#cacheBytes);
+    for (const [id, { object }] of this.#refused) {
+      const demand = this.#demands.get(id);
+      if (demand !== undefined && refusals.has(demand)) continue;
+      this.#refused.delete(id);
+      if (demand === undefined) continue;
       this.#changed.set(id, object);
-      if (now === undefined) this.#runtime.log.info("an object fits the memory budget again", { object: id });
-      else if (now.limit !== old?.limit)
-        this.#runtime.log.warn("an object exceeds the memory budget", { object: id, problem: now.message });
+      this.#runtime.log.info("an object fits the memory budget again", { object: id });
+    }
+    this.#blocked.clear();
+    for (const [id, demand] of this.#demands) {
+      const refusal = refusals.get(demand);
+      if (refusal === undefined) continue;
+      const described = this.#refuse(id, demand, refusal);
+      if (refusal.grantedBytes > 0) continue;
+      const byKind = getOrInsert(this.#blocked, demand.namespace, () => ({ [demand.kind]: described }));
+      const other = byKind[demand.kind]?.demand;
+      if (other === undefined || (demand.bytes - other.bytes || byAge(demand, other)) < 0)
+        byKind[demand.kind] = described;
     }
   }
 
-  #describe({ kind, namespace, name, bytes }: Demand, { limit, grantedBytes }: Refusal): RefusedObject {
+  /** Stores a refusal. Most stay the same from one allocation to the next, and are not described again. */
+  #refuse(id: string, demand: Demand, refusal: Refusal): Described {
+    const { limit, grantedBytes } = refusal;
+    const cacheBytes = limit === "totalBytes" ? this.#cacheBytes : 0;
+    const namespaceBytes = demand.kind === "Zone" ? 0 : this.#bytesByNamespace.get(demand.namespace)!;
+    const neededBytes = memoryLimitFor(this.#bytes + this.#cacheBytes, namespaceBytes);
+    const old = this.#refused.get(id);
+    const isSame = old?.demand === demand && old.limit === limit && old.object.grantedBytes === grantedBytes;
+    if (isSame && old.cacheBytes === cacheBytes && old.neededBytes === neededBytes) return old;
+    const object = this.#describe(demand, refusal, neededBytes);
+    const described = { object, demand, limit, cacheBytes, neededBytes };
+    this.#refused.set(id, described);
+    if (old?.object.grantedBytes !== grantedBytes || old.object.message !== object.message)
+      this.#changed.set(id, object);
+    if (limit !== old?.limit)
+      this.#runtime.log.warn("an object exceeds the memory budget", { object: id, problem: object.message });
+    return described;
+  }
+
+  #describe(
+    { kind, namespace, name, bytes }: Demand,
+    { limit, grantedBytes }: Refusal,
+    neededBytes: number,
+  ): RefusedObject {
     const limitText = mebibytesText(this.#limits[limit]);
     const cacheText =
       this.#cacheBytes > 0 ? `, of which informer caches take ${mebibytesText(this.#cacheBytes)}` : "";
@@ -172,10 +242,7 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
         ],
       } as const
     )[limit];
-    const namespaceBytes = kind === "Zone" ? 0 : this.#bytesByNamespace.get(namespace)!;
-    const raised = this.#limits.hasDefaultLimits
-      ? `to ${mebibytesText(memoryLimitFor(this.#bytes + this.#cacheBytes, namespaceBytes))}`
-      : "or that setting";
+    const raised = this.#limits.hasDefaultLimits ? `to ${mebibytesText(neededBytes)}` : "or that setting";
     const message =
       `${kind} ${objectKey({ namespace, name })} needs about ${(bytes / mebibyte).toFixed(2)} MiB, and ${problem} (${setting}); ` +
       `remove names or addresses, or raise the operator's memory limit ${raised}`;

@@ -67,7 +67,7 @@ export function assemblePublisher(
     if (peerOnlyHosts.isHandingOver && records === gslbs.read(key)?.source.records)
       peerOnlyHosts.handOver(records);
   });
-  inputs.budget?.on("change", (kind, key) => kind === "DNSEndpoint" && publisher.touch(key));
+  inputs.budget?.on("change", (kind, key) => kind === "DNSEndpoint" && publisher.enqueue(key));
   peerOnlyHosts.on("records", (key) => publisher.touch(key));
   challenges.on("change", () => publisher.scheduleFlush());
   challenges.on("metadata", (zone, label, data) => publisher.setMetadata(zone, label, data));
