@@ -1,6 +1,7 @@
 import type { EventRecorder } from "@meridian/controller";
 import type { IndexedEndpoint } from "../publish/indexed-endpoint.ts";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
+import { nameBytes } from "../resources/record-cost.ts";
 import type { Demand } from "./allocate.ts";
 import type { BudgetLedger } from "./budget-ledger.ts";
 import { recordBytes } from "./endpoint-cost.ts";
@@ -49,17 +50,22 @@ export class EndpointAdmission {
   }
 }
 
-export function demandOf({ source: { since, records }, object }: IndexedEndpoint): Demand {
+export function demandOf({ source: { since, records, isOwn }, object }: IndexedEndpoint): Demand {
   const { namespace = "", name = "" } = object.metadata;
-  const bytes = records.reduce((sum, record) => sum + recordBytes(record), 0);
+  const bytes = records.reduce((sum, record) => sum + entryBytes(record, isOwn), 0);
   return { kind: "DNSEndpoint", namespace, name, since, bytes, heldBytes: 0 };
+}
+
+/** The names of a Gslb are also stored in the view for peers, and indexed under each ancestor. */
+function entryBytes(record: DnsEndpointRecord, isOwn: boolean): number {
+  return recordBytes(record) + (isOwn ? 2 * nameBytes(record.dnsName ?? "") : 0);
 }
 
 function cutTo(found: IndexedEndpoint, bytes: number): IndexedEndpoint {
   const records: DnsEndpointRecord[] = [];
   let freeBytes = bytes;
   for (const record of found.source.records) {
-    freeBytes -= recordBytes(record);
+    freeBytes -= entryBytes(record, found.source.isOwn);
     if (freeBytes < 0) return { object: found.object, source: { ...found.source, records } };
     records.push(record);
   }

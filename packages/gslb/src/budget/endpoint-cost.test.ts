@@ -4,6 +4,7 @@ import { Zone } from "@meridian/dns";
 import { toRecordSet } from "../publish/record-data.ts";
 import { defaultAnswerModes } from "../decide/answer-modes.ts";
 import { canonicalType } from "../publish/canonical-text.ts";
+import { demandOf } from "./endpoint-admission.ts";
 import { recordBytes } from "./endpoint-cost.ts";
 
 const name = "app.cloud.example.com";
@@ -46,3 +47,19 @@ for (const [shape, recordType, targets] of shapes)
     // The prepared block, its size class in the zone, and garbage.
     assert.ok(recordBytes({ dnsName: name, recordType, targets }) >= 3.5 * words!.byteLength);
   });
+
+test("the estimate grows with the parts of the answers, label text, an invalid type and challenge values", () => {
+  const targets = times(1_000, String);
+  assert.ok(recordBytes({ dnsName: `_ACME-challenge.${name}`, recordType: "TXT", targets }) > 500_000);
+  assert.ok(recordBytes({ labels: { "meridian-shares": times(1_000, () => "1:::1").join(" ") } }) > 500_000);
+  assert.ok(recordBytes({ labels: { note: "x".repeat(600_000) } }) > 500_000);
+  assert.ok(recordBytes({ recordType: "X".repeat(100_000) }) > 500_000);
+});
+
+test("a deep name costs more in a DNSEndpoint that a Gslb controls", () => {
+  const object = { apiVersion: "v1", kind: "DNSEndpoint", metadata: {} };
+  const records = [{ dnsName: longName(0) }];
+  const bytes = (isOwn: boolean) =>
+    demandOf({ object, source: { key: "a", since: "", isOwn, records } }).bytes;
+  assert.ok(bytes(true) > 2.5 * bytes(false));
+});

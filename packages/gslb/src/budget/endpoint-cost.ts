@@ -1,10 +1,14 @@
 import { utf8Length } from "@meridian/kube";
-import { canonicalType } from "../publish/canonical-text.ts";
+import { challengePrefix } from "../decide/acme-challenge.ts";
+import { canonicalOwner, canonicalType } from "../publish/canonical-text.ts";
+import { countParts } from "../publish/record-size.ts";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import { nameBytes } from "../resources/record-cost.ts";
 
 /** The fixed cost of an entry covers the expansion of this much text. */
 const includedDataBytes = 256;
+/** It also covers this much for the labels and the type, which is enough for four weights. */
+const includedOtherBytes = 2_048;
 /**
  * The most bytes in the zone per byte of a target. Other types take 2, because a name in record data is stored twice.
  * Type bitmaps and IPv6 hints are much longer than their text.
@@ -27,5 +31,30 @@ export function recordBytes({
   // One port number in a WKS record (type 11) can take a bitmap of 8 KiB.
   for (const target of targets ?? []) dataBytes += type === "TYPE11" ? 8_192 : utf8Length(target);
   dataBytes += ((expansionByType.get(type) ?? 2) - 1) * Math.max(0, dataBytes - includedDataBytes);
-  return 1_400 + nameBytes(dnsName ?? "") + 128 * (propertyCount + (targets?.length ?? 0)) + 4 * dataBytes;
+  // An invalid type is quoted in its refusal.
+  let otherBytes = Math.max(0, labelBytes(labels) + 8 * type.length - includedOtherBytes);
+  // Every challenge value is kept with the result of its checks, even if it is refused. A real challenge has up to two.
+  if (
+    type === "TXT" &&
+    targets &&
+    targets.length > 2 &&
+    canonicalOwner(dnsName ?? "").startsWith(challengePrefix)
+  )
+    otherBytes += 400 * (targets.length - 2);
+  return (
+    1_400 +
+    nameBytes(dnsName ?? "") +
+    128 * (propertyCount + (targets?.length ?? 0)) +
+    4 * dataBytes +
+    otherBytes
+  );
+}
+
+/** Each weight label, and each address in a part of the answers, can become a nested record set. */
+function labelBytes(labels: DnsEndpointRecord["labels"]): number {
+  if (!labels) return 0;
+  let bytes = 800 * countParts(labels).addresses;
+  for (const key of Object.keys(labels))
+    bytes += key.length + labels[key]!.length + (/^weight-/i.test(key) ? 400 : 0);
+  return bytes;
 }
