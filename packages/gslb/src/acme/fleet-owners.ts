@@ -15,12 +15,18 @@ export interface FleetOwnersOptions {
   readonly zones: () => readonly string[];
 }
 
+interface HostsByParent {
+  readonly revision: number;
+  readonly byParent: ReadonlyMap<string, string[]>;
+  readonly wildcardLengthMax: number;
+}
+
 /** Looks up host owners in this cluster's Gslbs and the peers' views. */
 export class FleetOwners implements HostOwners {
   readonly #options: FleetOwnersOptions;
   #invalidations = 0;
   /** Hosts by parent name, built on first use in each revision. */
-  #children: { readonly revision: number; readonly byParent: ReadonlyMap<string, string[]> } | undefined;
+  #children: HostsByParent | undefined;
 
   constructor(options: FleetOwnersOptions) {
     this.#options = options;
@@ -52,23 +58,29 @@ export class FleetOwners implements HostOwners {
   }
 
   below(name: string): readonly string[] {
-    const { revision } = this;
-    if (this.#children?.revision !== revision) this.#children = { revision, byParent: this.#hostsByParent() };
-    return this.#children.byParent.get(name) ?? [];
+    return this.#hostsByParent().byParent.get(name) ?? [];
   }
 
-  #hostsByParent(): ReadonlyMap<string, string[]> {
+  get wildcardLengthMax(): number {
+    return this.#hostsByParent().wildcardLengthMax;
+  }
+
+  #hostsByParent(): HostsByParent {
+    const { revision } = this;
+    if (this.#children?.revision === revision) return this.#children;
     const { claims, peerOnlyHosts, peers, zones } = this.#options;
     const declared = zones()
       .flatMap((zone) => peers.sessions(zone))
       .flatMap(({ transferredView }) => [...transferredView.hosts()]);
     const byParent = new Map<string, string[]>();
+    let wildcardLengthMax = 0;
     for (const host of new Set([...claims.hosts, ...peerOnlyHosts.hosts, ...declared])) {
+      if (host.startsWith("*.")) wildcardLengthMax = Math.max(wildcardLengthMax, host.length);
       const parent = host.slice(host.indexOf(".") + 1);
       const siblings = byParent.get(parent) ?? [];
       siblings.push(host);
       byParent.set(parent, siblings);
     }
-    return byParent;
+    return (this.#children = { revision, byParent, wildcardLengthMax });
   }
 }

@@ -1,17 +1,29 @@
 import type { RecordSet } from "@meridian/dns";
 import { deepEqual } from "@meridian/kube";
+import { getOrInsert } from "@meridian/runtime/internal";
 import { ancestorsOf } from "../decide/acme-challenge.ts";
 import type { RecordIndex } from "../publish/record-index.ts";
+import { labelCount, nameBytes } from "../resources/record-cost.ts";
+
+type Index = Pick<RecordIndex, "names" | "resolve" | "claimsAt">;
+
+/** Lookups that find nothing are remembered down to this many labels below the zone. A name can have over 100 ancestors. */
+const trackedDepth = 8;
 
 /** How a zone's other records and its challenges affect each other. */
 export class SurroundingRecords {
-  readonly #index: Pick<RecordIndex, "names" | "resolve">;
+  readonly #index: Index;
   readonly #zone: string;
   /** The record sets that were looked up, by name. */
   readonly #seen = new Map<string, readonly RecordSet[]>();
-  #namesBelow: ReadonlyMap<string, readonly string[]> | undefined;
+  /** The names at or below each child of the names in `#expanded`. */
+  readonly #subtrees = new Map<string, string[]>();
+  readonly #expanded = new Set<string>();
+  readonly #existence = new Map<string, boolean>();
+  readonly #wildcardBytes = new Map<readonly RecordSet[], number>();
+  #hasUntracked = false;
 
-  constructor(index: Pick<RecordIndex, "names" | "resolve">, zone: string) {
+  constructor(index: Index, zone: string) {
     this.#index = index;
     this.#zone = zone;
   }
@@ -20,8 +32,10 @@ export class SurroundingRecords {
   isOutdatedBy(name: string): boolean {
     const seen = this.#seen.get(name);
     if (seen === undefined) {
-      const isSeen = (above: string): boolean => above !== this.#zone && this.#seen.has(above);
-      return this.#namesBelow !== undefined && ancestorsOf(name, this.#zone).some(isSeen);
+      const isUntracked = this.#hasUntracked && labelCount(name) - labelCount(this.#zone) > trackedDepth;
+      if (isUntracked && this.#seen.has(childTowards(name, this.#zone))) return true;
+      const wasAbsent = (each: string): boolean => this.#existence.get(each) === false;
+      return this.#existence.size > 0 && [name, ...ancestorsOf(name, this.#zone)].some(wasAbsent);
     }
     const { sets } = this.#index.resolve(name, this.#zone);
     return name.startsWith("*.") ? !deepEqual(sets, seen) : !deepEqual(outline(sets), outline(seen));
@@ -29,9 +43,12 @@ export class SurroundingRecords {
 
   /** Describes the record that sends resolvers elsewhere for a name, if there is one. */
   redirection(name: string): string | undefined {
-    for (const owner of [name, ...ancestorsOf(name, this.#zone)]) {
-      const types = owner === this.#zone ? [] : ["NS", owner === name ? "CNAME" : "DNAME"];
-      const found = this.#setsOf(owner).find(({ type, data }) => types.includes(type) && data.length > 0);
+    const owners = [name, ...ancestorsOf(name, this.#zone)];
+    for (const [at, owner] of owners.entries()) {
+      const sets = this.#setsOf(owner, owners.length - 1 - at);
+      if (sets.length === 0 || owner === this.#zone) continue;
+      const types = ["NS", owner === name ? "CNAME" : "DNAME"];
+      const found = sets.find(({ type, data }) => types.includes(type) && data.length > 0);
       if (found !== undefined) return `the ${found.type} record at ${owner}`;
     }
     return undefined;
@@ -42,36 +59,65 @@ export class SurroundingRecords {
    * for `a.apps` would therefore take that name out of `*.apps`. Returns the copies of the wildcard that prevent it.
    */
   wildcardCopies(name: string): ReadonlyMap<string, readonly RecordSet[]> {
-    const ancestors = ancestorsOf(name, this.#zone);
-    if (ancestors.slice(1).every((above) => this.#setsOf(`*.${above}`).length === 0)) return new Map();
-    const encloser = ancestors.findIndex((above) => this.#exists(above));
-    const sets = this.#setsOf(`*.${ancestors[encloser]}`);
-    const owners = ancestors.slice(0, encloser).flatMap((above) => [above, `*.${above}`]);
+    const { sets, missing } = this.#wildcardAbove(name);
+    const owners = missing.flatMap((above) => [above, `*.${above}`]);
     return new Map(owners.map((owner) => [owner, sets.map((set) => ({ ...set, name: owner }))]));
   }
 
-  #setsOf(name: string): readonly RecordSet[] {
-    const sets = this.#seen.get(name) ?? this.#index.resolve(name, this.#zone).sets;
-    this.#seen.set(name, sets);
-    return sets;
+  /** Estimates the memory of `wildcardCopies`. */
+  copyBytes(name: string): number {
+    const { sets, missing } = this.#wildcardAbove(name);
+    if (missing.length === 0) return 0;
+    const bytes = getOrInsert(this.#wildcardBytes, sets, () => 4 * JSON.stringify(sets).length);
+    return 2 * missing.length * (nameBytes(missing[0]!) + bytes);
+  }
+
+  /** The wildcard that matches a name, if any, and the ancestors of the name that it also matches. */
+  #wildcardAbove(name: string): { readonly sets: readonly RecordSet[]; readonly missing: readonly string[] } {
+    const path = ancestorsOf(name, this.#zone).toReversed();
+    const wildcardAt = (depth: number): readonly RecordSet[] => this.#setsOf(`*.${path[depth]}`, depth + 1);
+    // For a deep name, finding the closest encloser is cheaper than looking for a wildcard at every level.
+    if (path.length <= trackedDepth && path.slice(1).every((_, depth) => wildcardAt(depth).length === 0))
+      return { sets: [], missing: [] };
+    const deepestOwner = path.slice(0, trackedDepth).findLastIndex((above) => this.#setsOf(above).length > 0);
+    let depth = Math.max(0, deepestOwner);
+    while (depth + 1 < path.length && this.#exists(path[depth + 1]!)) depth += 1;
+    const sets = wildcardAt(depth);
+    return { sets, missing: sets.length === 0 ? [] : path.slice(depth + 1).reverse() };
+  }
+
+  #setsOf(name: string, depth = 0): readonly RecordSet[] {
+    const isDefined = this.#index.claimsAt(name).length > 0;
+    if (isDefined || depth <= trackedDepth)
+      return getOrInsert(this.#seen, name, () =>
+        isDefined ? this.#index.resolve(name, this.#zone).sets : [],
+      );
+    this.#hasUntracked = true;
+    return [];
   }
 
   #exists(name: string): boolean {
-    if (name === this.#zone || this.#setsOf(name).length > 0) return true;
-    this.#namesBelow ??= this.#indexByAncestor();
-    return (this.#namesBelow.get(name) ?? []).some((below) => this.#setsOf(below).length > 0);
+    return getOrInsert(this.#existence, name, () =>
+      this.#subtree(name).some((below) => this.#setsOf(below).length > 0),
+    );
   }
 
-  #indexByAncestor(): ReadonlyMap<string, readonly string[]> {
-    const namesBelow = new Map<string, string[]>();
-    for (const name of this.#index.names())
-      for (const above of ancestorsOf(name, this.#zone)) {
-        const names = namesBelow.get(above) ?? [];
-        names.push(name);
-        namesBelow.set(above, names);
-      }
-    return namesBelow;
+  /** The defined names at or below a name. Only the levels that lead to it are indexed. */
+  #subtree(name: string): readonly string[] {
+    if (name === this.#zone) return [...this.#index.names()].filter((each) => each.endsWith(`.${name}`));
+    const parent = name.slice(name.indexOf(".") + 1);
+    if (!this.#expanded.has(parent)) {
+      this.#expanded.add(parent);
+      for (const below of this.#subtree(parent))
+        if (below !== parent) getOrInsert(this.#subtrees, childTowards(below, parent), () => []).push(below);
+    }
+    return this.#subtrees.get(name) ?? [];
   }
+}
+
+/** The child of `ancestor` that a name is at or below. */
+function childTowards(name: string, ancestor: string): string {
+  return name.slice(name.lastIndexOf(".", name.length - ancestor.length - 2) + 1);
 }
 
 /** What matters about a name that is not a wildcard: whether it exists, and whether it redirects. */

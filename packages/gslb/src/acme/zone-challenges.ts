@@ -12,8 +12,8 @@ import type { RecordIndex } from "../publish/record-index.ts";
 import { challengeLabel, challengeText } from "./challenge-metadata.ts";
 import { SurroundingRecords } from "./surrounding-records.ts";
 
-export interface ZoneChallengesInput extends Omit<ChallengeSnapshot<Challenge>, "redirection"> {
-  readonly index: Pick<RecordIndex, "names" | "resolve">;
+export interface ZoneChallengesInput extends Omit<ChallengeSnapshot<Challenge>, "redirection" | "copyBytes"> {
+  readonly index: Pick<RecordIndex, "names" | "resolve" | "claimsAt">;
 }
 
 export interface ZoneChallenges extends Pick<ChallengePlan<Challenge>, "answers" | "refusals"> {
@@ -29,7 +29,8 @@ export function zoneChallenges(input: ZoneChallengesInput): ZoneChallenges {
   const { zone } = input;
   const surrounding = new SurroundingRecords(input.index, zone);
   const redirection = (name: string): string | undefined => surrounding.redirection(name);
-  const { answers, published, refusals } = planChallenges({ ...input, redirection });
+  const copyBytes = (name: string): number => surrounding.copyBytes(name);
+  const { answers, published, refusals } = planChallenges({ ...input, redirection, copyBytes });
 
   const sets = new Map<string, readonly RecordSet[]>();
   for (const name of answers.keys())

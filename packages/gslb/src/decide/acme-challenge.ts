@@ -12,6 +12,8 @@ export const challengeLimits = {
   zoneValuesPerWriter: 1_000,
   /** Values in one answer. */
   valuesPerName: 64,
+  /** The estimated size of the wildcard copies that one namespace of one cluster causes in a zone. */
+  copyMiBPerWriter: 4,
 } as const;
 
 /** The namespace in which a record was written, and its cluster. */
@@ -53,6 +55,8 @@ export interface HostOwners {
   of(host: string): ReadonlyMap<string, string> | undefined;
   /** The hosts of Gslbs that are exactly one label below a name. */
   below(name: string): readonly string[];
+  /** No wildcard host is longer. It saves lookups for the ancestors of deep names. */
+  readonly wildcardLengthMax?: number;
 }
 
 /** What the rules need to know about a zone. */
@@ -92,7 +96,10 @@ export function challengeOwnershipProblem(
   const isOwned = (host: string): boolean => owners.of(host) !== undefined;
   const named = [name, `*.${name}`].filter(isOwned);
   const closestWildcard = (): readonly string[] => {
-    const above = ancestorsOf(name, zone).find((each) => isOwned(`*.${each}`));
+    const { wildcardLengthMax = Infinity } = owners;
+    const above = ancestorsOf(name, zone).find(
+      (each) => each.length < wildcardLengthMax && isOwned(`*.${each}`),
+    );
     return above === undefined ? [] : [`*.${above}`];
   };
   const hosts = named.length > 0 ? named : [...closestWildcard(), ...owners.below(name)];
@@ -127,6 +134,8 @@ export interface ChallengeSnapshot<T extends Challenge> extends ChallengeZone {
   readonly challenges: readonly T[];
   /** Describes the CNAME, NS or DNAME record that sends resolvers elsewhere for a name, if there is one. */
   readonly redirection: (name: string) => string | undefined;
+  /** The size of the wildcard copies that a challenge name needs. Default: none. */
+  readonly copyBytes?: (name: string) => number;
 }
 
 export interface ChallengePlan<T extends Challenge> {
@@ -147,7 +156,10 @@ export function planChallenges<T extends Challenge>(snapshot: ChallengeSnapshot<
   for (const challenge of snapshot.challenges) {
     const quota = quotas.get(writerId(challenge)) ?? new WriterQuota(challenge.namespace);
     quotas.set(writerId(challenge), quota);
-    const problem = quota.problem(challenge.name) ?? problemOf(challenge);
+    const problem =
+      quota.problem(challenge.name) ??
+      problemOf(challenge) ??
+      quota.reserveCopies(challenge.name, snapshot.copyBytes);
     if (problem !== undefined) {
       refusals.set(challenge, problem);
       continue;
@@ -212,6 +224,7 @@ export class WriterQuota {
   readonly #nameIsFull: string;
   readonly #atName = new Map<string, number>();
   #inZone = 0;
+  #copyBytes = 0;
 
   constructor(namespace: string) {
     const full = (count: string): string =>
@@ -229,6 +242,15 @@ export class WriterQuota {
   problem(name: string): string | undefined {
     const isNameFull = this.#atName.get(name) === challengeLimits.valuesPerWriter;
     return this.zoneProblem ?? (isNameFull ? this.#nameIsFull : undefined);
+  }
+
+  /** Counts the wildcard copies for a name's first value. @returns why they do not fit, if they do not */
+  reserveCopies(name: string, bytesOf: ((name: string) => number) | undefined): string | undefined {
+    const bytes = this.#atName.has(name) ? 0 : (bytesOf?.(name) ?? 0);
+    if (this.#copyBytes + bytes > challengeLimits.copyMiBPerWriter * 2 ** 20)
+      return `the wildcard above it must be copied for each label in between, which would exceed the limit of ${challengeLimits.copyMiBPerWriter} MiB per namespace; delete finished challenges, or use a dnsName with fewer labels`;
+    this.#copyBytes += bytes;
+    return undefined;
   }
 
   /** @returns the number of values that the writer had for the name before */
