@@ -12,6 +12,7 @@ import { zoneOf } from "../names/dns-name.ts";
 import { canonicalOwner, canonicalType } from "../publish/canonical-text.ts";
 import { reservedSubtree } from "../publish/reserved-names.ts";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
+import type { Steps } from "../tasks/steps.ts";
 
 /** A record that is not served. */
 export interface RefusedRecord {
@@ -44,19 +45,32 @@ export interface Screening {
  *
  * @returns `undefined` if no record can answer a challenge
  */
-export function screenRecords(
+export function* screenRecords(
   records: readonly DnsEndpointRecord[],
   screening: Screening,
-): ScreenedRecords | undefined {
+): Steps<ScreenedRecords | undefined> {
   let served: readonly string[] | undefined;
   const zones = (): readonly string[] => (served ??= screening.zones());
-  const guarded = records.map((record) => guardedRecord(record, zones));
+  const guarded: (GuardedRecord | undefined)[] = [];
+  for (const record of records) {
+    guarded.push(guardedRecord(record, zones));
+    if (record.recordType !== "A") yield;
+  }
   if (guarded.every((each) => each === undefined)) return undefined;
   const hasGuarded = guarded.some((each) => each !== undefined && !isChallenge(each));
   const screened: ScreenedRecords = { kept: [], challenges: [], refused: [], shielded: [], hasGuarded };
+  // A check can visit thousands of hosts, so repeated entries share one.
+  const isKept = new Map<string, boolean>();
   for (const [index, record] of records.entries()) {
     const found = guarded[index];
-    if (found === undefined || screen(found, screening, screened)) screened.kept.push(record);
+    if (found === undefined) screened.kept.push(record);
+    else if (isChallenge(found)) yield* addValues(found, screening.writer, screened);
+    else {
+      const id = `${found.name} ${found.type}`;
+      if (!isKept.has(id)) isKept.set(id, screen(found, screening, screened));
+      if (isKept.get(id)) screened.kept.push(record);
+      yield;
+    }
   }
   return screened;
 }
@@ -87,19 +101,26 @@ function isChallenge({ name, type }: GuardedRecord): boolean {
   return type === "TXT" && !name.startsWith("*.");
 }
 
+function* addValues(
+  { name, type, targets }: GuardedRecord,
+  { geoTag, namespace, isTrusted }: ChallengeWriter,
+  screened: ScreenedRecords,
+): Steps {
+  for (const target of new Set(targets)) {
+    yield;
+    const data = txtData(target);
+    if (data !== undefined) screened.challenges.push({ geoTag, namespace, isTrusted, name, data });
+    else {
+      const reason = `target ${JSON.stringify(target.slice(0, 60))} is not valid TXT data; use the digest from the ACME client`;
+      screened.refused.push({ name, type, reason });
+    }
+  }
+}
+
 /** Adds a record to `screened`. @returns whether it is kept */
 function screen(record: GuardedRecord, { writer, owners }: Screening, screened: ScreenedRecords): boolean {
   const { name, type, zone, validated } = record;
   const isWildcard = name.startsWith("*.");
-  if (isChallenge(record)) {
-    for (const target of new Set(record.targets)) {
-      const data = txtData(target);
-      const reason = `target ${JSON.stringify(target.slice(0, 60))} is not valid TXT data; use the digest from the ACME client`;
-      if (data === undefined) screened.refused.push({ name, type, reason });
-      else screened.challenges.push({ ...writer, name, data });
-    }
-    return false;
-  }
   if (zone === undefined) return true;
   const problem = challengeOwnershipProblem(validated, writer, { zone, owners });
   // A wildcard has other uses. It is refused only where it would match the challenges of all names of a wildcard host.

@@ -5,6 +5,7 @@ import { planChallenges, type Challenge, type HostOwners } from "../decide/acme-
 import type { IndexedEndpoint } from "../publish/indexed-endpoint.ts";
 import { RecordIndex } from "../publish/record-index.ts";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
+import { finish } from "../tasks/steps.ts";
 import { ChallengeEvents } from "./challenge-events.ts";
 import { Challenges } from "./challenges.ts";
 
@@ -74,7 +75,8 @@ class Fixture {
     do {
       const changed = keys.flatMap((key) => {
         this.counts.screened += 1;
-        const source = this.challenges.screen(key, this.objects.get(key), this.index);
+        const { source, commit } = finish(this.challenges.prepare(key, this.objects.get(key), this.index));
+        commit();
         return [...(source === undefined ? this.index.remove(key) : this.index.set(source))];
       });
       this.challenges.update(this.index, new Set(changed));
@@ -178,4 +180,75 @@ test("after any changes, the answers and refusals are those of planning all valu
       challenges.map((challenge) => refusals.get(challenge)),
     );
   }
+});
+
+for (const [shape, labels, addressCount, servedCount] of [
+  ["an ordinary wildcard", "a.", 4, 1_000],
+  ["a wildcard 100 labels up", "a.".repeat(99), 1, 0],
+  ["a wildcard with 4,000 addresses", "", 4_000, 10],
+] as const)
+  test(`${servedCount} of a namespace's 1,000 challenges fit below ${shape}`, () => {
+    const fixture = new Fixture();
+    const targets = Array.from({ length: addressCount }, (_, at) => `10.0.${at >> 8}.${at & 255}`);
+    fixture.put("tenant/wildcard", 0, [{ dnsName: `*.${zone}`, recordType: "A", targets }]);
+    fixture.put(
+      "tenant/x",
+      1,
+      Array.from({ length: 1_000 }, (_, at) => txt(`${labels}h${at}`, 1)),
+    );
+    fixture.put("other/x", 2, [txt("other", 1)]);
+    const refusals = fixture.challenges.explained.flatMap(({ refusal }) => refusal ?? []);
+    assert.equal(refusals.length, 1_000 - servedCount);
+    for (const refusal of refusals) assert.match(refusal, /wildcard above it .* 4 MiB per namespace; delete/);
+    assert.equal(fixture.served("other").length, 1);
+  });
+
+test("wildcard copies and redirections follow changes at any depth", () => {
+  const { random } = new Simulation({ seed: 1 }).node({ name: "eu", addresses: ["10.0.0.1"] }).runtime;
+  const below = (limit: number): number => Math.floor(random.float() * limit);
+  const nameAt = (depth: number): string => `${"a.".repeat(depth)}${zone}`;
+  for (const depth of [3, 14]) {
+    const fixture = new Fixture();
+    const label = `${"a.".repeat(depth - 1)}a`;
+    fixture.put("tenant/x", 0, [txt(label, 1)]);
+    const placed = new Map<string, { at: number; prefix: string }>();
+    for (let step = 0; step < 300; step += 1) {
+      const [key, prefix] = [`tenant/r${below(2)}`, ["*.", "*.", "b.", ""][below(4)]!];
+      const at = prefix === "" ? 1 + below(depth) : below(depth + 1);
+      placed.set(key, { at, prefix });
+      fixture.put(key, 0, [
+        { dnsName: prefix + nameAt(at), recordType: prefix === "" ? "NS" : "A", targets: ["10.0.0.1"] },
+      ]);
+      const all = [...placed.values()];
+      const encloser = Math.max(...all.map((each) => each.at));
+      const copies = all.some((each) => each.at === encloser && each.prefix === "*.")
+        ? 2 * (depth - encloser)
+        : 0;
+      const isHidden = all.some((each) => each.prefix === "");
+      assert.equal([...fixture.challenges.names()].length, isHidden ? 0 : 1 + copies, `step ${step}`);
+    }
+  }
+});
+
+test("repeated wildcard entries are checked once", (t) => {
+  const fixture = new Fixture();
+  const { mock } = t.mock.method(fixture.owners, "below");
+  fixture.put(
+    "tenant/x",
+    0,
+    Array.from({ length: 100 }, () => ({ ...txt("", 1), dnsName: `*.${zone}` })),
+  );
+  assert.equal(mock.callCount(), 1);
+});
+
+test("a DNSEndpoint is screened again if an owner changed while it was prepared", () => {
+  const fixture = new Fixture();
+  const { challenges, index } = fixture;
+  const source = { key: "tenant/x", since: "", isOwn: false, records: [txt("app", 1)] };
+  const object = { apiVersion: "v1", kind: "DNSEndpoint", metadata: {} };
+  const { commit } = finish(challenges.prepare(source.key, { source, object }, index));
+  fixture.own("app", "owner");
+  commit();
+  challenges.update(index, new Set());
+  assert.deepEqual([fixture.served("app"), challenges.takeStaleKeys()], [[], [source.key]]);
 });

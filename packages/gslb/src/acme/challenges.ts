@@ -8,11 +8,12 @@ import {
   type ExplainedChallenge,
 } from "../decide/acme-challenge.ts";
 import { zoneOf } from "../names/dns-name.ts";
-import type { IndexedEndpoint } from "../publish/indexed-endpoint.ts";
-import type { RecordIndex, RecordSource } from "../publish/record-index.ts";
+import type { ScreenedSource } from "../publish/challenge-source.ts";
+import { identityOf, type IndexedEndpoint } from "../publish/indexed-endpoint.ts";
+import type { RecordIndex } from "../publish/record-index.ts";
 import { reservedSubtree } from "../publish/reserved-names.ts";
 import type { DnsEndpoint } from "../resources/dns-endpoint.ts";
-import { omitUndefined } from "../resources/omit-undefined.ts";
+import type { Steps } from "../tasks/steps.ts";
 import type { ChallengeEvents } from "./challenge-events.ts";
 import { screenRecords, type ScreenedRecords } from "./challenge-records.ts";
 import type { FleetOwners } from "./fleet-owners.ts";
@@ -58,7 +59,7 @@ interface PlannedZone extends ZoneChallenges {
 }
 
 /**
- * Serves the ACME DNS-01 challenges of the whole fleet, as a stage of the zone publisher. `screen` takes the challenges
+ * Serves the ACME DNS-01 challenges of the whole fleet, as a stage of the zone publisher. `prepare` takes the challenges
  * out of one DNSEndpoint and checks them. `update` applies each namespace's limits, and merges the values within them
  * with the peers'. Only those are planned together, so refused values add nothing to the cost of a later change.
  */
@@ -73,7 +74,7 @@ export class Challenges extends EventEmitter<ChallengesEvents> {
   readonly #shielded = new Map<string, number>();
   readonly #zones = new Map<string, PlannedZone>();
   #sets: ReadonlyMap<string, readonly RecordSet[]> = new Map();
-  /** What `screen` has changed since the last `update`. */
+  /** What screening has changed since the last `update`. */
   readonly #changedNamespaces = new Set<string>();
   readonly #changedShields = new Set<string>();
   /** The DNSEndpoints whose refusals may differ from their last event. */
@@ -85,6 +86,8 @@ export class Challenges extends EventEmitter<ChallengesEvents> {
   #zonesText = "";
   #ownersRevision = 0;
   #coverRevision = 0;
+  /** Increases whenever a record that redirects challenges may have changed. */
+  #redirectionRevision = 0;
   #isStale = false;
   #isReporting = false;
 
@@ -161,32 +164,28 @@ export class Challenges extends EventEmitter<ChallengesEvents> {
     return keys;
   }
 
-  /** Stores a DNSEndpoint's challenges, and returns the rest of its records that may be served. */
-  screen(key: string, found: IndexedEndpoint | undefined, index: RecordIndex): RecordSource | undefined {
-    this.#outdated.delete(key);
+  /** Screens a DNSEndpoint: separates its challenges from the rest of its records, and checks both. */
+  *prepare(key: string, found: IndexedEndpoint | undefined, index: RecordIndex): Steps<ScreenedSource> {
     const { geoTag, trustedNamespaces, owners, zones } = this.#options;
+    const revision = (): number => owners.revision + this.#redirectionRevision;
+    const startRevision = revision();
     const { namespace = "" } = parseObjectKey(key);
     const writer = { geoTag, namespace, isTrusted: trustedNamespaces.includes(namespace) };
-    const screened = found && screenRecords(found.source.records, { writer, owners, zones });
-    if (found === undefined || screened === undefined) {
-      this.#replace(key, undefined);
-      return found?.source;
-    }
-    const { source, object } = found;
+    const screened = found && (yield* screenRecords(found.source.records, { writer, owners, zones }));
+    if (found === undefined || screened === undefined)
+      return { source: found?.source, commit: () => this.#replace(key, undefined) };
+    const { source } = found;
     const { kept, challenges, refused, shielded, hasGuarded } = screened;
-    const values = this.#check(challenges, index);
-    const { since } = source;
-    this.#replace(key, {
-      key,
-      since,
-      namespace,
-      object: identityOf(object),
-      values,
-      refused,
-      shielded,
-      hasGuarded,
-    });
-    return kept.length === source.records.length ? source : { ...source, records: kept };
+    const values = yield* this.#check(challenges, index, this.#endpoints.get(key)?.values ?? []);
+    const [since, object] = [source.since, identityOf(found.object)];
+    const endpoint = { key, since, namespace, object, values, refused, shielded, hasGuarded };
+    return {
+      source: kept.length === source.records.length ? source : { ...source, records: kept },
+      commit: () => {
+        this.#replace(key, endpoint);
+        if (revision() !== startRevision) this.#markOutdated(endpoint, true);
+      },
+    };
   }
 
   /**
@@ -205,8 +204,12 @@ export class Challenges extends EventEmitter<ChallengesEvents> {
     return names;
   }
 
-  /** Leaves out the values that are in no served zone. */
-  #check(challenges: readonly Challenge[], index: RecordIndex): readonly CheckedValue[] {
+  /** Leaves out the values that are in no served zone. @returns `before` if it is equal, so that it is not planned again */
+  *#check(
+    challenges: readonly Challenge[],
+    index: RecordIndex,
+    before: readonly CheckedValue[],
+  ): Steps<readonly CheckedValue[]> {
     const { owners } = this.#options;
     const zones = this.#options.zones();
     const checkers = new Map(
@@ -218,13 +221,21 @@ export class Challenges extends EventEmitter<ChallengesEvents> {
         ];
       }),
     );
-    return challenges.flatMap((challenge) => {
+    const values: CheckedValue[] = [];
+    let isSame = true;
+    for (const challenge of challenges) {
+      yield;
       const zone = servedZoneOf(challenge.name, zones);
-      return zone === undefined ? [] : { challenge, zone, problem: checkers.get(zone)?.(challenge) };
-    });
+      if (zone === undefined) continue;
+      const value = { challenge, zone, problem: checkers.get(zone)?.(challenge) };
+      isSame &&= deepEqual(value, before[values.length]);
+      values.push(value);
+    }
+    return isSame && values.length === before.length ? before : values;
   }
 
   #replace(key: string, endpoint: ScreenedEndpoint | undefined): void {
+    this.#outdated.delete(key);
     const before = this.#endpoints.get(key);
     const { namespace } = endpoint ?? before ?? {};
     if (namespace === undefined) return;
@@ -240,10 +251,8 @@ export class Challenges extends EventEmitter<ChallengesEvents> {
       return this.#options.events.forget(key);
     }
     this.#unreported.add(key);
-    // Equal values keep their identity, so that they are not planned again.
-    const isSame = before?.since === endpoint.since && deepEqual(before.values, endpoint.values);
-    this.#endpoints.set(key, isSame ? { ...endpoint, values: before.values } : endpoint);
-    if (isSame) return;
+    this.#endpoints.set(key, endpoint);
+    if (before?.since === endpoint.since && before.values === endpoint.values) return;
     limited.delete(key);
     if (endpoint.values.length > 0) limited.add({ key, since: endpoint.since, values: endpoint.values });
   }
@@ -275,8 +284,8 @@ export class Challenges extends EventEmitter<ChallengesEvents> {
   #followRedirections({ coverRevision }: RecordIndex, changed: ReadonlySet<string>): void {
     const hasNewCovers = coverRevision !== this.#coverRevision;
     this.#coverRevision = coverRevision;
-    if (this.#endpoints.size === 0) return;
     if (!hasNewCovers && ![...changed].some((name) => name.startsWith(challengePrefix))) return;
+    this.#redirectionRevision += 1;
     for (const endpoint of this.#endpoints.values())
       this.#markOutdated(endpoint, hasNewCovers && endpoint.shielded.length > 0);
   }
@@ -355,11 +364,6 @@ export class Challenges extends EventEmitter<ChallengesEvents> {
 function servedZoneOf(name: string, zones: readonly string[]): string | undefined {
   const zone = zoneOf(name, zones);
   return zone !== undefined && reservedSubtree(name, zone) === undefined ? zone : undefined;
-}
-
-function identityOf({ apiVersion, kind, metadata }: DnsEndpoint): DnsEndpoint {
-  const { name, namespace, uid, resourceVersion } = metadata;
-  return { apiVersion, kind, metadata: omitUndefined({ name, namespace, uid, resourceVersion }) };
 }
 
 function byAge(a: EndpointValues, b: EndpointValues): number {

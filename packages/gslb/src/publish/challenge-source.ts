@@ -1,7 +1,14 @@
 import type { RecordSet } from "@meridian/dns";
 import type { ExplainedChallenge } from "../decide/acme-challenge.ts";
+import type { Steps } from "../tasks/steps.ts";
 import type { IndexedEndpoint } from "./indexed-endpoint.ts";
 import type { RecordIndex, RecordSource } from "./record-index.ts";
+
+/** The records of a DNSEndpoint that may be served. `commit` stores its challenges. */
+export interface ScreenedSource {
+  readonly source: RecordSource | undefined;
+  readonly commit: () => void;
+}
 
 /** What the zone publisher needs in order to serve ACME challenges. `Challenges` implements and documents it. */
 export interface ChallengeSource {
@@ -10,6 +17,6 @@ export interface ChallengeSource {
   setsOf(name: string, index: RecordIndex): readonly RecordSet[];
   startReporting(): void;
   takeStaleKeys(): readonly string[];
-  screen(key: string, found: IndexedEndpoint | undefined, index: RecordIndex): RecordSource | undefined;
+  prepare(key: string, found: IndexedEndpoint | undefined, index: RecordIndex): Steps<ScreenedSource>;
   update(index: RecordIndex, changed: ReadonlySet<string>): readonly string[];
 }

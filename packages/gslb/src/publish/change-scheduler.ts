@@ -1,5 +1,6 @@
 import type { Runtime } from "@meridian/runtime";
 import { isLocalTargetsName } from "../protocol/local-targets-name.ts";
+import { labelCount } from "../resources/record-cost.ts";
 import { namespaceOf, SlicedWork } from "../tasks/sliced-work.ts";
 import { finish, type Steps } from "../tasks/steps.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
@@ -7,6 +8,7 @@ import { canonicalOwner } from "./canonical-text.ts";
 import type { ChallengeSource } from "./challenge-source.ts";
 import type { IndexedEndpoint } from "./indexed-endpoint.ts";
 import type { RecordIndex, RecordSource } from "./record-index.ts";
+import { expandedBytes } from "./record-size.ts";
 import { UpdateQueue } from "./update-queue.ts";
 
 /** Passed for a build that pauses between its steps. */
@@ -37,8 +39,13 @@ const batchMsMax = 10;
 export const unslicedNamesMax = 400;
 /** A change with more labels in total is also built in slices, because each label can be a new node in the zone. */
 const unslicedLabelsMax = 8_000;
+/** So is one with more data at its names, as `expandedBytes` counts it. */
+const unslicedBytesMax = 200_000;
 /** If an object has or had more records, they are also compared with the index in slices. */
 export const unslicedRecordsMax = 1_000;
+
+/** Stands for the ACME challenges of all objects, which are planned together. No object has this key. */
+const challengesKey = "_challenges";
 
 /** One state of an object. `commit` indexes it, if that has been prepared. */
 interface ObjectState {
@@ -163,21 +170,23 @@ export class ChangeScheduler {
       const key = this.#queue.take();
       if (key === undefined) break;
       this.#used.records += take(key);
+      if (!isFlush && clock.monotonicMs() - startedMs >= batchMsMax) break;
     }
     this.#indexHandovers(changes);
     const names = new Set<string>();
     /** The names that are built at once, with every change that has one. A host thus changes owner in a single update. */
     const unsliced = new Set<string>();
     const isLarge = (changed: ReadonlySet<string>): boolean =>
-      (changed.size > unslicedNamesMax || labelCount(changed) > unslicedLabelsMax) && this.#slices.isRunning;
+      this.#slices.isRunning && this.#isLarge(changed);
     for (const changed of changes.values()) {
       for (const name of changed) names.add(name);
       if (!isLarge(changed)) for (const name of changed) unsliced.add(name);
     }
-    for (const name of challenges?.update(this.#index, names) ?? []) {
-      names.add(name);
-      unsliced.add(name);
-    }
+    const challengeNames = new Set(challenges?.update(this.#index, names));
+    // Copies of a wildcard must change in the same update as the records around them.
+    if (names.size > 0 || !isLarge(challengeNames)) for (const name of challengeNames) unsliced.add(name);
+    for (const name of challengeNames) names.add(name);
+    if (challengeNames.size > 0) changes.set(challengesKey, challengeNames);
     enqueueStale();
     // Changed peer-only names are built now. They leave the sliced builds, which would be cancelled or overwrite them.
     const peerOnly = new Set(this.#peerOnlyNames);
@@ -208,6 +217,21 @@ export class ChangeScheduler {
     this.#used.ms += clock.monotonicMs() - startedMs;
     if (names.size > 0)
       for (const key of changes.keys()) if (!this.#building.has(key)) this.#options.onServed(key);
+  }
+
+  #isLarge(names: ReadonlySet<string>): boolean {
+    if (names.size > unslicedNamesMax) return true;
+    let [labels, bytes] = [0, 0];
+    for (const name of names) {
+      labels += labelCount(name);
+      let previousType;
+      // Of the claims for one type, only the oldest is built.
+      for (const claim of this.#index.claimsAt(name)) {
+        if (claim.type !== previousType) bytes += claim.bytes;
+        previousType = claim.type;
+      }
+    }
+    return labels > unslicedLabelsMax || bytes > unslicedBytesMax;
   }
 
   #isPrepared(key: string): boolean {
@@ -263,12 +287,22 @@ export class ChangeScheduler {
   *#prepareInSlices(key: string): Steps {
     try {
       const found = this.#options.read(key);
-      this.#preparing.set(key, { found, commit: yield* this.#index.prepare(key, found?.source) });
+      this.#preparing.set(key, { found, commit: yield* this.#prepare(key, found) });
     } finally {
       // Even after an error, because other objects may be waiting for this one.
       if (!this.#isPrepared(key)) this.#preparing.delete(key);
       this.scheduleFlush();
     }
+  }
+
+  *#prepare(key: string, found: IndexedEndpoint | undefined): Steps<() => ReadonlySet<string>> {
+    const { challenges } = this.#options;
+    const screened = challenges && (yield* challenges.prepare(key, found, this.#index));
+    const commit = yield* this.#index.prepare(key, (screened ?? found)?.source);
+    return () => {
+      screened?.commit();
+      return commit();
+    };
   }
 
   /** Indexes the deferred objects that may give or take a changed name, so that a host changes owner in one update. */
@@ -303,13 +337,9 @@ export class ChangeScheduler {
     changes: Map<string, ReadonlySet<string>>,
     { found, commit }: ObjectState = { found: this.#options.read(key) },
   ): number {
-    const { challenges } = this.#options;
     if (this.#preparing.delete(key)) this.#slices.cancel(key);
-    const source = challenges === undefined ? found?.source : challenges.screen(key, found, this.#index);
-    const isPeerOnly = source?.isPeerOnly ?? this.#index.isPeerOnly(key);
-    const changed =
-      (source === found?.source ? commit?.() : undefined) ??
-      (source === undefined ? this.#index.remove(key) : this.#index.set(source));
+    const isPeerOnly = found?.source.isPeerOnly ?? this.#index.isPeerOnly(key);
+    const changed = (commit ?? finish(this.#prepare(key, found)))();
     if (isPeerOnly) for (const name of changed) this.#peerOnlyNames.add(name);
     const earlier = changes.get(key);
     changes.set(key, earlier === undefined ? changed : new Set([...earlier, ...changed]));
@@ -319,16 +349,23 @@ export class ChangeScheduler {
   }
 }
 
-/** The number of an object's records. A record with many targets counts as several. */
+/** The number of an object's records. A record with many targets, much text or a deep name counts as several. */
 function sizeOf(found: IndexedEndpoint | undefined): number {
   const records = found?.source.records ?? [];
-  return records.reduce((sum, { targets }) => sum + Math.max(1, (targets?.length ?? 0) / 4), 0);
-}
-
-function labelCount(names: Iterable<string>): number {
-  let count = 0;
-  for (const name of names) count += name.split(".").length;
-  return count;
+  if (records.length > unslicedRecordsMax) return records.length;
+  let size = 0;
+  for (const record of records) {
+    const { dnsName = "", recordType = "A", targets } = record;
+    size += Math.max(
+      1,
+      (targets?.length ?? 0) / 4,
+      expandedBytes(recordType, record) / 1_000,
+      labelCount(dnsName) / 8,
+    );
+    // No caller distinguishes larger sizes.
+    if (size > unslicedRecordsMax) break;
+  }
+  return size;
 }
 
 /** Objects whose changes have names in common, as when hosts move between them. */

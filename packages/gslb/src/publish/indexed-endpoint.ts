@@ -7,6 +7,7 @@ import { withDeletedMark, withNamespace } from "../protocol/published-host.ts";
 import { graceOf } from "../resources/deleted-gslb.ts";
 import { isLocalDnsEndpoint, type DnsEndpoint, type DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import type { Gslb } from "../resources/gslb.ts";
+import { omitUndefined } from "../resources/omit-undefined.ts";
 import { isGslbReference, isPredecessor } from "../resources/owner.ts";
 import { gslbType } from "../resources/resource-types.ts";
 import type { RecordSource } from "./record-index.ts";
@@ -60,4 +61,10 @@ export function gslbRecordSource(
   const policyText = graceOf(gslb) === undefined ? text : withDeletedMark(text);
   const since = gslb.metadata.creationTimestamp ?? "";
   return { key: objectKey(gslb.metadata), since, isOwn: true, records, policyText };
+}
+
+/** What an event needs of an object. */
+export function identityOf({ apiVersion, kind, metadata }: DnsEndpoint): DnsEndpoint {
+  const { name, namespace, uid, resourceVersion } = metadata;
+  return { apiVersion, kind, metadata: omitUndefined({ name, namespace, uid, resourceVersion }) };
 }

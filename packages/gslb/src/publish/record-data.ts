@@ -3,6 +3,7 @@ import { isIpv4, isIpv6 } from "@meridian/kube";
 import { internalLabel, partsIn, rotateLabel, sharesLabel } from "../decide/answer-labels.ts";
 import type { AnswerModes } from "../decide/answer-modes.ts";
 import { weightGroups } from "../decide/weight-labels.ts";
+import { labelLengthMax } from "../names/dns-name.ts";
 import { strategyKind } from "../policy/strategy-table.ts";
 
 /** One object's records for a name and type, merged across its entries. */
@@ -64,9 +65,10 @@ function policyOf(
   { weights }: AnswerModes,
 ): AnswerPolicy {
   const strategy = labels["strategy"]?.toLowerCase();
-  const groups = weightGroups(labels, targets)?.map(({ geoTag: tag, weight, targets: data }) => ({
+  const groups = weightGroups(labels, targets)?.map(({ geoTag, weight, targets: data }) => ({
     weight,
-    tag,
+    // Every part stores the tag again. A real one fits in a DNS label.
+    tag: geoTag.slice(0, labelLengthMax),
     data,
   }));
   if (strategyKind(strategy)?.usesLocation) return { kind: "geo", ...(groups && { weights: groups }) };

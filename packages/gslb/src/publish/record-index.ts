@@ -10,6 +10,7 @@ import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import { finish, type Steps } from "../tasks/steps.ts";
 import { canonicalOwner, canonicalType } from "./canonical-text.ts";
 import { toRecordSet, type MergedRecords } from "./record-data.ts";
+import { expandedBytes } from "./record-size.ts";
 
 /** The parts of a DNSEndpoint that affect zones. */
 export interface RecordSource {
@@ -40,6 +41,13 @@ export interface DeclaredPolicy {
   readonly ttl: number;
 }
 
+export interface ResolveOptions {
+  /** Set if the caller reports the problems. See `trackedConflictsMax`. */
+  readonly isReporting?: boolean;
+  /** Rejects all records of the name with this message. */
+  readonly refusal?: string;
+}
+
 /** `name` and `type` are canonical. */
 interface Claim extends MergedRecords {
   readonly key: string;
@@ -47,7 +55,20 @@ interface Claim extends MergedRecords {
   readonly isOwn: boolean;
   readonly policyText: string | undefined;
   readonly isPeerOnly: boolean;
+  /** See `expandedBytes`. */
+  readonly bytes: number;
+  /** Whether it loses a conflict, and `resolve` has returned that problem for reporting. */
+  isReported: boolean;
 }
+
+/** Beyond this many conflicts at a name, each DNSEndpoint's is reported only once, and not again when the winner changes. */
+export const trackedConflictsMax = 16;
+/** A name is built in one step. This limits its A records, its AAAA records, and all its other records together. */
+const nameBytesMax = 400_000;
+/** The limit for the addresses of a Gslb's host, which has room for full record sets with weights and parts. */
+const hostBytesMax = 10 * nameBytesMax;
+/** What each type adds to the total of a name. */
+const typeBytes = 1_000;
 
 /** An NS or DNAME record, which hides the names below it. */
 interface Cover {
@@ -81,6 +102,7 @@ interface Diff {
  */
 export class RecordIndex {
   readonly #objects = new Map<string, readonly Claim[]>();
+  /** Oldest first. */
   readonly #names = new Map<string, Claim[]>();
   /** The names for which some object defines an NS or DNAME record. */
   readonly #covers = new Map<string, Cover>();
@@ -144,8 +166,8 @@ export class RecordIndex {
     return this.#objects.get(key)?.[0]?.isPeerOnly === true;
   }
 
-  /** Like `definingKeys`, but cheaper: unordered, and with an entry per type. */
-  claimsAt(name: string): readonly { readonly key: string }[] {
+  /** What each object defines at a name, oldest first. */
+  claimsAt(name: string): readonly Pick<Claim, "key" | "type" | "bytes">[] {
     return this.#names.get(name) ?? [];
   }
 
@@ -158,6 +180,7 @@ export class RecordIndex {
   resolve(
     name: string,
     origin: string,
+    { isReporting = false, refusal }: ResolveOptions = {},
   ): {
     readonly sets: readonly RecordSet[];
     readonly problems: readonly EndpointProblem[];
@@ -165,15 +188,27 @@ export class RecordIndex {
     readonly declared: DeclaredPolicy | undefined;
   } {
     const active = (this.#names.get(name) ?? []).filter((claim) => !this.#isIgnored(claim));
-    const { claims, problems } = withoutRefusedAlias(active.sort(byAge));
+    const { claims, problems } = withoutRefusedAlias(active);
     const winners = new Map<string, Claim>();
+    const coverProblems = new Map<string, string | undefined>();
     for (const claim of claims) {
-      const problem = this.#coverProblem(claim, origin) ?? claimProblem(claim, winners);
+      if (winners.has(claim.type) && !isListed(claim, problems)) continue;
+      // The oldest cover of a type decides: a newer one has the same problem, or is a duplicate.
+      if (isCover(claim) && !coverProblems.has(claim.type))
+        coverProblems.set(claim.type, this.#coverProblem(claim, origin));
+      const hidden = isCover(claim) ? coverProblems.get(claim.type) : this.#coverProblem(claim, origin);
+      const problem = refusal ?? hidden ?? claimProblem(claim, winners);
       if (problem === undefined) winners.set(claim.type, claim);
-      else problems.push({ key: claim.key, message: problem });
+      else if (isListed(claim, problems)) problems.push({ key: claim.key, message: problem });
+      if (isReporting) claim.isReported = problem !== undefined;
     }
+    const oversized = oversizedClaims([...winners.values()]);
     const sets: RecordSet[] = [];
     for (const claim of winners.values()) {
+      if (oversized.has(claim)) {
+        if (isListed(claim, problems)) problems.push({ key: claim.key, message: sizeProblem(claim) });
+        continue;
+      }
       const { set, refused } = toRecordSet(claim, this.#modes);
       if (refused.length > 0) problems.push({ key: claim.key, message: refusedTargets(claim, refused) });
       // Peers treat NODATA and NXDOMAIN alike for `localtargets-` names. Only the host itself must keep existing.
@@ -184,14 +219,6 @@ export class RecordIndex {
       problems,
       declared: declaredPolicy(winners.get("A") ?? winners.get("AAAA") ?? winners.get("CNAME")),
     };
-  }
-
-  /** The keys of the objects that define a name, optionally with a given type, oldest first. */
-  definingKeys(name: string, type?: string): readonly string[] {
-    const claims = [...(this.#names.get(name) ?? [])].sort(byAge);
-    return [
-      ...new Set(claims.filter((claim) => type === undefined || claim.type === type).map(({ key }) => key)),
-    ];
   }
 
   #isIgnored({ isPeerOnly, name }: Claim): boolean {
@@ -207,33 +234,54 @@ export class RecordIndex {
       if (count !== 0) this.#ownBelow.set(name, owners.set(key, count));
       else if (owners.delete(key) && owners.size === 0) this.#ownBelow.delete(name);
     }
+    this.#applyEdits(edits);
     const covers = new Set<string>();
     for (const { name, before, after } of edits) {
-      const present = this.#names.get(name);
-      if (present === undefined) this.#names.set(name, [after!]);
-      else if (before === undefined) present.push(after!);
-      else if (after !== undefined) present[present.indexOf(before)] = after;
-      else if (present.length > 1) present.splice(present.indexOf(before), 1);
-      else this.#names.delete(name);
       if (this.#isIgnored((after ?? before)!)) dirty.delete(name);
-      if (after !== undefined && isCover(after)) covers.add(name);
-      // Whether a cover is accepted depends on the names below it.
-      if (this.#covers.size > 0)
+      if ((after !== undefined && isCover(after)) || this.#covers.has(name)) covers.add(name);
+      // Whether a cover is accepted depends on the names of Gslbs below it.
+      if (this.#covers.size > 0 && (before?.isOwn || after?.isOwn))
         for (const above of atOrAbove(name)) if (this.#covers.has(above)) covers.add(above);
     }
     for (const name of covers) {
       dirty.add(name);
-      if (!this.#updateCover(name, key)) continue;
-      this.#coverRevision += 1;
-      for (const below of this.#ownNamesBelow(name)) dirty.add(below);
+      if (this.#updateCover(name, key)) this.#coverRevision += 1;
+      else covers.delete(name);
     }
+    for (const below of this.#ownNamesBelow(covers)) dirty.add(below);
     return dirty;
+  }
+
+  /** Rewrites the claims of each name once, however many of them change. */
+  #applyEdits(edits: Diff["edits"]): void {
+    const replaced = new Map<Claim, Claim | undefined>();
+    const shared = new Set<string>();
+    for (const { name, before, after } of edits) {
+      const present = this.#names.get(name);
+      if (present !== undefined && (before === undefined || present.length > 1)) {
+        shared.add(name);
+        if (before === undefined) present.push(after!);
+        else replaced.set(before, after);
+      } else if (after === undefined) this.#names.delete(name);
+      else this.#names.set(name, [after]);
+    }
+    for (const name of shared) {
+      const claims = this.#names.get(name)!;
+      let count = 0;
+      for (const claim of claims) {
+        const current = replaced.has(claim) ? replaced.get(claim) : claim;
+        if (current !== undefined) claims[count++] = current;
+      }
+      claims.length = count;
+      if (count === 0) this.#names.delete(name);
+      else claims.sort(byAge);
+    }
   }
 
   /** Updates a cover after one object changed. @returns whether it may now hide different Gslb hosts */
   #updateCover(name: string, changedKey: string): boolean {
     const before = this.#covers.get(name);
-    const [claim] = (this.#names.get(name) ?? []).filter(isCover).sort(byAge);
+    const claim = this.#names.get(name)?.find(isCover);
     if (claim === undefined) this.#covers.delete(name);
     else
       this.#covers.set(name, { claim, hiddenOwner: this.#hiddenOwnerAfter(changedKey, { claim, before }) });
@@ -250,11 +298,11 @@ export class RecordIndex {
     return before.hiddenOwner ?? (this.#wouldHide(claim, changedKey) ? changedKey : undefined);
   }
 
-  /** The names that Gslbs define at or below a name. */
-  *#ownNamesBelow(above: string): IterableIterator<string> {
-    for (const key of new Set(this.#gslbsAtOrBelow(above)))
+  /** The names that Gslbs define at or below any of the given ones. May yield a name more than once. */
+  *#ownNamesBelow(covers: ReadonlySet<string>): IterableIterator<string> {
+    for (const key of new Set([...covers].flatMap((cover) => [...this.#gslbsAtOrBelow(cover)])))
       for (const { name } of this.#objects.get(key) ?? [])
-        if (name === above || name.endsWith(`.${above}`)) yield name;
+        for (const above of atOrAbove(name)) if (covers.has(above)) yield name;
   }
 
   /** When a cover would hide a Gslb's host, the newer of the two is rejected. */
@@ -297,6 +345,29 @@ export class RecordIndex {
   #gslbsAt(name: string): readonly string[] {
     return (this.#names.get(name) ?? []).filter(({ isOwn }) => isOwn).map(({ key }) => key);
   }
+}
+
+/** Whether to add a claim's problem to those of its name. A Gslb's status needs its problem every time. */
+function isListed({ key, isOwn, isReported }: Claim, problems: readonly EndpointProblem[]): boolean {
+  return problems.length < trackedConflictsMax || ((isOwn || !isReported) && problems.at(-1)!.key !== key);
+}
+
+/** Ties are broken by type, because the order of an object's claims depends on the edits that a replica has seen. */
+function oversizedClaims(claims: Claim[]): ReadonlySet<Claim> {
+  const oversized = new Set<Claim>();
+  let freeBytes = nameBytesMax;
+  for (const claim of claims.sort((a, b) => byAge(a, b) || (a.type < b.type ? -1 : 1))) {
+    const { type, bytes, isOwn, isPeerOnly } = claim;
+    if (type === "A" || type === "AAAA") {
+      if (bytes > (isOwn || isPeerOnly ? hostBytesMax : nameBytesMax)) oversized.add(claim);
+    } else if (typeBytes + bytes > freeBytes) oversized.add(claim);
+    else freeBytes -= typeBytes + bytes;
+  }
+  return oversized;
+}
+
+function sizeProblem({ name, type }: Claim): string {
+  return `${name} ${type} cannot be served: the entries of spec.endpoints for this name are too large; use fewer or shorter targets and labels, or fewer record types`;
 }
 
 /** The cover's claim, unless it is rejected. */
@@ -429,7 +500,7 @@ function claimProblem(claim: Claim, winners: ReadonlyMap<string, Claim>): string
   const address = otherAddresses(claim, winners);
   if (address !== undefined)
     return `${claim.name} ${claim.type} conflicts with the ${address.type} record in the older DNSEndpoint ${address.key}: all addresses of a Gslb host must come from one object; remove one of the records`;
-  const cname = claim.type === "CNAME" ? [...winners.values()][0] : winners.get("CNAME");
+  const cname = claim.type === "CNAME" ? winners.values().next().value : winners.get("CNAME");
   return cname === undefined
     ? undefined
     : `${claim.name} ${claim.type} conflicts with the ${cname.type} record in the older DNSEndpoint ${cname.key}: a CNAME cannot coexist with other records; remove one of them`;
@@ -463,7 +534,21 @@ function* claimsOf(object: RecordSource, { recordTtl }: AnswerModes): Steps<Map<
     const first = claims.get(id);
     if (first === undefined) {
       const ttl = recordTTL > 0 ? recordTTL : recordTtl;
-      claims.set(id, { name, type, ttl, labels, targets, key, since, isOwn, policyText, isPeerOnly });
+      const bytes = expandedBytes(type, { targets, labels });
+      claims.set(id, {
+        name,
+        type,
+        ttl,
+        labels,
+        targets,
+        key,
+        since,
+        isOwn,
+        policyText,
+        isPeerOnly,
+        bytes,
+        isReported: false,
+      });
       continue;
     }
     const all = getOrInsert(merged, id, () => ({
@@ -475,12 +560,17 @@ function* claimsOf(object: RecordSource, { recordTtl }: AnswerModes): Steps<Map<
   }
   for (const [id, { targets, labels }] of merged) {
     yield;
-    claims.set(id, { ...claims.get(id)!, targets: [...targets], labels });
+    const claim = { ...claims.get(id)!, targets: [...targets], labels };
+    claims.set(id, { ...claim, bytes: expandedBytes(claim.type, claim) });
   }
   return claims;
 }
 
+/** More targets are refused anyway, so their duplicates do not matter. */
+const distinctTargetsMax = 20_000;
+
 function withoutDuplicates(targets: readonly string[]): readonly string[] {
-  const distinct = new Set(targets);
+  const distinct = new Set<string>();
+  for (const target of targets) if (distinct.add(target).size > distinctTargetsMax) return targets;
   return distinct.size === targets.length ? targets : [...distinct];
 }

@@ -1,6 +1,13 @@
 import { EventEmitter } from "node:events";
 import type { EventRecorder } from "@meridian/controller";
-import { Zone, type Authority, type DnsClient, type RecordProblem, type RecordSet } from "@meridian/dns";
+import {
+  WorkSlices,
+  Zone,
+  type Authority,
+  type DnsClient,
+  type RecordProblem,
+  type RecordSet,
+} from "@meridian/dns";
 import { deepEqual } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
 import { getOrInsert } from "@meridian/runtime/internal";
@@ -20,6 +27,7 @@ import {
 } from "../protocol/local-targets-name.ts";
 import { publishedPolicyText } from "../protocol/policy-text.ts";
 import { isPublishable, metadataName, publishedName, publishedText } from "../protocol/published-host.ts";
+import { finishInSlices } from "../tasks/sliced-work.ts";
 import { finish, type Steps } from "../tasks/steps.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 import type { ChallengeSource } from "./challenge-source.ts";
@@ -30,6 +38,7 @@ import { LiveZone } from "./live-zone.ts";
 import { LocalView } from "./local-view.ts";
 import { RecordIndex, type DeclaredPolicy, type EndpointProblem, type RecordSource } from "./record-index.ts";
 import type { RecordProblems } from "./record-problems.ts";
+import { RefusalEvents } from "./refusal-events.ts";
 import { reservedSubtree } from "./reserved-names.ts";
 import type { SerialStore } from "./serial-store.ts";
 
@@ -54,9 +63,6 @@ export interface ZonePublisherOptions {
   /** Returns an object's records, or `undefined` if it was deleted or is meant for another DNS server. */
   readonly read: (key: string) => IndexedEndpoint | undefined;
 }
-
-/** How many messages are remembered per object to avoid duplicate events. Beyond that, an event may be repeated. */
-const reportedMax = 1_000;
 
 interface PublishedZone {
   readonly zone: Zone;
@@ -94,7 +100,8 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
   readonly #index: RecordIndex;
   readonly #zones = new Map<string, PublishedZone>();
   readonly #changes: ChangeScheduler;
-  readonly #reported = new Map<string, Set<string>>();
+  readonly #refusals: RefusalEvents;
+  readonly #compactions = new Map<Zone, Steps>();
   #isOpen = false;
   #isWithheld = false;
 
@@ -103,16 +110,20 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
     this.#runtime = runtime;
     this.#options = options;
     this.#index = new RecordIndex(options.answerModes);
-    const { tasks, challenges, read } = options;
+    const { tasks, challenges, read, events } = options;
+    this.#refusals = new RefusalEvents({ events, read, index: this.#index });
     this.#changes = new ChangeScheduler(runtime, {
       tasks,
       challenges,
       read,
       index: this.#index,
       build: (names, sliced) => this.#build(names, sliced),
-      onIndexed: (source) => this.emit("indexed", source),
+      onIndexed: (source) => {
+        this.#refusals.onChanged(source.key);
+        this.emit("indexed", source);
+      },
       onServed: (key) => this.emit("served", key),
-      onDeleted: (key) => this.#reported.delete(key),
+      onDeleted: (key) => this.#refusals.onDeleted(key),
     });
   }
 
@@ -297,6 +308,9 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
 
   /** Takes a step per name, then one or two that update the zones, and then one per host for the local views. */
   *#build(names: Iterable<string>, sliced?: SlicedBuild): Steps {
+    // The budget gives the memory of removed records to other objects, so it is released before a large change.
+    if (sliced !== undefined)
+      for (const steps of this.#compactions.values()) while (steps.next().done !== true) yield;
     const changes = new Map<PublishedZone, Map<string, NameChange>>();
     for (const name of names) {
       yield;
@@ -308,14 +322,11 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
       }
       const reserved = reservedSubtree(name, origin);
       if (reserved !== undefined) {
-        const message = `${name} cannot be served: names in ${reserved} are reserved for the peer protocol; use another name`;
-        this.#report(
-          name,
-          this.#index.definingKeys(name).map((key) => ({ key, message })),
-        );
+        const refusal = `${name} cannot be served: names in ${reserved} are reserved for the peer protocol; use another name`;
+        this.#report(name, this.#index.resolve(name, origin, { isReporting: true, refusal }).problems);
         continue;
       }
-      const resolved = this.#index.resolve(name, origin);
+      const resolved = this.#index.resolve(name, origin, { isReporting: true });
       this.#report(name, resolved.problems);
       // The operator manages the apex NS set, and a DNAME at the apex would hide the whole zone.
       const sets = [...resolved.sets, ...(this.#options.challenges?.setsOf(name, this.#index) ?? [])].filter(
@@ -326,8 +337,19 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
     }
     const update = this.#apply(changes, sliced);
     yield* sliced === undefined ? update : withPreallocatedNames(ownersOf(changes), update);
-    // The budget gives the memory of removed records to other objects.
-    for (const { zone } of changes.keys()) zone.compactIfSparse();
+    for (const { zone } of changes.keys()) this.#compact(zone);
+  }
+
+  #compact(zone: Zone): void {
+    if (this.#compactions.has(zone)) return;
+    const steps = zone.compactInSteps();
+    if (steps.next().done === true) return;
+    this.#compactions.set(zone, steps);
+    this.#options.tasks.start("compact a zone", () =>
+      finishInSlices(steps, new WorkSlices(this.#runtime.clock)).finally(() =>
+        this.#compactions.delete(zone),
+      ),
+    );
   }
 
   #prepare(zone: Zone, name: string, sets: readonly RecordSet[]): PreparedOwners {
@@ -395,7 +417,8 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
       if (invalidOwners.has(owner)) changes.delete(owner);
       // If the problem names none of the owner's types, clear the owner, so that it does not keep stale records.
       else changes.set(owner, kept.length < sets.length ? kept : []);
-      const key = this.#index.definingKeys(owner, type)[0] ?? this.#index.definingKeys(owner)[0];
+      const claims = this.#index.claimsAt(owner);
+      const key = (claims.find((claim) => claim.type === type) ?? claims[0])?.key;
       if (key !== undefined)
         this.#report(owner, [{ key, message: `${owner} ${type} cannot be served: ${message}` }]);
     }
@@ -404,15 +427,7 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
   /** Records a name's current problems, with one event for each new one. */
   #report(name: string, problems: readonly EndpointProblem[]): void {
     this.#options.problems.set(name, problems);
-    for (const { key, message } of problems) {
-      const reported = this.#reported.get(key) ?? new Set<string>();
-      this.#reported.set(key, reported);
-      const found = reported.has(message) ? undefined : this.#options.read(key);
-      if (reported.size >= reportedMax) reported.clear();
-      reported.add(message);
-      if (found !== undefined)
-        this.#options.events.record(found.object, { type: "Warning", reason: "RecordRefused", message });
-    }
+    for (const problem of problems) this.#refusals.report(problem);
   }
 }
 

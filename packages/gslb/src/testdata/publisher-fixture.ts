@@ -6,6 +6,7 @@ import { PeerViews } from "../peers/peer-views.ts";
 import { Peers } from "../peers/peers.ts";
 import type { DnsEndpoint, DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import { TaskScope } from "../tasks/task-scope.ts";
+import type { ChallengeSource } from "../publish/challenge-source.ts";
 import { RecordProblems } from "../publish/record-problems.ts";
 import { SerialStore } from "../publish/serial-store.ts";
 import { ZonePublisher } from "../publish/zone-publisher.ts";
@@ -22,7 +23,10 @@ export interface PublisherFixture {
 }
 
 /** Creates a fixture without zones. */
-export function createPublisherFixture(answerModes?: AnswerModes): PublisherFixture {
+export function createPublisherFixture(
+  answerModes?: AnswerModes,
+  challenges?: ChallengeSource,
+): PublisherFixture {
   const simulation = new Simulation({ seed: 1 });
   const { runtime } = simulation.node({ name: "eu", addresses: ["10.0.0.1"] });
   const authority = new Authority({ random: runtime.random });
@@ -58,6 +62,7 @@ export function createPublisherFixture(answerModes?: AnswerModes): PublisherFixt
     nameServerTtlSeconds: 30,
     notify: false,
     answerModes,
+    challenges,
     read: (key) => {
       const records = objects.get(key);
       if (records === undefined) return undefined;

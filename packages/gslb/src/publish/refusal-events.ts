@@ -1,0 +1,50 @@
+import { hash } from "node:crypto";
+import type { EventRecorder } from "@meridian/controller";
+import { getOrInsert } from "@meridian/runtime/internal";
+import type { DnsEndpoint } from "../resources/dns-endpoint.ts";
+import { identityOf, type IndexedEndpoint } from "./indexed-endpoint.ts";
+import type { EndpointProblem, RecordIndex } from "./record-index.ts";
+
+export interface RefusalEventsOptions {
+  readonly events: Pick<EventRecorder, "record">;
+  readonly index: Pick<RecordIndex, "sizeOf">;
+  readonly read: (key: string) => IndexedEndpoint | undefined;
+}
+
+/** How many messages are remembered per object, in addition to one per record set. Beyond that, an event may be repeated. */
+const spareMessages = 8;
+
+/** Records one event for each new problem of an object's records. */
+export class RefusalEvents {
+  readonly #options: RefusalEventsOptions;
+  /** Hashes, because a message can quote a name of any length. */
+  readonly #reported = new Map<string, Set<string>>();
+  /** Cached, because reading an object takes time in proportion to its records, each of which may have a problem. */
+  readonly #objects = new Map<string, DnsEndpoint>();
+
+  constructor(options: RefusalEventsOptions) {
+    this.#options = options;
+  }
+
+  report({ key, message }: EndpointProblem): void {
+    const { events, index, read } = this.#options;
+    const reported = getOrInsert(this.#reported, key, () => new Set<string>());
+    const id = hash("sha256", message, "binary");
+    if (reported.has(id)) return;
+    if (reported.size >= index.sizeOf(key) + spareMessages) reported.clear();
+    reported.add(id);
+    const object = this.#objects.get(key) ?? read(key)?.object;
+    if (object === undefined) return;
+    if (!this.#objects.has(key)) this.#objects.set(key, identityOf(object));
+    events.record(object, { type: "Warning", reason: "RecordRefused", message });
+  }
+
+  onChanged(key: string): void {
+    this.#objects.delete(key);
+  }
+
+  onDeleted(key: string): void {
+    this.#objects.delete(key);
+    this.#reported.delete(key);
+  }
+}
