@@ -5,9 +5,11 @@ import { onlyClustersAnnotation } from "../policy/only-clusters.ts";
 import type { InheritedSettings, SpecSettings } from "../policy/policy-setting.ts";
 import { readSettings, type TableFields } from "../policy/policy-table.ts";
 import { policyFrom, type PublishedPolicy, type SharedFields } from "../policy/published-policy.ts";
+import { listItemsMax, shortTag } from "../policy/setting-values.ts";
 import { strategyTable } from "../policy/strategy-table.ts";
 import { weightMax, weightsAnnotation, weightsFrom } from "../policy/weights.ts";
 import type { Gslb, ServiceHealthPolicy } from "../resources/gslb.ts";
+import { messagePartsMax } from "./conditions/condition-types.ts";
 import { readDeletionGrace } from "./deletion-grace.ts";
 import { readHealthCheck, type HealthCheck } from "./health/health-check-settings.ts";
 import type { MinReady } from "./health/health.ts";
@@ -58,7 +60,8 @@ export function parseGslbPolicy(
 ): ParsedPolicy {
   const problems: PolicyProblem[] = [];
   const problem = (field: string, message: string): void => {
-    problems.push({ field: `spec.strategy.${field}`, message: `spec.strategy.${field} ${message}` });
+    if (problems.length < messagePartsMax)
+      problems.push({ field: `spec.strategy.${field}`, message: `spec.strategy.${field} ${message}` });
   };
   const spec = gslb.spec ?? {};
   const given = spec.strategy ?? {};
@@ -74,10 +77,14 @@ export function parseGslbPolicy(
   if (!Number.isInteger(threshold) || threshold < 0)
     problem("splitBrainThresholdSeconds", `is ${threshold}; it must be 0 (off) or more`);
 
-  const weights = Object.entries(given.weight ?? {});
-  if (weights.length > 0 && name !== "roundRobin")
+  const weightTags = Object.keys(given.weight ?? {});
+  if (weightTags.length > 0 && name !== "roundRobin")
     problem("weight", `requires type roundRobin, but the type is ${name}; remove it or change the type`);
-  for (const [tag, weight] of weights) {
+  const weights: [geoTag: string, weight: number][] = [];
+  for (const tag of weightTags) {
+    const weight = given.weight![tag]!;
+    // Every host publishes the policy, and the weight of an unknown cluster changes no answer.
+    if (weights.length < listItemsMax || geoTags.includes(tag)) weights.push([shortTag(tag), weight]);
     if (!/^[a-zA-Z\-\d]+$/.test(tag))
       problem(`weight.${tag}`, "is not a valid geo tag; use only letters, digits and hyphens");
     if (!Number.isInteger(weight) || weight < 0 || weight > weightMax)
@@ -88,7 +95,7 @@ export function parseGslbPolicy(
   const healthCheck = readHealthCheck(reader);
   const inSpec: SpecSettings = {
     type: name,
-    primaryGeoTag: given.primaryGeoTag ?? "",
+    primaryGeoTag: shortTag(given.primaryGeoTag ?? ""),
     dnsTtlSeconds: ttl === 0 ? defaultTtlSeconds : ttl,
     splitBrainThresholdSeconds: threshold,
     ...weightsFrom(weights),

@@ -45,6 +45,8 @@ export interface GslbPlan {
  * of records with two small objects.
  */
 const localRecordsMax = 50_000;
+/** Other writers' conditions are kept up to this number. Each is compared with all others, and can be a metric series. */
+const keptConditionsMax = 100;
 
 /**
  * Plans a Gslb's records and status from a snapshot. It is pure and does not throw: problems with the object become
@@ -222,7 +224,7 @@ function keptConditions(
         hosts.some(({ held, decision }) => held && decision !== undefined),
     ],
   ]);
-  return gslb.status?.conditions?.filter(({ type }) => isKept.get(type) ?? true);
+  return gslb.status?.conditions?.slice(0, keptConditionsMax).filter(({ type }) => isKept.get(type) ?? true);
 }
 
 function* hostStatuses(
@@ -260,11 +262,13 @@ function* answeringClusters(
 
 /** After a failed lookup the hosts stay claimed as they last were, so that peers can still serve them. */
 function lastServers({ gslb }: GslbSnapshot): readonly Server[] {
+  // Tenants may be able to write the status. Each repeat of a host would copy the stored records of all the others.
+  const seen = new Set([""]);
   return (gslb.status?.servers ?? []).flatMap(({ host = "", services = [] }) => {
+    if (seen.has(canonicalName(host))) return [];
+    seen.add(canonicalName(host));
     const wasHealthy = gslb.status?.serviceHealth[host] === "Healthy";
-    return host === ""
-      ? []
-      : [{ host, services, isServedWithoutService: wasHealthy && services.length === 0 }];
+    return [{ host, services, isServedWithoutService: wasHealthy && services.length === 0 }];
   });
 }
 

@@ -1,5 +1,5 @@
 import { cidrContains, parseCidr, parseIpAddress, type Cidr } from "@meridian/kube";
-import { unmapIpv4 } from "@meridian/runtime/internal";
+import { getOrInsert, unmapIpv4 } from "@meridian/runtime/internal";
 import * as v from "valibot";
 import { isPrivateAddress } from "../names/address-family.ts";
 import { omitUndefined } from "../resources/omit-undefined.ts";
@@ -40,19 +40,24 @@ export function addressTest(terms: readonly string[]): (address: string) => bool
   const matchers = (isExclusion: boolean): readonly Matcher[] =>
     terms.flatMap((term) => (term.startsWith("!") === isExclusion ? (matcherOf(term) ?? []) : []));
   const [included, excluded] = [matchers(false), matchers(true)];
-  return (address) =>
-    !excluded.some((matches) => matches(address)) &&
-    (included.length === 0 || included.some((matches) => matches(address)));
+  const passes = (address: string): boolean => {
+    const bytes = unmapIpv4(parseIpAddress(address)!);
+    const isMatch = (matches: Matcher): boolean => matches(address, bytes);
+    return !excluded.some(isMatch) && (included.length === 0 || included.some(isMatch));
+  };
+  // The hosts of a Gslb usually share their addresses.
+  const results = new Map<string, boolean>();
+  return (address) => getOrInsert(results, address, () => passes(address));
 }
 
-type Matcher = (address: string) => boolean;
+type Matcher = (address: string, bytes: Uint8Array) => boolean;
 
 function matcherOf(term: string): Matcher | undefined {
   const text = term.replace(/^!/, "");
   if (text === "private") return isPrivateAddress;
   if (text === "public") return (address) => !isPrivateAddress(address);
   const network = parseCidr(text) ?? singleAddress(text);
-  return network && ((address) => cidrContains(network, unmapIpv4(parseIpAddress(address)!)));
+  return network && ((_address, bytes) => cidrContains(network, bytes));
 }
 
 function singleAddress(text: string): Cidr | undefined {

@@ -76,6 +76,7 @@ export class AnnotationReader {
 
 /** Parses a Kubernetes duration such as `1m30s`, or a plain number, into seconds. */
 export function parseSeconds(text: string, range: NumberRange): number | undefined {
-  const nanoseconds = parseGoDuration(text.toLowerCase().replaceAll(/(?<=[a-z]) +| +(?=[a-z])/g, ""));
+  // Without the second lookbehind, a run of spaces takes quadratic time.
+  const nanoseconds = parseGoDuration(text.toLowerCase().replaceAll(/(?<=[a-z]) +|(?<! ) +(?=[a-z])/g, ""));
   return parseNumber(nanoseconds === undefined ? text : String(Number(nanoseconds) / 1e9), range);
 }

@@ -19,6 +19,13 @@ export function areDistinctTags(tags: readonly string[]): boolean {
   return tags.every(isGeoTag) && new Set(tags.map((tag) => tag.toLowerCase())).size === tags.length;
 }
 
+/** Truncates a geo tag that is too long to be published. The result still is, and names no cluster either. */
+export function shortTag(text: string): string {
+  if (text.length <= txtValueLengthMax) return text;
+  // Half of a surrogate pair could not be escaped.
+  return `${text.slice(0, txtValueLengthMax).replace(/\p{Surrogate}$/u, "")}...`;
+}
+
 /** Escapes a geo tag for a TXT string. The spec may hold any text. */
 export function encodeTag(text: string): string {
   const value = encodeURIComponent(text);

@@ -7,6 +7,8 @@ import type { Safeguards } from "../policy/strategy-type.ts";
 import { stringsOf, txtData, valuesOf } from "./txt-data.ts";
 
 const version = "v=1";
+/** Thousands of hosts can share a policy. */
+const texts = new WeakMap<PublishedPolicy, string>();
 
 /**
  * Encodes a policy as TXT data in presentation form: `"v=1" "strategy=failover" "primary=eu" "threshold=60"`. A Gslb with
@@ -16,6 +18,8 @@ export function publishedPolicyText(
   policy: PublishedPolicy | undefined,
   safeguards: Safeguards = {},
 ): string {
+  const known = policy && texts.get(policy);
+  if (known !== undefined) return known;
   const parts = [version];
   if (policy === undefined)
     parts.push(...onlyClusters.encode(safeguards), ...internalAnswers.encode(safeguards));
@@ -27,7 +31,9 @@ export function publishedPolicyText(
     if (threshold > 0) parts.push(`threshold=${threshold}`);
     for (const row of policyTable) parts.push(...row.encode(settings));
   }
-  return txtData(parts);
+  const text = txtData(parts);
+  if (policy !== undefined) texts.set(policy, text);
+  return text;
 }
 
 /** The inverse of `publishedPolicyText`. `undefined` if the version or strategy is missing or unknown. */

@@ -117,7 +117,8 @@ export function mixedAddressWarnings(
 ): readonly string[] {
   if (addressFilter !== undefined || strategy.hasInternalAnswers === true) return [];
   // The warning appears in the clusters that have the private addresses.
-  const mixed = hosts.find(({ exposed, views }) => {
+  const mixed = hosts.find(({ exposed, views }, index) => {
+    if (exposed === hosts[index - 1]?.exposed && views === hosts[index - 1]?.views) return false;
     const own = addressesOf(exposed);
     return (
       own.some(isPrivateAddress) &&
@@ -180,9 +181,9 @@ function healthy({ snapshot, exposed, hosts, policy }: ConditionFacts): Conditio
     });
   const unhealthy = hosts.filter((host) => host.health !== "Healthy");
   const lacking = hosts.filter((host) => host.health === "Healthy" && !hasTargets(host.exposed));
-  const unaddressed = lacking.map(
-    ({ host, cause = "no address" }) => `${host} has healthy backends but ${cause}`,
-  );
+  const unaddressed = lacking
+    .slice(0, messagePartsMax)
+    .map(({ host, cause = "no address" }) => `${host} has healthy backends but ${cause}`);
   const causes = exposed.flatMap(({ problem }) => problem ?? []);
   const defaultCause = `${snapshot.exposed.source} has no address in its status; check its ingress or load balancer controller, or annotate the Gslb with k8gb.io/exposed-ip-addresses`;
   if (lacking.some(({ cause }) => cause === undefined))
