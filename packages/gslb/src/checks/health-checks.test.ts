@@ -272,3 +272,27 @@ test("shutdown ends running and waiting probes without a verdict", async () => {
   await simulation.complete(tasks.close(), { untilMs: simulation.nowMs + 100 });
   assert.deepEqual([checks.counts.running, checks.counts.waiting, changes], [0, 0, []]);
 });
+
+test("a probe has no task until it has a slot", async (t) => {
+  const { tasks, checks, set, advance } = await setUp();
+  const child = t.mock.method(tasks, "child");
+  set("a/app", { hosts: manyHosts(500, "hang") });
+  await advance(1_000);
+  assert.ok(checks.counts.waiting > 0);
+  assert.equal(child.mock.callCount(), 16);
+});
+
+test("checks start one per step, and a later call stops those of an unfinished one", async () => {
+  const { checks, ingress, state, advance } = await setUp();
+  const check = { settings: checkOf({ host: "app" }), addresses: [{ address, state: "unknown" as const }] };
+  const steps = checks.setInSteps(
+    "a/app",
+    ["a", "b"].map((host) => ({ host, check })),
+  );
+  steps.next();
+  steps.next();
+  assert.deepEqual([state("a/app", "a"), state("a/app", "b")], ["unknown", ""]);
+  checks.set("a/app", []);
+  await advance(20_000);
+  assert.deepEqual(ingress.connections, []);
+});

@@ -11,6 +11,7 @@ import {
 import { afterProbe, type CheckProgress, type ProbeResult } from "../decide/health/health-check-state.ts";
 import type { HostPlan } from "../decide/host-plan.ts";
 import { omitUndefined } from "../resources/omit-undefined.ts";
+import { finish, type Steps } from "../tasks/steps.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 import { AllowedNetworks } from "./allowed-networks.ts";
 import { Prober, type PeriodicProbe, type ProbeCounts } from "./prober.ts";
@@ -52,7 +53,7 @@ export class HealthChecks extends EventEmitter<HealthChecksEvents> {
   readonly #prober: Prober;
   readonly #keyField: string;
   /** By the Gslb's key, and then by `checkId`. */
-  readonly #running = new Map<string, ReadonlyMap<string, RunningCheck>>();
+  readonly #running = new Map<string, Map<string, RunningCheck>>();
 
   constructor(
     runtime: Pick<Runtime, "clock" | "network" | "random" | "log">,
@@ -94,23 +95,36 @@ export class HealthChecks extends EventEmitter<HealthChecksEvents> {
 
   /** Runs exactly these checks for a Gslb. If a check's settings change, its verdict stays and its counts restart. */
   set(key: string, hosts: readonly Pick<HostPlan, "host" | "check">[]): void {
-    const before = this.#running.get(key);
-    const after = new Map<string, RunningCheck>();
+    finish(this.setInSteps(key, hosts));
+  }
+
+  /** Like `set`, with a step per check. Another call may replace the remaining steps. */
+  *setInSteps(key: string, hosts: readonly Pick<HostPlan, "host" | "check">[]): Steps {
+    const all = this.#running.get(key) ?? new Map<string, RunningCheck>();
+    const wanted = new Set<RunningCheck>();
     for (const { host, check } of hosts) {
       if (check === undefined || this.forbiddenOptions(check.settings).length > 0) continue;
       const { settings } = check;
       for (const planned of check.addresses) {
+        yield;
         const id = checkId(host, planned.address);
-        const old = after.get(id) ?? before?.get(id);
+        const old = all.get(id);
         const isSame = deepEqual(old?.settings, settings);
         const running = isSame ? old : this.#start({ key, host, settings, planned }, old);
-        if (running !== undefined) after.set(id, running);
+        if (running === undefined) continue;
+        wanted.add(running);
+        this.#running.set(key, all.set(id, running));
+        if (!isSame) old?.stop();
       }
     }
     // Stop last, so that a probe that is still needed keeps its schedule.
-    for (const [id, old] of before ?? []) if (after.get(id) !== old) old.stop();
-    if (after.size === 0) this.#running.delete(key);
-    else this.#running.set(key, after);
+    for (const [id, old] of all) {
+      if (wanted.has(old)) continue;
+      all.delete(id);
+      old.stop();
+      yield;
+    }
+    if (all.size === 0) this.#running.delete(key);
   }
 
   /** Returns `undefined` if the address may not be probed. */

@@ -1,7 +1,8 @@
+import { hash } from "node:crypto";
 import type { Runtime } from "@meridian/runtime";
 import type { ProbeResult } from "../decide/health/health-check-state.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
-import { FairSlots } from "./fair-slots.ts";
+import { FairSlots } from "../tasks/fair-slots.ts";
 import { probe, type ProbeRequest } from "./probe.ts";
 
 /** A probe that is repeated. */
@@ -23,15 +24,19 @@ export interface ProbeCounts {
   readonly finished: Readonly<Record<"responded" | "failed" | "discarded", number>>;
 }
 
+/** There can be tens of thousands, so a probe has a task and an abort signal only while it holds a slot. */
 interface SharedProbe {
   readonly periodic: PeriodicProbe;
   readonly listeners: Set<ProbeListener>;
-  readonly scope: TaskScope;
+  /** In monotonic milliseconds. */
+  dueMs: number;
+  /** Cancels the timer or the running task. */
+  cancel: (() => void) | undefined;
 }
 
 /** A probe holds its slot for at least this long, so that the concurrency limit also limits connections per second. */
 const slotMsMin = 50;
-const stopped = new Error("the probe has no listener left");
+const stopped = new Error("the probe has ended");
 
 /** Repeats probes within the concurrency limit. Identical probes run once for all their listeners. */
 export class Prober {
@@ -48,6 +53,7 @@ export class Prober {
     this.#runtime = runtime;
     this.#tasks = tasks;
     this.#slots = new FairSlots(concurrency);
+    tasks.signal.addEventListener("abort", () => this.#probes.forEach((shared) => this.#stop(shared)));
   }
 
   get counts(): ProbeCounts {
@@ -56,40 +62,59 @@ export class Prober {
 
   /** Reports the results of a probe until the returned function is called. */
   listen(periodic: PeriodicProbe, listener: ProbeListener): () => void {
-    const id = JSON.stringify(periodic);
+    const id = hash("sha256", JSON.stringify(periodic), "binary");
     const shared = this.#probes.get(id) ?? this.#start(id, periodic);
     shared.listeners.add(listener);
     this.#slots.share(shared, [listener.tenant]);
     return () => {
       if (!shared.listeners.delete(listener) || shared.listeners.size > 0) return;
       this.#probes.delete(id);
-      shared.scope.abort(stopped);
+      this.#stop(shared);
     };
   }
 
+  /** Each probe keeps a random phase, so that probes stay spread over the interval. */
   #start(id: string, periodic: PeriodicProbe): SharedProbe {
-    const shared = { periodic, listeners: new Set<ProbeListener>(), scope: this.#tasks.child() };
+    const { clock, random } = this.#runtime;
+    const dueMs = clock.monotonicMs() + random.float() * periodic.intervalMs;
+    const shared = { periodic, listeners: new Set<ProbeListener>(), dueMs, cancel: undefined };
     this.#probes.set(id, shared);
-    shared.scope.start("health check", (signal) => this.#repeat(shared, signal));
+    if (!this.#tasks.signal.aborted) this.#schedule(shared);
     return shared;
   }
 
-  /** Each probe keeps a random phase, so that probes stay spread over the interval. Missed turns are skipped. */
-  async #repeat(shared: SharedProbe, signal: AbortSignal): Promise<void> {
-    const { clock, random } = this.#runtime;
+  #stop(shared: SharedProbe): void {
+    this.#slots.cancel(shared);
+    shared.cancel?.();
+  }
+
+  #schedule(shared: SharedProbe): void {
+    const { clock } = this.#runtime;
+    shared.cancel = clock.after(shared.dueMs - clock.monotonicMs(), () => {
+      shared.cancel = undefined;
+      const tenants = [...shared.listeners].map(({ tenant }) => tenant);
+      this.#slots.request(shared, tenants, (slot) => this.#run(shared, slot));
+    });
+  }
+
+  /** Probes once and schedules the next probe. Missed intervals are skipped. */
+  #run(shared: SharedProbe, slot: Disposable): void {
     const { intervalMs } = shared.periodic;
-    let dueMs = clock.monotonicMs() + random.float() * intervalMs;
-    for (;;) {
-      await clock.sleep(dueMs - clock.monotonicMs(), signal);
+    const scope = this.#tasks.child();
+    shared.cancel = () => scope.abort(stopped);
+    scope.start("health check", async (signal) => {
+      using _slot = slot;
       await this.#runOnce(shared, signal);
-      dueMs += Math.max(1, Math.ceil((clock.monotonicMs() - dueMs) / intervalMs)) * intervalMs;
-    }
+      if (signal.aborted) return;
+      scope.abort(stopped);
+      const lateMs = this.#runtime.clock.monotonicMs() - shared.dueMs;
+      shared.dueMs += Math.max(1, Math.ceil(lateMs / intervalMs)) * intervalMs;
+      this.#schedule(shared);
+    });
   }
 
   async #runOnce(shared: SharedProbe, signal: AbortSignal): Promise<void> {
     const { clock } = this.#runtime;
-    const tenants = [...shared.listeners].map(({ tenant }) => tenant);
-    using _slot = await this.#slots.acquire(shared, tenants, signal);
     const releaseMs = clock.monotonicMs() + slotMsMin;
     const result = await probe(this.#runtime, shared.periodic, signal);
     this.#finished[result?.kind ?? "discarded"]++;

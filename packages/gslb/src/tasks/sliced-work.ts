@@ -52,6 +52,14 @@ export class SlicedWork {
     this.#controller.enqueue(namespaceOf(key));
   }
 
+  /** Replaces an object's work. The first steps run at once, so that small work never waits. */
+  replace(key: string, steps: Steps): void {
+    this.cancel(key);
+    for (let count = 0; count < sliceStepsMax || !this.isRunning; count += 1)
+      if (steps.next().done === true) return;
+    this.start(key, steps);
+  }
+
   has(key: string): boolean {
     return this.#jobOf(key) !== undefined;
   }

@@ -142,7 +142,7 @@ function subscribe({ gslbs, peerOnlyHosts }: Reconcilers, inputs: Inputs): void 
   inputs.outside.on("change", (host) => gslbs.enqueueHost(host));
   gslbs.on("records", (key) => {
     const hosts = gslbs.plans.get(key)?.plan.hosts ?? [];
-    inputs.checks.set(key, hosts);
+    gslbs.slices.replace(`${key} checks`, inputs.checks.setInSteps(key, hosts));
     inputs.outside.set(key, hosts);
   });
   inputs.geo.on("change", () =>

@@ -30,24 +30,12 @@ export class FairSlots<Job> {
   }
 
   /**
-   * Waits for a slot, which is held until it is disposed. A job that several tenants share waits in the queue of each,
-   * so that none of them can delay it. Rejects with the signal's reason if it aborts.
+   * Calls `grant` with a slot, which is held until it is disposed. A job that several tenants share waits in the queue of
+   * each, so that none of them can delay it.
    */
-  async acquire(job: Job, tenants: Iterable<string>, signal: AbortSignal): Promise<Disposable> {
-    signal.throwIfAborted();
-    return new Promise((resolve, reject) => {
-      const onAbort = (): void => {
-        this.#remove(job);
-        reject(signal.reason);
-      };
-      signal.addEventListener("abort", onAbort, { once: true });
-      const grant = (slot: Disposable): void => {
-        signal.removeEventListener("abort", onAbort);
-        resolve(slot);
-      };
-      this.#waiters.set(job, { tenants: new Set(), grant });
-      this.share(job, tenants);
-    });
+  request(job: Job, tenants: Iterable<string>, grant: Waiter["grant"]): void {
+    this.#waiters.set(job, { tenants: new Set(), grant });
+    this.share(job, tenants);
   }
 
   /** Adds a job to the queues of more tenants. Does nothing unless the job is waiting. */
@@ -81,7 +69,7 @@ export class FairSlots<Job> {
     const queue = this.#queues.get(tenant)!;
     const job = queue.values().next().value as Job;
     const { grant } = this.#waiters.get(job)!;
-    this.#remove(job);
+    this.cancel(job);
     if (this.#queues.delete(tenant)) this.#queues.set(tenant, queue);
     this.#count(tenant, 1);
     grant({
@@ -99,12 +87,13 @@ export class FairSlots<Job> {
     else this.#held.set(tenant, held);
   }
 
-  #remove(job: Job): void {
+  /** Removes a job from the queues. @returns false if it was not waiting */
+  cancel(job: Job): boolean {
     for (const tenant of this.#waiters.get(job)?.tenants ?? []) {
       const queue = this.#queues.get(tenant)!;
       queue.delete(job);
       if (queue.size === 0) this.#queues.delete(tenant);
     }
-    this.#waiters.delete(job);
+    return this.#waiters.delete(job);
   }
 }
