@@ -160,3 +160,16 @@ test("a failed family is unknown, not empty: the lookup is partial if the other 
   const withoutA: AddressLookupState = { state: "known", targets: { A: [], AAAA: ["2001:db8::1"] } };
   assert.deepEqual(await asked({ A: [] }, 45_000), withoutA);
 });
+
+test("one namespace's names do not delay another's, and unused ones leave the queue", async () => {
+  const { simulation, cache, asked } = open();
+  cache.reading("tenant/app", (lookUp) =>
+    Array.from({ length: 100 }, (_, index) => lookUp(`n${index}.test`)),
+  );
+  assert.equal(asked.length, 2 * 64);
+  read(cache, "demo/app", "n99.test");
+  assert.equal(asked.at(-1), "n99.test AAAA");
+  cache.forget("tenant/app");
+  await simulation.run({ untilMs: 10 });
+  assert.equal(asked.length, 2 * 65);
+});

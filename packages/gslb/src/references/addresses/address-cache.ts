@@ -4,6 +4,8 @@ import type { Endpoint, Runtime } from "@meridian/runtime";
 import { deepEqual } from "@meridian/kube";
 import type { FamilyTargets } from "../../names/address-family.ts";
 import { canonicalName } from "../../names/dns-name.ts";
+import { FairSlots } from "../../tasks/fair-slots.ts";
+import { namespaceOf } from "../../tasks/sliced-work.ts";
 import type { TaskScope } from "../../tasks/task-scope.ts";
 import { queryAddresses, type AddressAnswers, type AddressLookupOptions } from "./address-lookup.ts";
 import type { AddressLookupState } from "./exposed-addresses.ts";
@@ -22,10 +24,13 @@ interface Entry {
   readonly keys: Set<string>;
   state: AddressLookupState;
   isFailing: boolean;
+  cancelRefresh?: () => void;
 }
 
 /** The minimum interval between lookups of a name, which is also the retry delay after a failure. */
 const refreshMinMs = 5000;
+/** The limit on concurrent lookups, of which one namespace gets at most half. */
+const lookupsMax = 128;
 
 interface AddressCacheEvents {
   /** A name that was read for `key` has been resolved, or has new addresses. */
@@ -41,12 +46,16 @@ export class AddressCache extends EventEmitter<AddressCacheEvents> {
   readonly #runtime: Pick<Runtime, "clock" | "log">;
   readonly #options: AddressCacheOptions;
   readonly #entries = new Map<string, Entry>();
+  readonly #slots = new FairSlots<Entry>(lookupsMax);
   readonly #namesOf = new Map<string, ReadonlySet<string>>();
 
   constructor(runtime: Pick<Runtime, "clock" | "log">, options: AddressCacheOptions) {
     super();
     this.#runtime = runtime;
     this.#options = options;
+    options.tasks.signal.addEventListener("abort", () =>
+      this.#entries.forEach((entry) => entry.cancelRefresh?.()),
+    );
   }
 
   /**
@@ -68,8 +77,13 @@ export class AddressCache extends EventEmitter<AddressCacheEvents> {
   }
 
   #release(key: string, used: ReadonlySet<string>): void {
-    for (const name of this.#namesOf.get(key) ?? [])
-      if (!used.has(name)) this.#entries.get(name)?.keys.delete(key);
+    for (const name of this.#namesOf.get(key) ?? []) {
+      const entry = this.#entries.get(name);
+      if (entry === undefined || used.has(name)) continue;
+      entry.keys.delete(key);
+      // Otherwise edits could add names to the queue faster than they leave it.
+      if (entry.keys.size === 0 && this.#slots.cancel(entry)) this.#entries.delete(name);
+    }
     if (used.size === 0) this.#namesOf.delete(key);
     else this.#namesOf.set(key, used);
   }
@@ -80,25 +94,34 @@ export class AddressCache extends EventEmitter<AddressCacheEvents> {
     entry.keys.add(key);
     if (present === undefined) {
       this.#entries.set(name, entry);
-      this.#options.tasks.start("address lookup", (signal) => this.#refreshLoop(entry, signal));
-    }
+      this.#enqueue(entry);
+    } else this.#slots.share(entry, [namespaceOf(key)]);
     return entry.state;
   }
 
-  async #refreshLoop(entry: Entry, signal: AbortSignal): Promise<void> {
-    while (entry.keys.size > 0) {
-      const { dnsClient, servers, deadlineMs } = this.#options;
-      const found = await queryAddresses(entry.name, { dnsClient, servers: servers(), deadlineMs, signal });
-      const state = merged(entry.state, found);
-      this.#logFailure(entry, found, state);
-      if (!deepEqual(state, entry.state)) {
-        entry.state = state;
-        for (const key of entry.keys) this.emit("change", key);
-      }
-      const freshMs = Math.max(refreshMinMs, found.ttlSeconds * 1000);
-      await this.#runtime.clock.sleep(Math.min(this.#options.periodMs, freshMs), signal);
+  #enqueue(entry: Entry): void {
+    if (entry.keys.size === 0) return void this.#entries.delete(entry.name);
+    this.#slots.request(entry, [...entry.keys].map(namespaceOf), (slot) =>
+      this.#options.tasks.start("address lookup", async (signal) => {
+        using _slot = slot;
+        await this.#refresh(entry, signal);
+      }),
+    );
+  }
+
+  async #refresh(entry: Entry, signal: AbortSignal): Promise<void> {
+    const { dnsClient, servers, deadlineMs, periodMs } = this.#options;
+    const found = await queryAddresses(entry.name, { dnsClient, servers: servers(), deadlineMs, signal });
+    const state = merged(entry.state, found);
+    this.#logFailure(entry, found, state);
+    if (!deepEqual(state, entry.state)) {
+      entry.state = state;
+      for (const key of entry.keys) this.emit("change", key);
     }
-    this.#entries.delete(entry.name);
+    if (signal.aborted) return;
+    const freshMs = Math.max(refreshMinMs, found.ttlSeconds * 1000);
+    // Not `sleep`: adding a listener to a signal takes time in proportion to those that it has.
+    entry.cancelRefresh = this.#runtime.clock.after(Math.min(periodMs, freshMs), () => this.#enqueue(entry));
   }
 
   /** Logs the first of a series of failures, with k8gb's message. A name can keep failing for a long time. */

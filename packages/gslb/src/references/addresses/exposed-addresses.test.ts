@@ -234,3 +234,36 @@ for (const address of ["0.0.0.0", "224.0.0.1", "239.1.1.1", "255.255.255.255", "
       assert.match(problem, /which clients cannot connect to/);
     }
   });
+
+test("only the first 100 host names are resolved", () => {
+  const annotations = { [hostnames]: Array.from({ length: 500 }, (_, index) => `n${index}.test`).join() };
+  let lookups = 0;
+  const { targets, problem } = exposedAddresses(
+    { apiVersion: "k8gb.io/v1beta1", kind: "Gslb", metadata: { annotations } },
+    {
+      objectAddresses: () => assert.fail(),
+      override: [],
+      isBalanced: () => false,
+      lookUp: () => (lookups++, names["two.test"]!),
+    },
+  );
+  assert.deepEqual([lookups, targets?.A], [100, ["198.51.100.2"]]);
+  assert.match(problem!, /exposed-hostnames has 500 host names, and only the first 100 are resolved/);
+});
+
+test("only the first 5,000 addresses are used", () => {
+  const ips = Array.from({ length: 6000 }, (_, index) => `10.0.${index >> 8}.${index & 255}`);
+  for (const annotations of [{}, { [addresses]: ips.join() }]) {
+    const { targets, problem } = exposedAddresses(
+      { apiVersion: "k8gb.io/v1beta1", kind: "Gslb", metadata: { annotations } },
+      {
+        objectAddresses: () => ({ entries: ips.map((ip) => ({ ip })), isUnknown: false, problems: [] }),
+        override: [],
+        isBalanced: () => false,
+        lookUp: () => assert.fail(),
+      },
+    );
+    assert.deepEqual(targets?.A, ips.slice(0, 5000));
+    assert.match(problem!, /has 6000 addresses, and only the first 5000 are used/);
+  }
+});

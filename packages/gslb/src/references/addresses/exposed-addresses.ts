@@ -77,6 +77,15 @@ export function hasConfiguredAddresses(
   );
 }
 
+/** More than fit in a record set. Each reconcile handles all of them in one step. */
+const addressesMax = 5_000;
+
+function excessProblems(source: string, { length }: readonly unknown[]): readonly string[] {
+  return length > addressesMax
+    ? [`${source} has ${length} addresses, and only the first ${addressesMax} are used; remove the others`]
+    : [];
+}
+
 function givenAddresses(gslb: Gslb, sources: ExposedSources): ExposedOutcome {
   const annotations = gslb.metadata.annotations ?? {};
   const hostnames = annotations[exposedHostnamesAnnotation];
@@ -95,8 +104,9 @@ function givenAddresses(gslb: Gslb, sources: ExposedSources): ExposedOutcome {
   if (addresses !== undefined) {
     const source = `annotation ${exposedAddressesAnnotation}`;
     const items = splitList(addresses);
-    const { targets, refused } = splitFamilies(items.length === 0 ? [""] : items);
-    if (refused.length === 0) return { targets, source };
+    const { targets, refused } = splitFamilies(items.length === 0 ? [""] : items.slice(0, addressesMax));
+    const [problem] = excessProblems(source, items);
+    if (refused.length === 0) return { targets, source, ...omitUndefined({ problem }) };
     const wrong = refused.map((each) => JSON.stringify(each)).join(", ");
     return {
       source,
@@ -113,7 +123,9 @@ export const objectSource = "the referenced object";
 
 function fromObject(sources: ExposedSources): ExposedOutcome {
   const source = objectSource;
-  const { entries, isUnknown, problems, lacking } = sources.objectAddresses();
+  const { isUnknown, lacking, ...given } = sources.objectAddresses();
+  const entries = given.entries.slice(0, addressesMax);
+  const problems = [...given.problems, ...excessProblems(source, given.entries)];
   const reported = {
     ...(problems.length === 0 ? {} : { problem: problems.join("; ") }),
     ...(lacking === undefined || entries.length > 0 ? {} : { lacking }),
@@ -127,6 +139,9 @@ function fromObject(sources: ExposedSources): ExposedOutcome {
   );
   return { ...reported, ...withNames(plain, names, { ...sources, source, mustResolve: false }) };
 }
+
+/** Each name is queried periodically, and each change of one causes a reconcile. */
+const namesMax = 100;
 
 interface NameSource extends Pick<ExposedSources, "lookUp" | "isBalanced"> {
   readonly source: string;
@@ -144,7 +159,12 @@ function withNames(plain: FamilyTargets, names: readonly string[], from: NameSou
   let unknown: Pick<ExposedOutcome, "unknownFamily"> = {};
   let isPending = false;
   const hostnames = new Map<string, string>();
-  for (const name of names) {
+  const distinct = [...new Set(names)];
+  if (distinct.length > namesMax)
+    problems.push(
+      `${source} has ${distinct.length} host names, and only the first ${namesMax} are resolved; remove the others`,
+    );
+  for (const name of distinct.slice(0, namesMax)) {
     const found = lookUpName(name, from);
     if (typeof found === "string") problems.push(`${name} (${source}) ${found}`);
     else if (found.state === "pending") isPending = true;
