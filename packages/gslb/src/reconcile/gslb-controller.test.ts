@@ -298,6 +298,20 @@ function servingGslbs(gslbs: GslbController): readonly string[] {
   return updates;
 }
 
+test("a Gslb with few hosts but many addresses is planned in slices", async () => {
+  const { stored, put, published, run } = slicingFixture();
+  const addresses = Array.from({ length: 200 }, (_, index) => `192.0.2.${index}`).join();
+  await run(() => {
+    put("tenant/large", undefined);
+    put("a/wide", others.slice(0, 90));
+    const wide = stored.get("a/wide")!;
+    const annotations = { "k8gb.io/exposed-ip-addresses": addresses };
+    stored.set("a/wide", { ...wide, metadata: { ...wide.metadata, annotations } });
+    put("demo/small", ["app"]);
+  });
+  assert.deepEqual(published, ["demo/small 1", "a/wide 90"]);
+});
+
 type Put = ReturnType<typeof slicingFixture>["put"];
 const others = Array.from({ length: 150 }, (_, index) => `other${index}`);
 

@@ -5,8 +5,9 @@ import { silentTracer, type Runtime, type Span, type Tracer } from "@meridian/ru
 import { serversOf, type GslbAdmission, type OverBudget } from "../budget/gslb-admission.ts";
 import type { GslbsWithGrace } from "../cache/gslbs-with-grace.ts";
 import { areSameRecords, comparePlans } from "../decide/cluster-change.ts";
-import { parseGslbPolicy } from "../decide/gslb-policy.ts";
+import { parseGslbPolicy, type GslbPolicy } from "../decide/gslb-policy.ts";
 import type { GslbSnapshot, ServiceRef } from "../decide/gslb-snapshot.ts";
+import type { HostPlan } from "../decide/host-plan.ts";
 import { storedHosts } from "../decide/host-records.ts";
 import { planInSteps, replanRecords, type PlanOptions } from "../decide/plan-gslb.ts";
 import { recordDecisions, type LatestPlan } from "../decide/record-decisions.ts";
@@ -71,6 +72,8 @@ export interface GslbControllerOptions {
 
 /** The delay before a Gslb is planned again after a slice threw. */
 const sliceRetryMs = 5_000;
+/** A plan of few hosts continues in slices once their `sizeOf` exceeds this, which takes a few milliseconds. */
+const unslicedSizeMax = 2_000;
 
 /** If the Gslb exceeds the budget, `gslb.status` and `resolved` have only the hosts that it may keep. */
 interface AdmittedGslb extends ResolvedGslb {
@@ -113,7 +116,9 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
   readonly #planOptions: PlanOptions = {
     shared: new SharedValues(),
     // Runs before the records are published, so that peers never see a host's new targets with its old standing.
-    onHost: ({ host, standing }, { policy }) => {
+    onHost: (plan, { policy }) => {
+      const { host, standing } = plan;
+      this.#plannedSize += sizeOf(plan, policy);
       if (standing !== undefined) this.#options.hostStates?.set(host, standing, policy);
     },
   };
@@ -122,6 +127,8 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
   readonly #interrupted = new Set<string>();
   /** The Gslb whose hosts are being registered with the peers. It is planned next, so it need not be enqueued. */
   #aboutToPlan: string | undefined;
+  /** The size of the hosts that were planned since `#sliceIfLarge` last began. */
+  #plannedSize = 0;
 
   constructor(runtime: Pick<Runtime, "clock" | "log">, options: GslbControllerOptions) {
     super();
@@ -199,7 +206,11 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
     const steps = this.#unlessStored(latest, gslb, stored);
     const job = `${key} stored`;
     this.slices.cancel(job);
-    if (this.#isSliced(latest.plan.hosts.length)) this.slices.start(job, steps);
+    const { hosts, policy } = latest.plan;
+    const isLarge =
+      this.#isSliced(hosts.length) ||
+      hosts.reduce((sum, host) => sum + sizeOf(host, policy.policy), 0) > unslicedSizeMax;
+    if (isLarge && this.slices.isRunning) this.slices.start(job, steps);
     else finish(steps);
   }
 
@@ -289,9 +300,10 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
         // A deleted Gslb's own health depends on its peers.
         if (hasHealthChanged || graceOf(latest?.gslb) !== undefined) return this.#reconcile(key);
         if (latest === undefined || this.#waitsForSlices(key)) return;
-        const steps = this.#answer(key, latest);
-        if (this.#isSliced(latest.plan.hosts.length)) this.slices.start(key, this.#thenPublish(key, steps));
-        else finish(steps);
+        const isSliced = this.#isSliced(latest.plan.hosts.length);
+        const answer = this.#answer(key, latest);
+        const steps = isSliced ? answer : this.#sliceIfLarge(answer);
+        if (isSliced || steps.next().done !== true) this.slices.start(key, this.#thenPublish(key, steps));
       }),
     );
   }
@@ -347,8 +359,15 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
     if (isSliced) yield;
     const span = this.#tracer.start("Reconcile", { "k8gb.gslb": key });
     const steps = tracedSteps(span, this.#planAndPublish(admitted, span));
-    if (isSliced) yield* steps;
-    else finish(steps);
+    yield* isSliced ? steps : this.#sliceIfLarge(steps);
+  }
+
+  /** Does not yield until the hosts turn out to be large. That is not known earlier, because it also depends on peers. */
+  *#sliceIfLarge(steps: Steps): Steps {
+    this.#plannedSize = 0;
+    while (this.#plannedSize <= unslicedSizeMax || !this.slices.isRunning)
+      if (steps.next().done === true) return;
+    yield* steps;
   }
 
   /** A Gslb is never planned twice at a time, so an older plan cannot replace a newer one. It is enqueued again instead. */
@@ -609,6 +628,14 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
     this.#writer.forget(key);
     this.#plans.delete(key);
   }
+}
+
+/** The work of planning a host, in addresses. A policy counts by its length. */
+function sizeOf({ exposed, filteredOut = [], views }: HostPlan, policy: GslbPolicy | undefined): number {
+  let size =
+    exposed.A.length + exposed.AAAA.length + filteredOut.length + publishedPolicyText(policy).length / 16;
+  for (const { targets, policyText = "" } of views) size += targets.length + policyText.length / 64;
+  return size;
 }
 
 /** Ends the span when the steps finish, throw or are cancelled. */
