@@ -2,11 +2,13 @@ import { objectKey } from "@meridian/kube";
 import type { ExposedOutcome } from "../decide/gslb-snapshot.ts";
 import { canonicalName } from "../names/dns-name.ts";
 import type { ResolvedReference } from "../references/resolve-reference.ts";
+import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import type { Gslb, GslbServer, GslbStatus } from "../resources/gslb.ts";
-import { gslbBytes, includedAddresses, servedBytes } from "../resources/record-cost.ts";
+import { gslbBytes, includedAddresses } from "../resources/record-cost.ts";
 import type { Demand } from "./allocate.ts";
 import type { BudgetLedger } from "./budget-ledger.ts";
 import type { PeerOnlyAdmission } from "./peer-only-admission.ts";
+import { checkBytes, policyBytes } from "./settings-cost.ts";
 
 /** What is left of a Gslb that exceeds the budget. */
 export interface OverBudget {
@@ -24,6 +26,7 @@ interface Requested {
 interface GslbRequest extends Requested {
   /** Lists the hosts and addresses that are already served. */
   readonly status: GslbStatus | undefined;
+  readonly stored?: () => readonly DnsEndpointRecord[] | undefined;
 }
 
 /** Checks Gslbs against the budget. One that exceeds it keeps the hosts, and the number of addresses, in its status. */
@@ -31,22 +34,25 @@ export class GslbAdmission {
   readonly #ledger: Pick<BudgetLedger, "record" | "request" | "release">;
   readonly #peerOnly: Pick<PeerOnlyAdmission, "heldBytesOf" | "release">;
   readonly #peerCount: number;
+  readonly #runsChecks: boolean;
   readonly #addressCounts = new Map<string, number>();
 
   constructor(
     ledger: Pick<BudgetLedger, "record" | "request" | "release">,
     peerOnly: Pick<PeerOnlyAdmission, "heldBytesOf" | "release">,
-    peerCount: number,
+    { peerCount, runsChecks = false }: { readonly peerCount: number; readonly runsChecks?: boolean },
   ) {
     this.#ledger = ledger;
     this.#peerOnly = peerOnly;
     this.#peerCount = peerCount;
+    this.#runsChecks = runsChecks;
   }
 
   /** Counts the hosts in a Gslb's status. At startup, call it for every Gslb before the first `check`. */
   reserve(gslb: Gslb): void {
-    const bytes = servedBytes(gslb, this.#peerCount);
-    this.#peerOnly.release(gslb.status?.servers?.map(hostOf) ?? []);
+    const { servers = [], loadBalancer } = gslb.status ?? {};
+    const bytes = this.#estimator(gslb)(servers, loadBalancer?.exposedIps?.length ?? 0);
+    this.#peerOnly.release(servers.map(hostOf));
     this.#ledger.record({ ...identityOf(gslb), bytes, heldBytes: bytes });
   }
 
@@ -60,7 +66,7 @@ export class GslbAdmission {
     return count !== before;
   }
 
-  check({ gslb, resolved, status }: GslbRequest): OverBudget | undefined {
+  check({ gslb, resolved, status, stored }: GslbRequest): OverBudget | undefined {
     const key = objectKey(gslb.metadata);
     const servers = serversOf({ status }, resolved);
     const heldAddresses = status?.loadBalancer?.exposedIps ?? [];
@@ -70,11 +76,10 @@ export class GslbAdmission {
     const held = servers.filter((server) => heldHosts.has(hostOf(server)));
     const newHosts =
       held.length === servers.length ? [] : servers.map(hostOf).filter((host) => !heldHosts.has(host));
-    const bytes = gslbBytes(servers, addressCount, this.#peerCount);
+    const estimate = this.#estimator(gslb, stored);
+    const bytes = estimate(servers, addressCount);
     const isAllHeld = newHosts.length === 0 && addressCount <= addressesMax;
-    const heldBytes = isAllHeld
-      ? bytes
-      : gslbBytes(held, Math.min(addressCount, addressesMax), this.#peerCount);
+    const heldBytes = isAllHeld ? bytes : estimate(held, Math.min(addressCount, addressesMax));
     const demand = { ...identityOf(gslb), bytes, heldBytes };
     const replacedBytes = this.#peerOnly.heldBytesOf(newHosts);
     const refused = this.#ledger.request(replacedBytes > 0 ? { ...demand, replacedBytes } : demand);
@@ -88,8 +93,12 @@ export class GslbAdmission {
       addressCount > addressesMax && kept.length > 0
         ? `, with ${addressesMax} of ${addressCount} addresses`
         : "";
+    const policyText =
+      policyBytes(gslb, stored) > 0
+        ? "; shorter lists in spec.strategy.weight and the meridian/ annotations also take less memory"
+        : "";
     return {
-      message: `${kept.length} of ${servers.length} hosts are served${addressesText}: ${refused.message}`,
+      message: `${kept.length} of ${servers.length} hosts are served${addressesText}: ${refused.message}${policyText}`,
       limit: (requested) => withHosts(requested, kept.length > 0 ? heldHosts : new Set()),
       limitAddresses: (all) => withAddresses(all, { preferred: heldAddresses, count: addressesMax }),
     };
@@ -98,6 +107,18 @@ export class GslbAdmission {
   forget(key: string): void {
     this.#addressCounts.delete(key);
     this.#ledger.release("Gslb", key);
+  }
+
+  /** Adds the Gslb's settings to `gslbBytes`, which includes the check of one address per host. */
+  #estimator(
+    gslb: Gslb,
+    stored?: GslbRequest["stored"],
+  ): (servers: readonly GslbServer[], addressCount: number) => number {
+    const perHost = policyBytes(gslb, stored);
+    const perAddress = this.#runsChecks ? checkBytes(gslb) : 0;
+    return (servers, addressCount) =>
+      gslbBytes(servers, addressCount, this.#peerCount) +
+      servers.length * (perHost + perAddress * Math.max(0, addressCount - 1));
   }
 }
 

@@ -18,6 +18,7 @@ import {
 } from "../ingresses/embedded-ingress-controller.ts";
 import { canonicalName, zoneOf } from "../names/dns-name.ts";
 import { balancedHostProblem } from "../protocol/local-targets-name.ts";
+import { publishedPolicyText } from "../protocol/policy-text.ts";
 import { gslbRecordSource, type IndexedEndpoint } from "../publish/indexed-endpoint.ts";
 import type { ReferenceSource } from "../references/reference-source.ts";
 import {
@@ -28,7 +29,7 @@ import {
 } from "../references/resolve-reference.ts";
 import { graceOf } from "../resources/deleted-gslb.ts";
 import type { DnsEndpoint, DnsEndpointRecord } from "../resources/dns-endpoint.ts";
-import type { Gslb, GslbServer } from "../resources/gslb.ts";
+import type { Gslb, GslbServer, GslbStatus } from "../resources/gslb.ts";
 import type { HostStates } from "../standing/host-states.ts";
 import { decisionAnnotator } from "../status/decision-annotation.ts";
 import { desiredEndpoint, isUpToDate } from "../status/desired-dns-endpoint.ts";
@@ -421,9 +422,10 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
     yield this.controller.enqueue(key);
   }
 
-  #checkBudget(requested: ResolvedGslb): OverBudget | undefined {
-    const status = requested.gslb.status ?? this.#latest(requested.gslb)?.plan.status;
-    return this.#options.admission?.check({ ...requested, status });
+  #checkBudget(requested: ResolvedGslb, planned?: GslbStatus): OverBudget | undefined {
+    const { gslb } = requested;
+    const status = planned ?? gslb.status ?? this.#latest(gslb)?.plan.status;
+    return this.#options.admission?.check({ ...requested, status, stored: () => this.#currentRecords(gslb) });
   }
 
   *#planAndPublish(admitted: AdmittedGslb, span: Span): Steps {
@@ -453,7 +455,7 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
         if (overBudget === undefined) return;
       }
       // The planned hosts now count as served and owned. Writing the status causes no reconcile that would record it.
-      this.#options.admission?.check({ ...requested, status: plan.status });
+      this.#checkBudget(requested, plan.status);
       yield;
       this.#claim({ gslb: { ...gslb, status: plan.status }, resolved });
     }

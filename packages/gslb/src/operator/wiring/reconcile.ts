@@ -90,7 +90,12 @@ export function assembleReconcilers(runtime: Runtime, options: Options, inputs: 
     events: inputs.gslbEvents,
     snapshots,
     peers: peerOnlyHosts,
-    admission: peerOnlyAdmission && new GslbAdmission(budget, peerOnlyAdmission, config.budget!.peerCount),
+    admission:
+      peerOnlyAdmission &&
+      new GslbAdmission(budget, peerOnlyAdmission, {
+        peerCount: config.budget!.peerCount,
+        runsChecks: inputs.checks.isEnabled,
+      }),
     hostStates,
     zones,
     isLeader,

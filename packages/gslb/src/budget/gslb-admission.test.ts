@@ -1,0 +1,58 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { addressFilterLabel } from "../decide/answer-labels.ts";
+import type { ResolvedReference } from "../references/resolve-reference.ts";
+import { host, record, server } from "../testdata/gslb-plans.ts";
+import { GslbAdmission } from "./gslb-admission.ts";
+
+/** The estimate for a host with three addresses. */
+function bytesOf(annotations: Record<string, string>, { runsChecks = true, labels = {} } = {}): number {
+  let bytes = 0;
+  const admission = new GslbAdmission(
+    { record() {}, release() {}, request: (demand) => void (bytes = demand.bytes) },
+    { heldBytesOf: () => 0, release() {} },
+    { peerCount: 1, runsChecks },
+  );
+  const gslb = {
+    apiVersion: "k8gb.io/v1beta1",
+    kind: "Gslb",
+    metadata: { name: "app", annotations },
+    spec: { strategy: { type: "roundRobin" } },
+  };
+  admission.setAddresses(gslb, {
+    source: "test",
+    targets: { A: ["192.0.2.1", "192.0.2.2", "192.0.2.3"], AAAA: [] },
+  });
+  const outcome: ResolvedReference["outcome"] = { kind: "resolved", servers: [server(host)] };
+  admission.check({
+    gslb,
+    resolved: { outcome } as ResolvedReference,
+    status: undefined,
+    stored: () => [record(host, [], labels)],
+  });
+  return bytes;
+}
+
+const longList = (prefix: string): string => Array.from({ length: 64 }, (_, index) => prefix + index).join();
+
+test("a long policy is counted, and an ordinary or ignored one is not", () => {
+  assert.ok(bytesOf({ "meridian/only-clusters": longList("t".repeat(60)) }) > bytesOf({}) + 20_000);
+  assert.equal(bytesOf({ "meridian/only-clusters": "eu,us", "meridian/weights": "eu=1,us=2" }), bytesOf({}));
+  assert.equal(bytesOf({ "meridian/weights": "x".repeat(100_000) }), bytesOf({}));
+});
+
+test("the last valid value of an invalid annotation is counted", () => {
+  const filter = longList("2001:db8:1111::");
+  const bytes = bytesOf({ "meridian/address-filter": filter });
+  assert.ok(bytes > bytesOf({}));
+  assert.equal(
+    bytesOf({ "meridian/address-filter": "typo" }, { labels: { [addressFilterLabel]: filter } }),
+    bytes,
+  );
+});
+
+test("the checks of further addresses are counted if checks are enabled", () => {
+  const annotations = { "meridian/health-check": "http" };
+  assert.equal(bytesOf(annotations), bytesOf({}) + 4_000);
+  assert.equal(bytesOf(annotations, { runsChecks: false }), bytesOf({}));
+});

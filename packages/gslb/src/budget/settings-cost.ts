@@ -1,0 +1,34 @@
+import { storedSettings } from "../decide/answer-labels.ts";
+import { annotatedSettings, parseGslbPolicy } from "../decide/gslb-policy.ts";
+import { readHealthCheck } from "../decide/health/health-check-settings.ts";
+import { AnnotationReader } from "../policy/annotation-reader.ts";
+import { settingsOf } from "../policy/published-policy.ts";
+import { publishedPolicyText } from "../protocol/policy-text.ts";
+import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
+import type { Gslb } from "../resources/gslb.ts";
+
+/** The cost of a host includes this many characters of policy. */
+const includedLength = 512;
+
+/**
+ * What a long policy adds to each host, which repeats it in a TXT record and in labels.
+ *
+ * @param stored the Gslb's records, which hold the last valid values of invalid annotations
+ */
+export function policyBytes(gslb: Gslb, stored?: () => readonly DnsEndpointRecord[] | undefined): number {
+  if (gslb.metadata.annotations === undefined && gslb.spec?.strategy?.weight === undefined) return 0;
+  const parsed = parseGslbPolicy(gslb);
+  const isValid = parsed.policy !== undefined && parsed.ignored === undefined;
+  const settings = isValid ? settingsOf(parsed.policy) : annotatedSettings(gslb, storedSettings(stored?.()));
+  const labels = [settings.onlyClusters, settings.addressFilter].join();
+  return (
+    3 * Math.max(0, publishedPolicyText(parsed.policy, settings).length + labels.length - includedLength)
+  );
+}
+
+/** The active check of one address of one host. Hosts share a probe unless each sends its own name. */
+export function checkBytes({ metadata }: Gslb): number {
+  const check = readHealthCheck(new AnnotationReader(metadata.annotations));
+  if (check === undefined) return 0;
+  return check.http === undefined || check.http.host !== undefined ? 700 : 2_000;
+}
