@@ -329,8 +329,9 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
       if (!this.slices.isRunning) return finish(steps);
       if (steps.next().done === true) return;
       // Any number of Gslbs can wait for their turn, so they start again then, and hold no partial result meanwhile.
-      const rest = this.slices.isBusyWithNamespaceOf(key) ? this.#resolveAndPlan(gslb) : steps;
-      this.slices.start(key, this.#thenPublish(key, rest));
+      const mustWait = this.slices.isBusyWithNamespaceOf(key);
+      if (mustWait) steps.return();
+      this.slices.start(key, this.#thenPublish(key, mustWait ? this.#resolveAndPlan(gslb) : steps));
     } catch (error) {
       this.#options.observer?.onFailure(key);
       throw error;

@@ -2,6 +2,7 @@ import { objectKey, type EndpointSlice, type KubeObject } from "@meridian/kube";
 import { serviceKeyOf } from "../cache-transforms.ts";
 import { exposureIndexBytes } from "../exposure-index.ts";
 import { labelIndexBytes } from "../label-index.ts";
+import { lookupBytes } from "../../references/addresses/exposed-addresses.ts";
 import { referenceTarget } from "../../references/reference-target.ts";
 import type { Gslb } from "../../resources/gslb.ts";
 import { servedBytes } from "../../resources/record-cost.ts";
@@ -26,7 +27,8 @@ export function cacheDemandOf(
     kind,
     key,
     since: Date.parse(object.metadata.creationTimestamp ?? "") || 0,
-    bytes: entryBytes + jsonBytes(json) + labelIndexBytes(object) + indexBytes(object, kind),
+    bytes:
+      entryBytes + jsonBytes(json) + labelIndexBytes(object) + indexBytes(object, kind) + lookupBytes(object),
     usedAs: (kind === "EndpointSlice" && serviceKeyOf(object as EndpointSlice)?.[0]) || key,
     served: undefined,
   };

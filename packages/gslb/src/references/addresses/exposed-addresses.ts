@@ -1,3 +1,4 @@
+import type { LoadBalancerIngress, Service } from "@meridian/kube";
 import { splitList } from "@meridian/runtime";
 import type { ExposedOutcome } from "../../decide/gslb-snapshot.ts";
 import {
@@ -142,6 +143,16 @@ function fromObject(sources: ExposedSources): ExposedOutcome {
 
 /** Each name is queried periodically, and each change of one causes a reconcile. */
 const namesMax = 100;
+
+/** The memory for resolving an object's load balancer names. The fixed costs of a Gslb cover four. */
+export function lookupBytes({ metadata, status }: Pick<Service, "metadata" | "status">): number {
+  const annotated = splitList(metadata.annotations?.[exposedHostnamesAnnotation] ?? "").length;
+  const entries: unknown = status?.loadBalancer?.ingress;
+  const assigned = Array.isArray(entries)
+    ? entries.filter((entry?: LoadBalancerIngress) => entry?.hostname).length
+    : 0;
+  return 2_000 * Math.max(0, Math.min(annotated + assigned, namesMax) - 4);
+}
 
 interface NameSource extends Pick<ExposedSources, "lookUp" | "isBalanced"> {
   readonly source: string;

@@ -1,0 +1,25 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { cacheDemandOf } from "./cache-cost.ts";
+
+const bytesOf = (kind: string, fields: object) =>
+  cacheDemandOf({ apiVersion: "v1", kind, metadata: {}, ...fields }, new Uint8Array(), { kind, peerCount: 0 })
+    .bytes;
+const names = (length: number) => Array.from({ length }, (_, at) => `lb${at}.example.net`);
+
+test("load balancer names count from the fifth to the last one that is resolved", () => {
+  const ofIngress = (count: number) =>
+    bytesOf("Ingress", {
+      status: { loadBalancer: { ingress: names(count).map((hostname) => ({ hostname })) } },
+    });
+  assert.deepEqual([4, 5, 100, 101].map(ofIngress), [600, 2_600, 192_600, 192_600]);
+  const ofGslb = (count: number) =>
+    bytesOf("Gslb", { metadata: { annotations: { "k8gb.io/exposed-hostnames": names(count).join() } } });
+  assert.deepEqual([4, 5].map(ofGslb), [13_800, 19_800]);
+});
+
+test("the ports of an EndpointSlice count from the ninth", () => {
+  const ofSlice = (count: number) =>
+    bytesOf("EndpointSlice", { ports: names(count).map((name) => ({ name })) });
+  assert.deepEqual([8, 9].map(ofSlice), [600, 664]);
+});
