@@ -16,6 +16,11 @@ export interface Demand {
   readonly bytes: number;
   /** The part of `bytes` for the hosts that are already served: those in a Gslb's status, or a zone's stored ones. */
   readonly heldBytes: number;
+  /**
+   * Set if Services or settings make `heldBytes` over `heldCeiling` times what the hosts alone need. They can be added after
+   * admission, so only such objects can take the served hosts past the ceiling.
+   */
+  readonly isInflated?: boolean;
   /** The memory that is freed if this Gslb is admitted, because it takes over stored hosts that only peers declared. */
   readonly replacedBytes?: number;
 }
@@ -109,23 +114,32 @@ function refusalFor(
   return { limit, grantedBytes: kind === "DNSEndpoint" ? Math.max(0, freeBytes) : heldBytes };
 }
 
-/** The objects that lose their precedence: the newest ones of the namespaces that hold most. */
+/** The objects that lose their precedence: inflated ones first, and then the newest ones of the namespaces that hold most. */
 function evictedHolders(demands: readonly Demand[], ceilingBytes: number): ReadonlySet<Demand> {
   let excessBytes = demands.reduce((sum, { heldBytes }) => sum + heldBytes, -ceilingBytes);
   const evicted = new Set<Demand>();
   if (excessBytes <= 0) return evicted;
+  const inflated = demands.filter(({ isInflated }) => isInflated === true);
+  const others = demands.filter(({ isInflated }) => isInflated !== true);
+  for (const demand of [inflated, others].flatMap(inEvictionOrder)) {
+    if (excessBytes <= 0) break;
+    evicted.add(demand);
+    excessBytes -= demand.heldBytes;
+  }
+  return evicted;
+}
+
+function inEvictionOrder(demands: readonly Demand[]): readonly Demand[] {
   const used = new Map<string, number>();
   const holders = demands.toSorted(byAge).map((demand) => {
     const level = (used.get(demand.namespace) ?? 0) + demand.heldBytes;
     used.set(demand.namespace, level);
     return { demand, level };
   });
-  for (const { demand } of holders.sort((a, b) => a.level - b.level).reverse()) {
-    if (excessBytes <= 0) break;
-    evicted.add(demand);
-    excessBytes -= demand.heldBytes;
-  }
-  return evicted;
+  return holders
+    .sort((a, b) => a.level - b.level)
+    .map(({ demand }) => demand)
+    .reverse();
 }
 
 function sumByNamespace(

@@ -3,6 +3,7 @@ import { test } from "node:test";
 import { addressFilterLabel } from "../decide/answer-labels.ts";
 import type { ResolvedReference } from "../references/resolve-reference.ts";
 import { host, record, server } from "../testdata/gslb-plans.ts";
+import { allocate, type Demand } from "./allocate.ts";
 import { GslbAdmission } from "./gslb-admission.ts";
 
 /** The estimate for a host with three addresses. */
@@ -32,6 +33,40 @@ function bytesOf(annotations: Record<string, string>, { runsChecks = true, label
   });
   return bytes;
 }
+
+test("a Gslb whose new health check exceeds the budget does not evict the hosts of a larger namespace", () => {
+  const demands: Demand[] = [];
+  const admission = new GslbAdmission(
+    { record: (demand) => demands.push(demand), release() {}, request: () => undefined },
+    { heldBytesOf: () => 0, release() {} },
+    { peerCount: 1, runsChecks: true },
+  );
+  for (const [namespace, hosts, addresses] of [
+    ["large", 4_500, 1],
+    ["small", 250, 100],
+  ] as const)
+    admission.reserve({
+      apiVersion: "k8gb.io/v1beta1",
+      kind: "Gslb",
+      metadata: { namespace, name: "app", annotations: { "meridian/health-check": "http" } },
+      status: {
+        geoTag: "eu",
+        healthyRecords: {},
+        serviceHealth: {},
+        servers: Array(hosts).fill(server(host)),
+        loadBalancer: { exposedIps: Array(addresses).fill("192.0.2.1") },
+      },
+    });
+  const totalBytes = 100 * 2 ** 20;
+  const refusals = allocate(demands, {
+    totalBytes,
+    namespaceBytes: totalBytes,
+    objectBytes: totalBytes,
+    hasDefaultLimits: false,
+  });
+  assert.ok(demands[0]!.bytes > demands[1]!.bytes);
+  assert.deepEqual([...refusals.keys()], [demands[1]]);
+});
 
 const longList = (prefix: string): string => Array.from({ length: 64 }, (_, index) => prefix + index).join();
 

@@ -4,8 +4,8 @@ import { canonicalName } from "../names/dns-name.ts";
 import type { ResolvedReference } from "../references/resolve-reference.ts";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import type { Gslb, GslbServer, GslbStatus } from "../resources/gslb.ts";
-import { gslbBytes, includedAddresses } from "../resources/record-cost.ts";
-import type { Demand } from "./allocate.ts";
+import { gslbBytes, includedAddresses, serviceBytes } from "../resources/record-cost.ts";
+import { heldCeiling, type Demand } from "./allocate.ts";
 import type { BudgetLedger } from "./budget-ledger.ts";
 import type { PeerOnlyAdmission } from "./peer-only-admission.ts";
 import { checkBytes, policyBytes } from "./settings-cost.ts";
@@ -51,9 +51,9 @@ export class GslbAdmission {
   /** Counts the hosts in a Gslb's status. At startup, call it for every Gslb before the first `check`. */
   reserve(gslb: Gslb): void {
     const { servers = [], loadBalancer } = gslb.status ?? {};
-    const bytes = this.#estimator(gslb)(servers, loadBalancer?.exposedIps?.length ?? 0);
+    const { bytes, isInflated } = this.#estimator(gslb)(servers, loadBalancer?.exposedIps?.length ?? 0);
     this.#peerOnly.release(servers.map(hostOf));
-    this.#ledger.record({ ...identityOf(gslb), bytes, heldBytes: bytes });
+    this.#ledger.record({ ...identityOf(gslb), bytes, heldBytes: bytes, isInflated });
   }
 
   /** Records a Gslb's addresses. Until then, those in its status count. @returns whether to `check` it again */
@@ -77,10 +77,12 @@ export class GslbAdmission {
     const newHosts =
       held.length === servers.length ? [] : servers.map(hostOf).filter((host) => !heldHosts.has(host));
     const estimate = this.#estimator(gslb, stored);
-    const bytes = estimate(servers, addressCount);
+    const all = estimate(servers, addressCount);
     const isAllHeld = newHosts.length === 0 && addressCount <= addressesMax;
-    const heldBytes = isAllHeld ? bytes : estimate(held, Math.min(addressCount, addressesMax));
-    const demand = { ...identityOf(gslb), bytes, heldBytes };
+    const { bytes: heldBytes, isInflated } = isAllHeld
+      ? all
+      : estimate(held, Math.min(addressCount, addressesMax));
+    const demand = { ...identityOf(gslb), bytes: all.bytes, heldBytes, isInflated };
     const replacedBytes = this.#peerOnly.heldBytesOf(newHosts);
     const refused = this.#ledger.request(replacedBytes > 0 ? { ...demand, replacedBytes } : demand);
     if (refused === undefined) {
@@ -113,12 +115,15 @@ export class GslbAdmission {
   #estimator(
     gslb: Gslb,
     stored?: GslbRequest["stored"],
-  ): (servers: readonly GslbServer[], addressCount: number) => number {
+  ): (servers: readonly GslbServer[], addressCount: number) => { bytes: number; isInflated: boolean } {
     const perHost = policyBytes(gslb, stored);
     const perAddress = this.#runsChecks ? checkBytes(gslb) : 0;
-    return (servers, addressCount) =>
-      gslbBytes(servers, addressCount, this.#peerCount) +
-      servers.length * (perHost + perAddress * Math.max(0, addressCount - 1));
+    return (servers, addressCount) => {
+      const ofSettings = servers.length * (perHost + perAddress * Math.max(0, addressCount - 1));
+      const ofServices = servers.reduce((sum, { services = [] }) => sum + serviceBytes * services.length, 0);
+      const bytes = gslbBytes(servers, addressCount, this.#peerCount) + ofSettings;
+      return { bytes, isInflated: bytes > heldCeiling * (bytes - ofSettings - ofServices) };
+    };
   }
 }
 

@@ -4,6 +4,8 @@ import type { Gslb, GslbServer } from "./gslb.ts";
 
 /** The cost of a host includes this many addresses. */
 export const includedAddresses = 4;
+/** Each Service of each host. */
+export const serviceBytes = 512;
 
 /** A Gslb's plan, status and cached objects, and its hosts with their `localtargets-` names and each peer's targets. */
 export function gslbBytes(servers: readonly GslbServer[], addressCount: number, peerCount: number): number {
@@ -11,7 +13,7 @@ export function gslbBytes(servers: readonly GslbServer[], addressCount: number, 
   const addressBytes = 400 * Math.max(0, addressCount - includedAddresses);
   let bytes = 17_408;
   for (const { host = "", services = [] } of servers)
-    bytes += 13_000 + 3 * nameBytes(host) + 512 * services.length + addressBytes + 3_072 * peerCount;
+    bytes += 13_000 + 3 * nameBytes(host) + serviceBytes * services.length + addressBytes + 3_072 * peerCount;
   return bytes;
 }
 
