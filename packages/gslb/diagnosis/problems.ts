@@ -19,6 +19,10 @@ const gslbRemedies = new Map([
   ["Accepted", "Correct the field, annotation or host that the message names."],
   ["OverBudget", "Remove hosts or addresses, or raise the operator's memory limit."],
   ["ResolvedRefs", "Create or correct the object that the message names, or spec.resourceRef."],
+  [
+    "TooComplex",
+    "Simplify what the message names. Do not recreate the Gslb, whose status keeps its hosts served.",
+  ],
   ["Programmed", "Delete or correct the conflicting DNSEndpoint."],
   ["WriteRefused", "Check the operator's RBAC permissions, admission policies and quotas."],
   [

@@ -100,7 +100,7 @@ export function checkManifests(manifests: readonly PlanManifest[]): CheckedManif
       return owner === key ? [] : `host ${host} is also used by Gslb ${owner}; remove it from one of the two`;
     });
     const tooComplex = outcome.kind === "failed" && outcome.reason === "TooComplex" ? [outcome.message] : [];
-    report(source, "error", [...settingProblems(gslb), ...tooComplex, ...hostProblems]);
+    report(source, "error", [...new Set([...settingProblems(gslb), ...tooComplex]), ...hostProblems]);
     report(source, "warning", [...strategyWarnings(gslb), ...warnings]);
   }
   const drains = manifests.flatMap((source): CheckedManifests["drains"] => {

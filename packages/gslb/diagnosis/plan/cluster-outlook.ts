@@ -5,7 +5,7 @@ import { graceLabel, graceRecordOf, parseGraceRecords } from "../../src/cache/gr
 import { mixedAddressWarnings } from "../../src/decide/conditions/gslb-conditions.ts";
 import { policyWarnings, unknownClusterProblems } from "../../src/decide/gslb-policy.ts";
 import { withoutFailing } from "../../src/decide/health/health-check-plan.ts";
-import { planGslb, type GslbPlan } from "../../src/decide/plan-gslb.ts";
+import { complexityProblem, planGslb, type GslbPlan } from "../../src/decide/plan-gslb.ts";
 import type { LocalTargets } from "../../src/decide/decision.ts";
 import { hasTargets } from "../../src/names/address-family.ts";
 import { canonicalName, zoneOf } from "../../src/names/dns-name.ts";
@@ -117,19 +117,42 @@ export async function clusterOutlook(cluster: PlannedCluster, context: Context):
       ? []
       : gslb,
   );
+  const tooComplex = [...after.plans].flatMap(([key, plan]) => {
+    const message = complexityProblem(plan);
+    if (message === undefined) return [];
+    const isNew = complexityProblem(before.plans.get(key)) === undefined;
+    const source =
+      checked.gslbs.get(key)?.source ?? (isNew ? referencedManifest(future.get(key)!, request) : undefined);
+    return source === undefined ? [] : findingIn(source, "error", message);
+  });
   return {
     changes,
     graces: await gracePeriods(deleted, cluster),
     named: named.flatMap(({ hosts }) => hosts.map(({ host }) => canonicalName(host))),
-    findings: named.flatMap(({ source, key }) =>
-      (after.problems.get(key) ?? []).map(([severity, message]) => findingIn(source, severity, message)),
-    ),
+    findings: named
+      .flatMap(({ source, key }) =>
+        (after.problems.get(key) ?? []).map(([severity, message]) => findingIn(source, severity, message)),
+      )
+      .concat(tooComplex),
     warnings: isExact
       ? []
       : [
           `RBAC forbids you to list ${live.unreadable.join(", ")} in ${facts.name}, so health is assumed not to change there`,
         ],
   };
+}
+
+/** Falls back to the first manifest, because a backend or a Gateway can affect the reference too. */
+function referencedManifest(
+  gslb: Gslb,
+  { manifests }: PlanRequest,
+): PlanRequest["manifests"][number] | undefined {
+  const target = referenceTarget(gslb);
+  const isTarget = ({ object }: (typeof manifests)[number]): boolean =>
+    target.by === "name" &&
+    object.kind === target.kind.objects.kind &&
+    objectKey(object.metadata) === target.key;
+  return manifests.find(isTarget) ?? manifests[0];
 }
 
 /** Whether a Gslb is deleted, unless the manifests bring it back. A generated one goes with its Ingress. */

@@ -6,27 +6,30 @@ import { serviceType } from "@meridian/kube";
 import { trimService } from "./cache-transforms.ts";
 import { ExposureIndex, exposureIndexBytes } from "./exposure-index.ts";
 
-const service = (namespace: string, name: string, ports: number, externalIPs = ["192.0.2.1"]) => ({
+const service = (namespace: string, name: string, ports: number) => ({
   apiVersion: "v1",
   kind: "Service",
   metadata: { namespace, name },
-  spec: { externalIPs, ports: Array.from({ length: ports }, (_, index) => ({ port: index + 1 })) },
+  spec: {
+    externalIPs: ["192.0.2.1"],
+    ports: Array.from({ length: ports }, (_, index) => ({ port: index + 1 })),
+  },
 });
 
 test("large Services at an address hide only later ones of their own namespace", async (t) => {
   const { runtime, client, truth, clock } = testApi({ types: [serviceType] });
   for (const name of ["a", "b", "c"]) truth.put(service("tenant", name, 2_000));
-  truth.put(service("system", "proxy", 2));
+  truth.put(service("web", "proxy", 2));
   const informer = new Informer(runtime, { client, type: serviceType });
   const index = new ExposureIndex(informer);
   const stop = new AbortController();
   t.after(() => stop.abort());
   void informer.run(stop.signal);
   await clock.outcome(informer.synced);
-  assert.deepEqual(index.keysOf("address 192.0.2.1"), ["tenant/a", "tenant/b", "system/proxy"]);
+  assert.deepEqual(index.keysOf("address 192.0.2.1"), ["tenant/a", "tenant/b", "web/proxy"]);
   truth.remove(serviceType, { namespace: "tenant", name: "a" });
   await clock.until(() => !informer.lister.has("tenant/a"));
-  assert.deepEqual(index.keysOf("address 192.0.2.1"), ["tenant/b", "tenant/c", "system/proxy"]);
+  assert.deepEqual(index.keysOf("address 192.0.2.1"), ["tenant/b", "tenant/c", "web/proxy"]);
 });
 
 test("the first 1,000 labels of a Service are cached", () => {
@@ -40,13 +43,9 @@ test("the first 1,000 labels of a Service are cached", () => {
 
 test("the budget counts the indexed addresses of a Service, of which there are at most 1,000", () => {
   const bytesOf = (length: number) =>
-    exposureIndexBytes(
-      service(
-        "tenant",
-        "a",
-        1,
-        Array.from({ length }, (_, at) => `10.0.${at >> 8}.${at & 255}`),
-      ),
-    );
+    exposureIndexBytes({
+      ...service("tenant", "a", 1),
+      spec: { externalIPs: Array.from({ length }, (_, at) => `10.0.${at >> 8}.${at & 255}`) },
+    });
   assert.deepEqual([16, 17, 1_000, 60_000].map(bytesOf), [0, 256, 251_904, 251_904]);
 });

@@ -12,8 +12,8 @@ const namespaceCostMax = 30_000;
 
 interface ExposedService {
   readonly namespace: string;
-  /** Sorts by age. */
-  readonly rank: string;
+  readonly key: string;
+  readonly createdAtMs: number;
   readonly cost: number;
 }
 
@@ -30,16 +30,19 @@ export class ExposureIndex {
 
   /** The keys of each namespace's oldest Services, so that no Service displaces an older one or one of another namespace. */
   keysOf(indexKey: string): readonly string[] {
-    const summary = (key: string): ExposedService => this.#services.get(key)!;
+    const services = Array.from(this.#lister.keysByIndex(indexName, indexKey), (key) =>
+      this.#services.get(key)!,
+    );
+    services.sort((a, b) => a.createdAtMs - b.createdAtMs || (a.key < b.key ? -1 : 1));
     const spent = new Map<string, number>();
-    return [...this.#lister.keysByIndex(indexName, indexKey)]
-      .sort((a, b) => (summary(a).rank < summary(b).rank ? -1 : 1))
-      .filter((key) => {
-        const { namespace, cost } = summary(key);
-        const before = spent.get(namespace) ?? 0;
-        spent.set(namespace, before + cost);
-        return before < namespaceCostMax;
-      });
+    const keys: string[] = [];
+    for (const { key, namespace, cost } of services) {
+      const before = spent.get(namespace) ?? 0;
+      if (before >= namespaceCostMax) continue;
+      spent.set(namespace, before + cost);
+      keys.push(key);
+    }
+    return keys;
   }
 }
 
@@ -51,5 +54,10 @@ export function exposureIndexBytes(service: Service): number {
 function summaryOf(service: Service): ExposedService | undefined {
   if (!isExposed(service.spec)) return undefined;
   const { namespace = "", name, creationTimestamp } = service.metadata;
-  return { namespace, rank: `${creationTimestamp} ${name}`, cost: decodingCost(service) };
+  return {
+    namespace,
+    key: `${namespace}/${name}`,
+    createdAtMs: Date.parse(creationTimestamp ?? "") || 0,
+    cost: decodingCost(service),
+  };
 }

@@ -98,7 +98,7 @@ export class HealthChecks extends EventEmitter<HealthChecksEvents> {
     finish(this.setInSteps(key, hosts));
   }
 
-  /** Like `set`, with a step per check. Another call may replace the remaining steps. */
+  /** Like `set`, in steps. Another call may replace the remaining steps. */
   *setInSteps(key: string, hosts: readonly Pick<HostPlan, "host" | "check">[]): Steps {
     const all = this.#running.get(key) ?? new Map<string, RunningCheck>();
     const wanted = new Set<RunningCheck>();
@@ -106,10 +106,11 @@ export class HealthChecks extends EventEmitter<HealthChecksEvents> {
       if (check === undefined || this.forbiddenOptions(check.settings).length > 0) continue;
       const { settings } = check;
       for (const planned of check.addresses) {
-        yield;
         const id = checkId(host, planned.address);
         const old = all.get(id);
         const isSame = deepEqual(old?.settings, settings);
+        // An unchanged check is cheap, and frequent calls must get past those to the new ones.
+        if (!isSame || wanted.size % 16 === 0) yield;
         const running = isSame ? old : this.#start({ key, host, settings, planned }, old);
         if (running === undefined) continue;
         wanted.add(running);

@@ -59,6 +59,16 @@ test("a host that the status repeats is planned once", () => {
   );
 });
 
+test("the operator's conditions keep their transition times after 100 others", () => {
+  const { status } = plan();
+  const own = status.conditions!.map((each) => ({ ...each, lastTransitionTime: "2001-01-01T00:00:00Z" }));
+  const conditions = [
+    ...Array.from({ length: 100 }, (_, index) => ({ ...own[0]!, type: `Other${index}` })),
+    ...own,
+  ];
+  assert.deepEqual(plan({ status: { ...status, conditions } }).status.conditions, conditions);
+});
+
 test("at most 100 conditions of other writers are kept", () => {
   const { status } = plan();
   const own = status.conditions!;

@@ -199,6 +199,13 @@ export function* replanRecords(
   return records;
 }
 
+/** Why a Gslb's reference is too complex, if it is. */
+export function complexityProblem(plan: GslbPlan | undefined): string | undefined {
+  return plan?.status.conditions?.find(
+    ({ type, reason }) => type === "ResolvedRefs" && reason === "TooComplex",
+  )?.message;
+}
+
 /**
  * Drops obsolete conditions: `GeoReady` once the strategy is not `geoip`, `PeersCarry` once all peers have answered and
  * none reports its hosts, `Diverted` once no answer is diverted, and `HealthChecksPassing` once nothing is checked.
@@ -224,7 +231,10 @@ function keptConditions(
         hosts.some(({ held, decision }) => held && decision !== undefined),
     ],
   ]);
-  return gslb.status?.conditions?.slice(0, keptConditionsMax).filter(({ type }) => isKept.get(type) ?? true);
+  const ownTypes = new Set<string>(outcomes.map(({ type }) => type));
+  return gslb.status?.conditions?.filter(
+    ({ type }, index) => isKept.get(type) ?? (index < keptConditionsMax || ownTypes.has(type)),
+  );
 }
 
 function* hostStatuses(

@@ -1,7 +1,7 @@
 import { findCondition } from "@meridian/kube";
 import type { Logger } from "@meridian/runtime";
 import { reportedHostsMax, type PlanChanges } from "../decide/cluster-change.ts";
-import type { GslbPlan } from "../decide/plan-gslb.ts";
+import { complexityProblem, type GslbPlan } from "../decide/plan-gslb.ts";
 import { answeredTargets } from "../decide/strategy.ts";
 import { rankOf } from "../policy/strategy-table.ts";
 
@@ -55,9 +55,4 @@ export class GslbLog {
       { ...fields, cluster: this.#geoTag, role },
     );
   }
-}
-
-function complexityProblem(plan: GslbPlan | undefined): string | undefined {
-  const condition = findCondition(plan?.status.conditions, "ResolvedRefs");
-  return condition?.reason === "TooComplex" ? condition.message : undefined;
 }

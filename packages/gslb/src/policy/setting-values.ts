@@ -19,7 +19,7 @@ export function areDistinctTags(tags: readonly string[]): boolean {
   return tags.every(isGeoTag) && new Set(tags.map((tag) => tag.toLowerCase())).size === tags.length;
 }
 
-/** Truncates a geo tag that is too long to be published. The result still is, and names no cluster either. */
+/** Truncates a geo tag that is too long to be published. The result is still too long to publish, and matches no cluster. */
 export function shortTag(text: string): string {
   if (text.length <= txtValueLengthMax) return text;
   // Half of a surrogate pair could not be escaped.

@@ -331,11 +331,16 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
       // Any number of Gslbs can wait for their turn, so they start again then, and hold no partial result meanwhile.
       const mustWait = this.slices.isBusyWithNamespaceOf(key);
       if (mustWait) steps.return();
-      this.slices.start(key, this.#thenPublish(key, mustWait ? this.#resolveAndPlan(gslb) : steps));
+      this.slices.start(key, this.#thenPublish(key, mustWait ? this.#planLatest(key) : steps));
     } catch (error) {
       this.#options.observer?.onFailure(key);
       throw error;
     }
+  }
+
+  *#planLatest(key: string): Steps {
+    const gslb = this.#activeGslb(key);
+    if (gslb !== undefined) yield* this.#resolveAndPlan(gslb);
   }
 
   /** Yields only for a Gslb that is or was large, or to wait for one. */
@@ -555,7 +560,10 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
 
   /** Makes changes to the objects that were read for this Gslb trigger its reconcile. */
   #indexDependencies(gslb: Gslb, resolved: ResolvedReference): void {
-    this.index.set(objectKey(gslb.metadata), resolved.reads, servicesOf({ gslb, resolved }));
+    this.index.set(objectKey(gslb.metadata), resolved.reads, {
+      services: servicesOf({ gslb, resolved }),
+      addressCount: gslb.status?.loadBalancer?.exposedIps?.length ?? 0,
+    });
   }
 
   /**

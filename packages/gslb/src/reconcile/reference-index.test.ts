@@ -13,7 +13,7 @@ function triggers(namespaceOf: (index: number) => string, { isServed }: { isServ
   reads.get(ingressObjects, "n0/s0");
   for (const { namespace, name } of services) reads.get(serviceObjects, `${namespace}/${name}`);
   const index = new ReferenceIndex();
-  index.set("n0/app", reads, isServed ? services : []);
+  index.set("n0/app", reads, { services: isServed ? services : [], addressCount: 0 });
   assert.ok(index.covers("n0/app", reads));
   return [ingressObjects, serviceObjects].map((kind) =>
     ["n0/s0", "n0/unused", "other/unused"].filter((key) => {

@@ -13,7 +13,7 @@ import {
 import { kindName, serviceObjects, type ObjectKind } from "../resources/object-kind.ts";
 import { groupBy } from "../text/group-by.ts";
 
-/** The budget covers the entries for a Gslb's served Services, but even a refused Gslb can have read thousands of objects. */
+/** The budget covers the entries for a Gslb's served Services and addresses, but even a refused Gslb can have read thousands of objects. */
 const otherDependenciesMax = 64;
 
 /** Each turns a dependency key into one for more objects: those of the kind in the namespace, and all of the kind. */
@@ -25,6 +25,11 @@ const widenings: readonly ((dependency: string) => string)[] = [
 interface SelectorUsers {
   readonly selector: LabelSelector;
   readonly keys: Set<string>;
+}
+
+interface Served {
+  readonly services: readonly ServiceRef[];
+  readonly addressCount: number;
 }
 
 interface Entry {
@@ -48,11 +53,11 @@ export class ReferenceIndex {
   /** By kind and namespace (empty for all), then by selector text, since many Gslbs share a selector. */
   readonly #bySelection = new Map<string, Map<string, SelectorUsers>>();
 
-  set(key: string, reads: RecordedReads, services: readonly ServiceRef[]): void {
+  set(key: string, reads: RecordedReads, { services, addressCount }: Served): void {
     const serviceKeys = [...new Set(services.map(({ namespace, name }) => `${namespace}/${name}`))];
     const entry: Entry = {
       services: serviceKeys,
-      objects: widened([...reads.objects], otherDependenciesMax + 2 * serviceKeys.length),
+      objects: widened([...reads.objects], otherDependenciesMax + 2 * (serviceKeys.length + addressCount)),
       kinds: [...reads.kinds],
       selections: [...reads.selections],
     };

@@ -54,7 +54,7 @@ export class BackendServices {
   }
 
   /** Takes a step for each backend that no earlier host had. */
-  *of(all: readonly Backend[]): Steps<HostBackends> {
+  *of(host: string, all: readonly Backend[]): Steps<HostBackends> {
     // A proxy response counts only if it is the sole backend. Otherwise an HTTP-to-HTTPS redirect would hide an outage.
     const hasOnlyResponses = all.every(isResponse);
     const backends = hasOnlyResponses ? all : all.filter((backend) => !isResponse(backend));
@@ -71,7 +71,9 @@ export class BackendServices {
       if (service !== undefined && (checked.unverifiable === undefined || !this.#options.assumesHealthy))
         getOrInsert(references, `${service.namespace}/${service.name}`, () => []).push(service);
       if (Math.max(references.size, unverifiable.size) > hostServicesMax)
-        throw new TooComplexError(`routes a host to over ${counted(hostServicesMax, "backend")}`);
+        throw new TooComplexError(
+          `routes host ${host} to over ${counted(hostServicesMax, "distinct backend")}`,
+        );
     }
     yield;
     const found = { services: [...references.values()].map(mergedReference) };
@@ -162,7 +164,8 @@ function findPort(
   ports: readonly ServicePort[],
   { port: wanted, acceptsTargetPort = false, protocol = "TCP" }: ServiceBackend,
 ): ServicePort | undefined {
-  const [text, number] = [String(wanted), /^[1-9]\d*$/.test(String(wanted)) ? Number(wanted) : NaN];
+  const text = String(wanted);
+  const number = /^[1-9]\d*$/.test(text) ? Number(text) : NaN;
   const isWanted = (value: unknown): boolean => value === text || value === number;
   const direct = ports.filter(({ name, port }) => isWanted(name) || isWanted(port));
   const matching =

@@ -2,7 +2,6 @@ import { objectKey, type KubeObject, type LoadBalancerIngress, type Service } fr
 import { getOrInsert } from "@meridian/runtime/internal";
 import type { ProxyPort } from "../decide/gslb-snapshot.ts";
 import type { Gslb } from "../resources/gslb.ts";
-import { serviceObjects } from "../resources/object-kind.ts";
 import { servicesAt } from "./exposed-services.ts";
 import { teardownOf, type Frontend } from "./kinds/reference-kind.ts";
 import type { RecordedReads } from "./reference-source.ts";
@@ -137,7 +136,7 @@ export function proxyState(
   const candidates =
     addresses.length > 0
       ? addresses.map((address) => servicesAt(address, reads))
-      : [known.flatMap((key) => reads.get(serviceObjects, key) ?? [])];
+      : [known.flatMap((key) => reads.proxyService(key) ?? [])];
   const found = candidates.map(oncePerServices((services) => proxiesAmong(services, port, { reads, known })));
   const isIdentified = found.every((proxies) => proxies.length > 0);
   const proxies = [...new Set(found)].flat();

@@ -117,6 +117,13 @@ export class RecordedReads {
     return object;
   }
 
+  /** Gets a Service that was found to be the proxy's. See `spendOnService`. */
+  proxyService(key: string): Service | undefined {
+    // Only the first read of a dependency is counted.
+    if (!this.#isOwn(key)) this.#objects.add(objectDependency(serviceObjects, key));
+    return this.get(serviceObjects, key);
+  }
+
   /** Call it after `get`, which records the dependency. */
   omission(kind: ObjectKind, key: string): string | undefined {
     return this.#source.omission?.(kind, key);
@@ -190,7 +197,7 @@ export class RecordedReads {
   ): readonly T[] {
     return this.selectKeys(kind, selector, namespace).map((key) => {
       const object = this.#source.get(kind, key)!;
-      this.#spendOnObject(object);
+      if (this.#isOwn(key)) this.#spendOnObject(object);
       return object;
     });
   }
@@ -202,7 +209,12 @@ export class RecordedReads {
   /** Nodes are free, because no tenant controls their number. */
   #spendOnObject(object: KubeObject | undefined): void {
     if (this.cost.isCounting && object?.kind !== "Node")
-      this.cost.spend(decodingCost(object), "or too large related objects");
+      this.cost.spend(
+        decodingCost(object),
+        object === undefined
+          ? "references to missing objects"
+          : `fields in the ${object.kind} objects that it uses`,
+      );
   }
 }
 

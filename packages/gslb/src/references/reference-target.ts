@@ -50,7 +50,7 @@ export function referenceTarget(gslb: Gslb): ReferenceTarget {
   if (selectorSize(ref) > selectorSizeMax)
     return nothing(
       "TooComplex",
-      `the label selector of spec.resourceRef has over ${selectorSizeMax} keys and values; use fewer, or set spec.resourceRef.name`,
+      `the label selector of spec.resourceRef has over ${selectorSizeMax} keys and values, so the Gslb keeps its last hosts and addresses; use fewer, or set spec.resourceRef.name`,
     );
   try {
     return { by: "selector", kind, namespace, selector: labelSelectorFromSpec(ref) };

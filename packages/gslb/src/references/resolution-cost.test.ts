@@ -1,10 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { KubeObject } from "@meridian/kube";
+import { Simulation } from "@meridian/runtime/sim";
 import { fakeSource } from "../testdata/fake-source.ts";
 import {
   gatewayApi,
   istio,
+  istioGateway,
+  service,
   object,
   referTo,
   route,
@@ -14,6 +17,7 @@ import {
   virtualService,
 } from "../testdata/routing-objects.ts";
 import { withAddressHealth } from "./addresses/address-health.ts";
+import { hostAddresses } from "./addresses/host-addresses.ts";
 import { resolveInSteps, resolveReference } from "./resolve-reference.ts";
 
 const times = <T>(count: number, make: (index: number) => T) =>
@@ -64,7 +68,10 @@ const excessive: Record<string, readonly [RegExp, () => readonly KubeObject[]]> 
       ),
     ],
   ],
-  "a host with many Services": [/routes a host to over 1,000 backends/, () => [sharedPaths(1, names(1_001))]],
+  "a host with many Services": [
+    /routes host h0.x to over 1,000 distinct backends/,
+    () => [sharedPaths(1, names(1_001))],
+  ],
   "paths to the ports of a large Service": [
     /backends and ports/,
     () => [
@@ -120,14 +127,27 @@ const excessive: Record<string, readonly [RegExp, () => readonly KubeObject[]]> 
 for (const [name, [cause, objects]] of Object.entries(excessive))
   test(`too complex: ${name}`, () => {
     const text = serversText(resolve(objects()).outcome);
-    assert.match(text, /^TooComplex: \w+ demo\/app .*; simplify it, or split it between several Gslbs$/);
+    assert.match(
+      text,
+      /^TooComplex: \w+ demo\/app .*; until it is simplified, the Gslb keeps its last hosts and Services$/,
+    );
     assert.match(text, cause);
   });
 
 const large: Record<string, readonly [number, () => readonly KubeObject[]]> = {
   "20,000 hosts with two Services": [20_000, () => [sharedPaths(20_000, names(2))]],
   "a host with 1,000 Services": [1, () => [sharedPaths(1, names(1_000))]],
-  "1,000 Istio hosts with 500 routes": [1_000, () => [istioRoutes(1_000, 500)]],
+  "1,000 Istio hosts with 500 routes": [
+    1_000,
+    () => [
+      virtualService({
+        hosts: times(1_000, (index) => `customer-${index}.shop.cloud.example.com`),
+        gateways: ["edge"],
+        ...toHosts(...times(500, () => "s")),
+      }),
+      istioServers(2, ["*"])[1]!,
+    ],
+  ],
   "1,000 Istio hosts that two servers list": [1_000, () => istioServers(2, hosts(1_000))],
   "the most parents, listeners and hosts that the Gateway API allows": [
     16,
@@ -150,6 +170,33 @@ for (const [name, [hostCount, objects]] of Object.entries(large))
     assert.equal(outcome.kind === "resolved" ? outcome.servers.length : serversText(outcome), hostCount);
     assert.ok(pauses > hostCount, `${pauses} pauses`);
   });
+
+test("a too complex route follows the address of its Gateway, but does not mix those of several", () => {
+  const addressesWith = (gateways: readonly string[]) => {
+    const target = virtualService({ hosts: hosts(3_000), gateways, ...toHosts(...names(500)) });
+    const resolved = resolve([
+      target,
+      ...gateways.flatMap((app, at) => [
+        istioGateway(app, { app }),
+        service(app, { labels: { app }, ips: [`192.0.2.${at + 1}`] }),
+      ]),
+    ]);
+    assert.match(serversText(resolved.outcome), /^TooComplex.*in total/);
+    const status = { geoTag: "eu", healthyRecords: {}, serviceHealth: {}, servers: [{ host: "h0.x" }] };
+    const { targets, hosts: byHost } = hostAddresses({ ...referTo(target), status }, resolved, {
+      override: [],
+      lookUp: () => ({ state: "pending" }),
+      isBalanced: () => false,
+      published: () => [],
+      before: undefined,
+      graceMs: 0,
+      clock: new Simulation({ seed: 1 }).node({ name: "eu", addresses: ["10.0.0.1"] }).runtime.clock,
+    });
+    return [targets?.A, byHost?.get("h0.x")];
+  };
+  assert.deepEqual(addressesWith(["public"]), [["192.0.2.1"], undefined]);
+  assert.deepEqual(addressesWith(["public", "internal"]), [undefined, { source: "the referenced object" }]);
+});
 
 test("an ordinary reference is resolved at once", () => {
   assert.equal(resolve([sharedPaths(20, names(10))]).pauses, 0);

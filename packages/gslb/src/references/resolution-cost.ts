@@ -46,7 +46,7 @@ export class ResolutionCost {
     if (this.#stepStart === undefined) return;
     this.#total += cost;
     this.#byCause.set(what, (this.#byCause.get(what) ?? 0) + cost);
-    if (this.#total - this.#stepStart > stepCostMax) throw overLimit(what, stepCostMax, "at once");
+    if (this.#total - this.#stepStart > stepCostMax) throw overLimit(what, stepCostMax, "in one step");
     if (this.#total <= totalCostMax) return;
     const [largest] = [...this.#byCause].reduce((a, b) => (b[1] > a[1] ? b : a));
     throw overLimit(largest, totalCostMax, "in total");
@@ -71,13 +71,18 @@ export class ResolutionCost {
     }
   }
 
-  /** Returns the result of `work`, or that of `otherwise` if it exceeds a limit. */
+  /** Returns the result of `work`, or that of `otherwise` if it exceeds the limit for one step. */
   inOneStep<T>(work: () => T, otherwise: (error: TooComplexError) => T): T {
+    // A reference that has exceeded the total limit must still follow its addresses.
+    const total = this.#total;
+    this.#total = 0;
     try {
       return this.#counted(work);
     } catch (error) {
       if (error instanceof TooComplexError) return otherwise(error);
       throw error;
+    } finally {
+      this.#total = total;
     }
   }
 

@@ -134,7 +134,7 @@ function* outcomeOf(
     return yield* context.reads.cost.inSteps(routedOutcome(route, context));
   } catch (error) {
     if (!(error instanceof TooComplexError)) throw error;
-    const message = `${context.subject} ${error.message}; simplify it, or split it between several Gslbs`;
+    const message = `${context.subject} ${error.message}; until it is simplified, the Gslb keeps its last hosts and Services`;
     return { kind: "failed", reason: "TooComplex", message, gone: false };
   }
 }

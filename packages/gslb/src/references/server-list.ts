@@ -61,7 +61,8 @@ export function* serverList(
     }
     const state = stateOf(distinct(own.map(({ frontend }) => frontend)));
     cost.spend(8 * valueCost(state.gateways), "combinations of hosts and Gateways");
-    servers.push({ host: withoutFinalDot(own[0]!.host), ...(yield* services.of([...backends])), ...state });
+    const host = withoutFinalDot(own[0]!.host);
+    servers.push({ host, ...(yield* services.of(host, [...backends])), ...state });
     yield;
   }
   const invalid = booleanAnnotationProblems(gslb).map((message) => ({

@@ -129,6 +129,15 @@ async function plan(
   ];
 }
 
+test("an Ingress that is too complex is reported once, with or without its Gslb", async () => {
+  const paths = Array.from({ length: 1_000 }, (_, at) => `{ backend: { service: { name: s${at} } } }, `);
+  const text = ingress().replace("paths: [", `paths: [${paths.join("")}`);
+  const expected = [`Ingress demo/main routes host main.${zone} to over 1,000 distinct backends`];
+  assert.deepEqual(await plan(text), expected);
+  const unchanged = gslb({ annotations: "k8gb.io/exposed-ip-addresses: 192.0.2.1" });
+  assert.deepEqual(await plan(text + unchanged, { applyTo: ["eu"] }), expected);
+});
+
 test("an Ingress that changes its host or backend changes the answers", async () => {
   assert.deepEqual(await plan(ingress()), []);
   assert.deepEqual(await plan(ingress({ host: `new.${zone}` })), ["main vanish", "new appear eu"]);

@@ -31,7 +31,7 @@ export function withAddressHealth(reference: Resolved, facts: AddressFacts): Res
   return facts.reads.cost.inOneStep(
     () => judgeHosts(reference, facts),
     (error) => {
-      const message = `the proxy is not checked at each address, because the Gslb ${error.message}; use fewer`;
+      const message = `the proxy is not checked at each address, because the Gslb ${error.message}; use fewer addresses, or fewer Services and ports at them`;
       return { ...reference, problems: [...(reference.problems ?? []), { reason: "TooComplex", message }] };
     },
   );

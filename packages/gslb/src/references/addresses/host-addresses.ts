@@ -26,12 +26,20 @@ export function hostAddresses(
 ): ExposedOutcome {
   return resolved.reads.cost.inOneStep(
     () => addressesByGateway(gslb, resolved, sources),
-    // Without targets, the last known addresses are used.
-    ({ message }) => ({
-      source: objectSource,
-      problem: `${objectSource} ${message}; annotate the Gslb with ${exposedAddressesAnnotation}`,
-    }),
+    ({ message }) =>
+      lastOfEachHost(
+        gslb,
+        resolved,
+        `${objectSource} ${message}; annotate the Gslb with ${exposedAddressesAnnotation}`,
+      ),
   );
+}
+
+/** Without targets, a host keeps what it last published. The status would give it the addresses of all Gateways. */
+function lastOfEachHost({ status }: Gslb, { outcome }: ResolvedReference, problem?: string): ExposedOutcome {
+  const servers = outcome.kind === "resolved" ? outcome.servers : (status?.servers ?? []);
+  const unknown = { source: objectSource, ...(problem && { problem }) };
+  return { ...unknown, hosts: new Map(servers.map(({ host = "" }) => [host, unknown])) };
 }
 
 function addressesByGateway(
@@ -40,8 +48,11 @@ function addressesByGateway(
   sources: HostAddressSources,
 ): ExposedOutcome {
   const { outcome, objectAddresses } = resolved;
-  if (outcome.kind !== "resolved") return exposedAddresses(gslb, { ...sources, objectAddresses });
   const isConfigured = hasConfiguredAddresses(gslb, sources.override);
+  if (outcome.kind !== "resolved")
+    return !isConfigured && objectAddresses().isMixed === true
+      ? lastOfEachHost(gslb, resolved)
+      : exposedAddresses(gslb, { ...sources, objectAddresses });
   const configured = isConfigured ? exposedAddresses(gslb, { ...sources, objectAddresses }) : undefined;
 
   const addressesOf = (server: Server | undefined, last?: readonly string[]): ExposedOutcome => {

@@ -1,4 +1,10 @@
-import { objectKey, type KubeObject, type LoadBalancerIngress, type Service } from "@meridian/kube";
+import {
+  deepEqual,
+  objectKey,
+  type KubeObject,
+  type LoadBalancerIngress,
+  type Service,
+} from "@meridian/kube";
 import type { ProxyPort, ReferenceProblem } from "../../decide/gslb-snapshot.ts";
 import { exposedAddressesAnnotation, hostnameAnnotation } from "../../resources/gslb-annotations.ts";
 import type { Gslb } from "../../resources/gslb.ts";
@@ -51,6 +57,8 @@ export interface ObjectAddresses {
   readonly problems: readonly string[];
   /** Why a source has no address, if the cause may be temporary. */
   readonly lacking?: string | undefined;
+  /** Set if they come from several Gateways, which need not serve the same hosts. */
+  readonly isMixed?: boolean;
 }
 
 export interface AddressQuery {
@@ -149,5 +157,6 @@ export function mergeAddresses(parts: readonly ObjectAddresses[]): ObjectAddress
     entries: parts.flatMap(({ entries }) => entries),
     isUnknown: parts.some(({ isUnknown }) => isUnknown),
     problems: parts.flatMap(({ problems }) => problems),
+    ...(parts.some(({ entries }) => !deepEqual(entries, parts[0]!.entries)) && { isMixed: true }),
   };
 }

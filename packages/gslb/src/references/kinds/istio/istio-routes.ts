@@ -35,6 +35,9 @@ export class IstioRoutes {
   readonly #matchCosts = new Map<IstioRoute, number>();
   /** Shared by all hosts, so that each backend is checked once. */
   readonly #backends = new Map<IstioRoute, readonly Backend[]>();
+  /** The results that hold for every host, because no route that was read by then has a condition on the host. */
+  readonly #byServer = new Map<IstioServer, Map<string, readonly Backend[]>>();
+  #hasHostConditions = false;
 
   constructor(virtualService: VirtualService, findDelegate: FindDelegate, cost: ResolutionCost) {
     this.#cost = cost;
@@ -44,6 +47,17 @@ export class IstioRoutes {
 
   /** The backends of the routes that can match this traffic. */
   backends(traffic: Traffic): readonly Backend[] {
+    const byGateway = getOrInsert(
+      this.#byServer,
+      traffic.server,
+      () => new Map<string, readonly Backend[]>(),
+    );
+    const backends = byGateway.get(traffic.gateway) ?? this.#match(traffic);
+    if (!this.#hasHostConditions) byGateway.set(traffic.gateway, backends);
+    return backends;
+  }
+
+  #match(traffic: Traffic): readonly Backend[] {
     const { metadata, spec } = this.#virtualService;
     return routeListsOf(traffic.server).flatMap(
       (list) =>
@@ -64,6 +78,9 @@ export class IstioRoutes {
       this.#cost.spend(
         getOrInsert(this.#matchCosts, route, () => matchCost(route)) * textCost(traffic.host),
         hostsAndBackends,
+      );
+      this.#hasHostConditions ||= match.some(
+        ({ authority, sniHosts }) => (authority ?? sniHosts) !== undefined,
       );
       const matches = match.length === 0 ? [{}] : match.filter((each) => applies(each, namespace, traffic));
       // Istio follows one level of delegation.

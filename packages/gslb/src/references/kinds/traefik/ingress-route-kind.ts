@@ -36,7 +36,7 @@ function* ingressRouteRouting(route: IngressRoute, gslb: Gslb, reads: RecordedRe
   const walk = new BackendWalk(reads);
   const rules: { readonly hosts: readonly string[]; readonly backends: readonly Backend[] }[] = [];
   for (const { match = "", services = [] } of route.spec?.routes ?? []) {
-    reads.cost.spend(itemCost + (match.length >> 1), "or too long rules");
+    reads.cost.spend(itemCost + (match.length >> 1), "characters in its rules");
     const matchers = ruleMatchers(match);
     const valuesOf = (...names: string[]): readonly string[] =>
       matchers.flatMap(({ name, values }) => (names.includes(name) ? values : []));
@@ -58,6 +58,7 @@ function* ingressRouteRouting(route: IngressRoute, gslb: Gslb, reads: RecordedRe
   if (named.length > 0) return routed(named, walk.problems);
   const host = annotatedHost(gslb, "Traefik rule without Host()");
   if (host.is !== "found") return host;
+  // The empty rule keeps the host if there are no others.
   return routed(
     [{ backends: [] }, ...rules].map(({ backends }) => ({ host: host.object, backends, frontend })),
     walk.problems,
