@@ -130,26 +130,54 @@ test("a Gslb with thousands of hosts is throttled", async () => {
 
 const hostOf = (key: string): string => `${key.split("/")[1]}.cloud.example.com`;
 
+/** Returns a function that makes time pass during synchronous work. */
+function busyClock({ clock }: Runtime): (ms: number) => void {
+  const monotonicMs = clock.monotonicMs.bind(clock);
+  let busyMs = 0;
+  clock.monotonicMs = () => monotonicMs() + busyMs;
+  return (ms) => void (busyMs += ms);
+}
+
+function gslbWith(key: string, length: number): Gslb {
+  const [namespace = "", name = ""] = key.split("/");
+  const rules = Array.from({ length }, (_, at) => ({ host: `h${at}.${hostOf(key)}`, http: { paths: [] } }));
+  const spec = { strategy: { type: "roundRobin" }, ingress: { rules } };
+  return { apiVersion: "k8gb.io/v1beta1", kind: "Gslb", metadata: { namespace, name, uid: key }, spec };
+}
+
+test("a slow plan of dozens of hosts lets another namespace pass", async () => {
+  const simulation = new Simulation({ seed: 1 });
+  const { runtime } = simulation.node({ name: "eu", addresses: ["10.0.0.1"] });
+  const spend = busyClock(runtime);
+  const gslbs = controllerFixture(runtime, {
+    cached: (key) => gslbWith(key, key === "tenant/large" ? 90 : 1),
+    updateStatus: echo,
+    onPlan() {},
+    onDecide: () => spend(1),
+  });
+  const stop = new AbortController();
+  const running = [gslbs.run(stop.signal), gslbs.slices.run(stop.signal)];
+  await simulation.complete(runtime.clock.sleep(1));
+  for (const key of ["tenant/large", "demo/small"]) gslbs.controller.enqueue(key);
+  await simulation.complete(runtime.clock.sleep(1_000));
+  assert.deepEqual(
+    [...gslbs.plans].map(([key, { plan }]) => `${key} ${plan.hosts.length}`),
+    ["demo/small 1", "tenant/large 90"],
+  );
+  stop.abort();
+  await simulation.complete(Promise.all(running));
+});
+
 test("a namespace whose references are slow is planned after the start, and the others before it", async () => {
   const simulation = new Simulation({ seed: 1 });
   const { runtime } = simulation.node({ name: "eu", addresses: ["10.0.0.1"] });
   const { clock } = runtime;
-  const monotonicMs = clock.monotonicMs.bind(clock);
-  let busyMs = 0;
-  clock.monotonicMs = () => monotonicMs() + busyMs;
+  const spend = busyClock(runtime);
   const gslbs = controllerFixture(runtime, {
-    cached: (key) => ({
-      apiVersion: "k8gb.io/v1beta1",
-      kind: "Gslb",
-      metadata: { namespace: key.split("/")[0]!, name: key.split("/")[1]!, uid: key },
-      spec: {
-        strategy: { type: "roundRobin" },
-        ingress: { rules: [{ host: hostOf(key), http: { paths: [] } }] },
-      },
-    }),
+    cached: (key) => gslbWith(key, 1),
     updateStatus: echo,
     onPlan() {},
-    onRead: (key) => (busyMs += key.startsWith("slow/") ? 3_000 : 1),
+    onRead: (key) => spend(key.startsWith("slow/") ? 3_000 : 1),
   });
   const keys = ["fast/a", "fast/b", "fast/c", "slow/d", "slow/e", "slow/f"];
   const stop = new AbortController();

@@ -40,7 +40,7 @@ import { DecodedObjects } from "./decoded-objects.ts";
 import type { GslbObserver } from "./gslb-observer.ts";
 import { HostClaims } from "./host-claims.ts";
 import { OutdatedAnswers } from "./outdated-answers.ts";
-import { ReconcileScheduler } from "./reconcile-scheduler.ts";
+import { ReconcileScheduler, unthrottledHosts } from "./reconcile-scheduler.ts";
 import { ReferenceIndex } from "./reference-index.ts";
 import { ServedPlans, type KnownPlan } from "./served-plans.ts";
 import type { ResolvedGslb, SnapshotBuilder } from "./snapshot-builder.ts";
@@ -75,6 +75,8 @@ export interface GslbControllerOptions {
 const sliceRetryMs = 5_000;
 /** A plan of few hosts continues in slices once their `sizeOf` exceeds this, which takes a few milliseconds. */
 const unslicedSizeMax = 2_000;
+/** So does a plan of dozens of hosts after this long. New hosts take several times longer than known ones. */
+const unslicedMsMax = 20;
 
 /** If the Gslb exceeds the budget, `gslb.status` and `resolved` have only the hosts that it may keep. */
 interface AdmittedGslb extends ResolvedGslb {
@@ -303,7 +305,7 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
         if (latest === undefined || this.#waitsForSlices(key)) return;
         const isSliced = this.#isSliced(latest.plan.hosts.length);
         const answer = this.#answer(key, latest);
-        const steps = isSliced ? answer : this.#sliceIfLarge(answer);
+        const steps = isSliced ? answer : this.#sliceIfLarge(answer, latest.plan.hosts.length);
         if (isSliced || steps.next().done !== true) this.slices.start(key, this.#thenPublish(key, steps));
       }),
     );
@@ -366,14 +368,17 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
     if (isSliced) yield;
     const span = this.#tracer.start("Reconcile", { "k8gb.gslb": key });
     const steps = tracedSteps(span, this.#planAndPublish(admitted, span));
-    yield* isSliced ? steps : this.#sliceIfLarge(steps);
+    yield* isSliced ? steps : this.#sliceIfLarge(steps, hostCount);
   }
 
-  /** Does not yield until the hosts turn out to be large. That is not known earlier, because it also depends on peers. */
-  *#sliceIfLarge(steps: Steps): Steps {
+  /** Does not yield until the plan turns out to be large or slow. That also depends on peers, and on what has changed. */
+  *#sliceIfLarge(steps: Steps, hostCount: number): Steps {
     this.#plannedSize = 0;
-    while (this.#plannedSize <= unslicedSizeMax || !this.slices.isRunning)
-      if (steps.next().done === true) return;
+    const deadlineMs = this.#clock.monotonicMs() + unslicedMsMax;
+    const isLarge = (): boolean =>
+      this.#plannedSize > unslicedSizeMax ||
+      (hostCount > unthrottledHosts && this.#clock.monotonicMs() > deadlineMs);
+    while (!isLarge() || !this.slices.isRunning) if (steps.next().done === true) return;
     yield* steps;
   }
 

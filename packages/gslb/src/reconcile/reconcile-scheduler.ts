@@ -14,7 +14,7 @@ const batchMsMax = 10;
  */
 const throttleMsPerHost = 0.5;
 /** The first hosts add no delay, so a typical Gslb follows every change immediately. */
-const unthrottledHosts = 20;
+export const unthrottledHosts = 20;
 
 export interface ReconcileSchedulerOptions {
   readonly isQueueEmpty: () => boolean;
