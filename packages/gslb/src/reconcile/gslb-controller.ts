@@ -21,6 +21,7 @@ import { balancedHostProblem } from "../protocol/local-targets-name.ts";
 import { publishedPolicyText } from "../protocol/policy-text.ts";
 import { gslbRecordSource, type IndexedEndpoint } from "../publish/indexed-endpoint.ts";
 import type { ReferenceSource } from "../references/reference-source.ts";
+import type { ResolutionCost } from "../references/resolution-cost.ts";
 import {
   pendingReference,
   resolveInSteps,
@@ -42,6 +43,7 @@ import { HostClaims } from "./host-claims.ts";
 import { OutdatedAnswers } from "./outdated-answers.ts";
 import { ReconcileScheduler, unthrottledHosts } from "./reconcile-scheduler.ts";
 import { ReferenceIndex } from "./reference-index.ts";
+import { ResolutionSlots } from "./resolution-slots.ts";
 import { ServedPlans, type KnownPlan } from "./served-plans.ts";
 import type { ResolvedGslb, SnapshotBuilder } from "./snapshot-builder.ts";
 import { StartupAllowance } from "./startup-allowance.ts";
@@ -73,6 +75,8 @@ export interface GslbControllerOptions {
 
 /** The delay before a Gslb is planned again after a slice threw. */
 const sliceRetryMs = 5_000;
+/** The delay after it found no free slot in `ResolutionSlots`. */
+const slotRetryMs = 1_000;
 /** A plan of few hosts continues in slices once their `sizeOf` exceeds this, which takes a few milliseconds. */
 const unslicedSizeMax = 2_000;
 /** So does a plan of dozens of hosts after this long. New hosts take several times longer than known ones. */
@@ -125,6 +129,7 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
       if (standing !== undefined) this.#options.hostStates?.set(host, standing, policy);
     },
   };
+  readonly #slots = new ResolutionSlots();
   readonly #outdated = new OutdatedAnswers();
   /** The Gslbs whose sliced plan was cancelled. Their next plan is never cancelled, so that churn cannot starve them. */
   readonly #interrupted = new Set<string>();
@@ -348,15 +353,19 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
   /** Yields only for a Gslb that is or was large, or to wait for one. */
   *#resolveAndPlan(gslb: Gslb): Steps {
     const key = objectKey(gslb.metadata);
-    let admitted = yield* this.#resolve(gslb);
+    const resolve = (): Steps<AdmittedGslb | undefined> =>
+      this.#slots.run(this.#trackedHosts.countOf(key), (cost) => this.#resolve(gslb, cost));
+    let admitted = yield* resolve();
+    if (admitted === undefined) return this.controller.enqueueAfter(key, slotRetryMs);
     if (this.#mustWaitForNextOwner(key, serversOf(admitted.gslb, admitted.resolved))) yield;
     // An object that was read in an earlier slice, and was no dependency yet, may have changed without a trigger.
-    const isUntracked = (): boolean =>
-      this.slices.has(key) && !this.index.covers(key, admitted.resolved.reads);
-    if (isUntracked()) {
+    const isUntracked = ({ resolved }: ResolvedGslb): boolean =>
+      this.slices.has(key) && !this.index.covers(key, resolved.reads);
+    if (isUntracked(admitted)) {
       this.#indexDependencies(admitted.gslb, admitted.resolved);
-      admitted = yield* this.#resolve(gslb);
-      if (isUntracked()) this.controller.enqueue(key);
+      admitted = yield* resolve();
+      if (admitted === undefined) return this.controller.enqueueAfter(key, slotRetryMs);
+      if (isUntracked(admitted)) this.controller.enqueue(key);
     }
     this.#claim(admitted);
     const hostCount = serversOf(admitted.gslb, admitted.resolved).length;
@@ -406,9 +415,9 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
   }
 
   /** Checks the budget before any host is claimed, tracked or planned. Yields only for a large Gslb. */
-  *#resolve(gslb: Gslb): Steps<AdmittedGslb> {
+  *#resolve(gslb: Gslb, cost?: ResolutionCost): Steps<AdmittedGslb> {
     const resolved = this.slices.isRunning
-      ? yield* resolveInSteps(gslb, this.#options.cache)
+      ? yield* resolveInSteps(gslb, this.#options.cache, cost)
       : this.#resolveAtStartup(gslb);
     const requested = { gslb, resolved };
     const isSliced = this.#isSliced(serversOf(gslb, requested.resolved).length);

@@ -60,7 +60,7 @@ export interface Selection<T extends KubeObject = KubeObject> {
  * dependency can change the result.
  */
 export class RecordedReads {
-  readonly cost: ResolutionCost = new ResolutionCost();
+  readonly cost: ResolutionCost;
   readonly #namespace: string;
   readonly #source: ReferenceSource;
   readonly #objects = new Set<string>();
@@ -71,7 +71,8 @@ export class RecordedReads {
   #exposed: Set<string> | undefined;
 
   /** @param namespace that of the Gslb */
-  constructor(source: ReferenceSource, namespace: string) {
+  constructor(source: ReferenceSource, namespace: string, cost: ResolutionCost = new ResolutionCost()) {
+    this.cost = cost;
     this.#namespace = namespace;
     this.#source = source;
   }

@@ -34,6 +34,10 @@ export class ResolutionCost {
     return this.#total > unslicedCostMax;
   }
 
+  get total(): number {
+    return this.#total;
+  }
+
   get isCounting(): boolean {
     return this.#stepStart !== undefined;
   }

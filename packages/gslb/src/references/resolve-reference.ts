@@ -19,7 +19,7 @@ import {
 import { misplacedAnnotations } from "./misplaced-annotations.ts";
 import { RecordedReads, type ReferenceSource } from "./reference-source.ts";
 import { referenceTarget, type ReferenceTarget } from "./reference-target.ts";
-import { TooComplexError } from "./resolution-cost.ts";
+import { TooComplexError, type ResolutionCost } from "./resolution-cost.ts";
 import { serverList } from "./server-list.ts";
 
 /** A condition has no room for more problems or notes. */
@@ -54,8 +54,12 @@ export function pendingReference(gslb: Gslb, source: ReferenceSource): ResolvedR
 }
 
 /** Like `resolveReference`. Yields only if the object has many hosts, or is costly to resolve. */
-export function* resolveInSteps(gslb: Gslb, source: ReferenceSource): Steps<ResolvedReference> {
-  const reads = new RecordedReads(source, gslb.metadata.namespace ?? "");
+export function* resolveInSteps(
+  gslb: Gslb,
+  source: ReferenceSource,
+  cost?: ResolutionCost,
+): Steps<ResolvedReference> {
+  const reads = new RecordedReads(source, gslb.metadata.namespace ?? "", cost);
   const target = referenceTarget(gslb);
   if (target.by === "nothing") return failed({ target, reads }, target.why);
   const ignoresStatus = isAnnotationTrue(gslb, ignoreDataPlaneAnnotation);
