@@ -5,7 +5,7 @@ import { NotifyThrottle } from "../peers/notify-throttle.ts";
 import { reservedNames } from "../protocol/local-targets-name.ts";
 import { RetryingWriter } from "../tasks/retrying-writer.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
-import { unslicedNamesMax } from "./change-scheduler.ts";
+import { unslicedNamesMax } from "./zone-builds.ts";
 import { ContentDigest, type OwnerKind } from "./content-digest.ts";
 import type { SerialStore, StoredSerial } from "./serial-store.ts";
 

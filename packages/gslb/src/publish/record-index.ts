@@ -46,10 +46,12 @@ export interface ResolveOptions {
   readonly isReporting?: boolean;
   /** Rejects all records of the name with this message. */
   readonly refusal?: string;
+  /** Replaces the indexed claims of the names for which it returns any. */
+  readonly claimsAt?: ((name: string) => readonly Claim[] | undefined) | undefined;
 }
 
 /** `name` and `type` are canonical. */
-interface Claim extends MergedRecords {
+export interface Claim extends MergedRecords {
   readonly key: string;
   readonly since: string;
   readonly isOwn: boolean;
@@ -137,7 +139,7 @@ export class RecordIndex {
    *
    * @returns a function that applies the change, valid until the index changes for this key
    */
-  *prepare(key: string, object: RecordSource | undefined): Steps<() => ReadonlySet<string>> {
+  *prepare(key: string, object: RecordSource | undefined): Steps<() => Set<string>> {
     const claims = this.#objects.get(key) ?? [];
     const any = object && claims === this.#indexed.get(object.records) ? claims[0] : undefined;
     if (
@@ -162,12 +164,12 @@ export class RecordIndex {
     return this.#objects.get(key)?.length ?? 0;
   }
 
-  isPeerOnly(key: string): boolean {
-    return this.#objects.get(key)?.[0]?.isPeerOnly === true;
+  claimsOf(key: string): readonly Claim[] {
+    return this.#objects.get(key) ?? [];
   }
 
   /** What each object defines at a name, oldest first. */
-  claimsAt(name: string): readonly Pick<Claim, "key" | "type" | "bytes">[] {
+  claimsAt(name: string): readonly Claim[] {
     return this.#names.get(name) ?? [];
   }
 
@@ -180,14 +182,15 @@ export class RecordIndex {
   resolve(
     name: string,
     origin: string,
-    { isReporting = false, refusal }: ResolveOptions = {},
+    { isReporting = false, refusal, claimsAt }: ResolveOptions = {},
   ): {
     readonly sets: readonly RecordSet[];
     readonly problems: readonly EndpointProblem[];
     /** Set if the name is a host of a local Gslb. */
     readonly declared: DeclaredPolicy | undefined;
   } {
-    const active = (this.#names.get(name) ?? []).filter((claim) => !this.#isIgnored(claim));
+    const all = claimsAt?.(name) ?? this.claimsAt(name);
+    const active = all.filter((claim) => !this.#isIgnored(claim, all));
     const { claims, problems } = withoutRefusedAlias(active);
     const winners = new Map<string, Claim>();
     const coverProblems = new Map<string, string | undefined>();
@@ -196,7 +199,9 @@ export class RecordIndex {
       // The oldest cover of a type decides: a newer one has the same problem, or is a duplicate.
       if (isCover(claim) && !coverProblems.has(claim.type))
         coverProblems.set(claim.type, this.#coverProblem(claim, origin));
-      const hidden = isCover(claim) ? coverProblems.get(claim.type) : this.#coverProblem(claim, origin);
+      const hidden = isCover(claim)
+        ? coverProblems.get(claim.type)
+        : this.#coverProblem(claim, origin, claimsAt);
       const problem = refusal ?? hidden ?? claimProblem(claim, winners);
       if (problem === undefined) winners.set(claim.type, claim);
       else if (isListed(claim, problems)) problems.push({ key: claim.key, message: problem });
@@ -221,11 +226,11 @@ export class RecordIndex {
     };
   }
 
-  #isIgnored({ isPeerOnly, name }: Claim): boolean {
-    return isPeerOnly && this.#names.get(name)?.some(({ isOwn }) => isOwn) === true;
+  #isIgnored({ isPeerOnly, name }: Claim, atName?: readonly Claim[]): boolean {
+    return isPeerOnly && (atName ?? this.claimsAt(name)).some(({ isOwn }) => isOwn);
   }
 
-  #commit(key: string, { claims, edits, dirty, counts }: Diff): ReadonlySet<string> {
+  #commit(key: string, { claims, edits, dirty, counts }: Diff): Set<string> {
     if (claims.length === 0) this.#objects.delete(key);
     else this.#objects.set(key, claims);
     for (const [name, step] of counts) {
@@ -306,7 +311,7 @@ export class RecordIndex {
   }
 
   /** When a cover would hide a Gslb's host, the newer of the two is rejected. */
-  #coverProblem(claim: Claim, origin: string): string | undefined {
+  #coverProblem(claim: Claim, origin: string, claimsAt?: ResolveOptions["claimsAt"]): string | undefined {
     if (isCover(claim)) {
       const owner = this.#hiddenOwner(claim);
       return owner === undefined
@@ -317,7 +322,7 @@ export class RecordIndex {
     for (const above of atOrAbove(claim.name)) {
       if (above === origin || !isInZone(above, origin)) return undefined;
       const cover = acceptedClaim(this.#covers.get(above));
-      if (cover !== undefined && byAge(cover, claim) < 0)
+      if (cover !== undefined && byAge(cover, claim) < 0 && (claimsAt?.(above)?.some(isCover) ?? true))
         return `${claim.name} ${claim.type} is hidden by the ${cover.type} record at ${cover.name} in the older DNSEndpoint ${cover.key}; remove that record, or use another name`;
     }
     return undefined;
@@ -467,7 +472,7 @@ function sameClaim(a: Claim, b: Claim): boolean {
   );
 }
 
-function byAge(a: Claim, b: Claim): number {
+export function byAge(a: Claim, b: Claim): number {
   if (a.since !== b.since) return a.since < b.since ? -1 : 1;
   return a.key < b.key ? -1 : a.key > b.key ? 1 : 0;
 }

@@ -4,7 +4,8 @@ import { publishedName } from "../protocol/published-host.ts";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import { sliceStepsMax } from "../tasks/sliced-work.ts";
 import { createPublisherFixture, type PublisherFixture } from "../testdata/publisher-fixture.ts";
-import { batchRecordsMax, unslicedNamesMax, unslicedRecordsMax } from "./change-scheduler.ts";
+import { batchRecordsMax, unslicedRecordsMax } from "./change-scheduler.ts";
+import { unslicedNamesMax } from "./zone-builds.ts";
 
 const cloud = { loadBalancedZone: "cloud.example.com", parentZone: "example.com", negativeTtlSeconds: 20 };
 
@@ -358,7 +359,7 @@ test("many hosts change owner in one update, and another object does not wait fo
 test("an object that shares a name with an unfinished change does not expose a part of it", async () => {
   const { put, served, run } = await largeChangeFixture();
   await run(() => put("demo/txt", [{ dnsName: "h7.cloud.example.com", recordType: "TXT", targets: ["x"] }]));
-  assert.deepEqual(served, [`demo/txt ${unslicedNamesMax}`, `own/large ${unslicedNamesMax}`]);
+  assert.deepEqual(served, [`own/large ${unslicedNamesMax}`, `demo/txt ${unslicedNamesMax}`]);
 });
 
 test("a peer-only host changes during the removal of its former Gslb, without waiting for it or hurrying it", async () => {

@@ -31,7 +31,7 @@ import { finishInSlices } from "../tasks/sliced-work.ts";
 import { finish, type Steps } from "../tasks/steps.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 import type { ChallengeSource } from "./challenge-source.ts";
-import { ChangeScheduler, type SlicedBuild } from "./change-scheduler.ts";
+import { ChangeScheduler } from "./change-scheduler.ts";
 import { withPreallocatedNames, type PreparedOwners } from "./preallocated-names.ts";
 import type { IndexedEndpoint } from "./indexed-endpoint.ts";
 import { LiveZone } from "./live-zone.ts";
@@ -41,6 +41,7 @@ import type { RecordProblems } from "./record-problems.ts";
 import { RefusalEvents } from "./refusal-events.ts";
 import { reservedSubtree } from "./reserved-names.ts";
 import type { SerialStore } from "./serial-store.ts";
+import type { BuildOptions } from "./zone-builds.ts";
 
 export interface ZonePublisherOptions {
   readonly authority: Authority;
@@ -77,7 +78,10 @@ interface NameChange {
   readonly declared?: DeclaredPolicy | undefined;
 }
 
-type ZoneChanges = ReadonlyMap<PublishedZone, ReadonlyMap<string, NameChange>>;
+type ZoneChanges = Map<PublishedZone, Map<string, NameChange>>;
+
+/** This many names are built again in one step, so that frequent failovers cannot starve a sliced build. */
+const staleNamesMax = 20;
 
 export interface ServedZone extends ZonePair {
   readonly negativeTtlSeconds: number;
@@ -117,7 +121,7 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
       challenges,
       read,
       index: this.#index,
-      build: (names, sliced) => this.#build(names, sliced),
+      build: (names, buildOptions) => this.#build(names, buildOptions),
       onIndexed: (source) => {
         this.#refusals.onChanged(source.key);
         this.emit("indexed", source);
@@ -307,37 +311,50 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
   }
 
   /** Takes a step per name, then one or two that update the zones, and then one per host for the local views. */
-  *#build(names: Iterable<string>, sliced?: SlicedBuild): Steps {
+  *#build(names: Iterable<string>, options: BuildOptions = {}): Steps {
+    const { sliced } = options;
     // The budget gives the memory of removed records to other objects, so it is released before a large change.
     if (sliced !== undefined)
       for (const steps of this.#compactions.values()) while (steps.next().done !== true) yield;
-    const changes = new Map<PublishedZone, Map<string, NameChange>>();
+    const changes: ZoneChanges = new Map();
     for (const name of names) {
       yield;
-      const origin = zoneOf(name, this.#zones.keys());
-      const published = this.#zones.get(origin ?? "");
-      if (origin === undefined || published === undefined) {
-        this.#report(name, []);
-        continue;
-      }
-      const reserved = reservedSubtree(name, origin);
-      if (reserved !== undefined) {
-        const refusal = `${name} cannot be served: names in ${reserved} are reserved for the peer protocol; use another name`;
-        this.#report(name, this.#index.resolve(name, origin, { isReporting: true, refusal }).problems);
-        continue;
-      }
-      const resolved = this.#index.resolve(name, origin, { isReporting: true });
-      this.#report(name, resolved.problems);
-      // The operator manages the apex NS set, and a DNAME at the apex would hide the whole zone.
-      const sets = [...resolved.sets, ...(this.#options.challenges?.setsOf(name, this.#index) ?? [])].filter(
-        (set) => name !== origin || (set.type !== "NS" && set.type !== "DNAME"),
-      );
-      const change = { contents: this.#prepare(published.zone, name, sets), declared: resolved.declared };
-      getOrInsert(changes, published, () => new Map<string, NameChange>()).set(name, change);
+      this.#buildName(name, changes, options);
     }
-    const update = this.#apply(changes, sliced);
+    const update = this.#apply(changes, options);
     yield* sliced === undefined ? update : withPreallocatedNames(ownersOf(changes), update);
     for (const { zone } of changes.keys()) this.#compact(zone);
+  }
+
+  #buildName(name: string, changes: ZoneChanges, { claimsAt, sliced }: BuildOptions): void {
+    sliced?.stale.delete(name);
+    const origin = zoneOf(name, this.#zones.keys());
+    const published = this.#zones.get(origin ?? "");
+    if (origin === undefined || published === undefined) return this.#report(name, []);
+    const reserved = reservedSubtree(name, origin);
+    if (reserved !== undefined) {
+      const refusal = `${name} cannot be served: names in ${reserved} are reserved for the peer protocol; use another name`;
+      return this.#report(name, this.#index.resolve(name, origin, { isReporting: true, refusal }).problems);
+    }
+    // A pending change reports the name's problems when it is built.
+    const isReporting = claimsAt?.(name) === undefined;
+    const resolved = this.#index.resolve(name, origin, { isReporting, claimsAt });
+    if (isReporting) this.#report(name, resolved.problems);
+    // The operator manages the apex NS set, and a DNAME at the apex would hide the whole zone.
+    const sets = [...resolved.sets, ...(this.#options.challenges?.setsOf(name, this.#index) ?? [])].filter(
+      (set) => name !== origin || (set.type !== "NS" && set.type !== "DNAME"),
+    );
+    const change = { contents: this.#prepare(published.zone, name, sets), declared: resolved.declared };
+    getOrInsert(changes, published, () => new Map<string, NameChange>()).set(name, change);
+  }
+
+  /** Ends in a step in which no name is stale. */
+  *#buildStale(changes: ZoneChanges, options: BuildOptions): Steps {
+    const stale = options.sliced?.stale ?? new Set();
+    for (const name of stale) {
+      this.#buildName(name, changes, options);
+      if (stale.size > staleNamesMax) yield;
+    }
   }
 
   #compact(zone: Zone): void {
@@ -361,20 +378,28 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
     }
   }
 
-  *#apply(changes: ZoneChanges, sliced?: SlicedBuild): Steps {
+  *#apply(changes: ZoneChanges, options: BuildOptions = {}): Steps {
+    const { sliced } = options;
     if (sliced === undefined) replaceNames(changes, () => true);
     else {
+      yield* this.#buildStale(changes, options);
       // Only peers query `localtargets-` names, one host at a time. Updating them first halves the longest step.
       replaceNames(changes, isLocalTargetsName);
       yield;
-      replaceNames(changes, (name) => !isLocalTargetsName(name) && sliced.includes(name));
+      yield* this.#buildStale(changes, options);
+      replaceNames(changes, (name) => !isLocalTargetsName(name));
       sliced.onServed();
     }
     yield;
-    for (const [published, named] of changes) yield* this.#updateView(published, named);
+    for (const [published, named] of changes) yield* this.#updateView(published, named, sliced?.stale);
   }
 
-  *#updateView(published: PublishedZone, named: ReadonlyMap<string, NameChange>): Steps {
+  /** @param stale the hosts whose policy a later change sets */
+  *#updateView(
+    published: PublishedZone,
+    named: ReadonlyMap<string, NameChange>,
+    stale?: ReadonlySet<string>,
+  ): Steps {
     const { zone, view, policies } = published;
     const hosts = new Set<string>();
     for (const [name, { declared }] of named) {
@@ -383,9 +408,9 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
     }
     for (const host of hosts) {
       yield;
-      const declared = named.get(host)?.declared;
-      if (declared !== undefined) policies.set(host, declared);
-      else if (named.has(host)) policies.delete(host);
+      const change = stale?.has(host) === true ? undefined : named.get(host);
+      if (change?.declared !== undefined) policies.set(host, change.declared);
+      else if (change !== undefined) policies.delete(host);
       if (!isPublishable(host, zone.origin)) continue;
       const policy = policies.get(host);
       const name = publishedName(host, zone.origin);

@@ -1,0 +1,58 @@
+import type { ObjectChange } from "./object-change.ts";
+
+/** Changes that reach the zones in one update, as when hosts move between objects. */
+export class ChangeGroup {
+  /** Once `served`, the zones have the names, and the local views are being updated. */
+  state: "waiting" | "building" | "served" = "waiting";
+  /** On the monotonic clock. */
+  readonly createdAtMs: number;
+  readonly changes: Map<string, ObjectChange> = new Map();
+  /** The names of all changes. */
+  readonly names: Set<string> = new Set();
+  /** The names that other objects have changed since the build read them. */
+  readonly stale: Set<string> = new Set();
+  /** The groups that must end first. They have all started, so there can be no cycle. */
+  readonly earlier: Set<ChangeGroup> = new Set();
+  /** The objects that must join first, with the number of their states that have yet to be indexed. */
+  readonly awaited: Map<string, number> = new Map();
+
+  constructor(createdAtMs: number) {
+    this.createdAtMs = createdAtMs;
+  }
+
+  get isReady(): boolean {
+    return this.awaited.size === 0 && this.earlier.size === 0;
+  }
+
+  add(change: ObjectChange): void {
+    this.changes.set(change.key, this.changes.get(change.key)?.extend(change) ?? change);
+    for (const name of change.names) this.names.add(name);
+  }
+
+  absorb({ changes, earlier, awaited }: ChangeGroup): void {
+    for (const change of changes.values()) this.add(change);
+    for (const group of earlier) this.earlier.add(group);
+    for (const [key, count] of awaited) this.awaited.set(key, count);
+  }
+
+  includes(key: string): boolean {
+    return this.changes.has(key) || this.awaited.has(key);
+  }
+
+  /** Whether a change cannot be served before this group. */
+  blocks(change: ObjectChange): boolean {
+    if (this.includes(change.key)) return true;
+    if (this.state === "served") return false;
+    for (const name of common(this.names, change.names)) if (change.waitsAt(name)) return true;
+    return false;
+  }
+
+  invalidate(names: ReadonlySet<string>): void {
+    if (this.state !== "waiting") for (const name of common(this.names, names)) this.stale.add(name);
+  }
+}
+
+function* common(a: ReadonlySet<string>, b: ReadonlySet<string>): IterableIterator<string> {
+  const [fewer, more] = a.size < b.size ? [a, b] : [b, a];
+  for (const name of fewer) if (more.has(name)) yield name;
+}

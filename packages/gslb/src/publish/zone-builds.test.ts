@@ -1,0 +1,174 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import fc from "fast-check";
+import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
+import { createPublisherFixture } from "../testdata/publisher-fixture.ts";
+import { unslicedRecordsMax } from "./change-scheduler.ts";
+import { unslicedNamesMax } from "./zone-builds.ts";
+
+const origin = "cloud.example.com";
+
+const record = (label: string, recordType: string, target: string): DnsEndpointRecord => ({
+  dnsName: `${label}.${origin}`,
+  recordType,
+  targets: [target],
+});
+const a = (label: string, version: number) => record(label, "A", `192.0.2.${version}`);
+const txt = (label: string, version: number) => record(label, "TXT", `"${version}"`);
+const many = (prefix: string, count: number, version: number) =>
+  Array.from({ length: count }, (_, at) => a(`${prefix}${at}`, version));
+
+async function openFixture() {
+  const fixture = createPublisherFixture();
+  const { publisher, simulation, authority } = fixture;
+  publisher.setZone({ loadBalancedZone: origin, parentZone: "example.com", negativeTtlSeconds: 20 });
+  publisher.open();
+  const settle = () => simulation.run({ untilMs: simulation.nowMs + 1_000 });
+  await settle();
+  const zone = authority.zone(origin)!;
+  /** The version in a served record, or 0 if there is none. */
+  const versionOf = (label: string, type = "A"): number => {
+    const set = zone.recordSetsOf(`${label}.${origin}`).find((each) => each.type === type);
+    return Number(/(\d+)\D*$/.exec(set?.data[0] ?? "0")![1]);
+  };
+  /** Runs one action after each step of the simulation, and any that are left when it is idle. */
+  const interleave = async (actions: readonly (() => void)[]): Promise<void> => {
+    const left = [...actions];
+    const stop = simulation.onStep(() => left.shift()?.());
+    while (left.length > 0) {
+      left.shift()!();
+      await settle();
+    }
+    stop();
+  };
+  const contents = () =>
+    [origin, `_localtargets.${origin}`]
+      .flatMap((name) => [...authority.zone(name)!.recordSets()])
+      .flatMap(({ name, type, ttl, data }) => (type === "SOA" ? [] : `${name} ${ttl} ${type} ${data.join()}`))
+      .sort();
+  return { ...fixture, zone, settle, versionOf, interleave, contents };
+}
+
+const pause = (steps: number) => Array.from({ length: steps }, () => () => {});
+
+for (const [stage, size] of [
+  ["built", unslicedNamesMax + 1],
+  ["indexed", unslicedRecordsMax + 1],
+] as const) {
+  test(`a failover neither waits for nor exposes a change to its name that is being ${stage}`, async () => {
+    for (const steps of [0, 1, 2]) {
+      const { put, settle, zone, versionOf, interleave } = await openFixture();
+      const putLarge = (version: number) =>
+        put("tenant/large", [txt("app", version), ...many("h", size, version)]);
+      put("own/app", [a("app", 1)]);
+      putLarge(1);
+      await settle();
+      const seen: string[] = [];
+      zone.observe(() =>
+        seen.push(`A ${versionOf("app")}, TXT ${versionOf("app", "TXT")}, others ${versionOf("h0")}`),
+      );
+      await interleave([() => putLarge(2), ...pause(steps), () => put("own/app", [a("app", 2)])]);
+      assert.deepEqual(seen, ["A 2, TXT 1, others 1", "A 2, TXT 2, others 2"]);
+    }
+  });
+
+  test(`a host that moves to an object that is being ${stage} delays no other`, async () => {
+    const { put, settle, zone, versionOf, interleave } = await openFixture();
+    put("own/small", [a("app", 1)]);
+    await settle();
+    const seen: string[] = [];
+    zone.observe(() => seen.push(`app ${versionOf("app")}, other ${versionOf("other")}`));
+    await interleave([
+      () => put("own/large", [a("app", 2), ...many("h", size, 1)]),
+      () => put("own/small", undefined),
+      () => put("own-b/other", [a("other", 1)]),
+    ]);
+    assert.deepEqual(seen, ["app 1, other 1", "app 2, other 1"]);
+  });
+}
+
+test("a rejected delegation above two Gslbs does not make one wait for the other", async () => {
+  const { put, settle, zone, versionOf, interleave } = await openFixture();
+  const putLarge = (version: number) =>
+    put("own/large", [a("large.team", version), ...many("h", unslicedNamesMax, version)]);
+  putLarge(1);
+  put("own/app", [a("app.team", 1)]);
+  put("tenant/cover", [record("team", "NS", "ns1.example.net")]);
+  await settle();
+  const seen: string[] = [];
+  zone.observe(() => seen.push(`app ${versionOf("app.team")}, large ${versionOf("large.team")}`));
+  await interleave([() => putLarge(2), () => put("own/app", [a("app.team", 2)])]);
+  assert.deepEqual(seen, ["app 2, large 1", "app 2, large 2"]);
+});
+
+test("a host fails over until the delegation that hides it is served", async () => {
+  const { put, settle, zone, versionOf, interleave } = await openFixture();
+  put("own/app", [a("app.team", 1)]);
+  await settle();
+  const seen: string[] = [];
+  zone.observe(() => seen.push(`A ${versionOf("app.team")}, NS ${versionOf("team", "NS")}`));
+  await interleave([
+    () => put("admin/cover", [record("team", "NS", "ns1.example.net"), ...many("h", unslicedNamesMax, 1)]),
+    () => put("own/app", [a("app.team", 2)]),
+  ]);
+  assert.deepEqual(seen, ["A 2, NS 0", "A 0, NS 1"]);
+});
+
+test("in any interleaving, changes are served whole and in order, and a moving host is always answered", async () => {
+  const sizes = [1, unslicedNamesMax + 1, unslicedRecordsMax + 1];
+  // Every object has a name in common with each Gslb. The DNSEndpoints define different types there.
+  const keys = ["own-a/x", "own-a/y", "own-b/z", "a/txt", "b/ptr", "b/spf"];
+  const types = ["TXT", "PTR", "SPF"];
+  const edit = fc.record({ at: fc.nat(keys.length - 1), takesHost: fc.boolean(), steps: fc.nat(12) });
+  const scenario = fc.record({
+    counts: fc.array(fc.constantFrom(...sizes), { minLength: keys.length, maxLength: keys.length }),
+    edits: fc.array(edit, { minLength: 4, maxLength: 14 }),
+  });
+  const property = fc.asyncProperty(scenario, async ({ counts, edits }) => {
+    const { put, settle, zone, versionOf, interleave, contents, objects } = await openFixture();
+    const shared = (at: number) =>
+      at < 3 ? [] : [0, 1, 2].map((gslb) => [`o${gslb}-0`, types[at - 3]!] as const);
+    let [owner, version] = [0, 1];
+    const write = (at: number): void =>
+      put(keys[at]!, [
+        ...shared(at).map(([label, type]) => record(label, type, `v${version}`)),
+        ...(at === owner ? [{ ...a("moving", version), recordTTL: version }] : []),
+        ...(at === owner && at < 3 ? [a("localtargets-moving", version)] : []),
+        ...many(`o${at}-`, counts[at]!, version),
+        a(`last${at}`, version),
+      ]);
+    keys.forEach((_, at) => write(at));
+    await settle();
+    const faults: string[] = [];
+    const served = keys.map(() => 1);
+    zone.observe(() => {
+      if (versionOf("moving") === 0) faults.push("the moving host has no answer");
+      for (const [at, key] of keys.entries()) {
+        const last = versionOf(`last${at}`);
+        const others = [versionOf(`o${at}-0`), ...shared(at).map((name) => versionOf(...name))];
+        if (last < served[at]! || others.some((other) => other !== last))
+          faults.push(`${key} has versions ${[last, ...others].join()} after ${served[at]}`);
+        served[at] = last;
+      }
+    });
+    await interleave(
+      edits.flatMap(({ at, takesHost, steps }) => [
+        () => {
+          const previous = owner;
+          version += 1;
+          if (takesHost) owner = at;
+          if (previous !== owner) write(previous);
+          write(at);
+        },
+        ...pause(steps),
+      ]),
+    );
+    assert.deepEqual(faults, []);
+    const fresh = await openFixture();
+    for (const [key, records] of objects) fresh.put(key, records);
+    fresh.publisher.flush();
+    await fresh.settle();
+    assert.deepEqual(contents(), fresh.contents());
+  });
+  await fc.assert(property, { seed: 1, numRuns: 12, endOnFailure: true });
+});
