@@ -19,7 +19,7 @@ if (tooOld) {
   const load = async (): Promise<typeof import("./cli/run-command.ts")> => {
     if (["--help", "-h", "help", ""].includes(process.argv.slice(2).join(" ")))
       return import("./cli/print-overview.ts");
-    if (process.argv[2] === "operator") (await import("./operator/heap-tuning.ts")).restartWithLargerHeap();
+    if (process.argv[2] === "operator") (await import("./operator/heap-tuning.ts")).restartWithStartupFlags();
     return import("./cli/run-command.ts");
   };
   load().then(

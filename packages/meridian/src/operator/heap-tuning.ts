@@ -1,10 +1,8 @@
-import { totalmem } from "node:os";
+import { availableParallelism, totalmem } from "node:os";
 import { PerformanceObserver } from "node:perf_hooks";
 import { getHeapStatistics, setFlagsFromString } from "node:v8";
 import { MemoryPressure, smallContainerBytes } from "./memory-pressure.ts";
-
-/** Node itself, the DNS server's threads and the snapshot need the rest. */
-const heapShare = 0.7;
+import { startupFlags } from "./startup-flags.ts";
 
 const checkIntervalMs = 50;
 
@@ -44,21 +42,17 @@ export function fitHeapToContainer(): HeapTuning {
   return tuning;
 }
 
-/**
- * V8 gives its heap half of the container's memory, which is less than a full budget of Gslbs needs during a failover.
- * The limit is fixed at startup, so this replaces the process with one that has a higher limit. Older versions of Node
- * cannot do that, and a limit that the user has set is kept.
- */
-export function restartWithLargerHeap(): void {
+/** Some flags are fixed at startup, so this replaces the process with one that has them. Older versions of Node cannot do that. */
+export function restartWithStartupFlags(): void {
   const { execve } = process as { execve?: (file: string, args: string[], env: NodeJS.ProcessEnv) => never };
   const { execPath, execArgv, argv, env } = process;
-  const heapBytes = heapShare * process.constrainedMemory();
-  const isSet = /max[-_]old[-_]space[-_]size/.test([...execArgv, env["NODE_OPTIONS"]].join(" "));
-  const defaultBytes = getHeapStatistics().heap_size_limit;
-  // The default has an upper limit, which applies in a very large container or without one.
-  if (isSet || heapBytes <= defaultBytes || heapBytes > 2 * defaultBytes) return;
-  const flag = `--max-old-space-size=${Math.floor(heapBytes / 2 ** 20)}`;
-  execve?.(execPath, [execPath, flag, ...execArgv, ...argv.slice(1)], env);
+  const flags = startupFlags({
+    given: [...execArgv, env["NODE_OPTIONS"]].join(" "),
+    memoryLimitBytes: process.constrainedMemory() > totalmem() ? 0 : process.constrainedMemory(),
+    heapLimitBytes: getHeapStatistics().heap_size_limit,
+    cores: availableParallelism(),
+  });
+  if (flags.length > 0) execve?.(execPath, [execPath, ...flags, ...execArgv, ...argv.slice(1)], env);
 }
 
 /** The container's memory limit. A heap limit below half of it lowers it. */
