@@ -81,6 +81,7 @@ export class ClusterCache implements ReferenceSource {
       defaultSeconds: deletionGraceSeconds,
       signal: tasks.signal,
     });
+    budget?.countDeleted(this.gslbs);
     this.zones = new Informer<ZoneDelegation>(runtime, { client, type: zoneDelegationType });
     this.endpoints = informer<DnsEndpoint>(dnsEndpointType, dropManagedFields, { decodeAhead: true });
     this.ingresses = informer<Ingress>(ingressType, dropManagedFields, { decodeAhead: true });

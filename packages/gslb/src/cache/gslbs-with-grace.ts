@@ -82,6 +82,11 @@ export class GslbsWithGrace extends EventEmitter<GraceEvents> {
     if (deleted?.gslb !== undefined) deleted.gslb = { ...deleted.gslb, status };
   }
 
+  /** Ends the grace period of a deleted Gslb, and forgets its record. */
+  dropDeleted(key: string): void {
+    if (this.#deleted.has(key)) this.#set(key, undefined);
+  }
+
   /**
    * Applies a stored record. The earliest deletion time wins, so that all replicas end the period together.
    *

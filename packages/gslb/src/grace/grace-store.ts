@@ -43,6 +43,7 @@ export class GraceStore {
   readonly #adopted = new Map<string, string | undefined>();
   /** The records that did not fit, and have been reported. */
   readonly #refused = new WeakSet<GraceRecord>();
+  readonly #sizes = new WeakMap<GraceRecord, number>();
   #isLoaded = false;
 
   constructor(runtime: Pick<Runtime, "clock" | "log">, options: GraceStoreOptions) {
@@ -129,7 +130,10 @@ export class GraceStore {
     const { gslbs, events } = this.#options;
     const sized = [...(this.#keys.get(name) ?? [])].sort().map((key) => {
       const record = gslbs.records.get(key)!;
-      return { record, bytes: utf8Length(JSON.stringify(record)) + 1 };
+      return {
+        record,
+        bytes: getOrInsert(this.#sizes, record, () => utf8Length(JSON.stringify(record)) + 1),
+      };
     });
     let total = 0;
     return sized

@@ -63,6 +63,11 @@ async function open(budget = {}) {
       const body = { spec: { defaultBackend, rules: hosts.map((label) => ({ host: `${label}.${zone}` })) } };
       return settle(client().patch(ingressType, { namespace: "demo", name: "app" }, { type: "merge", body }));
     },
+    /** The names of the Gslbs in their deletion grace period. */
+    keptGslbs: async () =>
+      (await fleet.complete(client().list(dnsEndpointType, { namespace: "k8gb" }))).items
+        .flatMap(({ metadata }) => metadata.annotations?.["meridian/deleted-gslb"]?.split("/")[1] ?? [])
+        .sort(),
     cachedIngresses: () =>
       cluster().operator.copies.find(({ type }) => type.kind === "Ingress")!.status.objects,
     /** Creates padded Ingresses that no Gslb uses, a second apart. */
@@ -183,4 +188,24 @@ test("new hosts get only what the caches leave of the total", async () => {
   }
   for (const name of "zyx") await settle(client().delete(ingressType, { namespace: "other", name }));
   assert.deepEqual([answer("app99"), refusedGslbs()], [served, []]);
+});
+
+test("deleted Gslbs in their grace period count against the caches, and the largest gives way", async () => {
+  const { client, settle, answer, restart, assertFollowsHealth, keptGslbs, flood } = await open({
+    MERIDIAN_DELETION_GRACE_SECONDS: "3600",
+  });
+  await settle(client().delete(gslbType, { namespace: "demo", name: "app" }));
+  for (const name of "abcdef") {
+    await settle(createIngress(client(), name, { targets: served }));
+    const annotations = { "meridian/padding": "x".repeat(100_000) };
+    await settle(createGslb(client(), name, { strategy: { type: "roundRobin" }, annotations }));
+    await settle(client().delete(gslbType, { namespace: "demo", name }));
+  }
+  const kept = await keptGslbs();
+  assert.deepEqual(kept, ["a", "app", "b", "c"]);
+  await restart();
+  await assertFollowsHealth();
+  assert.deepEqual([await keptGslbs(), answer("app")], [kept, served]);
+  await flood("other", "ab");
+  assert.deepEqual([await keptGslbs(), answer("app")], [["a", "app", "b"], served]);
 });

@@ -7,6 +7,9 @@ import {
 } from "@meridian/controller";
 import { apiVersionOf, parseObjectKey, type KubeObject } from "@meridian/kube";
 import { mebibytesText, type BudgetReading } from "../../config/budget-config.ts";
+import { gslbType } from "../../resources/resource-types.ts";
+import { deletedGslb } from "../grace-record.ts";
+import type { GslbsWithGrace } from "../gslbs-with-grace.ts";
 import {
   allocateCache,
   byPrecedence,
@@ -17,7 +20,7 @@ import {
   type Cutoff,
 } from "./allocate-cache.ts";
 import { CacheAccounts } from "./cache-accounts.ts";
-import { cacheDemandOf } from "./cache-cost.ts";
+import { cacheDemandOf, deletedDemandOf } from "./cache-cost.ts";
 
 export interface CacheBudgetOptions {
   readonly limits: CacheLimits;
@@ -121,6 +124,37 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
         onListed: (isDeleted) => this.#onListed(tracked, isDeleted),
       },
     });
+    const tracked = this.#track(informer);
+    return informer;
+  }
+
+  /** Counts the Gslbs that are kept after their deletion. One that does not fit loses its grace period. */
+  countDeleted(gslbs: GslbsWithGrace): void {
+    const { clock } = this.#runtime;
+    const { exemptNamespace, limits } = this.#options;
+    const tracked = this.#track({
+      type: gslbType,
+      lister: { has: () => true },
+      // The allocation still needs the demand for its report.
+      evict: (key) => void clock.after(0, () => gslbs.dropDeleted(key)),
+      relist() {},
+    });
+    const update = (key: string): void => {
+      const record = gslbs.records.get(key);
+      if (record?.deletedAt === undefined) this.#forget(tracked, key);
+      else if (record.namespace !== exemptNamespace)
+        this.#admits(
+          tracked,
+          deletedDemandOf(deletedGslb({ ...record, deletedAt: record.deletedAt }), limits.peerCount),
+        );
+      // There is nothing to list again.
+      tracked.isIncomplete = false;
+    };
+    // A period can start during a read, which must not evict objects.
+    gslbs.on("change", (key) => queueMicrotask(() => update(key)));
+  }
+
+  #track(informer: Tracked["informer"]): Tracked {
     const tracked: Tracked = {
       informer,
       demands: new Map(),
@@ -130,7 +164,7 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
       relistedAtMs: -Infinity,
     };
     this.#tracked.set(informer, tracked);
-    return informer;
+    return tracked;
   }
 
   release(informer: object): void {

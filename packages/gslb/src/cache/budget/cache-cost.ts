@@ -37,6 +37,13 @@ export function cacheDemandOf(
   return { ...demand, served, bytes: gslbFactor * demand.bytes + (served === undefined ? idleGslbBytes : 0) };
 }
 
+/** Estimates the memory of a deleted Gslb in its grace period. */
+export function deletedDemandOf(gslb: Gslb, peerCount: number): CacheDemand {
+  const demand = cacheDemandOf(gslb, Buffer.from(JSON.stringify(gslb)), { kind: "Gslb", peerCount });
+  // A terminating Gslb is still cached, and its hosts must not count twice.
+  return { ...demand, served: demand.served && { ...demand.served, heldBytes: 0 } };
+}
+
 function indexBytes(object: KubeObject, kind: string): number {
   if (kind === "Service") return exposureIndexBytes(object);
   // A slice's summary keeps its ports decoded.
