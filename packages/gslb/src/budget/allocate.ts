@@ -16,11 +16,13 @@ export interface Demand {
   readonly bytes: number;
   /** The part of `bytes` for the hosts that are already served: those in a Gslb's status, or a zone's stored ones. */
   readonly heldBytes: number;
+  /** Set if Services were added to the served hosts: `heldBytes` with only the Services in the Gslb's status. */
+  readonly previousBytes?: number;
   /**
-   * Set if Services or settings make `heldBytes` over `heldCeiling` times what the hosts alone need. They can be added after
-   * admission, so only such objects can take the served hosts past the ceiling.
+   * Set if Services or settings take the served hosts to over `heldCeiling` times what they need alone. It is their size without
+   * health checks, or 0 if that is still too much.
    */
-  readonly isInflated?: boolean;
+  readonly deflatedBytes?: number;
   /** The memory that is freed if this Gslb is admitted, because it takes over stored hosts that only peers declared. */
   readonly replacedBytes?: number;
 }
@@ -60,8 +62,8 @@ export function allocate(
   limits: BudgetLimits,
   cacheBytes = 0,
 ): ReadonlyMap<Demand, Refusal> {
-  const evicted = evictedHolders(demands, heldCeiling * limits.totalBytes);
-  const heldBytesOf = (demand: Demand): number => (evicted.has(demand) ? 0 : demand.heldBytes);
+  const reduced = reducedHolders(demands, heldCeiling * limits.totalBytes);
+  const heldBytesOf = (demand: Demand): number => reduced.get(demand) ?? demand.heldBytes;
   const used = sumByNamespace(demands, heldBytesOf);
   let freeBytes = limits.totalBytes - cacheBytes - [...used.values()].reduce((sum, bytes) => sum + bytes, 0);
 
@@ -114,25 +116,36 @@ function refusalFor(
   return { limit, grantedBytes: kind === "DNSEndpoint" ? Math.max(0, freeBytes) : heldBytes };
 }
 
-/** The objects that lose their precedence: inflated ones first, and then the newest ones of the namespaces that hold most. */
-function evictedHolders(demands: readonly Demand[], ceilingBytes: number): ReadonlySet<Demand> {
+/**
+ * Brings the served hosts below the ceiling, in the order that does least harm.
+ *
+ * @returns what is left of `heldBytes`, for each object that loses any
+ */
+function reducedHolders(demands: readonly Demand[], ceilingBytes: number): ReadonlyMap<Demand, number> {
   let excessBytes = demands.reduce((sum, { heldBytes }) => sum + heldBytes, -ceilingBytes);
-  const evicted = new Set<Demand>();
-  if (excessBytes <= 0) return evicted;
-  const inflated = demands.filter(({ isInflated }) => isInflated === true);
-  const others = demands.filter(({ isInflated }) => isInflated !== true);
-  for (const demand of [inflated, others].flatMap(inEvictionOrder)) {
-    if (excessBytes <= 0) break;
-    evicted.add(demand);
-    excessBytes -= demand.heldBytes;
-  }
-  return evicted;
+  const reduced = new Map<Demand, number>();
+  const reduceTo = (keptBytesOf: (demand: Demand) => number | undefined): void => {
+    if (excessBytes <= 0) return;
+    const savingOf = (demand: Demand): number =>
+      (reduced.get(demand) ?? demand.heldBytes) - keptBytesOf(demand)!;
+    const candidates = demands.filter((demand) => keptBytesOf(demand) !== undefined);
+    for (const demand of inEvictionOrder(candidates, savingOf)) {
+      if (excessBytes <= 0) break;
+      excessBytes -= savingOf(demand);
+      reduced.set(demand, keptBytesOf(demand)!);
+    }
+  };
+  reduceTo(({ previousBytes }) => previousBytes);
+  reduceTo(({ deflatedBytes }) => deflatedBytes);
+  reduceTo(() => 0);
+  return reduced;
 }
 
-function inEvictionOrder(demands: readonly Demand[]): readonly Demand[] {
+/** The newest objects of the namespaces that have most come first. */
+function inEvictionOrder(demands: readonly Demand[], bytesOf: (demand: Demand) => number): readonly Demand[] {
   const used = new Map<string, number>();
   const holders = demands.toSorted(byAge).map((demand) => {
-    const level = (used.get(demand.namespace) ?? 0) + demand.heldBytes;
+    const level = (used.get(demand.namespace) ?? 0) + bytesOf(demand);
     used.set(demand.namespace, level);
     return { demand, level };
   });

@@ -3,6 +3,7 @@ import type { ExposedOutcome } from "../decide/gslb-snapshot.ts";
 import { canonicalName } from "../names/dns-name.ts";
 import type { ResolvedReference } from "../references/resolve-reference.ts";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
+import { healthCheckAnnotations } from "../resources/gslb-annotations.ts";
 import type { Gslb, GslbServer, GslbStatus } from "../resources/gslb.ts";
 import { gslbBytes, includedAddresses, serviceBytes } from "../resources/record-cost.ts";
 import { heldCeiling, type Demand } from "./allocate.ts";
@@ -13,7 +14,7 @@ import { checkBytes, policyBytes } from "./settings-cost.ts";
 /** What is left of a Gslb that exceeds the budget. */
 export interface OverBudget {
   readonly message: string;
-  /** Removes the hosts that are not served. */
+  /** Removes the hosts, Services and health checks that do not fit. */
   readonly limit: (requested: Requested) => Requested;
   readonly limitAddresses: (exposed: ExposedOutcome) => ExposedOutcome;
 }
@@ -51,9 +52,9 @@ export class GslbAdmission {
   /** Counts the hosts in a Gslb's status. At startup, call it for every Gslb before the first `check`. */
   reserve(gslb: Gslb): void {
     const { servers = [], loadBalancer } = gslb.status ?? {};
-    const { bytes, isInflated } = this.#estimator(gslb)(servers, loadBalancer?.exposedIps?.length ?? 0);
+    const estimate = this.#estimator(gslb)(servers, loadBalancer?.exposedIps?.length ?? 0);
     this.#peerOnly.release(servers.map(hostOf));
-    this.#ledger.record({ ...identityOf(gslb), bytes, heldBytes: bytes, isInflated });
+    this.#ledger.record({ ...identityOf(gslb), ...estimate, heldBytes: estimate.bytes });
   }
 
   /** Records a Gslb's addresses. Until then, those in its status count. @returns whether to `check` it again */
@@ -79,10 +80,18 @@ export class GslbAdmission {
     const estimate = this.#estimator(gslb, stored);
     const all = estimate(servers, addressCount);
     const isAllHeld = newHosts.length === 0 && addressCount <= addressesMax;
-    const { bytes: heldBytes, isInflated } = isAllHeld
-      ? all
-      : estimate(held, Math.min(addressCount, addressesMax));
-    const demand = { ...identityOf(gslb), bytes: all.bytes, heldBytes, isInflated };
+    const heldAddressCount = Math.min(addressCount, addressesMax);
+    const current = isAllHeld ? all : estimate(held, heldAddressCount);
+    const hasNewServices = serviceCountOf(held) > serviceCountOf(status?.servers ?? []);
+    const withLastServices = hasNewServices ? estimate(status!.servers!, heldAddressCount) : current;
+    const previous = withLastServices.bytes < current.bytes ? withLastServices : current;
+    const demand = {
+      ...identityOf(gslb),
+      ...previous,
+      ...(previous !== current && { previousBytes: previous.bytes }),
+      bytes: all.bytes,
+      heldBytes: current.bytes,
+    };
     const replacedBytes = this.#peerOnly.heldBytesOf(newHosts);
     const refused = this.#ledger.request(replacedBytes > 0 ? { ...demand, replacedBytes } : demand);
     if (refused === undefined) {
@@ -91,6 +100,10 @@ export class GslbAdmission {
       return undefined;
     }
     const kept = refused.grantedBytes > 0 ? held : [];
+    const keepsLastServices = kept.length > 0 && previous !== current && refused.grantedBytes < current.bytes;
+    const skipsChecks = kept.length > 0 && refused.grantedBytes < previous.bytes;
+    const servicesText = keepsLastServices ? ", with their last Services" : "";
+    const checksText = skipsChecks ? ", without health checks" : "";
     const addressesText =
       addressCount > addressesMax && kept.length > 0
         ? `, with ${addressesMax} of ${addressCount} addresses`
@@ -100,8 +113,16 @@ export class GslbAdmission {
         ? "; shorter lists in spec.strategy.weight and the meridian/ annotations also take less memory"
         : "";
     return {
-      message: `${kept.length} of ${servers.length} hosts are served${addressesText}: ${refused.message}${policyText}`,
-      limit: (requested) => withHosts(requested, kept.length > 0 ? heldHosts : new Set()),
+      message: `${kept.length} of ${servers.length} hosts are served${addressesText}${servicesText}${checksText}: ${refused.message}${policyText}`,
+      limit(requested) {
+        const limited = {
+          gslb: skipsChecks ? withoutChecks(requested.gslb) : requested.gslb,
+          resolved: keepsLastServices
+            ? { ...requested.resolved, outcome: tooManyServices }
+            : requested.resolved,
+        };
+        return withHosts(limited, new Set(kept.map(hostOf)));
+      },
       limitAddresses: (all) => withAddresses(all, { preferred: heldAddresses, count: addressesMax }),
     };
   }
@@ -115,14 +136,16 @@ export class GslbAdmission {
   #estimator(
     gslb: Gslb,
     stored?: GslbRequest["stored"],
-  ): (servers: readonly GslbServer[], addressCount: number) => { bytes: number; isInflated: boolean } {
+  ): (servers: readonly GslbServer[], addressCount: number) => Pick<Demand, "bytes" | "deflatedBytes"> {
     const perHost = policyBytes(gslb, stored);
     const perAddress = this.#runsChecks ? checkBytes(gslb) : 0;
     return (servers, addressCount) => {
-      const ofSettings = servers.length * (perHost + perAddress * Math.max(0, addressCount - 1));
-      const ofServices = servers.reduce((sum, { services = [] }) => sum + serviceBytes * services.length, 0);
-      const bytes = gslbBytes(servers, addressCount, this.#peerCount) + ofSettings;
-      return { bytes, isInflated: bytes > heldCeiling * (bytes - ofSettings - ofServices) };
+      const ofHosts = gslbBytes(servers, addressCount, this.#peerCount);
+      const ceilingBytes = heldCeiling * (ofHosts - serviceBytes * serviceCountOf(servers));
+      const uncheckedBytes = ofHosts + servers.length * perHost;
+      const bytes = uncheckedBytes + servers.length * perAddress * Math.max(0, addressCount - 1);
+      if (bytes <= ceilingBytes) return { bytes };
+      return { bytes, deflatedBytes: uncheckedBytes <= ceilingBytes ? uncheckedBytes : 0 };
     };
   }
 }
@@ -137,6 +160,25 @@ export function serversOf(
 
 function hostOf({ host = "" }: GslbServer): string {
   return canonicalName(host);
+}
+
+function serviceCountOf(servers: readonly GslbServer[]): number {
+  return servers.reduce((sum, { services = [] }) => sum + services.length, 0);
+}
+
+const tooManyServices: ResolvedReference["outcome"] = {
+  kind: "failed",
+  reason: "TooComplex",
+  message:
+    "the referenced object's new Services exceed the memory budget; until they fit, the hosts keep their last Services",
+  gone: false,
+};
+
+function withoutChecks(gslb: Gslb): Gslb {
+  const kept = Object.entries(gslb.metadata.annotations ?? {}).filter(
+    ([name]) => !name.startsWith(healthCheckAnnotations.protocol),
+  );
+  return { ...gslb, metadata: { ...gslb.metadata, annotations: Object.fromEntries(kept) } };
 }
 
 function identityOf({ metadata }: Gslb): Omit<Demand, "bytes" | "heldBytes"> {

@@ -203,3 +203,46 @@ for (const error of [
     const problem = (await view()).fleet().problems.find(({ reason }) => reason === "WriteRefused");
     assert.equal(problem?.remedy, "Split the hosts across several Gslbs.");
   });
+
+test("served hosts keep their last Services if new ones would exceed the budget by far", async () => {
+  const { fleet, cluster, settle, answer, accepted, setHosts } = await open();
+  await setHosts("app", 50);
+  const paths = times(100, (index) => ({
+    path: `/${index}`,
+    pathType: "Prefix",
+    backend: { service: { name: `s${index}`, port: { number: 80 } } },
+  }));
+  const rules = times(50, (index) => ({ host: `app${index}.${zone}`, http: { paths } }));
+  await settle(cluster().client.patch(ingressType, ref("app"), { type: "merge", body: { spec: { rules } } }));
+  for (const isRestarted of [false, true]) {
+    if (isRestarted) await settle((await fleet.restart("eu")).ready);
+    assert.match((await accepted("app")).message, /^50 of 50 hosts are served, with their last Services: /);
+    for (const isReady of [false, true]) {
+      await settle(setBackendReady(cluster().client, "app", isReady));
+      assert.deepEqual([answer("app49"), answer("app")], [isReady ? ["192.0.2.1"] : [], []]);
+    }
+  }
+  await setHosts("app", 50);
+  assert.equal((await accepted("app")).status, "True");
+});
+
+test("served hosts are not checked if their health check would exceed the budget by far", async () => {
+  const { fleet, cluster, settle, answer, accepted, setHosts } = await open({
+    MERIDIAN_BUDGET_NAMESPACE_MIB: "2",
+    MERIDIAN_HEALTH_CHECK_NETWORKS: "192.0.2.0/24",
+  });
+  const annotate = (annotations: object) =>
+    settle(
+      cluster().client.patch(gslbType, ref("app"), { type: "merge", body: { metadata: { annotations } } }),
+    );
+  await setHosts("app", 29);
+  await annotate({ "k8gb.io/exposed-ip-addresses": times(50, (index) => `192.0.2.${index + 1}`).join() });
+  await annotate({ "meridian/health-check": "http" });
+  for (const isRestarted of [false, true]) {
+    if (isRestarted) await settle((await fleet.restart("eu")).ready);
+    assert.match((await accepted("app")).message, /^30 of 30 hosts are served, without health checks: /);
+    assert.deepEqual([answer("app28").length, cluster().operator.readings.probes!.finished.failed], [50, 0]);
+  }
+  await annotate({ "meridian/health-check": null });
+  assert.equal((await accepted("app")).status, "True");
+});
