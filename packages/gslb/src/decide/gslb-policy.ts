@@ -77,19 +77,14 @@ export function parseGslbPolicy(
   if (!Number.isInteger(threshold) || threshold < 0)
     problem("splitBrainThresholdSeconds", `is ${threshold}; it must be 0 (off) or more`);
 
-  const weightTags = Object.keys(given.weight ?? {});
+  const { tags: weightTags, problems: weightProblems } = checkWeights(given.weight);
   if (weightTags.length > 0 && name !== "roundRobin")
     problem("weight", `requires type roundRobin, but the type is ${name}; remove it or change the type`);
-  const weights: [geoTag: string, weight: number][] = [];
-  for (const tag of weightTags) {
-    const weight = given.weight![tag]!;
-    // Every host publishes the policy, and the weight of an unknown cluster changes no answer.
-    if (weights.length < listItemsMax || geoTags.includes(tag)) weights.push([shortTag(tag), weight]);
-    if (!/^[a-zA-Z\-\d]+$/.test(tag))
-      problem(`weight.${tag}`, "is not a valid geo tag; use only letters, digits and hyphens");
-    if (!Number.isInteger(weight) || weight < 0 || weight > weightMax)
-      problem(`weight.${tag}`, `is ${weight}; a weight must be from 0 to ${weightMax}`);
-  }
+  for (const [tag, message] of weightProblems) problem(`weight.${tag}`, message);
+  // Every host publishes the policy, and the weight of an unknown cluster changes no answer.
+  const weights = weightTags
+    .filter((tag, at) => at < listItemsMax || geoTags.includes(tag))
+    .map((tag): [string, number] => [shortTag(tag), given.weight![tag]!]);
 
   const reader = new AnnotationReader(gslb.metadata.annotations);
   const healthCheck = readHealthCheck(reader);
@@ -119,6 +114,31 @@ export function parseGslbPolicy(
     ...(healthCheck && { healthCheck }),
   };
   return reader.problems.length === 0 ? { policy } : { policy, ignored: reader.problems };
+}
+
+interface CheckedWeights {
+  readonly tags: readonly string[];
+  readonly problems: readonly (readonly [tag: string, message: string])[];
+}
+
+/** The results for long lists, because a reconcile parses its policy several times. */
+const checkedWeights = new WeakMap<object, CheckedWeights>();
+
+function checkWeights(weights: Readonly<Record<string, number>> = {}): CheckedWeights {
+  const known = checkedWeights.get(weights);
+  if (known !== undefined) return known;
+  const tags = Object.keys(weights);
+  const problems: [string, string][] = [];
+  for (const tag of tags) {
+    if (problems.length >= messagePartsMax) break;
+    const weight = weights[tag]!;
+    if (!/^[a-zA-Z\-\d]+$/.test(tag))
+      problems.push([tag, "is not a valid geo tag; use only letters, digits and hyphens"]);
+    if (!Number.isInteger(weight) || weight < 0 || weight > weightMax)
+      problems.push([tag, `is ${weight}; a weight must be from 0 to ${weightMax}`]);
+  }
+  if (tags.length > listItemsMax) checkedWeights.set(weights, { tags, problems });
+  return { tags, problems };
 }
 
 /** The annotations of a Gslb whose spec is invalid. Those that keep addresses out of answers still apply. */
@@ -225,5 +245,5 @@ export function ineffectiveStrategy(
 }
 
 function areWeightsInSpec(gslb: Gslb | undefined): boolean {
-  return gslb === undefined || Object.keys(gslb.spec?.strategy?.weight ?? {}).length > 0;
+  return gslb === undefined || checkWeights(gslb.spec?.strategy?.weight).tags.length > 0;
 }
