@@ -1,14 +1,18 @@
 import type { EventRecorder } from "@meridian/controller";
+import type { Logger } from "@meridian/runtime";
+import { shortMessage } from "../publish/record-problems.ts";
 import type { DnsEndpoint } from "../resources/dns-endpoint.ts";
 import type { RefusedRecord } from "./challenge-records.ts";
 
-/** Records an event on a DNSEndpoint whenever its refused challenges change. */
+/** Records an event on a DNSEndpoint, and logs it, whenever its refused challenges change. */
 export class ChallengeEvents {
   readonly #events: Pick<EventRecorder, "record">;
+  readonly #log: Pick<Logger, "warn">;
   /** The events whose problems still exist, as the object's UID and the message, by the object's key. */
   readonly #recorded = new Map<string, string>();
 
-  constructor(events: Pick<EventRecorder, "record">) {
+  constructor(events: Pick<EventRecorder, "record">, log: Pick<Logger, "warn">) {
+    this.#log = log;
     this.#events = events;
   }
 
@@ -16,10 +20,14 @@ export class ChallengeEvents {
     const [first] = refused;
     if (first === undefined) return this.forget(key);
     const more = refused.length > 1 ? ` (and ${refused.length - 1} more)` : "";
-    const message = `${first.name} ${first.type}${more} is not served: ${first.reason}`;
+    const message = shortMessage(`${first.name} ${first.type}${more} is not served: ${first.reason}`);
     const id = `${object.metadata.uid} ${message}`;
     if (this.#recorded.get(key) === id) return;
     this.#recorded.set(key, id);
+    this.#log.warn("a DNSEndpoint has ACME challenges that are not served", {
+      dnsEndpoint: key,
+      problem: message,
+    });
     this.#events.record(object, { type: "Warning", reason: "ChallengeRefused", message });
   }
 

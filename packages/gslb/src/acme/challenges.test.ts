@@ -35,7 +35,7 @@ class Fixture {
     zones: () => [zone],
     owners: this.owners,
     peers: { of: () => ((this.counts.planned += 1), []) },
-    events: new ChallengeEvents({ record: () => void (this.counts.events += 1) }),
+    events: new ChallengeEvents({ record: () => void (this.counts.events += 1) }, { warn() {} }),
   });
 
   constructor() {

@@ -1,6 +1,7 @@
 import { EventEmitter } from "node:events";
 import type { RecordSet } from "@meridian/dns";
 import { deepEqual, parseObjectKey } from "@meridian/kube";
+import { getOrInsert } from "@meridian/runtime/internal";
 import {
   challengeChecker,
   challengePrefix,
@@ -15,6 +16,7 @@ import { reservedSubtree } from "../publish/reserved-names.ts";
 import type { DnsEndpoint } from "../resources/dns-endpoint.ts";
 import type { Steps } from "../tasks/steps.ts";
 import type { ChallengeEvents } from "./challenge-events.ts";
+import { challengeLabel, challengeText } from "./challenge-metadata.ts";
 import { screenRecords, type ScreenedRecords } from "./challenge-records.ts";
 import type { FleetOwners } from "./fleet-owners.ts";
 import {
@@ -74,6 +76,8 @@ export class Challenges extends EventEmitter<ChallengesEvents> {
   readonly #shielded = new Map<string, number>();
   readonly #zones = new Map<string, PlannedZone>();
   #sets: ReadonlyMap<string, readonly RecordSet[]> = new Map();
+  /** By zone, the names whose own values have changed since their last `publish`. */
+  readonly #unpublished = new Map<string, Set<string>>();
   /** What screening has changed since the last `update`. */
   readonly #changedNamespaces = new Set<string>();
   readonly #changedShields = new Set<string>();
@@ -132,6 +136,16 @@ export class Challenges extends EventEmitter<ChallengesEvents> {
     return isRedirected ? (sets ?? []) : [challengeSet(name, [])];
   }
 
+  /** Emits this cluster's values for a name, if they have changed. Called while the name is built, which may be in slices. */
+  publish(name: string): void {
+    for (const [zone, names] of this.#unpublished) {
+      if (!names.delete(name)) continue;
+      const label = challengeLabel(name);
+      const own = this.#zones.get(zone)?.published.get(name) ?? [];
+      this.emit("metadata", zone, label, [...new Set(own.map(challengeText))].sort());
+    }
+  }
+
   invalidate(): void {
     this.#isStale = true;
     this.emit("change");
@@ -146,6 +160,7 @@ export class Challenges extends EventEmitter<ChallengesEvents> {
   /** Called when a zone's view is closed, so that a new view gets all metadata again. */
   forgetZone(zone: string): void {
     this.#zones.delete(zone);
+    this.#unpublished.delete(zone);
   }
 
   /** Returns the DNSEndpoints that must be screened again, because zones, host owners or other records have changed. */
@@ -191,7 +206,7 @@ export class Challenges extends EventEmitter<ChallengesEvents> {
   /**
    * Plans the challenges again, if those within the limits or any of the `changed` names around them have changed.
    *
-   * @returns the names for which `setsOf` may have changed
+   * @returns the names for which `setsOf` may have changed, or `publish` is due
    */
   update(index: RecordIndex, changed: ReadonlySet<string>): readonly string[] {
     for (const namespace of this.#changedNamespaces) this.#admit(namespace);
@@ -301,23 +316,26 @@ export class Challenges extends EventEmitter<ChallengesEvents> {
     return [...changed].some((name) => zones.some(({ surrounding }) => surrounding.isOutdatedBy(name)));
   }
 
-  /** @returns the names whose record sets have changed */
+  /** @returns the names whose record sets or own values have changed */
   #plan(index: RecordIndex): readonly string[] {
     this.#isStale = false;
+    const names: string[] = [];
     const hadRefusals = this.#hasRefusals();
     for (const zone of this.#options.zones()) {
-      const before = this.#zones.get(zone)?.metadata ?? new Map<string, readonly string[]>();
+      const before = this.#zones.get(zone)?.published ?? new Map<string, readonly Challenge[]>();
       const planned = this.#planZone(zone, index);
       this.#zones.set(zone, planned);
-      for (const label of changedKeys(before, planned.metadata))
-        this.emit("metadata", zone, label, planned.metadata.get(label) ?? []);
+      for (const name of changedKeys(before, planned.published)) {
+        getOrInsert(this.#unpublished, zone, () => new Set<string>()).add(name);
+        names.push(name);
+      }
     }
     if (hadRefusals || this.#hasRefusals())
       for (const limited of this.#namespaces.values())
         for (const key of limited.admittedKeys) this.#unreported.add(key);
     const before = this.#sets;
     this.#sets = new Map([...this.#zones.values()].flatMap(({ sets }) => [...sets]));
-    return changedKeys(before, this.#sets);
+    return names.concat(changedKeys(before, this.#sets));
   }
 
   #hasRefusals(): boolean {

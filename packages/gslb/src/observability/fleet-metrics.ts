@@ -1,3 +1,4 @@
+import { parseObjectKey } from "@meridian/kube";
 import type { HeartbeatReport } from "../peers/peer-monitor-state.ts";
 import type { BalancerReadings, PeerReading } from "./metric-sources.ts";
 import type { ScrapedMetric, ScrapedMetrics } from "./scraped-metric.ts";
@@ -143,6 +144,16 @@ export const fleetMetrics: ScrapedMetrics = {
         (each) => each?.refused ?? [],
       ))
         add({ kind, namespace, name, limit }, 1);
+    },
+  },
+  meridian_dnsendpoint_refused_names: {
+    help: "The names of a DNSEndpoint that have invalid, oversized or conflicting records. Absent if there are none. Its RecordRefused events give the reasons.",
+    labelNames: ["namespace", "name"],
+    collect({ refusedNames = [] }, add) {
+      for (const [key, count] of refusedNames) {
+        const { namespace = "", name } = parseObjectKey(key);
+        add({ namespace, name }, count);
+      }
     },
   },
   meridian_acme_challenges: {

@@ -35,7 +35,7 @@ export interface ObservedParts {
   readonly peers: Peers;
   readonly fleet: Pick<TrafficTracker, "zones" | "of">;
   readonly differences: Pick<LastingDifferences, "zones">;
-  readonly publisher: Pick<ZonePublisher, "challenges">;
+  readonly publisher: Pick<ZonePublisher, "challenges" | "refusedNames">;
   readonly zones: () => readonly string[];
   readonly watchdog: Pick<Watchdog, "isWithheld">;
   readonly leadership: Pick<Leadership, "isLeading">;
@@ -135,6 +135,9 @@ export class Instrumentation implements GslbObserver {
       },
       get differences() {
         return [...parts.differences.zones].map(([zone, { summary }]) => [zone, summary] as const);
+      },
+      get refusedNames() {
+        return parts.publisher.refusedNames;
       },
       get challenges() {
         return parts.publisher.challenges;

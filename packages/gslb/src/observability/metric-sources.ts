@@ -42,6 +42,7 @@ export interface BalancerReadings {
   readonly drains?: Iterable<readonly [zone: string, drains: readonly Drain[]]>;
   /** The lasting differences between this cluster's answers and its peers', by zone. */
   readonly differences?: Iterable<readonly [zone: string, differences: readonly PeerDifference[]]>;
+  readonly refusedNames?: Iterable<readonly [key: string, count: number]>;
   readonly challenges?: readonly ExplainedChallenge[];
   readonly witnesses?: readonly WitnessState[];
   /** The names of the operator's own CRDs that do not exist. */

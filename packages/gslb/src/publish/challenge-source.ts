@@ -15,6 +15,7 @@ export interface ChallengeSource {
   readonly explained: readonly ExplainedChallenge[];
   names(): Iterable<string>;
   setsOf(name: string, index: RecordIndex): readonly RecordSet[];
+  publish(name: string): void;
   startReporting(): void;
   takeStaleKeys(): readonly string[];
   prepare(key: string, found: IndexedEndpoint | undefined, index: RecordIndex): Steps<ScreenedSource>;

@@ -1,4 +1,5 @@
 import type { ObjectChange } from "./object-change.ts";
+import type { UnindexedStates } from "./unindexed-states.ts";
 
 /** Changes that reach the zones in one update, as when hosts move between objects. */
 export class ChangeGroup {
@@ -33,6 +34,22 @@ export class ChangeGroup {
     for (const change of changes.values()) this.add(change);
     for (const group of earlier) this.earlier.add(group);
     for (const [key, count] of awaited) this.awaited.set(key, count);
+  }
+
+  /** Waits for the states that these objects have now. Later ones do not count, so that churn cannot starve the group. */
+  waitFor(keys: readonly string[], unindexed: UnindexedStates): void {
+    for (const key of keys) this.awaited.set(key, unindexed.countOf(key));
+  }
+
+  /** Adds the changes that the group was waiting for. */
+  onIndexed(changes: readonly ObjectChange[], unindexed: UnindexedStates): void {
+    for (const [key, count] of this.awaited) {
+      const change = changes.find((each) => each.key === key);
+      if (change?.isPeerOnly === false) this.add(change);
+      const left = Math.min(change === undefined ? count : count - 1, unindexed.countOf(key));
+      if (left === 0) this.awaited.delete(key);
+      else this.awaited.set(key, left);
+    }
   }
 
   includes(key: string): boolean {

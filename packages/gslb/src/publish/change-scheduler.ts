@@ -1,15 +1,15 @@
 import type { Runtime } from "@meridian/runtime";
-import { getOrInsert } from "@meridian/runtime/internal";
+import { challengePrefix } from "../decide/acme-challenge.ts";
 import { labelCount } from "../resources/record-cost.ts";
 import { namespaceOf, SlicedWork } from "../tasks/sliced-work.ts";
 import { finish, type Steps } from "../tasks/steps.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
-import { canonicalOwner } from "./canonical-text.ts";
 import type { ChallengeSource } from "./challenge-source.ts";
 import type { IndexedEndpoint } from "./indexed-endpoint.ts";
 import { ObjectChange } from "./object-change.ts";
 import type { RecordIndex, RecordSource } from "./record-index.ts";
 import { expandedBytes } from "./record-size.ts";
+import { UnindexedStates } from "./unindexed-states.ts";
 import { UpdateQueue } from "./update-queue.ts";
 import { ZoneBuilds, type ZoneBuildsOptions } from "./zone-builds.ts";
 
@@ -45,8 +45,6 @@ export class ChangeScheduler {
   /** The objects that are being compared with the index in slices, with the result once there is one. */
   readonly #preparing = new Map<string, ObjectState | undefined>();
   readonly #builds: ZoneBuilds;
-  /** The names of the deferred objects that the current batch has read. */
-  readonly #latestNames = new Map<string, ReadonlySet<string>>();
   /** The work since the last pause: the records of queued objects, and the time for all changes. */
   #used = { records: 0, ms: 0 };
   #isPaused = false;
@@ -61,8 +59,6 @@ export class ChangeScheduler {
     this.#builds = new ZoneBuilds(runtime.clock, {
       ...options,
       slices: this.#slices,
-      counterpartsOf: (change) => this.#counterpartsOf(change),
-      unindexedCount: (key) => Number(this.#preparing.has(key)) + Number(this.#dirtyObjects.has(key)),
       onBuildEnd: () => this.scheduleFlush(),
     });
   }
@@ -156,8 +152,10 @@ export class ChangeScheduler {
     const challengeNames = new Set(challenges?.update(this.#index, namesOf(changes)));
     enqueueStale();
     if (isUnsliced) this.#builds.finish(changes, challengeNames);
-    else this.#builds.add(changes, challengeNames);
-    this.#latestNames.clear();
+    else {
+      const unindexed = [...this.#preparing.keys(), ...this.#dirtyObjects];
+      this.#builds.add(changes, challengeNames, new UnindexedStates(unindexed, this.#options));
+    }
     if (this.#prepared().length > 0 || [...this.#dirtyObjects].some((key) => !this.#isBusy(key)))
       this.scheduleFlush();
     this.#used.ms += clock.monotonicMs() - startedMs;
@@ -219,24 +217,6 @@ export class ChangeScheduler {
     };
   }
 
-  #counterpartsOf(change: ObjectChange): readonly string[] {
-    const deferred = new Set([...this.#preparing.keys(), ...this.#dirtyObjects]);
-    if (deferred.size === 0) return [];
-    const sharing = new Set<string>();
-    const removed: string[] = [];
-    for (const name of change.names) {
-      const others = this.#index.claimsAt(name).filter(({ key }) => key !== change.key);
-      if (others.length > 0 && change.waitsAt(name)) for (const { key } of others) sharing.add(key);
-      if (change.removes(name)) removed.push(name);
-    }
-    const isTaking = (key: string): boolean => {
-      const latest = getOrInsert(this.#latestNames, key, () => ownersOf(this.#options.read(key)));
-      return removed.some((name) => latest.has(name));
-    };
-    // That includes the object itself: a name may have returned to it before another owner was indexed.
-    return [...deferred].filter((key) => sharing.has(key) || (removed.length > 0 && isTaking(key)));
-  }
-
   /** Adds an object's change to `changes`. @returns the work done, in records */
   #indexObject(
     key: string,
@@ -252,15 +232,11 @@ export class ChangeScheduler {
   }
 }
 
-function ownersOf(found: IndexedEndpoint | undefined): ReadonlySet<string> {
-  return new Set(found?.source.records.map(({ dnsName = "" }) => canonicalOwner(dnsName)));
-}
-
 function namesOf(changes: readonly ObjectChange[]): ReadonlySet<string> {
   return changes.length === 1 ? changes[0]!.names : new Set(changes.flatMap(({ names }) => [...names]));
 }
 
-/** The number of an object's records. A record with many targets, much text or a deep name counts as several. */
+/** The number of an object's records. An ACME challenge, or a record with many targets, much text or a deep name, counts as several. */
 function sizeOf(found: IndexedEndpoint | undefined): number {
   const records = found?.source.records ?? [];
   if (records.length > unslicedRecordsMax) return records.length;
@@ -272,6 +248,7 @@ function sizeOf(found: IndexedEndpoint | undefined): number {
       (targets?.length ?? 0) / 4,
       expandedBytes(recordType, record) / 1_000,
       labelCount(dnsName) / 8,
+      dnsName.startsWith(challengePrefix) ? 5 : 0,
     );
     // No caller distinguishes larger sizes.
     if (size > unslicedRecordsMax) break;

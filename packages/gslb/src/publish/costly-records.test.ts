@@ -29,7 +29,7 @@ async function openFixture() {
     zones: () => [origin],
     owners: { revision: 0, of: () => undefined, below: () => [] },
     peers: { of: () => [] },
-    events: new ChallengeEvents({ record() {} }),
+    events: new ChallengeEvents({ record() {} }, { warn() {} }),
   });
   const fixture = createPublisherFixture(undefined, challenges);
   const { publisher, simulation, authority } = fixture;
@@ -37,7 +37,7 @@ async function openFixture() {
   publisher.open();
   const settle = (): Promise<void> => simulation.run({ untilMs: simulation.nowMs + 1000 });
   await settle();
-  return { ...fixture, settle, zone: authority.zone(origin)! };
+  return { ...fixture, challenges, settle, zone: authority.zone(origin)! };
 }
 
 test("an object is not read again for each of its invalid entries", async (t) => {
@@ -87,7 +87,10 @@ for (const [shape, records] of Object.entries({
       zone.recordSetsOf(app).map(({ type }) => type),
       ["MX"],
     );
-    assert.match(notes.join(), /^tenant\/a app.* spec.endpoints for this name are too large; use fewer/);
+    assert.match(
+      notes.join(),
+      /^tenant\/a app.* spec.endpoints for this name are too large \(over about 400 kB\); use fewer/,
+    );
   });
 
 test("a name keeps full record sets of the common types", async () => {
@@ -157,4 +160,45 @@ test("the memory of deleted records is released", async () => {
   put("tenant/a", undefined);
   await settle();
   assert.ok(zone.tree.usedOctets < 100_000 && zone.recordSetsOf(app).length === 1);
+});
+
+test("refused names are counted, and logged once for each change to their object", async () => {
+  const { put, settle, publisher, warnings } = await openFixture();
+  put(
+    "tenant/a",
+    times(30, (at) => record(`h${at}.${origin}`, "A", ["x"])),
+  );
+  await settle();
+  assert.deepEqual(publisher.refusedNames, [["tenant/a", 30]]);
+  assert.deepEqual(warnings, [
+    { dnsEndpoint: "tenant/a", problem: `h0.${origin} A has invalid targets, which are ignored: "x"` },
+  ]);
+  put("tenant/a", undefined);
+  await settle();
+  assert.deepEqual(publisher.refusedNames, []);
+});
+
+test("the message for a very long name is short, and keeps its reason", async () => {
+  const { put, settle, notes } = await openFixture();
+  put("tenant/a", [record(`${"x".repeat(50_000)}.${origin}`, "A", [address(0)])]);
+  await settle();
+  assert.match(
+    notes.join("\n"),
+    /^tenant\/a x{500}\.\.\.x+\.cloud\.example\.com A cannot be served: .+; shorten it$/,
+  );
+});
+
+test("a failover does not wait while many challenges are built and published", async () => {
+  const { put, settle, zone, challenges } = await openFixture();
+  let published = 0;
+  challenges.on("metadata", () => (published += 1));
+  const seen: number[] = [];
+  zone.observe(() => seen.push(published));
+  put(
+    "tenant/a",
+    times(150, (at) => record(`_acme-challenge.h${at}.${origin}`, "TXT", ["v"])),
+  );
+  put("own/app", [record(app, "A", [address(0)])]);
+  await settle();
+  assert.deepEqual(seen, [0, 150]);
 });

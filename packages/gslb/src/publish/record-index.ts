@@ -371,8 +371,9 @@ function oversizedClaims(claims: Claim[]): ReadonlySet<Claim> {
   return oversized;
 }
 
-function sizeProblem({ name, type }: Claim): string {
-  return `${name} ${type} cannot be served: the entries of spec.endpoints for this name are too large; use fewer or shorter targets and labels, or fewer record types`;
+function sizeProblem({ name, type, isOwn, isPeerOnly }: Claim): string {
+  const limitKB = (isOwn || isPeerOnly ? hostBytesMax : nameBytesMax) / 1_000;
+  return `${name} ${type} cannot be served: the entries of spec.endpoints for this name are too large (over about ${limitKB} kB); use fewer or shorter targets and labels, or fewer record types`;
 }
 
 /** The cover's claim, unless it is rejected. */

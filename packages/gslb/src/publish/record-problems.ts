@@ -31,10 +31,25 @@ export class RecordProblems extends EventEmitter<RecordProblemsEvents> {
     for (const key of changed) this.emit("change", key);
   }
 
+  /** For each object, the number of its names that have a problem. */
+  get counts(): readonly (readonly [key: string, count: number])[] {
+    return Array.from(this.#byKey, ([key, { size }]) => [key, size]);
+  }
+
   /** The problems of one object, or those of its fallback names, sorted by name so that every replica reports the same. */
   of(key: string, about?: EndpointProblem["about"]): readonly RecordRefusal[] {
     return [...(this.#byKey.get(key) ?? [])]
       .flatMap(([name, problem]) => (problem.about === about ? { name, message: problem.message } : []))
       .sort((a, b) => (a.name < b.name ? -1 : 1));
   }
+}
+
+/** About what an event holds. */
+const messageLengthMax = 1_000;
+
+/** Cuts the middle of a message, because it starts with a name of any length and ends with the remedy. */
+export function shortMessage(message: string): string {
+  if (message.length <= messageLengthMax) return message;
+  // Unlike a concatenation, the result of `join` does not keep the long string in memory.
+  return [message.slice(0, messageLengthMax / 2), message.slice(-messageLengthMax / 2)].join("...");
 }

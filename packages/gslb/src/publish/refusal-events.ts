@@ -1,5 +1,6 @@
 import { hash } from "node:crypto";
 import type { EventRecorder } from "@meridian/controller";
+import type { Logger } from "@meridian/runtime";
 import { getOrInsert } from "@meridian/runtime/internal";
 import type { DnsEndpoint } from "../resources/dns-endpoint.ts";
 import { identityOf, type IndexedEndpoint } from "./indexed-endpoint.ts";
@@ -7,6 +8,7 @@ import type { EndpointProblem, RecordIndex } from "./record-index.ts";
 
 export interface RefusalEventsOptions {
   readonly events: Pick<EventRecorder, "record">;
+  readonly log: Pick<Logger, "warn">;
   readonly index: Pick<RecordIndex, "sizeOf">;
   readonly read: (key: string) => IndexedEndpoint | undefined;
 }
@@ -14,7 +16,7 @@ export interface RefusalEventsOptions {
 /** How many messages are remembered per object, in addition to one per record set. Beyond that, an event may be repeated. */
 const spareMessages = 8;
 
-/** Records one event for each new problem of an object's records. */
+/** Records one event for each new problem of an object's records, and logs the first after each change to the object. */
 export class RefusalEvents {
   readonly #options: RefusalEventsOptions;
   /** Hashes, because a message can quote a name of any length. */
@@ -27,7 +29,7 @@ export class RefusalEvents {
   }
 
   report({ key, message }: EndpointProblem): void {
-    const { events, index, read } = this.#options;
+    const { events, log, index, read } = this.#options;
     const reported = getOrInsert(this.#reported, key, () => new Set<string>());
     const id = hash("sha256", message, "binary");
     if (reported.has(id)) return;
@@ -35,7 +37,10 @@ export class RefusalEvents {
     reported.add(id);
     const object = this.#objects.get(key) ?? read(key)?.object;
     if (object === undefined) return;
-    if (!this.#objects.has(key)) this.#objects.set(key, identityOf(object));
+    if (!this.#objects.has(key)) {
+      this.#objects.set(key, identityOf(object));
+      log.warn("a DNSEndpoint has records that are not served", { dnsEndpoint: key, problem: message });
+    }
     events.record(object, { type: "Warning", reason: "RecordRefused", message });
   }
 

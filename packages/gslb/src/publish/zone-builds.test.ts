@@ -40,6 +40,7 @@ async function openFixture() {
       await settle();
     }
     stop();
+    await settle();
   };
   const contents = () =>
     [origin, `_localtargets.${origin}`]
@@ -172,3 +173,23 @@ test("in any interleaving, changes are served whole and in order, and a moving h
   });
   await fc.assert(property, { seed: 1, numRuns: 12, endOnFailure: true });
 });
+
+for (const last of ["own-a/first", "own-c/third"])
+  test(`a host that moves on to ${last} before its second owner is indexed is always answered`, async () => {
+    for (const steps of [0, 4, 8, 12, 16]) {
+      const { put, settle, zone, versionOf, interleave } = await openFixture();
+      const write = (key: string, version: number, ...records: readonly DnsEndpointRecord[]) =>
+        put(key, [...many(key.slice(6), unslicedRecordsMax + 1, version), ...records]);
+      write("own-a/first", 1, a("app", 1));
+      await settle();
+      const seen: number[] = [];
+      zone.observe(() => seen.push(versionOf("app")));
+      await interleave([
+        () => write("own-b/second", 1),
+        () => (write("own-a/first", 1), write("own-b/second", 2, a("app", 2))),
+        ...pause(steps),
+        () => (write("own-b/second", 3), write(last, 3, a("app", 3))),
+      ]);
+      assert.deepEqual([seen.includes(0), seen.at(-1)], [false, 3]);
+    }
+  });

@@ -7,6 +7,7 @@ import { finish, type Steps } from "../tasks/steps.ts";
 import { ChangeGroup } from "./change-group.ts";
 import { ObjectChange } from "./object-change.ts";
 import { byAge, type Claim, type RecordIndex } from "./record-index.ts";
+import type { UnindexedStates } from "./unindexed-states.ts";
 
 export interface BuildOptions {
   /** The claims to build a name from, if the index has changes to it that must not be visible yet. */
@@ -25,10 +26,6 @@ export interface ZoneBuildsOptions {
   readonly slices: SlicedWork;
   /** Builds names from the index. */
   readonly build: (names: Iterable<string>, options: BuildOptions) => Steps;
-  /** The objects that are not indexed yet, and may give a name to this change or take one from it. */
-  readonly counterpartsOf: (change: ObjectChange) => readonly string[];
-  /** How many states of an object have yet to be indexed. */
-  readonly unindexedCount: (key: string) => number;
   readonly onServed: (key: string) => void;
   /** A sliced build has ended, so `add` may have work to do. */
   readonly onBuildEnd: () => void;
@@ -40,6 +37,8 @@ export const unslicedNamesMax = 400;
 const unslicedLabelsMax = 8_000;
 /** So is one with more data at its names, as `expandedBytes` counts it. */
 const unslicedBytesMax = 200_000;
+/** The same for names with ACME challenges, whose long text is also built for the local view. */
+const unslicedChallengesMax = 50;
 /** Each change that joins a group can make it wait for more. After this long, all pending changes are built at once. */
 export const waitMsMax = 30_000;
 
@@ -77,19 +76,26 @@ export class ZoneBuilds {
   }
 
   /** Takes the changes that were just indexed, and the names at which ACME challenges have changed with them. */
-  add(changes: readonly ObjectChange[], challengeNames: Set<string>): void {
+  add(changes: readonly ObjectChange[], challengeNames: Set<string>, unindexed: UnindexedStates): void {
     for (const group of this.#groups) {
       for (const { names } of changes) group.invalidate(names);
       group.invalidate(challengeNames);
-      this.#updateAwaited(group, changes);
     }
     for (const change of changes) if (change.isPeerOnly) this.#releaseToPeerOnly(change);
+    const awaiting = this.#waiting.filter(({ awaited }) => awaited.size > 0);
+    for (const group of awaiting) group.onIndexed(changes, unindexed);
+    // A host may have moved on to a third object meanwhile.
+    const released = awaiting.flatMap((group) => (group.awaited.size > 0 ? [] : [...group.changes.values()]));
+    for (const change of released) {
+      const takers = unindexed.takersFrom(change);
+      if (takers.length > 0) this.#defer([change], takers).waitFor(takers, unindexed);
+    }
     const immediate = new Set(changes);
     for (const change of changes) {
       if (change.isPeerOnly) continue;
-      const counterparts = this.#options.counterpartsOf(change);
+      const counterparts = [...unindexed.giversTo(change), ...unindexed.takersFrom(change)];
       if (counterparts.length === 0 && !this.#isLarge(change.names)) continue;
-      this.#defer([change], counterparts);
+      this.#defer([change], counterparts).waitFor(counterparts, unindexed);
       immediate.delete(change);
     }
     this.#deferBlocked(immediate);
@@ -109,16 +115,6 @@ export class ZoneBuilds {
     return [...this.#groups].filter(({ state }) => state === "waiting");
   }
 
-  #updateAwaited(group: ChangeGroup, changes: readonly ObjectChange[]): void {
-    for (const [key, count] of group.awaited) {
-      const change = changes.find((each) => each.key === key);
-      if (change !== undefined) group.add(change);
-      const left = Math.min(change === undefined ? count : count - 1, this.#options.unindexedCount(key));
-      if (left === 0) group.awaited.delete(key);
-      else group.awaited.set(key, left);
-    }
-  }
-
   /** A host that only peers declare fails over at once, even while its former Gslb is still being removed. */
   #releaseToPeerOnly({ names }: ObjectChange): void {
     for (const group of this.#groups)
@@ -127,7 +123,7 @@ export class ZoneBuilds {
   }
 
   /** Puts changes into one group, together with the waiting groups that they depend on. */
-  #defer(changes: readonly ObjectChange[], counterparts: readonly string[] = []): void {
+  #defer(changes: readonly ObjectChange[], counterparts: readonly string[] = []): ChangeGroup {
     const related = [...this.#groups].filter(
       (group) =>
         changes.some((change) => group.blocks(change)) || counterparts.some((key) => group.includes(key)),
@@ -140,7 +136,7 @@ export class ZoneBuilds {
       else if (other !== group && this.#groups.delete(other)) group.absorb(other);
     }
     for (const change of changes) group.add(change);
-    for (const key of counterparts) group.awaited.set(key, this.#options.unindexedCount(key));
+    return group;
   }
 
   /** Repeats, because each deferred change can block others. */
@@ -170,7 +166,8 @@ export class ZoneBuilds {
     for (const name of names) if (this.#pendingAt(name).length > 0) names.delete(name);
     const causes = changes.filter((change) => change.names.size > 0);
     const areAllDeferred = causes.length > 0 && !causes.some((change) => immediate.has(change));
-    if (names.size === 0 || (!areAllDeferred && !this.#isLarge(names))) return names;
+    const isLarge = names.size > unslicedChallengesMax || this.#isLarge(names);
+    if (names.size === 0 || !(areAllDeferred || isLarge)) return names;
     const deferred = causes.filter(
       (change) => !immediate.has(change) || !(change.isOfGslb || change.isPeerOnly),
     );

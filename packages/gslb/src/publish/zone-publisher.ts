@@ -37,7 +37,7 @@ import type { IndexedEndpoint } from "./indexed-endpoint.ts";
 import { LiveZone } from "./live-zone.ts";
 import { LocalView } from "./local-view.ts";
 import { RecordIndex, type DeclaredPolicy, type EndpointProblem, type RecordSource } from "./record-index.ts";
-import type { RecordProblems } from "./record-problems.ts";
+import { shortMessage, type RecordProblems } from "./record-problems.ts";
 import { RefusalEvents } from "./refusal-events.ts";
 import { reservedSubtree } from "./reserved-names.ts";
 import type { SerialStore } from "./serial-store.ts";
@@ -115,7 +115,7 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
     this.#options = options;
     this.#index = new RecordIndex(options.answerModes);
     const { tasks, challenges, read, events } = options;
-    this.#refusals = new RefusalEvents({ events, read, index: this.#index });
+    this.#refusals = new RefusalEvents({ events, log: runtime.log, read, index: this.#index });
     this.#changes = new ChangeScheduler(runtime, {
       tasks,
       challenges,
@@ -246,6 +246,11 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
     return this.#options.challenges?.explained ?? [];
   }
 
+  /** See `RecordProblems.counts`. */
+  get refusedNames(): RecordProblems["counts"] {
+    return this.#options.problems.counts;
+  }
+
   zoneOf(host: string): Zone | undefined {
     const origin = zoneOf(host, this.#zones.keys());
     return origin === undefined ? undefined : this.#zones.get(origin)?.zone;
@@ -328,6 +333,7 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
 
   #buildName(name: string, changes: ZoneChanges, { claimsAt, sliced }: BuildOptions): void {
     sliced?.stale.delete(name);
+    this.#options.challenges?.publish(name);
     const origin = zoneOf(name, this.#zones.keys());
     const published = this.#zones.get(origin ?? "");
     if (origin === undefined || published === undefined) return this.#report(name, []);
@@ -444,15 +450,17 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
       else changes.set(owner, kept.length < sets.length ? kept : []);
       const claims = this.#index.claimsAt(owner);
       const key = (claims.find((claim) => claim.type === type) ?? claims[0])?.key;
-      if (key !== undefined)
+      // An invalid name is rejected a second time, without a type.
+      if (key !== undefined && sets.length > 0)
         this.#report(owner, [{ key, message: `${owner} ${type} cannot be served: ${message}` }]);
     }
   }
 
   /** Records a name's current problems, with one event for each new one. */
   #report(name: string, problems: readonly EndpointProblem[]): void {
-    this.#options.problems.set(name, problems);
-    for (const problem of problems) this.#refusals.report(problem);
+    const shortened = problems.map((problem) => ({ ...problem, message: shortMessage(problem.message) }));
+    this.#options.problems.set(name, shortened);
+    for (const problem of shortened) this.#refusals.report(problem);
   }
 }
 

@@ -1,5 +1,5 @@
 import { Authority } from "@meridian/dns";
-import { silentLogger } from "@meridian/runtime";
+import { silentLogger, type LogFields } from "@meridian/runtime";
 import { Simulation } from "@meridian/runtime/sim";
 import type { AnswerModes } from "../decide/answer-modes.ts";
 import { PeerViews } from "../peers/peer-views.ts";
@@ -19,6 +19,7 @@ export interface PublisherFixture {
   readonly publisher: ZonePublisher;
   readonly objects: Map<string, readonly DnsEndpointRecord[]>;
   readonly notes: string[];
+  readonly warnings: readonly LogFields[];
   readonly put: (key: string, records: readonly DnsEndpointRecord[] | undefined) => void;
 }
 
@@ -27,7 +28,13 @@ export function createPublisherFixture(
   answerModes?: AnswerModes,
   challenges?: ChallengeSource,
 ): PublisherFixture {
-  const simulation = new Simulation({ seed: 1 });
+  const warnings: LogFields[] = [];
+  const simulation = new Simulation({
+    seed: 1,
+    onLog({ level, fields }) {
+      if (level === "warn") warnings.push(fields);
+    },
+  });
   const { runtime } = simulation.node({ name: "eu", addresses: ["10.0.0.1"] });
   const authority = new Authority({ random: runtime.random });
   const tasks = new TaskScope(silentLogger);
@@ -89,5 +96,5 @@ export function createPublisherFixture(
     else objects.set(key, records);
     publisher.touch(key);
   };
-  return { simulation, authority, publisher, objects, notes, put };
+  return { simulation, authority, publisher, objects, notes, warnings, put };
 }

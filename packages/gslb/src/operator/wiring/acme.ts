@@ -27,7 +27,7 @@ export function assembleChallenges(runtime: Runtime, config: OperatorConfig, inp
     zones,
     owners,
     peers: peerChallenges,
-    events: new ChallengeEvents(inputs.events),
+    events: new ChallengeEvents(inputs.events, runtime.log),
   });
 
   const onOwnersChange = (): void => {
