@@ -5,9 +5,8 @@ import { silentTracer, type Runtime, type Span, type Tracer } from "@meridian/ru
 import { serversOf, type GslbAdmission, type OverBudget } from "../budget/gslb-admission.ts";
 import type { GslbsWithGrace } from "../cache/gslbs-with-grace.ts";
 import { areSameRecords, comparePlans } from "../decide/cluster-change.ts";
-import { parseGslbPolicy, type GslbPolicy } from "../decide/gslb-policy.ts";
+import { parseGslbPolicy } from "../decide/gslb-policy.ts";
 import type { GslbSnapshot, ServiceRef } from "../decide/gslb-snapshot.ts";
-import type { HostPlan } from "../decide/host-plan.ts";
 import { storedHosts } from "../decide/host-records.ts";
 import { planInSteps, replanRecords, type PlanOptions } from "../decide/plan-gslb.ts";
 import { recordDecisions, type LatestPlan } from "../decide/record-decisions.ts";
@@ -18,7 +17,6 @@ import {
 } from "../ingresses/embedded-ingress-controller.ts";
 import { canonicalName, zoneOf } from "../names/dns-name.ts";
 import { balancedHostProblem } from "../protocol/local-targets-name.ts";
-import { publishedPolicyText } from "../protocol/policy-text.ts";
 import { gslbRecordSource, type IndexedEndpoint } from "../publish/indexed-endpoint.ts";
 import type { ReferenceSource } from "../references/reference-source.ts";
 import type { ResolutionCost } from "../references/resolution-cost.ts";
@@ -41,7 +39,8 @@ import { DecodedObjects } from "./decoded-objects.ts";
 import type { GslbObserver } from "./gslb-observer.ts";
 import { HostClaims } from "./host-claims.ts";
 import { OutdatedAnswers } from "./outdated-answers.ts";
-import { ReconcileScheduler, unthrottledHosts } from "./reconcile-scheduler.ts";
+import { PlanSlicing } from "./plan-slicing.ts";
+import { ReconcileScheduler } from "./reconcile-scheduler.ts";
 import { ReferenceIndex } from "./reference-index.ts";
 import { ResolutionSlots } from "./resolution-slots.ts";
 import { ServedPlans, type KnownPlan } from "./served-plans.ts";
@@ -77,10 +76,6 @@ export interface GslbControllerOptions {
 const sliceRetryMs = 5_000;
 /** The delay after it found no free slot in `ResolutionSlots`. */
 const slotRetryMs = 1_000;
-/** A plan of few hosts continues in slices once their `sizeOf` exceeds this, which takes a few milliseconds. */
-const unslicedSizeMax = 2_000;
-/** So does a plan of dozens of hosts after this long. New hosts take several times longer than known ones. */
-const unslicedMsMax = 20;
 
 /** If the Gslb exceeds the budget, `gslb.status` and `resolved` have only the hosts that it may keep. */
 interface AdmittedGslb extends ResolvedGslb {
@@ -111,6 +106,7 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
   readonly #options: GslbControllerOptions;
   readonly #tracer: Tracer;
   readonly #scheduler: ReconcileScheduler;
+  readonly #slicing: PlanSlicing;
   readonly #startup: StartupAllowance;
   readonly #writer: GslbWriter;
   readonly #ingresses: EmbeddedIngressController;
@@ -125,7 +121,7 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
     // Runs before the records are published, so that peers never see a host's new targets with its old standing.
     onHost: (plan, { policy }) => {
       const { host, standing } = plan;
-      this.#plannedSize += sizeOf(plan, policy);
+      this.#slicing.onHostPlanned(plan, policy);
       if (standing !== undefined) this.#options.hostStates?.set(host, standing, policy);
     },
   };
@@ -135,8 +131,6 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
   readonly #interrupted = new Set<string>();
   /** The Gslb whose hosts are being registered with the peers. It is planned next, so it need not be enqueued. */
   #aboutToPlan: string | undefined;
-  /** The size of the hosts that were planned since `#sliceIfLarge` last began. */
-  #plannedSize = 0;
 
   constructor(runtime: Pick<Runtime, "clock" | "log">, options: GslbControllerOptions) {
     super();
@@ -144,6 +138,7 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
     this.#options = options;
     this.#clock = runtime.clock;
     this.slices = new SlicedWork(runtime, "gslb-slices");
+    this.#slicing = new PlanSlicing(runtime.clock, this.slices);
     this.#startup = new StartupAllowance(runtime);
     this.#tracer = options.tracer ?? silentTracer;
     const isQueueEmpty = (): boolean => this.controller.counts.queued === 0;
@@ -161,7 +156,7 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
       exists: (key) => this.#activeGslb(key) !== undefined,
       hostCount: (key) => {
         const count = this.#plans.get(key)?.plan.hosts.length ?? 0;
-        return this.#isSliced(count) ? 0 : count;
+        return this.#slicing.isSliced(count) ? 0 : count;
       },
       publish: (key) => this.emit("records", key),
     });
@@ -214,11 +209,7 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
     const steps = this.#unlessStored(latest, gslb, stored);
     const job = `${key} stored`;
     this.slices.cancel(job);
-    const { hosts, policy } = latest.plan;
-    const isLarge =
-      this.#isSliced(hosts.length) ||
-      hosts.reduce((sum, host) => sum + sizeOf(host, policy.policy), 0) > unslicedSizeMax;
-    if (isLarge && this.slices.isRunning) this.slices.start(job, steps);
+    if (this.#slicing.isPlanSliced(latest.plan)) this.slices.start(job, steps);
     else finish(steps);
   }
 
@@ -308,9 +299,9 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
         // A deleted Gslb's own health depends on its peers.
         if (hasHealthChanged || graceOf(latest?.gslb) !== undefined) return this.#reconcile(key);
         if (latest === undefined || this.#waitsForSlices(key)) return;
-        const isSliced = this.#isSliced(latest.plan.hosts.length);
+        const isSliced = this.#slicing.isSliced(latest.plan.hosts.length);
         const answer = this.#answer(key, latest);
-        const steps = isSliced ? answer : this.#sliceIfLarge(answer, latest.plan.hosts.length);
+        const steps = isSliced ? answer : this.#slicing.sliceIfLarge(answer, latest.plan.hosts.length);
         if (isSliced || steps.next().done !== true) this.slices.start(key, this.#thenPublish(key, steps));
       }),
     );
@@ -372,23 +363,12 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
     // Throttle before planning, so that a failing Gslb is throttled too.
     this.#scheduler.throttle(key, hostCount);
     const isSliced =
-      this.#isSliced(Math.max(hostCount, this.#trackedHosts.countOf(key))) ||
+      this.#slicing.isSliced(Math.max(hostCount, this.#trackedHosts.countOf(key))) ||
       admitted.resolved.reads.cost.isHigh;
     if (isSliced) yield;
     const span = this.#tracer.start("Reconcile", { "k8gb.gslb": key });
     const steps = tracedSteps(span, this.#planAndPublish(admitted, span));
-    yield* isSliced ? steps : this.#sliceIfLarge(steps, hostCount);
-  }
-
-  /** Does not yield until the plan turns out to be large or slow. That also depends on peers, and on what has changed. */
-  *#sliceIfLarge(steps: Steps, hostCount: number): Steps {
-    this.#plannedSize = 0;
-    const deadlineMs = this.#clock.monotonicMs() + unslicedMsMax;
-    const isLarge = (): boolean =>
-      this.#plannedSize > unslicedSizeMax ||
-      (hostCount > unthrottledHosts && this.#clock.monotonicMs() > deadlineMs);
-    while (!isLarge() || !this.slices.isRunning) if (steps.next().done === true) return;
-    yield* steps;
+    yield* isSliced ? steps : this.#slicing.sliceIfLarge(steps, hostCount);
   }
 
   /** A Gslb is never planned twice at a time, so an older plan cannot replace a newer one. It is enqueued again instead. */
@@ -396,10 +376,6 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
     // The delay lets other work run between publishing a large plan and resolving the next.
     const enqueue = (): void => this.controller.enqueueAfter(key, 1);
     return this.slices.afterwards(key, enqueue) && this.#activeGslb(key) !== undefined;
-  }
-
-  #isSliced(hostCount: number): boolean {
-    return hostCount > unslicedHostsMax && this.slices.isRunning;
   }
 
   *#thenPublish(key: string, steps: Steps): Steps {
@@ -420,7 +396,7 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
       ? yield* resolveInSteps(gslb, this.#options.cache, cost)
       : this.#resolveAtStartup(gslb);
     const requested = { gslb, resolved };
-    const isSliced = this.#isSliced(serversOf(gslb, requested.resolved).length);
+    const isSliced = this.#slicing.isSliced(serversOf(gslb, requested.resolved).length);
     if (isSliced) yield;
     const overBudget = this.#checkBudget(requested);
     const admitted = { ...(overBudget?.limit(requested) ?? requested), requested, overBudget };
@@ -617,7 +593,7 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
   #onDeleted(key: string): void {
     this.slices.cancel(key);
     const job = `${key} deleted`;
-    const isLarge = this.#isSliced(this.#trackedHosts.countOf(key));
+    const isLarge = this.#slicing.isSliced(this.#trackedHosts.countOf(key));
     if (!isLarge && !this.#mustWaitForNextOwner(key, [])) this.#forget(key);
     else if (!this.slices.has(job)) this.slices.start(job, this.#forgetUnlessRecreated(key));
   }
@@ -626,7 +602,7 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
     yield;
     // A large Gslb's records stay until peer-only records can replace them.
     // If it is recreated meanwhile, its plan is queued behind this job.
-    if (this.#activeGslb(key) === undefined && this.#isSliced(this.#trackedHosts.countOf(key))) {
+    if (this.#activeGslb(key) === undefined && this.#slicing.isSliced(this.#trackedHosts.countOf(key))) {
       this.#releaseHosts(key);
       yield* this.#trackedHosts.retain(key, new Set());
     }
@@ -653,14 +629,6 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
     this.#writer.forget(key);
     this.#plans.delete(key);
   }
-}
-
-/** The work of planning a host, in addresses. A policy counts by its length. */
-function sizeOf({ exposed, filteredOut = [], views }: HostPlan, policy: GslbPolicy | undefined): number {
-  let size =
-    exposed.A.length + exposed.AAAA.length + filteredOut.length + publishedPolicyText(policy).length / 16;
-  for (const { targets, policyText = "" } of views) size += targets.length + policyText.length / 64;
-  return size;
 }
 
 /** Ends the span when the steps finish, throw or are cancelled. */
