@@ -1,4 +1,5 @@
 import type { EventRecorder } from "@meridian/controller";
+import { getOrInsert } from "@meridian/runtime/internal";
 import type { IndexedEndpoint } from "../publish/indexed-endpoint.ts";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import { nameBytes } from "../resources/record-cost.ts";
@@ -50,9 +51,13 @@ export class EndpointAdmission {
   }
 }
 
+/** The sizes of DNSEndpoints that no Gslb controls. Each is read several times for one change. */
+const knownBytes = new WeakMap<readonly DnsEndpointRecord[], number>();
+
 export function demandOf({ source: { since, records, isOwn }, object }: IndexedEndpoint): Demand {
   const { namespace = "", name = "" } = object.metadata;
-  const bytes = records.reduce((sum, record) => sum + entryBytes(record, isOwn), 0);
+  const count = (): number => records.reduce((sum, record) => sum + entryBytes(record, isOwn), 0);
+  const bytes = isOwn ? count() : getOrInsert(knownBytes, records, count);
   return { kind: "DNSEndpoint", namespace, name, since, bytes, heldBytes: 0 };
 }
 

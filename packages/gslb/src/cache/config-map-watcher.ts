@@ -13,6 +13,8 @@ export interface ConfigMapWatcherOptions {
 export class ConfigMapWatcher extends EventEmitter<{ change: [] }> {
   /** Resolves once they have been listed, or RBAC has forbidden it. */
   readonly loaded: Promise<void>;
+  readonly #namespace: string;
+  readonly #metadata: ReadonlyMap<string, ConfigMap["metadata"]>;
   readonly #informer: Informer<ConfigMap>;
 
   constructor(
@@ -32,6 +34,8 @@ export class ConfigMapWatcher extends EventEmitter<{ change: [] }> {
         if (isForbidden(error)) onForbidden();
       },
     });
+    this.#namespace = namespace;
+    this.#metadata = this.#informer.addSummaries("metadata", ({ metadata }) => metadata);
     const changed = (): void => void this.emit("change");
     const { synced } = this.#informer.addHandler({
       onAdd: (_object, { initial }) => (initial ? undefined : changed()),
@@ -43,6 +47,15 @@ export class ConfigMapWatcher extends EventEmitter<{ change: [] }> {
 
   get objects(): readonly ConfigMap[] {
     return this.#informer.lister.list();
+  }
+
+  /** Unlike `objects`, this decodes no ConfigMap. */
+  get metadata(): Iterable<ConfigMap["metadata"]> {
+    return this.#metadata.values();
+  }
+
+  get(name: string): ConfigMap | undefined {
+    return this.#informer.lister.get(`${this.#namespace}/${name}`);
   }
 
   run(signal: AbortSignal): Promise<void> {

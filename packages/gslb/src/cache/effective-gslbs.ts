@@ -73,7 +73,7 @@ export class EffectiveGslbs {
     const { canonical, legacy } = this.#groups;
     const notify = async (old: Gslb | undefined, gslb: Gslb | undefined): Promise<void> => {
       const about = old ?? gslb;
-      if (about === undefined || canonical.lister.get(objectKey(about.metadata)) !== undefined) return;
+      if (about === undefined || canonical.lister.has(objectKey(about.metadata))) return;
       for (const handler of this.#handlers) {
         if (old === undefined) await handler.onAdd?.(about, { initial: false });
         else if (gslb === undefined) await handler.onDelete?.(old, { missed: false });

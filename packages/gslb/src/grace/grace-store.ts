@@ -81,12 +81,11 @@ export class GraceStore {
   #adopt(): void {
     const { gslbs, watcher } = this.#options;
     const removed = new Set(this.#adopted.keys());
-    for (const object of watcher.objects) {
-      const { name = "", resourceVersion } = object.metadata;
+    for (const { name = "", resourceVersion } of watcher.metadata) {
       removed.delete(name);
       if (!/^meridian-grace-\d+$/.test(name) || this.#adopted.get(name) === resourceVersion) continue;
       this.#adopted.set(name, resourceVersion);
-      const records = parseGraceRecords(object);
+      const records = parseGraceRecords(watcher.get(name)!);
       if (typeof records === "string")
         this.#runtime.log.warn("ignoring unreadable deletion grace periods", {
           configMap: name,
@@ -107,7 +106,7 @@ export class GraceStore {
     const { client, namespace, watcher, leadership } = this.#options;
     if (!leadership.isLeading || !this.#isLoaded) return;
     this.#adopt();
-    const current = watcher.objects.find(({ metadata }) => metadata.name === name);
+    const current = watcher.get(name);
     const records = this.#fitting(name);
     const data = records.length === 0 ? undefined : graceData(records);
     if (deepEqual(data, current?.data) || (current && parseGraceRecords(current) === "newer")) return;

@@ -89,7 +89,7 @@ export class LegacyMigrationController {
     for (const informer of [canonicalGslbs, endpoints, ingresses])
       informer.addHandler({
         onKey: ({ key, initial }) => {
-          if (!initial && legacy.get(key) !== undefined) this.controller.enqueue(key);
+          if (!initial && legacy.informer?.lister.has(key) === true) this.controller.enqueue(key);
         },
       });
   }
