@@ -291,6 +291,47 @@ describe("limits under a cgroup", { skip: (await imageAbsence()) ?? false }, () 
     await operator.untilAnswered("h8499.cloud.example.com", ["192.0.2.1"]);
   });
 
+  test("large Gslbs that are deleted with a grace period do not accumulate", async () => {
+    await using cluster = await startLimitsCluster(image);
+    await createApplication(cluster);
+    await using operator = await cluster.startOperator();
+    await operator.untilAnswered(hostOf(application), ["192.0.2.1"]);
+    const status = {
+      geoTag: "eu",
+      healthyRecords: {},
+      serviceHealth: {},
+      servers: [{ host: "gone.cloud.example.com" }],
+    };
+    for (let round = 0; round < 3; round++) {
+      const names = Array.from({ length: 6 }, (_, index) => `g${round}-${index}`);
+      const items = names.map((name) => ({
+        apiVersion: "k8gb.io/v1beta1",
+        kind: "Gslb",
+        metadata: { name, annotations: { "meridian/deletion-grace": "1h" } },
+        spec: { strategy: { type: "failover", primaryGeoTag: "x".repeat(1_000_000) } },
+      }));
+      const gslbs = `gslbs.k8gb.io ${names.join(" ")}`;
+      await cluster.kubectl(
+        "-n default create -f -",
+        JSON.stringify({ apiVersion: "v1", kind: "List", items }),
+      );
+      await cluster.kubectl(
+        `-n default patch ${gslbs} --subresource=status --type=merge -p ${JSON.stringify({ status })}`,
+      );
+      await cluster.kubectl(`-n default delete ${gslbs}`);
+    }
+    await eventually(
+      "the namespace exceeds the cache budget",
+      async () =>
+        assert.match(
+          await cluster.kubectl("-n default get events"),
+          /OverBudget.*Gslb default\/g\d-\d is ignored/,
+        ),
+      { withinMs: 60_000 },
+    );
+    await operator.untilAnswered(hostOf(application), ["192.0.2.1"]);
+  });
+
   test("the operator starts with 30 MB of TXT records, and refuses those that do not fit", async () => {
     await using cluster = await startLimitsCluster(image);
     await createApplication(cluster);
