@@ -4,3 +4,4 @@ export { getOrInsert } from "./get-or-insert.ts";
 export { hasHostBits, ipFromText, ipToText, sharesPrefix, unmapIpv4 } from "./ip-address.ts";
 export { printable } from "./printable.ts";
 export { tryParseJson } from "./try-parse-json.ts";
+export { unsliced } from "./unsliced.ts";

@@ -1,5 +1,6 @@
 import { parseGoDuration } from "@meridian/kube";
 import { parseNumber, type NumberRange } from "@meridian/runtime";
+import { unsliced } from "@meridian/runtime/internal";
 import { healthCheckAnnotations } from "../resources/gslb-annotations.ts";
 
 const shownLengthMax = 80;
@@ -35,7 +36,7 @@ export class AnnotationReader {
 
   /** The trimmed value, which is empty if the annotation is absent. */
   text(name: string): string {
-    return (this.#annotations[name] ?? "").trim();
+    return unsliced((this.#annotations[name] ?? "").trim());
   }
 
   /**

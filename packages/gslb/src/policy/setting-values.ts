@@ -1,3 +1,4 @@
+import { unsliced } from "@meridian/runtime/internal";
 import { isGeoTag } from "../names/geo-tag.ts";
 
 /** Keeps the policy that is published for each host small. */
@@ -12,7 +13,7 @@ export function listOf(text: string): readonly string[] | undefined {
     .replaceAll(/["']/g, "")
     .split(/[\s,[\]{}]+/)
     .filter((item) => item !== "" && item !== "-");
-  return items.length === 0 || items.length > listItemsMax ? undefined : items;
+  return items.length === 0 || items.length > listItemsMax ? undefined : items.map(unsliced);
 }
 
 export function areDistinctTags(tags: readonly string[]): boolean {
@@ -23,7 +24,7 @@ export function areDistinctTags(tags: readonly string[]): boolean {
 export function shortTag(text: string): string {
   if (text.length <= txtValueLengthMax) return text;
   // Half of a surrogate pair could not be escaped.
-  return `${text.slice(0, txtValueLengthMax).replace(/\p{Surrogate}$/u, "")}...`;
+  return unsliced(`${text.slice(0, txtValueLengthMax).replace(/\p{Surrogate}$/u, "")}...`);
 }
 
 /** Escapes a geo tag for a TXT string. The spec may hold any text. */

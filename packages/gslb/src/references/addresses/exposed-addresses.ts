@@ -1,5 +1,6 @@
 import type { LoadBalancerIngress, Service } from "@meridian/kube";
 import { splitList } from "@meridian/runtime";
+import { unsliced } from "@meridian/runtime/internal";
 import type { ExposedOutcome } from "../../decide/gslb-snapshot.ts";
 import {
   familyOf,
@@ -105,7 +106,9 @@ function givenAddresses(gslb: Gslb, sources: ExposedSources): ExposedOutcome {
   if (addresses !== undefined) {
     const source = `annotation ${exposedAddressesAnnotation}`;
     const items = splitList(addresses);
-    const { targets, refused } = splitFamilies(items.length === 0 ? [""] : items.slice(0, addressesMax));
+    const { targets, refused } = splitFamilies(
+      items.length === 0 ? [""] : items.slice(0, addressesMax).map(unsliced),
+    );
     const [problem] = excessProblems(source, items);
     if (refused.length === 0) return { targets, source, ...omitUndefined({ problem }) };
     const wrong = refused.map((each) => JSON.stringify(each)).join(", ");
@@ -175,7 +178,7 @@ function withNames(plain: FamilyTargets, names: readonly string[], from: NameSou
     problems.push(
       `${source} has ${distinct.length} host names, and only the first ${namesMax} are resolved; remove the others`,
     );
-  for (const name of distinct.slice(0, namesMax)) {
+  for (const name of distinct.slice(0, namesMax).map(unsliced)) {
     const found = lookUpName(name, from);
     if (typeof found === "string") problems.push(`${name} (${source}) ${found}`);
     else if (found.state === "pending") isPending = true;

@@ -5,6 +5,7 @@ import {
   type LoadBalancerIngress,
   type Service,
 } from "@meridian/kube";
+import { unsliced } from "@meridian/runtime/internal";
 import type { ProxyPort, ReferenceProblem } from "../../decide/gslb-snapshot.ts";
 import { exposedAddressesAnnotation, hostnameAnnotation } from "../../resources/gslb-annotations.ts";
 import type { Gslb } from "../../resources/gslb.ts";
@@ -98,7 +99,7 @@ export function unusable(message: string): NotFound {
 /** The host for a kind that has no host names. */
 export function annotatedHost(gslb: Gslb, kind: string): Found<string> {
   const host = gslb.metadata.annotations?.[hostnameAnnotation]?.trim() ?? "";
-  if (host !== "") return { is: "found", object: host };
+  if (host !== "") return { is: "found", object: unsliced(host) };
   return unusable(`a ${kind} has no host names; set the host in the Gslb's annotation ${hostnameAnnotation}`);
 }
 

@@ -1,3 +1,5 @@
+import { unsliced } from "@meridian/runtime/internal";
+
 /** A matcher of a Traefik rule, such as ``Host(`app.example.com`)``. */
 export interface Matcher {
   readonly name: string;
@@ -21,7 +23,7 @@ export function ruleMatchers(rule: string): readonly Matcher[] {
       groups.push(isNegated);
       negatesNext = false;
     } else if (text === ")") groups.pop();
-    else if (raw !== undefined || quoted !== undefined) values.push(raw ?? quoted!);
+    else if (raw !== undefined || quoted !== undefined) values.push(unsliced(raw ?? quoted!));
     else {
       values = [];
       if (!isNegated) matchers.push({ name: text.toLowerCase(), values });
