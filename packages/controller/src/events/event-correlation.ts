@@ -1,5 +1,7 @@
+import { hash } from "node:crypto";
 import { formatMicroTime, utf8Length } from "@meridian/kube";
 import type { EventSeries, KubeObject, ObjectReference, SeriesEvent } from "@meridian/kube";
+import { unsliced } from "@meridian/runtime/internal";
 
 /** The contents of an Event. */
 export interface EventNote {
@@ -90,8 +92,9 @@ export class EventCorrelator {
     const { about, atMs } = note;
     const object = keyOf([about.apiVersion, about.kind, about.namespace, about.name, about.uid]);
     const group = keyOf([object, note.type, note.reason, note.action]);
-    const isMany = this.#areMany(group, note.message, nowMs);
-    const key = isMany ? group : keyOf([group, note.message]);
+    const message = keyOf([group, note.message]);
+    const isMany = this.#areMany(group, message, nowMs);
+    const key = isMany ? group : message;
 
     const present = this.#series.get(key);
     if (present !== undefined && nowMs - present.lastSeenMs <= seriesEndsAfterMs) {
@@ -198,7 +201,7 @@ export class EventCorrelator {
       type: note.type,
       reason: note.reason,
       action: note.action ?? "Reconcile",
-      note: cut(text),
+      note: unsliced(cut(text)),
       regarding: about,
       reportingController: component,
       reportingInstance: instance,
@@ -250,4 +253,6 @@ function remember<V>(cache: Map<string, V>, key: string, value: V): void {
   if (cache.size > cacheSizeMax) cache.delete(cache.keys().next().value as string);
 }
 
-const keyOf = (parts: readonly (string | undefined)[]): string => JSON.stringify(parts);
+/** A hash, because the caches outlive their objects, and a message can quote a value of any length. */
+const keyOf = (parts: readonly (string | undefined)[]): string =>
+  hash("sha256", JSON.stringify(parts), "binary");

@@ -5,6 +5,7 @@ import type { KubeObject, SeriesEvent } from "@meridian/kube";
 import { Simulation, type SimLogLine } from "@meridian/runtime/sim";
 import type { KubeClient } from "../client/kube-client.ts";
 import type { ObjectRef } from "../client/resource-path.ts";
+import { liveMiB } from "../testdata/live-heap.ts";
 import { EventCorrelator, type TimedNote } from "./event-correlation.ts";
 import { EventRecorder } from "./event-recorder.ts";
 
@@ -283,4 +284,13 @@ test("names and messages are truncated, and cluster-scoped objects use the defau
   assert.equal(event?.metadata.name, `${"a".repeat(229)}.${"f".repeat(16)}`);
   assert.equal(event?.metadata.namespace, "default");
   assert.equal(event?.note, `${"\u{1f600}\u3042".repeat(145)}\u{1f600}…`);
+});
+
+test("long messages are deduplicated without being kept in memory", () => {
+  const { next } = correlator();
+  const record = (index: number): string => next(`${"x".repeat(1e6)}${index}`).slice(0, 12);
+  const before = liveMiB();
+  for (let index = 0; index < 10; index++) record(index);
+  assert.ok(liveMiB() - before < 4);
+  assert.equal(record(3), "patch shop.3");
 });
