@@ -3,8 +3,10 @@ import { test } from "node:test";
 import { conflict, deepEqual, freeze, notFound, type KubeObject } from "@meridian/kube";
 import type { KubeClient } from "../client/kube-client.ts";
 import { configMaps } from "../testdata/informer-harness.ts";
+import { liveMiB } from "../testdata/live-heap.ts";
 import { createOrUpdate } from "./create-or-update.ts";
 import { ensureFinalizer, removeFinalizer } from "./finalizers.ts";
+import { WriteCache } from "./write-cache.ts";
 import { writeStatus } from "./write-status.ts";
 
 type Thing = KubeObject & {
@@ -182,4 +184,15 @@ test("no finalizer is added to a terminating object or changed on a recreated on
   assert.equal(server.stored, other);
   server.stored = undefined;
   assert.equal(await removeFinalizer(client, configMaps, old), undefined);
+});
+
+test("a write is recognized in any key order, without keeping its objects in memory", () => {
+  const cache = new WriteCache();
+  const text = (): string => "x".repeat(1e6).toUpperCase();
+  const before = liveMiB();
+  for (let index = 0; index < 10; index++)
+    cache.keep(`${index}`, { wanted: {}, stored: { text: text(), size: 1n } });
+  assert.ok(liveMiB() - before < 4);
+  assert.ok(cache.isSettled("0", { wanted: { size: undefined }, current: { size: 1n, text: text() } }));
+  assert.ok(!cache.isSettled("0", { wanted: {}, current: { size: 2n, text: text() } }));
 });

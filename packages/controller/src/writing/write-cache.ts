@@ -1,3 +1,4 @@
+import { hash } from "node:crypto";
 import {
   deepEqual,
   objectKey,
@@ -23,7 +24,8 @@ const writesMax = 4096;
  * write, writing again is known to be a no-op.
  */
 export class WriteCache {
-  readonly #kept = new Map<string, CachedWrite>();
+  /** Hashes, because an entry outlives its object, which can be large. */
+  readonly #kept = new Map<string, string>();
 
   /** Returns the client's cache, which lives as long as the client. */
   static of(client: object): WriteCache {
@@ -37,16 +39,26 @@ export class WriteCache {
   ): boolean {
     if (deepEqual(wanted, current)) return true;
     const kept = this.#kept.get(key);
-    return kept !== undefined && deepEqual(kept.stored, current) && deepEqual(kept.wanted, wanted);
+    return kept !== undefined && kept === hashOf({ wanted, stored: current });
   }
 
   /** Records a write. `stored` is the server's response, and `wanted` is the desired state computed from it. */
   keep(key: string, { wanted, stored }: CachedWrite): void {
     this.#kept.delete(key);
     if (deepEqual(wanted, stored)) return;
-    this.#kept.set(key, { wanted, stored });
+    this.#kept.set(key, hashOf({ wanted, stored }));
     if (this.#kept.size > writesMax) this.#kept.delete(this.#kept.keys().next().value as string);
   }
+}
+
+/** Like `deepEqual`, this ignores key order and `undefined` fields. */
+function hashOf(write: CachedWrite): string {
+  const text = JSON.stringify(write, (_name, value: unknown) => {
+    if (typeof value === "bigint") return { bigint: String(value) };
+    if (typeof value !== "object" || value === null || Array.isArray(value)) return value;
+    return Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1)));
+  });
+  return hash("sha256", text, "binary");
 }
 
 const byClient = new WeakMap<object, WriteCache>();
