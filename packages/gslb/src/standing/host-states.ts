@@ -10,6 +10,8 @@ import type { StandingStore } from "./standing-store.ts";
 
 /** A Gslb that is applied again within this time continues its failback delay. */
 const deletedLifetimeMs = 7 * 86_400_000;
+/** The limit on stored hosts that no cluster declares, which the memory budget does not count. */
+const unusedHostsMax = 2_000;
 
 interface HostStatesEvents {
   /** A host's report has changed. The text is `undefined` if it no longer has one. */
@@ -23,6 +25,8 @@ export class HostStates extends EventEmitter<HostStatesEvents> {
   readonly #reports = new Map<string, string>();
   /** The failback delay in seconds of each served host that has one. */
   readonly #delays = new Map<string, number>();
+  /** The stored hosts that no cluster declares, oldest first. */
+  readonly #unused = new Set<string>();
   #longestDelaySeconds: number | undefined = 0;
 
   constructor(
@@ -54,8 +58,13 @@ export class HostStates extends EventEmitter<HostStatesEvents> {
     return state && this.#store.isOverruled("host", name) ? { ...state, isOverruled: true } : state;
   }
 
-  set(host: string, { state, reportText }: HostStanding, policy: PublishedPolicy | undefined): void {
+  set(host: string, standing: HostStanding, policy: PublishedPolicy | undefined): void {
     const name = canonicalName(host);
+    this.#unused.delete(name);
+    this.#set(name, standing, policy);
+  }
+
+  #set(name: string, { state, reportText }: HostStanding, policy: PublishedPolicy | undefined): void {
     const stored = state && { ...state, isOverruled: undefined };
     this.#store.set("host", name, stored);
     this.#setDelay(name, delaySecondsOf(policy));
@@ -71,12 +80,21 @@ export class HostStates extends EventEmitter<HostStatesEvents> {
     const { own, event = 0, deletedAt = now } = this.get(host) ?? {};
     if (own?.phase === undefined || deletedAt < now - deletedLifetimeMs) return this.set(host, {}, undefined);
     const state = { own, event, deletedAt };
-    this.set(host, { state, reportText: hostReportText(host, whileDeleted(state, {})) }, undefined);
+    const standing = { state, reportText: hostReportText(host, whileDeleted(state, {})) };
+    const name = canonicalName(host);
+    this.#set(name, standing, undefined);
+    this.#unused.add(name);
+    if (this.#unused.size > unusedHostsMax) this.set(this.#unused.values().next().value!, {}, undefined);
   }
 
   /** Releases each stored host that is not in use, which also removes those that were deleted long ago. */
   releaseUnused(isInUse: (host: string) => boolean): void {
-    for (const host of this.#store.names("host")) if (!isInUse(host)) this.release(host);
+    const now = this.#clock.now();
+    const unused = this.#store
+      .names("host")
+      .filter((host) => !isInUse(host))
+      .map((host) => ({ host, deletedAt: this.get(host)?.deletedAt ?? now }));
+    for (const { host } of unused.sort((a, b) => a.deletedAt - b.deletedAt)) this.release(host);
   }
 
   #setDelay(host: string, seconds: number | undefined): void {
