@@ -173,3 +173,16 @@ test("one namespace's names do not delay another's, and unused ones leave the qu
   await simulation.run({ untilMs: 10 });
   assert.equal(asked.length, 2 * 65);
 });
+
+test("only the newest 1,000 names without subscribers stay cached", async () => {
+  const { simulation, cache } = open();
+  for (let index = 0; index < 1_100; index++) {
+    read(cache, "demo/app", `lb${index}.test`);
+    if (index === 1) read(cache, "demo/other", "lb0.test");
+    await simulation.run({ untilMs: index + 1 });
+  }
+  assert.deepEqual(
+    [0, 98, 99].map((index) => read(cache, `demo/${index}`, `lb${index}.test`).state),
+    ["failed", "pending", "failed"],
+  );
+});

@@ -31,6 +31,8 @@ interface Entry {
 const refreshMinMs = 5000;
 /** The limit on concurrent lookups, of which one namespace gets at most half. */
 const lookupsMax = 128;
+/** How many names without subscribers stay cached until their next refresh. */
+const unusedMax = 1_000;
 
 interface AddressCacheEvents {
   /** A name that was read for `key` has been resolved, or has new addresses. */
@@ -46,6 +48,8 @@ export class AddressCache extends EventEmitter<AddressCacheEvents> {
   readonly #runtime: Pick<Runtime, "clock" | "log">;
   readonly #options: AddressCacheOptions;
   readonly #entries = new Map<string, Entry>();
+  /** The entries without subscribers, oldest first. */
+  readonly #unused = new Set<Entry>();
   readonly #slots = new FairSlots<Entry>(lookupsMax);
   readonly #namesOf = new Map<string, ReadonlySet<string>>();
 
@@ -81,17 +85,27 @@ export class AddressCache extends EventEmitter<AddressCacheEvents> {
       const entry = this.#entries.get(name);
       if (entry === undefined || used.has(name)) continue;
       entry.keys.delete(key);
+      if (entry.keys.size > 0) continue;
       // Otherwise edits could add names to the queue faster than they leave it.
-      if (entry.keys.size === 0 && this.#slots.cancel(entry)) this.#entries.delete(name);
+      if (this.#slots.cancel(entry)) this.#evict(entry);
+      else this.#unused.add(entry);
+      if (this.#unused.size > unusedMax) this.#evict(this.#unused.values().next().value!);
     }
     if (used.size === 0) this.#namesOf.delete(key);
     else this.#namesOf.set(key, used);
+  }
+
+  #evict(entry: Entry): void {
+    entry.cancelRefresh?.();
+    this.#unused.delete(entry);
+    this.#entries.delete(entry.name);
   }
 
   #lookUp(name: string, key: string): AddressLookupState {
     const present = this.#entries.get(name);
     const entry: Entry = present ?? { name, keys: new Set(), state: { state: "pending" }, isFailing: false };
     entry.keys.add(key);
+    this.#unused.delete(entry);
     if (present === undefined) {
       this.#entries.set(name, entry);
       this.#enqueue(entry);
@@ -100,7 +114,7 @@ export class AddressCache extends EventEmitter<AddressCacheEvents> {
   }
 
   #enqueue(entry: Entry): void {
-    if (entry.keys.size === 0) return void this.#entries.delete(entry.name);
+    if (entry.keys.size === 0) return this.#evict(entry);
     this.#slots.request(entry, [...entry.keys].map(namespaceOf), (slot) =>
       this.#options.tasks.start("address lookup", async (signal) => {
         using _slot = slot;
@@ -118,7 +132,7 @@ export class AddressCache extends EventEmitter<AddressCacheEvents> {
       entry.state = state;
       for (const key of entry.keys) this.emit("change", key);
     }
-    if (signal.aborted) return;
+    if (signal.aborted || this.#entries.get(entry.name) !== entry) return;
     const freshMs = Math.max(refreshMinMs, found.ttlSeconds * 1000);
     // Not `sleep`: adding a listener to a signal takes time in proportion to those that it has.
     entry.cancelRefresh = this.#runtime.clock.after(Math.min(periodMs, freshMs), () => this.#enqueue(entry));
