@@ -110,3 +110,12 @@ test("a rollout of many different settings does not push an outage out", () => {
   for (const { note, moves } of rollout)
     if (note !== undefined) assert.deepEqual(moves.flatMap(hostsOfMove), [`app-${note.split(" ")[1]}`]);
 });
+
+test("an entry is closed early when 30,000 hosts are held uncompressed", () => {
+  const log = new HistoryLog();
+  for (let index = 0; index < 30_005; index += 1) log.add(change(0, "HostRemoved", `h${index}`));
+  assert.deepEqual(
+    log.entries.map(({ moves }) => moves[0]!.hostCount),
+    [30_000, 5],
+  );
+});

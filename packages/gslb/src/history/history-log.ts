@@ -1,4 +1,5 @@
 import { utf8Length } from "@meridian/kube";
+import { unsliced } from "@meridian/runtime/internal";
 import { omitUndefined } from "../resources/omit-undefined.ts";
 import {
   packHosts,
@@ -32,6 +33,8 @@ interface OpenEntry {
 /** A change joins an entry that has had one within `gapMs`, and that is no older than `openMs`. */
 const gapMs = 15_000;
 const openMs = 120_000;
+/** Open entries hold their hosts uncompressed, so the oldest is closed early once all together have this many. */
+const openSubjectsMax = 30_000;
 const namedHostsMax = 10;
 const noteLengthMax = 200;
 /** Further policy changes share an entry without a note, so that one rollout cannot push out the rest of the record. */
@@ -74,7 +77,7 @@ export class HistoryLog {
     this.close(at);
     const head = {
       ...change,
-      ...omitUndefined({ note: this.#keptNote(change, note?.slice(0, noteLengthMax)) }),
+      ...omitUndefined({ note: this.#keptNote(change, note && unsliced(note.slice(0, noteLengthMax))) }),
     };
     // An entry that is older than the subject's last change would put its changes out of order.
     const latest = this.#open.findLast((each) => each.subjects.has(subject) || isSameCause(each.head, head));
@@ -109,7 +112,10 @@ export class HistoryLog {
   /** Frees the entries that can take no more changes. */
   close(now: number): void {
     const first = this.#open.findIndex((entry) => isOpen(entry, now));
-    const count = Math.max(first < 0 ? this.#open.length : first, this.#open.length - limits.entries);
+    let subjects = 0;
+    const excess =
+      this.#open.findLastIndex((entry) => (subjects += entry.subjects.size) >= openSubjectsMax) + 1;
+    const count = Math.max(first < 0 ? this.#open.length : first, this.#open.length - limits.entries, excess);
     if (count > 0) this.#closed = bounded([...this.#closed, ...this.#open.splice(0, count).map(storedEntry)]);
   }
 

@@ -47,6 +47,8 @@ const pauseMs = 250;
 const batchSize = 10;
 /** How many plans of one Gslb wait to be read. */
 const notedMax = 4;
+/** Limits on the unread plans of deleted Gslbs, which can arrive faster than they are read. */
+const deletedLimits = { plans: 16, hosts: 1_000 };
 /** How long a zone may lag behind the plans. */
 const lagMsMax = 30_000;
 const packedHostsBytesMax = 256 * 1024;
@@ -75,6 +77,7 @@ export class HistoryRecorder extends EventEmitter<{ change: []; removed: [hosts:
         readonly facts: ReadonlyMap<string, FleetFact>;
       }
     | undefined;
+  #deletedRoom = { ...deletedLimits };
   #packedHosts: string | undefined;
   #setStarted = (): void => {};
 
@@ -159,14 +162,28 @@ export class HistoryRecorder extends EventEmitter<{ change: []; removed: [hosts:
       return;
     if (plan !== undefined) this.#read.add(plan);
     const isDeleted = cache.gslbs.records.get(key)?.deletedAt !== undefined;
-    this.#noted.set(key, [...noted.slice(0, notedMax - 1), { at: this.#clock.now(), plan, isDeleted }]);
+    const earlier = noted
+      .slice(0, notedMax - 1)
+      .filter((each) => plan !== undefined || this.#reserveDeleted(each));
+    this.#noted.set(key, [...earlier, { at: this.#clock.now(), plan, isDeleted }]);
     this.#wakeup.wake();
+  }
+
+  /** Without room, the plan's changes are not logged. The removal of hosts from plans that were read still is. */
+  #reserveDeleted({ plan }: Noted): boolean {
+    if (plan === undefined) return true;
+    const room = this.#deletedRoom;
+    if (room.plans === 0 || room.hosts < plan.hosts.length) return false;
+    room.plans -= 1;
+    room.hosts -= plan.hosts.length;
+    return true;
   }
 
   /** Oldest first. */
   #takeNoted(): (Noted & { readonly key: string })[] {
     const all = [...this.#noted].flatMap(([key, noted]) => noted.map((each) => ({ key, ...each })));
     this.#noted.clear();
+    this.#deletedRoom = { ...deletedLimits };
     return all.sort((a, b) => a.at - b.at);
   }
 
