@@ -36,3 +36,29 @@ test("declaredHostsChange is emitted when a peer leaves, but not when one joins"
   peers.setPeers("Cloud.Example.com", ["au", "za"]);
   assert.deepEqual(reported, [`${zone} za,au`]);
 });
+
+test("at most 5,000 removed hosts wait for a restarting peer", async (t) => {
+  const simulation = new Simulation({ seed: 1 });
+  const { runtime } = simulation.node({ name: "eu", addresses: ["10.0.0.1"] });
+  const views = new PeerViews(runtime.clock, { get: () => undefined, set() {} });
+  const peers = new Peers(runtime, {
+    views,
+    geoTag: "eu",
+    peerGeoTags: [],
+    nameServerPrefix: "gslb-ns-",
+    deadlineMs: 2_000,
+    periodMs: 30_000,
+    restartWindowSeconds: 30,
+    tasks: new TaskScope(silentLogger),
+    dnsClient: { query: () => assert.fail() },
+  });
+  t.mock.method(peers, "sessions", () => [
+    { heartbeat: { status: "restarting" }, contact: { mode: "questions" } },
+  ]);
+  const { mock } = t.mock.method(views, "remove");
+  for (let index = 0; index < 5_003; index++) peers.removeHost(`h${index}.${zone}`);
+  assert.equal(mock.callCount(), 3);
+  await simulation.run({ untilMs: 31_000 });
+  peers.removeHost(`later.${zone}`);
+  assert.equal(mock.callCount(), 5_003);
+});

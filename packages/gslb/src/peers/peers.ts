@@ -9,6 +9,9 @@ import type { SessionEvent, SharedSessionOptions } from "./peer-session-options.
 import { PeerSession } from "./peer-session.ts";
 import { witnessName } from "./relay/relay-protocol.ts";
 
+/** The limit on removals that wait for a restarting peer. The memory budget does not count their hosts. */
+const delayedRemovalsMax = 5_000;
+
 export interface PeersOptions extends SharedSessionOptions {
   /** This cluster's geo tag. */
   readonly geoTag: string;
@@ -36,6 +39,7 @@ export class Peers extends EventEmitter<PeersEvents> {
   >();
   /** Removed hosts that are still tracked, each with a token for its latest removal. */
   readonly #lingering = new Map<string, symbol>();
+  #delayedRemovals = 0;
 
   #key: TsigKey | undefined;
   #cipher: ReportCipher | undefined;
@@ -168,11 +172,13 @@ export class Peers extends EventEmitter<PeersEvents> {
     const isAnyRestarting = this.sessions(zoneOf(name, this.#zones.keys()) ?? "").some(
       ({ heartbeat, contact }) => heartbeat?.status === "restarting" && contact.mode === "questions",
     );
-    if (!isAnyRestarting) return views.remove(name);
+    if (!isAnyRestarting || this.#delayedRemovals >= delayedRemovalsMax) return views.remove(name);
     const removal = Symbol(name);
     this.#lingering.set(name, removal);
+    this.#delayedRemovals += 1;
     tasks.start("remove host", async (signal) => {
       await this.#runtime.clock.sleep(restartWindowSeconds * 1000, signal);
+      this.#delayedRemovals -= 1;
       if (this.#lingering.get(name) !== removal) return;
       this.#lingering.delete(name);
       views.remove(name);
