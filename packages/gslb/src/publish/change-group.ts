@@ -45,7 +45,7 @@ export class ChangeGroup {
   onIndexed(changes: readonly ObjectChange[], unindexed: UnindexedStates): void {
     for (const [key, count] of this.awaited) {
       const change = changes.find((each) => each.key === key);
-      if (change?.isPeerOnly === false) this.add(change);
+      if (change?.isPeerOnly === false && !change.isFailover) this.add(change);
       const left = Math.min(change === undefined ? count : count - 1, unindexed.countOf(key));
       if (left === 0) this.awaited.delete(key);
       else this.awaited.set(key, left);
@@ -58,6 +58,7 @@ export class ChangeGroup {
 
   /** Whether a change cannot be served before this group. */
   blocks(change: ObjectChange): boolean {
+    if (change.isFailover) return this.changes.has(change.key);
     if (this.includes(change.key)) return true;
     if (this.state === "served") return false;
     for (const name of common(this.names, change.names)) if (change.waitsAt(name)) return true;

@@ -4,7 +4,6 @@ import { labelCount } from "../resources/record-cost.ts";
 import { namespaceOf, SlicedWork } from "../tasks/sliced-work.ts";
 import { finish, type Steps } from "../tasks/steps.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
-import type { ChallengeSource } from "./challenge-source.ts";
 import type { IndexedEndpoint } from "./indexed-endpoint.ts";
 import { ObjectChange } from "./object-change.ts";
 import type { RecordIndex, RecordSource } from "./record-index.ts";
@@ -13,9 +12,11 @@ import { UnindexedStates } from "./unindexed-states.ts";
 import { UpdateQueue } from "./update-queue.ts";
 import { ZoneBuilds, type ZoneBuildsOptions } from "./zone-builds.ts";
 
-export interface ChangeSchedulerOptions extends Pick<ZoneBuildsOptions, "index" | "build" | "onServed"> {
+export interface ChangeSchedulerOptions extends Pick<
+  ZoneBuildsOptions,
+  "index" | "challenges" | "build" | "onServed"
+> {
   readonly tasks: TaskScope;
-  readonly challenges: ChallengeSource | undefined;
   readonly read: (key: string) => IndexedEndpoint | undefined;
   readonly onIndexed: (source: RecordSource) => void;
   readonly onDeleted: (key: string) => void;
@@ -113,7 +114,7 @@ export class ChangeScheduler {
     this.#used = { records: 0, ms: 0 };
   }
 
-  /** Builds all indexed changes at once. */
+  /** Builds all indexed changes at once. If any waits for another, all other changes are indexed and built too. */
   finishSlices(): void {
     if (this.#builds.isWaiting) this.flush();
     else this.#builds.finish([], new Set());

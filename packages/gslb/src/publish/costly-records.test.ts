@@ -202,3 +202,24 @@ test("a failover does not wait while many challenges are built and published", a
   await settle();
   assert.deepEqual(seen, [0, 150]);
 });
+
+test("a challenge is never served without the copy of the wildcard above it", async () => {
+  const { put, settle, zone } = await openFixture();
+  const challenge = (at: number) => record(`_acme-challenge.c${at}.apps.${origin}`, "TXT", ["v"]);
+  put("tenant/wildcard", [record(`*.apps.${origin}`, "A", [address(0)])]);
+  await settle();
+  const seen = new Set<string>();
+  zone.observe(() =>
+    seen.add(
+      ["_acme-challenge.c0", "c0"].map((label) => zone.recordSetsOf(`${label}.apps.${origin}`).length).join(),
+    ),
+  );
+  put("tenant/a", times(150, challenge));
+  await Promise.resolve();
+  put("tenant/b", [{ ...challenge(0), targets: ["w"] }]);
+  await settle();
+  for (const key of ["tenant/a", "tenant/b"]) put(key, undefined);
+  put("own/app", [record(app, "A", [address(0)])]);
+  await settle();
+  assert.deepEqual([...seen], ["1,1", "0,0"]);
+});

@@ -10,6 +10,7 @@ export class ObjectChange {
   readonly #index: RecordIndex;
   readonly #served: readonly Claim[];
   #servedByName: Map<string, Claim[]> | undefined;
+  #isFailover: boolean | undefined;
 
   /** @param commit applies the change to the index, and returns the changed names */
   constructor(key: string, index: RecordIndex, commit: () => Set<string>) {
@@ -23,6 +24,12 @@ export class ObjectChange {
     return this.#anyClaim?.isOwn === true;
   }
 
+  /** Whether it changes the records of a Gslb's hosts, without adding or removing a host. */
+  get isFailover(): boolean {
+    return (this.#isFailover ??=
+      this.isOfGslb && haveSameHosts(this.#served, this.#index.claimsOf(this.key)));
+  }
+
   get isPeerOnly(): boolean {
     return this.#anyClaim?.isPeerOnly === true;
   }
@@ -34,6 +41,7 @@ export class ObjectChange {
   /** Includes a later change to the same object. */
   extend({ names }: ObjectChange): this {
     for (const name of names) this.names.add(name);
+    this.#isFailover = undefined;
     return this;
   }
 
@@ -51,7 +59,7 @@ export class ObjectChange {
     return !isLocalTargetsName(name) && !this.#defines(name) && this.servedAt(name).length > 0;
   }
 
-  /** Whether this change must wait for another object's change to the same name. A failover never does. */
+  /** Whether this change must wait for another object's change to the same name. */
   waitsAt(name: string): boolean {
     if (!this.isOfGslb) return true;
     const wasDefined = this.servedAt(name).length > 0;
@@ -61,4 +69,15 @@ export class ObjectChange {
   #defines(name: string): boolean {
     return this.#index.claimsAt(name).some(({ key }) => key === this.key);
   }
+}
+
+function haveSameHosts(a: readonly Claim[], b: readonly Claim[]): boolean {
+  const [hosts, others] = [hostsOf(a), hostsOf(b)];
+  return hosts.size === others.size && [...hosts].every((host) => others.has(host));
+}
+
+function hostsOf(claims: readonly Claim[]): ReadonlySet<string> {
+  const hosts = new Set<string>();
+  for (const { name } of claims) if (!isLocalTargetsName(name)) hosts.add(name);
+  return hosts;
 }

@@ -26,30 +26,36 @@ export class UnindexedStates {
   }
 
   /** The objects that may be giving up a name of this change, because they still define it. */
-  giversTo(change: ObjectChange): readonly string[] {
-    if (this.#counts.size === 0) return [];
-    const givers = new Set<string>();
+  previousOwners(change: ObjectChange): readonly string[] {
+    if (this.#counts.size === 0 || change.isFailover) return [];
+    const owners = new Set<string>();
     for (const name of change.names)
-      for (const { key } of this.#sources.index.claimsAt(name))
-        if (key !== change.key && this.#counts.has(key) && !givers.has(key) && change.waitsAt(name))
-          givers.add(key);
-    return [...givers];
+      for (const { key } of this.#sources.index.claimsAt(name)) {
+        if (key === change.key || !this.#counts.has(key) || owners.has(key) || !change.waitsAt(name))
+          continue;
+        // Reading a large object takes time, which is spent only to let a Gslb add a host without waiting.
+        if (!change.isOfGslb || change.removes(name) || !this.#namesOf(key).has(name)) owners.add(key);
+      }
+    return [...owners];
   }
 
   /** The objects that are about to add a name that this change removes. That can be its own object, if the name returns. */
-  takersFrom(change: ObjectChange): readonly string[] {
-    if (this.#counts.size === 0) return [];
+  nextOwners(change: ObjectChange): readonly string[] {
+    if (this.#counts.size === 0 || change.isFailover) return [];
     const removed = [...change.names].filter((name) => change.removes(name));
     return [...this.#counts.keys()].filter((key) => removed.some((name) => this.#isAdding(key, name)));
   }
 
   #isAdding(key: string, name: string): boolean {
-    const { index, read } = this.#sources;
-    const latest = getOrInsert(
-      this.#latestNames,
-      key,
-      () => new Set(read(key)?.source.records.map(({ dnsName = "" }) => canonicalOwner(dnsName))),
+    return (
+      this.#namesOf(key).has(name) && this.#sources.index.claimsAt(name).every((claim) => claim.key !== key)
     );
-    return latest.has(name) && index.claimsAt(name).every((claim) => claim.key !== key);
+  }
+
+  #namesOf(key: string): ReadonlySet<string> {
+    return getOrInsert(this.#latestNames, key, () => {
+      const records = this.#sources.read(key)?.source.records;
+      return new Set(records?.map(({ dnsName = "" }) => canonicalOwner(dnsName)));
+    });
   }
 }

@@ -193,3 +193,33 @@ for (const last of ["own-a/first", "own-c/third"])
       assert.deepEqual([seen.includes(0), seen.at(-1)], [false, 3]);
     }
   });
+
+test("a large failover does not join a change that waits for it and for another", async () => {
+  const { put, settle, zone, versionOf, interleave } = await openFixture();
+  put("own/large", many("h", unslicedRecordsMax + 1, 1));
+  await settle();
+  const seen: string[] = [];
+  zone.observe(() => seen.push(`Gslb ${versionOf("h0")}, TXT ${versionOf("h0", "TXT")}`));
+  await interleave([
+    () => put("tenant/large", many("t", unslicedRecordsMax, 1)),
+    () => put("own/large", many("h", unslicedRecordsMax + 1, 2)),
+    () => put("tenant/small", [txt("h0", 1), txt("t0", 1)]),
+  ]);
+  assert.deepEqual([seen.length, seen.at(-1)], [3, "Gslb 2, TXT 1"]);
+});
+
+test("a zone that is added while a change waits gets the names that are not indexed yet", async () => {
+  const { put, settle, interleave, publisher, authority } = await openFixture();
+  put("own/small", [a("app", 1)]);
+  await settle();
+  await interleave([
+    () => put("own/large", [a("app", 2), a("app.sub", 2), ...many("h", unslicedRecordsMax, 1)]),
+    () => put("own/small", undefined),
+    ...pause(1),
+    () =>
+      publisher.setZone({ loadBalancedZone: `sub.${origin}`, parentZone: origin, negativeTtlSeconds: 20 }),
+  ]);
+  assert.deepEqual(authority.zone(`sub.${origin}`)!.recordSetsOf(`app.sub.${origin}`)[0]?.data, [
+    "192.0.2.2",
+  ]);
+});

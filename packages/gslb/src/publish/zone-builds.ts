@@ -4,6 +4,7 @@ import { isLocalTargetsName } from "../protocol/local-targets-name.ts";
 import { labelCount } from "../resources/record-cost.ts";
 import type { SlicedWork } from "../tasks/sliced-work.ts";
 import { finish, type Steps } from "../tasks/steps.ts";
+import type { ChallengeSource } from "./challenge-source.ts";
 import { ChangeGroup } from "./change-group.ts";
 import { ObjectChange } from "./object-change.ts";
 import { byAge, type Claim, type RecordIndex } from "./record-index.ts";
@@ -23,6 +24,7 @@ export interface BuildOptions {
 
 export interface ZoneBuildsOptions {
   readonly index: RecordIndex;
+  readonly challenges: ChallengeSource | undefined;
   readonly slices: SlicedWork;
   /** Builds names from the index. */
   readonly build: (names: Iterable<string>, options: BuildOptions) => Steps;
@@ -39,8 +41,8 @@ const unslicedLabelsMax = 8_000;
 const unslicedBytesMax = 200_000;
 /** The same for names with ACME challenges, whose long text is also built for the local view. */
 const unslicedChallengesMax = 50;
-/** Each change that joins a group can make it wait for more. After this long, all pending changes are built at once. */
-export const waitMsMax = 30_000;
+/** Each change that joins a group can make it wait for more. After this long, the next batch builds all changes at once. */
+const waitMsMax = 30_000;
 
 /** Stands for the ACME challenges of all objects, which are planned together. No object has this key. */
 const challengesKey = "_challenges";
@@ -87,15 +89,18 @@ export class ZoneBuilds {
     // A host may have moved on to a third object meanwhile.
     const released = awaiting.flatMap((group) => (group.awaited.size > 0 ? [] : [...group.changes.values()]));
     for (const change of released) {
-      const takers = unindexed.takersFrom(change);
-      if (takers.length > 0) this.#defer([change], takers).waitFor(takers, unindexed);
+      const owners = unindexed.nextOwners(change);
+      if (owners.length > 0) this.#defer([change], owners).waitFor(owners, unindexed);
     }
     const immediate = new Set(changes);
     for (const change of changes) {
       if (change.isPeerOnly) continue;
-      const counterparts = [...unindexed.giversTo(change), ...unindexed.takersFrom(change)];
+      const counterparts = [...unindexed.previousOwners(change), ...unindexed.nextOwners(change)];
       if (counterparts.length === 0 && !this.#isLarge(change.names)) continue;
-      this.#defer([change], counterparts).waitFor(counterparts, unindexed);
+      const group = this.#defer([change], counterparts);
+      group.waitFor(counterparts, unindexed);
+      // Once a group has started, no other change can join it.
+      if (change.isFailover && group.changes.size === 1 && group.isReady) this.#start(group);
       immediate.delete(change);
     }
     this.#deferBlocked(immediate);
@@ -164,18 +169,24 @@ export class ZoneBuilds {
   ): Set<string> {
     // A pending change builds its own names.
     for (const name of names) if (this.#pendingAt(name).length > 0) names.delete(name);
+    if (names.size === 0) return names;
     const causes = changes.filter((change) => change.names.size > 0);
-    const areAllDeferred = causes.length > 0 && !causes.some((change) => immediate.has(change));
-    const isLarge = names.size > unslicedChallengesMax || this.#isLarge(names);
-    if (names.size === 0 || !(areAllDeferred || isLarge)) return names;
     const deferred = causes.filter(
-      (change) => !immediate.has(change) || !(change.isOfGslb || change.isPeerOnly),
+      (change) => !change.isPeerOnly && !change.isFailover && !(change.isOfGslb && immediate.has(change)),
     );
+    const mustWait =
+      deferred.some((change) => !immediate.has(change)) ||
+      [...this.#groups].some((group) => group.includes(challengesKey));
+    if (!mustWait && names.size <= unslicedChallengesMax && !this.#isLarge(names)) return names;
+    const { index, challenges } = this.#options;
     for (const change of deferred) immediate.delete(change);
-    this.#defer([...deferred, new ObjectChange(challengesKey, this.#options.index, () => names)]);
+    this.#defer([...deferred, new ObjectChange(challengesKey, index, () => names)]);
     this.#deferBlocked(immediate);
-    const hasFailover = causes.some((change) => immediate.has(change));
-    return new Set(hasFailover ? [...names].filter((name) => !name.startsWith(challengePrefix)) : []);
+    if (deferred.length === causes.length) return new Set();
+    // A wildcard may have failed over. Its copies are updated at once, but removed only with their challenge.
+    const isCopy = (name: string): boolean =>
+      !name.startsWith(challengePrefix) && challenges!.setsOf(name, index).length > 0;
+    return new Set([...names].filter(isCopy));
   }
 
   #buildNow(changes: ReadonlySet<ObjectChange>, names: Set<string>): void {

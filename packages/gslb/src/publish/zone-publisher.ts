@@ -141,8 +141,8 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
       return;
     }
     const published = this.#newZone(origin, { ...pair, negativeTtlSeconds });
-    const names = this.#namesIn(origin);
     this.#changes.finishSlices();
+    const names = this.#namesIn(origin);
     const enclosing = this.#zones.get(zoneOf(origin, this.#zones.keys()) ?? "");
     if (enclosing !== undefined) {
       const removals = names.map(
