@@ -117,7 +117,7 @@ function refusalFor(
 }
 
 /**
- * Brings the served hosts below the ceiling, in the order that does least harm.
+ * Brings the served hosts below the ceiling. It starts with what tenants can add after admission, as the likely cause.
  *
  * @returns what is left of `heldBytes`, for each object that loses any
  */

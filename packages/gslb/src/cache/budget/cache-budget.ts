@@ -130,13 +130,16 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
 
   /** Counts the Gslbs that are kept after their deletion. One that does not fit loses its grace period. */
   countDeleted(gslbs: GslbsWithGrace): void {
-    const { clock } = this.#runtime;
+    const { clock, log } = this.#runtime;
     const { exemptNamespace, limits } = this.#options;
     const tracked = this.#track({
       type: gslbType,
       lister: { has: () => true },
-      // The allocation still needs the demand for its report.
-      evict: (key) => void clock.after(0, () => gslbs.dropDeleted(key)),
+      evict(key) {
+        log.warn("a deleted Gslb exceeds the cache budget, so its grace period ends", { gslb: key });
+        // The allocation still needs the demand for its report.
+        clock.after(0, () => gslbs.dropDeleted(key));
+      },
       relist() {},
     });
     const update = (key: string): void => {

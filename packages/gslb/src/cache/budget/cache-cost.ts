@@ -40,8 +40,12 @@ export function cacheDemandOf(
 /** Estimates the memory of a deleted Gslb in its grace period. */
 export function deletedDemandOf(gslb: Gslb, peerCount: number): CacheDemand {
   const demand = cacheDemandOf(gslb, Buffer.from(JSON.stringify(gslb)), { kind: "Gslb", peerCount });
-  // A terminating Gslb is still cached, and its hosts must not count twice.
-  return { ...demand, served: demand.served && { ...demand.served, heldBytes: 0 } };
+  const { served, bytes } = demand;
+  // A terminating or omitted Gslb still has a demand of its own, and its hosts must not count twice.
+  return {
+    ...demand,
+    served: served && { ...served, heldBytes: 0, creditBytes: Math.min(served.creditBytes, bytes) },
+  };
 }
 
 function indexBytes(object: KubeObject, kind: string): number {
