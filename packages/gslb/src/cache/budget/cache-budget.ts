@@ -8,8 +8,7 @@ import {
 import { apiVersionOf, parseObjectKey, type KubeObject } from "@meridian/kube";
 import { mebibytesText, type BudgetReading } from "../../config/budget-config.ts";
 import { gslbType } from "../../resources/resource-types.ts";
-import { deletedGslb } from "../grace-record.ts";
-import type { GslbsWithGrace } from "../gslbs-with-grace.ts";
+import { deletedGslb, type GraceRecord } from "../grace-record.ts";
 import {
   allocateCache,
   byPrecedence,
@@ -34,6 +33,13 @@ interface CacheBudgetEvents {
   change: [type: Informer["type"], key: string];
   /** What the caches take of the total budget has changed. */
   charge: [bytes: number];
+}
+
+/** Implemented by `GslbsWithGrace`. */
+interface DeletedGslbs {
+  readonly records: ReadonlyMap<string, GraceRecord>;
+  dropDeleted(key: string): void;
+  on(event: "change", listener: (key: string) => void): unknown;
 }
 
 /** What the budget knows about one informer's objects. */
@@ -129,7 +135,7 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
   }
 
   /** Counts the Gslbs that are kept after their deletion. One that does not fit loses its grace period. */
-  countDeleted(gslbs: GslbsWithGrace): void {
+  countDeleted(gslbs: DeletedGslbs): void {
     const { clock, log } = this.#runtime;
     const { exemptNamespace, limits } = this.#options;
     const tracked = this.#track({
