@@ -296,38 +296,30 @@ describe("limits under a cgroup", { skip: (await imageAbsence()) ?? false }, () 
     await createApplication(cluster);
     await using operator = await cluster.startOperator();
     await operator.untilAnswered(hostOf(application), ["192.0.2.1"]);
-    const status = {
-      geoTag: "eu",
-      healthyRecords: {},
-      serviceHealth: {},
-      servers: [{ host: "gone.cloud.example.com" }],
-    };
-    for (let round = 0; round < 3; round++) {
-      const names = Array.from({ length: 6 }, (_, index) => `g${round}-${index}`);
-      const items = names.map((name) => ({
+    // Each counts as 3 MB, so 13 fill the caches.
+    for (let index = 0; index < 14; index++) {
+      const rules = [{ host: `g${index}.cloud.example.com`, http: { paths: [pathTo("web")] } }];
+      const gslb = {
         apiVersion: "k8gb.io/v1beta1",
         kind: "Gslb",
-        metadata: { name, annotations: { "meridian/deletion-grace": "1h" } },
-        spec: { strategy: { type: "failover", primaryGeoTag: "x".repeat(1_000_000) } },
-      }));
-      const gslbs = `gslbs.k8gb.io ${names.join(" ")}`;
+        metadata: { name: `g${index}`, annotations: { "meridian/deletion-grace": "1h" } },
+        spec: { ingress: { rules }, strategy: { type: "failover", primaryGeoTag: "x".repeat(1_000_000) } },
+      };
+      await cluster.kubectl("-n default create -f -", JSON.stringify(gslb));
+      if (index === 13) break;
       await cluster.kubectl(
-        "-n default create -f -",
-        JSON.stringify({ apiVersion: "v1", kind: "List", items }),
+        `-n default wait gslbs.k8gb.io g${index} --for=jsonpath={.status.servers[0].host}`,
       );
-      await cluster.kubectl(
-        `-n default patch ${gslbs} --subresource=status --type=merge -p ${JSON.stringify({ status })}`,
-      );
-      await cluster.kubectl(`-n default delete ${gslbs}`);
+      await cluster.kubectl(`-n default delete gslbs.k8gb.io g${index}`);
     }
     await eventually(
       "the namespace exceeds the cache budget",
       async () =>
         assert.match(
-          await cluster.kubectl("-n default get events"),
-          /OverBudget.*Gslb default\/g\d-\d is ignored/,
+          await cluster.kubectl("-n default get events --field-selector reason=OverBudget"),
+          /Gslb default\/g\d+ is ignored/,
         ),
-      { withinMs: 60_000 },
+      { withinMs: 30_000 },
     );
     await operator.untilAnswered(hostOf(application), ["192.0.2.1"]);
   });
