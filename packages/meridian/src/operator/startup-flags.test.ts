@@ -4,17 +4,17 @@ import { startupFlags } from "./startup-flags.ts";
 
 const limits = { given: "", memoryLimitBytes: 256 * 2 ** 20, heapLimitBytes: 259 * 2 ** 20, cores: 2 };
 
-test("V8's threads leave a core for the main thread", () => {
+test("V8 gets fewer threads on few cores, but at least two", () => {
   assert.deepEqual(
     [1, 2, 4, 5, 64].map((cores) => startupFlags({ ...limits, cores })),
-    [["--v8-pool-size=1"], ["--v8-pool-size=1"], ["--v8-pool-size=3"], [], []],
+    [["--v8-pool-size=2"], ["--v8-pool-size=2"], ["--v8-pool-size=3"], [], []],
   );
 });
 
 test("flags that are set are kept, so the process restarts at most once", () => {
   const large = { ...limits, memoryLimitBytes: 512 * 2 ** 20 };
   const flags = startupFlags(large);
-  assert.deepEqual(flags, ["--max-old-space-size=358", "--v8-pool-size=1"]);
+  assert.deepEqual(flags, ["--max-old-space-size=358", "--v8-pool-size=2"]);
   assert.deepEqual(startupFlags({ ...large, given: flags.join(" ") }), []);
   assert.deepEqual(startupFlags({ ...large, given: "--v8_pool_size 8" }), ["--max-old-space-size=358"]);
 });

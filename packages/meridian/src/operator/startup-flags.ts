@@ -2,6 +2,8 @@
 const heapShare = 0.7;
 /** Node starts this many threads for V8, however few cores there are. */
 const defaultPoolSize = 4;
+/** With one thread, collections fall behind at a full budget, which raises the memory peak. */
+const poolSizeMin = 2;
 
 export interface ProcessLimits {
   /** The flags on the command line and in `NODE_OPTIONS`. */
@@ -26,8 +28,8 @@ export function startupFlags({
   const heapBytes = heapShare * memoryLimitBytes;
   if (heapBytes > heapLimitBytes && heapBytes <= 2 * heapLimitBytes)
     flags.set("--max-old-space-size", Math.floor(heapBytes / 2 ** 20));
-  // All threads of the pool run during a major garbage collection. The main thread needs a core for failovers meanwhile.
-  if (cores <= defaultPoolSize) flags.set("--v8-pool-size", Math.max(1, cores - 1));
+  // All threads of the pool run during a major garbage collection. With too few cores, they delay the main thread.
+  if (cores <= defaultPoolSize) flags.set("--v8-pool-size", Math.max(poolSizeMin, cores - 1));
   return [...flags].flatMap(([name, value]) =>
     given.replaceAll("_", "-").includes(name) ? [] : `${name}=${value}`,
   );
