@@ -1,5 +1,6 @@
 // For Meridian's other packages. These exports can change in any release.
 
+export { backgroundClock } from "./background-clock.ts";
 export { getOrInsert } from "./get-or-insert.ts";
 export { hasHostBits, ipFromText, ipToText, sharesPrefix, unmapIpv4 } from "./ip-address.ts";
 export { printable } from "./printable.ts";

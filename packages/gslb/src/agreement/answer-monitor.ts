@@ -1,7 +1,7 @@
 import { WorkSlices } from "@meridian/dns";
 import { deepEqual, findCondition } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
-import { getOrInsert } from "@meridian/runtime/internal";
+import { backgroundClock, getOrInsert } from "@meridian/runtime/internal";
 import { pollingIntervalMs } from "../config/operator-config.ts";
 import { describeDifference } from "../decide/describe-difference.ts";
 import type { Difference } from "../decide/difference.ts";
@@ -148,7 +148,7 @@ export class AnswerMonitor {
     if (before === undefined)
       for (const path of childPaths("").flatMap((child) => [child, ...childPaths(child)]))
         if (tree.digest(path) !== 0) paths.add(path);
-    const slices = new WorkSlices(this.#runtime.clock);
+    const slices = new WorkSlices(backgroundClock(this.#runtime.clock));
     // Children first, so that a peer that follows a new digest finds the new nodes below it.
     for (const path of [...paths].sort((a, b) => b.length - a.length)) {
       const node = { ...tree.node(path), ...(path === "" && { identity }) };

@@ -1,5 +1,6 @@
 import { WorkSlices } from "@meridian/dns";
 import type { Clock } from "@meridian/runtime";
+import { backgroundClock } from "@meridian/runtime/internal";
 import type { Difference } from "../decide/difference.ts";
 import { childPaths, leafDepth, type AnswerTree } from "./answer-tree.ts";
 import type { DigestNode } from "./digest-records.ts";
@@ -92,7 +93,7 @@ export class PeerComparison {
     }
     for (const known of [this.#nodes, this.#leaves])
       for (const path of known.keys()) if (agreeing.has(path) || agreeing.has(path[0]!)) known.delete(path);
-    const slices = new WorkSlices(this.#options.clock);
+    const slices = new WorkSlices(backgroundClock(this.#options.clock));
     for (const [path, leaf] of level) {
       this.#leaves.set(path, this.#compareLeaf(path, leaf, nowMs));
       await slices.pause();

@@ -1,5 +1,6 @@
 import type { Authority } from "@meridian/dns";
 import type { Runtime } from "@meridian/runtime";
+import { backgroundClock } from "@meridian/runtime/internal";
 import type { BudgetLedger } from "../budget/budget-ledger.ts";
 import type { LastingDifferences } from "../agreement/lasting-differences.ts";
 import { serviceKeyOf } from "../cache/cache-transforms.ts";
@@ -172,7 +173,7 @@ export class Instrumentation implements GslbObserver {
       get isLeading() {
         return parts.leadership.isLeading;
       },
-      pause: () => clock.sleep(0),
+      pause: () => backgroundClock(clock).sleep(0),
       onConverged: (listener) => (convergence.listener = listener),
       onWapiCall: (listener) => (this.#onWapiCall = listener),
     };

@@ -1,5 +1,6 @@
 import { WorkSlices } from "@meridian/dns";
 import type { Clock, MetricsText } from "@meridian/runtime";
+import { backgroundClock } from "@meridian/runtime/internal";
 import { Registry } from "prom-client";
 
 /** A metric that has too many series to format as one string. */
@@ -18,7 +19,7 @@ export function streamedMetrics(registry: Registry, clock: Clock): MetricsText {
     contentType: registry.contentType,
     metrics: () => registry.metrics(),
     async parts() {
-      const slices = new WorkSlices(clock);
+      const slices = new WorkSlices(backgroundClock(clock));
       const metrics = registry.getMetricsAsArray() as ({ readonly name: string } & Partial<MetricInParts>)[];
       // Request these together, because they share one iteration over the Gslbs.
       const large = await Promise.all(metrics.map(async (metric) => metric.parts?.()));

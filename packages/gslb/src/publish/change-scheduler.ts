@@ -1,4 +1,5 @@
 import type { Runtime } from "@meridian/runtime";
+import { backgroundClock } from "@meridian/runtime/internal";
 import { challengePrefix } from "../decide/acme-challenge.ts";
 import { labelCount } from "../resources/record-cost.ts";
 import { namespaceOf, SlicedWork } from "../tasks/sliced-work.ts";
@@ -98,7 +99,7 @@ export class ChangeScheduler {
       if (this.#isPaused) return;
       if (this.#isBatchFull) {
         this.#isPaused = true;
-        await this.#runtime.clock.sleep(0, signal);
+        await backgroundClock(this.#runtime.clock).sleep(0, signal);
         this.#isPaused = false;
         this.#used = { records: 0, ms: 0 };
       } else if (this.#queue.isEmpty) return;

@@ -10,7 +10,7 @@ import {
 } from "@meridian/dns";
 import { deepEqual } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
-import { getOrInsert } from "@meridian/runtime/internal";
+import { backgroundClock, getOrInsert } from "@meridian/runtime/internal";
 import type { ExplainedChallenge } from "../decide/acme-challenge.ts";
 import type { AnswerModes } from "../decide/answer-modes.ts";
 import { ttlSecondsMax } from "../decide/gslb-policy.ts";
@@ -369,7 +369,7 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
     if (steps.next().done === true) return;
     this.#compactions.set(zone, steps);
     this.#options.tasks.start("compact a zone", () =>
-      finishInSlices(steps, new WorkSlices(this.#runtime.clock)).finally(() =>
+      finishInSlices(steps, new WorkSlices(backgroundClock(this.#runtime.clock))).finally(() =>
         this.#compactions.delete(zone),
       ),
     );

@@ -1,6 +1,7 @@
 import type { ObservedInformer } from "@meridian/controller";
 import { WorkSlices } from "@meridian/dns";
 import type { Runtime } from "@meridian/runtime";
+import { backgroundClock } from "@meridian/runtime/internal";
 import type { SnapshotConfig } from "../config/snapshot-config.ts";
 import { encodeSnapshot, sizeOf, toPages, type Page, type SnapshotOwner } from "./snapshot-file.ts";
 
@@ -66,7 +67,7 @@ export class SnapshotWriter {
     if (this.#confirmedAt === undefined) return;
     const packed = new Map<ObservedInformer, PackedCache>();
     let isChanged = informers.length !== this.#packed.size;
-    const slices = new WorkSlices(clock);
+    const slices = new WorkSlices(backgroundClock(clock));
     for (const informer of informers) {
       const changes = informer.status.replaces + informer.status.events;
       const before = this.#packed.get(informer);

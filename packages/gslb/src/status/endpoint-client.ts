@@ -2,6 +2,7 @@ import { createOrUpdate, type KubeClient } from "@meridian/controller";
 import { WorkSlices } from "@meridian/dns";
 import { deepEqual, objectKey } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
+import { backgroundClock } from "@meridian/runtime/internal";
 import type { DecisionRecord } from "../decide/decision-record.ts";
 import type { DnsEndpoint } from "../resources/dns-endpoint.ts";
 import { dnsEndpointType } from "../resources/resource-types.ts";
@@ -47,7 +48,10 @@ export class EndpointClient {
       await this.#write(write, withoutDecisions);
       return;
     }
-    const annotate = await finishInSlices(decisionAnnotator(decisions), new WorkSlices(this.#runtime.clock));
+    const annotate = await finishInSlices(
+      decisionAnnotator(decisions),
+      new WorkSlices(backgroundClock(this.#runtime.clock)),
+    );
     const hasDecisions = annotate !== withoutDecisions;
     try {
       const { metadata } = await this.#write(write, annotate);
@@ -75,7 +79,7 @@ export class EndpointClient {
     annotate: Annotator,
   ): Promise<DnsEndpoint> {
     // Each of these steps reads all records, so other work runs between them if there are many.
-    const slices = new WorkSlices(this.#runtime.clock);
+    const slices = new WorkSlices(backgroundClock(this.#runtime.clock));
     const digest = digestOf(desired);
     await slices.pause();
     const mutated = current && mutate(current);

@@ -2,6 +2,7 @@ import { dropManagedFields, type EventRecorder, type KubeClient, type Lister } f
 import { WorkSlices } from "@meridian/dns";
 import { deepEqual, objectKey } from "@meridian/kube";
 import type { Clock } from "@meridian/runtime";
+import { backgroundClock } from "@meridian/runtime/internal";
 import type { Gslb, GslbStatus } from "../resources/gslb.ts";
 import { typeOfGslb } from "../resources/legacy-gslb.ts";
 import { isStaleWrite } from "./api-errors.ts";
@@ -42,7 +43,7 @@ export class GslbClient {
    */
   async writeStatus(gslb: Gslb, desired: GslbStatus, signal: AbortSignal): Promise<boolean> {
     const key = objectKey(gslb.metadata);
-    const slices = new WorkSlices(this.#clock);
+    const slices = new WorkSlices(backgroundClock(this.#clock));
     if (deepEqual(gslb.status, desired)) return true;
     const cached = this.#options.cache.gslbs.lister.get(key);
     // Comparing and encoding a large status each take tens of milliseconds.

@@ -9,6 +9,8 @@ import type { Steps } from "./steps.ts";
 const sliceMs = { min: 5, max: 10 };
 /** Ends a slice on a virtual clock, which stands still meanwhile. */
 export const sliceStepsMax = 200;
+/** A namespace whose slices have run for longer waits during garbage collections. Less work may be a failover that must not. */
+const foregroundMsMax = 50;
 
 interface Job {
   readonly steps: Steps;
@@ -24,6 +26,8 @@ export class SlicedWork {
   readonly #clock: Runtime["clock"];
   /** By namespace and then by object key, oldest first. */
   readonly #jobs = new Map<string, Map<string, Job>>();
+  /** How long each namespace's slices have run since it last had no jobs. */
+  readonly #usedMs = new Map<string, number>();
 
   constructor(runtime: Pick<Runtime, "clock" | "log">, name: string) {
     this.#clock = runtime.clock;
@@ -32,6 +36,7 @@ export class SlicedWork {
       reconcile: async (namespace, signal) => {
         const pausedAtMs = runtime.clock.monotonicMs();
         await runtime.clock.sleep(0, signal);
+        if (this.#waitsForCollection(namespace)) return;
         const waitedMs = runtime.clock.monotonicMs() - pausedAtMs;
         this.#runSlice(namespace, Math.min(Math.max(sliceMs.min, waitedMs), sliceMs.max));
       },
@@ -80,7 +85,10 @@ export class SlicedWork {
     const job = this.#jobOf(key);
     if (job === undefined) return false;
     const jobs = this.#jobs.get(namespaceOf(key));
-    if (jobs?.delete(key) === true && jobs.size === 0) this.#jobs.delete(namespaceOf(key));
+    if (jobs?.delete(key) === true && jobs.size === 0) {
+      this.#jobs.delete(namespaceOf(key));
+      this.#usedMs.delete(namespaceOf(key));
+    }
     job.steps.return();
     job.onEnd?.();
     return true;
@@ -88,6 +96,13 @@ export class SlicedWork {
 
   #jobOf(key: string): Job | undefined {
     return this.#jobs.size === 0 ? undefined : this.#jobs.get(namespaceOf(key))?.get(key);
+  }
+
+  #waitsForCollection(namespace: string): boolean {
+    if ((this.#usedMs.get(namespace) ?? 0) <= foregroundMsMax) return false;
+    const collection = this.#clock.garbageCollection?.();
+    void collection?.then(() => this.#controller.enqueue(namespace));
+    return collection !== undefined;
   }
 
   #runSlice(namespace: string, durationMs: number): void {
@@ -105,6 +120,8 @@ export class SlicedWork {
         this.cancel(key);
         break;
       }
+    const usedMs = (this.#usedMs.get(namespace) ?? 0) + this.#clock.monotonicMs() - startMs;
+    if (this.#jobs.has(namespace)) this.#usedMs.set(namespace, usedMs);
     this.#controller.enqueue(namespace);
   }
 }

@@ -1,6 +1,8 @@
 import { availableParallelism, totalmem } from "node:os";
 import { PerformanceObserver } from "node:perf_hooks";
 import { getHeapStatistics, setFlagsFromString } from "node:v8";
+import type { Clock } from "@meridian/runtime";
+import { MajorCollections } from "./major-collections.ts";
 import { MemoryPressure, smallContainerBytes } from "./memory-pressure.ts";
 import { startupFlags } from "./startup-flags.ts";
 
@@ -40,6 +42,21 @@ export function fitHeapToContainer(): HeapTuning {
   check();
   new PerformanceObserver(check).observe({ type: "gc" });
   return tuning;
+}
+
+/** Adds `garbageCollection` to a clock. It reports none during a start, when there is no failover to delay. */
+export function withGarbageCollections(clock: Clock, tuning: HeapTuning): Clock {
+  const collections = new MajorCollections(clock);
+  const observer = new PerformanceObserver((list) => collections.record(list.getEntries()));
+  observer.observe({ type: "gc" });
+  return {
+    ...clock,
+    garbageCollection() {
+      // The observer would get these only in the next iteration of the event loop.
+      collections.record(observer.takeRecords());
+      return tuning.isStarting ? undefined : collections.current;
+    },
+  };
 }
 
 /** Some flags are fixed at startup, so this replaces the process with one that has them. Older versions of Node cannot do that. */

@@ -30,7 +30,7 @@ import { pinoLogger } from "../pino-logger.ts";
 import { openTracer } from "../tracing/open-tracer.ts";
 import { startBalancer, type Balancer } from "./balancer.ts";
 import { defaultCrds } from "./default-crds.ts";
-import { fitHeapToContainer, type HeapTuning } from "./heap-tuning.ts";
+import { fitHeapToContainer, withGarbageCollections, type HeapTuning } from "./heap-tuning.ts";
 import { metricsEndpoints } from "./listen-addresses.ts";
 import { MissingPermissions } from "./missing-permissions.ts";
 import type { OperatorOptions } from "./operator-command-options.ts";
@@ -79,7 +79,8 @@ async function serve(
   log.info("k8gb info", { version, commit: commit.slice(0, 7), geoTag: config.geoTag });
   log.debug("configuration", settings.shown);
   logWarnings(log, settings.warnings);
-  const runtime = nodeRuntime({ dataFolder: "/", log });
+  const node = nodeRuntime({ dataFolder: "/", log });
+  const runtime = { ...node, clock: withGarbageCollections(node.clock, heap) };
   const registry = new Registry();
   collectDefaultMetrics({ register: registry });
   const permissions = new MissingPermissions(runtime);
