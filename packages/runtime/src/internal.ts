@@ -4,5 +4,6 @@ export { backgroundClock } from "./background-clock.ts";
 export { getOrInsert } from "./get-or-insert.ts";
 export { hasHostBits, ipFromText, ipToText, sharesPrefix, unmapIpv4 } from "./ip-address.ts";
 export { printable } from "./printable.ts";
+export { finish, type Steps } from "./steps.ts";
 export { tryParseJson } from "./try-parse-json.ts";
 export { unsliced } from "./unsliced.ts";

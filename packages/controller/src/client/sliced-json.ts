@@ -1,5 +1,6 @@
 import { freeze } from "@meridian/kube";
 import type { Clock } from "@meridian/runtime";
+import type { Steps } from "@meridian/runtime/internal";
 import { freezeTree } from "../informer/raw-object.ts";
 import { largeObjectBytes } from "../large-objects.ts";
 import { isWhiteSpace, skipToValue, skipValue, unsure } from "./json-scan.ts";
@@ -18,8 +19,6 @@ interface Part {
   readonly start: number;
   readonly end: number;
 }
-
-type Steps<T> = Generator<void, T, void>;
 
 /** Each level scans its bytes again. The long lists of a Kubernetes object are not nested deeper. */
 const depthMax = 4;

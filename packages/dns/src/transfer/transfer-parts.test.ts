@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import test from "node:test";
+import { finish } from "@meridian/runtime/internal";
 import { nameFromText } from "../name/name.ts";
 import { rdataFromText } from "../message/rdata.ts";
 import type { WireRecord, ZoneDelta } from "../zone/wire-record.ts";
@@ -93,11 +94,13 @@ test("a journal is cleared after a gap in the serials", () => {
 });
 
 test("condensing deltas omits changes that cancel out", () => {
-  const { removed, added, fromSerial, toSerial } = condenseDeltas([
-    step(1, [a("gone.p.test")], [a("x.p.test"), a("flap.p.test")]),
-    step(2, [a("X.p.test")], [a("y.p.test"), a("gone.p.test", "192.0.2.9")]),
-    step(3, [a("flap.p.test")], []),
-  ]);
+  const { removed, added, fromSerial, toSerial } = finish(
+    condenseDeltas([
+      step(1, [a("gone.p.test")], [a("x.p.test"), a("flap.p.test")]),
+      step(2, [a("X.p.test")], [a("y.p.test"), a("gone.p.test", "192.0.2.9")]),
+      step(3, [a("flap.p.test")], []),
+    ]),
+  );
   assert.deepEqual([fromSerial, toSerial], [1, 4]);
   assert.deepEqual(removed, [soa(1), a("gone.p.test")]);
   assert.deepEqual(added, [soa(4), a("y.p.test"), a("gone.p.test", "192.0.2.9")]);

@@ -1,9 +1,11 @@
 import type { Clock } from "@meridian/runtime";
+import { finish, type Steps } from "@meridian/runtime/internal";
 import { rcode } from "../message/header.ts";
 import type { RequestHandler, VerifiedRequest } from "../server/dns-request.ts";
 import { congestedMs } from "../server/tcp-sessions.ts";
 import { isNewerSerial } from "../zone/serial.ts";
 import type { WireRecord, ZoneDelta, ZoneSnapshot } from "../zone/wire-record.ts";
+import { WorkSlices } from "../zone/work-slices.ts";
 import type { ZoneSoa } from "../zone/zone-apex.ts";
 import { soaToRecord } from "./soa-record.ts";
 import type { TransferPolicy } from "./transfer-policy.ts";
@@ -136,7 +138,7 @@ export class TransferServer {
   /** Returns the IXFR if it fits in a datagram, or else the SOA, so that the client uses TCP (RFC 1995 §2). */
   #answerDatagram(zone: TransferableZone, query: TransferRequest, request: VerifiedRequest): Uint8Array {
     const octetsMax = Math.min(query.payloadSize, request.octetsMax);
-    const ixfrRecords = this.#ixfrRecords(zone, query);
+    const ixfrRecords = finish(this.#ixfrRecords(zone, query));
     const whole = ixfrRecords === undefined ? undefined : packOne(head(query, octetsMax), ixfrRecords);
     if (whole !== undefined)
       return this.#count(whole.records === 1 ? "current" : "incremental", whole.message);
@@ -152,7 +154,7 @@ export class TransferServer {
     { request, release }: { readonly request: VerifiedRequest; readonly release: () => void },
   ): AsyncGenerator<Uint8Array, void, undefined> {
     const clock = this.#clock;
-    const ixfrRecords = this.#ixfrRecords(zone, query);
+    const ixfrRecords = await new WorkSlices(clock).finish(this.#ixfrRecords(zone, query));
     const snapshot = ixfrRecords === undefined ? zone.snapshot() : undefined;
     const deadline = clock.monotonicMs() + this.#totalMs;
     let open = true;
@@ -201,7 +203,10 @@ export class TransferServer {
   }
 
   /** Returns the records of an IXFR response, or `undefined` if the full zone must be sent. */
-  #ixfrRecords(zone: TransferableZone, { haveSerial }: TransferRequest): Iterable<WireRecord> | undefined {
+  *#ixfrRecords(
+    zone: TransferableZone,
+    { haveSerial }: TransferRequest,
+  ): Steps<Iterable<WireRecord> | undefined> {
     const journal = this.#journal(zone);
     if (haveSerial === undefined) return undefined;
     const soa = soaToRecord(zone.origin, zone.soa);
@@ -209,7 +214,7 @@ export class TransferServer {
     if (haveSerial === zone.serial || isNewerSerial(haveSerial, zone.serial)) return [soa];
     const deltas = journal.since(haveSerial);
     if (deltas === undefined) return undefined;
-    const delta = condenseDeltas(deltas);
+    const delta = yield* condenseDeltas(deltas);
     // Send the full zone if the delta would be larger.
     if (delta.removed.length + delta.added.length > zone.nameCount + 4) return undefined;
     return incremental(soa, delta);

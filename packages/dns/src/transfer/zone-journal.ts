@@ -1,3 +1,4 @@
+import type { Steps } from "@meridian/runtime/internal";
 import { octetsKey } from "../message/octets.ts";
 import { typeSoa } from "../message/type-numbers.ts";
 import { foldName } from "../name/name.ts";
@@ -72,7 +73,7 @@ function unpackDelta({ fromSerial, toSerial, removed, added }: PackedDelta): Zon
 }
 
 /** Condenses several deltas into one with the same effect, as RFC 1995 allows. Changes that cancel out are omitted. */
-export function condenseDeltas(deltas: readonly ZoneDelta[]): ZoneDelta {
+export function* condenseDeltas(deltas: readonly ZoneDelta[]): Steps<ZoneDelta> {
   const first = deltas[0]!;
   const last = deltas.at(-1)!;
   if (deltas.length === 1) return first;
@@ -83,11 +84,13 @@ export function condenseDeltas(deltas: readonly ZoneDelta[]): ZoneDelta {
       if (record.type === typeSoa) continue;
       const key = recordKey(record);
       if (!added.delete(key)) removed.set(key, record);
+      yield;
     }
     for (const record of delta.added) {
       if (record.type === typeSoa) continue;
       const key = recordKey(record);
       if (!removed.delete(key)) added.set(key, record);
+      yield;
     }
   }
   return {

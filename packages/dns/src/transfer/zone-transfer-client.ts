@@ -1,4 +1,5 @@
 import type { Endpoint, Runtime } from "@meridian/runtime";
+import { finish } from "@meridian/runtime/internal";
 import { dnsErrorText } from "../dns-error.ts";
 import type { RecordSet } from "../zone/record-set.ts";
 import type { WorkSlices } from "../zone/work-slices.ts";
@@ -129,7 +130,7 @@ export class ZoneTransferClient {
               server,
             };
           case "deltas": {
-            const { removed, added } = condenseDeltas(outcome.deltas);
+            const { removed, added } = finish(condenseDeltas(outcome.deltas));
             const soa = soaFromRecord(outcome.soa);
             return {
               kind: "changes",

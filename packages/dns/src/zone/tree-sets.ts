@@ -26,6 +26,13 @@ export function wireSetsOf(tree: ZoneTree, name: Name): readonly WireSet[] {
   return node === 0 ? [] : wireSetsAt(tree, node);
 }
 
+/** Decodes a content block that is not in a tree yet. */
+export function wireSetsIn(words: Int32Array | undefined, origin: Name): readonly WireSet[] {
+  if (words === undefined) return [];
+  const octets = new Uint8Array(words.buffer, words.byteOffset, words.byteLength);
+  return readContent({ words, octets }, 0, origin);
+}
+
 function recordSetsAt(tree: ZoneTree, node: number): readonly RecordSet[] {
   const name = tree.view.nameOf(node);
   return wireSetsAt(tree, node).map((set) => wireSetToText(name, set));

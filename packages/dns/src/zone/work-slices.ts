@@ -31,6 +31,16 @@ export class WorkSlices {
     return ++this.#steps % stepsPerClockRead === 0 ? this.pause() : undefined;
   }
 
+  /** Runs a generator to its end, and yields to the event loop between its steps whenever a slice is used up. */
+  async finish<T>(steps: Generator<void, T, void>): Promise<T> {
+    for (;;) {
+      const step = steps.next();
+      if (step.done === true) return step.value;
+      const pause = this.pause();
+      if (pause !== undefined) await pause;
+    }
+  }
+
   async #yieldToEventLoop(): Promise<void> {
     await this.#clock.sleep(0);
     this.#startedMs = this.#clock.monotonicMs();

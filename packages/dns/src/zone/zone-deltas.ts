@@ -9,13 +9,19 @@ interface CommittedChange {
   readonly serials: readonly [from: number, to: number];
   readonly soas: readonly [from: WireSet, to: WireSet];
   /** `undefined` if too many owners changed to list them. */
-  readonly owners:
-    | readonly {
-        readonly name: Name;
-        readonly before: readonly WireSet[];
-        readonly after: readonly WireSet[];
-      }[]
-    | undefined;
+  readonly records: RecordDiff | undefined;
+}
+
+/** The records that a change removes and adds, apart from the SOA. */
+export class RecordDiff {
+  readonly removed: WireRecord[] = [];
+  readonly added: WireRecord[] = [];
+
+  addOwner(name: Name, before: readonly WireSet[], after: readonly WireSet[]): void {
+    const [oldRecords, newRecords] = [recordsOf(name, before), recordsOf(name, after)];
+    addMissing(this.removed, oldRecords, newRecords);
+    addMissing(this.added, newRecords, oldRecords);
+  }
 }
 
 export class ZoneDeltas {
@@ -30,20 +36,13 @@ export class ZoneDeltas {
     return { [Symbol.dispose]: () => void this.#listeners.delete(listener) };
   }
 
-  emit({ origin, serials, soas, owners }: CommittedChange): void {
-    const removed = wireRecordsOf(origin, soas[0]);
-    const added = wireRecordsOf(origin, soas[1]);
-    for (const { name, before, after } of owners ?? []) {
-      const [oldRecords, newRecords] = [recordsOf(name, before), recordsOf(name, after)];
-      addMissing(removed, oldRecords, newRecords);
-      addMissing(added, newRecords, oldRecords);
-    }
+  emit({ origin, serials, soas, records }: CommittedChange): void {
     const delta: ZoneDelta = {
       fromSerial: serials[0],
       toSerial: serials[1],
-      removed,
-      added,
-      ...(owners === undefined ? { isAnew: true } : {}),
+      removed: wireRecordsOf(origin, soas[0]).concat(records?.removed ?? []),
+      added: wireRecordsOf(origin, soas[1]).concat(records?.added ?? []),
+      ...(records === undefined ? { isAnew: true } : {}),
     };
     for (const listener of this.#listeners) {
       try {

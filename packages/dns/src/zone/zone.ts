@@ -1,3 +1,4 @@
+import { finish, type Steps } from "@meridian/runtime/internal";
 import { DnsError } from "../dns-error.ts";
 import { equalNames, foldName, nameFromText, nameToText, type Name } from "../name/name.ts";
 import type { ReservedNames } from "../name/reserved-names.ts";
@@ -6,7 +7,7 @@ import { buildChanges, type OwnerContent, type RecordProblem } from "./record-ch
 import type { RecordSet } from "./record-set.ts";
 import { isNewerSerial, nextSerial } from "./serial.ts";
 import { diffTrees } from "./tree-diff.ts";
-import { allRecordSets, recordSetsOf, wireSetsOf } from "./tree-sets.ts";
+import { allRecordSets, recordSetsOf, wireSetsIn, wireSetsOf } from "./tree-sets.ts";
 import type { ZoneDelta, ZoneSnapshot } from "./wire-record.ts";
 import { wireRecordsOf, wireSetFromText } from "./wire-set.ts";
 import type { WorkSlices } from "./work-slices.ts";
@@ -19,7 +20,7 @@ import {
   type ZoneApex,
   type ZoneSoa,
 } from "./zone-apex.ts";
-import { ZoneDeltas } from "./zone-deltas.ts";
+import { RecordDiff, ZoneDeltas } from "./zone-deltas.ts";
 import type { ZoneSigner } from "./zone-signer.ts";
 import { snapshotOf } from "./zone-snapshot.ts";
 import { ZoneTree, type OwnerChange } from "./zone-tree.ts";
@@ -63,6 +64,13 @@ interface Step {
   readonly exact?: number;
   /** Emits no delta, so the change reaches neither the journal nor the secondaries. */
   readonly isUnreported?: boolean;
+}
+
+/** What a change does below the apex. */
+interface Comparison {
+  readonly owners: readonly OwnerChange[];
+  /** `undefined` if no delta is emitted. */
+  readonly records: RecordDiff | undefined;
 }
 
 /**
@@ -171,6 +179,18 @@ export class Zone {
     return this.#apply(contents, options);
   }
 
+  /**
+   * Like `replacePrepared`, with one step per owner. Only the last step changes the zone. If the zone changes otherwise
+   * meanwhile, that step repeats the work of the others.
+   */
+  *replaceInSteps({ contents }: PreparedChanges, options: ZoneStep = {}): Generator<void, boolean, void> {
+    // Every commit replaces the apex object.
+    const [apex, wasObserved] = [this.#apex, this.#deltas.isObserved];
+    const compared = yield* this.#compare({ contents });
+    const isCurrent = apex === this.#apex && wasObserved === this.#deltas.isObserved;
+    return this.#apply(contents, options, isCurrent ? compared : undefined);
+  }
+
   /** Returns the problems for which `replace` would reject the changes, at most one per RRset. */
   check(changes: ReadonlyMap<string, readonly RecordSet[]>): readonly RecordProblem[] {
     return this.prepare(changes).problems;
@@ -253,7 +273,7 @@ export class Zone {
    * serial and the answers stay the same. It takes time in proportion to the remaining records.
    */
   compactIfSparse(): void {
-    for (const steps = this.compactInSteps(); steps.next().done !== true;);
+    finish(this.compactInSteps());
   }
 
   /** Like `compactIfSparse`, with one step per owner. The zone can be queried and changed between the steps. */
@@ -288,7 +308,7 @@ export class Zone {
       origin: this.#tree.origin,
       serials: [soa.serial, this.serial],
       soas: [soaSet(soa), soaSet(this.soa)],
-      owners: undefined,
+      records: undefined,
     });
   }
 
@@ -360,8 +380,11 @@ export class Zone {
     });
   }
 
-  #apply(contents: readonly OwnerContent[], options: ZoneStep): boolean {
-    return this.#commit({ contents, apex: this.#apexAfter(options, contents), wanted: options.serial });
+  #apply(contents: readonly OwnerContent[], options: ZoneStep, compared?: Comparison): boolean {
+    return this.#commit(
+      { contents, apex: this.#apexAfter(options, contents), wanted: options.serial },
+      compared,
+    );
   }
 
   #build(
@@ -387,11 +410,12 @@ export class Zone {
   }
 
   /** Commits a change. Returns false if it would have no effect. */
-  #commit({ contents, apex, wanted, exact, isUnreported = false }: Step): boolean {
+  #commit(step: Step, compared: Comparison = finish(this.#compare(step))): boolean {
+    const { apex, wanted, exact } = step;
+    const { owners, records } = compared;
     const { tree } = this;
     const { origin } = tree;
     const present = this.serial;
-    const owners = contents.filter((change) => !equalNames(change.name, origin) && !tree.has(change));
     const apexWords =
       apex === this.#apex && tree.contentOf(tree.apex) !== 0 ? undefined : this.#buildApex(apex);
     const apexChange = { name: origin, words: apexWords };
@@ -401,26 +425,28 @@ export class Zone {
     const serial = exact ?? nextSerial(present, wanted);
     const soa = { ...apex.soa, serial };
     const changes = isApexChanged ? [...owners, apexChange] : owners;
-    const before =
-      this.#deltas.isObserved && !isUnreported
-        ? changes.map(({ name }) => wireSetsOf(tree, name))
-        : undefined;
+    if (isApexChanged) records?.addOwner(origin, wireSetsOf(tree, origin), wireSetsIn(apexWords, origin));
     const negative = isApexChanged ? buildNegativeSoa(this.#builder, soa) : undefined;
     const oldSoa = soaSet(this.#apex.soa);
     tree.publish({ owners: changes, serial, negativeSoa: negative });
     this.#apex = { ...apex, soa };
-    if (before === undefined) return true;
-    this.#deltas.emit({
-      origin,
-      serials: [present, serial],
-      soas: [oldSoa, soaSet(soa)],
-      owners: changes.map(({ name }, index) => ({
-        name,
-        before: before[index]!,
-        after: wireSetsOf(tree, name),
-      })),
-    });
+    if (records !== undefined)
+      this.#deltas.emit({ origin, serials: [present, serial], soas: [oldSoa, soaSet(soa)], records });
     return true;
+  }
+
+  *#compare({ contents, isUnreported = false }: Pick<Step, "contents" | "isUnreported">): Steps<Comparison> {
+    const owners: OwnerChange[] = [];
+    const records = this.#deltas.isObserved && !isUnreported ? new RecordDiff() : undefined;
+    for (const change of contents) {
+      const { tree } = this;
+      const { name, words } = change;
+      if (equalNames(name, tree.origin) || tree.has(change)) continue;
+      owners.push(change);
+      records?.addOwner(name, wireSetsOf(tree, name), wireSetsIn(words, tree.origin));
+      yield;
+    }
+    return { owners, records };
   }
 
   /** Builds the apex with the current serial, so that it can be compared with the stored one. */

@@ -115,6 +115,8 @@ export class PeerComparison {
     const current = cached.filter(isCurrent);
     for (const path of current) nodes.set(path, this.#nodes.get(path)!);
     const fetches = [...outdated, ...current.slice(0, refreshes)].map(async (path) => {
+      // One query per iteration of the event loop, so that the responses are not all parsed in one either.
+      await backgroundClock(this.#options.clock).sleep(0);
       const node = await this.#options.fetch(path);
       if (node === undefined) return;
       // Another replica may have answered, with a digest that its parent does not list. The node is then fetched again.

@@ -2,6 +2,7 @@ import { EventEmitter } from "node:events";
 import { WorkSlices } from "@meridian/dns";
 import { deepEqual } from "@meridian/kube";
 import { Wakeup, type Clock } from "@meridian/runtime";
+import { backgroundClock } from "@meridian/runtime/internal";
 import type { GslbsWithGrace } from "../cache/gslbs-with-grace.ts";
 import type { GslbPlan } from "../decide/plan-gslb.ts";
 import type { TrafficTracker } from "../fleet/traffic-tracker.ts";
@@ -16,7 +17,6 @@ import {
   unpackHosts,
   type StoredHistory,
 } from "../state/stored-history.ts";
-import { finishInSlices } from "../tasks/sliced-work.ts";
 import { finish, type Steps } from "../tasks/steps.ts";
 import { AddressOwners } from "./address-owners.ts";
 import { fleetFacts, factChanges, type FleetFact } from "./fleet-facts.ts";
@@ -83,7 +83,7 @@ export class HistoryRecorder extends EventEmitter<{ change: []; removed: [hosts:
 
   constructor(clock: Clock, options: HistoryRecorderOptions) {
     super();
-    this.#clock = clock;
+    this.#clock = backgroundClock(clock);
     this.#options = options;
     this.#hosts = new ServedHosts(options.geoTag);
     this.started = new Promise((resolve) => (this.#setStarted = resolve));
@@ -151,7 +151,7 @@ export class HistoryRecorder extends EventEmitter<{ change: []; removed: [hosts:
   async catchUp(signal: AbortSignal): Promise<void> {
     this.#updateFacts();
     await this.#readNoted({ signal, isLogged: true });
-    await finishInSlices(this.#checkMissing(), new WorkSlices(this.#clock));
+    await new WorkSlices(this.#clock).finish(this.#checkMissing());
   }
 
   #note(key: string): void {

@@ -70,6 +70,8 @@ export class HistoryStore {
     if (this.#version !== undefined && !isDue()) return;
     const ref = { namespace, name: historyName };
     const current = await absentIfNotFound(client.get<ConfigMap>(configMapType, ref, { signal }));
+    // Compressing thousands of host names is one long step.
+    await this.#runtime.clock.garbageCollection?.();
     const parsed = parseHistory(current);
     const stored = typeof parsed === "string" ? undefined : parsed;
     const version = current?.metadata.resourceVersion ?? "";

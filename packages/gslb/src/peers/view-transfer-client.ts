@@ -14,7 +14,6 @@ import type { PeerTimeouts } from "../config/peer-timeouts.ts";
 import { localTargetsZone } from "../names/zone-names.ts";
 import type { PeerAuthentication } from "../state/cluster-state.ts";
 import { ChildAbort } from "../tasks/child-abort.ts";
-import { finishInSlices } from "../tasks/sliced-work.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 import { hedgedTransfer, maxAttempts, type TransferAttempt } from "./hedged-transfer.ts";
 import type { Reception, ViewMemory } from "./peer-memory.ts";
@@ -339,7 +338,7 @@ export class ViewTransfer {
       if (this.view !== view) break;
       if (transfer.kind === "current") return { change: undefined, isBehind: true };
       const content = origin === this.#name ? transfer : withOrigin(transfer, this.#name);
-      const prepared = await finishInSlices(view.prepare(content), slices);
+      const prepared = await slices.finish(view.prepare(content));
       signal.throwIfAborted();
       if (this.view !== view) break;
       // A direct and a relayed transfer can overlap. The slower one must not undo the faster.
@@ -403,7 +402,7 @@ export class ViewTransfer {
   async #sizeProblem(transfer: ZoneTransfer, slices: WorkSlices): Promise<string | undefined> {
     if (transfer.kind === "unreachable") return transfer.isTooLarge === true ? transfer.reason : undefined;
     if (transfer.kind !== "whole" || this.#memory === undefined) return undefined;
-    const prepared = await finishInSlices(new TransferredView(this.#options.zone).prepare(transfer), slices);
+    const prepared = await slices.finish(new TransferredView(this.#options.zone).prepare(transfer));
     return prepared && this.#memory.problemWith(prepared.size);
   }
 

@@ -1,11 +1,17 @@
-import { Zone, type Authority, type DnsClient, type RecordSet, type TsigKey } from "@meridian/dns";
+import {
+  WorkSlices,
+  Zone,
+  type Authority,
+  type DnsClient,
+  type RecordSet,
+  type TsigKey,
+} from "@meridian/dns";
 import type { Endpoint, Runtime } from "@meridian/runtime";
 import { localTargetsZone } from "../names/zone-names.ts";
 import { NotifyThrottle } from "../peers/notify-throttle.ts";
 import { reservedNames } from "../protocol/local-targets-name.ts";
 import { RetryingWriter } from "../tasks/retrying-writer.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
-import { unslicedNamesMax } from "./zone-builds.ts";
 import { ContentDigest, type OwnerKind } from "./content-digest.ts";
 import type { SerialStore, StoredSerial } from "./serial-store.ts";
 
@@ -31,6 +37,8 @@ export interface NotifiedPeer {
 
 /** How long the outdated view is still served while the API server does not respond to the write of a new serial. */
 const slowClaimMs = 1_500;
+/** A large publication lets other work run for at most this long, because peers are waiting for it. */
+const slicedMsMax = 1_000;
 
 /**
  * Publishes this cluster's view of one zone as `_localtargets.<zone>`, for peers to transfer. It lists the declared
@@ -68,7 +76,7 @@ export class LocalView {
     this.#writer = new RetryingWriter(runtime.clock, {
       firstRetryMs: 200,
       retryMsMax: 15_000,
-      write: (_zone, signal) => this.#publishOrWithdraw(signal),
+      write: (_zone, signal) => this.#publish(signal).then(() => this.#endStaleNotify()),
       onFailure: (zone, error) => {
         runtime.log.warn("failed to persist the serial of the _localtargets zone; retrying", { zone, error });
         this.#withdraw();
@@ -125,13 +133,13 @@ export class LocalView {
     this.#options.authority.removeZone(this.#origin);
   }
 
-  async #publishOrWithdraw(signal: AbortSignal): Promise<void> {
+  /** Withdraws the outdated view if the write is slow. */
+  async #serialOrWithdraw(digest: string, signal: AbortSignal): Promise<number | undefined> {
     const cancel = this.#runtime.clock.after(slowClaimMs, () => {
       this.#withdraw();
       this.#staleNotify?.trigger();
     });
-    await this.#publish(signal).finally(cancel);
-    this.#endStaleNotify();
+    return this.#serialFor(digest, signal).finally(cancel);
   }
 
   /** Makes peers fall back to per-host queries, which return current data. */
@@ -161,20 +169,21 @@ export class LocalView {
     this.#pending = new Map();
     let serial: number | undefined;
     try {
-      serial = await this.#serialFor(digest, signal);
+      serial = await this.#serialOrWithdraw(digest, signal);
     } finally {
       if (serial === undefined) this.#pending = new Map([...changes, ...this.#pending]);
     }
     // This replica lags, but its content is unchanged, so a view that a slow write withdrew can be served again.
     if (serial === undefined) return this.#zone?.setReady(!this.#isWithheld);
-    // A large update is one long step, so input that is waiting goes first.
-    if (changes.size > unslicedNamesMax) await this.#runtime.clock.sleep(0, signal);
     const before = this.#zone?.serial;
-    const zone = (this.#zone = this.#content ??= this.#newZone());
+    const zone = (this.#content ??= this.#newZone());
+    const slices = new WorkSlices(this.#runtime.clock, slicedMsMax);
     const contents = [...changes.values()].flat();
     // The same serial means the same records. Another order of them would make the zone increment its serial.
-    if (before !== serial) zone.replacePrepared({ contents, problems: [] }, { serial });
-    zone.compactIfSparse();
+    if (before !== serial) await slices.finish(zone.replaceInSteps({ contents, problems: [] }, { serial }));
+    await slices.finish(zone.compactInSteps());
+    signal.throwIfAborted();
+    this.#zone = zone;
     if (before === undefined) {
       // The first serial need not be newer than the placeholder.
       zone.load(new Map(), serial);

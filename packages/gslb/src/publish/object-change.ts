@@ -1,3 +1,4 @@
+import { deepEqual } from "@meridian/kube";
 import { getOrInsert } from "@meridian/runtime/internal";
 import { isLocalTargetsName } from "../protocol/local-targets-name.ts";
 import type { Claim, RecordIndex } from "./record-index.ts";
@@ -72,12 +73,16 @@ export class ObjectChange {
 }
 
 function haveSameHosts(a: readonly Claim[], b: readonly Claim[]): boolean {
-  const [hosts, others] = [hostsOf(a), hostsOf(b)];
-  return hosts.size === others.size && [...hosts].every((host) => others.has(host));
+  const [before, after] = [hostsOf(a), hostsOf(b)];
+  // The usual cases need no sets, which are slow to build for thousands of hosts.
+  if (deepEqual(before, after)) return true;
+  if (before.length === 0 || after.length === 0) return false;
+  const [hosts, others] = [new Set(before), new Set(after)];
+  return hosts.size === others.size && before.every((host) => others.has(host));
 }
 
-function hostsOf(claims: readonly Claim[]): ReadonlySet<string> {
-  const hosts = new Set<string>();
-  for (const { name } of claims) if (!isLocalTargetsName(name)) hosts.add(name);
+function hostsOf(claims: readonly Claim[]): readonly string[] {
+  const hosts: string[] = [];
+  for (const { name } of claims) if (name !== hosts.at(-1) && !isLocalTargetsName(name)) hosts.push(name);
   return hosts;
 }

@@ -362,17 +362,22 @@ function oversizedClaims(claims: Claim[]): ReadonlySet<Claim> {
   const oversized = new Set<Claim>();
   let freeBytes = nameBytesMax;
   for (const claim of claims.sort((a, b) => byAge(a, b) || (a.type < b.type ? -1 : 1))) {
-    const { type, bytes, isOwn, isPeerOnly } = claim;
+    const { type, bytes } = claim;
     if (type === "A" || type === "AAAA") {
-      if (bytes > (isOwn || isPeerOnly ? hostBytesMax : nameBytesMax)) oversized.add(claim);
+      if (bytes > bytesMaxOf(claim)) oversized.add(claim);
     } else if (typeBytes + bytes > freeBytes) oversized.add(claim);
     else freeBytes -= typeBytes + bytes;
   }
   return oversized;
 }
 
-function sizeProblem({ name, type, isOwn, isPeerOnly }: Claim): string {
-  const limitKB = (isOwn || isPeerOnly ? hostBytesMax : nameBytesMax) / 1_000;
+function bytesMaxOf({ type, isOwn, isPeerOnly }: Claim): number {
+  return (isOwn || isPeerOnly) && (type === "A" || type === "AAAA") ? hostBytesMax : nameBytesMax;
+}
+
+function sizeProblem(claim: Claim): string {
+  const { name, type } = claim;
+  const limitKB = bytesMaxOf(claim) / 1_000;
   return `${name} ${type} cannot be served: the entries of spec.endpoints for this name are too large (over about ${limitKB} kB); use fewer or shorter targets and labels, or fewer record types`;
 }
 

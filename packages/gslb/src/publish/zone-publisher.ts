@@ -27,7 +27,6 @@ import {
 } from "../protocol/local-targets-name.ts";
 import { publishedPolicyText } from "../protocol/policy-text.ts";
 import { isPublishable, metadataName, publishedName, publishedText } from "../protocol/published-host.ts";
-import { finishInSlices } from "../tasks/sliced-work.ts";
 import { finish, type Steps } from "../tasks/steps.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 import type { ChallengeSource } from "./challenge-source.ts";
@@ -369,9 +368,9 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
     if (steps.next().done === true) return;
     this.#compactions.set(zone, steps);
     this.#options.tasks.start("compact a zone", () =>
-      finishInSlices(steps, new WorkSlices(backgroundClock(this.#runtime.clock))).finally(() =>
-        this.#compactions.delete(zone),
-      ),
+      new WorkSlices(backgroundClock(this.#runtime.clock))
+        .finish(steps)
+        .finally(() => this.#compactions.delete(zone)),
     );
   }
 

@@ -437,7 +437,7 @@ for (const [name, isAnnotated, expected] of [
       if (latest === undefined || isStored) return;
       isStored = true;
       const endpoint = desiredEndpoint(stored.get(key)!, latest.plan.records!);
-      gslbs.enqueueUnlessStored(
+      gslbs.stored.checkEndpoint(
         stored.get(key)!,
         withDecisions(endpoint, isAnnotated ? recordDecisions(latest) : []),
       );

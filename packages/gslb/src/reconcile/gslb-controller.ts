@@ -9,7 +9,7 @@ import { parseGslbPolicy } from "../decide/gslb-policy.ts";
 import type { GslbSnapshot, ServiceRef } from "../decide/gslb-snapshot.ts";
 import { storedHosts } from "../decide/host-records.ts";
 import { planInSteps, replanRecords, type PlanOptions } from "../decide/plan-gslb.ts";
-import { recordDecisions, type LatestPlan } from "../decide/record-decisions.ts";
+import type { LatestPlan } from "../decide/record-decisions.ts";
 import { SharedValues } from "../decide/shared-values.ts";
 import {
   EmbeddedIngressController,
@@ -27,11 +27,10 @@ import {
   type ResolvedReference,
 } from "../references/resolve-reference.ts";
 import { graceOf } from "../resources/deleted-gslb.ts";
-import type { DnsEndpoint, DnsEndpointRecord } from "../resources/dns-endpoint.ts";
+import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import type { Gslb, GslbServer, GslbStatus } from "../resources/gslb.ts";
 import type { HostStates } from "../standing/host-states.ts";
-import { decisionAnnotator } from "../status/decision-annotation.ts";
-import { desiredEndpoint, isUpToDate } from "../status/desired-dns-endpoint.ts";
+import { desiredEndpoint } from "../status/desired-dns-endpoint.ts";
 import { GslbWriter, type GslbWriterOptions } from "../status/gslb-writer.ts";
 import { SlicedWork } from "../tasks/sliced-work.ts";
 import { finish, unslicedHostsMax, type Steps } from "../tasks/steps.ts";
@@ -46,6 +45,7 @@ import { ResolutionSlots } from "./resolution-slots.ts";
 import { ServedPlans, type KnownPlan } from "./served-plans.ts";
 import type { ResolvedGslb, SnapshotBuilder } from "./snapshot-builder.ts";
 import { StartupAllowance } from "./startup-allowance.ts";
+import { StoredPlans } from "./stored-plans.ts";
 import { TrackedHosts, type HostTracker } from "./tracked-hosts.ts";
 
 export interface GslbControllerOptions {
@@ -102,6 +102,7 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
   readonly decoded: DecodedObjects = new DecodedObjects(
     (key) => this.#trackedHosts.countOf(key) > unslicedHostsMax,
   );
+  readonly stored: StoredPlans;
   readonly #clock: Runtime["clock"];
   readonly #options: GslbControllerOptions;
   readonly #tracer: Tracer;
@@ -139,6 +140,13 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
     this.#clock = runtime.clock;
     this.slices = new SlicedWork(runtime, "gslb-slices");
     this.#slicing = new PlanSlicing(runtime.clock, this.slices);
+    this.stored = new StoredPlans({
+      slices: this.slices,
+      slicing: this.#slicing,
+      decoded: this.decoded,
+      latest: (key) => this.#plans.get(key),
+      enqueue: (key) => this.controller.enqueue(key),
+    });
     this.#startup = new StartupAllowance(runtime);
     this.#tracer = options.tracer ?? silentTracer;
     const isQueueEmpty = (): boolean => this.controller.counts.queued === 0;
@@ -201,18 +209,6 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
     return key;
   }
 
-  /** Enqueues a Gslb unless its DNSEndpoint has the records and decisions of its latest plan. */
-  enqueueUnlessStored(gslb: Gslb, stored: DnsEndpoint): void {
-    const key = objectKey(gslb.metadata);
-    const latest = this.#plans.get(key);
-    if (latest === undefined) return this.controller.enqueue(key);
-    const steps = this.#unlessStored(latest, gslb, stored);
-    const job = `${key} stored`;
-    this.slices.cancel(job);
-    if (this.#slicing.isPlanSliced(latest.plan)) this.slices.start(job, steps);
-    else finish(steps);
-  }
-
   /** For shutdown: resolves when every pending write has been attempted. */
   drain(): Promise<void> {
     return this.#writer.drain();
@@ -268,17 +264,6 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
     this.#claim(resolvedGslb);
     finish(this.#trackHosts(resolvedGslb));
     this.#options.snapshots.warmUp(resolvedGslb);
-  }
-
-  *#unlessStored(latest: LatestPlan, gslb: Gslb, stored: DnsEndpoint): Steps {
-    const key = objectKey(gslb.metadata);
-    const isAsPlanned = isUpToDate(stored, gslb, latest.plan.records);
-    // The budget does not cover records that someone else has written.
-    this.decoded.keep(key, { stored: isAsPlanned ? stored : undefined });
-    if (!isAsPlanned) return this.controller.enqueue(key);
-    const annotate = yield* decisionAnnotator(recordDecisions(latest));
-    yield;
-    if (annotate(stored) !== stored) this.controller.enqueue(key);
   }
 
   #schedule(key: string): Promise<void> {

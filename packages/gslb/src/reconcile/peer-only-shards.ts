@@ -4,6 +4,7 @@ import type { Runtime } from "@meridian/runtime";
 import type { DecisionRecord } from "../decide/decision-record.ts";
 import { textHash } from "../decide/text-hash.ts";
 import type { PublishedPolicy } from "../policy/published-policy.ts";
+import { canonicalName } from "../names/dns-name.ts";
 import type { IndexedEndpoint } from "../publish/indexed-endpoint.ts";
 import type { DnsEndpoint, DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import { dnsEndpointType } from "../resources/resource-types.ts";
@@ -73,7 +74,7 @@ export class PeerOnlyShards {
   storedHostsOf(key: string): readonly string[] {
     const object = this.#options.endpoints.get(key);
     if (object?.metadata.namespace !== this.#options.namespace || !isPeerOnlyEndpoint(object)) return [];
-    return [...storedPeerOnlyHosts(object).hosts.keys()];
+    return [...new Set(object.spec?.endpoints?.map(({ dnsName = "" }) => canonicalName(dnsName)))];
   }
 
   add(key: string, host: string): void {
@@ -100,14 +101,17 @@ export class PeerOnlyShards {
    * @param isOfGslb whether a Gslb has records under this key, which saves decoding its DNSEndpoint
    */
   read(key: string, isOfGslb: boolean): IndexedEndpoint | "none" | undefined {
-    if (isOfGslb && !this.#shards.has(key)) return undefined;
-    const stored = this.#options.endpoints.get(key);
-    if (!isPeerOnlyEndpoint(stored) && !this.#shards.has(key)) return undefined;
+    const { endpoints } = this.#options;
+    if (!this.#shards.has(key) && (isOfGslb || !isPeerOnlyEndpoint(endpoints.get(key)))) return undefined;
     const records = this.#recordsOf(key);
     if (records.length === 0) return "none";
+    const desired = this.#desired(key, records);
     return {
       source: { key, since: youngest, isOwn: false, isPeerOnly: true, records },
-      object: stored ?? this.#desired(key, records),
+      // Only events need it, and decoding it costs as much as indexing the records.
+      get object() {
+        return endpoints.get(key) ?? desired;
+      },
     };
   }
 

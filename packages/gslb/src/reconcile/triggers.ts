@@ -17,7 +17,6 @@ import type { ZonePublisher } from "../publish/zone-publisher.ts";
 import type { SlicePart } from "../references/reference-source.ts";
 import type { DnsEndpoint } from "../resources/dns-endpoint.ts";
 import { ownAnnotations } from "../resources/gslb-annotations.ts";
-import type { GslbStatus } from "../resources/gslb.ts";
 import { ingressObjects, serviceObjects, type ObjectKind } from "../resources/object-kind.ts";
 import { isGslbReference } from "../resources/owner.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
@@ -61,20 +60,11 @@ function watchGslbs({ cache, gslbs }: TriggerTargets): void {
         old.metadata.uid === gslb.metadata.uid &&
         deepEqual(ownAnnotations(old), ownAnnotations(gslb)) &&
         deepEqual(old.spec, gslb.spec);
-      // Another replica or a user may have written the status.
-      const isForeignStatus = ![gslbs.plans.get(key)?.plan.status, old.status].some((known) =>
-        sameStatus(known, gslb.status),
-      );
-      if (!isSame || isForeignStatus) gslbs.controller.enqueue(key);
+      if (isSame) gslbs.stored.checkStatus(old, gslb);
+      else gslbs.controller.enqueue(key);
     },
     onDelete: (gslb) => gslbs.controller.enqueue(objectKey(gslb.metadata)),
   });
-}
-
-/** Compares the fields that no version of the CRD prunes. Planning reads hosts and last known addresses from them. */
-function sameStatus(a: GslbStatus | undefined, b: GslbStatus | undefined): boolean {
-  const fields = ["servers", "loadBalancer", "serviceHealth", "healthyRecords"] as const;
-  return fields.every((field) => deepEqual(a?.[field], b?.[field]));
 }
 
 function watchEndpoints({ cache, gslbs, publisher }: TriggerTargets): void {
@@ -84,7 +74,7 @@ function watchEndpoints({ cache, gslbs, publisher }: TriggerTargets): void {
     if (gslb === undefined) return publisher.enqueue(key);
     publisher.touch(key);
     if (isDeleted) gslbs.controller.enqueue(key);
-    else gslbs.enqueueUnlessStored(gslb, object);
+    else gslbs.stored.checkEndpoint(gslb, object);
   };
   cache.endpoints.addHandler({
     onAdd: (object) => enqueue(object, false),

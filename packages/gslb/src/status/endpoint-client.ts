@@ -6,7 +6,6 @@ import { backgroundClock } from "@meridian/runtime/internal";
 import type { DecisionRecord } from "../decide/decision-record.ts";
 import type { DnsEndpoint } from "../resources/dns-endpoint.ts";
 import { dnsEndpointType } from "../resources/resource-types.ts";
-import { finishInSlices } from "../tasks/sliced-work.ts";
 import { isWriteRejected } from "./api-errors.ts";
 import {
   decisionAnnotator,
@@ -48,9 +47,8 @@ export class EndpointClient {
       await this.#write(write, withoutDecisions);
       return;
     }
-    const annotate = await finishInSlices(
+    const annotate = await new WorkSlices(backgroundClock(this.#runtime.clock)).finish(
       decisionAnnotator(decisions),
-      new WorkSlices(backgroundClock(this.#runtime.clock)),
     );
     const hasDecisions = annotate !== withoutDecisions;
     try {

@@ -1,12 +1,13 @@
 import { dropManagedFields, type EventRecorder, type KubeClient, type Lister } from "@meridian/controller";
 import { WorkSlices } from "@meridian/dns";
-import { deepEqual, objectKey } from "@meridian/kube";
+import { objectKey } from "@meridian/kube";
 import type { Clock } from "@meridian/runtime";
 import { backgroundClock } from "@meridian/runtime/internal";
 import type { Gslb, GslbStatus } from "../resources/gslb.ts";
 import { typeOfGslb } from "../resources/legacy-gslb.ts";
 import { isStaleWrite } from "./api-errors.ts";
 import { conditionEvents, eventSubjects } from "./gslb-events.ts";
+import { isSameStatus } from "./same-status.ts";
 import { WrittenStatuses } from "./written-statuses.ts";
 
 export interface GslbClientOptions {
@@ -44,8 +45,8 @@ export class GslbClient {
   async writeStatus(gslb: Gslb, desired: GslbStatus, signal: AbortSignal): Promise<boolean> {
     const key = objectKey(gslb.metadata);
     const slices = new WorkSlices(backgroundClock(this.#clock));
-    if (deepEqual(gslb.status, desired)) return true;
     const cached = this.#options.cache.gslbs.lister.get(key);
+    if (await slices.finish(isSameStatus(gslb.status, desired))) return true;
     // Comparing and encoding a large status each take tens of milliseconds.
     await slices.pause();
     try {
@@ -54,8 +55,10 @@ export class GslbClient {
         { ...gslb, status: desired },
         { signal },
       );
+      const isWhole = await slices.finish(isSameStatus(written.status, desired));
       if (cached !== undefined) this.#written.set(key, { gslb: dropManagedFields(written), cached });
-      this.#statuses.set(key, desired, written);
+      if (isWhole) this.#statuses.forget(key);
+      else this.#statuses.set(key, desired, written);
     } catch (error) {
       if (!isStaleWrite(error)) throw error;
       this.#written.delete(key);

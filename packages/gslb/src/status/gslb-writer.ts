@@ -1,6 +1,7 @@
 import type { Controller, EventNote, ReconcileResult } from "@meridian/controller";
 import { findCondition, objectKey } from "@meridian/kube";
 import { traced, type Runtime, type Span } from "@meridian/runtime";
+import { backgroundClock } from "@meridian/runtime/internal";
 import type { PlanChanges } from "../decide/cluster-change.ts";
 import type { GslbPlan } from "../decide/plan-gslb.ts";
 import { recordDecisions, type LatestPlan } from "../decide/record-decisions.ts";
@@ -137,7 +138,7 @@ export class GslbWriter {
 
   /** Always yields to the event loop, so that thousands of plans that need no write do not delay network I/O. */
   async #waitForQuiet(key: string, signal: AbortSignal): Promise<void> {
-    const { clock } = this.#runtime;
+    const clock = backgroundClock(this.#runtime.clock);
     const dueMs = this.#pending.get(key)?.dueMs ?? 0;
     const latestMs = clock.monotonicMs() + trickleMs;
     const remainingMs = (): number => {

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { WorkSlices } from "@meridian/dns";
 import { silentLogger } from "@meridian/runtime";
-import { finishInSlices, SlicedWork } from "./sliced-work.ts";
+import { SlicedWork } from "./sliced-work.ts";
 
 test("finishInSlices yields to the event loop only when the steps take long", async () => {
   const pausesFor = async (stepMs: number) => {
@@ -17,7 +17,7 @@ test("finishInSlices yields to the event loop only when the steps take long", as
       for (let count = 0; count < 640; count++) yield void (nowMs += stepMs);
       return "done";
     }
-    assert.equal(await finishInSlices(steps(), new WorkSlices(clock)), "done");
+    assert.equal(await new WorkSlices(clock).finish(steps()), "done");
     return pauses;
   };
   assert.equal(await pausesFor(0.001), 0);

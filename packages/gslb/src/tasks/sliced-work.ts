@@ -1,5 +1,4 @@
 import { Controller } from "@meridian/controller";
-import type { WorkSlices } from "@meridian/dns";
 import { parseObjectKey } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
 import { getOrInsert } from "@meridian/runtime/internal";
@@ -123,16 +122,6 @@ export class SlicedWork {
     const usedMs = (this.#usedMs.get(namespace) ?? 0) + this.#clock.monotonicMs() - startMs;
     if (this.#jobs.has(namespace)) this.#usedMs.set(namespace, usedMs);
     this.#controller.enqueue(namespace);
-  }
-}
-
-/** Runs all steps for a caller that can wait, and yields to the event loop every few milliseconds. */
-export async function finishInSlices<T>(steps: Steps<T>, slices: WorkSlices): Promise<T> {
-  for (;;) {
-    const step = steps.next();
-    if (step.done === true) return step.value;
-    const pause = slices.step();
-    if (pause !== undefined) await pause;
   }
 }
 

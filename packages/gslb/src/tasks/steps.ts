@@ -1,13 +1,4 @@
-/** Synchronous work that yields wherever other work may run. The caller decides whether any does. */
-export type Steps<T = void> = Generator<void, T, void>;
+export { finish, type Steps } from "@meridian/runtime/internal";
 
 /** A Gslb with more hosts is resolved and planned in slices, so that other Gslbs are reconciled meanwhile. */
 export const unslicedHostsMax = 100;
-
-/** Runs all steps at once. */
-export function finish<T>(steps: Steps<T>): T {
-  for (;;) {
-    const step = steps.next();
-    if (step.done === true) return step.value;
-  }
-}
