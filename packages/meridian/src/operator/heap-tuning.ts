@@ -3,7 +3,7 @@ import { PerformanceObserver } from "node:perf_hooks";
 import { getHeapStatistics, setFlagsFromString } from "node:v8";
 import type { Clock } from "@meridian/runtime";
 import { MajorCollections } from "./major-collections.ts";
-import { MemoryPressure, smallContainerBytes } from "./memory-pressure.ts";
+import { heapGrowthPercent, MemoryPressure, smallContainerBytes } from "./memory-pressure.ts";
 import { startupFlags } from "./startup-flags.ts";
 
 const checkIntervalMs = 50;
@@ -21,11 +21,11 @@ export function fitHeapToContainer(): HeapTuning {
   const tuning = { isStarting: true };
   const limitBytes = process.constrainedMemory();
   if (!(limitBytes > 0) || limitBytes > totalmem()) return tuning;
-  if (limitBytes < smallContainerBytes) setFlagsFromString("--heap-growing-percent=10");
   // The pool keeps up to 32 MiB of freed pages. Older versions of V8 have neither it nor the flag.
   if (Number.parseInt(process.versions.v8) >= 14) setFlagsFromString("--no-large-page-pool");
   const pressure = new MemoryPressure(limitBytes);
   let isOn = false;
+  let growthPercent: number | undefined;
   let checkedAtMs = -Infinity;
   const check = (): void => {
     if (performance.now() - checkedAtMs < checkIntervalMs) return;
@@ -38,6 +38,10 @@ export function fitHeapToContainer(): HeapTuning {
     });
     if (isNeeded !== isOn) setFlagsFromString(isNeeded ? "--optimize-for-size" : "--no-optimize-for-size");
     isOn = isNeeded;
+    if (limitBytes >= smallContainerBytes) return;
+    const percent = heapGrowthPercent(isOn ? 0 : freeBytes, getHeapStatistics().used_heap_size);
+    if (percent !== growthPercent) setFlagsFromString(`--heap-growing-percent=${percent}`);
+    growthPercent = percent;
   };
   check();
   new PerformanceObserver(check).observe({ type: "gc" });

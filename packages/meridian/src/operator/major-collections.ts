@@ -3,14 +3,21 @@ import type { Clock } from "@meridian/runtime";
 
 /** V8 plans to finish marking in 500 ms. The timeout covers a collection that only ends when more memory is allocated. */
 const timeoutMs = 750;
+/**
+ * Work waits for at most this share of the time. When memory is short, one collection follows another, and waiting for all
+ * would make the failover of a large Gslb take twice as long.
+ */
+const waitingShareMax = 0.25;
 
 /** Tracks whether V8 is between the start of incremental marking and the pause that ends that collection. */
 export class MajorCollections {
-  readonly #clock: Pick<Clock, "after">;
+  readonly #clock: Pick<Clock, "after" | "monotonicMs">;
   #current: Promise<void> | undefined;
   #end: (() => void) | undefined;
+  /** Collections that start earlier are not reported. On the monotonic clock. */
+  #notBeforeMs = -Infinity;
 
-  constructor(clock: Pick<Clock, "after">) {
+  constructor(clock: Pick<Clock, "after" | "monotonicMs">) {
     this.#clock = clock;
   }
 
@@ -23,16 +30,19 @@ export class MajorCollections {
   record(entries: readonly PerformanceEntry[]): void {
     for (const entry of entries) {
       const { kind } = (entry as PerformanceEntry & { readonly detail: { readonly kind: number } }).detail;
-      if (kind === constants.NODE_PERFORMANCE_GC_INCREMENTAL) this.#current ??= this.#untilEnd();
+      if (kind === constants.NODE_PERFORMANCE_GC_INCREMENTAL) this.#start();
       else if (kind === constants.NODE_PERFORMANCE_GC_MAJOR) this.#end?.();
     }
   }
 
-  #untilEnd(): Promise<void> {
-    return new Promise((resolve) => {
+  #start(): void {
+    const startMs = this.#clock.monotonicMs();
+    if (startMs < this.#notBeforeMs) return;
+    this.#current ??= new Promise((resolve) => {
       this.#end = () => {
         cancelTimeout();
-        this.#current = undefined;
+        this.#current = this.#end = undefined;
+        this.#notBeforeMs = startMs + (this.#clock.monotonicMs() - startMs) / waitingShareMax;
         resolve();
       };
       const cancelTimeout = this.#clock.after(timeoutMs, this.#end);

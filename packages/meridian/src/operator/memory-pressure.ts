@@ -13,6 +13,15 @@ export interface MemoryReading {
   readonly nowMs: number;
 }
 
+/**
+ * How much the heap of a small container may grow before the next major collection, in percent. Garbage may take half of
+ * the memory above the reserve, because bulk work waits for each collection.
+ */
+export function heapGrowthPercent(freeBytes: number, heapBytes: number): number {
+  const percent = (50 * (freeBytes - reserveBytes)) / heapBytes;
+  return Math.min(Math.max(10, 10 * Math.floor(percent / 10)), 50);
+}
+
 /** Decides when V8 must optimize for size, at the cost of longer garbage collections. */
 export class MemoryPressure {
   readonly #limitBytes: number;
