@@ -1,5 +1,5 @@
 import { canonicalName } from "../names/dns-name.ts";
-import { localTargetsName } from "../protocol/local-targets-name.ts";
+import { isLocalTargetsName, localTargetsName } from "../protocol/local-targets-name.ts";
 import { omitUndefined } from "../resources/omit-undefined.ts";
 import type { DecisionRecord } from "./decision-record.ts";
 import { fullFallback } from "./decision.ts";
@@ -26,7 +26,8 @@ export function* recordDecisions(
   const { records = [], recordRefusals, status } = plan;
   // The planned records can lack the local targets if the spec is invalid or the DNSEndpoint has another owner.
   const served = new Set<string>();
-  for (const { dnsName = "", targets } of records) if (targets?.length) served.add(canonicalName(dnsName));
+  for (const { dnsName = "", targets } of records)
+    if (targets?.length && isLocalTargetsName(dnsName)) served.add(canonicalName(dnsName));
   for (const hostPlan of hosts) {
     const check = hostPlan.check && {
       ...hostPlan.check,

@@ -160,8 +160,15 @@ export const fleetMetrics: ScrapedMetrics = {
     help: "ACME DNS-01 challenge records, by the cluster in which they were written and by state: served or refused.",
     labelNames: ["zone", "geotag", "state"],
     collect({ challenges }, add) {
-      for (const { zone, geoTag, refusal } of challenges ?? [])
-        add({ zone, geotag: geoTag, state: refusal === undefined ? "served" : "refused" }, 1);
+      // Adding a sample is slow, so consecutive challenges with the same labels share one.
+      const runs: { zone: string; geotag: string; state: string; count: number }[] = [];
+      for (const { zone, geoTag: geotag, refusal } of challenges ?? []) {
+        const state = refusal === undefined ? "served" : "refused";
+        const last = runs.at(-1);
+        if (last?.zone === zone && last.geotag === geotag && last.state === state) last.count += 1;
+        else runs.push({ zone, geotag, state, count: 1 });
+      }
+      for (const { count, ...labels } of runs) add(labels, count);
     },
   },
   meridian_drain_expiry_timestamp_seconds: {

@@ -37,7 +37,11 @@ export function hostOfLocalTargetsName(name: string): string {
 
 /** Whether a name starts with `localtargets-`, ignoring case. */
 export function isLocalTargetsName(name: string): boolean {
-  return name.slice(0, prefix.length).toLowerCase() === prefix;
+  // Most names are decided without allocating a string.
+  return (
+    name[prefix.length - 1] === "-" &&
+    (name.startsWith(prefix) || name.slice(0, prefix.length).toLowerCase() === prefix)
+  );
 }
 
 /**

@@ -427,6 +427,7 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
 
     const { servers, loadBalancer } = requested.gslb.status ?? {};
     if (!deepEqual([servers, loadBalancer], [plan.status.servers, plan.status.loadBalancer])) {
+      yield;
       // The verdict may have changed between two slices, and the ledger sends no event for one that it has returned.
       if (this.slices.has(key) && this.#checkBudget(requested)?.message !== overBudget?.message) {
         this.controller.enqueue(key);

@@ -16,6 +16,8 @@ const throttleMsPerHost = 0.5;
 /** The first hosts add no delay, so a typical Gslb follows every change immediately. */
 export const unthrottledHosts = 20;
 
+type SchedulerClock = Pick<Clock, "monotonicMs" | "sleep" | "garbageCollection">;
+
 export interface ReconcileSchedulerOptions {
   readonly isQueueEmpty: () => boolean;
   readonly enqueueAfter: (key: string, ms: number) => void;
@@ -29,7 +31,7 @@ export interface ReconcileSchedulerOptions {
 
 /** Publishes reconciled Gslbs in batches and throttles large Gslbs, so that reconciles do not starve network I/O. */
 export class ReconcileScheduler {
-  readonly #clock: Pick<Clock, "monotonicMs" | "sleep">;
+  readonly #clock: SchedulerClock;
   readonly #options: ReconcileSchedulerOptions;
   /** Gslbs that have been reconciled but not yet published. */
   readonly #batch = new Set<string>();
@@ -45,7 +47,7 @@ export class ReconcileScheduler {
   /** Earliest next reconcile per Gslb, in monotonic milliseconds. Has an entry for every Gslb that was reconciled. */
   readonly #notBeforeMs = new Map<string, number>();
 
-  constructor(clock: Pick<Clock, "monotonicMs" | "sleep">, options: ReconcileSchedulerOptions) {
+  constructor(clock: SchedulerClock, options: ReconcileSchedulerOptions) {
     this.#clock = clock;
     this.#options = options;
   }
@@ -88,7 +90,9 @@ export class ReconcileScheduler {
   async #yieldToEventLoop(): Promise<void> {
     this.#busyMs = 0;
     this.#pause = new AbortController();
-    await this.#clock.sleep(0, this.#pause.signal).catch(() => {});
+    // Any queued Gslb may be failing over, so batches share the thread with a garbage collection instead of waiting for it.
+    const pauseMs = this.#clock.garbageCollection?.() === undefined ? 0 : batchMsMax;
+    await this.#clock.sleep(pauseMs, this.#pause.signal).catch(() => {});
     this.#pause = undefined;
   }
 

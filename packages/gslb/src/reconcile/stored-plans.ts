@@ -65,6 +65,7 @@ export class StoredPlans {
     // The budget does not cover records that someone else has written.
     decoded.keep(key, { stored: isAsPlanned ? stored : undefined });
     if (!isAsPlanned) return enqueue(key);
+    yield;
     const annotate = yield* decisionAnnotator(recordDecisions(latest));
     yield;
     if (annotate(stored) !== stored) enqueue(key);
