@@ -102,7 +102,7 @@ export class StandingStore extends EventEmitter<{ adopt: [kind: Kind, name: stri
     return shard.parsed.get(key) as StoredKinds[K] | undefined;
   }
 
-  /** Whether this replica's change of an entry was undone, and the leader is still alive and has not changed the entry since. */
+  /** Whether this replica's change of a stored entry was undone, and the leader is still alive and has not changed the entry since. */
   isOverruled(kind: Kind, name: string): boolean {
     const key = `${kind}/${name}`;
     return this.#shards.get(shardName(key))?.overruled.has(key) === true;
@@ -140,7 +140,8 @@ export class StandingStore extends EventEmitter<{ adopt: [kind: Kind, name: stri
     for (const shard of this.#shards.values()) {
       for (const [key, sinceMs] of [...shard.unsavedSinceMs]) {
         if (sinceMs >= seenAtMs - leaderLagMs) continue;
-        shard.overruled.add(key);
+        // Only a change of the stored entry removes the key again, so a deleted host would keep it forever.
+        if (shard.stored.has(key)) shard.overruled.add(key);
         this.#adopt(shard, key);
       }
       if (!isLeaderLost) continue;
