@@ -1,6 +1,9 @@
 import type { Clock } from "./clock.ts";
 
-/** A clock for work that no failover depends on. Its `sleep` also waits for the end of a garbage collection. */
+/**
+ * A clock for work that no failover depends on. Its `sleep` also waits for the end of a garbage collection, and notices an
+ * abort only after that.
+ */
 export function backgroundClock(clock: Clock): Clock {
   if (clock.garbageCollection === undefined) return clock;
   return {

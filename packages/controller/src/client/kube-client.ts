@@ -10,7 +10,7 @@ import {
   type Status,
 } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
-import { backgroundClock, tryParseJson } from "@meridian/runtime/internal";
+import { tryParseJson } from "@meridian/runtime/internal";
 import { deadlineSignal } from "../deadline-signal.ts";
 import { largeObjectBytes } from "../large-objects.ts";
 import type { ApiConnections } from "./api-connections.ts";
@@ -71,7 +71,7 @@ export class KubeClient implements AsyncDisposable {
     this.origin = origin;
     this.namespace = options.namespace ?? "default";
     this.#clock = runtime.clock;
-    this.#parser = new SlicedJsonParser(backgroundClock(runtime.clock));
+    this.#parser = new SlicedJsonParser(runtime.clock);
     this.#transport = transport;
     this.#connections = connections;
     this.#credentials = options.credentials;

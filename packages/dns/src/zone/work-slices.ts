@@ -31,12 +31,12 @@ export class WorkSlices {
     return ++this.#steps % stepsPerClockRead === 0 ? this.pause() : undefined;
   }
 
-  /** Runs a generator to its end, and yields to the event loop between its steps whenever a slice is used up. */
+  /** Runs a generator to its end, with a call of `step` after each of its steps. */
   async finish<T>(steps: Generator<void, T, void>): Promise<T> {
     for (;;) {
       const step = steps.next();
       if (step.done === true) return step.value;
-      const pause = this.pause();
+      const pause = this.step();
       if (pause !== undefined) await pause;
     }
   }

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { Authority } from "../server/authority.ts";
 import { exchange, fixedRandom, question } from "../testdata/case-zone.ts";
-import type { ZoneSnapshot } from "./wire-record.ts";
+import type { ZoneDelta, ZoneSnapshot } from "./wire-record.ts";
 import { Zone } from "./zone.ts";
 
 const soa = {
@@ -126,5 +126,33 @@ test("compacting in steps keeps the changes that are made between them", () => {
       assert.deepEqual(sparse.state(), plain.state());
     }),
     { numRuns: 15, seed: 1 },
+  );
+});
+
+test("a replacement in steps has the answers and delta of one made in its last step", () => {
+  const change = fc.tuple(fc.constantFrom(...names), fc.boolean());
+  fc.assert(
+    fc.property(
+      fc.tuple(fc.array(change), fc.array(change), fc.array(fc.option(change, { freq: 2 })), fc.nat(2)),
+      ([initial, changed, between, observedAt]) => {
+        const [sliced, plain] = [servedZone(), servedZone()];
+        const zones = [sliced.zone, plain.zone];
+        const deltas: ZoneDelta[][] = [[], []];
+        for (const zone of zones) for (const each of initial) zone.replace(changeOf(...each));
+        const changes = new Map(changed.flatMap((each) => [...changeOf(...each)]));
+        const steps = sliced.zone.replaceInSteps(sliced.zone.prepare(changes));
+        for (let count = 0; ; count++) {
+          if (count === observedAt)
+            zones.forEach((zone, at) => zone.observe((delta) => deltas[at]!.push(delta)));
+          if (steps.next().done === true) break;
+          const other = between[count];
+          if (other) for (const zone of zones) zone.replace(changeOf(...other));
+          assert.deepEqual(sliced.state(), plain.state());
+        }
+        plain.zone.replace(changes);
+        assert.deepEqual([sliced.state(), deltas[0]], [plain.state(), deltas[1]]);
+      },
+    ),
+    { seed: 1 },
   );
 });

@@ -439,12 +439,12 @@ export class Zone {
     const owners: OwnerChange[] = [];
     const records = this.#deltas.isObserved && !isUnreported ? new RecordDiff() : undefined;
     for (const change of contents) {
+      yield;
       const { tree } = this;
       const { name, words } = change;
       if (equalNames(name, tree.origin) || tree.has(change)) continue;
       owners.push(change);
       records?.addOwner(name, wireSetsOf(tree, name), wireSetsIn(words, tree.origin));
-      yield;
     }
     return { owners, records };
   }

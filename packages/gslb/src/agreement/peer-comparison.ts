@@ -114,9 +114,12 @@ export class PeerComparison {
     const outdated = [...unseen, ...cached.filter((path) => !isCurrent(path))].slice(0, fetchesMax);
     const current = cached.filter(isCurrent);
     for (const path of current) nodes.set(path, this.#nodes.get(path)!);
+    const slices = new WorkSlices(backgroundClock(this.#options.clock));
+    let paused = Promise.resolve();
     const fetches = [...outdated, ...current.slice(0, refreshes)].map(async (path) => {
-      // One query per iteration of the event loop, so that the responses are not all parsed in one either.
-      await backgroundClock(this.#options.clock).sleep(0);
+      // The queries are sent in slices, so that their responses do not all arrive at once.
+      paused = paused.then(() => slices.pause());
+      await paused;
       const node = await this.#options.fetch(path);
       if (node === undefined) return;
       // Another replica may have answered, with a digest that its parent does not list. The node is then fetched again.

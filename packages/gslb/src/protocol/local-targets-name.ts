@@ -37,7 +37,7 @@ export function hostOfLocalTargetsName(name: string): string {
 
 /** Whether a name starts with `localtargets-`, ignoring case. */
 export function isLocalTargetsName(name: string): boolean {
-  // Most names are decided without allocating a string.
+  // Avoids allocating a string for most names.
   return (
     name[prefix.length - 1] === "-" &&
     (name.startsWith(prefix) || name.slice(0, prefix.length).toLowerCase() === prefix)

@@ -8,6 +8,7 @@ import { TaskScope } from "../tasks/task-scope.ts";
 import { FakeObjects } from "../testdata/fake-objects.ts";
 import { LocalView } from "./local-view.ts";
 import { serialsName, SerialStore } from "./serial-store.ts";
+import { ZoneCompactions } from "./zone-compactions.ts";
 
 const peers = [[{ address: "10.0.0.2", port: 53 }], [{ address: "10.0.0.3", port: 53 }], []];
 const origin = "_localtargets.cloud.example.com";
@@ -49,6 +50,7 @@ function open(
     dnsClient: { notify },
     store,
     tasks: new TaskScope(silentLogger),
+    compactions: new ZoneCompactions(runtime.clock, new TaskScope(silentLogger)),
     peers: () => peers.map((servers) => ({ servers, key: undefined })),
   });
   const settle = (ms = 1_000): Promise<void> => simulation.run({ untilMs: simulation.nowMs + ms });

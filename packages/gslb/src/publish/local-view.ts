@@ -14,6 +14,7 @@ import { RetryingWriter } from "../tasks/retrying-writer.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 import { ContentDigest, type OwnerKind } from "./content-digest.ts";
 import type { SerialStore, StoredSerial } from "./serial-store.ts";
+import type { ZoneCompactions } from "./zone-compactions.ts";
 
 export interface LocalViewOptions {
   readonly zone: string;
@@ -25,6 +26,7 @@ export interface LocalViewOptions {
   readonly dnsClient: Pick<DnsClient, "notify">;
   readonly store: SerialStore;
   readonly tasks: TaskScope;
+  readonly compactions: ZoneCompactions;
   /** The peers to notify. Empty if NOTIFY is disabled. */
   readonly peers: () => readonly NotifiedPeer[];
 }
@@ -38,7 +40,7 @@ export interface NotifiedPeer {
 /** How long the outdated view is still served while the API server does not respond to the write of a new serial. */
 const slowClaimMs = 1_500;
 /** A large publication lets other work run for at most this long, because peers are waiting for it. */
-const slicedMsMax = 1_000;
+const slicedMsMax = 250;
 
 /**
  * Publishes this cluster's view of one zone as `_localtargets.<zone>`, for peers to transfer. It lists the declared
@@ -181,7 +183,6 @@ export class LocalView {
     const contents = [...changes.values()].flat();
     // The same serial means the same records. Another order of them would make the zone increment its serial.
     if (before !== serial) await slices.finish(zone.replaceInSteps({ contents, problems: [] }, { serial }));
-    await slices.finish(zone.compactInSteps());
     signal.throwIfAborted();
     this.#zone = zone;
     if (before === undefined) {
@@ -191,6 +192,7 @@ export class LocalView {
     }
     zone.setReady(!this.#isWithheld);
     if (before !== serial) this.#notifyPeers();
+    this.#options.compactions.start(zone);
   }
 
   /** Persists and returns the serial for this content, or `undefined` if this replica's caches lag behind another's. */

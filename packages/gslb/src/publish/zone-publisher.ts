@@ -1,16 +1,9 @@
 import { EventEmitter } from "node:events";
 import type { EventRecorder } from "@meridian/controller";
-import {
-  WorkSlices,
-  Zone,
-  type Authority,
-  type DnsClient,
-  type RecordProblem,
-  type RecordSet,
-} from "@meridian/dns";
+import { Zone, type Authority, type DnsClient, type RecordProblem, type RecordSet } from "@meridian/dns";
 import { deepEqual } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
-import { backgroundClock, getOrInsert } from "@meridian/runtime/internal";
+import { getOrInsert } from "@meridian/runtime/internal";
 import type { ExplainedChallenge } from "../decide/acme-challenge.ts";
 import type { AnswerModes } from "../decide/answer-modes.ts";
 import { ttlSecondsMax } from "../decide/gslb-policy.ts";
@@ -41,6 +34,7 @@ import { RefusalEvents } from "./refusal-events.ts";
 import { reservedSubtree } from "./reserved-names.ts";
 import type { SerialStore } from "./serial-store.ts";
 import type { BuildOptions } from "./zone-builds.ts";
+import { ZoneCompactions } from "./zone-compactions.ts";
 
 export interface ZonePublisherOptions {
   readonly authority: Authority;
@@ -104,7 +98,7 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
   readonly #zones = new Map<string, PublishedZone>();
   readonly #changes: ChangeScheduler;
   readonly #refusals: RefusalEvents;
-  readonly #compactions = new Map<Zone, Steps>();
+  readonly #compactions: ZoneCompactions;
   #isOpen = false;
   #isWithheld = false;
 
@@ -114,6 +108,7 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
     this.#options = options;
     this.#index = new RecordIndex(options.answerModes);
     const { tasks, challenges, read, events } = options;
+    this.#compactions = new ZoneCompactions(runtime.clock, tasks);
     this.#refusals = new RefusalEvents({ events, log: runtime.log, read, index: this.#index });
     this.#changes = new ChangeScheduler(runtime, {
       tasks,
@@ -295,6 +290,7 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
       dnsClient,
       store,
       tasks,
+      compactions: this.#compactions,
       peers: () =>
         this.#options.notify
           ? this.#options.peers
@@ -318,8 +314,7 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
   *#build(names: Iterable<string>, options: BuildOptions = {}): Steps {
     const { sliced } = options;
     // The budget gives the memory of removed records to other objects, so it is released before a large change.
-    if (sliced !== undefined)
-      for (const steps of this.#compactions.values()) while (steps.next().done !== true) yield;
+    if (sliced !== undefined) yield* this.#compactions.remaining();
     const changes: ZoneChanges = new Map();
     for (const name of names) {
       yield;
@@ -327,7 +322,7 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
     }
     const update = this.#apply(changes, options);
     yield* sliced === undefined ? update : withPreallocatedNames(ownersOf(changes), update);
-    for (const { zone } of changes.keys()) this.#compact(zone);
+    for (const { zone } of changes.keys()) this.#compactions.start(zone);
   }
 
   #buildName(name: string, changes: ZoneChanges, { claimsAt, sliced }: BuildOptions): void {
@@ -360,18 +355,6 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
       this.#buildName(name, changes, options);
       if (stale.size > staleNamesMax) yield;
     }
-  }
-
-  #compact(zone: Zone): void {
-    if (this.#compactions.has(zone)) return;
-    const steps = zone.compactInSteps();
-    if (steps.next().done === true) return;
-    this.#compactions.set(zone, steps);
-    this.#options.tasks.start("compact a zone", () =>
-      new WorkSlices(backgroundClock(this.#runtime.clock))
-        .finish(steps)
-        .finally(() => this.#compactions.delete(zone)),
-    );
   }
 
   #prepare(zone: Zone, name: string, sets: readonly RecordSet[]): PreparedOwners {

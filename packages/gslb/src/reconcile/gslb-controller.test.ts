@@ -446,6 +446,24 @@ for (const [name, isAnnotated, expected] of [
     assert.deepEqual(published, expected);
   });
 
+for (const [name, versions, plans] of [
+  ["is not planned again after its own status write", ["other", "planned"], 1],
+  ["is not planned again after an update that keeps its status", ["other", "other"], 1],
+  ["is planned again after someone else's status write", ["planned", "other"], 2],
+  ["is planned again if an update follows someone else's status write", ["planned", "other", "other"], 2],
+] as const)
+  test(`a large Gslb ${name}`, async () => {
+    const { gslbs, stored, published, run } = slicingFixture();
+    gslbs.once("records", (key) => {
+      const planned = gslbs.plans.get(key)!.plan.status;
+      const statuses = { planned, other: { ...planned, serviceHealth: {} } };
+      const objects = versions.map((version) => ({ ...stored.get(key)!, status: statuses[version] }));
+      for (let at = 1; at < objects.length; at++) gslbs.stored.checkStatus(objects[at - 1]!, objects[at]!);
+    });
+    await run(() => {});
+    assert.equal(published.length, plans);
+  });
+
 for (const [name, labels] of [
   ["is deleted", undefined],
   ["keeps only one host", ["app"]],

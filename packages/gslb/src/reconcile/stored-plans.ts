@@ -34,7 +34,7 @@ export class StoredPlans {
     const key = objectKey(gslb.metadata);
     const plan = latest(key)?.plan;
     const job = `${key} status`;
-    // The old status counts only if its own check has ended.
+    // If the previous check is cancelled, the old status is unverified, so compare only with the plan.
     const known = slices.cancel(job) ? [plan?.status] : [plan?.status, old.status];
     const steps = this.#compareStatus(gslb, known);
     if (slicing.isSliced(plan?.hosts.length ?? 0)) slices.start(job, steps);

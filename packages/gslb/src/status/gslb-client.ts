@@ -44,21 +44,18 @@ export class GslbClient {
    */
   async writeStatus(gslb: Gslb, desired: GslbStatus, signal: AbortSignal): Promise<boolean> {
     const key = objectKey(gslb.metadata);
-    const slices = new WorkSlices(backgroundClock(this.#clock));
     const cached = this.#options.cache.gslbs.lister.get(key);
-    if (await slices.finish(isSameStatus(gslb.status, desired))) return true;
-    // Comparing and encoding a large status each take tens of milliseconds.
-    await slices.pause();
+    if (await this.#isSame(gslb.status, desired)) return true;
     try {
       const written = await this.#options.client.updateStatus<Gslb>(
         typeOfGslb(gslb),
         { ...gslb, status: desired },
         { signal },
       );
-      const isWhole = await slices.finish(isSameStatus(written.status, desired));
+      const isPruned = !(await this.#isSame(written.status, desired));
       if (cached !== undefined) this.#written.set(key, { gslb: dropManagedFields(written), cached });
-      if (isWhole) this.#statuses.forget(key);
-      else this.#statuses.set(key, desired, written);
+      if (isPruned) this.#statuses.set(key, desired, written);
+      else this.#statuses.forget(key);
     } catch (error) {
       if (!isStaleWrite(error)) throw error;
       this.#written.delete(key);
@@ -72,6 +69,16 @@ export class GslbClient {
   forget(key: string): void {
     this.#written.delete(key);
     this.#statuses.forget(key);
+  }
+
+  /** Comparing a large status takes tens of milliseconds, so other work runs after each field. */
+  async #isSame(stored: GslbStatus | undefined, desired: GslbStatus): Promise<boolean> {
+    const slices = new WorkSlices(backgroundClock(this.#clock));
+    const steps = isSameStatus(stored, desired);
+    for (let step = steps.next(); ; step = steps.next()) {
+      await slices.pause();
+      if (step.done === true) return step.value;
+    }
   }
 
   /**

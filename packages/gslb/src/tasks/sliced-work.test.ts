@@ -1,28 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { WorkSlices } from "@meridian/dns";
+import { setImmediate } from "node:timers/promises";
 import { silentLogger } from "@meridian/runtime";
 import { SlicedWork } from "./sliced-work.ts";
-
-test("finishInSlices yields to the event loop only when the steps take long", async () => {
-  const pausesFor = async (stepMs: number) => {
-    let [nowMs, pauses] = [0, 0];
-    const clock = {
-      now: () => nowMs,
-      monotonicMs: () => nowMs,
-      sleep: async () => void (pauses += 1),
-      after: () => () => {},
-    };
-    function* steps() {
-      for (let count = 0; count < 640; count++) yield void (nowMs += stepMs);
-      return "done";
-    }
-    assert.equal(await new WorkSlices(clock).finish(steps()), "done");
-    return pauses;
-  };
-  assert.equal(await pausesFor(0.001), 0);
-  assert.equal(await pausesFor(0.1), 10);
-});
 
 for (const [otherWorkMs, expected] of [
   [0, 5],
@@ -49,3 +29,39 @@ for (const [otherWorkMs, expected] of [
     await work.run(stop.signal);
     assert.equal((sliceStarts[1]! - sliceStarts[0]!) / 8, expected + otherWorkMs);
   });
+
+test("only a namespace with much work waits for a garbage collection", async () => {
+  let nowMs = 0;
+  let end = () => {};
+  let collection: Promise<void> | undefined = new Promise((resolve) => (end = resolve));
+  const clock = {
+    now: () => nowMs,
+    monotonicMs: () => nowMs,
+    sleep: async () => {},
+    after: () => () => {},
+    garbageCollection: () => collection,
+  };
+  const doneMs = { large: 0, small: 0 };
+  function* steps(name: keyof typeof doneMs, ms: number) {
+    for (let count = 0; count < ms; count++) {
+      doneMs[name] += 1;
+      yield void (nowMs += 1);
+    }
+  }
+  const stop = new AbortController();
+  const work = new SlicedWork({ clock, log: silentLogger }, "test");
+  const running = work.run(stop.signal);
+  work.start("tenant/large", steps("large", 200));
+  for (let round = 0; round < 3; round++) {
+    await setImmediate();
+    work.start("demo/small", steps("small", 40));
+  }
+  await setImmediate();
+  assert.deepEqual(doneMs, { large: 55, small: 120 });
+  collection = undefined;
+  end();
+  await setImmediate();
+  assert.equal(doneMs.large, 200);
+  stop.abort();
+  await running;
+});

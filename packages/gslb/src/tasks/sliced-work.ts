@@ -8,7 +8,7 @@ import type { Steps } from "./steps.ts";
 const sliceMs = { min: 5, max: 10 };
 /** Ends a slice on a virtual clock, which stands still meanwhile. */
 export const sliceStepsMax = 200;
-/** A namespace whose slices have run for longer waits during garbage collections. Less work may be a failover that must not. */
+/** A namespace whose slices have run for longer waits during garbage collections. Shorter work may be a small failover. */
 const foregroundMsMax = 50;
 
 interface Job {
@@ -98,7 +98,8 @@ export class SlicedWork {
   }
 
   #waitsForCollection(namespace: string): boolean {
-    if ((this.#usedMs.get(namespace) ?? 0) <= foregroundMsMax) return false;
+    // Jobs without a namespace plan the peer-only hosts of all tenants.
+    if (namespace === "" || (this.#usedMs.get(namespace) ?? 0) <= foregroundMsMax) return false;
     const collection = this.#clock.garbageCollection?.();
     void collection?.then(() => this.#controller.enqueue(namespace));
     return collection !== undefined;

@@ -48,7 +48,7 @@ export function fitHeapToContainer(): HeapTuning {
   return tuning;
 }
 
-/** Adds `garbageCollection` to a clock. It reports none during a start, when there is no failover to delay. */
+/** Adds `garbageCollection` to a clock. It reports none during startup, when there is no failover to delay. */
 export function withGarbageCollections(clock: Clock, tuning: HeapTuning): Clock {
   const collections = new MajorCollections(clock);
   const observer = new PerformanceObserver((list) => collections.record(list.getEntries()));

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { MemoryPressure } from "./memory-pressure.ts";
+import { heapGrowthPercent, MemoryPressure } from "./memory-pressure.ts";
 
 const MiB = 2 ** 20;
 
@@ -21,4 +21,11 @@ test("V8 always optimizes for size under 128 MiB, and during a start under less 
     );
   assert.deepEqual(byLimit(false), [true, false, false]);
   assert.deepEqual(byLimit(true), [true, true, false]);
+});
+
+test("the heap may grow into half of the memory above the reserve, by 10% to 50%", () => {
+  assert.deepEqual(
+    [0, 88, 127, 128, 400].map((freeMiB) => heapGrowthPercent(freeMiB * MiB, 50 * MiB)),
+    [10, 10, 30, 40, 50],
+  );
 });

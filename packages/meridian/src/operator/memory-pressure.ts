@@ -15,7 +15,7 @@ export interface MemoryReading {
 
 /**
  * How much the heap of a small container may grow before the next major collection, in percent. Garbage may take half of
- * the memory above the reserve, because bulk work waits for each collection.
+ * the memory above the reserve, because frequent collections slow down a large change.
  */
 export function heapGrowthPercent(freeBytes: number, heapBytes: number): number {
   const percent = (50 * (freeBytes - reserveBytes)) / heapBytes;
