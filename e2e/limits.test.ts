@@ -291,6 +291,35 @@ describe("limits under a cgroup", { skip: (await imageAbsence()) ?? false }, () 
     await operator.untilAnswered("h8499.cloud.example.com", ["192.0.2.1"]);
   });
 
+  test("a DNSEndpoint that displaces another waits for its memory", async () => {
+    await using cluster = await startLimitsCluster(image);
+    await createApplication(cluster);
+    await using operator = await cluster.startOperator();
+    const nameOf = (object: string, index: number) =>
+      `${"a.".repeat(110)}${object}${index}.cloud.example.com`;
+    const apply = (name: string, length: number) => {
+      const endpoints = Array.from({ length }, (_, index) => ({
+        dnsName: nameOf(name, index),
+        recordType: "A",
+        targets: ["192.0.2.3"],
+      }));
+      const metadata = { name, labels: { "k8gb.io/dnstype": "local" } };
+      const object = {
+        apiVersion: "externaldns.k8s.io/v1alpha1",
+        kind: "DNSEndpoint",
+        metadata,
+        spec: { endpoints },
+      };
+      return cluster.kubectl("-n default apply --server-side -f -", JSON.stringify(object));
+    };
+    await apply("a", 1);
+    for (const name of ["b", "a"]) {
+      await apply(name, 4_400);
+      await operator.untilAnswered(nameOf(name, 4_399), ["192.0.2.3"]);
+    }
+    await operator.untilAnswered(hostOf(application), ["192.0.2.1"]);
+  });
+
   test("large Gslbs that are deleted with a grace period do not accumulate", async () => {
     await using cluster = await startLimitsCluster(image);
     await createApplication(cluster);

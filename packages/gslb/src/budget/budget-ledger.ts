@@ -80,6 +80,11 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
     };
   }
 
+  /** The part of the total that the informer caches leave. */
+  get recordBytesMax(): number {
+    return this.#limits.totalBytes - this.#cacheBytes;
+  }
+
   /** Sets the part of the total that the informer caches take. */
   setCacheBytes(bytes: number): void {
     this.#cacheBytes = bytes;

@@ -19,6 +19,8 @@ export interface ChangeSchedulerOptions extends Pick<
 > {
   readonly tasks: TaskScope;
   readonly read: (key: string) => IndexedEndpoint | undefined;
+  /** `OccupiedMemory` implements and documents it. Default: there is no memory budget. */
+  readonly memory?: { defer(key: string): boolean; update(key: string): void } | undefined;
   readonly onIndexed: (source: RecordSource) => void;
   readonly onDeleted: (key: string) => void;
 }
@@ -190,6 +192,7 @@ export class ChangeScheduler {
     if (this.#isBusy(key) || changes.has(key)) this.#dirtyObjects.add(key);
     else {
       const found = this.#options.read(key);
+      if (this.#options.memory?.defer(key) === true) return 1;
       if (Math.max(sizeOf(found), this.#index.sizeOf(key)) <= unslicedRecordsMax)
         return this.#indexObject(key, changes, { found });
       this.#preparing.set(key, undefined);
@@ -201,6 +204,7 @@ export class ChangeScheduler {
   *#prepareInSlices(key: string): Steps {
     try {
       const found = this.#options.read(key);
+      if (this.#options.memory?.defer(key) === true) return;
       this.#preparing.set(key, { found, commit: yield* this.#prepare(key, found) });
     } finally {
       // Even after an error, because other objects may be waiting for this one.
@@ -210,7 +214,8 @@ export class ChangeScheduler {
   }
 
   *#prepare(key: string, found: IndexedEndpoint | undefined): Steps<() => Set<string>> {
-    const { challenges } = this.#options;
+    const { challenges, memory } = this.#options;
+    memory?.update(key);
     const screened = challenges && (yield* challenges.prepare(key, found, this.#index));
     const commit = yield* this.#index.prepare(key, (screened ?? found)?.source);
     return () => {

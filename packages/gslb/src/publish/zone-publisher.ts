@@ -23,7 +23,7 @@ import { isPublishable, metadataName, publishedName, publishedText } from "../pr
 import { finish, type Steps } from "../tasks/steps.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 import type { ChallengeSource } from "./challenge-source.ts";
-import { ChangeScheduler } from "./change-scheduler.ts";
+import { ChangeScheduler, type ChangeSchedulerOptions } from "./change-scheduler.ts";
 import { withPreallocatedNames, type PreparedOwners } from "./preallocated-names.ts";
 import type { IndexedEndpoint } from "./indexed-endpoint.ts";
 import { LiveZone } from "./live-zone.ts";
@@ -36,7 +36,7 @@ import type { SerialStore } from "./serial-store.ts";
 import type { BuildOptions } from "./zone-builds.ts";
 import { ZoneCompactions } from "./zone-compactions.ts";
 
-export interface ZonePublisherOptions {
+export interface ZonePublisherOptions extends Pick<ChangeSchedulerOptions, "memory"> {
   readonly authority: Authority;
   readonly dnsClient: Pick<DnsClient, "notify">;
   readonly store: SerialStore;
@@ -114,6 +114,7 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
       tasks,
       challenges,
       read,
+      memory: options.memory,
       index: this.#index,
       build: (names, buildOptions) => this.#build(names, buildOptions),
       onIndexed: (source) => {

@@ -1,5 +1,6 @@
 import type { Runtime } from "@meridian/runtime";
 import { EndpointAdmission } from "../../budget/endpoint-admission.ts";
+import { OccupiedMemory } from "../../budget/occupied-memory.ts";
 import { readIndexedEndpoint, type IndexedEndpoint } from "../../publish/indexed-endpoint.ts";
 import { ZonePublisher } from "../../publish/zone-publisher.ts";
 import type { TaskScope } from "../../tasks/task-scope.ts";
@@ -39,7 +40,7 @@ export function assemblePublisher(
     return planned ?? admitted;
   };
   const challenges = assembleChallenges(runtime, config, inputs);
-  const publisher = new ZonePublisher(runtime, {
+  const publisher: ZonePublisher = new ZonePublisher(runtime, {
     authority,
     dnsClient,
     store: inputs.serials,
@@ -56,6 +57,8 @@ export function assemblePublisher(
     answerModes: config.answerModes,
     challenges,
     read,
+    memory:
+      inputs.budget && new OccupiedMemory(runtime.clock, inputs.budget, (key) => publisher.enqueue(key)),
   });
 
   servedZones.on("serve", (zone) => publisher.setZone(zone));
