@@ -46,7 +46,7 @@ const core = new AnswerCore(start.shared, { random: runtime.random, clock, slot:
 const pages = new ZoneHugePages();
 pages.add(start.shared);
 const collector = new GarbageCollector();
-let sharedZones = start.shared.zones;
+collector.setZones(start.shared.zones);
 const signer = new AnswerSigner(runtime);
 for (const signing of start.signings) sign(signing);
 answerUntilEnd();
@@ -119,7 +119,7 @@ function readMessages(): void {
       case "share":
         core.update(message.shared);
         pages.add(message.shared);
-        releaseReplaced(message.shared.zones);
+        collector.setZones(message.shared.zones);
         break;
       case "sign":
         sign(message.signing);
@@ -128,13 +128,6 @@ function readMessages(): void {
         core.setSigner(nameToText(message.origin), undefined);
     }
   }
-}
-
-function releaseReplaced(zones: typeof sharedZones): void {
-  const kept = new Set(zones.map(({ generation }) => generation));
-  for (const { generation, memory } of sharedZones)
-    if (!kept.has(generation)) collector.release(memory.byteLength);
-  sharedZones = zones;
 }
 
 function sign(signing: ZoneSigning): void {

@@ -16,6 +16,7 @@ import { nameToText, type Name } from "../name/name.ts";
 import type { QueryLogRing } from "../server/query-log-ring.ts";
 import type { QueryLog } from "../server/query-log.ts";
 import { counterSlots, type SharedAuthority } from "../server/shared-authority.ts";
+import { GarbageCollector } from "./garbage-collector.ts";
 import { SocketWorker, type ThreadIndex } from "./socket-worker.ts";
 import type { DeferredMessage } from "./udp-thread.ts";
 import { sumCounters, type WorkerCounters } from "./worker-control.ts";
@@ -47,6 +48,8 @@ interface ThreadResources {
 }
 
 const answerOctetsMax = 65_535;
+/** Higher than a worker's limit, because the main thread's heap is larger, and a full collection blocks it for longer. */
+const releasedBytesMax = 32 * 2 ** 20;
 
 /**
  * Worker threads that answer UDP queries from an authority's shared memory. Each blocks in `recvmmsg` on its own
@@ -74,10 +77,16 @@ export class UdpWorkers {
     this.#runtime = runtime;
     this.#options = options;
     if (options.paused === true) Atomics.store(this.#paused, 0, 1);
+    const collector = new GarbageCollector(releasedBytesMax);
+    collector.setZones(authority.share().zones);
     const before = authority.onShareChanged;
     authority.onShareChanged = () => {
       before?.();
-      this.#post({ kind: "share", shared: authority.share() });
+      const shared = authority.share();
+      this.#post({ kind: "share", shared });
+      collector.setZones(shared.zones);
+      // The caller may still refer to a replaced zone.
+      runtime.clock.after(0, () => collector.collectIfDue());
     };
   }
 
