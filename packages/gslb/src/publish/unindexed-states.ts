@@ -30,9 +30,11 @@ export class UnindexedStates {
     if (this.#counts.size === 0 || change.isFailover) return [];
     const owners = new Set<string>();
     for (const name of change.names)
-      for (const { key } of this.#sources.index.claimsAt(name)) {
+      for (const { key, isPeerOnly } of this.#sources.index.claimsAt(name)) {
         if (key === change.key || !this.#counts.has(key) || owners.has(key) || !change.waitsAt(name))
           continue;
+        // A Gslb's records hide those of a peer-only host, so it need not wait for their removal.
+        if (isPeerOnly && change.isOfGslb && !change.removes(name)) continue;
         // Reading a large object takes time, which is spent only to let a Gslb add a host without waiting.
         if (!change.isOfGslb || change.removes(name) || !this.#namesOf(key).has(name)) owners.add(key);
       }
