@@ -207,11 +207,20 @@ export class AnswerCore {
   setZone(view: ZoneView): void {
     this.#signing.adopt(view);
     this.#zones.set(view);
+    this.#releaseZones();
   }
 
   removeZone(origin: string): void {
     this.#generations.delete(origin);
     this.#zones.remove(origin);
+    this.#releaseZones();
+  }
+
+  /** The state of earlier responses refers to their zones, and would keep a replaced zone in memory. */
+  #releaseZones(): void {
+    this.#lookup.releaseZones();
+    this.#order.releaseZones();
+    this.#optContext.zone = undefined;
   }
 
   /** Sets the signer of a zone, which need not be served yet. `undefined` stops signing. */

@@ -26,6 +26,10 @@ export class DnameStep {
     this.#chain = chain;
   }
 
+  releaseZones(): void {
+    this.#writtenViews.length = this.#writtenCount = 0;
+  }
+
   begin(): void {
     this.#writtenCount = 0;
     this.#steps = 0;

@@ -76,6 +76,11 @@ export class Lookup {
     this.#addresses = new AdditionalAddresses(response, seed);
   }
 
+  releaseZones(): void {
+    this.read.releaseZones();
+    this.#dnames.releaseZones();
+  }
+
   begin(): void {
     this.read.begin();
     this.limitClass = responseClass.positive;

@@ -54,6 +54,10 @@ export class RecordOrder {
     this.#client.update(geo);
   }
 
+  releaseZones(): void {
+    this.#set.tags = new Int32Array();
+  }
+
   begin(query: Query, from: DatagramClient): void {
     this.#query = query;
     this.#from = from;

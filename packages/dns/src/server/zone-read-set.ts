@@ -13,6 +13,11 @@ export class ZoneReadSet {
     this.#count = 0;
   }
 
+  releaseZones(): void {
+    this.#last = undefined;
+    this.#views.length = this.#count = 0;
+  }
+
   /** Starts a read of a zone, unless this response has already started one. */
   enter(view: ZoneView): void {
     this.#last = view;
