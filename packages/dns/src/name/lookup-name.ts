@@ -110,9 +110,11 @@ export class LookupName {
   }
 }
 
+/** With one round, the next word could cancel a change to this word's top bit, so names could collide under every seed. */
 function mix(hash: number, word: number): number {
-  const product = Math.imul(hash ^ word, 0x9e3779b1);
-  return product ^ (product >>> 15);
+  const first = Math.imul(hash ^ word, 0x9e3779b1);
+  const second = Math.imul(first ^ (first >>> 15), 0x85ebca6b);
+  return second ^ (second >>> 13);
 }
 
 /** Lowercases four bytes at once. */
