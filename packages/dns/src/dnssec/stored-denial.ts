@@ -1,7 +1,8 @@
 import { typeNsec, typeNsec3, typeNsec3Param } from "../message/type-numbers.ts";
 import { parentName, type Name } from "../name/name.ts";
 import { predecessorIndex } from "../zone/denial-index.ts";
-import { header, node as nodeWord, nodeFlag } from "../zone/zone-layout.ts";
+import { isHidden } from "../zone/zone-cuts.ts";
+import { header } from "../zone/zone-layout.ts";
 import type { ZoneView } from "../zone/zone-view.ts";
 import { isOfChain, nsec3Owner, readNsec3Parameters, type Nsec3Parameters } from "./nsec3-hash.ts";
 
@@ -16,19 +17,21 @@ export class StoredDenial {
     this.#view = view;
   }
 
-  /** Returns the node of a name, or 0 if the name does not exist or owns only NSEC3 records. */
+  /** Returns the node of a name, or 0 if it has none or owns only NSEC3 records. */
   nodeOf(name: Name): number {
     const node = this.#view.findName(name);
-    const { words } = this.#view;
-    const isHidden =
-      (words[node + nodeWord.info]! & nodeFlag.hidden) !== 0 && words[node + nodeWord.children] === 0;
-    return isHidden ? 0 : node;
+    return isHidden(this.#view.words, node) ? 0 : node;
+  }
+
+  #exists(name: Name): boolean {
+    const { exists, node } = this.#view.encloserOf(name);
+    return exists && !isHidden(this.#view.words, node);
   }
 
   enclosureOf(name: Name): Enclosure | undefined {
     let closer = name;
     for (let at = parentName(name); at !== undefined; at = parentName(at)) {
-      if (this.nodeOf(at) !== 0) return { encloser: at, closer };
+      if (this.#exists(at)) return { encloser: at, closer };
       closer = at;
     }
     return undefined;
@@ -37,7 +40,7 @@ export class StoredDenial {
   /** Returns the nodes that prove NODATA (RFC 4035 §3.1.3.1 and §3.1.3.4, RFC 5155 §7.2.3 to §7.2.5 and §7.2.7). */
   noData(name: Name): readonly number[] {
     const chain = this.#hashed();
-    const exists = this.nodeOf(name) !== 0;
+    const exists = this.#exists(name);
     const enclosure = this.enclosureOf(name);
     if (chain === undefined) {
       if (exists || enclosure === undefined) return this.#owners(this.#covering(name));
@@ -105,7 +108,7 @@ export class StoredDenial {
   #provable(name: Name, chain: Nsec3Parameters): Enclosure | undefined {
     let closer = name;
     for (let at = parentName(name); at !== undefined; at = parentName(at)) {
-      if (this.nodeOf(at) !== 0 && this.#matching(at, chain) !== 0) return { encloser: at, closer };
+      if (this.#exists(at) && this.#matching(at, chain) !== 0) return { encloser: at, closer };
       closer = at;
     }
     return undefined;
@@ -157,6 +160,6 @@ interface Enclosure {
   readonly closer: Name;
 }
 
-function wildcardOf({ encloser }: Enclosure): Name {
+export function wildcardOf({ encloser }: Enclosure): Name {
   return Uint8Array.of(1, 0x2a, ...encloser);
 }

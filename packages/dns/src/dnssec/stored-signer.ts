@@ -2,7 +2,6 @@ import { headerOctets } from "../message/header.ts";
 import { typeCname, typeDs, typeNs, typeOpt, typeRrsig, typeSoa } from "../message/type-numbers.ts";
 import { skipName } from "../message/wire-name.ts";
 import { equalNames, isAtOrBelow, type Name } from "../name/name.ts";
-import { node as nodeWord } from "../zone/zone-layout.ts";
 import type { SigningContext, UnsignedAnswer } from "../zone/zone-signer.ts";
 import {
   isSynthesised,
@@ -13,6 +12,7 @@ import {
 } from "./answer-records.ts";
 import { PresignedSigner } from "./presigned-signer.ts";
 import { SignedMessage } from "./signed-message.ts";
+import { wildcardOf } from "./stored-denial.ts";
 
 /**
  * Adds stored DNSSEC records to responses from presigned zones (RFC 4035 §3.1, RFC 5155 §7.2): the signatures of each
@@ -109,7 +109,7 @@ export class StoredSigner {
     const enclosure = denial.enclosureOf(owner);
     if (enclosure === undefined) return 0;
     this.#prove(zone, denial.noCloser(owner));
-    return view.words[view.findName(enclosure.encloser) + nodeWord.wildcard]!;
+    return view.findName(wildcardOf(enclosure));
   }
 
   /** Adds the DS RRset of a zone cut, or the proof of its absence (RFC 4035 §3.1.4, RFC 5155 §7.2.7). */

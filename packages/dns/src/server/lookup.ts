@@ -9,9 +9,10 @@ import {
   typeNsec,
   typeRrsig,
 } from "../message/type-numbers.ts";
+import { ClosestEncloser } from "../zone/closest-encloser.ts";
 import { targetsAt } from "../zone/content-reader.ts";
 import { questionNameAt } from "../zone/owner-pointer.ts";
-import { isHidden, topmostCutOrDname } from "../zone/zone-cuts.ts";
+import { topmostCutOrDname } from "../zone/zone-cuts.ts";
 import {
   content as contentWord,
   contentFlag,
@@ -48,6 +49,7 @@ export class Lookup {
   readonly #dnames: DnameStep;
   readonly #addresses: AdditionalAddresses;
   readonly #lease: PublicationLease | undefined;
+  readonly #encloser = new ClosestEncloser();
   #type = 0;
   #overTcp = false;
   #bySubnet = false;
@@ -126,34 +128,29 @@ export class Lookup {
     response.outcome = "data";
     response.nameAt = nameAt;
     const { words } = view;
-    let node = view.find(name, 0);
-    let encloser = node;
-    // The apex is always found: the zone was chosen because the name is in it.
-    for (let label = 1; encloser === 0 && label <= name.labels; label++) encloser = view.find(name, label);
+    const encloser = this.#encloser;
+    encloser.find(view, name);
     if (words[header.breaks]! > 0) {
-      if (isHidden(words, encloser)) {
-        node = 0;
-        encloser = words[encloser + nodeWord.parent]!;
-      }
-      const top = topmostCutOrDname(words, encloser, node);
+      encloser.skipHidden(view, name);
+      const top = topmostCutOrDname(words, encloser.node, encloser.exact);
       if (top !== 0) {
         if ((words[top + nodeWord.info]! & nodeFlag.cut) === 0) return this.#dnames.follow(view, top, type);
         // The parent is authoritative for the DS RRset at a cut (RFC 4035 §3.1.4.1). Anything else gets a referral.
-        if (top !== node || type !== typeDs) return this.#refer(view, top);
+        if (top !== encloser.exact || type !== typeDs) return this.#refer(view, top);
       }
     }
-    let source = node;
-    if (source === 0) {
-      source = words[encloser + nodeWord.wildcard]!;
-      if (source === 0 || (view.reserved.hasPrefix(name) && words[header.presigned] === 0)) {
+    let source = encloser.exact;
+    if (!encloser.exists) {
+      source = encloser.wildcard(view);
+      if (source < 0 || (view.reserved.hasPrefix(name) && words[header.presigned] === 0)) {
         response.rcode = rcode.nxDomain;
         response.outcome = "nxdomain";
         return this.#writeSoa(view, responseClass.nxdomain);
       }
       this.limitClass = responseClass.wildcard;
-      this.limitHash = words[source + nodeWord.hash]!;
+      this.limitHash = name.hashes[encloser.label]!;
     }
-    const content = words[source + nodeWord.content]!;
+    const content = source === 0 ? 0 : words[source + nodeWord.content]!;
     if (content === 0) return this.#answerNoData(view);
     const info = words[content + contentWord.info]!;
     if ((info & contentFlag.cname) !== 0 && isRedirected(type))
@@ -244,9 +241,10 @@ export class Lookup {
     const { words } = view;
     response.outcome = "referral";
     this.limitClass = responseClass.referral;
-    this.limitHash = words[owner + nodeWord.hash]!;
+    const label = chain.labelsAbove(view, owner);
+    this.limitHash = chain.name.hashes[label]!;
     if (response.answers === 0) response.authoritative = false;
-    response.ownerAt = response.locate(chain.nameAt, chain.labelsAbove(view, owner));
+    response.ownerAt = response.locate(chain.nameAt, label);
     response.originAt = chain.originAt(view);
     const cut = view.findSet(words[owner + nodeWord.content]!, typeNs);
     const base = cut === 0 ? -1 : response.write(view, cut, "authority");
@@ -259,7 +257,8 @@ export class Lookup {
     const response = this.#response;
     const { words } = view;
     this.limitClass = limitClass;
-    this.limitHash = words[words[header.apex]! + nodeWord.hash]!;
+    const { hashes, labels } = this.#chain.name;
+    this.limitHash = hashes[labels - view.originLabels]!;
     response.originAt = this.#chain.originAt(view);
     response.ownerAt = response.originAt;
     if (response.write(view, words[header.negativeSoa]!, "authority") < 0) return response.overflow();

@@ -35,8 +35,8 @@ export function storedBytes(
   for (const delta of deltas)
     for (const side of ["added", "removed"] as const)
       for (const { owner, rdata } of delta[side]) {
-        // Every label may be a new empty non-terminal, which stores its whole name.
-        const nodes = countLabels(owner) - originLabels;
+        // An owner may also need a node for an ancestor that it shares with another.
+        const nodes = Math.min(2, countLabels(owner) - originLabels);
         total[side] += 64 + 1.25 * rdata.length + nodes * (64 + owner.length);
       }
   return total;

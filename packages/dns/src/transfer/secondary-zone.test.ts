@@ -479,8 +479,14 @@ test("setting the clock back does not extend the life of a saved copy beyond one
 
 const memoryOf = (mebibytes: number): TransferMemory =>
   new TransferMemory({ limitBytes: () => mebibytes * 2 ** 20, remedy: "raise it" });
-/** A name with 100 empty non-terminals, which take about 16 KiB in a zone. */
-const deepName = (index: number): string => `${"a.".repeat(100)}h${index}.p.test`;
+const largeName = (index: number): string => `h${index}.p.test`;
+/** Adds a record that takes about 16 KiB in a zone. */
+function putLarge(zone: Zone, index: number): void {
+  const name = largeName(index);
+  zone.replace(
+    new Map([[name, [{ name, type: "TXT", ttl: 60, data: [`"${"x".repeat(250)}" `.repeat(60)] }]]]),
+  );
+}
 
 test("a zone over the memory limit is refused with backoff, and accepted once it fits", async () => {
   const { sim, node, open } = setup();
@@ -491,7 +497,7 @@ test("a zone over the memory limit is refused with backoff, and accepted once it
   const secondary = await open([at(2)], { memory, transfers });
   await sim.run({ until: () => secondary.zone.ready, untilMs: 5_000 });
   const good = lines(secondary.zone);
-  for (let index = 0; index < 100; index++) put(zone, deepName(index), ["192.0.2.9"]);
+  for (let index = 0; index < 100; index++) putLarge(zone, index);
   for (let second = 0; second < 60; second++) {
     secondary.takeNotify({ from: at(2) });
     await sim.run({ untilMs: sim.nowMs + 1_000 });
@@ -500,7 +506,7 @@ test("a zone over the memory limit is refused with backoff, and accepted once it
   assert.match(secondary.state.problem!, /needs more than the 0\.9 MiB available to it.*; raise it$/);
   assert.deepEqual([secondary.isOversized, secondary.zone.ready, lines(secondary.zone)], [true, true, good]);
 
-  for (let index = 1; index < 100; index++) zone.replace(new Map([[deepName(index), []]]));
+  for (let index = 1; index < 100; index++) zone.replace(new Map([[largeName(index), []]]));
   await sim.run({ until: () => !secondary.isOversized, untilMs: sim.nowMs + 300_000 });
   assert.deepEqual(lines(secondary.zone), lines(zone));
   await sim.complete(secondary[Symbol.asyncDispose]());
@@ -514,7 +520,7 @@ test("small IXFRs cannot grow a zone past the memory limit", async () => {
   const memory = memoryOf(1);
   const secondary = await open([at(2)], { memory });
   for (let index = 0; index < 100; index++) {
-    put(zone, deepName(index), ["192.0.2.9"]);
+    putLarge(zone, index);
     secondary.takeNotify({ from: at(2) });
     await sim.run({ untilMs: sim.nowMs + 1_100 });
   }

@@ -48,20 +48,11 @@ export class NodeTable {
    * @throws DnsError `TooLarge` if the memory limit is reached or too many names collide
    */
   reserve(hashes: readonly number[]): void {
-    if (hashes.length === 1) {
-      const [hash] = hashes;
-      for (;;) {
-        const segment = this.#segmentOf(hash!);
-        if (this.#hasRoom(segment, 1)) return;
-        this.#grow(segment, 1);
-      }
-    }
-    // Several names in a batch may need the same ancestor node.
-    const unique = new Set(hashes);
-    for (let isShort = unique.size > 0; isShort;) {
+    if (hashes.length === 1) return void this.#segmentWithRoom(hashes[0]!);
+    for (let isShort = true; isShort;) {
       isShort = false;
       const wanted = new Map<Segment, number>();
-      for (const hash of unique) {
+      for (const hash of hashes) {
         const segment = this.#segmentOf(hash);
         wanted.set(segment, (wanted.get(segment) ?? 0) + 1);
       }
@@ -73,10 +64,17 @@ export class NodeTable {
     }
   }
 
-  /** Inserts a new node. Space for it must have been reserved. */
+  /** An upper bound for the words that `count` unreserved entries allocate, unless names collide deliberately. */
+  growthWords(count: number): number {
+    if (count === 0) return 0;
+    const segments = this.#segments.length;
+    const splitWords = 4 * (this.#arena.words[header.mask]! + 1);
+    return splitWords * Math.min(count, segments) + 4 * segments + 16 * count;
+  }
+
   insert(hash: number, node: number): void {
+    const segment = this.#segmentWithRoom(hash);
     const { words } = this.#arena;
-    const segment = this.#segmentOf(hash);
     put(words, segment.at, { mask: words[header.mask]!, hash, node });
     segment.entries++;
   }
@@ -87,7 +85,7 @@ export class NodeTable {
     const table = segment.at;
     const mask = words[header.mask]!;
     let slot = hash & mask;
-    while (words[table + 2 * slot + 1] !== node) {
+    while (words[table + 2 * slot + 1] !== node || words[table + 2 * slot] !== hash) {
       if (words[table + 2 * slot + 1] === 0) return;
       slot = (slot + 1) & mask;
     }
@@ -114,6 +112,11 @@ export class NodeTable {
 
   #segmentOf(hash: number): Segment {
     return this.#segments[(hash >>> segmentBits) & (this.#segments.length - 1)]!;
+  }
+
+  #segmentWithRoom(hash: number): Segment {
+    while (!this.#hasRoom(this.#segmentOf(hash), 1)) this.#grow(this.#segmentOf(hash), 1);
+    return this.#segmentOf(hash);
   }
 
   /** The maximum load factor is 3/5. */
@@ -211,6 +214,8 @@ export class NodeTable {
   #publish(change: () => void): void {
     const { words } = this.#arena;
     const sequence = words[header.sequence]!;
+    const isLocked = (sequence & 1) !== 0;
+    if (isLocked) return change();
     Atomics.add(words, header.sequence, 1);
     change();
     Atomics.store(words, header.sequence, sequence + 2);

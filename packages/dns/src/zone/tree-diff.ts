@@ -1,4 +1,4 @@
-import { countLabels, type Name } from "../name/name.ts";
+import type { Name } from "../name/name.ts";
 import type { WorkSlices } from "./work-slices.ts";
 import { content } from "./zone-layout.ts";
 import type { OwnerChange, ZoneTree } from "./zone-tree.ts";
@@ -22,8 +22,6 @@ export async function diffTrees(
     const node = from.find(name);
     const at = node === 0 ? 0 : from.contentOf(node);
     bytes += (words?.byteLength ?? 0) + (at === 0 ? 0 : 4 * from.view.words[at + content.size]!);
-    // Every label of a new name may add an empty non-terminal.
-    if (node === 0) bytes += countLabels(name) * name.length;
     changes.push(change);
   };
   for (const node of to.nodes()) {

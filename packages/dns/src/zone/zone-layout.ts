@@ -36,6 +36,8 @@ export const header = {
   nsecCount: 15,
   nsec3: 16,
   nsec3Count: 17,
+  /** Number of edge entries in the hash table (`RadixTree`). If it is 0, every name that exists has a node. */
+  edges: 18,
   origin: 20,
   words: 84,
 } as const;
@@ -43,21 +45,21 @@ export const header = {
 /** A hash table segment has up to 2^segmentBits slots, and exactly that many if there are several segments. */
 export const segmentBits = 12;
 
-/**
- * Word offsets in a node. Each owner name and each empty non-terminal has a node, which ends with its lowercase name.
- */
+/** Word offsets in a node of the `RadixTree`. A node ends with its lowercase name. */
 export const node = {
-  hash: 0,
+  /** The XOR of all children, which is the child if there is only one. */
+  childrenXor: 0,
+  /** The nearest node above, which can be several labels away. */
   parent: 1,
   /** The node's content block, or 0. */
   content: 2,
-  /** The child `*`, or 0. */
+  /** The child at or below the label `*`, or 0. */
   wildcard: 3,
   children: 4,
   /** All nodes form a doubly linked list, newest first. */
   next: 5,
   previous: 6,
-  /** Name length in the low 8 bits, then `nodeFlag` bits, then `nodeHolds`. */
+  /** Name length in the low 8 bits, then `nodeFlag` bits. */
   info: 7,
   name: 8,
 } as const;
@@ -70,12 +72,7 @@ export const nodeFlag = {
   dead: 0x400,
   /** Owns only NSEC3 records and their signatures, so queries treat the name as nonexistent (RFC 5155 §7.2.8). */
   hidden: 0x800,
-  /** In the hash table, but not part of the zone: only a hold keeps it. See `ZoneTree.hold`. */
-  dormant: 0x1000,
 } as const;
-
-/** The number of holds on a node and the nodes below it. */
-export const nodeHolds = { one: 0x2000, mask: 0x7fff_e000 } as const;
 
 /** Word offsets in a content block, which holds all RRsets of one owner, stored consecutively. */
 export const content = {

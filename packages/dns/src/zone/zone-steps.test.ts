@@ -3,7 +3,7 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { Authority } from "../server/authority.ts";
 import { exchange, fixedRandom, question } from "../testdata/case-zone.ts";
-import type { ZoneDelta, ZoneSnapshot } from "./wire-record.ts";
+import type { ZoneDelta } from "./wire-record.ts";
 import { Zone } from "./zone.ts";
 
 const soa = {
@@ -35,56 +35,9 @@ function changeOf(name: string, exists: boolean) {
   return new Map([[name, exists ? [{ name, type: "A", ttl: 1, data: [`192.0.2.${name.length}`] }] : []]]);
 }
 
-const hold = (zone: Zone, name: string, exists: boolean) =>
-  zone.hold(zone.prepare(changeOf(name, exists)).contents[0]!);
-
-test("holds change neither answers nor snapshots, whatever happens to the zone meanwhile", () => {
-  const step = fc.tuple(
-    fc.constantFrom("replace", "replace", "hold", "hold", "release", "snapshot"),
-    fc.constantFrom(...names),
-    fc.boolean(),
-  );
-  fc.assert(
-    fc.property(fc.array(step, { minLength: 30 }), (steps) => {
-      const [held, plain] = [servedZone(), servedZone()];
-      const holds = [];
-      const snapshots: ZoneSnapshot[][] = [];
-      for (const [action, name, flag] of steps) {
-        if (action === "hold") holds.push(hold(held.zone, name, flag));
-        else if (action === "release") (flag ? holds.pop() : holds.shift())?.[Symbol.dispose]();
-        else if (action === "replace")
-          for (const { zone } of [held, plain]) zone.replace(changeOf(name, flag));
-        else if (flag) snapshots.push([held.zone.snapshot(), plain.zone.snapshot()]);
-        else {
-          const pair = snapshots.shift() ?? [];
-          const [actual, expected] = pair.map((each) => new Set(each.records()));
-          assert.deepEqual(actual, expected);
-          for (const each of pair) each[Symbol.dispose]();
-        }
-        assert.deepEqual(held.state(), plain.state());
-      }
-    }),
-    { numRuns: 60, seed: 1 },
-  );
-});
-
-test("a hold allocates a name's nodes, and they are reused after its release", () => {
-  const { zone } = servedZone();
-  const sizes = new Set<number>();
-  const emptyBytes = zone.tree.usedOctets;
-  for (let round = 10; round < 30; round++) {
-    const name = `${"a.".repeat(100)}h${round}.test`;
-    using _held = hold(zone, name, true);
-    if (round === 10) assert.ok(zone.tree.usedOctets > emptyBytes + 10_000);
-    if (round % 2 === 0) for (const exists of [true, false]) zone.replace(changeOf(name, exists));
-    sizes.add(zone.tree.usedOctets);
-  }
-  assert.equal(sizes.size, 1);
-});
-
 test("compacting releases the memory of removed names, and changes nothing else", () => {
   const [sparse, plain] = [servedZone(), servedZone()];
-  const deep = Array.from({ length: 500 }, (_, index) => `${"a.".repeat(100)}h${index}.test`);
+  const deep = Array.from({ length: 16_000 }, (_, index) => `${"a.".repeat(100)}h${index}.test`);
   for (const { zone } of [sparse, plain]) {
     for (const name of names.slice(0, 4)) zone.replace(changeOf(name, true));
     for (const exists of [true, false])

@@ -1,17 +1,8 @@
-import { LookupName } from "../name/lookup-name.ts";
 import { countLabels, type Name } from "../name/name.ts";
 import { Arena } from "./arena.ts";
 import { DenialIndex } from "./denial-index.ts";
-import { NodeTable } from "./node-table.ts";
-import {
-  content,
-  contentFlag,
-  header,
-  node as nodeWord,
-  nodeFlag,
-  nodeHolds,
-  set as setWord,
-} from "./zone-layout.ts";
+import { RadixTree } from "./radix-tree.ts";
+import { content, contentFlag, header, node as nodeWord, nodeFlag, set as setWord } from "./zone-layout.ts";
 import { ZoneView } from "./zone-view.ts";
 
 /** An owner's new content block from `ContentBuilder`, or `undefined` to remove the owner. */
@@ -44,8 +35,7 @@ export interface Pin {
 }
 
 /**
- * The nodes of a zone, written by one thread. Every ancestor of an owner up to the apex is a node, so that empty
- * non-terminals exist (RFC 8020) and the closest encloser is the first suffix found.
+ * The nodes of a zone, written by one thread.
  *
  * A change first allocates and fills all the memory it needs, and is then published under a seqlock, which invalidates
  * concurrent reads. Freed memory can therefore be reused at once: a reader that still uses it discards its result.
@@ -57,10 +47,9 @@ export class ZoneTree {
   servedBy: TreeServer | undefined;
   readonly #arena: Arena;
   readonly #view: ZoneView;
-  readonly #table: NodeTable;
+  readonly #radix: RadixTree;
   readonly #nsec: DenialIndex;
   readonly #nsec3: DenialIndex;
-  #lookup: LookupName;
   /** Head of the list of all nodes, newest first. */
   #head = 0;
   readonly #pins = new Set<Pin>();
@@ -71,7 +60,6 @@ export class ZoneTree {
   /** @param seed the hash seed of the authority that will serve the tree, to avoid rehashing */
   constructor(origin: Name, seed = 0) {
     this.origin = origin;
-    this.#lookup = new LookupName(seed);
     this.#arena = new Arena(header.words);
     const { words, octets } = this.#arena;
     words[header.originLength] = origin.length;
@@ -81,12 +69,16 @@ export class ZoneTree {
     this.#nsec = new DenialIndex(this.#arena, header.nsec);
     this.#nsec3 = new DenialIndex(this.#arena, header.nsec3);
     words[header.presigned] = 0;
-    this.#table = new NodeTable(this.#arena);
     this.#view = new ZoneView(this.#arena.memory);
-    this.#lookup.set(origin);
-    this.apex = this.#addNode(origin, { parent: 0, hash: this.#lookup.hashes[0]! });
-    this.#arena.words[header.apex] = this.apex;
-    this.#activate(this.apex);
+    this.#radix = new RadixTree(this.#arena, {
+      view: () => this.view,
+      create: (name) => this.#createNode(name),
+      discard: (node) => this.#discardNode(node),
+    });
+    this.apex = this.#createNode(origin);
+    words[header.apex] = this.apex;
+    words[header.names] = 1;
+    this.#radix.rehash([this.apex]);
   }
 
   get memory(): SharedArrayBuffer {
@@ -107,18 +99,16 @@ export class ZoneTree {
     return this.#arena.usedOctets;
   }
 
-  /** Whether a copy would save enough memory to be worth it. False during a hold, which a copy would lose. */
+  /** Whether a copy would save enough memory to be worth it. */
   get isSparse(): boolean {
     const { freeOctets, usedOctets } = this.#arena;
-    return freeOctets > Math.max(sparseBytesMin, usedOctets / 2) && this.#holdsOf(this.apex) === 0;
+    return freeOctets > Math.max(sparseBytesMin, usedOctets / 2);
   }
 
   /**
    * Builds a tree with the same owners, including the changes between its steps. Publish its negative SOA before it is served.
-   *
-   * @returns `undefined` if there is a hold at the end, which the copy would lose
    */
-  *copy(): Generator<void, ZoneTree | undefined, void> {
+  *copy(): Generator<void, ZoneTree, void> {
     const copy = new ZoneTree(this.origin, this.seed);
     const copyOwner = (node: number): void => {
       const name = this.view.nameOf(node);
@@ -130,7 +120,6 @@ export class ZoneTree {
     const pin = this.pin();
     try {
       for (const { node } of this.pinnedContents(pin)) yield copyOwner(node);
-      if (this.#holdsOf(this.apex) !== 0) return undefined;
       for (const node of pin.before.keys()) copyOwner(node);
       return copy;
     } finally {
@@ -164,23 +153,13 @@ export class ZoneTree {
   reseed(seed: number): void {
     const arena = this.#arena;
     if (arena.words[header.seed] === seed) return;
-    this.#lookup = new LookupName(seed);
     arena.words[header.seed] = seed;
-    this.#table.clear();
-    for (let at = this.#head; at !== 0; at = arena.words[at + nodeWord.next]!) {
-      if ((arena.words[at + nodeWord.info]! & nodeFlag.dead) !== 0) continue;
-      this.#readName(at);
-      const hash = this.#lookup.hashes[0]!;
-      this.#table.reserve([hash]);
-      arena.words[at + nodeWord.hash] = hash;
-      this.#table.insert(hash, at);
-    }
+    this.#radix.rehash(this.nodes());
   }
 
   /** Returns the node of a lowercase name, or 0. */
   find(name: Name): number {
-    this.#lookup.set(name);
-    return this.view.find(this.#lookup, 0);
+    return this.view.findName(name);
   }
 
   contentOf(node: number): number {
@@ -200,7 +179,7 @@ export class ZoneTree {
 
   *nodes(): IterableIterator<number> {
     for (let at = this.#head; at !== 0; at = this.#arena.words[at + nodeWord.next]!)
-      if ((this.#arena.words[at + nodeWord.info]! & (nodeFlag.dead | nodeFlag.dormant)) === 0) yield at;
+      if ((this.#arena.words[at + nodeWord.info]! & nodeFlag.dead) === 0) yield at;
   }
 
   /** Applies changes atomically. @throws DnsError `TooLarge`, in which case nothing is changed */
@@ -224,50 +203,6 @@ export class ZoneTree {
       }
       this.#writeSerial(serial);
     });
-  }
-
-  /**
-   * Allocates the nodes that a change needs, and keeps those that it removes, until the result is disposed. Readers see no
-   * difference. `publish` then only flags these nodes, which matters for names with many empty non-terminals.
-   *
-   * @returns `undefined` if there is nothing to hold, or the number of holds is at its limit
-   * @throws DnsError `TooLarge`
-   */
-  hold(change: OwnerChange): Disposable | undefined {
-    if (this.#holdsOf(this.apex) === nodeHolds.mask) return undefined;
-    let node = this.find(change.name);
-    if ((node === 0) === (change.words === undefined)) return undefined;
-    if (node === 0) {
-      this.#reserve([change], undefined);
-      this.#whileLocked(() => (node = this.#ensure(change.name)));
-    }
-    const { words } = this.#arena;
-    for (let at = node; at !== 0; at = words[at + nodeWord.parent]!)
-      words[at + nodeWord.info]! += nodeHolds.one;
-    return {
-      [Symbol.dispose]: () => {
-        this.#whileLocked(() => this.#release(node));
-        node = 0;
-      },
-    };
-  }
-
-  #release(from: number): void {
-    const { words } = this.#arena;
-    for (let at = from; at !== 0;) {
-      const parent = words[at + nodeWord.parent]!;
-      words[at + nodeWord.info]! -= nodeHolds.one;
-      if (this.#isDormant(at)) this.#removeUnlessHeld(at);
-      at = parent;
-    }
-  }
-
-  #holdsOf(node: number): number {
-    return this.#arena.words[node + nodeWord.info]! & nodeHolds.mask;
-  }
-
-  #isDormant(node: number): boolean {
-    return (this.#arena.words[node + nodeWord.info]! & nodeFlag.dormant) !== 0;
   }
 
   #whileLocked(change: () => void): void {
@@ -327,25 +262,25 @@ export class ZoneTree {
     let blocks = 3;
     let [denials, hashedDenials] = [0, 0];
     const hashes: number[] = [];
-    const lookup = this.#lookup;
     for (const { name, words: given } of owners) {
       if (given === undefined) continue;
       words += given[content.size]!;
       blocks++;
       if ((given[content.info]! & contentFlag.nsec) !== 0) denials++;
       if ((given[content.info]! & contentFlag.nsec3) !== 0) hashedDenials++;
-      lookup.set(name);
-      // The loop ends at the apex at the latest, which always exists.
-      for (let label = 0; this.view.findAllocated(lookup, label) === 0; label++) {
-        words += nodeWords(lookup.length - lookup.starts[label]!);
-        hashes.push(lookup.hashes[label]!);
-      }
+      const lookup = this.view.lookupOf(name);
+      const node = this.view.find(lookup, 0);
+      // An earlier removal in the same change may prune a node that has no content.
+      if (node !== 0 && this.contentOf(node) !== 0) continue;
+      words += 2 * nodeWords(name.length);
+      hashes.push(lookup.hashes[0]!);
     }
-    // Grow the table first, or it would use up the arena's reservation.
-    if (hashes.length > 0) this.#table.reserve(hashes);
+    // The table grows for the owners now, while readers do not wait. Each may also add a branch node and two edge entries.
+    if (hashes.length > 0) this.#radix.table.reserve(hashes);
+    words += this.#radix.table.growthWords(3 * hashes.length);
     if (negativeSoa !== undefined || denials + hashedDenials > 0)
       words += this.#nsec.wordsFor(denials) + this.#nsec3.wordsFor(hashedDenials);
-    this.#arena.reserve(words, blocks + hashes.length);
+    this.#arena.reserve(words, blocks + 2 * hashes.length);
   }
 
   #store(words: Int32Array | undefined): number {
@@ -360,10 +295,9 @@ export class ZoneTree {
 
   /** Replaces an owner's content block. 0 removes it. */
   #put(name: Name, contentAt: number): void {
-    const { words } = this.#arena;
-    const node = contentAt === 0 ? this.find(name) : this.#ensure(name);
+    const node = contentAt === 0 ? this.find(name) : this.#radix.ensure(name);
     if (node === 0) return;
-    this.#activate(node);
+    const { words } = this.#arena;
     const former = words[node + nodeWord.content]!;
     this.#remember(node, former);
     words[node + nodeWord.content] = contentAt;
@@ -377,7 +311,7 @@ export class ZoneTree {
     if (((formerInfo | contentInfo) & denialMask) !== 0) this.#index(node, formerInfo, contentInfo);
     words[header.breaks]! += Number(flags !== 0) - Number(wasBreak);
     if (former !== 0) this.#free(former);
-    if (contentAt === 0) this.#prune(node);
+    if (contentAt === 0) this.#radix.prune(node);
   }
 
   /** Updates the NSEC and NSEC3 indexes, given a node's content flags before and after a change. */
@@ -396,77 +330,20 @@ export class ZoneTree {
     else index.add(node);
   }
 
-  /** Returns the node of a name in the zone, creating it and any missing ancestors as dormant nodes. */
-  #ensure(name: Name): number {
-    const lookup = this.#lookup;
-    lookup.set(name);
-    let label = 0;
-    let node = this.view.findAllocated(lookup, label);
-    while (node === 0) node = this.view.findAllocated(lookup, ++label);
-    while (label > 0) {
-      label--;
-      // A subarray would move each small array off the V8 heap.
-      node = this.#addNode(label === 0 ? name : name.slice(lookup.starts[label]), {
-        parent: node,
-        hash: lookup.hashes[label]!,
-      });
-    }
-    return node;
-  }
-
-  #addNode(name: Name, { parent, hash }: { readonly parent: number; readonly hash: number }): number {
-    const arena = this.#arena;
-    const at = arena.allocate(nodeWords(name.length));
-    const { words, octets } = arena;
-    words[at + nodeWord.hash] = hash;
-    words[at + nodeWord.parent] = parent;
-    words[at + nodeWord.content] = 0;
-    words[at + nodeWord.wildcard] = 0;
-    words[at + nodeWord.children] = 0;
+  #createNode(name: Name): number {
+    const at = this.#arena.allocate(nodeWords(name.length));
+    const { words, octets } = this.#arena;
+    for (let index = 0; index < nodeWord.name; index++) words[at + index] = 0;
     words[at + nodeWord.next] = this.#head;
-    words[at + nodeWord.previous] = 0;
-    words[at + nodeWord.info] = name.length | nodeFlag.dormant;
+    words[at + nodeWord.info] = name.length;
     for (let index = 0; index < name.length; index++) octets[(at + nodeWord.name) * 4 + index] = name[index]!;
     if (this.#head !== 0) words[this.#head + nodeWord.previous] = at;
     this.#head = at;
-    this.#table.insert(hash, at);
     return at;
   }
 
-  /** Makes a node and its ancestors part of the zone, if they are dormant. */
-  #activate(from: number): void {
-    const { words, octets } = this.#arena;
-    for (let at = from; this.#isDormant(at);) {
-      const parent = words[at + nodeWord.parent]!;
-      words[at + nodeWord.info]! &= ~nodeFlag.dormant;
-      words[header.names]!++;
-      if (parent === 0) return;
-      words[parent + nodeWord.children]!++;
-      const nameAt = (at + nodeWord.name) * 4;
-      if (octets[nameAt] === 1 && octets[nameAt + 1] === asterisk) words[parent + nodeWord.wildcard] = at;
-      at = parent;
-    }
-  }
-
-  /** Removes an empty leaf node, and the empty non-terminals that existed only for it. */
-  #prune(from: number): void {
+  #discardNode(at: number): void {
     const { words } = this.#arena;
-    let at = from;
-    while (at !== this.apex && words[at + nodeWord.children] === 0 && words[at + nodeWord.content] === 0) {
-      const parent = words[at + nodeWord.parent]!;
-      words[at + nodeWord.info]! |= nodeFlag.dormant;
-      words[header.names]!--;
-      words[parent + nodeWord.children]!--;
-      if (words[parent + nodeWord.wildcard] === at) words[parent + nodeWord.wildcard] = 0;
-      this.#removeUnlessHeld(at);
-      at = parent;
-    }
-  }
-
-  #removeUnlessHeld(at: number): void {
-    if (this.#holdsOf(at) !== 0) return;
-    const { words } = this.#arena;
-    this.#table.remove(words[at + nodeWord.hash]!, at);
     if (this.#pins.size === 0) return this.#dropNode(at);
     words[at + nodeWord.info]! |= nodeFlag.dead;
     this.#deadNodes.push(at);
@@ -502,12 +379,6 @@ export class ZoneTree {
       for (let index = 0; index < 4; index++) octets[end - 20 + index] = serial >>> (24 - 8 * index);
     }
   }
-
-  #readName(node: number): void {
-    const at = (node + nodeWord.name) * 4;
-    const { octets, words } = this.#arena;
-    this.#lookup.read(octets, at, at + (words[node + nodeWord.info]! & 0xff));
-  }
 }
 
 function nodeWords(nameOctets: number): number {
@@ -515,7 +386,6 @@ function nodeWords(nameOctets: number): number {
 }
 
 const sparseBytesMin = 4 * 2 ** 20;
-const asterisk = 0x2a;
 const denialMask = contentFlag.nsec | contentFlag.nsec3;
 const breakMask = nodeFlag.cut | nodeFlag.dname | nodeFlag.hidden;
 

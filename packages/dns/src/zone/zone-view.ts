@@ -1,8 +1,9 @@
 import { LookupName } from "../name/lookup-name.ts";
 import type { Name } from "../name/name.ts";
 import { ReservedNameMatcher } from "../name/reserved-names.ts";
+import { ClosestEncloser, nameLength } from "./closest-encloser.ts";
 import { hasRecords, readSet, type SetMemory } from "./content-reader.ts";
-import { content, header, node as nodeWord, nodeFlag, segmentBits, set as setWord } from "./zone-layout.ts";
+import { content, header, node as nodeWord, segmentBits, set as setWord } from "./zone-layout.ts";
 import type { ZoneSigner } from "./zone-signer.ts";
 
 /** A segment is never full, so only a read that races with a write reaches this limit. */
@@ -35,6 +36,7 @@ export class ZoneView implements SetMemory {
   #signer: ZoneSigner | undefined;
   #lookup: LookupName | undefined;
   #lookupSeed = 0;
+  readonly #encloser = new ClosestEncloser();
   /** The next start record of each rotating set. Per thread, to avoid contention. */
   #rotations: Uint16Array = new Uint16Array();
   #sequence = 0;
@@ -83,8 +85,8 @@ export class ZoneView implements SetMemory {
 
   /** Returns the types at a name: `undefined` if it does not exist, `[]` for an empty non-terminal. */
   typesAt(name: Name): number[] | undefined {
-    const node = this.findName(name);
-    if (node === 0) return undefined;
+    const { exists, exact: node } = this.encloserOf(name);
+    if (node === 0) return exists ? [] : undefined;
     const { words } = this;
     const types: number[] = [];
     const contentAt = words[node + nodeWord.content]!;
@@ -121,12 +123,16 @@ export class ZoneView implements SetMemory {
 
   /** The node named by the suffix that starts at label `label`, or 0. */
   find(name: LookupName, label: number): number {
-    const node = this.findAllocated(name, label);
-    return node !== 0 && (this.words[node + nodeWord.info]! & nodeFlag.dormant) === 0 ? node : 0;
+    return this.#probe(name, label, 0);
   }
 
-  /** Like `find`, but also returns a dormant node. */
-  findAllocated(name: LookupName, label: number): number {
+  /** The child of `parent` that is below the suffix at `label`, or 0. The suffix must be one label longer than `parent`. */
+  findEdge(name: LookupName, label: number, parent: number): number {
+    return this.#probe(name, label, parent);
+  }
+
+  #probe(name: LookupName, label: number, parent: number): number {
+    const start = name.starts[label]!;
     const hash = name.hashes[label]!;
     const { words } = this;
     const mask = words[header.mask]!;
@@ -136,7 +142,13 @@ export class ZoneView implements SetMemory {
       const at = table + 2 * slot;
       const found = words[at + 1]!;
       if (found === 0) return 0;
-      if (words[at] === hash && this.isNamed(found, name, name.starts[label]!)) return found;
+      if (words[at] === hash) {
+        const isMatch =
+          parent === 0
+            ? this.isNamed(found, name, start)
+            : words[found + nodeWord.parent] === parent && this.#isBelow(found, name, start);
+        if (isMatch) return found;
+      }
       slot = (slot + 1) & mask;
     }
     return 0;
@@ -145,15 +157,34 @@ export class ZoneView implements SetMemory {
   /** Whether the node's name equals the suffix of `name` at offset `start`. */
   isNamed(node: number, name: LookupName, start: number): boolean {
     const { words } = this;
-    const length = words[node + nodeWord.info]! & 0xff;
+    const length = nameLength(words, node);
     if (name.length - start !== length) return false;
     if (start === 0) return isSameWords(words, node + nodeWord.name, name);
     return name.isSuffixAt(start, words, node + nodeWord.name);
   }
 
+  /** Whether the node's name is at or below the suffix of `name` at offset `start`. */
+  #isBelow(node: number, name: LookupName, start: number): boolean {
+    const suffixLength = name.length - start;
+    let at = (node + nodeWord.name) * 4;
+    const suffixAt = at + nameLength(this.words, node) - suffixLength;
+    while (at < suffixAt) at += this.octets[at]! + 1;
+    return at === suffixAt && this.commonSuffixLength(node, name) >= suffixLength;
+  }
+
+  /** The number of equal octets at the end of both names, regardless of label boundaries. */
+  commonSuffixLength(node: number, name: LookupName): number {
+    const length = nameLength(this.words, node);
+    const lastAt = (node + nodeWord.name) * 4 + length - 1;
+    const countMax = Math.min(length, name.length);
+    let count = 0;
+    while (count < countMax && this.octets[lastAt - count] === name.octets[name.length - 1 - count]) count++;
+    return count;
+  }
+
   /** Whether a node's name is at or above a lookup name. */
   isAbove(node: number, name: LookupName): boolean {
-    const start = name.length - (this.words[node + nodeWord.info]! & 0xff);
+    const start = name.length - nameLength(this.words, node);
     for (let label = 0; label <= name.labels; label++) {
       const labelStart = name.starts[label]!;
       if (labelStart === start) return this.isNamed(node, name, start);
@@ -187,16 +218,27 @@ export class ZoneView implements SetMemory {
   /** A copy of a node's name. */
   nameOf(node: number): Name {
     const at = (node + nodeWord.name) * 4;
-    return this.octets.slice(at, at + (this.words[node + nodeWord.info]! & 0xff));
+    return this.octets.slice(at, at + nameLength(this.words, node));
   }
 
   /** Returns the node of a lowercase name, or 0. */
   findName(name: Name): number {
+    return this.find(this.lookupOf(name), 0);
+  }
+
+  /** Returns the closest encloser of a lowercase name, valid until the next call. */
+  encloserOf(name: Name): ClosestEncloser {
+    this.#encloser.find(this, this.lookupOf(name));
+    return this.#encloser;
+  }
+
+  /** Hashes a name with the zone's seed. The result is valid until the next call. */
+  lookupOf(name: Name): LookupName {
     const seed = this.words[header.seed]!;
     if (this.#lookup === undefined || this.#lookupSeed !== seed) this.#lookup = new LookupName(seed);
     this.#lookupSeed = seed;
     this.#lookup.set(name);
-    return this.find(this.#lookup, 0);
+    return this.#lookup;
   }
 
   /** Recreates the views after the memory has grown. `begin` does this for readers. */

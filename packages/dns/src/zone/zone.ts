@@ -166,14 +166,6 @@ export class Zone {
     return buildChanges(changes, { origin, builder: this.#builder, signedElsewhere: this.presigned });
   }
 
-  /**
-   * Makes `replacePrepared` faster for one owner that it adds or removes: the memory for the name is allocated now, or
-   * freed when the result is disposed. Answers are not affected.
-   */
-  hold(owner: PreparedChanges["contents"][number]): Disposable | undefined {
-    return this.tree.hold(owner);
-  }
-
   /** Like `replace`, for changes that this zone's `prepare` returned without problems. */
   replacePrepared({ contents }: PreparedChanges, options: ZoneStep = {}): boolean {
     return this.#apply(contents, options);
@@ -281,7 +273,7 @@ export class Zone {
     const sparse = this.#tree;
     if (!sparse.isSparse) return;
     const tree = yield* sparse.copy();
-    if (this.#tree !== sparse || tree === undefined || tree.seed !== sparse.seed) return;
+    if (this.#tree !== sparse || tree.seed !== sparse.seed) return;
     tree.publish({ owners: [], serial: this.serial, negativeSoa: buildNegativeSoa(this.#builder, this.soa) });
     this.#serveFrom(tree);
   }

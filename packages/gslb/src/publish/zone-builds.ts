@@ -35,7 +35,7 @@ export interface ZoneBuildsOptions {
 
 /** If an object changes more names, they are built in slices. The zone still takes all hosts in one update. */
 export const unslicedNamesMax = 400;
-/** A change with more labels in total is also built in slices, because each label can be a new node in the zone. */
+/** A change with more labels in total is also built in slices, because each label takes time to parse. */
 const unslicedLabelsMax = 8_000;
 /** So is one with more data at its names, as `expandedBytes` counts it. */
 const unslicedBytesMax = 200_000;

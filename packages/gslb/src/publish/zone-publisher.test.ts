@@ -322,14 +322,13 @@ test("a large change reaches the zone in one update, and another object does not
   assert.equal(countIn("_localtargets.cloud.example.com", "192.0.2.2"), unslicedNamesMax);
 });
 
-test("names with many labels are held in steps, and are added and removed in one update each", async (t) => {
+test("names with many labels are added and removed in one update each", async () => {
   const { publisher, authority, simulation, put } = createPublisherFixture();
   publisher.setZone(cloud);
   publisher.open();
   await simulation.run({ untilMs: 1_000 });
   const zone = authority.zone("cloud.example.com")!;
   const { serial } = zone;
-  const { mock } = t.mock.method(zone, "hold");
   put(
     "demo/deep",
     Array.from({ length: 100 }, (_, index) =>
@@ -337,10 +336,10 @@ test("names with many labels are held in steps, and are added and removed in one
     ),
   );
   await simulation.run({ untilMs: 2_000 });
-  assert.deepEqual([mock.callCount(), zone.nameCount, zone.serial], [100, 10_001, serial + 1]);
+  assert.deepEqual([zone.nameCount, zone.serial], [10_001, serial + 1]);
   put("demo/deep", undefined);
   await simulation.run({ untilMs: 3_000 });
-  assert.deepEqual([mock.callCount(), zone.nameCount, zone.serial], [200, 1, serial + 2]);
+  assert.deepEqual([zone.nameCount, zone.serial], [1, serial + 2]);
 });
 
 test("many hosts change owner in one update, and another object does not wait for it", async () => {

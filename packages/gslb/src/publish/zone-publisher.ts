@@ -24,7 +24,6 @@ import { finish, type Steps } from "../tasks/steps.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 import type { ChallengeSource } from "./challenge-source.ts";
 import { ChangeScheduler, type ChangeSchedulerOptions } from "./change-scheduler.ts";
-import { withPreallocatedNames, type PreparedOwners } from "./preallocated-names.ts";
 import type { IndexedEndpoint } from "./indexed-endpoint.ts";
 import { LiveZone } from "./live-zone.ts";
 import { LocalView } from "./local-view.ts";
@@ -65,6 +64,8 @@ interface PublishedZone {
   /** The policy of each host that this cluster declares. */
   readonly policies: Map<string, DeclaredPolicy>;
 }
+
+type PreparedOwners = ReturnType<Zone["prepare"]>["contents"];
 
 interface NameChange {
   readonly contents: PreparedOwners;
@@ -321,8 +322,7 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
       yield;
       this.#buildName(name, changes, options);
     }
-    const update = this.#apply(changes, options);
-    yield* sliced === undefined ? update : withPreallocatedNames(ownersOf(changes), update);
+    yield* this.#apply(changes, options);
     for (const { zone } of changes.keys()) this.#compactions.start(zone);
   }
 
@@ -449,18 +449,9 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
 
 /** Applies the changes of the matching names, in one update per zone. */
 function replaceNames(changes: ZoneChanges, matches: (name: string) => boolean): void {
-  for (const [zone, contents] of ownersOf(changes, matches)) zone.replacePrepared({ contents, problems: [] });
-}
-
-function ownersOf(
-  changes: ZoneChanges,
-  matches: (name: string) => boolean = () => true,
-): ReadonlyMap<Zone, PreparedOwners> {
-  const owners = new Map<Zone, PreparedOwners>();
   for (const [{ zone }, named] of changes) {
     const contents: PreparedOwners[number][] = [];
     for (const [name, change] of named) if (matches(name)) contents.push(...change.contents);
-    owners.set(zone, contents);
+    zone.replacePrepared({ contents, problems: [] });
   }
-  return owners;
 }
