@@ -81,7 +81,7 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
   }
 
   /** The part of the total that the informer caches leave. */
-  get recordBytesMax(): number {
+  get bytesForRecords(): number {
     return this.#limits.totalBytes - this.#cacheBytes;
   }
 

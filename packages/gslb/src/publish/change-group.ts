@@ -1,4 +1,4 @@
-import type { ObjectChange } from "./object-change.ts";
+import { commonNames, type ObjectChange } from "./object-change.ts";
 import type { UnindexedStates } from "./unindexed-states.ts";
 
 /** Changes that reach the zones in one update, as when hosts move between objects. */
@@ -61,16 +61,11 @@ export class ChangeGroup {
     if (change.isFailover) return this.changes.has(change.key);
     if (this.includes(change.key)) return true;
     if (this.state === "served") return false;
-    for (const name of common(this.names, change.names)) if (change.waitsAt(name)) return true;
+    for (const name of commonNames(this.names, change.names)) if (change.waitsAt(name)) return true;
     return false;
   }
 
   invalidate(names: ReadonlySet<string>): void {
-    if (this.state !== "waiting") for (const name of common(this.names, names)) this.stale.add(name);
+    if (this.state !== "waiting") for (const name of commonNames(this.names, names)) this.stale.add(name);
   }
-}
-
-function* common(a: ReadonlySet<string>, b: ReadonlySet<string>): IterableIterator<string> {
-  const [fewer, more] = a.size < b.size ? [a, b] : [b, a];
-  for (const name of fewer) if (more.has(name)) yield name;
 }

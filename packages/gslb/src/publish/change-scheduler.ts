@@ -6,6 +6,7 @@ import { namespaceOf, SlicedWork } from "../tasks/sliced-work.ts";
 import { finish, type Steps } from "../tasks/steps.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 import type { IndexedEndpoint } from "./indexed-endpoint.ts";
+import { LatestNames } from "./latest-names.ts";
 import { ObjectChange } from "./object-change.ts";
 import type { RecordIndex, RecordSource } from "./record-index.ts";
 import { expandedBytes } from "./record-size.ts";
@@ -13,14 +14,22 @@ import { UnindexedStates } from "./unindexed-states.ts";
 import { UpdateQueue } from "./update-queue.ts";
 import { ZoneBuilds, type ZoneBuildsOptions } from "./zone-builds.ts";
 
+/** `OccupiedMemory` implements and documents it. */
+export interface MemoryUse {
+  readonly isOverBudget: boolean;
+  mustWait(key: string): boolean;
+  update(key: string): void;
+  release(isServed: (key: string) => boolean): void;
+}
+
 export interface ChangeSchedulerOptions extends Pick<
   ZoneBuildsOptions,
   "index" | "challenges" | "build" | "onServed"
 > {
   readonly tasks: TaskScope;
   readonly read: (key: string) => IndexedEndpoint | undefined;
-  /** `OccupiedMemory` implements and documents it. Default: there is no memory budget. */
-  readonly memory?: { defer(key: string): boolean; update(key: string): void } | undefined;
+  /** Default: there is no memory budget. */
+  readonly memory?: MemoryUse | undefined;
   readonly onIndexed: (source: RecordSource) => void;
   readonly onDeleted: (key: string) => void;
 }
@@ -31,6 +40,8 @@ export const batchRecordsMax = 200;
 const batchMsMax = 10;
 /** If an object has or had more records, they are also compared with the index in slices. */
 export const unslicedRecordsMax = 1_000;
+/** The delay before an object is read again after an internal error, and between checks while one waits for memory. */
+const retryMs = 5_000;
 
 /** One state of an object. `commit` indexes it, if that has been prepared. */
 interface ObjectState {
@@ -48,17 +59,23 @@ export class ChangeScheduler {
   readonly #slices: SlicedWork;
   /** The objects that are being compared with the index in slices, with the result once there is one. */
   readonly #preparing = new Map<string, ObjectState | undefined>();
+  /** Oldest first. */
+  readonly #waitingForMemory = new Set<string>();
+  readonly #failed = new Set<string>();
+  readonly #names: LatestNames;
   readonly #builds: ZoneBuilds;
   /** The work since the last pause: the records of queued objects, and the time for all changes. */
   #used = { records: 0, ms: 0 };
   #isPaused = false;
   #isScheduled = false;
+  #isRetryScheduled = false;
   #isOpen = false;
 
   constructor(runtime: Pick<Runtime, "clock" | "log">, options: ChangeSchedulerOptions) {
     this.#runtime = runtime;
     this.#options = options;
     this.#index = options.index;
+    this.#names = new LatestNames((key) => this.#guard(key, () => options.read(key)));
     this.#slices = new SlicedWork(runtime, "zone-slices");
     this.#builds = new ZoneBuilds(runtime.clock, {
       ...options,
@@ -75,6 +92,7 @@ export class ChangeScheduler {
 
   /** Marks a DNSEndpoint as possibly changed. Changes are applied together in a microtask. */
   touch(key: string): void {
+    this.#names.forget(key);
     this.#dirtyObjects.add(key);
     this.scheduleFlush();
   }
@@ -84,6 +102,7 @@ export class ChangeScheduler {
    * namespaces taking turns. An object's hosts change in one zone update, so that no client sees a part of a change.
    */
   enqueue(key: string): void {
+    this.#names.forget(key);
     this.#queue.add(key);
     this.scheduleFlush();
   }
@@ -104,14 +123,15 @@ export class ChangeScheduler {
         await backgroundClock(this.#runtime.clock).sleep(0, signal);
         this.#isPaused = false;
         this.#used = { records: 0, ms: 0 };
-      } else if (this.#queue.isEmpty) return;
+      } else if (this.#queue.isEmpty && this.#nextWithMemory === undefined && this.#prepared().length === 0)
+        return;
       this.scheduleFlush();
     });
   }
 
   /** Applies all marked and queued changes immediately. */
   flush(): void {
-    for (const key of this.#preparing.keys()) this.#dirtyObjects.add(key);
+    for (const key of [...this.#preparing.keys(), ...this.#waitingForMemory]) this.#dirtyObjects.add(key);
     do this.#applyBatch({ isFlush: true });
     while (!this.#queue.isEmpty);
     this.#used = { records: 0, ms: 0 };
@@ -125,6 +145,12 @@ export class ChangeScheduler {
 
   get #isBatchFull(): boolean {
     return this.#used.records >= batchRecordsMax || this.#used.ms >= batchMsMax;
+  }
+
+  get #nextWithMemory(): string | undefined {
+    return this.#options.memory?.isOverBudget === true
+      ? undefined
+      : this.#waitingForMemory.values().next().value;
   }
 
   /** Applies all marked objects, and queued ones until the batch is full. */
@@ -142,12 +168,19 @@ export class ChangeScheduler {
     this.#dirtyObjects.clear();
     enqueueStale();
     // A prepared state is applied even if there is a newer one, or an object that keeps changing would never be served.
-    for (const [key, state] of this.#prepared()) this.#indexObject(key, byKey, state);
-    const take = (key: string): number =>
-      isUnsliced ? this.#indexObject(key, byKey) : this.#indexOrDefer(key, byKey);
+    for (const [key, state] of this.#prepared())
+      if (!isFull()) this.#used.records += this.#guard(key, () => this.#indexObject(key, byKey, state)) ?? 1;
+    const take = (key: string): number => {
+      this.#waitingForMemory.delete(key);
+      return (
+        this.#guard(key, () =>
+          isUnsliced ? this.#indexObject(key, byKey) : this.#indexOrDefer(key, byKey),
+        ) ?? 1
+      );
+    };
     for (const key of dirty) take(key);
     while (!isFull()) {
-      const key = this.#queue.take();
+      const key = this.#nextWithMemory ?? this.#queue.take();
       if (key === undefined) break;
       this.#used.records += take(key);
       if (!isFlush && clock.monotonicMs() - startedMs >= batchMsMax) break;
@@ -157,11 +190,15 @@ export class ChangeScheduler {
     enqueueStale();
     if (isUnsliced) this.#builds.finish(changes, challengeNames);
     else {
-      const unindexed = [...this.#preparing.keys(), ...this.#dirtyObjects];
-      this.#builds.add(changes, challengeNames, new UnindexedStates(unindexed, this.#options));
+      const unindexed = [...this.#preparing.keys(), ...this.#dirtyObjects, ...this.#waitingForMemory];
+      this.#builds.add(
+        changes,
+        challengeNames,
+        new UnindexedStates(unindexed, { index: this.#index, names: this.#names }),
+      );
     }
-    if (this.#prepared().length > 0 || [...this.#dirtyObjects].some((key) => !this.#isBusy(key)))
-      this.scheduleFlush();
+    this.#options.memory?.release((key) => !this.#preparing.has(key) && !this.#builds.isPending(key));
+    if ([...this.#dirtyObjects].some((key) => !this.#isBusy(key))) this.scheduleFlush();
     this.#used.ms += clock.monotonicMs() - startedMs;
   }
 
@@ -192,9 +229,8 @@ export class ChangeScheduler {
     if (this.#isBusy(key) || changes.has(key)) this.#dirtyObjects.add(key);
     else {
       const found = this.#options.read(key);
-      if (this.#options.memory?.defer(key) === true) return 1;
       if (Math.max(sizeOf(found), this.#index.sizeOf(key)) <= unslicedRecordsMax)
-        return this.#indexObject(key, changes, { found });
+        return this.#waitsForMemory(key) ? sizeOf(found) : this.#indexObject(key, changes, { found });
       this.#preparing.set(key, undefined);
       this.#slices.start(key, this.#prepareInSlices(key));
     }
@@ -204,8 +240,13 @@ export class ChangeScheduler {
   *#prepareInSlices(key: string): Steps {
     try {
       const found = this.#options.read(key);
-      if (this.#options.memory?.defer(key) === true) return;
+      const mustWait = this.#waitsForMemory(key);
+      if (!mustWait) this.#options.memory?.update(key);
+      if (found?.source.isOwn !== true) yield* this.#names.collect(key, found?.source.records);
+      if (mustWait) return;
       this.#preparing.set(key, { found, commit: yield* this.#prepare(key, found) });
+    } catch (error) {
+      this.#onFailure(key, error);
     } finally {
       // Even after an error, because other objects may be waiting for this one.
       if (!this.#isPrepared(key)) this.#preparing.delete(key);
@@ -214,8 +255,7 @@ export class ChangeScheduler {
   }
 
   *#prepare(key: string, found: IndexedEndpoint | undefined): Steps<() => Set<string>> {
-    const { challenges, memory } = this.#options;
-    memory?.update(key);
+    const { challenges } = this.#options;
     const screened = challenges && (yield* challenges.prepare(key, found, this.#index));
     const commit = yield* this.#index.prepare(key, (screened ?? found)?.source);
     return () => {
@@ -231,11 +271,59 @@ export class ChangeScheduler {
     { found, commit }: ObjectState = { found: this.#options.read(key) },
   ): number {
     if (this.#preparing.delete(key)) this.#slices.cancel(key);
+    this.#names.forget(key);
+    if (commit === undefined) this.#options.memory?.update(key);
     const change = new ObjectChange(key, this.#index, commit ?? finish(this.#prepare(key, found)));
     changes.set(key, changes.get(key)?.extend(change) ?? change);
     if (found === undefined) this.#options.onDeleted(key);
     else this.#options.onIndexed(found.source);
     return Math.max(1, sizeOf(found), change.names.size);
+  }
+
+  #waitsForMemory(key: string): boolean {
+    if (this.#options.memory?.mustWait(key) !== true) return false;
+    this.#waitingForMemory.add(key);
+    this.#scheduleRetry();
+    return true;
+  }
+
+  /** Keeps an internal error with one object from dropping the other changes of its batch. */
+  #guard<T>(key: string, work: () => T): T | undefined {
+    try {
+      return work();
+    } catch (error) {
+      this.#onFailure(key, error);
+      return undefined;
+    }
+  }
+
+  #onFailure(key: string, error: unknown): void {
+    this.#runtime.log.error("failed to index a DNSEndpoint; its previous records are still served", {
+      dnsEndpoint: key,
+      error,
+    });
+    this.#failed.add(key);
+    this.#scheduleRetry();
+  }
+
+  /** The flush also finds a removal that is overdue because the next owners of its names wait for its memory. */
+  #scheduleRetry(): void {
+    if (this.#isRetryScheduled) return;
+    this.#isRetryScheduled = true;
+    this.#options.tasks.start("retry zone updates", async (signal) => {
+      await this.#runtime.clock.sleep(retryMs, signal);
+      this.#isRetryScheduled = false;
+      for (const key of this.#failed) this.enqueue(key);
+      this.#failed.clear();
+      this.scheduleFlush();
+      const [dnsEndpoint] = this.#waitingForMemory;
+      if (dnsEndpoint === undefined) return;
+      this.#runtime.log.info("DNSEndpoints are waiting for the memory of removed records", {
+        dnsEndpoint,
+        count: this.#waitingForMemory.size,
+      });
+      this.#scheduleRetry();
+    });
   }
 }
 

@@ -153,7 +153,7 @@ test("the memory of deleted records is released", async () => {
   put("own/app", [record(app)]);
   put(
     "tenant/a",
-    times(400, (at) => record(`${"a.".repeat(110)}h${at}.${origin}`)),
+    times(700, (at) => ({ dnsName: `h${at}.${origin}`, recordType: "WKS", targets: ["192.0.2.1 6 65535"] })),
   );
   await settle();
   assert.ok(zone.tree.usedOctets > 5_000_000);

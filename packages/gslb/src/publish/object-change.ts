@@ -72,6 +72,11 @@ export class ObjectChange {
   }
 }
 
+export function* commonNames(a: ReadonlySet<string>, b: ReadonlySet<string>): IterableIterator<string> {
+  const [fewer, more] = a.size < b.size ? [a, b] : [b, a];
+  for (const name of fewer) if (more.has(name)) yield name;
+}
+
 function haveSameHosts(a: readonly Claim[], b: readonly Claim[]): boolean {
   const [before, after] = [hostsOf(a), hostsOf(b)];
   // The usual cases need no sets, which are slow to build for thousands of hosts.

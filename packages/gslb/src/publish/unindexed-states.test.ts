@@ -11,7 +11,9 @@ test("a Gslb that takes over a host waits for a DNSEndpoint, but not for peer-on
     index.set({ key: "demo/old", since: "2", isOwn: false, records, ...(isPeerOnly && { isPeerOnly }) });
     const gslb = { key: "demo/app", since: "1", isOwn: true, records };
     const change = new ObjectChange(gslb.key, index, () => new Set(index.set(gslb)));
-    return new UnindexedStates(["demo/old"], { index, read: () => undefined }).previousOwners(change);
+    return new UnindexedStates(["demo/old"], { index, names: { of: () => new Set() } }).previousOwners(
+      change,
+    );
   };
   assert.deepEqual([awaited(false), awaited(true)], [["demo/old"], []]);
 });

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
+import { OccupiedMemory } from "../budget/occupied-memory.ts";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import { createPublisherFixture } from "../testdata/publisher-fixture.ts";
 import { unslicedRecordsMax } from "./change-scheduler.ts";
@@ -18,8 +19,14 @@ const txt = (label: string, version: number) => record(label, "TXT", `"${version
 const many = (prefix: string, count: number, version: number) =>
   Array.from({ length: count }, (_, at) => a(`${prefix}${at}`, version));
 
-async function openFixture() {
-  const fixture = createPublisherFixture();
+/** @param recordsMax the memory budget, in records of 1 kB */
+async function openFixture(recordsMax = Infinity) {
+  const memory = new OccupiedMemory({
+    bytesForRecords: 1_000 * recordsMax,
+    grantedBytes: (kind, key): number =>
+      (kind === "Gslb") === key.startsWith("own") ? 1_000 * (fixture.objects.get(key)?.length ?? 0) : 0,
+  });
+  const fixture = createPublisherFixture(undefined, undefined, memory);
   const { publisher, simulation, authority } = fixture;
   publisher.setZone({ loadBalancedZone: origin, parentZone: "example.com", negativeTtlSeconds: 20 });
   publisher.open();
@@ -85,6 +92,75 @@ for (const [stage, size] of [
       () => put("own-b/other", [a("other", 1)]),
     ]);
     assert.deepEqual(seen, ["app 1, other 1", "app 2, other 1"]);
+  });
+}
+
+for (const size of [100, unslicedRecordsMax + 1]) {
+  test(`DNSEndpoints of ${size} records wait for the memory of removed ones, unlike Gslbs and small changes`, async () => {
+    const { put, settle, versionOf } = await openFixture(4 * size);
+    const keys = { old: "a/old", first: "b/first", second: "c/second", gslb: "own/app", small: "d/small" };
+    const served = () => Object.keys(keys).filter((prefix) => versionOf(`${prefix}0`) > 0);
+    for (const [prefix, key] of Object.entries(keys)) {
+      put(key, many(prefix, { old: 4 * size, small: 1 }[prefix] ?? size, 1));
+      await settle();
+    }
+    assert.deepEqual(served(), ["old", "first", "gslb", "small"]);
+    put(keys.old, undefined);
+    await settle();
+    assert.deepEqual(served(), ["first", "second", "gslb", "small"]);
+  });
+
+  for (const [owners, withinMs] of [
+    [1, 1_000],
+    [3, 40_000],
+  ] as const)
+    test(`at a full budget, names stay served while they move to ${owners} objects of ${size} records`, async () => {
+      const { put, settle, simulation, zone, versionOf } = await openFixture(owners * size);
+      const prefixes = ["x", "y", "z"].slice(0, owners);
+      put(
+        "a/old",
+        prefixes.flatMap((prefix) => many(prefix, size, 1)),
+      );
+      await settle();
+      const seen = new Set<number>();
+      zone.observe(() => prefixes.forEach((prefix) => seen.add(versionOf(`${prefix}0`))));
+      put("a/old", undefined);
+      for (const prefix of prefixes) put(`b/${prefix}`, many(prefix, size, 2));
+      await simulation.run({ untilMs: simulation.nowMs + withinMs });
+      assert.deepEqual([...seen], [2]);
+    });
+
+  test(`an error while ${size} records are indexed delays no other object, and is retried`, async () => {
+    const { put, settle, simulation, versionOf } = await openFixture();
+    let isBroken = true;
+    const broken = {
+      ...a("bad", 1),
+      get recordTTL() {
+        return isBroken ? assert.fail("broken") : 1;
+      },
+    };
+    put("own/before", [a("before", 1)]);
+    put("tenant/bad", [...many("h", size, 1), broken]);
+    put("own/after", [a("after", 1)]);
+    await settle();
+    assert.deepEqual([versionOf("before"), versionOf("bad"), versionOf("after")], [1, 0, 1]);
+    isBroken = false;
+    await simulation.run({ untilMs: simulation.nowMs + 6_000 });
+    assert.equal(versionOf("bad"), 1);
+  });
+
+  test(`an error while one of ${size} names is built is reported, and affects no other name`, async (t) => {
+    const { put, settle, zone, versionOf, notes } = await openFixture();
+    put("tenant/bad", many("h", size, 1));
+    await settle();
+    t.mock.method(zone, "prepare", () => assert.fail("broken"), { times: 1 });
+    put("tenant/bad", many("h", size, 2));
+    await settle();
+    assert.deepEqual([versionOf("h0"), versionOf("h1")], [1, 2]);
+    assert.match(
+      notes.join(),
+      /^tenant\/bad h0\.\S+ keeps its previous records because of an internal error: broken/,
+    );
   });
 }
 

@@ -68,6 +68,11 @@ export class ZoneBuilds {
     return [...this.#groups].some(({ state, changes }) => state !== "waiting" && changes.has(key));
   }
 
+  /** Whether an indexed change of the object has yet to reach the zones. */
+  isPending(key: string): boolean {
+    return [...this.#groups].some(({ changes }) => changes.has(key));
+  }
+
   /** Whether any change waits for another. */
   get isWaiting(): boolean {
     return this.#waiting.length > 0;

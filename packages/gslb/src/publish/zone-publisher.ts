@@ -2,7 +2,7 @@ import { EventEmitter } from "node:events";
 import type { EventRecorder } from "@meridian/controller";
 import { Zone, type Authority, type DnsClient, type RecordProblem, type RecordSet } from "@meridian/dns";
 import { deepEqual } from "@meridian/kube";
-import type { Runtime } from "@meridian/runtime";
+import { messageOf, type Runtime } from "@meridian/runtime";
 import { getOrInsert } from "@meridian/runtime/internal";
 import type { ExplainedChallenge } from "../decide/acme-challenge.ts";
 import type { AnswerModes } from "../decide/answer-modes.ts";
@@ -326,8 +326,22 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
     for (const { zone } of changes.keys()) this.#compactions.start(zone);
   }
 
-  #buildName(name: string, changes: ZoneChanges, { claimsAt, sliced }: BuildOptions): void {
-    sliced?.stale.delete(name);
+  /** An internal error affects only this name, because the others may be failovers. */
+  #buildName(name: string, changes: ZoneChanges, options: BuildOptions): void {
+    options.sliced?.stale.delete(name);
+    try {
+      this.#addChange(name, changes, options);
+    } catch (error) {
+      const message = `${name} keeps its previous records because of an internal error: ${messageOf(error)}; report this as a bug`;
+      this.#report(
+        name,
+        this.#index.claimsAt(name).map(({ key }) => ({ key, message })),
+      );
+      this.#runtime.log.error("failed to build the records of a name", { name, error });
+    }
+  }
+
+  #addChange(name: string, changes: ZoneChanges, { claimsAt }: BuildOptions): void {
     this.#options.challenges?.publish(name);
     const origin = zoneOf(name, this.#zones.keys());
     const published = this.#zones.get(origin ?? "");

@@ -7,6 +7,7 @@ import { Peers } from "../peers/peers.ts";
 import type { DnsEndpoint, DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import { TaskScope } from "../tasks/task-scope.ts";
 import type { ChallengeSource } from "../publish/challenge-source.ts";
+import type { MemoryUse } from "../publish/change-scheduler.ts";
 import { RecordProblems } from "../publish/record-problems.ts";
 import { SerialStore } from "../publish/serial-store.ts";
 import { ZonePublisher } from "../publish/zone-publisher.ts";
@@ -27,6 +28,7 @@ export interface PublisherFixture {
 export function createPublisherFixture(
   answerModes?: AnswerModes,
   challenges?: ChallengeSource,
+  memory?: MemoryUse,
 ): PublisherFixture {
   const warnings: LogFields[] = [];
   const simulation = new Simulation({
@@ -70,6 +72,7 @@ export function createPublisherFixture(
     notify: false,
     answerModes,
     challenges,
+    memory,
     read: (key) => {
       const records = objects.get(key);
       if (records === undefined) return undefined;

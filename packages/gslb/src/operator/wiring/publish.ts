@@ -40,7 +40,7 @@ export function assemblePublisher(
     return planned ?? admitted;
   };
   const challenges = assembleChallenges(runtime, config, inputs);
-  const publisher: ZonePublisher = new ZonePublisher(runtime, {
+  const publisher = new ZonePublisher(runtime, {
     authority,
     dnsClient,
     store: inputs.serials,
@@ -57,8 +57,7 @@ export function assemblePublisher(
     answerModes: config.answerModes,
     challenges,
     read,
-    memory:
-      inputs.budget && new OccupiedMemory(runtime.clock, inputs.budget, (key) => publisher.enqueue(key)),
+    memory: inputs.budget && new OccupiedMemory(inputs.budget),
   });
 
   servedZones.on("serve", (zone) => publisher.setZone(zone));
