@@ -85,10 +85,11 @@ function fractions(picks: Picks, weights: Weights | undefined): readonly Share[]
   const all = [...picks];
   const family = addressFamilies.find((each) => all.some(([, targets]) => targets[each].length > 0)) ?? "A";
   const groups = weights === undefined ? [] : groupsOf(picks, weights, family);
-  const weightOf = (address: string): number => {
-    const { weight, targets } = groups.find((group) => group.targets.includes(address))!;
-    return weight / targets.length;
-  };
+  const byAddress = new Map<string, number>();
+  for (const { weight, targets } of groups)
+    for (const address of targets)
+      if (!byAddress.has(address)) byAddress.set(address, weight / targets.length);
+  const weightOf = (address: string): number => byAddress.get(address)!;
   const isWeighted = groups.some(({ weight }) => weight > 0);
   const parts = all.map(([, { [family]: addresses }]) =>
     isWeighted ? sumOf(addresses.map(weightOf)) : addresses.length,

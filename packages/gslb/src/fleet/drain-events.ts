@@ -112,7 +112,7 @@ export class DrainEvents {
       warnings.push(
         `data.hosts lists ${truncatedList(outside, listedHostsMax)}, outside the served zones; use hosts in ${[...zones.keys()].join(", ")}`,
       );
-    const unknown = hosts.filter((host) => !outside.includes(host) && !isKnownHost(host));
+    const unknown = hosts.filter((host) => zoneOf(host, zones.keys()) !== undefined && !isKnownHost(host));
     if (unknown.length > 0)
       warnings.push(
         `data.hosts lists ${truncatedList(unknown, listedHostsMax)}, for which this cluster knows no Gslb; check the spelling, and name a wildcard host as *.DOMAIN`,

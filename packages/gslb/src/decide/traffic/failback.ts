@@ -2,6 +2,7 @@ import { canonicalName } from "../../names/dns-name.ts";
 import { isSameTag } from "../../names/geo-tag.ts";
 import { isEligible } from "../../policy/only-clusters.ts";
 import type { PublishedPolicy } from "../../policy/published-policy.ts";
+import { overlaps } from "../../text/overlaps.ts";
 import type { Deferral } from "../decision.ts";
 import { mayServeUnseen, selfIn, type Member } from "./members.ts";
 import { isWaiting, withPhase, type Standing } from "./standing.ts";
@@ -163,10 +164,7 @@ export function replacesDeletedStandby({ members, picked, previous }: Outcome): 
     picked.includes(geoTag) &&
     standbys.some(mayBeDeleted) &&
     // Traffic that leaves a healthy standby has moved for another reason, such as a drain.
-    !standbys.some(
-      (other) =>
-        other.serves && !mayBeDeleted(other) && other.targets.some((each) => previous.includes(each)),
-    )
+    !standbys.some((other) => other.serves && !mayBeDeleted(other) && overlaps(other.targets, previous))
   );
 }
 
@@ -193,9 +191,7 @@ function mayServeElsewhere(
 
 function cameFromReachable({ members, picked, previous }: Outcome): boolean {
   const others = members.filter(({ geoTag, contact }) => contact === "lost" || picked.includes(geoTag));
-  return (
-    previous.length > 0 && !others.some(({ targets }) => targets.some((each) => previous.includes(each)))
-  );
+  return previous.length > 0 && !others.some(({ targets }) => overlaps(targets, previous));
 }
 
 /** Whether a cluster would get the traffic of another that drops out, before any that is waiting. */

@@ -1,5 +1,6 @@
 import type { FamilyTargets } from "../../names/address-family.ts";
 import { needsAddresses } from "../../protocol/host-report.ts";
+import { overlaps } from "../../text/overlaps.ts";
 import { standbyServed } from "./all-down.ts";
 import { afterEvents, afterRecreation, delayMsOf, reportedWait } from "./failback.ts";
 import { selfIn, type Member } from "./members.ts";
@@ -68,7 +69,7 @@ function inheritedPhase(self: Member, context: StandingContext, facts: StandingF
 function inheritedServed(addresses: FamilyTargets, { stored }: StandingFacts): number | undefined {
   const previous = previousAnswer(stored);
   if (previous.length === 0) return undefined;
-  const wasAnswered = [...addresses.A, ...addresses.AAAA].some((address) => previous.includes(address));
+  const wasAnswered = overlaps([...addresses.A, ...addresses.AAAA], previous);
   return wasAnswered ? standbyServed + 1 : standbyServed;
 }
 

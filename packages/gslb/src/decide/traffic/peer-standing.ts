@@ -106,8 +106,9 @@ function inheritedAnswer(
   const first = members.find(({ contact, report }) => contact !== "self" && report === undefined);
   if (first?.geoTag !== geoTag || !stored.some((record) => allDownModeOf(record) === "last-healthy"))
     return {};
-  const own = local.addresses ?? local.targets;
-  const others = previousAnswer(stored).filter((address) => ![...own.A, ...own.AAAA].includes(address));
+  const { A, AAAA } = local.addresses ?? local.targets;
+  const own = new Set([...A, ...AAAA]);
+  const others = previousAnswer(stored).filter((address) => !own.has(address));
   return others.length === 0 ? {} : { served: standbyServed + 1, addresses: splitFamilies(others).targets };
 }
 
