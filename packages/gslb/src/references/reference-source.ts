@@ -198,7 +198,7 @@ export class RecordedReads {
   ): readonly T[] {
     return this.selectKeys(kind, selector, namespace).map((key) => {
       const object = this.#source.get(kind, key)!;
-      if (this.#isOwn(key)) this.#spendOnObject(object);
+      this.#spendOnObject(object);
       return object;
     });
   }

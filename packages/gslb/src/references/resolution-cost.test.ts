@@ -58,6 +58,18 @@ function resolve(objects: readonly KubeObject[]) {
 }
 
 const excessive: Record<string, readonly [RegExp, () => readonly KubeObject[]]> = {
+  "ReferenceGrants in a backend's namespace": [
+    /fields in the ReferenceGrant objects/,
+    () => [
+      route("HTTPRoute", { hostnames: hosts(1), ...to({ name: "s", namespace: "other" }) }),
+      ...names(2_000).map((name) => ({
+        apiVersion: `${gatewayApi}/v1beta1`,
+        kind: "ReferenceGrant",
+        metadata: { namespace: "other", name },
+        spec: { from: [], to: times(16, () => ({ group: "", kind: "Service" })) },
+      })),
+    ],
+  ],
   "hosts that share many Services": [/hosts and Services/, () => [sharedPaths(5_000, names(900))]],
   "hosts that share many paths": [
     /hosts, rules and backends/,
