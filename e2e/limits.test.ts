@@ -75,6 +75,25 @@ async function setHosts(cluster: LimitsCluster, count: number): Promise<void> {
   await cluster.kubectl(`-n e2e patch ingress web --type=merge --patch-file=${folder}/patch.json`);
 }
 
+/** Creates or replaces a DNSEndpoint in the namespace `default`. */
+async function applyRecords(cluster: LimitsCluster, name: string, entries: readonly object[]): Promise<void> {
+  const object = {
+    apiVersion: "externaldns.k8s.io/v1alpha1",
+    kind: "DNSEndpoint",
+    metadata: { name, labels: { "k8gb.io/dnstype": "local" } },
+    spec: { endpoints: entries },
+  };
+  await cluster.kubectl("-n default apply --server-side -f -", JSON.stringify(object));
+}
+
+const addressRecords = (prefix: string, length: number) =>
+  Array.from({ length }, (_, index) => ({
+    dnsName: `${prefix}-${index}.cloud.example.com`,
+    recordType: "A",
+    targets: ["192.0.2.3"],
+  }));
+const manyLabels = "a.".repeat(110);
+
 /** Stores the peer key. @returns the options of an operator whose peer `us` listens on the port */
 async function addPeer(cluster: LimitsCluster, port: number): Promise<OperatorOptions> {
   const metadata = { name: "peers", labels: { "meridian/dns-keys": "tsig" } };
@@ -264,19 +283,8 @@ describe("limits under a cgroup", { skip: (await imageAbsence()) ?? false }, () 
     await createApplication(cluster);
     await using operator = await cluster.startOperator();
     await operator.untilAnswered(hostOf(application), ["192.0.2.1"]);
-    const endpoints = Array.from({ length: 4_500 }, (_, index) => ({
-      dnsName: `${"a.".repeat(110)}d${index}.cloud.example.com`,
-      recordType: "A",
-      targets: ["192.0.2.3"],
-    }));
-    const metadata = { name: "deep", labels: { "k8gb.io/dnstype": "local" } };
-    const object = {
-      apiVersion: "externaldns.k8s.io/v1alpha1",
-      kind: "DNSEndpoint",
-      metadata,
-      spec: { endpoints },
-    };
-    await cluster.kubectl("-n default create -f -", JSON.stringify(object));
+    const endpoints = addressRecords(`${manyLabels}d`, 4_500);
+    await applyRecords(cluster, "deep", endpoints);
     await operator.untilAnswered(endpoints.at(-1)!.dnsName, ["192.0.2.3"]);
     await cluster.kubectl("-n default delete dnsendpoint deep");
     await setHosts(cluster, 8_500);
@@ -291,33 +299,33 @@ describe("limits under a cgroup", { skip: (await imageAbsence()) ?? false }, () 
     await operator.untilAnswered("h8499.cloud.example.com", ["192.0.2.1"]);
   });
 
-  test("a DNSEndpoint that displaces another waits for its memory", async () => {
+  test("a full budget of records can be replaced by other names, and displaced by older objects", async () => {
     await using cluster = await startLimitsCluster(image);
     await createApplication(cluster);
     await using operator = await cluster.startOperator();
-    const nameOf = (object: string, index: number) =>
-      `${"a.".repeat(110)}${object}${index}.cloud.example.com`;
-    const apply = (name: string, length: number) => {
-      const endpoints = Array.from({ length }, (_, index) => ({
-        dnsName: nameOf(name, index),
-        recordType: "A",
-        targets: ["192.0.2.3"],
-      }));
-      const metadata = { name, labels: { "k8gb.io/dnstype": "local" } };
-      const object = {
-        apiVersion: "externaldns.k8s.io/v1alpha1",
-        kind: "DNSEndpoint",
-        metadata,
-        spec: { endpoints },
-      };
-      return cluster.kubectl("-n default apply --server-side -f -", JSON.stringify(object));
+    const applyFive = async (group: string, length: number, labels = "") => {
+      for (const name of [0, 1, 2, 3, 4].map((at) => group + at))
+        await applyRecords(cluster, name, addressRecords(labels + name, length));
     };
-    await apply("a", 1);
-    for (const name of ["b", "a"]) {
-      await apply(name, 4_400);
-      await operator.untilAnswered(nameOf(name, 4_399), ["192.0.2.3"]);
-    }
+    for (const group of "ab") await applyFive(group, 0);
+    await applyFive("c", 900, manyLabels);
+    await operator.untilAnswered(`${manyLabels}c4-899.cloud.example.com`, ["192.0.2.3"]);
+    await applyFive("c", 15_000);
+    await operator.untilAnswered("c4-14999.cloud.example.com", ["192.0.2.3"]);
+    for (const group of "ba") await applyFive(group, 15_000);
+    await operator.untilAnswered("a3-14999.cloud.example.com", ["192.0.2.3"]);
     await operator.untilAnswered(hostOf(application), ["192.0.2.1"]);
+  });
+
+  test("the operator starts beside refused DNSEndpoints that are many times larger when decoded", async () => {
+    await using cluster = await startLimitsCluster(image);
+    await createApplication(cluster);
+    // V8 stores a numeric key in an array of that length.
+    const entries = Array(25_000).fill({ labels: { 34: "" } });
+    for (let at = 0; at < 25; at++) await applyRecords(cluster, `large-${at}`, entries);
+    await using operator = await cluster.startOperator();
+    await operator.untilAnswered(hostOf(application), ["192.0.2.1"]);
+    assert.match(await operator.metrics(), /^meridian_budget_refused\{kind="DNSEndpoint".*\} 1$/m);
   });
 
   test("large Gslbs that are deleted with a grace period do not accumulate", async () => {

@@ -9,7 +9,7 @@ import {
   typeNsec,
   typeRrsig,
 } from "../message/type-numbers.ts";
-import { ClosestEncloser } from "../zone/closest-encloser.ts";
+import { ClosestEncloser, noWildcard } from "../zone/closest-encloser.ts";
 import { targetsAt } from "../zone/content-reader.ts";
 import { questionNameAt } from "../zone/owner-pointer.ts";
 import { topmostCutOrDname } from "../zone/zone-cuts.ts";
@@ -142,7 +142,7 @@ export class Lookup {
     let source = encloser.exact;
     if (!encloser.exists) {
       source = encloser.wildcard(view);
-      if (source < 0 || (view.reserved.hasPrefix(name) && words[header.presigned] === 0)) {
+      if (source === noWildcard || (view.reserved.hasPrefix(name) && words[header.presigned] === 0)) {
         response.rcode = rcode.nxDomain;
         response.outcome = "nxdomain";
         return this.#writeSoa(view, responseClass.nxdomain);

@@ -4,6 +4,7 @@ import { header, node as nodeWord } from "./zone-layout.ts";
 import type { ZoneView } from "./zone-view.ts";
 
 const asterisk = 0x2a;
+export const noWildcard = -1;
 
 /**
  * Finds the longest suffix of a name that exists in a zone (RFC 4592 §3.3.1). That can be an empty non-terminal without a
@@ -49,15 +50,15 @@ export class ClosestEncloser {
     return this.label === 0 && this.below === 0 ? this.node : 0;
   }
 
-  /** The node of the wildcard directly below the encloser: 0 if it exists without a node, and -1 if it does not exist. */
+  /** The node of the wildcard directly below the encloser: 0 if it exists without a node, and `noWildcard` if it does not exist. */
   wildcard({ words, octets }: ZoneView): number {
     const { node, below } = this;
     if (below !== 0) {
-      if (!isWildcardAt(octets, (below + nodeWord.name) * 4 + this.#childAt)) return -1;
+      if (!isWildcardAt(octets, (below + nodeWord.name) * 4 + this.#childAt)) return noWildcard;
       return this.#childAt === 0 ? below : 0;
     }
     const child = words[node + nodeWord.wildcard]!;
-    if (child === 0) return -1;
+    if (child === 0) return noWildcard;
     return nameLength(words, child) === nameLength(words, node) + 2 ? child : 0;
   }
 

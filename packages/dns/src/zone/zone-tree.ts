@@ -37,7 +37,7 @@ export interface Pin {
 /**
  * The nodes of a zone, written by one thread.
  *
- * A change first allocates and fills all the memory it needs, and is then published under a seqlock, which invalidates
+ * A change first reserves the memory it needs and stores its records, and is then published under a seqlock, which invalidates
  * concurrent reads. Freed memory can therefore be reused at once: a reader that still uses it discards its result.
  */
 export class ZoneTree {

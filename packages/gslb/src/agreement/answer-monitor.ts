@@ -2,6 +2,7 @@ import { WorkSlices } from "@meridian/dns";
 import { deepEqual, findCondition } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
 import { backgroundClock, getOrInsert } from "@meridian/runtime/internal";
+import type { ClusterCache } from "../cache/cluster-cache.ts";
 import { pollingIntervalMs } from "../config/operator-config.ts";
 import { describeDifference } from "../decide/describe-difference.ts";
 import type { Difference } from "../decide/difference.ts";
@@ -23,7 +24,8 @@ interface Inputs extends DigestClientInputs, LocalAnswersInputs {
   readonly fleet: Pick<TrafficTracker, "on">;
   readonly differences: LastingDifferences;
   readonly tasks: TaskScope;
-  readonly publisher: Pick<ZonePublisher, "setLive" | "on">;
+  readonly publisher: Pick<ZonePublisher, "claimsOf" | "setLive" | "on">;
+  readonly cache: ClusterCache;
 }
 
 interface MonitoredZone {

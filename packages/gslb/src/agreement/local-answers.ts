@@ -1,11 +1,10 @@
 import type { Clock } from "@meridian/runtime";
-import type { ClusterCache } from "../cache/cluster-cache.ts";
 import { decisionOf } from "../decide/decision-record.ts";
 import type { GslbPlan } from "../decide/plan-gslb.ts";
 import { SharedValues } from "../decide/shared-values.ts";
 import type { ServedZones } from "../delegation/served-zones.ts";
 import { canonicalName, zoneOf } from "../names/dns-name.ts";
-import { readIndexedEndpoint } from "../publish/indexed-endpoint.ts";
+import type { ZonePublisher } from "../publish/zone-publisher.ts";
 import type { GslbController } from "../reconcile/gslb-controller.ts";
 import type { PeerOnlyHosts } from "../reconcile/peer-only-hosts.ts";
 import type { Steps } from "../tasks/steps.ts";
@@ -13,7 +12,7 @@ import { AnswerTree } from "./answer-tree.ts";
 import { heldAnswer, hostAnswer, isComparable, staticAnswer, type HostAnswer } from "./host-answer.ts";
 
 export interface LocalAnswersInputs {
-  readonly cache: ClusterCache;
+  readonly publisher: Pick<ZonePublisher, "claimsOf">;
   readonly servedZones: ServedZones;
   readonly gslbs: GslbController;
   readonly peerOnlyHosts: PeerOnlyHosts;
@@ -98,14 +97,14 @@ export class LocalAnswers {
     return plannedAnswers(plan);
   }
 
-  #readPlain(key: string): readonly ZonedAnswer[] {
-    const { cache, servedZones } = this.#inputs;
-    const source = readIndexedEndpoint(key, cache)?.source;
-    if (source === undefined || source.isOwn) return [];
-    return [...new Set(source.records.map(({ dnsName = "" }) => canonicalName(dnsName)))].flatMap((host) => {
-      const zone = zoneOf(host, servedZones.zones);
-      return zone === undefined ? [] : { host, zone: canonicalName(zone), answer: staticAnswer };
-    });
+  /** Reads the index instead of the informer cache, which also has the entries that the memory budget refuses. */
+  *#readPlain(key: string): IterableIterator<ZonedAnswer> {
+    const { publisher, servedZones } = this.#inputs;
+    const zones = servedZones.zones.map(canonicalName);
+    for (const { name, isOwn } of publisher.claimsOf(key)) {
+      const zone = isOwn ? undefined : zoneOf(name, zones);
+      if (zone !== undefined) yield { host: name, zone, answer: staticAnswer };
+    }
   }
 
   /** Takes two steps per host. */

@@ -34,6 +34,35 @@ function bytesOf(annotations: Record<string, string>, { runsChecks = true, label
   return bytes;
 }
 
+test("a Gslb over the budget keeps the addresses of its served hosts only", () => {
+  const admission = new GslbAdmission(
+    {
+      record() {},
+      release() {},
+      request: (demand) => ({ ...demand, limit: "total", grantedBytes: demand.heldBytes, message: "" }),
+    },
+    { heldBytesOf: () => 0, release() {} },
+    { peerCount: 1, runsChecks: true },
+  );
+  const hosts = [host, `new.${host}`];
+  const outcome: ResolvedReference["outcome"] = {
+    kind: "resolved",
+    servers: hosts.map((each) => server(each)),
+  };
+  const overBudget = admission.check({
+    gslb: { apiVersion: "k8gb.io/v1beta1", kind: "Gslb", metadata: { name: "app" } },
+    resolved: { outcome } as ResolvedReference,
+    status: { geoTag: "eu", healthyRecords: {}, serviceHealth: {}, servers: [server(host)] },
+    stored: () => [],
+  });
+  const own = { source: "test", targets: { A: ["192.0.2.1"], AAAA: [] } };
+  const limited = overBudget?.limitAddresses({
+    source: "test",
+    hosts: new Map(hosts.map((each) => [each, own])),
+  });
+  assert.deepEqual(limited?.hosts, new Map([[host, own]]));
+});
+
 test("a Gslb whose new health check exceeds the budget does not evict the hosts of a larger namespace", () => {
   const demands: Demand[] = [];
   const admission = new GslbAdmission(

@@ -1,4 +1,5 @@
 import { objectKey } from "@meridian/kube";
+import { getOrInsert } from "@meridian/runtime/internal";
 import type { ExposedOutcome } from "../decide/gslb-snapshot.ts";
 import { canonicalName } from "../names/dns-name.ts";
 import type { ResolvedReference } from "../references/resolve-reference.ts";
@@ -100,6 +101,7 @@ export class GslbAdmission {
       return undefined;
     }
     const kept = refused.grantedBytes > 0 ? held : [];
+    const keptHosts = new Set(kept.map(hostOf));
     const keepsLastServices = kept.length > 0 && previous !== current && refused.grantedBytes < current.bytes;
     const skipsChecks = kept.length > 0 && refused.grantedBytes < previous.bytes;
     const servicesText = keepsLastServices ? ", with their last Services" : "";
@@ -121,9 +123,10 @@ export class GslbAdmission {
             ? { ...requested.resolved, outcome: tooManyServices }
             : requested.resolved,
         };
-        return withHosts(limited, new Set(kept.map(hostOf)));
+        return withHosts(limited, keptHosts);
       },
-      limitAddresses: (all) => withAddresses(all, { preferred: heldAddresses, count: addressesMax }),
+      limitAddresses: (all) =>
+        withAddresses(all, { hosts: keptHosts, preferred: heldAddresses, count: addressesMax }),
     };
   }
 
@@ -206,19 +209,28 @@ function addressCountOf({ targets, hosts }: ExposedOutcome): number {
   return count;
 }
 
-/** Leaves each host `count` addresses. */
+/** Leaves only the given hosts, with `count` addresses each. */
 function withAddresses(
   exposed: ExposedOutcome,
-  limit: { readonly preferred: readonly string[]; readonly count: number },
+  limit: {
+    readonly hosts: ReadonlySet<string>;
+    readonly preferred: readonly string[];
+    readonly count: number;
+  },
 ): ExposedOutcome {
   const { targets, hosts } = exposed;
   const current = new Set(targets && [...targets.A, ...targets.AAAA]);
   const ranked = new Set([...limit.preferred.filter((address) => current.has(address)), ...current]);
   const kept = new Set([...ranked].slice(0, limit.count));
   const isKept = (address: string): boolean => kept.has(address);
+  // The hosts of one Gateway share their addresses.
+  const limited = new Map<ExposedOutcome, ExposedOutcome>();
+  const byHost = [...(hosts ?? [])]
+    .filter(([host]) => limit.hosts.has(canonicalName(host)))
+    .map(([host, own]) => [host, getOrInsert(limited, own, () => withAddresses(own, limit))] as const);
   return {
     ...exposed,
     ...(targets && { targets: { A: targets.A.filter(isKept), AAAA: targets.AAAA.filter(isKept) } }),
-    ...(hosts && { hosts: new Map([...hosts].map(([host, own]) => [host, withAddresses(own, limit)])) }),
+    ...(hosts && { hosts: new Map(byHost) }),
   };
 }

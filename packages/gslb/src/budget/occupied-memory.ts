@@ -2,6 +2,8 @@ import type { BudgetLedger } from "./budget-ledger.ts";
 
 /** Less growth never waits, so that a record or an ACME challenge can always be added at once. */
 const immediateBytesMax = 64 * 1024;
+/** Lets ordinary churn continue at a full budget. */
+const overlapFactor = 1.1;
 
 type Ledger = Pick<BudgetLedger, "grantedBytes" | "bytesForRecords">;
 
@@ -20,17 +22,13 @@ export class OccupiedMemory {
     this.#ledger = ledger;
   }
 
-  get isOverBudget(): boolean {
-    return this.#bytes > this.#ledger.bytesForRecords;
-  }
-
-  /**
-   * Whether a DNSEndpoint must wait before it uses its grant. One may take the total over the budget, so that names can
-   * move between two objects in one update. A Gslb's plan never waits.
-   */
+  /** Whether a DNSEndpoint must wait before it uses its grant. A Gslb's plan never waits. */
   mustWait(key: string): boolean {
     const addedBytes = this.#ledger.grantedBytes("DNSEndpoint", key) - (this.#byKey.get(key) ?? 0);
-    return this.isOverBudget && addedBytes > immediateBytesMax;
+    return (
+      addedBytes > immediateBytesMax &&
+      this.#bytes + addedBytes > overlapFactor * this.#ledger.bytesForRecords
+    );
   }
 
   /** Call it before an object's current records are indexed. */

@@ -21,8 +21,8 @@ export function receivedBytes(records: readonly WireRecord[]): number {
 }
 
 /**
- * A declared host: its plan, its stored endpoints and its names in the zone, each label of which may be an empty
- * non-terminal. A host that has a local Gslb costs less, but that can change without a transfer.
+ * A declared host: its plan, its stored endpoints and its names, which can be indexed under each
+ * ancestor. A host that has a local Gslb costs less, but that can change without a transfer.
  */
 export function hostBytes(host: string): number {
   return 6_144 + 2 * labelCount(host) * (64 + host.length);

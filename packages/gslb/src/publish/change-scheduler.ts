@@ -16,7 +16,6 @@ import { ZoneBuilds, type ZoneBuildsOptions } from "./zone-builds.ts";
 
 /** `OccupiedMemory` implements and documents it. */
 export interface MemoryUse {
-  readonly isOverBudget: boolean;
   mustWait(key: string): boolean;
   update(key: string): void;
   release(isServed: (key: string) => boolean): void;
@@ -40,13 +39,14 @@ export const batchRecordsMax = 200;
 const batchMsMax = 10;
 /** If an object has or had more records, they are also compared with the index in slices. */
 export const unslicedRecordsMax = 1_000;
-/** The delay before an object is read again after an internal error, and between checks while one waits for memory. */
+/** The delay before an object or a name is tried again after an internal error. */
 const retryMs = 5_000;
 
-/** One state of an object. `commit` indexes it, if that has been prepared. */
-interface ObjectState {
-  readonly found: IndexedEndpoint | undefined;
-  readonly commit?: () => Set<string>;
+/** One state of an object, compared with the index. It omits the decoded object, which can be much larger than what is served. */
+interface PreparedState {
+  readonly source: RecordSource | undefined;
+  /** Indexes the state, and returns the changed names. */
+  readonly commit: () => Set<string>;
 }
 
 /** Decides when changed objects are indexed: small ones in batches, and large ones in slices. `ZoneBuilds` then serves them. */
@@ -58,17 +58,17 @@ export class ChangeScheduler {
   readonly #queue = new UpdateQueue();
   readonly #slices: SlicedWork;
   /** The objects that are being compared with the index in slices, with the result once there is one. */
-  readonly #preparing = new Map<string, ObjectState | undefined>();
+  readonly #preparing = new Map<string, PreparedState | undefined>();
   /** Oldest first. */
   readonly #waitingForMemory = new Set<string>();
   readonly #failed = new Set<string>();
+  readonly #retriedNames: string[] = [];
   readonly #names: LatestNames;
   readonly #builds: ZoneBuilds;
   /** The work since the last pause: the records of queued objects, and the time for all changes. */
   #used = { records: 0, ms: 0 };
   #isPaused = false;
   #isScheduled = false;
-  #isRetryScheduled = false;
   #isOpen = false;
 
   constructor(runtime: Pick<Runtime, "clock" | "log">, options: ChangeSchedulerOptions) {
@@ -102,9 +102,13 @@ export class ChangeScheduler {
    * namespaces taking turns. An object's hosts change in one zone update, so that no client sees a part of a change.
    */
   enqueue(key: string): void {
-    this.#names.forget(key);
     this.#queue.add(key);
     this.scheduleFlush();
+  }
+
+  /** Builds a name again after a delay. Call it if its build has failed. */
+  retryName(name: string): void {
+    this.#retry(() => this.#retriedNames.push(name));
   }
 
   /** Starts to apply the changes in a microtask, once for any number of synchronous calls. */
@@ -123,8 +127,7 @@ export class ChangeScheduler {
         await backgroundClock(this.#runtime.clock).sleep(0, signal);
         this.#isPaused = false;
         this.#used = { records: 0, ms: 0 };
-      } else if (this.#queue.isEmpty && this.#nextWithMemory === undefined && this.#prepared().length === 0)
-        return;
+      } else if (this.#queue.isEmpty && this.#prepared().length === 0) return;
       this.scheduleFlush();
     });
   }
@@ -147,12 +150,6 @@ export class ChangeScheduler {
     return this.#used.records >= batchRecordsMax || this.#used.ms >= batchMsMax;
   }
 
-  get #nextWithMemory(): string | undefined {
-    return this.#options.memory?.isOverBudget === true
-      ? undefined
-      : this.#waitingForMemory.values().next().value;
-  }
-
   /** Applies all marked objects, and queued ones until the batch is full. */
   #applyBatch({ isFlush = false } = {}): void {
     const isFull = (): boolean => !isFlush && this.#isBatchFull;
@@ -166,38 +163,43 @@ export class ChangeScheduler {
     const byKey = new Map<string, ObjectChange>();
     const dirty = [...this.#dirtyObjects];
     this.#dirtyObjects.clear();
+    this.#releaseMemory();
     enqueueStale();
     // A prepared state is applied even if there is a newer one, or an object that keeps changing would never be served.
-    for (const [key, state] of this.#prepared())
-      if (!isFull()) this.#used.records += this.#guard(key, () => this.#indexObject(key, byKey, state)) ?? 1;
-    const take = (key: string): number => {
-      this.#waitingForMemory.delete(key);
-      return (
-        this.#guard(key, () =>
-          isUnsliced ? this.#indexObject(key, byKey) : this.#indexOrDefer(key, byKey),
-        ) ?? 1
-      );
-    };
+    for (const [key, state] of this.#prepared()) {
+      // A plan may be a failover, so it does not wait for the next batch.
+      if (isPlanned(state.source) || !isFull())
+        this.#used.records += this.#guard(key, () => this.#commit(key, byKey, state)) ?? 1;
+    }
+    const take = (key: string): number =>
+      this.#guard(key, () =>
+        isUnsliced ? this.#indexNow(key, byKey, this.#options.read(key)) : this.#indexOrDefer(key, byKey),
+      ) ?? 1;
     for (const key of dirty) take(key);
     while (!isFull()) {
-      const key = this.#nextWithMemory ?? this.#queue.take();
+      const key = this.#queue.take();
       if (key === undefined) break;
+      this.#names.forget(key);
       this.#used.records += take(key);
+      // Read its names now, or a later removal would read those of many large objects in one step.
+      if (this.#dirtyObjects.has(key)) this.#names.of(key);
       if (!isFlush && clock.monotonicMs() - startedMs >= batchMsMax) break;
     }
+    for (const key of byKey.keys()) if (!this.#dirtyObjects.has(key)) this.#names.forget(key);
     const changes = [...byKey.values()];
-    const challengeNames = new Set(challenges?.update(this.#index, namesOf(changes)));
+    const otherNames = new Set(challenges?.update(this.#index, namesOf(changes)));
+    for (const name of this.#retriedNames.splice(0)) otherNames.add(name);
     enqueueStale();
-    if (isUnsliced) this.#builds.finish(changes, challengeNames);
+    if (isUnsliced) this.#builds.finish(changes, otherNames);
     else {
       const unindexed = [...this.#preparing.keys(), ...this.#dirtyObjects, ...this.#waitingForMemory];
       this.#builds.add(
         changes,
-        challengeNames,
+        otherNames,
         new UnindexedStates(unindexed, { index: this.#index, names: this.#names }),
       );
     }
-    this.#options.memory?.release((key) => !this.#preparing.has(key) && !this.#builds.isPending(key));
+    this.#releaseMemory();
     if ([...this.#dirtyObjects].some((key) => !this.#isBusy(key))) this.scheduleFlush();
     this.#used.ms += clock.monotonicMs() - startedMs;
   }
@@ -212,7 +214,7 @@ export class ChangeScheduler {
   }
 
   /** The prepared states that can be applied. Those of a namespace wait for each other, because hosts may move between them. */
-  #prepared(): readonly (readonly [string, ObjectState])[] {
+  #prepared(): readonly (readonly [string, PreparedState])[] {
     const unfinished = [...this.#preparing.keys()].filter(
       (key) => !this.#isPrepared(key) && this.#slices.has(key),
     );
@@ -224,27 +226,27 @@ export class ChangeScheduler {
     );
   }
 
-  /** Like `#indexObject`, but a large object is prepared in slices, after its previous change has been served. */
+  /** Like `#indexNow`, but a large object is prepared in slices, after its previous change has been served. */
   #indexOrDefer(key: string, changes: Map<string, ObjectChange>): number {
-    if (this.#isBusy(key) || changes.has(key)) this.#dirtyObjects.add(key);
-    else {
-      const found = this.#options.read(key);
-      if (Math.max(sizeOf(found), this.#index.sizeOf(key)) <= unslicedRecordsMax)
-        return this.#waitsForMemory(key) ? sizeOf(found) : this.#indexObject(key, changes, { found });
+    if (this.#isBusy(key) || changes.has(key)) {
+      this.#dirtyObjects.add(key);
+      return 1;
+    }
+    const found = this.#options.read(key);
+    if (this.#reserveMemory(key)) {
+      if (Math.max(sizeOf(found?.source), this.#index.sizeOf(key)) <= unslicedRecordsMax)
+        return this.#indexNow(key, changes, found);
       this.#preparing.set(key, undefined);
       this.#slices.start(key, this.#prepareInSlices(key));
     }
+    if (!isPlanned(found?.source)) this.#names.set(key, found);
     return 1;
   }
 
   *#prepareInSlices(key: string): Steps {
     try {
       const found = this.#options.read(key);
-      const mustWait = this.#waitsForMemory(key);
-      if (!mustWait) this.#options.memory?.update(key);
-      if (found?.source.isOwn !== true) yield* this.#names.collect(key, found?.source.records);
-      if (mustWait) return;
-      this.#preparing.set(key, { found, commit: yield* this.#prepare(key, found) });
+      if (this.#reserveMemory(key)) this.#preparing.set(key, yield* this.#prepare(key, found));
     } catch (error) {
       this.#onFailure(key, error);
     } finally {
@@ -254,37 +256,69 @@ export class ChangeScheduler {
     }
   }
 
-  *#prepare(key: string, found: IndexedEndpoint | undefined): Steps<() => Set<string>> {
+  *#prepare(key: string, found: IndexedEndpoint | undefined): Steps<PreparedState> {
     const { challenges } = this.#options;
     const screened = challenges && (yield* challenges.prepare(key, found, this.#index));
     const commit = yield* this.#index.prepare(key, (screened ?? found)?.source);
-    return () => {
-      screened?.commit();
-      return commit();
+    const commitChallenges = screened?.commit;
+    return {
+      source: found?.source,
+      commit() {
+        commitChallenges?.();
+        return commit();
+      },
     };
   }
 
-  /** Adds an object's change to `changes`. @returns the work done, in records */
-  #indexObject(
-    key: string,
-    changes: Map<string, ObjectChange>,
-    { found, commit }: ObjectState = { found: this.#options.read(key) },
-  ): number {
-    if (this.#preparing.delete(key)) this.#slices.cancel(key);
-    this.#names.forget(key);
-    if (commit === undefined) this.#options.memory?.update(key);
-    const change = new ObjectChange(key, this.#index, commit ?? finish(this.#prepare(key, found)));
-    changes.set(key, changes.get(key)?.extend(change) ?? change);
-    if (found === undefined) this.#options.onDeleted(key);
-    else this.#options.onIndexed(found.source);
-    return Math.max(1, sizeOf(found), change.names.size);
+  #indexNow(key: string, changes: Map<string, ObjectChange>, found: IndexedEndpoint | undefined): number {
+    this.#occupyMemory(key);
+    return this.#commit(key, changes, finish(this.#prepare(key, found)));
   }
 
-  #waitsForMemory(key: string): boolean {
-    if (this.#options.memory?.mustWait(key) !== true) return false;
+  /** Adds an object's change to `changes`. @returns the work done, in records */
+  #commit(key: string, changes: Map<string, ObjectChange>, { source, commit }: PreparedState): number {
+    if (this.#preparing.delete(key)) this.#slices.cancel(key);
+    const change = new ObjectChange(key, this.#index, commit);
+    changes.set(key, changes.get(key)?.extend(change) ?? change);
+    if (source === undefined) this.#options.onDeleted(key);
+    else this.#options.onIndexed(source);
+    return Math.max(1, sizeOf(source), change.names.size);
+  }
+
+  /** Reserves the memory for an object's current records, or makes the object wait for it. */
+  #reserveMemory(key: string): boolean {
+    if (this.#hasMemoryFor(key)) {
+      this.#occupyMemory(key);
+      return true;
+    }
+    if (!this.#waitingForMemory.has(key))
+      this.#runtime.log.info("a DNSEndpoint is waiting for the memory of removed records", {
+        dnsEndpoint: key,
+      });
     this.#waitingForMemory.add(key);
-    this.#scheduleRetry();
-    return true;
+    return false;
+  }
+
+  /** An object that takes over names cannot wait for their memory, because their removal waits for that object. */
+  #hasMemoryFor(key: string): boolean {
+    return this.#options.memory?.mustWait(key) !== true || this.#builds.isAwaited(key);
+  }
+
+  #occupyMemory(key: string): void {
+    this.#waitingForMemory.delete(key);
+    this.#options.memory?.update(key);
+  }
+
+  /** Frees the memory of finished removals, and queues the objects that now fit. */
+  #releaseMemory(): void {
+    this.#options.memory?.release(
+      (key) => !this.#preparing.has(key) && !this.#builds.isPending(key) && !this.#failed.has(key),
+    );
+    for (const key of this.#waitingForMemory) {
+      if (this.#isBusy(key) || this.#failed.has(key) || !this.#hasMemoryFor(key)) continue;
+      this.#options.memory?.update(key);
+      this.#queue.add(key);
+    }
   }
 
   /** Keeps an internal error with one object from dropping the other changes of its batch. */
@@ -302,29 +336,25 @@ export class ChangeScheduler {
       dnsEndpoint: key,
       error,
     });
+    if (this.#failed.has(key)) return;
     this.#failed.add(key);
-    this.#scheduleRetry();
-  }
-
-  /** The flush also finds a removal that is overdue because the next owners of its names wait for its memory. */
-  #scheduleRetry(): void {
-    if (this.#isRetryScheduled) return;
-    this.#isRetryScheduled = true;
-    this.#options.tasks.start("retry zone updates", async (signal) => {
-      await this.#runtime.clock.sleep(retryMs, signal);
-      this.#isRetryScheduled = false;
-      for (const key of this.#failed) this.enqueue(key);
-      this.#failed.clear();
-      this.scheduleFlush();
-      const [dnsEndpoint] = this.#waitingForMemory;
-      if (dnsEndpoint === undefined) return;
-      this.#runtime.log.info("DNSEndpoints are waiting for the memory of removed records", {
-        dnsEndpoint,
-        count: this.#waitingForMemory.size,
-      });
-      this.#scheduleRetry();
+    this.#retry(() => {
+      this.#failed.delete(key);
+      this.#queue.add(key);
     });
   }
+
+  #retry(mark: () => void): void {
+    this.#options.tasks.start("retry a zone update", async (signal) => {
+      await this.#runtime.clock.sleep(retryMs, signal);
+      mark();
+      this.scheduleFlush();
+    });
+  }
+}
+
+function isPlanned(source: RecordSource | undefined): boolean {
+  return source?.isOwn === true || source?.isPeerOnly === true;
 }
 
 function namesOf(changes: readonly ObjectChange[]): ReadonlySet<string> {
@@ -332,8 +362,8 @@ function namesOf(changes: readonly ObjectChange[]): ReadonlySet<string> {
 }
 
 /** The number of an object's records. An ACME challenge, or a record with many targets, much text or a deep name, counts as several. */
-function sizeOf(found: IndexedEndpoint | undefined): number {
-  const records = found?.source.records ?? [];
+function sizeOf(source: RecordSource | undefined): number {
+  const records = source?.records ?? [];
   if (records.length > unslicedRecordsMax) return records.length;
   let size = 0;
   for (const record of records) {

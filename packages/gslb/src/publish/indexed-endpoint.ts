@@ -1,4 +1,4 @@
-import type { Lister } from "@meridian/controller";
+import type { Informer, Lister } from "@meridian/controller";
 import { controllerOf, objectKey } from "@meridian/kube";
 import { storedSettings } from "../decide/answer-labels.ts";
 import { annotatedSettings, parseGslbPolicy, type GslbPolicy } from "../decide/gslb-policy.ts";
@@ -35,8 +35,12 @@ export interface EndpointCache {
  * A DNSEndpoint that the Gslb of the same name controls is the operator's own. It takes that Gslb's creation time, so
  * it keeps its names if it is deleted and recreated.
  */
-export function readIndexedEndpoint(key: string, cache: EndpointCache): IndexedEndpoint | undefined {
-  const object = cache.endpoints.lister.get(key);
+export function readIndexedEndpoint(
+  key: string,
+  cache: Pick<EndpointCache, "gslbs"> & { readonly endpoints: Pick<Informer<DnsEndpoint>, "getOnce"> },
+): IndexedEndpoint | undefined {
+  // A start reads all DNSEndpoints in one job, and `lister.get` would keep them decoded until its end.
+  const object = cache.endpoints.getOnce(key);
   if (object === undefined || !isLocalDnsEndpoint(object)) return undefined;
   const records = object.spec?.endpoints ?? [];
   const controller = controllerOf(object);

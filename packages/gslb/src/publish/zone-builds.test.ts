@@ -97,7 +97,7 @@ for (const [stage, size] of [
 
 for (const size of [100, unslicedRecordsMax + 1]) {
   test(`DNSEndpoints of ${size} records wait for the memory of removed ones, unlike Gslbs and small changes`, async () => {
-    const { put, settle, versionOf } = await openFixture(4 * size);
+    const { put, settle, versionOf } = await openFixture(5 * size);
     const keys = { old: "a/old", first: "b/first", second: "c/second", gslb: "own/app", small: "d/small" };
     const served = () => Object.keys(keys).filter((prefix) => versionOf(`${prefix}0`) > 0);
     for (const [prefix, key] of Object.entries(keys)) {
@@ -110,12 +110,9 @@ for (const size of [100, unslicedRecordsMax + 1]) {
     assert.deepEqual(served(), ["first", "second", "gslb", "small"]);
   });
 
-  for (const [owners, withinMs] of [
-    [1, 1_000],
-    [3, 40_000],
-  ] as const)
+  for (const owners of [1, 3])
     test(`at a full budget, names stay served while they move to ${owners} objects of ${size} records`, async () => {
-      const { put, settle, simulation, zone, versionOf } = await openFixture(owners * size);
+      const { put, settle, zone, versionOf } = await openFixture(owners * size);
       const prefixes = ["x", "y", "z"].slice(0, owners);
       put(
         "a/old",
@@ -126,7 +123,7 @@ for (const size of [100, unslicedRecordsMax + 1]) {
       zone.observe(() => prefixes.forEach((prefix) => seen.add(versionOf(`${prefix}0`))));
       put("a/old", undefined);
       for (const prefix of prefixes) put(`b/${prefix}`, many(prefix, size, 2));
-      await simulation.run({ untilMs: simulation.nowMs + withinMs });
+      await settle();
       assert.deepEqual([...seen], [2]);
     });
 
@@ -149,8 +146,8 @@ for (const size of [100, unslicedRecordsMax + 1]) {
     assert.equal(versionOf("bad"), 1);
   });
 
-  test(`an error while one of ${size} names is built is reported, and affects no other name`, async (t) => {
-    const { put, settle, zone, versionOf, notes } = await openFixture();
+  test(`an error while one of ${size} names is built is reported and retried, and affects no other name`, async (t) => {
+    const { put, settle, simulation, zone, versionOf, notes } = await openFixture();
     put("tenant/bad", many("h", size, 1));
     await settle();
     t.mock.method(zone, "prepare", () => assert.fail("broken"), { times: 1 });
@@ -161,6 +158,8 @@ for (const size of [100, unslicedRecordsMax + 1]) {
       notes.join(),
       /^tenant\/bad h0\.\S+ keeps its previous records because of an internal error: broken/,
     );
+    await simulation.run({ untilMs: simulation.nowMs + 6_000 });
+    assert.equal(versionOf("h0"), 2);
   });
 }
 

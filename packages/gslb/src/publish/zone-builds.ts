@@ -73,6 +73,11 @@ export class ZoneBuilds {
     return [...this.#groups].some(({ changes }) => changes.has(key));
   }
 
+  /** Whether another change waits until this object is indexed. */
+  isAwaited(key: string): boolean {
+    return this.#waiting.some(({ awaited }) => awaited.has(key));
+  }
+
   /** Whether any change waits for another. */
   get isWaiting(): boolean {
     return this.#waiting.length > 0;

@@ -27,7 +27,13 @@ import { ChangeScheduler, type ChangeSchedulerOptions } from "./change-scheduler
 import type { IndexedEndpoint } from "./indexed-endpoint.ts";
 import { LiveZone } from "./live-zone.ts";
 import { LocalView } from "./local-view.ts";
-import { RecordIndex, type DeclaredPolicy, type EndpointProblem, type RecordSource } from "./record-index.ts";
+import {
+  RecordIndex,
+  type Claim,
+  type DeclaredPolicy,
+  type EndpointProblem,
+  type RecordSource,
+} from "./record-index.ts";
 import { shortMessage, type RecordProblems } from "./record-problems.ts";
 import { RefusalEvents } from "./refusal-events.ts";
 import { reservedSubtree } from "./reserved-names.ts";
@@ -247,6 +253,11 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
     return this.#options.problems.counts;
   }
 
+  /** The records of an object that fit the memory budget. */
+  claimsOf(key: string): readonly Claim[] {
+    return this.#index.claimsOf(key);
+  }
+
   zoneOf(host: string): Zone | undefined {
     const origin = zoneOf(host, this.#zones.keys());
     return origin === undefined ? undefined : this.#zones.get(origin)?.zone;
@@ -338,6 +349,7 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
         this.#index.claimsAt(name).map(({ key }) => ({ key, message })),
       );
       this.#runtime.log.error("failed to build the records of a name", { name, error });
+      this.#changes.retryName(name);
     }
   }
 

@@ -101,16 +101,17 @@ export class PeerOnlyShards {
    * @param isOfGslb whether a Gslb has records under this key, which saves decoding its DNSEndpoint
    */
   read(key: string, isOfGslb: boolean): IndexedEndpoint | "none" | undefined {
-    const { endpoints } = this.#options;
+    const { endpoints, namespace } = this.#options;
+    if (!key.startsWith(`${namespace}/`)) return undefined;
     if (!this.#shards.has(key) && (isOfGslb || !isPeerOnlyEndpoint(endpoints.get(key)))) return undefined;
     const records = this.#recordsOf(key);
     if (records.length === 0) return "none";
-    const desired = this.#desired(key, records);
+    const desired = (): DnsEndpoint => this.#desired(key, records);
     return {
       source: { key, since: youngest, isOwn: false, isPeerOnly: true, records },
       // Only events need it, and decoding it costs as much as indexing the records.
       get object() {
-        return endpoints.get(key) ?? desired;
+        return endpoints.get(key) ?? desired();
       },
     };
   }

@@ -22,7 +22,7 @@ export function servedBytes({ status }: Gslb, peerCount: number): number {
   return gslbBytes(status?.servers ?? [], status?.loadBalancer?.exposedIps?.length ?? 0, peerCount);
 }
 
-/** Each label may be an empty non-terminal, which is stored under its full name. */
+/** Counts every ancestor of a name, because the indexes of hosts and ACME challenges can have an entry for each. */
 export function nameBytes(name: string): number {
   return labelCount(name) * (34 + name.length);
 }

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { DnsEndpoint } from "../resources/dns-endpoint.ts";
 import type { Gslb } from "../resources/gslb.ts";
-import { readIndexedEndpoint, type EndpointCache } from "../publish/indexed-endpoint.ts";
+import { readIndexedEndpoint } from "../publish/indexed-endpoint.ts";
 import { desiredEndpoint, endpointProblem, isUpToDate, withRecords } from "./desired-dns-endpoint.ts";
 
 const gslb: Gslb = {
@@ -60,8 +60,8 @@ const source = (
   object: DnsEndpoint | undefined,
   owner: Gslb | undefined,
 ): ReturnType<typeof readIndexedEndpoint> => {
-  const cache: EndpointCache = {
-    endpoints: { lister: { get: () => object } },
+  const cache = {
+    endpoints: { getOnce: () => object },
     gslbs: { lister: { get: () => owner } },
   };
   return readIndexedEndpoint("demo/app", cache);
@@ -141,7 +141,7 @@ test("a legacy Gslb's DNSEndpoint is served while it or its successor exists, or
   assert.equal(source(object, gslb)?.source.isOwn, true);
   assert.equal(source(object, undefined), undefined);
   const unknown = readIndexedEndpoint("demo/app", {
-    endpoints: { lister: { get: () => object } },
+    endpoints: { getOnce: () => object },
     gslbs: { lister: { get: () => undefined }, isLegacyUnknown: true },
   });
   assert.equal(unknown?.source.isOwn, false);

@@ -3,6 +3,7 @@ import { EndpointAdmission } from "../../budget/endpoint-admission.ts";
 import { OccupiedMemory } from "../../budget/occupied-memory.ts";
 import { readIndexedEndpoint, type IndexedEndpoint } from "../../publish/indexed-endpoint.ts";
 import { ZonePublisher } from "../../publish/zone-publisher.ts";
+import { isPeerOnlyEndpoint } from "../../reconcile/peer-only-endpoint.ts";
 import type { TaskScope } from "../../tasks/task-scope.ts";
 import type { OperatorOptions } from "../options.ts";
 import type { Sources } from "../sources.ts";
@@ -30,12 +31,16 @@ export function assemblePublisher(
   const { config, authority, dnsClient } = options;
   const { cache, peers, servedZones, gslbs, peerOnlyHosts } = inputs;
   const admission = inputs.budget && new EndpointAdmission(inputs.budget, inputs.events);
+  const readStored = (key: string): IndexedEndpoint | undefined => {
+    const found = readIndexedEndpoint(key, cache);
+    // An operator in another namespace may have left peer-only records behind.
+    return isPeerOnlyEndpoint(found?.object) ? undefined : found;
+  };
   // Planned records take precedence over the stored DNSEndpoint, which is written later.
   const read = (key: string): IndexedEndpoint | undefined => {
     const peerOnly = peerOnlyHosts.read(key, gslbs.hasRecords(key));
     const planned = peerOnly === "none" ? undefined : (peerOnly ?? gslbs.read(key));
-    const stored =
-      peerOnly === undefined && planned === undefined ? readIndexedEndpoint(key, cache) : undefined;
+    const stored = peerOnly === undefined && planned === undefined ? readStored(key) : undefined;
     const admitted = admission === undefined ? stored : admission.admit(key, stored);
     return planned ?? admitted;
   };
