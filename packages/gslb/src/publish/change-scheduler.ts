@@ -16,8 +16,8 @@ import { ZoneBuilds, type ZoneBuildsOptions } from "./zone-builds.ts";
 
 /** `OccupiedMemory` implements and documents it. */
 export interface MemoryUse {
-  mustWait(key: string): boolean;
-  update(key: string): void;
+  mustWait(key: string, isHandover: boolean): boolean;
+  reserve(key: string): void;
   release(isServed: (key: string) => boolean): void;
 }
 
@@ -59,8 +59,8 @@ export class ChangeScheduler {
   readonly #slices: SlicedWork;
   /** The objects that are being compared with the index in slices, with the result once there is one. */
   readonly #preparing = new Map<string, PreparedState | undefined>();
-  /** Oldest first. */
-  readonly #waitingForMemory = new Set<string>();
+  /** Oldest first. Once memory is reserved for an object, it is queued again. */
+  readonly #waitingForMemory = new Map<string, "waiting" | "reserved">();
   readonly #failed = new Set<string>();
   readonly #retriedNames: string[] = [];
   readonly #names: LatestNames;
@@ -134,7 +134,8 @@ export class ChangeScheduler {
 
   /** Applies all marked and queued changes immediately. */
   flush(): void {
-    for (const key of [...this.#preparing.keys(), ...this.#waitingForMemory]) this.#dirtyObjects.add(key);
+    for (const key of [...this.#preparing.keys(), ...this.#waitingForMemory.keys()])
+      this.#dirtyObjects.add(key);
     do this.#applyBatch({ isFlush: true });
     while (!this.#queue.isEmpty);
     this.#used = { records: 0, ms: 0 };
@@ -192,7 +193,11 @@ export class ChangeScheduler {
     enqueueStale();
     if (isUnsliced) this.#builds.finish(changes, otherNames);
     else {
-      const unindexed = [...this.#preparing.keys(), ...this.#dirtyObjects, ...this.#waitingForMemory];
+      // A removal cannot wait for an object that needs its memory.
+      const waiting = [...this.#waitingForMemory.keys()].filter(
+        (key) => this.#options.memory?.mustWait(key, true) !== true,
+      );
+      const unindexed = [...this.#preparing.keys(), ...this.#dirtyObjects, ...waiting];
       this.#builds.add(
         changes,
         otherNames,
@@ -295,28 +300,31 @@ export class ChangeScheduler {
       this.#runtime.log.info("a DNSEndpoint is waiting for the memory of removed records", {
         dnsEndpoint: key,
       });
-    this.#waitingForMemory.add(key);
+    this.#waitingForMemory.set(key, "waiting");
     return false;
   }
 
-  /** An object that takes over names cannot wait for their memory, because their removal waits for that object. */
   #hasMemoryFor(key: string): boolean {
-    return this.#options.memory?.mustWait(key) !== true || this.#builds.isAwaited(key);
+    return this.#options.memory?.mustWait(key, this.#builds.isAwaited(key)) !== true;
   }
 
   #occupyMemory(key: string): void {
     this.#waitingForMemory.delete(key);
-    this.#options.memory?.update(key);
+    this.#options.memory?.reserve(key);
   }
 
   /** Frees the memory of finished removals, and queues the objects that now fit. */
   #releaseMemory(): void {
     this.#options.memory?.release(
-      (key) => !this.#preparing.has(key) && !this.#builds.isPending(key) && !this.#failed.has(key),
+      (key) =>
+        !this.#preparing.has(key) &&
+        !this.#builds.isPending(key) &&
+        this.#waitingForMemory.get(key) !== "reserved",
     );
-    for (const key of this.#waitingForMemory) {
-      if (this.#isBusy(key) || this.#failed.has(key) || !this.#hasMemoryFor(key)) continue;
-      this.#options.memory?.update(key);
+    for (const [key, state] of this.#waitingForMemory) {
+      if (state === "reserved" || this.#isBusy(key) || !this.#hasMemoryFor(key)) continue;
+      this.#options.memory?.reserve(key);
+      this.#waitingForMemory.set(key, "reserved");
       this.#queue.add(key);
     }
   }
@@ -336,6 +344,7 @@ export class ChangeScheduler {
       dnsEndpoint: key,
       error,
     });
+    this.#waitingForMemory.delete(key);
     if (this.#failed.has(key)) return;
     this.#failed.add(key);
     this.#retry(() => {

@@ -111,8 +111,8 @@ for (const size of [100, unslicedRecordsMax + 1]) {
   });
 
   for (const owners of [1, 3])
-    test(`at a full budget, names stay served while they move to ${owners} objects of ${size} records`, async () => {
-      const { put, settle, zone, versionOf } = await openFixture(owners * size);
+    test(`names stay served while they move to ${owners} objects of ${size} records, with no room for both`, async () => {
+      const { put, settle, zone, versionOf } = await openFixture(1.4 * owners * size);
       const prefixes = ["x", "y", "z"].slice(0, owners);
       put(
         "a/old",
@@ -162,6 +162,33 @@ for (const size of [100, unslicedRecordsMax + 1]) {
     assert.equal(versionOf("h0"), 2);
   });
 }
+
+for (const sharesNames of [false, true])
+  test(`at a full budget, objects that ${sharesNames ? "exchange" : "replace their"} names do not all change at once`, async () => {
+    const size = unslicedRecordsMax + 1;
+    const prefixes = [..."abcdef"];
+    const { put, settle, publisher, versionOf } = await openFixture(prefixes.length * size);
+    const putAll = (version: number) =>
+      prefixes.forEach((prefix, at) => {
+        const shared = a(`shared${(at + (sharesNames ? version : 0)) % prefixes.length}`, version);
+        put(`tenant/${prefix}`, [shared, ...many(`${prefix}${version}-`, size - 1, version)]);
+      });
+    putAll(1);
+    await settle();
+    const changing = new Set<string>();
+    let changingMax = 0;
+    publisher.on("indexed", ({ key }) => (changingMax = Math.max(changingMax, changing.add(key).size)));
+    publisher.on("served", (key) => changing.delete(key));
+    putAll(2);
+    await settle();
+    await settle();
+    assert.equal(changingMax, sharesNames ? 2 : 1);
+    for (const [at, prefix] of prefixes.entries())
+      assert.deepEqual(
+        [versionOf(`${prefix}1-0`), versionOf(`${prefix}2-0`), versionOf(`shared${at}`)],
+        [0, 2, 2],
+      );
+  });
 
 test("a rejected delegation above two Gslbs does not make one wait for the other", async () => {
   const { put, settle, zone, versionOf, interleave } = await openFixture();
