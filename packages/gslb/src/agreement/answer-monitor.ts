@@ -24,7 +24,7 @@ interface Inputs extends DigestClientInputs, LocalAnswersInputs {
   readonly fleet: Pick<TrafficTracker, "on">;
   readonly differences: LastingDifferences;
   readonly tasks: TaskScope;
-  readonly publisher: Pick<ZonePublisher, "claimsOf" | "setLive" | "on">;
+  readonly publisher: Pick<ZonePublisher, "claimsAt" | "claimsOf" | "setLive" | "on">;
   readonly cache: ClusterCache;
 }
 

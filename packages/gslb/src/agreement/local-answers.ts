@@ -3,7 +3,8 @@ import { decisionOf } from "../decide/decision-record.ts";
 import type { GslbPlan } from "../decide/plan-gslb.ts";
 import { SharedValues } from "../decide/shared-values.ts";
 import type { ServedZones } from "../delegation/served-zones.ts";
-import { canonicalName, zoneOf } from "../names/dns-name.ts";
+import { canonicalName, isInZone, zoneOf } from "../names/dns-name.ts";
+import type { Claim } from "../publish/record-index.ts";
 import type { ZonePublisher } from "../publish/zone-publisher.ts";
 import type { GslbController } from "../reconcile/gslb-controller.ts";
 import type { PeerOnlyHosts } from "../reconcile/peer-only-hosts.ts";
@@ -12,7 +13,7 @@ import { AnswerTree } from "./answer-tree.ts";
 import { heldAnswer, hostAnswer, isComparable, staticAnswer, type HostAnswer } from "./host-answer.ts";
 
 export interface LocalAnswersInputs {
-  readonly publisher: Pick<ZonePublisher, "claimsOf">;
+  readonly publisher: Pick<ZonePublisher, "claimsAt" | "claimsOf">;
   readonly servedZones: ServedZones;
   readonly gslbs: GslbController;
   readonly peerOnlyHosts: PeerOnlyHosts;
@@ -44,7 +45,7 @@ export class LocalAnswers {
   /** The keys of the Gslbs and DNSEndpoints that have changed. */
   readonly #dirty = new Set<string>();
   readonly #hostsByKey = new Map<string, readonly string[]>();
-  /** The keys that have each host. There are two while a host changes owner. */
+  /** The planned answers of each host. There are two while a host changes owner. */
   readonly #byHost = new Map<string, readonly KeyedAnswer[]>();
   readonly #shared = new SharedValues();
 
@@ -93,18 +94,7 @@ export class LocalAnswers {
         return { host: record.host, zone: record.zone, answer };
       });
     const plan = gslbs.plans.get(key)?.plan;
-    if (plan === undefined) return peerOnly === undefined ? this.#readPlain(key) : [];
-    return plannedAnswers(plan);
-  }
-
-  /** Reads the index instead of the informer cache, which also has the entries that the memory budget refuses. */
-  *#readPlain(key: string): IterableIterator<ZonedAnswer> {
-    const { publisher, servedZones } = this.#inputs;
-    const zones = servedZones.zones.map(canonicalName);
-    for (const { name, isOwn } of publisher.claimsOf(key)) {
-      const zone = isOwn ? undefined : zoneOf(name, zones);
-      if (zone !== undefined) yield { host: name, zone, answer: staticAnswer };
-    }
+    return plan === undefined ? [] : plannedAnswers(plan);
   }
 
   /** Takes two steps per host. */
@@ -115,22 +105,40 @@ export class LocalAnswers {
       yield;
     }
     const before = this.#hostsByKey.get(key) ?? [];
-    if (current.size === 0) this.#hostsByKey.delete(key);
-    else this.#hostsByKey.set(key, [...current.keys()]);
-    for (const host of new Set([...before, ...current.keys()])) {
-      const previous = this.#byHost.get(host) ?? [];
-      const all = previous.filter((each) => each.key !== key).concat(current.get(host) ?? []);
-      if (all.length === 0) this.#byHost.delete(host);
-      else this.#byHost.set(host, all);
-      const served =
-        all.findLast(({ answer }) => isComparable(answer)) ??
-        all.find(({ answer }) => answer !== staticAnswer) ??
-        all[0];
-      for (const { zone } of previous) if (zone !== served?.zone) this.tree(zone).set(host, undefined);
-      if (served !== undefined) this.tree(served.zone).set(host, served.answer);
+    // The index has only the entries that fit the memory budget, unlike the informer cache.
+    const plain = this.#inputs.publisher
+      .claimsOf(key)
+      .filter(isPlain)
+      .map(({ name }) => name);
+    const hosts = [...current.keys(), ...plain];
+    if (hosts.length === 0) this.#hostsByKey.delete(key);
+    else this.#hostsByKey.set(key, hosts);
+    for (const host of new Set([...before, ...hosts])) {
+      const others = this.#byHost.get(host)?.filter((each) => each.key !== key) ?? [];
+      this.#setHost(host, others.concat(current.get(host) ?? []));
       yield;
     }
   }
+
+  #setHost(host: string, answers: readonly KeyedAnswer[]): void {
+    if (answers.length === 0) this.#byHost.delete(host);
+    else this.#byHost.set(host, answers);
+    const served =
+      answers.findLast(({ answer }) => isComparable(answer)) ?? answers[0] ?? this.#plainAnswer(host);
+    for (const [zone, tree] of this.#trees)
+      if (zone !== served?.zone && isInZone(host, zone)) tree.set(host, undefined);
+    if (served !== undefined) this.tree(served.zone).set(host, served.answer);
+  }
+
+  #plainAnswer(host: string): ZonedAnswer | undefined {
+    const { publisher, servedZones } = this.#inputs;
+    const zone = publisher.claimsAt(host).some(isPlain) ? zoneOf(host, servedZones.zones) : undefined;
+    return zone === undefined ? undefined : { host, zone: canonicalName(zone), answer: staticAnswer };
+  }
+}
+
+function isPlain({ isOwn, isPeerOnly }: Claim): boolean {
+  return !isOwn && !isPeerOnly;
 }
 
 /** Lazy, so that a large Gslb's hosts are read in batches. */

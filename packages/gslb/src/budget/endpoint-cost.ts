@@ -26,13 +26,16 @@ export function recordBytes({
   providerSpecific,
 }: DnsEndpointRecord): number {
   const type = canonicalType(recordType ?? "A");
-  const propertyCount = Object.keys(labels ?? {}).length + (providerSpecific?.length ?? 0);
+  const labelKeys = Object.keys(labels ?? {});
+  const propertyCount = labelKeys.length + (providerSpecific?.length ?? 0);
   let dataBytes = 0;
   // One port number in a WKS record (type 11) can take a bitmap of 8 KiB.
   for (const target of targets ?? []) dataBytes += type === "TYPE11" ? 8_192 : utf8Length(target);
   dataBytes += ((expansionByType.get(type) ?? 2) - 1) * Math.max(0, dataBytes - includedDataBytes);
   // An invalid type is quoted in its refusal.
   let otherBytes = Math.max(0, labelBytes(labels) + 8 * type.length - includedOtherBytes);
+  // V8 stores numeric keys in an array with gaps.
+  for (const key of labelKeys) if (/^\d+$/.test(key)) otherBytes += 1_024;
   // Every challenge value is kept with the result of its checks, even if it is refused. A real challenge has up to two.
   if (
     type === "TXT" &&

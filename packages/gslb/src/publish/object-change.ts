@@ -1,5 +1,4 @@
 import { deepEqual } from "@meridian/kube";
-import { getOrInsert } from "@meridian/runtime/internal";
 import { isLocalTargetsName } from "../protocol/local-targets-name.ts";
 import type { Claim, RecordIndex } from "./record-index.ts";
 
@@ -50,7 +49,10 @@ export class ObjectChange {
   servedAt(name: string): readonly Claim[] {
     if (this.#servedByName === undefined) {
       this.#servedByName = new Map();
-      for (const claim of this.#served) getOrInsert(this.#servedByName, claim.name, () => []).push(claim);
+      // `push` to an empty array would reserve room for 17 claims.
+      for (const claim of this.#served)
+        if (this.#servedByName.get(claim.name)?.push(claim) === undefined)
+          this.#servedByName.set(claim.name, [claim]);
     }
     return this.#servedByName.get(name) ?? [];
   }

@@ -15,6 +15,8 @@ export interface RefusalEventsOptions {
 
 /** How many messages are remembered per object, in addition to one per record set. Beyond that, an event may be repeated. */
 const spareMessages = 8;
+/** Further problems get no event until the object changes. The event recorder would drop them anyway. */
+const messagesMax = 1_000;
 
 /** Records one event for each new problem of an object's records, and logs the first after each change to the object. */
 export class RefusalEvents {
@@ -31,6 +33,7 @@ export class RefusalEvents {
   report({ key, message }: EndpointProblem): void {
     const { events, log, index, read } = this.#options;
     const reported = getOrInsert(this.#reported, key, () => new Set<string>());
+    if (reported.size >= messagesMax) return;
     const id = hash("sha256", message, "binary");
     if (reported.has(id)) return;
     if (reported.size >= index.sizeOf(key) + spareMessages) reported.clear();
@@ -45,6 +48,7 @@ export class RefusalEvents {
   }
 
   onChanged(key: string): void {
+    if (this.#reported.get(key)?.size === messagesMax) this.#reported.delete(key);
     this.#objects.delete(key);
   }
 

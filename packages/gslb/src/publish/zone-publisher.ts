@@ -258,6 +258,11 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
     return this.#index.claimsOf(key);
   }
 
+  /** See `RecordIndex.claimsAt`. */
+  claimsAt(name: string): readonly Claim[] {
+    return this.#index.claimsAt(name);
+  }
+
   zoneOf(host: string): Zone | undefined {
     const origin = zoneOf(host, this.#zones.keys());
     return origin === undefined ? undefined : this.#zones.get(origin)?.zone;
