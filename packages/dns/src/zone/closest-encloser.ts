@@ -1,7 +1,14 @@
 import type { LookupName } from "../name/lookup-name.ts";
+import type { SetMemory } from "./content-reader.ts";
 import { isHidden } from "./zone-cuts.ts";
 import { header, node as nodeWord } from "./zone-layout.ts";
-import type { ZoneView } from "./zone-view.ts";
+
+/** `ZoneView` implements and documents it. */
+interface NodeReader extends SetMemory {
+  find(name: LookupName, label: number): number;
+  findEdge(name: LookupName, label: number, parent: number): number;
+  commonSuffixLength(node: number, name: LookupName): number;
+}
 
 const asterisk = 0x2a;
 export const noWildcard = -1;
@@ -20,7 +27,7 @@ export class ClosestEncloser {
   /** The offset, in the name of `below`, of the label before the encloser. */
   #childAt = 0;
 
-  find(view: ZoneView, name: LookupName): void {
+  find(view: NodeReader, name: LookupName): void {
     let label = 0;
     let node = view.find(name, 0);
     while (node === 0 && label < name.labels) node = view.find(name, ++label);
@@ -31,7 +38,7 @@ export class ClosestEncloser {
   }
 
   /** Moves up by one label if the encloser owns only NSEC3 records. */
-  skipHidden({ words }: ZoneView, name: LookupName): void {
+  skipHidden({ words }: NodeReader, name: LookupName): void {
     const hidden = this.node;
     if (!isHidden(words, hidden)) return;
     this.node = words[hidden + nodeWord.parent]!;
@@ -51,7 +58,7 @@ export class ClosestEncloser {
   }
 
   /** The node of the wildcard directly below the encloser: 0 if it exists without a node, and `noWildcard` if it does not exist. */
-  wildcard({ words, octets }: ZoneView): number {
+  wildcard({ words, octets }: NodeReader): number {
     const { node, below } = this;
     if (below !== 0) {
       if (!isWildcardAt(octets, (below + nodeWord.name) * 4 + this.#childAt)) return noWildcard;
@@ -63,7 +70,7 @@ export class ClosestEncloser {
   }
 
   /** Finds the longest common suffix of the name and `below` that starts at a label of both. */
-  #followEdge(view: ZoneView, name: LookupName): void {
+  #followEdge(view: NodeReader, name: LookupName): void {
     const { words, octets } = view;
     const start = (this.below + nodeWord.name) * 4;
     const length = nameLength(words, this.below);
