@@ -97,7 +97,7 @@ export class LocalAnswers {
     return plan === undefined ? [] : plannedAnswers(plan);
   }
 
-  /** Takes two steps per host. */
+  /** Takes one or two steps per host. */
   *#replace(key: string, answers: Iterable<ZonedAnswer>): Steps {
     const current = new Map<string, KeyedAnswer>();
     for (const { host, zone, answer } of answers) {

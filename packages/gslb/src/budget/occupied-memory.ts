@@ -1,6 +1,6 @@
 import type { BudgetLedger } from "./budget-ledger.ts";
 
-/** A DNSEndpoint of this size that grows by no more than this never waits, so that a record or an ACME challenge is added at once. */
+/** A DNSEndpoint of at most `bytesMax` that grows by at most `addedBytesMax` never waits. */
 const immediate = { bytesMax: 512 * 1024, addedBytesMax: 64 * 1024 };
 /** Leaves room for Gslbs, whose grants can shrink before their plans do. */
 const growthCeiling = 1.1;

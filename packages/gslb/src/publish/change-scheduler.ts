@@ -7,19 +7,13 @@ import { finish, type Steps } from "../tasks/steps.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 import type { IndexedEndpoint } from "./indexed-endpoint.ts";
 import { LatestNames } from "./latest-names.ts";
+import { MemoryQueue, type MemoryUse } from "./memory-queue.ts";
 import { ObjectChange } from "./object-change.ts";
 import type { RecordIndex, RecordSource } from "./record-index.ts";
 import { expandedBytes } from "./record-size.ts";
 import { UnindexedStates } from "./unindexed-states.ts";
 import { UpdateQueue } from "./update-queue.ts";
 import { ZoneBuilds, type ZoneBuildsOptions } from "./zone-builds.ts";
-
-/** `OccupiedMemory` implements and documents it. */
-export interface MemoryUse {
-  mustWait(key: string, isHandover: boolean): boolean;
-  reserve(key: string): void;
-  release(isServed: (key: string) => boolean): void;
-}
 
 export interface ChangeSchedulerOptions extends Pick<
   ZoneBuildsOptions,
@@ -59,8 +53,7 @@ export class ChangeScheduler {
   readonly #slices: SlicedWork;
   /** The objects that are being compared with the index in slices, with the result once there is one. */
   readonly #preparing = new Map<string, PreparedState | undefined>();
-  /** Oldest first. Once memory is reserved for an object, it is queued again. */
-  readonly #waitingForMemory = new Map<string, "waiting" | "reserved">();
+  readonly #memory: MemoryQueue;
   readonly #failed = new Set<string>();
   readonly #retriedNames: string[] = [];
   readonly #names: LatestNames;
@@ -81,6 +74,13 @@ export class ChangeScheduler {
       ...options,
       slices: this.#slices,
       onBuildEnd: () => this.scheduleFlush(),
+    });
+    this.#memory = new MemoryQueue(runtime.log, {
+      memory: options.memory,
+      isBusy: (key) => this.#isBusy(key),
+      isPending: (key) => this.#builds.isPending(key),
+      isAwaited: (key) => this.#builds.isAwaited(key),
+      onReserved: (key) => this.#queue.add(key),
     });
   }
 
@@ -132,13 +132,13 @@ export class ChangeScheduler {
     });
   }
 
-  /** Applies all marked and queued changes immediately. */
+  /** Applies all marked and queued changes immediately, except those that must wait for memory. */
   flush(): void {
-    for (const key of [...this.#preparing.keys(), ...this.#waitingForMemory.keys()])
-      this.#dirtyObjects.add(key);
+    for (const key of [...this.#preparing.keys(), ...this.#memory.keys]) this.#dirtyObjects.add(key);
     do this.#applyBatch({ isFlush: true });
     while (!this.#queue.isEmpty);
     this.#used = { records: 0, ms: 0 };
+    if (this.#memory.keys.length > 0) this.scheduleFlush();
   }
 
   /** Builds all indexed changes at once. If any waits for another, all other changes are indexed and built too. */
@@ -164,7 +164,7 @@ export class ChangeScheduler {
     const byKey = new Map<string, ObjectChange>();
     const dirty = [...this.#dirtyObjects];
     this.#dirtyObjects.clear();
-    this.#releaseMemory();
+    this.#memory.update();
     enqueueStale();
     // A prepared state is applied even if there is a newer one, or an object that keeps changing would never be served.
     for (const [key, state] of this.#prepared()) {
@@ -174,7 +174,7 @@ export class ChangeScheduler {
     }
     const take = (key: string): number =>
       this.#guard(key, () =>
-        isUnsliced ? this.#indexNow(key, byKey, this.#options.read(key)) : this.#indexOrDefer(key, byKey),
+        isUnsliced ? this.#indexUnsliced(key, byKey) : this.#indexOrDefer(key, byKey),
       ) ?? 1;
     for (const key of dirty) take(key);
     while (!isFull()) {
@@ -193,18 +193,14 @@ export class ChangeScheduler {
     enqueueStale();
     if (isUnsliced) this.#builds.finish(changes, otherNames);
     else {
-      // A removal cannot wait for an object that needs its memory.
-      const waiting = [...this.#waitingForMemory.keys()].filter(
-        (key) => this.#options.memory?.mustWait(key, true) !== true,
-      );
-      const unindexed = [...this.#preparing.keys(), ...this.#dirtyObjects, ...waiting];
+      const unindexed = [...this.#preparing.keys(), ...this.#dirtyObjects, ...this.#memory.awaitable];
       this.#builds.add(
         changes,
         otherNames,
         new UnindexedStates(unindexed, { index: this.#index, names: this.#names }),
       );
     }
-    this.#releaseMemory();
+    if (!isFlush) this.#memory.update();
     if ([...this.#dirtyObjects].some((key) => !this.#isBusy(key))) this.scheduleFlush();
     this.#used.ms += clock.monotonicMs() - startedMs;
   }
@@ -231,16 +227,16 @@ export class ChangeScheduler {
     );
   }
 
-  /** Like `#indexNow`, but a large object is prepared in slices, after its previous change has been served. */
+  /** Like `#indexUnsliced`, but a large object is prepared in slices, after its previous change has been served. */
   #indexOrDefer(key: string, changes: Map<string, ObjectChange>): number {
     if (this.#isBusy(key) || changes.has(key)) {
       this.#dirtyObjects.add(key);
       return 1;
     }
     const found = this.#options.read(key);
-    if (this.#reserveMemory(key)) {
+    if (this.#memory.tryReserve(key)) {
       if (Math.max(sizeOf(found?.source), this.#index.sizeOf(key)) <= unslicedRecordsMax)
-        return this.#indexNow(key, changes, found);
+        return this.#commit(key, changes, finish(this.#prepare(key, found)));
       this.#preparing.set(key, undefined);
       this.#slices.start(key, this.#prepareInSlices(key));
     }
@@ -251,7 +247,7 @@ export class ChangeScheduler {
   *#prepareInSlices(key: string): Steps {
     try {
       const found = this.#options.read(key);
-      if (this.#reserveMemory(key)) this.#preparing.set(key, yield* this.#prepare(key, found));
+      if (this.#memory.tryReserve(key)) this.#preparing.set(key, yield* this.#prepare(key, found));
     } catch (error) {
       this.#onFailure(key, error);
     } finally {
@@ -275,8 +271,11 @@ export class ChangeScheduler {
     };
   }
 
-  #indexNow(key: string, changes: Map<string, ObjectChange>, found: IndexedEndpoint | undefined): number {
-    this.#occupyMemory(key);
+  #indexUnsliced(key: string, changes: Map<string, ObjectChange>): number {
+    const found = this.#options.read(key);
+    // Before the zones are served, nothing may be left out. Later, any object may be taking over names.
+    if (!this.#isOpen) this.#memory.reserve(key);
+    else if (!this.#memory.tryReserve(key, true)) return 1;
     return this.#commit(key, changes, finish(this.#prepare(key, found)));
   }
 
@@ -288,45 +287,6 @@ export class ChangeScheduler {
     if (source === undefined) this.#options.onDeleted(key);
     else this.#options.onIndexed(source);
     return Math.max(1, sizeOf(source), change.names.size);
-  }
-
-  /** Reserves the memory for an object's current records, or makes the object wait for it. */
-  #reserveMemory(key: string): boolean {
-    if (this.#hasMemoryFor(key)) {
-      this.#occupyMemory(key);
-      return true;
-    }
-    if (!this.#waitingForMemory.has(key))
-      this.#runtime.log.info("a DNSEndpoint is waiting for the memory of removed records", {
-        dnsEndpoint: key,
-      });
-    this.#waitingForMemory.set(key, "waiting");
-    return false;
-  }
-
-  #hasMemoryFor(key: string): boolean {
-    return this.#options.memory?.mustWait(key, this.#builds.isAwaited(key)) !== true;
-  }
-
-  #occupyMemory(key: string): void {
-    this.#waitingForMemory.delete(key);
-    this.#options.memory?.reserve(key);
-  }
-
-  /** Frees the memory of finished removals, and queues the objects that now fit. */
-  #releaseMemory(): void {
-    this.#options.memory?.release(
-      (key) =>
-        !this.#preparing.has(key) &&
-        !this.#builds.isPending(key) &&
-        this.#waitingForMemory.get(key) !== "reserved",
-    );
-    for (const [key, state] of this.#waitingForMemory) {
-      if (state === "reserved" || this.#isBusy(key) || !this.#hasMemoryFor(key)) continue;
-      this.#options.memory?.reserve(key);
-      this.#waitingForMemory.set(key, "reserved");
-      this.#queue.add(key);
-    }
   }
 
   /** Keeps an internal error with one object from dropping the other changes of its batch. */
@@ -344,7 +304,7 @@ export class ChangeScheduler {
       dnsEndpoint: key,
       error,
     });
-    this.#waitingForMemory.delete(key);
+    this.#memory.delete(key);
     if (this.#failed.has(key)) return;
     this.#failed.add(key);
     this.#retry(() => {

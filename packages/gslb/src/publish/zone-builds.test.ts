@@ -163,10 +163,14 @@ for (const size of [100, unslicedRecordsMax + 1]) {
   });
 }
 
-for (const sharesNames of [false, true])
-  test(`at a full budget, objects that ${sharesNames ? "exchange" : "replace their"} names do not all change at once`, async () => {
+for (const [sharesNames, isFlushed] of [
+  [false, false],
+  [true, false],
+  [true, true],
+])
+  test(`at a full budget, objects that ${sharesNames ? "exchange" : "replace their"} names do not all change at once${isFlushed ? ", even in a flush" : ""}`, async () => {
     const size = unslicedRecordsMax + 1;
-    const prefixes = [..."abcdef"];
+    const prefixes = ["a", "b", "c", "d", "e", "f"];
     const { put, settle, publisher, versionOf } = await openFixture(prefixes.length * size);
     const putAll = (version: number) =>
       prefixes.forEach((prefix, at) => {
@@ -180,6 +184,7 @@ for (const sharesNames of [false, true])
     publisher.on("indexed", ({ key }) => (changingMax = Math.max(changingMax, changing.add(key).size)));
     publisher.on("served", (key) => changing.delete(key));
     putAll(2);
+    if (isFlushed) publisher.flush();
     await settle();
     await settle();
     assert.equal(changingMax, sharesNames ? 2 : 1);

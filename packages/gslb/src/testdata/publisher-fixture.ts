@@ -7,7 +7,7 @@ import { Peers } from "../peers/peers.ts";
 import type { DnsEndpoint, DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import { TaskScope } from "../tasks/task-scope.ts";
 import type { ChallengeSource } from "../publish/challenge-source.ts";
-import type { MemoryUse } from "../publish/change-scheduler.ts";
+import type { MemoryUse } from "../publish/memory-queue.ts";
 import { RecordProblems } from "../publish/record-problems.ts";
 import { SerialStore } from "../publish/serial-store.ts";
 import { ZonePublisher } from "../publish/zone-publisher.ts";
