@@ -325,6 +325,11 @@ export class Informer<T extends ObjectLike = KubeObject> {
     return this.#cache.get(key)?.decodeOnce();
   }
 
+  /** The resource version of a cached object. It decodes nothing. */
+  versionOf(key: string): string | undefined {
+    return this.#cache.get(key)?.resourceVersion;
+  }
+
   /**
    * Each object as JSON, as the cache had it when the iteration began. The iteration may be paused. The cache owns the bytes,
    * so copy them before pausing or asking for the next object.

@@ -12,7 +12,7 @@ test("a plain name is listed in its closest zone for as long as any object has i
     {
       publisher: index,
       servedZones: { zones },
-      gslbs: { on() {}, hasRecords: () => false, plans: new Map() },
+      gslbs: { on() {}, plans: new Map() },
       peerOnlyHosts: { on() {}, read() {} },
     } as unknown as LocalAnswersInputs,
   );

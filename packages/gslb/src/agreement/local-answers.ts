@@ -85,8 +85,8 @@ export class LocalAnswers {
 
   #read(key: string): Iterable<ZonedAnswer> {
     const { gslbs, peerOnlyHosts } = this.#inputs;
-    const peerOnly = peerOnlyHosts.read(key, gslbs.hasRecords(key));
-    if (typeof peerOnly === "object")
+    const peerOnly = peerOnlyHosts.read(key);
+    if (peerOnly !== undefined)
       return [...new Set(peerOnly.source.records.map(({ dnsName = "" }) => dnsName))].flatMap((name) => {
         const record = peerOnlyHosts.decision(name);
         if (record === undefined) return [];

@@ -2,6 +2,7 @@ import { EventRecorder } from "@meridian/controller";
 import type { Endpoint, Runtime } from "@meridian/runtime";
 import { LastingDifferences } from "../agreement/lasting-differences.ts";
 import { BudgetLedger } from "../budget/budget-ledger.ts";
+import { EndpointAdmission } from "../budget/endpoint-admission.ts";
 import { CacheBudget } from "../cache/budget/cache-budget.ts";
 import { ClusterCache } from "../cache/cluster-cache.ts";
 import { ConfigMapWatcher, type ConfigMapWatcherOptions } from "../cache/config-map-watcher.ts";
@@ -23,6 +24,7 @@ import { PeerViews } from "../peers/peer-views.ts";
 import { PeerMemory } from "../peers/peer-memory.ts";
 import { Peers } from "../peers/peers.ts";
 import { queryText } from "../peers/query-text.ts";
+import { readIndexedEndpoint } from "../publish/indexed-endpoint.ts";
 import { RecordProblems } from "../publish/record-problems.ts";
 import { serialsName, SerialStore } from "../publish/serial-store.ts";
 import { AddressCache } from "../references/addresses/address-cache.ts";
@@ -45,6 +47,7 @@ export interface Sources {
   readonly cache: ClusterCache;
   /** `undefined` if memory is not limited. */
   readonly budget: BudgetLedger | undefined;
+  readonly endpointAdmission: EndpointAdmission | undefined;
   readonly events: EventRecorder;
   readonly leadership: Leadership;
   /** The DNS endpoints of the other ready replicas. */
@@ -93,6 +96,14 @@ export function createSources(runtime: Runtime, options: OperatorOptions, tasks:
   cacheBudget?.on("charge", (bytes) => budget?.setCacheBytes(bytes));
   const { deletionGraceSeconds } = config;
   const cache = new ClusterCache(runtime, { client, tasks, budget: cacheBudget, deletionGraceSeconds });
+  const endpointAdmission =
+    budget &&
+    new EndpointAdmission({
+      ledger: budget,
+      events,
+      decode: (key) => readIndexedEndpoint(key, cache),
+      versionOf: (key) => cache.endpoints.versionOf(key),
+    });
   const watchConfigMaps = (selector: ConfigMapWatcherOptions["selector"]): ConfigMapWatcher =>
     new ConfigMapWatcher(runtime, { client, namespace, selector });
   const election = config.leaderElection
@@ -219,6 +230,7 @@ export function createSources(runtime: Runtime, options: OperatorOptions, tasks:
   return {
     cache,
     budget,
+    endpointAdmission,
     events,
     leadership,
     siblings,

@@ -1,14 +1,12 @@
 import type { KubeClient } from "@meridian/controller";
 import { isAlreadyExists, isForbidden, isNotFound, namespaceType, type Namespace } from "@meridian/kube";
 import { whileWaiting, type Runtime } from "@meridian/runtime";
-import { demandOf } from "../budget/endpoint-admission.ts";
 import { delaySecondsOf } from "../decide/traffic/failback.ts";
 import { withStoredSpelling } from "../config/dns-zones.ts";
 import type { OperatorConfig } from "../config/operator-config.ts";
 import { applyConfiguredZones, isDelegationOf } from "../delegation/configured-zones.ts";
 import { RestartSharing } from "../fleet/restart-sharing.ts";
 import { RelayServer } from "../peers/relay/relay-server.ts";
-import { readIndexedEndpoint } from "../publish/indexed-endpoint.ts";
 import { registerInitialClaims } from "../reconcile/initial-claims.ts";
 import { watchCluster } from "../reconcile/triggers.ts";
 import { renewLease } from "../replicas/renew-lease.ts";
@@ -169,7 +167,8 @@ async function registerZonesAndHosts(
   // Objects that were listed before the Gslbs that use them may have been omitted, and must be listed again.
   const isCacheComplete = (): boolean => cache.budget?.settle() !== false;
   if (!isCacheComplete()) await pollUntil(runtime, { signal, timeoutMs: relistTimeoutMs }, isCacheComplete);
-  registerStoredRecords(parts);
+  for (const key of cache.endpoints.lister.keys())
+    if (!cache.canonicalGslbs.lister.has(key)) parts.endpointAdmission?.reserve(key);
   const registered = registerInitialClaims(cache, gslbs);
   await waitAtMost(runtime, { ms: stepTimeoutMs, signal }, registered);
   peerOnlyHosts.load();
@@ -184,15 +183,6 @@ async function registerZonesAndHosts(
       await runtime.clock.sleep(pruneIntervalMs, signal);
     }
   });
-}
-
-/** The budget must know all DNSEndpoints before it admits any, or the result would depend on their order. */
-function registerStoredRecords({ cache, budget }: OperatorParts): void {
-  if (budget === undefined) return;
-  for (const key of cache.endpoints.lister.keys()) {
-    const found = cache.canonicalGslbs.lister.has(key) ? undefined : readIndexedEndpoint(key, cache);
-    if (found?.source.isOwn === false) budget.record(demandOf(found));
-  }
 }
 
 /** Answers clusters that cannot reach a peer themselves, and outside observers, until the operator stops. */
@@ -226,11 +216,7 @@ function startControllers(runtime: Runtime, parts: OperatorParts, options: Opera
   zones.enqueueAll();
   gslbs.enqueueAll();
   tasks.start("zone delegations", (signal) => zones.controller.run(signal));
-  cache.endpoints.addHandler({
-    onAdd: (object) => peerOnlyHosts.touchEndpoint(object),
-    onUpdate: (_old, object) => peerOnlyHosts.touchEndpoint(object),
-    onDelete: (object) => peerOnlyHosts.touchEndpoint(object),
-  });
+  cache.endpoints.addHandler({ onKey: ({ key }) => peerOnlyHosts.touchEndpoint(key) });
   parts.election.start("leader election", (signal) => parts.leadership.run(signal));
   const { client, config } = options;
   if (options.renewsLease === true && !config.leaderElection)
@@ -272,10 +258,11 @@ async function waitForFirstPlans(
     await pollUntil(runtime, { signal }, () => !gslbs.awaitsFirstReconcile(key));
 }
 
-/** Loads the DNSEndpoints that have no plan, starts answering, and only then delegates the zones. */
+/** Loads the remaining DNSEndpoints, starts answering, and only then delegates the zones. */
 function startServing(parts: OperatorParts): void {
   const { tasks, cache, gslbs, publisher, standings, watchdog, delegation, signing } = parts;
-  for (const key of cache.endpoints.lister.keys()) if (!gslbs.plans.has(key)) publisher.touch(key);
+  for (const key of cache.endpoints.lister.keys())
+    if (!gslbs.plans.has(key) && publisher.claimsOf(key).length === 0) publisher.touch(key);
   publisher.flush();
   publisher.open();
   tasks.start("plan large Gslbs", (signal) => gslbs.slices.run(signal));

@@ -238,16 +238,19 @@ export class ChangeScheduler {
       if (Math.max(sizeOf(found?.source), this.#index.sizeOf(key)) <= unslicedRecordsMax)
         return this.#commit(key, changes, finish(this.#prepare(key, found)));
       this.#preparing.set(key, undefined);
-      this.#slices.start(key, this.#prepareInSlices(key));
+      this.#slices.start(key, this.#prepareInSlices(key, found));
     }
     if (!isPlanned(found?.source)) this.#names.set(key, found);
     return 1;
   }
 
-  *#prepareInSlices(key: string): Steps {
+  /** @param reserved the state that memory was reserved for. The object may change again before its first slice. */
+  *#prepareInSlices(key: string, reserved: IndexedEndpoint | undefined): Steps {
     try {
-      const found = this.#options.read(key);
-      if (this.#memory.tryReserve(key)) this.#preparing.set(key, yield* this.#prepare(key, found));
+      const isOutdated = this.#dirtyObjects.has(key);
+      const found = isOutdated ? this.#options.read(key) : reserved;
+      if (!isOutdated || this.#memory.tryReserve(key))
+        this.#preparing.set(key, yield* this.#prepare(key, found));
     } catch (error) {
       this.#onFailure(key, error);
     } finally {

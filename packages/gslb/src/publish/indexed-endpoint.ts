@@ -5,7 +5,12 @@ import { annotatedSettings, parseGslbPolicy, type GslbPolicy } from "../decide/g
 import { publishedPolicyText } from "../protocol/policy-text.ts";
 import { withDeletedMark, withNamespace } from "../protocol/published-host.ts";
 import { graceOf } from "../resources/deleted-gslb.ts";
-import { isLocalDnsEndpoint, type DnsEndpoint, type DnsEndpointRecord } from "../resources/dns-endpoint.ts";
+import {
+  isLocalDnsEndpoint,
+  isPeerOnlyEndpoint,
+  type DnsEndpoint,
+  type DnsEndpointRecord,
+} from "../resources/dns-endpoint.ts";
 import type { Gslb } from "../resources/gslb.ts";
 import { omitUndefined } from "../resources/omit-undefined.ts";
 import { isGslbReference, isPredecessor } from "../resources/owner.ts";
@@ -42,6 +47,8 @@ export function readIndexedEndpoint(
   // A start reads all DNSEndpoints in one job, and `lister.get` would keep them decoded until its end.
   const object = cache.endpoints.getOnce(key);
   if (object === undefined || !isLocalDnsEndpoint(object)) return undefined;
+  // Peer-only hosts are served from their plans. An operator in another namespace may have left this object behind.
+  if (isPeerOnlyEndpoint(object)) return undefined;
   const records = object.spec?.endpoints ?? [];
   const controller = controllerOf(object);
   const gslb = cache.gslbs.lister.get(key);

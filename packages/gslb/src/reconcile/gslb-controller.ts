@@ -230,10 +230,6 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
     return this.#outdated.isBurst;
   }
 
-  hasRecords(key: string): boolean {
-    return this.#plans.served(key)?.records !== undefined;
-  }
-
   /** The planned records of a Gslb. `undefined` if there are none, in which case the stored DNSEndpoint is served. */
   read(key: string): IndexedEndpoint | undefined {
     const latest = this.#plans.served(key);

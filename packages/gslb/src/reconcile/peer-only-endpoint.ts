@@ -1,11 +1,14 @@
 import { canonicalName } from "../names/dns-name.ts";
 import type { PublishedPolicy } from "../policy/published-policy.ts";
 import { parsePublishedPolicy, publishedPolicyText } from "../protocol/policy-text.ts";
-import { localDnsTypeLabels, type DnsEndpoint, type DnsEndpointRecord } from "../resources/dns-endpoint.ts";
+import {
+  localDnsTypeLabels,
+  peerOnlyLabel,
+  type DnsEndpoint,
+  type DnsEndpointRecord,
+} from "../resources/dns-endpoint.ts";
 import { dnsEndpointType } from "../resources/resource-types.ts";
 
-/** Marks DNSEndpoints that hold peer-only hosts: hosts that peers declare and this cluster does not. */
-const peerOnlyLabel = "meridian/fleet-hosts";
 const zoneAnnotation = "meridian/zone";
 /** Set on a host's first record: the policy that peers publish for the host. */
 const policyProperty = "meridian/policy";
@@ -30,10 +33,6 @@ export function peerOnlyEndpoint(
     },
     spec: { endpoints: records },
   };
-}
-
-export function isPeerOnlyEndpoint(object: DnsEndpoint | undefined): boolean {
-  return object?.metadata.labels?.[peerOnlyLabel] !== undefined;
 }
 
 /** Reads the zone and the hosts, by canonical name, from a peer-only DNSEndpoint. */

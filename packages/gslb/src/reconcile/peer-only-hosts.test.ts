@@ -126,7 +126,7 @@ function open(server = new FakeObjects(), spelled = zone, admission?: PeerOnlyAd
     const keys = new Set([...touched, ...stored().map(({ metadata }) => `k8gb/${metadata.name}`)]);
     const records = [...keys].flatMap((key) => {
       const found = hosts.read(key);
-      return found === undefined || found === "none" ? [] : found.source.records;
+      return found === undefined ? [] : found.source.records;
     });
     const own = records.filter(({ dnsName }) => dnsName === host);
     return own.length === 0 ? "denied" : own.flatMap(({ targets }) => targets ?? []).join(" ") || "nothing";
@@ -244,7 +244,7 @@ test("a host that moves to a new child zone is in only one DNSEndpoint", async (
   fixture.zones.push(`sub.${zone}`);
   fixture.hosts.touchAll();
   await fixture.advance();
-  const nonEmpty = [...fixture.touched].filter((key) => fixture.hosts.read(key) !== "none");
+  const nonEmpty = [...fixture.touched].filter((key) => fixture.hosts.read(key) !== undefined);
   assert.equal(nonEmpty.length, 1);
   assert.equal(fixture.answer(host), "nothing");
 });

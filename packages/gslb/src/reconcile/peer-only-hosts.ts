@@ -1,6 +1,6 @@
 import { EventEmitter } from "node:events";
 import { Controller, type ControllerMeter } from "@meridian/controller";
-import { deepEqual, objectKey } from "@meridian/kube";
+import { deepEqual } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
 import type { PeerOnlyAdmission } from "../budget/peer-only-admission.ts";
 import type { DecisionRecord } from "../decide/decision-record.ts";
@@ -14,14 +14,14 @@ import type { Peers } from "../peers/peers.ts";
 import { hasHostReport } from "../protocol/host-report.ts";
 import type { ReportCipher } from "../protocol/sealed-report.ts";
 import type { IndexedEndpoint } from "../publish/indexed-endpoint.ts";
-import type { DnsEndpoint, DnsEndpointRecord } from "../resources/dns-endpoint.ts";
+import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import type { HostStates } from "../standing/host-states.ts";
 import type { SlicedWork } from "../tasks/sliced-work.ts";
 import { unslicedHostsMax, type Steps } from "../tasks/steps.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 import { groupBy } from "../text/group-by.ts";
 import { PeerDeclarations, type PeerDeclarationsOptions } from "./peer-declarations.ts";
-import { isPeerOnlyEndpoint, withPolicy, type StoredPeerOnlyHost } from "./peer-only-endpoint.ts";
+import { withPolicy, type StoredPeerOnlyHost } from "./peer-only-endpoint.ts";
 import {
   firstShardOf,
   PeerOnlyShards,
@@ -247,10 +247,8 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
   }
 
   /** Called for every DNSEndpoint event. Enqueues a peer-only DNSEndpoint that differs from the plan. */
-  touchEndpoint(object: DnsEndpoint): void {
-    const key = objectKey(object.metadata);
-    const isOurs = isPeerOnlyEndpoint(object) || this.#shards.has(key);
-    if (!isOurs) return;
+  touchEndpoint(key: string): void {
+    if (!this.#shards.mayBeShard(key)) return;
     this.#options.admission?.setStored(key, this.#shards.storedHostsOf(key));
     if (!this.#shards.isUpToDate(key)) this.controller.enqueue(key);
   }
@@ -274,8 +272,8 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
   }
 
   /** See `PeerOnlyShards.read`. */
-  read(key: string, isOfGslb = false): IndexedEndpoint | "none" | undefined {
-    return this.#shards.read(key, isOfGslb);
+  read(key: string): IndexedEndpoint | undefined {
+    return this.#shards.read(key);
   }
 
   /** @returns the stored hosts that may be served, by zone */

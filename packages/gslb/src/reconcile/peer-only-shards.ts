@@ -6,11 +6,11 @@ import { textHash } from "../decide/text-hash.ts";
 import type { PublishedPolicy } from "../policy/published-policy.ts";
 import { canonicalName } from "../names/dns-name.ts";
 import type { IndexedEndpoint } from "../publish/indexed-endpoint.ts";
-import type { DnsEndpoint, DnsEndpointRecord } from "../resources/dns-endpoint.ts";
+import { isPeerOnlyEndpoint, type DnsEndpoint, type DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import { dnsEndpointType } from "../resources/resource-types.ts";
 import { withDecisions } from "../status/decision-annotation.ts";
 import { EndpointClient } from "../status/endpoint-client.ts";
-import { peerOnlyEndpoint, isPeerOnlyEndpoint, storedPeerOnlyHosts } from "./peer-only-endpoint.ts";
+import { peerOnlyEndpoint, storedPeerOnlyHosts } from "./peer-only-endpoint.ts";
 
 export interface PeerOnlyShardsOptions {
   readonly client: Pick<KubeClient, "get" | "create" | "update" | "delete">;
@@ -29,6 +29,7 @@ export interface PeerOnlyHost {
 
 export type StoredShard = ReturnType<typeof storedPeerOnlyHosts> & { readonly key: string };
 
+const namePrefix = "meridian-fleet-";
 /** Later than any real creation time, so that every other object wins a conflict over a name. */
 const youngest = "9999-12-31T23:59:59Z";
 /** DNSEndpoints per zone, until one is full. Sharding keeps each write small. */
@@ -61,6 +62,16 @@ export class PeerOnlyShards {
     return this.#shards.has(key);
   }
 
+  /** Also true for a deleted one, and for one that an operator in another namespace has left behind. */
+  mayBeShard(key: string): boolean {
+    if (this.has(key)) return true;
+    const { namespace, name } = parseObjectKey(key);
+    // This saves decoding the tenants' DNSEndpoints.
+    if (namespace !== this.#options.namespace && !name.startsWith(namePrefix)) return false;
+    const object = this.#options.endpoints.get(key);
+    return object === undefined || isPeerOnlyEndpoint(object);
+  }
+
   hostsOf(key: string): Iterable<string> {
     return this.#shards.get(key) ?? [];
   }
@@ -87,7 +98,7 @@ export class PeerOnlyShards {
 
   /** A host stays where it is stored, so that a restart rewrites nothing. A full shard overflows into further ones. */
   choose(zone: string, host: string, storedKey: string | undefined): string {
-    const prefix = `${this.#options.namespace}/meridian-fleet-${textHash(zone).toString(16)}-`;
+    const prefix = `${this.#options.namespace}/${namePrefix}${textHash(zone).toString(16)}-`;
     const hasRoom = (key: string): boolean => (this.#shards.get(key)?.size ?? 0) < hostsPerShardMax;
     if (storedKey?.startsWith(prefix) === true && hasRoom(storedKey)) return storedKey;
     let index = firstShardOf(host);
@@ -95,17 +106,11 @@ export class PeerOnlyShards {
     return `${prefix}${index}`;
   }
 
-  /**
-   * The planned records of a peer-only DNSEndpoint, stored or not: `none` if empty, `undefined` for other objects.
-   *
-   * @param isOfGslb whether a Gslb has records under this key, which saves decoding its DNSEndpoint
-   */
-  read(key: string, isOfGslb: boolean): IndexedEndpoint | "none" | undefined {
-    const { endpoints, namespace } = this.#options;
-    if (!key.startsWith(`${namespace}/`)) return undefined;
-    if (!this.#shards.has(key) && (isOfGslb || !isPeerOnlyEndpoint(endpoints.get(key)))) return undefined;
+  /** The planned records of a peer-only DNSEndpoint, stored or not. `undefined` if there are none. */
+  read(key: string): IndexedEndpoint | undefined {
+    const { endpoints } = this.#options;
     const records = this.#recordsOf(key);
-    if (records.length === 0) return "none";
+    if (records.length === 0) return undefined;
     const desired = (): DnsEndpoint => this.#desired(key, records);
     return {
       source: { key, since: youngest, isOwn: false, isPeerOnly: true, records },

@@ -15,7 +15,6 @@ import { endpointCounts, endpointSummary, readyEndpoints, readyNodes } from "../
 import type { ZoneDelegationController } from "../delegation/zone-delegation-controller.ts";
 import type { ZonePublisher } from "../publish/zone-publisher.ts";
 import type { SlicePart } from "../references/reference-source.ts";
-import type { DnsEndpoint } from "../resources/dns-endpoint.ts";
 import { ownAnnotations } from "../resources/gslb-annotations.ts";
 import { ingressObjects, serviceObjects, type ObjectKind } from "../resources/object-kind.ts";
 import { isGslbReference } from "../resources/owner.ts";
@@ -68,18 +67,16 @@ function watchGslbs({ cache, gslbs }: TriggerTargets): void {
 }
 
 function watchEndpoints({ cache, gslbs, publisher }: TriggerTargets): void {
-  const enqueue = (object: DnsEndpoint, isDeleted: boolean): void => {
-    const key = objectKey(object.metadata);
-    const gslb = cache.gslbs.lister.get(key);
-    if (gslb === undefined) return publisher.enqueue(key);
-    publisher.touch(key);
-    if (isDeleted) gslbs.controller.enqueue(key);
-    else gslbs.stored.checkEndpoint(gslb, object);
-  };
   cache.endpoints.addHandler({
-    onAdd: (object) => enqueue(object, false),
-    onUpdate: (_old, object) => enqueue(object, false),
-    onDelete: (object) => enqueue(object, true),
+    // By key, because `onUpdate` would also decode the previous version.
+    onKey({ key, event, initial }) {
+      const gslb = cache.gslbs.lister.get(key);
+      if (gslb === undefined) return publisher.enqueue(key);
+      publisher.touch(key);
+      const stored = event === "delete" || initial ? undefined : cache.endpoints.lister.get(key);
+      if (stored === undefined) gslbs.controller.enqueue(key);
+      else gslbs.stored.checkEndpoint(gslb, stored);
+    },
   });
 }
 

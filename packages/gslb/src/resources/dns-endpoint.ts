@@ -33,3 +33,10 @@ export function isLocalDnsEndpoint(object: KubeObject): boolean {
   const labels = object.metadata.labels ?? {};
   return labels[dnsTypeLabel] === "local" || labels[legacyDnsTypeLabel] === "local";
 }
+
+/** Marks DNSEndpoints that hold peer-only hosts: hosts that peers declare and this cluster does not. */
+export const peerOnlyLabel = "meridian/fleet-hosts";
+
+export function isPeerOnlyEndpoint(object: DnsEndpoint | undefined): boolean {
+  return object?.metadata.labels?.[peerOnlyLabel] !== undefined;
+}

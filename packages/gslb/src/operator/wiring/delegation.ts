@@ -19,7 +19,7 @@ import { canonicalName } from "../../names/dns-name.ts";
 import { localTargetsZone, nameServerName, type ZonePair } from "../../names/zone-names.ts";
 import type { Instrumentation } from "../../observability/instrumentation.ts";
 import { lookUpAddresses } from "../../references/addresses/address-cache.ts";
-import { dnsTypeLabel, type DnsEndpoint } from "../../resources/dns-endpoint.ts";
+import { dnsTypeLabel } from "../../resources/dns-endpoint.ts";
 import { ingressObjects } from "../../resources/object-kind.ts";
 import type { TaskScope } from "../../tasks/task-scope.ts";
 import type { OperatorOptions } from "../options.ts";
@@ -200,16 +200,17 @@ function watchNameServerDrains({ fleet, servedZones }: Inputs, zones: ZoneDelega
 
 /** Reconciles at once when a delegation's DNSEndpoint is edited or deleted. */
 function watchDelegations(cache: ClusterCache, zones: ZoneDelegationController, namespace: string): void {
-  const wake = ({ metadata }: DnsEndpoint): void => {
-    const isOurs =
-      metadata.namespace === namespace && metadata.labels?.[dnsTypeLabel] === delegationLabels[dnsTypeLabel];
-    if (isOurs) zones.enqueueAll();
-  };
+  const generations = new Map<string, number | undefined>();
   cache.endpoints.addHandler({
-    onUpdate: (old, now) => {
-      if (old.metadata.generation !== now.metadata.generation) wake(now);
+    // By key, so that the DNSEndpoints of other namespaces are not decoded.
+    onKey({ key, event }) {
+      if (!key.startsWith(`${namespace}/`)) return;
+      const metadata = event === "delete" ? undefined : cache.endpoints.getOnce(key)?.metadata;
+      if (metadata !== undefined && metadata.labels?.[dnsTypeLabel] === delegationLabels[dnsTypeLabel]) {
+        if (event === "update" && metadata.generation !== generations.get(key)) zones.enqueueAll();
+        generations.set(key, metadata.generation);
+      } else if (generations.delete(key)) zones.enqueueAll();
     },
-    onDelete: wake,
   });
 }
 

@@ -1,9 +1,7 @@
 import type { Runtime } from "@meridian/runtime";
-import { EndpointAdmission } from "../../budget/endpoint-admission.ts";
 import { OccupiedMemory } from "../../budget/occupied-memory.ts";
 import { readIndexedEndpoint, type IndexedEndpoint } from "../../publish/indexed-endpoint.ts";
 import { ZonePublisher } from "../../publish/zone-publisher.ts";
-import { isPeerOnlyEndpoint } from "../../reconcile/peer-only-endpoint.ts";
 import type { TaskScope } from "../../tasks/task-scope.ts";
 import type { OperatorOptions } from "../options.ts";
 import type { Sources } from "../sources.ts";
@@ -15,7 +13,15 @@ interface Inputs
   extends
     Pick<
       Sources,
-      "cache" | "budget" | "events" | "peers" | "members" | "servedZones" | "recordProblems" | "serials"
+      | "cache"
+      | "budget"
+      | "endpointAdmission"
+      | "events"
+      | "peers"
+      | "members"
+      | "servedZones"
+      | "recordProblems"
+      | "serials"
     >,
     Reconcilers {
   readonly tasks: TaskScope;
@@ -29,20 +35,14 @@ export function assemblePublisher(
   inputs: Inputs,
 ): ZonePublisher {
   const { config, authority, dnsClient } = options;
-  const { cache, peers, servedZones, gslbs, peerOnlyHosts } = inputs;
-  const admission = inputs.budget && new EndpointAdmission(inputs.budget, inputs.events);
-  const readStored = (key: string): IndexedEndpoint | undefined => {
-    const found = readIndexedEndpoint(key, cache);
-    // An operator in another namespace may have left peer-only records behind.
-    return isPeerOnlyEndpoint(found?.object) ? undefined : found;
-  };
+  const { cache, endpointAdmission, peers, servedZones, gslbs, peerOnlyHosts } = inputs;
   // Planned records take precedence over the stored DNSEndpoint, which is written later.
   const read = (key: string): IndexedEndpoint | undefined => {
-    const peerOnly = peerOnlyHosts.read(key, gslbs.hasRecords(key));
-    const planned = peerOnly === "none" ? undefined : (peerOnly ?? gslbs.read(key));
-    const stored = peerOnly === undefined && planned === undefined ? readStored(key) : undefined;
-    const admitted = admission === undefined ? stored : admission.admit(key, stored);
-    return planned ?? admitted;
+    const planned = peerOnlyHosts.read(key) ?? gslbs.read(key);
+    if (planned === undefined)
+      return endpointAdmission === undefined ? readIndexedEndpoint(key, cache) : endpointAdmission.read(key);
+    endpointAdmission?.release(key);
+    return planned;
   };
   const challenges = assembleChallenges(runtime, config, inputs);
   const publisher = new ZonePublisher(runtime, {
