@@ -1,4 +1,3 @@
-import { parseObjectKey } from "@meridian/kube";
 import type { HeartbeatReport } from "../peers/peer-monitor-state.ts";
 import type { BalancerReadings, PeerReading } from "./metric-sources.ts";
 import type { ScrapedMetric, ScrapedMetrics } from "./scraped-metric.ts";
@@ -10,7 +9,7 @@ const syncModes: Readonly<Record<PeerReading["mode"], string>> = {
 };
 const states: readonly HeartbeatReport["status"][] = ["alive", "suspect", "dead", "restarting", "unknown"];
 
-/** The metrics that k8gb lacks, except those of each Gslb. */
+/** The metrics that k8gb lacks, except those with series per object. */
 export const fleetMetrics: ScrapedMetrics = {
   meridian_peer_up: perPeer(
     "1 if the peer is reachable for the zone, directly or through another cluster.",
@@ -134,26 +133,6 @@ export const fleetMetrics: ScrapedMetrics = {
     collect({ budget, cacheBudget }, add) {
       if (budget !== undefined) add({ budget: "records" }, budget.usedBytes);
       if (cacheBudget !== undefined) add({ budget: "cache" }, cacheBudget.usedBytes);
-    },
-  },
-  meridian_budget_refused: {
-    help: "1 for each object that is not served in full, by the limit that it exceeds: object, namespace, total or cache. For cache, only the first ignored object of each namespace is listed. The kind Zone stands for hosts that only peers declare.",
-    labelNames: ["kind", "namespace", "name", "limit"],
-    collect({ budget, cacheBudget }, add) {
-      for (const { kind, namespace, name, limit } of [budget, cacheBudget].flatMap(
-        (each) => each?.refused ?? [],
-      ))
-        add({ kind, namespace, name, limit }, 1);
-    },
-  },
-  meridian_dnsendpoint_refused_names: {
-    help: "The names of a DNSEndpoint that have invalid, oversized or conflicting records. Absent if there are none. Its RecordRefused events give the reasons.",
-    labelNames: ["namespace", "name"],
-    collect({ refusedNames = [] }, add) {
-      for (const [key, count] of refusedNames) {
-        const { namespace = "", name } = parseObjectKey(key);
-        add({ namespace, name }, count);
-      }
     },
   },
   meridian_acme_challenges: {

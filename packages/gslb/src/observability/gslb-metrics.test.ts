@@ -359,19 +359,18 @@ test("a scrape also yields within one large Gslb", async () => {
   large.plans.set("demo/large", { plan: plan({ health: Object.fromEntries(hosts) }) });
   const series = 'k8gb_gslb_service_status_num{namespace="demo",name="large",status="Healthy"}';
   assert.equal(await value(large, series), 3_000);
-  assert.equal(pauses, 10);
+  // Each of the four metrics per host pauses after every 600 hosts.
+  assert.equal(pauses, 20);
 });
 
 test("a scrape is streamed in small parts that add up to the registry's text", async () => {
-  let pauses = 0;
-  const large = fixture(undefined, () => void (pauses += 1));
+  const large = fixture();
   const hosts = Array.from(
     { length: 3_000 },
     (_, index) => [`h${index}.example.com`, ["192.0.2.1"]] as const,
   );
   large.plans.set("demo/large", { plan: plan({ endpoints: Object.fromEntries(hosts) }) });
   const whole = await large.text();
-  const pausesOfOneIteration = pauses;
 
   const clock = { monotonicMs: () => 0 } as Clock;
   const handler = metricsHandler({ registry: streamedMetrics(large.registry, clock), ready: () => true });
@@ -381,7 +380,21 @@ test("a scrape is streamed in small parts that add up to the registry's text", a
   assert.deepEqual([status, headers["content-type"]], [200, large.registry.contentType]);
   assert.equal(Buffer.concat(parts).toString(), whole);
   assert.ok(Math.max(...parts.map(({ length }) => length)) < whole.length / 10);
-  assert.equal(pauses, 2 * pausesOfOneIteration);
+});
+
+test("a scrape reads a plan only when the client is ready for its series, and pauses by time", async () => {
+  const { plans, registry } = fixture();
+  for (let at = 0; at < 200; at++) plans.set(`demo/app-${at}`, { plan: plan() });
+  let [nowMs, pauses, text] = [0, 0, ""];
+  const clock = { monotonicMs: () => nowMs, sleep: async (_ms: number) => void pauses++ } as Clock;
+  let partCount = 0;
+  for await (const part of await streamedMetrics(registry, clock).parts!()) {
+    if (part.includes('name="app-0"')) plans.delete("demo/app-199");
+    text += part;
+    nowMs += 5;
+    assert.equal(pauses, partCount++);
+  }
+  assert.deepEqual([text.includes('name="app-198"'), text.includes('name="app-199"')], [true, false]);
 });
 
 const optInSeries: readonly (readonly [family: string, labels: string, count: number, Scenario])[] = [

@@ -1,7 +1,8 @@
 import { Gauge, Histogram, type Registry } from "prom-client";
 import { fleetMetrics } from "./fleet-metrics.ts";
 import type { BalancerReadings } from "./metric-sources.ts";
-import { registerPerGslbMetrics } from "./per-gslb-metrics.ts";
+import { perObjectMetrics } from "./per-object-metrics.ts";
+import { registerStreamedMetrics } from "./streamed-metrics.ts";
 import { registerScraped, type ScrapedMetric, type ScrapedMetrics } from "./scraped-metric.ts";
 
 /** Build information for `k8gb_runtime_info`. */
@@ -50,7 +51,7 @@ export function registerGslbMetrics(
   program: ProgramVersion,
 ): void {
   const registers = [registry];
-  registerPerGslbMetrics(registry, readings);
+  registerStreamedMetrics(registry, readings, perObjectMetrics);
   new Gauge({
     name: "k8gb_runtime_info",
     help: "Build information; always 1. The go_version label holds the Node.js version.",
