@@ -83,3 +83,11 @@ test("handlers get the object that the filter saw, and a large one only after a 
   stopping.abort(new Error("stopped"));
   await clock.outcome(running);
 });
+
+test("objects that are indexed during a restore do not stay decoded", () => {
+  const { informer } = open();
+  const indexed = informer.addSummaries("whole", (object) => object);
+  informer.restore([configMap("a", "admit")]);
+  assert.deepEqual(informer.getOnce("demo/a"), indexed.get("demo/a"));
+  assert.notEqual(informer.getOnce("demo/a"), indexed.get("demo/a"));
+});

@@ -5,7 +5,7 @@ import type { ReflectorTarget } from "../reflector/reflector-options.ts";
 import type { CacheFilter } from "./cache-filter.ts";
 import type { Change } from "./delivery.ts";
 import type { RawCache } from "./raw-cache.ts";
-import type { RawObject } from "./raw-object.ts";
+import type { DecodeMethod, RawObject } from "./raw-object.ts";
 
 export interface CachePartitionOptions<T> {
   /** If absent, the partition is the whole cache. */
@@ -131,7 +131,7 @@ export class CachePartition<T extends ObjectLike> implements ReflectorTarget {
       if (before?.isStateOf(reading) === true) return;
       const after = this.#cache.keep(reading, before?.key);
       if (!this.#admit(after, true, "decode")) return;
-      this.#cache.put(after.key, after);
+      this.#cache.put(after.key, after, "decode");
       this.#options.onChanges([{ key: after.key, before, after }]);
     } else {
       this.#options.filter?.onDelete(key);
@@ -158,9 +158,8 @@ export class CachePartition<T extends ObjectLike> implements ReflectorTarget {
    * If the filter refuses an object, its other versions are evicted too.
    *
    * @param isNew whether only the caller holds it
-   * @param read `decode` if handlers are about to read it too
    */
-  #admit(object: RawObject<T>, isNew: boolean, read: "decode" | "decodeOnce" = "decodeOnce"): boolean {
+  #admit(object: RawObject<T>, isNew: boolean, read: DecodeMethod = "decodeOnce"): boolean {
     const { filter } = this.#options;
     if (filter === undefined) return true;
     let isAdmitted = true;

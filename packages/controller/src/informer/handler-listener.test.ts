@@ -30,3 +30,28 @@ test("a large object is not decoded again if garbage is collected while its deli
   assert.equal(parse.mock.callCount(), 0);
   assert.deepEqual(delivered, large);
 });
+
+test("a long queue of small objects is delivered with a yield after every 256 KiB", async () => {
+  const arena = new SlabArena<object>((value) => value);
+  const changes = [..."abcdef"].map((name) => ({
+    key: name,
+    before: undefined,
+    after: arena.put(readingOf({ metadata: { name }, data: "x".repeat(100_000) }), name),
+  }));
+  let steps = "";
+  const after = (_ms: number, callback: () => void) => {
+    steps += ".";
+    callback();
+    return () => {};
+  };
+  const options = {
+    clock: { after },
+    objects: arena,
+    stopped: false,
+    onError: assert.ifError,
+    onRemove() {},
+  };
+  new HandlerListener({ onKey: ({ key }) => void (steps += key) }, options).change(changes);
+  await new Promise(setImmediate);
+  assert.equal(steps, "ab..cde..f");
+});

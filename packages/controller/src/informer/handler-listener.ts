@@ -155,10 +155,16 @@ export class HandlerListener<T> implements HandlerRegistration {
     }
     this.#initial = [];
     this.#initialAt = 0;
+    let bytes = 0;
     // Map iteration also visits entries added during the loop.
     for (const key of this.#queue.keys()) {
       const { before, after } = this.#queue.get(key)!;
-      if (isLarge(before) || isLarge(after)) await this.#yieldKeeping([before, after]);
+      // A relist can queue many objects, and those that are decoded stay in memory until the next yield.
+      bytes += Math.max(before?.length ?? 0, after?.length ?? 0);
+      if (bytes > largeObjectBytes) {
+        bytes = 0;
+        await this.#yieldKeeping([before, after]);
+      }
       if (this.#stopped || this.#removed) return;
       const pending = this.#queue.get(key)!;
       this.#queue.delete(key);
@@ -313,11 +319,7 @@ export class HandlerListener<T> implements HandlerRegistration {
 
 /** Decodes a replaced or deleted version. A large one is decoded once for all handlers. */
 function decodePast<T>(object: RawObject<T>): T {
-  return isLarge(object) ? object.decode() : object.decodeOnce();
-}
-
-function isLarge(object: RawObject<unknown> | undefined): boolean {
-  return object !== undefined && object.length > largeObjectBytes;
+  return object.length > largeObjectBytes ? object.decode() : object.decodeOnce();
 }
 
 function initialPending<T>(after: RawObject<T>): Pending<T> {

@@ -1,7 +1,7 @@
 import { ControllerError } from "../controller-error.ts";
 import type { IndexFunction, Lister } from "./lister.ts";
 import { ObjectIndex } from "./object-index.ts";
-import type { RawObject } from "./raw-object.ts";
+import type { DecodeMethod, RawObject } from "./raw-object.ts";
 
 /** Called when an index function throws. The object is left out of that index. */
 export type OnIndexError = (error: unknown, about: { readonly index: string; readonly key: string }) => void;
@@ -110,10 +110,10 @@ export class ObjectStore<T> implements Lister<T> {
     if (this.#views.length > 0) this.#fill(this.#views);
   }
 
-  put(key: string, object: RawObject<T>): void {
+  put(key: string, object: RawObject<T>, read: DecodeMethod = "decodeOnce"): void {
     this.#objects.set(key, object);
     this.#namespaces?.put(key, key);
-    this.#update(this.#views, key, () => object.decode());
+    this.#update(this.#views, key, () => object[read]());
   }
 
   delete(key: string): void {

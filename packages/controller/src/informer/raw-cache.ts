@@ -10,7 +10,7 @@ import { compactVersion, readingOf, type ObjectReading } from "../client/object-
 import { JsonManagedFieldsRemover, dropManagedFields } from "./managed-fields.ts";
 import { ObjectStore, type OnIndexError } from "./object-store.ts";
 import { SlabArena } from "./slab-arena.ts";
-import type { CompleteObject, OnMalformed, RawObject } from "./raw-object.ts";
+import type { CompleteObject, DecodeMethod, OnMalformed, RawObject } from "./raw-object.ts";
 
 export interface RawCacheOptions<T> {
   readonly type: ResourceType;
@@ -60,8 +60,8 @@ export class RawCache<T extends ObjectLike> {
     return this.store.raw(key);
   }
 
-  put(key: string, object: RawObject<T>): void {
-    this.store.put(key, object);
+  put(key: string, object: RawObject<T>, read?: DecodeMethod): void {
+    this.store.put(key, object, read);
   }
 
   delete(key: string): void {

@@ -21,6 +21,9 @@ export type CompleteObject = (value: unknown) => unknown;
 /** Called when an object's bytes first turn out to be invalid JSON. Validating on arrival would cost as much as decoding. */
 export type OnMalformed = (error: ControllerError, object: RawObject<unknown>) => void;
 
+/** `decode` suits an object that is about to be read again, and `decodeOnce` one of many that are read in one job. */
+export type DecodeMethod = "decode" | "decodeOnce";
+
 /** Objects whose bytes are invalid JSON. A set, because a field would enlarge every object. */
 const malformed = new WeakSet<RawObject<unknown>>();
 
