@@ -23,3 +23,12 @@ test("the ports of an EndpointSlice count from the ninth", () => {
     bytesOf("EndpointSlice", { ports: names(count).map((name) => ({ name })) });
   assert.deepEqual([8, 9].map(ofSlice), [600, 664]);
 });
+
+test("a numeric key counts as eight more values, unlike other digits", () => {
+  const ofJson = (json: string) =>
+    cacheDemandOf({ apiVersion: "v1", kind: "Route", metadata: {} }, Buffer.from(json), {
+      kind: "Route",
+      peerCount: 0,
+    }).bytes;
+  assert.deepEqual(['{"34":""}', '{"v4":"34"}', '{"a":"12:00"}'].map(ofJson), [744, 616, 616]);
+});

@@ -14,7 +14,11 @@ const entryBytes = 600;
 const gslbFactor = 3;
 /** The plan and status of a Gslb that serves nothing. The record budget counts those of the others. */
 const idleGslbBytes = 12_000;
-const [comma, brace] = [",".charCodeAt(0), "{".charCodeAt(0)];
+/** V8 stores a numeric key in an array with gaps, which costs as much as this many values. */
+const numericKeyValues = 8;
+const codeOf = (character: string): number => character.charCodeAt(0);
+const [comma, brace, colon, quote] = [codeOf(","), codeOf("{"), codeOf(":"), codeOf('"')];
+const [zero, nine] = [codeOf("0"), codeOf("9")];
 
 /** Estimates the memory of an object in an informer cache. */
 export function cacheDemandOf(
@@ -57,8 +61,17 @@ function indexBytes(object: KubeObject, kind: string): number {
 /** Ordinary JSON has about one value per 16 bytes. Denser JSON is charged per value, because decoding it costs more. */
 function jsonBytes(json: Uint8Array): number {
   let values = 0;
-  for (let at = 0; at < json.length; at++) if (json[at] === comma || json[at] === brace) values++;
+  for (let at = 0; at < json.length; at++)
+    if (json[at] === comma || json[at] === brace) values++;
+    else if (json[at] === colon && followsNumericKey(json, at)) values += numericKeyValues;
   return Math.max(json.length, 16 * values);
+}
+
+function followsNumericKey(json: Uint8Array, colonAt: number): boolean {
+  if (json[colonAt - 1] !== quote) return false;
+  let at = colonAt - 2;
+  while (json[at]! >= zero && json[at]! <= nine) at--;
+  return json[at] === quote;
 }
 
 function servedBy(gslb: Gslb, peerCount: number): CacheDemand["served"] {
