@@ -1,12 +1,13 @@
 import type { Informer, InformerHandler, Lister } from "@meridian/controller";
 import { objectKey } from "@meridian/kube";
+import { getOrInsert } from "@meridian/runtime/internal";
 import type { Gslb } from "../resources/gslb.ts";
 import { isMigrated } from "../resources/legacy-gslb.ts";
 import type { OptionalInformer } from "./optional-informer.ts";
 
 export interface GslbGroups {
   readonly canonical: Pick<Informer<Gslb>, "lister" | "addHandler">;
-  readonly legacy: Pick<OptionalInformer<Gslb>, "get" | "list" | "addHandler" | "state">;
+  readonly legacy: Pick<OptionalInformer<Gslb>, "get" | "informer" | "addHandler" | "state">;
 }
 
 /**
@@ -18,6 +19,8 @@ export class EffectiveGslbs {
   readonly lister: Pick<Lister<Gslb>, "get" | "list" | "keys" | "size">;
   readonly #groups: GslbGroups;
   readonly #handlers: InformerHandler<Gslb>[] = [];
+  /** By legacy informer. It saves decoding every legacy Gslb whenever all keys are needed. */
+  readonly #unmigrated = new WeakMap<Informer<Gslb>, ReadonlyMap<string, true>>();
 
   constructor(groups: GslbGroups) {
     this.#groups = groups;
@@ -26,16 +29,16 @@ export class EffectiveGslbs {
       ...canonical.lister.list(namespace),
       ...this.#legacy(namespace),
     ];
-    const legacyInEffect = (): readonly Gslb[] => this.#legacy();
+    const legacyKeys = (): readonly string[] => this.#legacyKeys();
     this.lister = {
       get: (key) => canonical.lister.get(key) ?? inEffect(legacy.get(key)),
       list,
       *keys() {
         yield* canonical.lister.keys();
-        for (const { metadata } of legacyInEffect()) yield objectKey(metadata);
+        yield* legacyKeys();
       },
       get size() {
-        return canonical.lister.size + legacyInEffect().length;
+        return canonical.lister.size + legacyKeys().length;
       },
     };
     this.#watchLegacy();
@@ -88,10 +91,19 @@ export class EffectiveGslbs {
   }
 
   #legacy(namespace?: string): readonly Gslb[] {
+    return this.#legacyKeys()
+      .filter((key) => namespace === undefined || key.startsWith(`${namespace}/`))
+      .map((key) => this.#groups.legacy.get(key)!);
+  }
+
+  #legacyKeys(): readonly string[] {
     const { canonical, legacy } = this.#groups;
-    return legacy
-      .list(namespace)
-      .filter((gslb) => !isMigrated(gslb) && !canonical.lister.has(objectKey(gslb.metadata)));
+    const { informer } = legacy;
+    if (informer === undefined) return [];
+    const unmigrated = getOrInsert(this.#unmigrated, informer, () =>
+      informer.addSummaries<true>("unmigrated", (gslb) => (isMigrated(gslb) ? undefined : true)),
+    );
+    return [...unmigrated.keys()].filter((key) => !canonical.lister.has(key));
   }
 }
 

@@ -68,7 +68,7 @@ export class AnnotatedIngressController {
           keysOf: (gslb) => {
             const key = objectKey(gslb.metadata);
             const isGenerated = controllerOf(gslb)?.kind === "Ingress";
-            return isGenerated || isAnnotated(cache.ingresses.lister.get(key)) ? [key] : [];
+            return isGenerated || isAnnotated(cache.ingresses.getOnce(key)) ? [key] : [];
           },
           // Annotations do not change the generation, and a reconcile may have seen outdated ones in the cache.
           predicate: {

@@ -78,9 +78,10 @@ export class LegacyMigrationController {
   start(): void {
     const { canonicalGslbs, legacyGslbs: legacy, endpoints, ingresses, optional } = this.#options.cache;
     // Do not repeat the event for an already migrated Gslb at every startup.
-    for (const gslb of legacy.list())
-      if (isMigrated(gslb) && canonicalGslbs.lister.has(objectKey(gslb.metadata)))
-        this.#lastEvents.set(objectKey(gslb.metadata), eventKeyOf("replaced", gslb));
+    for (const key of legacy.informer?.lister.keys() ?? []) {
+      const gslb = canonicalGslbs.lister.has(key) ? legacy.informer?.getOnce(key) : undefined;
+      if (gslb !== undefined && isMigrated(gslb)) this.#lastEvents.set(key, eventKeyOf("replaced", gslb));
+    }
     this.enqueueAll();
     optional.onChange((kind, { old, now }) => {
       if (kindName(kind) === kindName(legacyGslbs) && !sameRelevantFields(old, now))
@@ -95,8 +96,8 @@ export class LegacyMigrationController {
   }
 
   enqueueAll(): void {
-    for (const { metadata } of this.#options.cache.legacyGslbs.list())
-      this.controller.enqueue(objectKey(metadata));
+    for (const key of this.#options.cache.legacyGslbs.informer?.lister.keys() ?? [])
+      this.controller.enqueue(key);
   }
 
   async #reconcile(key: string, signal: AbortSignal): Promise<ReconcileResult> {
