@@ -28,6 +28,7 @@ const document = {
   bytesMax: 2 ** 28,
   schema: objectOf<Snapshot>({ owner: recordOf(v.string()), confirmedAt: time, caches: recordOf(strings) }),
 };
+const firstLineBytes = 65;
 const pageBytes = 256 * 1024;
 /** If the clock was set back further than this, the snapshot's age is unknown. */
 const clockStepSecondsMax = 60;
@@ -35,7 +36,11 @@ const clockStepSecondsMax = 60;
 /** The file has two lines: the SHA-256 of the second, and the snapshot as JSON. */
 export function encodeSnapshot(snapshot: Snapshot): Uint8Array {
   const text = JSON.stringify({ format: document.format, ...snapshot });
-  return Buffer.from(`${checksum(text)}\n${text}`);
+  // Hashing the text, or joining it with the first line, would each copy it.
+  const file = Buffer.alloc(firstLineBytes + Buffer.byteLength(text));
+  file.write(text, firstLineBytes);
+  file.write(`${checksum(file.subarray(firstLineBytes))}\n`);
+  return file;
 }
 
 /** @returns the snapshot, or why it must not be used. The reason quotes no object, since some are Secrets. */
@@ -52,10 +57,6 @@ export function decodeSnapshot(bytes: Uint8Array, expected: SnapshotExpectation)
   if (ageSeconds > maxAgeSeconds)
     return `it is ${ageSeconds} s old, and MERIDIAN_SNAPSHOT_MAX_AGE_SECONDS is ${maxAgeSeconds}`;
   return snapshot;
-}
-
-export function sizeOf(pages: readonly Page[]): number {
-  return pages.reduce((sum, page) => sum + page.length, 0);
 }
 
 /** Packs JSON-encoded objects into pages. Each object is copied, because an informer reuses its bytes. */
@@ -80,6 +81,6 @@ export function* fromPages(pages: readonly Page[]): Generator<unknown> {
     yield* JSON.parse(inflateSync(Buffer.from(page, "base64")).toString()) as readonly unknown[];
 }
 
-function checksum(text: string): string {
+function checksum(text: string | Uint8Array): string {
   return createHash("sha256").update(text).digest("hex");
 }

@@ -43,3 +43,27 @@ test("the writer yields to the event loop between pages, and the file has all ob
   assert.ok(typeof snapshot === "object");
   assert.deepEqual([...fromPages(snapshot.caches["large"]!)], objects);
 });
+
+test("informers share the size limit, and one that did not fit is packed again only when there is room", async () => {
+  const steps: string[] = [];
+  const [first, second] = ["first", "second"].map((id) => ({
+    id,
+    status: { hasSynced: true, connected: true, lagMs: 0, replaces: 1, events: 0 },
+    *encoded() {
+      steps.push(id);
+      // The page has 16 bytes.
+      if (this.status.events === 0) yield Buffer.from("{}");
+    },
+  }));
+  const stop = new AbortController();
+  const afterRounds = [() => {}, () => first!.status.events++, () => stop.abort()];
+  const runtime = {
+    log: silentLogger,
+    clock: { now: () => 0, monotonicMs: () => 0, sleep: async () => afterRounds.shift()!() },
+    disk: { replace: async () => steps.push("written"), remove: async () => steps.push("removed") },
+  } as unknown as Runtime;
+  const informers = new Set([first, second] as unknown as ObservedInformer[]);
+  const writer = new SnapshotWriter(runtime, { path: "/snapshot", owner: {}, informers, bytesMax: 20 });
+  await assert.rejects(writer.run(stop.signal), { name: "AbortError" });
+  assert.deepEqual(steps, ["first", "second", "removed", "removed", "first", "second", "written"]);
+});

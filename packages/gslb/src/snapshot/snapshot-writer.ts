@@ -3,7 +3,7 @@ import { WorkSlices } from "@meridian/dns";
 import type { Runtime } from "@meridian/runtime";
 import { backgroundClock } from "@meridian/runtime/internal";
 import type { SnapshotConfig } from "../config/snapshot-config.ts";
-import { encodeSnapshot, sizeOf, toPages, type Page, type SnapshotOwner } from "./snapshot-file.ts";
+import { encodeSnapshot, toPages, type Page, type SnapshotOwner } from "./snapshot-file.ts";
 
 export interface SnapshotWriterOptions extends Pick<SnapshotConfig, "path"> {
   readonly owner: SnapshotOwner;
@@ -16,7 +16,9 @@ export interface SnapshotWriterOptions extends Pick<SnapshotConfig, "path"> {
 interface PackedCache {
   /** The informer's number of lists and events when it was packed. */
   readonly changes: number;
-  readonly pages: readonly Page[];
+  /** `undefined` if they did not fit. `bytes` is then a lower bound. */
+  readonly pages: readonly Page[] | undefined;
+  readonly bytes: number;
 }
 
 const checkMs = 1_000;
@@ -68,14 +70,12 @@ export class SnapshotWriter {
     const packed = new Map<ObservedInformer, PackedCache>();
     let isChanged = informers.length !== this.#packed.size;
     const slices = new WorkSlices(backgroundClock(clock));
+    let freeBytes = this.#options.bytesMax ?? Infinity;
     for (const informer of informers) {
-      const changes = informer.status.replaces + informer.status.events;
-      const before = this.#packed.get(informer);
-      isChanged ||= before?.changes !== changes;
-      packed.set(
-        informer,
-        before?.changes === changes ? before : { changes, pages: await this.#pack(informer, slices) },
-      );
+      const cache = await this.#pack(informer, freeBytes, slices);
+      isChanged ||= cache !== this.#packed.get(informer);
+      if (cache.pages !== undefined) freeBytes -= cache.bytes;
+      packed.set(informer, cache);
     }
     signal.throwIfAborted();
     this.#packed = packed;
@@ -83,27 +83,37 @@ export class SnapshotWriter {
       await this.#write(this.#confirmedAt);
   }
 
-  /** Stops early, with an incomplete result, once the pages exceed the limit. */
-  async #pack(informer: ObservedInformer, slices: WorkSlices): Promise<readonly Page[]> {
-    const { bytesMax = Infinity } = this.#options;
+  /** Returns the previous result if it still holds. */
+  async #pack(informer: ObservedInformer, bytesMax: number, slices: WorkSlices): Promise<PackedCache> {
+    const changes = informer.status.replaces + informer.status.events;
+    const before = this.#packed.get(informer);
+    if (before?.changes === changes) {
+      if (before.bytes > bytesMax) return { ...before, pages: undefined };
+      if (before.pages !== undefined) return before;
+    }
     const pages: Page[] = [];
+    let bytes = 0;
     for (const page of toPages(informer.encoded())) {
+      bytes += page.length;
+      if (bytes > bytesMax) return { changes, bytes, pages: undefined };
       pages.push(page);
-      if (sizeOf(pages) > bytesMax) break;
       await slices.pause();
     }
-    return pages;
+    return { changes, bytes, pages };
   }
 
   async #write(confirmedAt: number): Promise<void> {
     const { disk, log } = this.#runtime;
-    const { path, owner, bytesMax = Infinity } = this.#options;
-    const caches = Object.fromEntries([...this.#packed].map(([{ id }, { pages }]) => [id, pages]));
+    const { path, owner, bytesMax } = this.#options;
     try {
-      if (sizeOf(Object.values(caches).flat()) > bytesMax)
-        throw new Error(
-          `the compressed objects exceed ${bytesMax} bytes; raise the memory limit or MERIDIAN_BUDGET_CACHE_MIB`,
-        );
+      const caches: Record<string, readonly Page[]> = {};
+      for (const [{ id }, { pages }] of this.#packed) {
+        if (pages === undefined)
+          throw new Error(
+            `the compressed objects exceed ${bytesMax} bytes; raise the memory limit or MERIDIAN_BUDGET_CACHE_MIB`,
+          );
+        caches[id] = pages;
+      }
       await disk.replace(path.slice(1), encodeSnapshot({ owner, confirmedAt, caches }), { mode });
       if (this.#isFailing) log.info("the snapshot is written again", { path });
       this.#isFailing = false;
