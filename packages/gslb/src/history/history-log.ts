@@ -161,8 +161,14 @@ function storedEntry(entry: OpenEntry): StoredEntry {
     .map((moves) => {
       const [{ from, to }] = moves;
       const hosts = moves.map(({ host }) => host).sort();
-      const packed = hosts.length > namedHostsMax ? { packed: packHosts(hosts) } : {};
-      return { from, to, hosts: hosts.slice(0, namedHostsMax), hostCount: hosts.length, ...packed };
+      const packed = hosts.length > namedHostsMax ? packHosts(hosts, limits.packedBytes) : undefined;
+      return {
+        from,
+        to,
+        hosts: hosts.slice(0, namedHostsMax),
+        hostCount: hosts.length,
+        ...omitUndefined({ packed }),
+      };
     });
   return { ...entry.head, moves: entry.stored };
 }

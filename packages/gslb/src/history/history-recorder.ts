@@ -10,6 +10,7 @@ import type { Peers } from "../peers/peers.ts";
 import type { ZonePublisher } from "../publish/zone-publisher.ts";
 import type { GslbController } from "../reconcile/gslb-controller.ts";
 import type { PeerOnlyHosts } from "../reconcile/peer-only-hosts.ts";
+import { omitUndefined } from "../resources/omit-undefined.ts";
 import {
   packHosts,
   removalAlertMs,
@@ -47,6 +48,8 @@ const pauseMs = 250;
 const batchSize = 10;
 /** How many plans of one Gslb wait to be read. */
 const notedMax = 4;
+/** The limit for the hosts in unread plans that newer ones have replaced. The memory budget does not count those. */
+const supersededHostsMax = 5_000;
 /** Limits on the unread plans of deleted Gslbs, which can arrive faster than they are read. */
 const deletedLimits = { plans: 16, hosts: 1_000 };
 /** How long a zone may lag behind the plans. */
@@ -78,7 +81,8 @@ export class HistoryRecorder extends EventEmitter<{ change: []; removed: [hosts:
       }
     | undefined;
   #deletedRoom = { ...deletedLimits };
-  #packedHosts: string | undefined;
+  #supersededHosts = 0;
+  #packedHosts: Pick<StoredHistory, "hosts"> | undefined;
   #setStarted = (): void => {};
 
   constructor(clock: Clock, options: HistoryRecorderOptions) {
@@ -97,11 +101,13 @@ export class HistoryRecorder extends EventEmitter<{ change: []; removed: [hosts:
 
   /** The record to store. */
   get history(): StoredHistory {
-    const hosts = (this.#packedHosts ??= packHosts(this.#hosts.names.toSorted()));
+    this.#packedHosts ??= omitUndefined({
+      hosts: packHosts(this.#hosts.names.toSorted(), packedHostsBytesMax),
+    });
     return {
       writtenAt: this.#clock.now(),
       entries: this.#log.entries,
-      ...(hosts.length <= packedHostsBytesMax && { hosts }),
+      ...this.#packedHosts,
       facts: [...this.#facts.keys()].sort(),
     };
   }
@@ -162,11 +168,18 @@ export class HistoryRecorder extends EventEmitter<{ change: []; removed: [hosts:
       return;
     if (plan !== undefined) this.#read.add(plan);
     const isDeleted = cache.gslbs.records.get(key)?.deletedAt !== undefined;
-    const earlier = noted
-      .slice(0, notedMax - 1)
-      .filter((each) => plan !== undefined || this.#reserveDeleted(each));
+    if (noted.length === notedMax || !this.#reserveSuperseded(noted.at(-1)?.plan)) noted.pop();
+    const earlier = noted.filter((each) => plan !== undefined || this.#reserveDeleted(each));
     this.#noted.set(key, [...earlier, { at: this.#clock.now(), plan, isDeleted }]);
     this.#wakeup.wake();
+  }
+
+  /** Without room, only the net change to the next plan is logged. */
+  #reserveSuperseded(plan: GslbPlan | undefined): boolean {
+    const hostCount = this.#supersededHosts + (plan?.hosts.length ?? 0);
+    if (hostCount > supersededHostsMax) return false;
+    this.#supersededHosts = hostCount;
+    return true;
   }
 
   /** Without room, the plan's changes are not logged. The removal of hosts from plans that were read still is. */
@@ -179,12 +192,13 @@ export class HistoryRecorder extends EventEmitter<{ change: []; removed: [hosts:
     return true;
   }
 
-  /** Oldest first. */
+  /** Newest first, so that each plan can be popped and freed when it is read. */
   #takeNoted(): (Noted & { readonly key: string })[] {
     const all = [...this.#noted].flatMap(([key, noted]) => noted.map((each) => ({ key, ...each })));
     this.#noted.clear();
     this.#deletedRoom = { ...deletedLimits };
-    return all.sort((a, b) => a.at - b.at);
+    this.#supersededHosts = 0;
+    return all.sort((a, b) => a.at - b.at).reverse();
   }
 
   /** Takes the plans itself, because `run` never returns, and would keep its arguments in memory. */
@@ -197,7 +211,9 @@ export class HistoryRecorder extends EventEmitter<{ change: []; removed: [hosts:
   }): Promise<void> {
     const { geoTag, gslbs, peerOnlyHosts } = this.#options;
     let count = 0;
-    for (const { key, at, plan, isDeleted } of this.#takeNoted()) {
+    const unread = this.#takeNoted();
+    while (unread.length > 0) {
+      const { key, at, plan, isDeleted } = unread.pop()!;
       const hosts = new Set<string>();
       for (const seen of plan === undefined
         ? peerOnlyHostsOf(key, peerOnlyHosts)

@@ -137,9 +137,15 @@ export function historyData(history: StoredHistory): Readonly<Record<string, str
 
 const unpackedBytesMax = 16 * 2 ** 20;
 
-/** One host per line, compressed with zlib and encoded in base 64. */
-export function packHosts(hosts: readonly string[]): string {
-  return deflateSync(hosts.join("\n"), { level: 3 }).toString("base64");
+/** One host per line, compressed with zlib and encoded in base 64. Stops and returns `undefined` if that exceeds `bytesMax`. */
+export function packHosts(hosts: readonly string[], bytesMax: number): string | undefined {
+  const maxOutputLength = 3 * Math.floor(bytesMax / 4);
+  try {
+    return deflateSync(hosts.join("\n"), { level: 3, maxOutputLength }).toString("base64");
+  } catch (error) {
+    if (error instanceof RangeError) return undefined;
+    throw error;
+  }
 }
 
 /** `undefined` if the text is absent or damaged. */
