@@ -27,4 +27,10 @@ test("a plain name is listed in its closest zone for as long as any object has i
   assert.deepEqual(await zonesAfter("demo/b", [host]), ["eu.example.com"]);
   assert.deepEqual(await zonesAfter("demo/a", []), ["eu.example.com"]);
   assert.deepEqual(await zonesAfter("demo/b", []), []);
+
+  // The next owner is deleted before it is first read.
+  await zonesAfter("demo/a", [host]);
+  index.set({ key: "demo/b", since: "", isOwn: false, records: [{ dnsName: host }] });
+  assert.deepEqual(await zonesAfter("demo/a", []), ["eu.example.com"]);
+  assert.deepEqual(await zonesAfter("demo/b", []), []);
 });

@@ -1,4 +1,5 @@
 import type { Clock } from "@meridian/runtime";
+import { getOrInsert } from "@meridian/runtime/internal";
 import { decisionOf } from "../decide/decision-record.ts";
 import type { GslbPlan } from "../decide/plan-gslb.ts";
 import { SharedValues } from "../decide/shared-values.ts";
@@ -44,7 +45,7 @@ export class LocalAnswers {
   readonly #trees = new Map<string, AnswerTree>();
   /** The keys of the Gslbs and DNSEndpoints that have changed. */
   readonly #dirty = new Set<string>();
-  readonly #hostsByKey = new Map<string, readonly string[]>();
+  readonly #hostsByKey = new Map<string, string[]>();
   /** The planned answers of each host. There are two while a host changes owner. */
   readonly #byHost = new Map<string, readonly KeyedAnswer[]>();
   readonly #shared = new SharedValues();
@@ -113,11 +114,21 @@ export class LocalAnswers {
     const hosts = [...current.keys(), ...plain];
     if (hosts.length === 0) this.#hostsByKey.delete(key);
     else this.#hostsByKey.set(key, hosts);
-    for (const host of new Set([...before, ...hosts])) {
+    const kept = new Set(hosts);
+    for (const host of [...before.filter((each) => !kept.has(each)), ...kept]) {
+      if (!kept.has(host)) this.#passToNextOwner(host);
       const others = this.#byHost.get(host)?.filter((each) => each.key !== key) ?? [];
       this.#setHost(host, others.concat(current.get(host) ?? []));
       yield;
     }
+  }
+
+  /** The next owner of a plain name may be deleted before it is first read, and must then remove the name. */
+  #passToNextOwner(host: string): void {
+    const key = this.#inputs.publisher.claimsAt(host).find(isPlain)?.key;
+    if (key === undefined) return;
+    getOrInsert(this.#hostsByKey, key, (): string[] => []).push(host);
+    this.#dirty.add(key);
   }
 
   #setHost(host: string, answers: readonly KeyedAnswer[]): void {
