@@ -54,7 +54,7 @@ export class ChangeScheduler {
   /** The objects that are being compared with the index in slices, with the result once there is one. */
   readonly #preparing = new Map<string, PreparedState | undefined>();
   readonly #memory: MemoryQueue;
-  readonly #failed = new Set<string>();
+  readonly #retries = new Set<string>();
   readonly #retriedNames: string[] = [];
   readonly #names: LatestNames;
   readonly #builds: ZoneBuilds;
@@ -108,7 +108,7 @@ export class ChangeScheduler {
 
   /** Builds a name again after a delay. Call it if its build has failed. */
   retryName(name: string): void {
-    this.#retry(() => this.#retriedNames.push(name));
+    this.#retry(`name ${name}`, () => this.#retriedNames.push(name));
   }
 
   /** Starts to apply the changes in a microtask, once for any number of synchronous calls. */
@@ -308,17 +308,16 @@ export class ChangeScheduler {
       error,
     });
     this.#memory.delete(key);
-    if (this.#failed.has(key)) return;
-    this.#failed.add(key);
-    this.#retry(() => {
-      this.#failed.delete(key);
-      this.#queue.add(key);
-    });
+    this.#retry(`object ${key}`, () => this.#queue.add(key));
   }
 
-  #retry(mark: () => void): void {
+  /** Schedules at most one retry per `id`. */
+  #retry(id: string, mark: () => void): void {
+    if (this.#retries.has(id)) return;
+    this.#retries.add(id);
     this.#options.tasks.start("retry a zone update", async (signal) => {
       await this.#runtime.clock.sleep(retryMs, signal);
+      this.#retries.delete(id);
       mark();
       this.scheduleFlush();
     });
