@@ -1,7 +1,7 @@
 import { LookupName } from "../name/lookup-name.ts";
 import { nameOctetsMax } from "../name/name.ts";
+import { nameLength } from "../zone/closest-encloser.ts";
 import { questionNameAt } from "../zone/owner-pointer.ts";
-import { node as nodeWord } from "../zone/zone-layout.ts";
 import type { ZoneView } from "../zone/zone-view.ts";
 import type { Response } from "./response.ts";
 
@@ -73,7 +73,7 @@ export class AliasChain {
   /** Returns how many more labels the current name has than an ancestor node. */
   labelsAbove(view: ZoneView, ancestor: number): number {
     const { name } = this;
-    const start = name.length - (view.words[ancestor + nodeWord.info]! & 0xff);
+    const start = name.length - nameLength(view.words, ancestor);
     let label = 0;
     while (label < name.labels && name.starts[label]! < start) label++;
     return label;

@@ -1,5 +1,6 @@
 import { countLabels, type Name } from "../name/name.ts";
 import { Arena } from "./arena.ts";
+import { nameLength } from "./closest-encloser.ts";
 import { DenialIndex } from "./denial-index.ts";
 import { RadixTree } from "./radix-tree.ts";
 import { content, contentFlag, header, node as nodeWord, nodeFlag, set as setWord } from "./zone-layout.ts";
@@ -356,7 +357,7 @@ export class ZoneTree {
     if (next !== 0) words[next + nodeWord.previous] = previous;
     if (previous !== 0) words[previous + nodeWord.next] = next;
     else this.#head = next;
-    this.#arena.free(at, nodeWords(words[at + nodeWord.info]! & 0xff));
+    this.#arena.free(at, nodeWords(nameLength(words, at)));
   }
 
   #remember(node: number, former: number): void {
