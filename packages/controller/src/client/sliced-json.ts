@@ -55,7 +55,8 @@ export class SlicedJsonParser {
 
 function ignore(): void {}
 
-function* parseInSteps(
+/** The steps of `SlicedJsonParser.parse`. */
+export function* parseInSteps(
   bytes: Buffer,
   { isFrozen = false, partBytes = largeObjectBytes }: SlicedJsonOptions,
   depth = 0,

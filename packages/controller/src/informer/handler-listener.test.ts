@@ -31,27 +31,21 @@ test("a large object is not decoded again if garbage is collected while its deli
   assert.deepEqual(delivered, large);
 });
 
-test("a long queue of small objects is delivered with a yield after every 256 KiB", async () => {
+test("a long queue of small objects is delivered without a yield, and only its start stays decoded", async (t) => {
   const arena = new SlabArena<object>((value) => value);
-  const changes = [..."abcdef"].map((name) => ({
+  const changes = ["a", "b", "c", "d", "e"].map((name) => ({
     key: name,
     before: undefined,
     after: arena.put(readingOf({ metadata: { name }, data: "x".repeat(100_000) }), name),
   }));
-  let steps = "";
-  const after = (_ms: number, callback: () => void) => {
-    steps += ".";
-    callback();
-    return () => {};
-  };
-  const options = {
-    clock: { after },
-    objects: arena,
-    stopped: false,
-    onError: assert.ifError,
-    onRemove() {},
-  };
-  new HandlerListener({ onKey: ({ key }) => void (steps += key) }, options).change(changes);
-  await new Promise(setImmediate);
-  assert.equal(steps, "ab..cde..f");
+  const onAdd = t.mock.fn();
+  const clock = { after: () => assert.fail("yielded") };
+  const options = { clock, objects: arena, stopped: false, onError: assert.ifError, onRemove() {} };
+  new HandlerListener({ onAdd }, options).change(changes);
+  await Promise.resolve();
+  assert.equal(onAdd.mock.callCount(), 5);
+  assert.deepEqual(
+    changes.filter(({ after }) => after.memoized !== undefined).map(({ key }) => key),
+    ["a", "b", "c"],
+  );
 });

@@ -3,6 +3,7 @@ import { largeObjectBytes, yieldToIo } from "../large-objects.ts";
 import { callsOf, knownAfter, mergeChange, type Call, type Change, type Pending } from "./delivery.ts";
 import type { HandlerRegistration, InformerHandler } from "./informer-handler.ts";
 import type { RawObject } from "./raw-object.ts";
+import type { SlicedDecoder } from "./sliced-decoder.ts";
 
 /** Called when a handler throws or rejects. */
 export type OnHandlerError = (
@@ -19,6 +20,8 @@ export interface ObjectHolder<T> {
 export interface HandlerListenerOptions<T> {
   readonly clock: Pick<Clock, "after">;
   readonly objects: ObjectHolder<T>;
+  /** Default: large objects are decoded in one step. */
+  readonly decoder?: SlicedDecoder | undefined;
   readonly stopped: boolean;
   readonly onError: OnHandlerError;
   readonly onRemove: (listener: HandlerListener<T>) => void;
@@ -55,6 +58,8 @@ export class HandlerListener<T> implements HandlerRegistration {
   readonly #failures = new Map<string, number>();
   /** Decoded objects that are referenced only to keep them memoized. */
   readonly #kept: unknown[] = [];
+  /** The size of the objects that were memoized since delivery last started or yielded. */
+  #memoizedBytes = 0;
   #resolveSynced: () => void = () => {};
   #hasSynced = false;
   #stopped: boolean;
@@ -155,16 +160,11 @@ export class HandlerListener<T> implements HandlerRegistration {
     }
     this.#initial = [];
     this.#initialAt = 0;
-    let bytes = 0;
+    this.#memoizedBytes = 0;
     // Map iteration also visits entries added during the loop.
     for (const key of this.#queue.keys()) {
-      const { before, after } = this.#queue.get(key)!;
-      // A relist can queue many objects, and those that are decoded stay in memory until the next yield.
-      bytes += Math.max(before?.length ?? 0, after?.length ?? 0);
-      if (bytes > largeObjectBytes) {
-        bytes = 0;
-        await this.#yieldKeeping([before, after]);
-      }
+      const { before, after, final } = this.#queue.get(key)!;
+      if (isLarge(before) || isLarge(after)) await this.#yieldAndDecode([final ?? before, after]);
       if (this.#stopped || this.#removed) return;
       const pending = this.#queue.get(key)!;
       this.#queue.delete(key);
@@ -191,11 +191,18 @@ export class HandlerListener<T> implements HandlerRegistration {
     }
   }
 
-  /** A garbage collection during the yield would otherwise make the handler decode the objects again, without pauses. */
-  async #yieldKeeping(objects: readonly (RawObject<T> | undefined)[]): Promise<void> {
+  /** Keeps the objects decoded, because after a garbage collection the handler would decode them again without pauses. */
+  async #yieldAndDecode(objects: readonly (RawObject<T> | undefined)[]): Promise<void> {
+    const { clock, decoder } = this.#options;
     this.#kept.push(...objects.map((object) => object?.memoized));
-    await yieldToIo(this.#options.clock);
+    for (const object of objects) {
+      if (object === undefined || decoder === undefined || this.#handler.onUpdate === undefined) continue;
+      for (const _ of decoder.decode(object)) await yieldToIo(clock);
+      this.#kept.push(object.memoized);
+    }
+    await yieldToIo(clock);
     this.#kept.length = 0;
+    this.#memoizedBytes = 0;
   }
 
   /** Delivers one initial object. There may be many, so this returns a promise only if the handler does. */
@@ -299,17 +306,27 @@ export class HandlerListener<T> implements HandlerRegistration {
     return running === undefined ? this.#dispatch(call) : running.then(() => this.#dispatch(call));
   }
 
-  /** Decodes only if the handler has the method. New states are memoized, since the handler may look them up next. */
+  /**
+   * Memoizes a new version, since the handler may look it up next. A memoized object stays in memory until the job ends,
+   * so of the many changes from a relist only the first are memoized.
+   */
+  #decodeNew(object: RawObject<T>): T {
+    if (this.#memoizedBytes > largeObjectBytes) return object.decodeOnce();
+    this.#memoizedBytes += object.length;
+    return object.decode();
+  }
+
+  /** Decodes only if the handler has the method. */
   #dispatch(call: Call<T>): void | Promise<void> {
     const handler = this.#handler;
     switch (call.event) {
       case "add": {
         const { object, initial } = call;
-        return handler.onAdd?.(initial ? object.decodeOnce() : object.decode(), { initial });
+        return handler.onAdd?.(initial ? object.decodeOnce() : this.#decodeNew(object), { initial });
       }
       case "update": {
         const { old, object, resync } = call;
-        return handler.onUpdate?.(decodePast(old), object.decode(), { resync });
+        return handler.onUpdate?.(decodePast(old), this.#decodeNew(object), { resync });
       }
       case "delete":
         return handler.onDelete?.(decodePast(call.object), { missed: call.missed });
@@ -319,7 +336,11 @@ export class HandlerListener<T> implements HandlerRegistration {
 
 /** Decodes a replaced or deleted version. A large one is decoded once for all handlers. */
 function decodePast<T>(object: RawObject<T>): T {
-  return object.length > largeObjectBytes ? object.decode() : object.decodeOnce();
+  return isLarge(object) ? object.decode() : object.decodeOnce();
+}
+
+function isLarge(object: RawObject<unknown> | undefined): boolean {
+  return object !== undefined && object.length > largeObjectBytes;
 }
 
 function initialPending<T>(after: RawObject<T>): Pending<T> {

@@ -21,6 +21,7 @@ import { HandlerListener } from "./handler-listener.ts";
 import type { HandlerRegistration, InformerHandler } from "./informer-handler.ts";
 import type { IndexFunction, Lister } from "./lister.ts";
 import { RawCache } from "./raw-cache.ts";
+import { SlicedDecoder } from "./sliced-decoder.ts";
 import { VersionWaiters } from "./version-waiters.ts";
 
 /** The parts of the runtime that an informer uses. */
@@ -87,7 +88,8 @@ export interface InformerOptions<T extends ObjectLike = KubeObject> extends Info
    */
   readonly secondConnection?: boolean;
   /**
-   * Whether to decode JSON objects of over 256 KiB in slices when their watch events arrive. Later events wait meanwhile.
+   * Whether to decode JSON objects of over 256 KiB in slices when their watch events arrive, and their previous versions
+   * before a handler gets those. Later events wait meanwhile.
    * Use it if a filter, index or handler decodes every object. A transform other than `dropManagedFields` would decode
    * the object again. Default false.
    */
@@ -164,6 +166,7 @@ export class Informer<T extends ObjectLike = KubeObject> {
   readonly #partitions: CachePartition<T>[] = [];
   readonly #observer: InformerObserver | undefined;
   readonly #cache: RawCache<T>;
+  readonly #decoder = new SlicedDecoder();
   readonly #listeners = new Map<HandlerListener<T>, ResyncSchedule>();
   readonly #waiters = new VersionWaiters((version) => this.hasReached(version));
   #resolveSynced: () => void = () => {};
@@ -281,6 +284,7 @@ export class Informer<T extends ObjectLike = KubeObject> {
     const listener = new HandlerListener<T>(handler, {
       clock: this.#clock,
       objects: this.#cache,
+      decoder: this.#options.decodeAhead === true ? this.#decoder : undefined,
       stopped: !this.#running,
       onError: (error, about) => this.#report("handler failed", error, about),
       onRemove: (removed) => {
@@ -323,6 +327,15 @@ export class Informer<T extends ObjectLike = KubeObject> {
    */
   getOnce(key: string): T | undefined {
     return this.#cache.get(key)?.decodeOnce();
+  }
+
+  /**
+   * Decodes a JSON object of over 256 KiB in steps, between which the caller can let other work run. Calling `lister.get`
+   * right after the last step is then fast. There are no steps for other objects, or for one that is still decoded.
+   */
+  *decodeInSteps(key: string): Generator<void, void, void> {
+    const object = this.#cache.get(key);
+    if (object !== undefined) yield* this.#decoder.decode(object);
   }
 
   /** The resource version of a cached object. It decodes nothing. */

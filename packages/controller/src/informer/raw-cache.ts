@@ -97,7 +97,7 @@ export class RawCache<T extends ObjectLike> {
 
   #keepWithDecoded(reading: ObjectReading, key: string, decoded: unknown): RawObject<T> {
     const object = this.#arena.put(reading, key);
-    if (decoded !== undefined) object.rememberIfConsistent(freeze(this.#complete({ ...decoded }) as object));
+    if (decoded !== undefined) object.rememberParsed(decoded as object);
     return object;
   }
 

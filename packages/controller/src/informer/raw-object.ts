@@ -1,4 +1,4 @@
-import { objectKey, type ObjectMeta } from "@meridian/kube";
+import { freeze, objectKey, type ObjectMeta } from "@meridian/kube";
 import { messageOf } from "@meridian/runtime";
 import { ControllerError } from "../controller-error.ts";
 import type { CompactVersion, ObjectFormat, ObjectReading } from "../client/object-reading.ts";
@@ -136,7 +136,8 @@ export class RawObject<T> {
   }
 
   /** Like `remember`, for a value that was parsed from the same JSON. If `decode` would refuse it, it is ignored. */
-  rememberIfConsistent(value: { readonly metadata?: ObjectMeta | null }): void {
+  rememberParsed(parsed: object): void {
+    const value = freeze(this.slab.complete({ ...parsed }) as { readonly metadata?: ObjectMeta | null });
     if (this.#differingField(value.metadata ?? {}) === undefined) this.remember(value);
   }
 
