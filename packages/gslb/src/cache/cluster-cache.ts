@@ -146,6 +146,10 @@ export class ClusterCache implements ReferenceSource {
     return (this.#core(kind)?.lister ?? this.optional.of(kind)).get(key);
   }
 
+  decodeInSteps(kind: ObjectKind, key: string): Iterable<void> {
+    return (this.#core(kind) ?? this.optional.of(kind).informer)?.decodeInSteps(key) ?? [];
+  }
+
   matching({ kind, selector, namespace }: Selection): readonly string[] {
     const informer = this.#core(kind) ?? this.optional.of(kind).informer;
     if (informer === undefined) return [];

@@ -20,6 +20,8 @@ export interface ReferenceSource {
   state(kind: ObjectKind): CacheState;
   /** Gets an object by `namespace/name`, or by name if the kind is cluster-scoped. */
   get<T extends KubeObject>(kind: ObjectKind<T>, key: string): T | undefined;
+  /** See `Informer.decodeInSteps`. */
+  decodeInSteps?(kind: ObjectKind, key: string): Iterable<void>;
   /** The EndpointSlices of a Service, by its `namespace/name`. */
   slicesOf(serviceKey: string): readonly EndpointSlice[];
   /** Like `slicesOf`, but decodes nothing. */

@@ -2,9 +2,10 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Ingress, KubeObject, Service } from "@meridian/kube";
 import type { Gslb, GslbSpec } from "../resources/gslb.ts";
+import { finish } from "../tasks/steps.ts";
 import { fakeSource } from "../testdata/fake-source.ts";
 import { counted, object } from "../testdata/routing-objects.ts";
-import { resolveReference } from "./resolve-reference.ts";
+import { resolveInSteps, resolveReference } from "./resolve-reference.ts";
 
 function ingress(
   name: string,
@@ -253,4 +254,15 @@ test("Ingress rules for one host are merged, and empty hosts and backends withou
   ];
   const target = object("networking.k8s.io/v1", "Ingress", { name: "app", spec: { rules } });
   assert.equal(counted(target, []), "a.x=demo/one+demo/two+demo/three b.x= c.x=demo/hostless");
+});
+
+test("a selector follows its labels to another object while a large one is decoded", () => {
+  const sourceWith = (name: string) =>
+    fakeSource([ingress(name, { "app.example.com": ["web"] }, { app: "web" })]);
+  const source = { ...sourceWith("old"), decodeInSteps: () => [undefined] };
+  const resourceRef = { apiVersion: "networking.k8s.io/v1", kind: "Ingress", matchLabels: { app: "web" } };
+  const steps = resolveInSteps(gslb({ resourceRef, strategy: { type: "roundRobin" } }), source);
+  assert.equal(steps.next().done, false);
+  Object.assign(source, sourceWith("new"));
+  assert.equal(finish(steps).object?.metadata.name, "new");
 });

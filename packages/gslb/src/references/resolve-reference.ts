@@ -53,7 +53,7 @@ export function pendingReference(gslb: Gslb, source: ReferenceSource): ResolvedR
   };
 }
 
-/** Like `resolveReference`. Yields only if the object has many hosts, or is costly to resolve. */
+/** Like `resolveReference`. Yields only if the object is large, has many hosts, or is costly to resolve. */
 export function* resolveInSteps(
   gslb: Gslb,
   source: ReferenceSource,
@@ -63,6 +63,7 @@ export function* resolveInSteps(
   const target = referenceTarget(gslb);
   if (target.by === "nothing") return failed({ target, reads }, target.why);
   const ignoresStatus = isAnnotationTrue(gslb, ignoreDataPlaneAnnotation);
+  if (target.by !== "selector") yield* source.decodeInSteps?.(target.kind.objects, target.key) ?? [];
   if (target.by === "embedded") {
     const stored: Ingress | undefined = reads.get(target.kind.objects, target.key);
     const omitted = omittedObject(reads, target.kind.objects, target.key);
@@ -85,7 +86,7 @@ export function* resolveInSteps(
   const found =
     target.by === "name"
       ? findObject(reads, target.kind.objects, { key: target.key, namedBy: "spec.resourceRef" })
-      : bySelector(target, reads);
+      : yield* bySelector(target, reads, source);
   if (found.is === "pending") return { ...pendingReference(gslb, source), reads };
   if (found.is === "missing") return failed({ target, reads }, found.why);
 
@@ -169,11 +170,18 @@ function* routedOutcome(
   };
 }
 
-function bySelector(
+function* bySelector(
   { kind: { objects }, namespace, selector }: Extract<ReferenceTarget, { by: "selector" }>,
   reads: RecordedReads,
-): Found<KubeObject> {
-  const found = reads.selectKeys(objects, selector, namespace);
+  source: ReferenceSource,
+): Steps<Found<KubeObject>> {
+  let found = reads.selectKeys(objects, selector, namespace);
+  const decoding = found.length === 1 ? source.decodeInSteps?.(objects, found[0]!) : undefined;
+  for (const _ of decoding ?? []) {
+    yield;
+    // The labels may have moved to another object meanwhile.
+    found = source.matching({ kind: objects, selector, namespace });
+  }
   if (found.length === 1) return findObject(reads, objects, { key: found[0]!, namedBy: "spec.resourceRef" });
   const unavailable = unavailableKind(reads, objects);
   if (unavailable !== undefined) return unavailable;
