@@ -16,7 +16,8 @@ import type { ZoneDelegationController } from "../delegation/zone-delegation-con
 import type { ZonePublisher } from "../publish/zone-publisher.ts";
 import type { SlicePart } from "../references/reference-source.ts";
 import { ownAnnotations } from "../resources/gslb-annotations.ts";
-import { ingressObjects, serviceObjects, type ObjectKind } from "../resources/object-kind.ts";
+import { legacyGslbs } from "../resources/legacy-gslb.ts";
+import { ingressObjects, kindName, serviceObjects, type ObjectKind } from "../resources/object-kind.ts";
 import { isGslbReference } from "../resources/owner.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 import type { GslbController } from "./gslb-controller.ts";
@@ -73,10 +74,15 @@ function watchEndpoints({ cache, gslbs, publisher }: TriggerTargets): void {
       const gslb = cache.gslbs.lister.get(key);
       if (gslb === undefined) return publisher.enqueue(key);
       publisher.touch(key);
-      const stored = event === "delete" || initial ? undefined : cache.endpoints.lister.get(key);
+      const stored = event === "delete" || initial ? undefined : cache.endpoints.getOnce(key);
       if (stored === undefined) gslbs.controller.enqueue(key);
       else gslbs.stored.checkEndpoint(gslb, stored);
     },
+  });
+  // While the legacy Gslbs are unknown, the DNSEndpoints of deleted ones are served too.
+  cache.optional.onState((kind) => {
+    if (kindName(kind) !== kindName(legacyGslbs)) return;
+    for (const key of cache.endpoints.lister.keys()) if (!gslbs.plans.has(key)) publisher.enqueue(key);
   });
 }
 
