@@ -123,7 +123,7 @@ export class LocalAnswers {
     }
   }
 
-  /** The next owner of a plain name may be deleted before it is first read, and must then remove the name. */
+  /** Records a plain name under its next owner, so that it is removed even if that owner is deleted before its first read. */
   #passToNextOwner(host: string): void {
     const key = this.#inputs.publisher.claimsAt(host).find(isPlain)?.key;
     if (key === undefined) return;

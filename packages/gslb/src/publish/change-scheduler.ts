@@ -53,6 +53,8 @@ export class ChangeScheduler {
   readonly #slices: SlicedWork;
   /** The objects that are being compared with the index in slices, with the result once there is one. */
   readonly #preparing = new Map<string, PreparedState | undefined>();
+  /** The stored records that have memory reserved and wait for their first slice. This saves decoding them again. */
+  readonly #reserved = new Map<string, IndexedEndpoint>();
   readonly #memory: MemoryQueue;
   readonly #retries = new Set<string>();
   readonly #retriedNames: string[] = [];
@@ -92,6 +94,7 @@ export class ChangeScheduler {
 
   /** Marks a DNSEndpoint as possibly changed. Changes are applied together in a microtask. */
   touch(key: string): void {
+    this.#reserved.delete(key);
     this.#names.forget(key);
     this.#dirtyObjects.add(key);
     this.scheduleFlush();
@@ -102,6 +105,7 @@ export class ChangeScheduler {
    * namespaces taking turns. An object's hosts change in one zone update, so that no client sees a part of a change.
    */
   enqueue(key: string): void {
+    this.#reserved.delete(key);
     this.#queue.add(key);
     this.scheduleFlush();
   }
@@ -238,19 +242,18 @@ export class ChangeScheduler {
       if (Math.max(sizeOf(found?.source), this.#index.sizeOf(key)) <= unslicedRecordsMax)
         return this.#commit(key, changes, finish(this.#prepare(key, found)));
       this.#preparing.set(key, undefined);
-      this.#slices.start(key, this.#prepareInSlices(key, found));
+      if (found !== undefined && !isPlanned(found.source)) this.#reserved.set(key, found);
+      this.#slices.start(key, this.#prepareInSlices(key));
     }
     if (!isPlanned(found?.source)) this.#names.set(key, found);
     return 1;
   }
 
-  /** @param reserved the state that memory was reserved for. The object may change again before its first slice. */
-  *#prepareInSlices(key: string, reserved: IndexedEndpoint | undefined): Steps {
+  *#prepareInSlices(key: string): Steps {
     try {
-      const isOutdated = this.#dirtyObjects.has(key);
-      const found = isOutdated ? this.#options.read(key) : reserved;
-      if (!isOutdated || this.#memory.tryReserve(key))
-        this.#preparing.set(key, yield* this.#prepare(key, found));
+      const found = this.#reserved.get(key) ?? this.#options.read(key);
+      const isReserved = this.#reserved.delete(key) || this.#memory.tryReserve(key);
+      if (isReserved) this.#preparing.set(key, yield* this.#prepare(key, found));
     } catch (error) {
       this.#onFailure(key, error);
     } finally {
@@ -284,6 +287,7 @@ export class ChangeScheduler {
 
   /** Adds an object's change to `changes`. @returns the work done, in records */
   #commit(key: string, changes: Map<string, ObjectChange>, { source, commit }: PreparedState): number {
+    this.#reserved.delete(key);
     if (this.#preparing.delete(key)) this.#slices.cancel(key);
     const change = new ObjectChange(key, this.#index, commit);
     changes.set(key, changes.get(key)?.extend(change) ?? change);

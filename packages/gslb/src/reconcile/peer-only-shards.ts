@@ -62,7 +62,7 @@ export class PeerOnlyShards {
     return this.#shards.has(key);
   }
 
-  /** Also true for a deleted one, and for one that an operator in another namespace has left behind. */
+  /** Whether the key may name a peer-only DNSEndpoint, including a deleted one or one in another namespace. */
   mayBeShard(key: string): boolean {
     if (this.has(key)) return true;
     const { namespace, name } = parseObjectKey(key);
@@ -126,6 +126,7 @@ export class PeerOnlyShards {
     const records = this.#recordsOf(key);
     if (stored === undefined) return records.length === 0;
     return (
+      isPeerOnlyEndpoint(stored) &&
       deepEqual(stored.spec?.endpoints ?? [], records) &&
       withDecisions(stored, this.#decisionsOf(key)) === stored
     );
