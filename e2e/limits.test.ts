@@ -283,10 +283,9 @@ describe("limits under a cgroup", { skip: (await imageAbsence()) ?? false }, () 
     await createApplication(cluster);
     await using operator = await cluster.startOperator();
     await operator.untilAnswered(hostOf(application), ["192.0.2.1"]);
-    const endpoints = addressRecords(`${manyLabels}d`, 4_500);
-    await applyRecords(cluster, "deep", endpoints);
-    await operator.untilAnswered(endpoints.at(-1)!.dnsName, ["192.0.2.3"]);
-    await cluster.kubectl("-n default delete dnsendpoint deep");
+    for (const name of "abcd") await applyRecords(cluster, name, addressRecords(name, 15_000));
+    await operator.untilAnswered("d-14999.cloud.example.com", ["192.0.2.3"]);
+    await cluster.kubectl("-n default delete dnsendpoints a b c d");
     await setHosts(cluster, 8_500);
     await eventually(
       "the status lists the new hosts",
