@@ -79,6 +79,9 @@ export class GameFleet implements AsyncDisposable {
         const answer = await this.commonAnswer(host, at);
         assert.equal(answer, clusters, `${host} is answered from [${answer}]`);
       }
+    }).catch(async (cause: Error) => {
+      const state = await this.describe(Object.keys(expected)[0]).catch(String);
+      throw new Error(`${cause.message}\n${state}`, { cause });
     });
   }
 
