@@ -197,10 +197,6 @@ if (await enterNamespace()) {
 
   test("an unreachable peer does not delay a failover among the others", async () => {
     // us and za have each crashed and been isolated by now. After a third outage, every cluster would damp them.
-    // The reports of the last outage must end first, or they could count towards a majority during this one.
-    await throughout("no cluster is damped", () => answersNow(["eu", "us", "za"], dropHost, [eu, us, za]), {
-      forMs: 2 * periodSeconds * 1000,
-    });
     const { dns } = await fleet.cluster("eu");
     await silence(dns.address, dns.port);
     await setReady(fleet, "za", { ...withThreshold, ready: false });

@@ -32,6 +32,8 @@ function passes(name: string, family: Family, seed: number): SimulationTest {
 
 await runThenReport([
   ...Object.entries({ ...examples, ...restartExamples }).map(([name, family]) => passes(name, family, 1)),
+  // Which peer a cluster loses first depends on the seed.
+  ...[3, 6].map((seed) => passes("isolations-in-turn", examples["isolations-in-turn"], seed)),
   ...seeds.map((seed) => passes("agreement", agreementFamily, seed)),
   {
     name: "these scenarios exercise each rule that steers traffic",

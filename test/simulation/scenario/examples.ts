@@ -76,6 +76,18 @@ function duringRestart(isKeyed: boolean, steps: readonly Step[]): Family {
   };
 }
 
+/** Each isolation begins before the reports of the previous one have ended. No cluster is isolated three times. */
+function isolationsInTurn(): Family {
+  const tags = ["eu", "za", "us"] as const;
+  const steps = [...tags, ...tags].flatMap((tag, index) =>
+    cut(
+      { atMs: 20_000 + index * 4_450, forMs: 4_000 },
+      { from: [tag], to: tags.filter((other) => other !== tag) },
+    ),
+  );
+  return example(3, failover, steps);
+}
+
 const whileRestarting = {
   "new-gslb": recreation(
     { atMs: 20_000, forMs: 26_000 },
@@ -98,6 +110,7 @@ export const examples: Readonly<
   Record<
     | "isolated-primary"
     | "isolated-standby"
+    | "isolations-in-turn"
     | "flapping-link"
     | "flapping-primary"
     | "recreated-gslb"
@@ -107,6 +120,7 @@ export const examples: Readonly<
 > = {
   "isolated-primary": example(3, delayed("eu", "za", "us"), cut(blip, { from: ["eu"], to: ["us", "za"] })),
   "isolated-standby": example(3, delayed("eu", "za", "us"), cut(blip, { from: ["za"], to: ["eu", "us"] })),
+  "isolations-in-turn": isolationsInTurn(),
   "flapping-link": example(
     2,
     failover,

@@ -28,6 +28,8 @@ export type Outages = Readonly<Record<string, Outage>>;
 export interface PeerObservation {
   readonly geoTag: string;
   readonly reachability: "reachable" | "unreachable" | "unknown";
+  /** When it was last known to respond: now, while it answers every heartbeat. */
+  readonly respondedAt: number;
   /**
    * Whether a short outage that begins now is worth reporting. It is not before the first contact, since clusters may be
    * starting together, nor while either cluster is damped as long as it can be, which limits the writes that it causes.
@@ -61,7 +63,7 @@ const reportedMs = { acknowledged: 10_000, unacknowledged: 300_000 };
 export function nextOutages(before: Outages, seen: FleetObservation): Outages {
   const outages: Record<string, Outage> = {};
   for (const peer of seen.peers) {
-    const outage = nextOutage(before[peer.geoTag], peer, seen);
+    const outage = nextOutage(before, peer, seen);
     if (outage !== undefined) outages[peer.geoTag] = outage;
   }
   return outages;
@@ -99,15 +101,12 @@ export function resumedOutage(outage: Outage, now: number): Outage {
   return { ...outage, since: outage.isLong ? Math.min(outage.since, now) : now, isolatedSince: undefined };
 }
 
-function nextOutage(
-  before: Outage | undefined,
-  peer: PeerObservation,
-  seen: FleetObservation,
-): Outage | undefined {
+function nextOutage(outages: Outages, peer: PeerObservation, seen: FleetObservation): Outage | undefined {
+  const before = outages[peer.geoTag];
   const { now } = seen;
   const isOngoing = before !== undefined && before.end === undefined;
   if (peer.reachability === "unreachable")
-    return whileLost(isOngoing ? before : begun(before, peer, seen), peer, seen);
+    return whileLost(isOngoing ? before : begun(before, peer, seen), peer, { ...seen, outages });
   if (before === undefined || peer.reachability === "unknown") return before;
   if (isOngoing) {
     if (!isSignificant(before)) return undefined;
@@ -136,12 +135,23 @@ function begun(previous: Outage | undefined, peer: PeerObservation, seen: FleetO
   };
 }
 
-function whileLost(outage: Outage, { geoTag }: PeerObservation, seen: FleetObservation): Outage {
-  const { now, longMs } = seen;
-  const isolatedSince = isLostByMajority(geoTag, seen) ? (outage.isolatedSince ?? now) : undefined;
+function whileLost(
+  outage: Outage,
+  { geoTag }: PeerObservation,
+  seen: FleetObservation & { readonly outages: Outages },
+): Outage {
+  const { now, longMs, peers, outages } = seen;
+  const isMajorityWith = (others: readonly PeerObservation[]): boolean =>
+    2 * (others.length + 1) > peers.length + 1;
+  const witnesses = peers.filter((peer) => hasLost(peer, geoTag));
+  const isolatedSince = isMajorityWith(witnesses) ? (outage.isolatedSince ?? now) : undefined;
+  // A cluster that is itself cut off loses its peers one by one, and regains them before it has read their new reports.
+  const current = witnesses.filter(
+    (peer) => peer.respondedAt >= outage.since && !isReturning(outages[peer.geoTag]),
+  );
   let { isolation } = outage;
-  if (isolatedSince !== undefined)
-    isolation = now - isolatedSince >= longMs ? "long" : (isolation ?? "short");
+  if (isMajorityWith(current)) isolation ??= "short";
+  if (isolatedSince !== undefined && now - isolatedSince >= longMs) isolation = "long";
   return {
     ...outage,
     isLong: outage.isLong || now - outage.since >= longMs,
@@ -152,14 +162,17 @@ function whileLost(outage: Outage, { geoTag }: PeerObservation, seen: FleetObser
   };
 }
 
-/** Whether this cluster, with the reachable peers that have also lost a cluster, is more than half of the fleet. */
-function isLostByMajority(geoTag: string, { peers }: FleetObservation): boolean {
-  const witnesses = peers.filter(
-    ({ reachability, report }) =>
-      reachability === "reachable" &&
-      report?.standing?.outages.some((each) => each.isOngoing && isSameTag(each.geoTag, geoTag)) === true,
+/** Whether a reachable peer reports an ongoing outage of a cluster. */
+function hasLost({ reachability, report }: PeerObservation, geoTag: string): boolean {
+  const outages = report?.standing?.outages ?? [];
+  return (
+    reachability === "reachable" && outages.some((each) => each.isOngoing && isSameTag(each.geoTag, geoTag))
   );
-  return 2 * (witnesses.length + 1) > peers.length + 1;
+}
+
+/** Whether a reachable peer has yet to acknowledge this outage, so that its report may be an older one. */
+function isReturning(outage: Outage | undefined): boolean {
+  return outage !== undefined && (outage.end === undefined || outage.heldUntil !== undefined);
 }
 
 function isAcknowledged({ id }: Outage, peer: PeerObservation, seen: FleetObservation): boolean {

@@ -219,9 +219,11 @@ export class StandingTracker extends EventEmitter<{ change: [] }> {
       this.#contacts.set(session, contact);
     } else if (contact !== undefined && reachability === "unreachable") contact.since = undefined;
     const report = this.#options.reports.of(session);
+    const silenceMs = this.#runtime.clock.monotonicMs() - (session.contact.lastResponseAtMs ?? -Infinity);
     return {
       geoTag: session.geoTag,
       reachability,
+      respondedAt: session.heartbeat?.status === "alive" ? now : now - silenceMs,
       isOutageReportable: contact !== undefined && !this.#isFullyDamped(session),
       report: report === "none" ? undefined : report,
       publishesStanding: this.#options.reports.publishesStanding(session),

@@ -114,7 +114,7 @@ function step(fleet: ModelFleet, self: string): Partial<ModelCluster> {
     others.map((peer) => [peer.geoTag, nextLink(fleet, { cluster, peer, now })]),
   );
 
-  const peers = Object.entries(links).map(([geoTag, link]) => observation(geoTag, link));
+  const peers = Object.entries(links).map(([geoTag, link]) => observation(geoTag, link, now));
   const seen = {
     self,
     peers,
@@ -204,9 +204,21 @@ function nextLink(
   };
 }
 
-function observation(geoTag: string, { view: { state }, report, wasReached }: Link): PeerObservation {
+function observation(
+  geoTag: string,
+  { view: { state }, report, wasReached, seconds }: Link,
+  now: number,
+): PeerObservation {
   const reachability = state === "unknown" || state === "unreachable" ? state : "reachable";
-  return { geoTag, reachability, report, isOutageReportable: wasReached, publishesStanding: report && true };
+  const respondedAt = now + 1000 * Math.min(seconds, 0);
+  return {
+    geoTag,
+    reachability,
+    respondedAt,
+    report,
+    isOutageReportable: wasReached,
+    publishesStanding: report && true,
+  };
 }
 
 function addressOf({ clusters }: ModelFleet, geoTag: string): string {
