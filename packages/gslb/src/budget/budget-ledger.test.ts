@@ -67,3 +67,54 @@ for (const kind of ["Gslb", "DNSEndpoint"] as const)
     await simulation.run({ untilMs: 1_000 });
     assert.deepEqual([ledger.reading.refused, changed.size], [[], manyRefusals + 100 + Number(isRefused)]);
   });
+
+/** A ledger of 2,000 bytes with one served Gslb of 500, whose reads count the allocations. */
+function countingLedger() {
+  const simulation = new Simulation({ seed: 1 });
+  const { runtime } = simulation.node({ name: "eu", addresses: ["10.0.0.1"] });
+  const limits = { totalBytes: 2_000, namespaceBytes: 1_000, objectBytes: 900, hasDefaultLimits: true };
+  const ledger = new BudgetLedger(runtime, limits);
+  const counts = { visits: 0 };
+  const gslb = (at: number, bytes: number, namespace = "tenant") =>
+    ({ kind: "Gslb", namespace, name: `o${at}`, since: `${1000 + at}`, bytes, heldBytes: 0 }) as const;
+  ledger.record({
+    ...gslb(0, 500),
+    get heldBytes() {
+      counts.visits += 1;
+      return 500;
+    },
+  });
+  return { ledger, counts, gslb };
+}
+
+test("beside a refused object, those that fit need no allocation, and each limit still applies", () => {
+  const { ledger, counts, gslb } = countingLedger();
+  assert.equal(ledger.request(gslb(1, 5_000))?.grantedBytes, 0);
+  counts.visits = 0;
+  for (let at = 2; at < 52; at += 1)
+    for (const heldBytes of [0, 10]) assert.equal(ledger.request({ ...gslb(at, 10), heldBytes }), undefined);
+  assert.equal(counts.visits, 0);
+  const further = [gslb(60, 1), gslb(61, 901, "b"), gslb(62, 400, "c"), gslb(63, 601, "d")];
+  assert.deepEqual(
+    further.map((demand) => ledger.request(demand)?.limit),
+    ["namespace", "object", undefined, "total"],
+  );
+});
+
+test("freed memory goes to an older refused object, even if a newer one asks first", () => {
+  const { ledger, gslb } = countingLedger();
+  assert.equal(ledger.request(gslb(1, 800))?.limit, "namespace");
+  ledger.release("Gslb", "tenant/o0");
+  assert.deepEqual(
+    [ledger.request(gslb(2, 300))?.limit, ledger.request(gslb(1, 800))],
+    ["namespace", undefined],
+  );
+});
+
+test("further refused Gslbs need no allocation if they take over peer-only hosts", () => {
+  const { ledger, counts, gslb } = countingLedger();
+  const request = (at: number) => ledger.request({ ...gslb(at, 600), replacedBytes: 5 })?.limit;
+  for (let at = 1; at <= manyRefusals; at += 1) request(at);
+  counts.visits = 0;
+  assert.deepEqual([request(200), request(1), counts.visits], ["namespace", "namespace", 0]);
+});

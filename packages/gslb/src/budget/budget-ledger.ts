@@ -18,6 +18,7 @@ import {
   type Demand,
   type Refusal,
 } from "./allocate.ts";
+import { ByteTotals } from "./byte-totals.ts";
 
 /** An object that is not served in full. */
 export interface RefusedObject extends OverBudgetObject {
@@ -31,8 +32,8 @@ interface BudgetLedgerEvents {
   change: [kind: Demand["kind"], key: string];
 }
 
-/** Changes of other objects' grants are collected for this long. */
-const settleMs = 50;
+/** Changes of other objects' grants are collected for this long, or longer if many objects make an allocation slow. */
+const settleMs = { min: 50, perObject: 0.05 };
 /** With this many refused objects, further ones are refused without an allocation each. */
 export const manyRefusals = 100;
 
@@ -50,12 +51,13 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
   readonly #runtime: Pick<Runtime, "clock" | "log">;
   readonly #limits: BudgetLimits;
   readonly #demands = new Map<string, Demand>();
-  readonly #bytesByNamespace = new Map<string, number>();
+  readonly #demanded = new ByteTotals();
+  /** The grants of the last allocation, plus all growth since. Set only while that allocation's refusals still hold. */
+  #committed: ByteTotals | undefined;
   readonly #changed = new Map<string, Pick<Demand, "kind" | "namespace" | "name">>();
   readonly #refused = new Map<string, Described>();
   /** By namespace and kind, the smallest object for which the last allocation had no room at all. */
   readonly #blocked = new Map<string, Partial<Record<Demand["kind"], Described>>>();
-  #bytes = 0;
   #heldBytes = 0;
   #cacheBytes = 0;
   #isOutdated = false;
@@ -68,7 +70,7 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
   }
 
   get reading(): BudgetReading {
-    let usedBytes = this.#bytes + this.#cacheBytes;
+    let usedBytes = this.#demanded.sum + this.#cacheBytes;
     for (const [id, { object }] of this.#refused) {
       const bytes = this.#demands.get(id)?.bytes;
       if (bytes !== undefined) usedBytes -= Math.max(0, bytes - object.grantedBytes);
@@ -87,8 +89,9 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
 
   /** Sets the part of the total that the informer caches take. */
   setCacheBytes(bytes: number): void {
+    if (bytes < this.#cacheBytes) this.#committed = undefined;
     this.#cacheBytes = bytes;
-    if (this.#refused.size > 0 || this.#bytes + bytes > this.#limits.totalBytes) this.#invalidate();
+    if (this.#refused.size > 0 || this.#demanded.sum + bytes > this.#limits.totalBytes) this.#invalidate();
   }
 
   record(demand: Demand): void {
@@ -102,27 +105,31 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
     const blocked =
       this.grantedBytes(demand.kind, objectKey(demand)) === 0 ? this.#blockedBefore(demand) : undefined;
     this.record(demand);
-    // Served hosts need no allocation, which takes time in proportion to all objects.
-    const isHeld =
-      demand.bytes === demand.heldBytes && this.#heldBytes <= heldCeiling * this.#limits.totalBytes;
     if (blocked !== undefined && this.#isOutdated)
       this.#refuse(id, this.#demands.get(id)!, {
         limit: (this.#refused.get(id) ?? blocked).limit,
         grantedBytes: 0,
       });
-    else if (!isHeld || this.#refused.has(id)) this.#allocate();
+    else if (this.#refused.has(id) || !this.#displacesNothing(demand)) this.#allocate();
     this.#changed.delete(id);
     return this.#refused.get(id)?.object;
   }
 
-  /** An older object whose refusal implies this one's. If room has been freed since, the scheduled allocation corrects that. */
+  /** Such a demand is granted without an allocation, which takes time in proportion to all objects. */
+  #displacesNothing(demand: Demand): boolean {
+    if (demand.bytes === demand.heldBytes) return this.#heldBytes <= heldCeiling * this.#limits.totalBytes;
+    return this.#committed !== undefined && this.#fits(demand, this.#committed);
+  }
+
+  /** A refusal that implies this one: its own, or an older object's. If room has been freed since, the scheduled allocation corrects that. */
   #blockedBefore(demand: Demand): Described | undefined {
-    if (this.#refused.size < manyRefusals || demand.heldBytes > 0 || demand.replacedBytes !== undefined)
-      return undefined;
+    if (this.#refused.size < manyRefusals || demand.heldBytes > 0) return undefined;
+    const own = this.#refused.get(idOf(demand.kind, objectKey(demand)));
+    if (deepEqual(own?.demand, demand)) return own;
     const blocked = this.#blocked.get(demand.namespace)?.[demand.kind];
-    return blocked && blocked.demand.bytes <= demand.bytes && byAge(blocked.demand, demand) < 0
-      ? blocked
-      : undefined;
+    if (blocked === undefined || byAge(blocked.demand, demand) >= 0) return undefined;
+    const { bytes, replacedBytes = 0 } = blocked.demand;
+    return bytes <= demand.bytes && replacedBytes >= (demand.replacedBytes ?? 0) ? blocked : undefined;
   }
 
   release(kind: Demand["kind"], key: string): void {
@@ -138,6 +145,7 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
 
   #replace(id: string, demand: Demand | undefined): void {
     const before = this.#demands.get(id);
+    this.#commit(id, demand);
     if (before !== undefined) this.#count(before, -1);
     if (demand === undefined) this.#demands.delete(id);
     else this.#count(this.#demands.set(id, demand).get(id)!, 1);
@@ -145,24 +153,29 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
     if (demand?.kind === "Zone" && demand.heldBytes > (before?.heldBytes ?? 0))
       for (const [other, { object }] of this.#refused)
         if (object.kind === "Gslb" && object.limit === "total") this.#changed.set(other, object);
-    if (this.#refused.size > 0 || (demand !== undefined && !this.#fits(demand))) this.#invalidate();
+    if (this.#refused.size > 0 || (demand !== undefined && !this.#fits(demand, this.#demanded)))
+      this.#invalidate();
+  }
+
+  #commit(id: string, demand: Demand | undefined): void {
+    const { kind, namespace, name } = demand ?? this.#demands.get(id)!;
+    const grownBytes = (demand?.bytes ?? 0) - this.grantedBytes(kind, objectKey({ namespace, name }));
+    // Refused objects have precedence for freed memory. A zone shrinks whenever a Gslb takes over one of its hosts.
+    if (grownBytes < 0 && kind !== "Zone") this.#committed = undefined;
+    else this.#committed?.add(namespace, Math.max(0, grownBytes));
   }
 
   #count({ namespace, bytes, heldBytes }: Demand, sign: 1 | -1): void {
-    const namespaceBytes = (this.#bytesByNamespace.get(namespace) ?? 0) + sign * bytes;
-    if (namespaceBytes === 0) this.#bytesByNamespace.delete(namespace);
-    else this.#bytesByNamespace.set(namespace, namespaceBytes);
-    this.#bytes += sign * bytes;
+    this.#demanded.add(namespace, sign * bytes);
     this.#heldBytes += sign * heldBytes;
   }
 
-  #fits(demand: Demand): boolean {
+  #fits(demand: Demand, used: ByteTotals): boolean {
     const { totalBytes, namespaceBytes, objectBytes } = sharesOf(demand, this.#limits);
-    const usedBytes = this.#bytesByNamespace.get(demand.namespace) ?? 0;
     return (
       demand.bytes <= objectBytes &&
-      usedBytes <= namespaceBytes &&
-      this.#bytes + this.#cacheBytes <= totalBytes
+      used.of(demand.namespace) <= namespaceBytes &&
+      used.sum + this.#cacheBytes <= totalBytes
     );
   }
 
@@ -171,7 +184,8 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
     this.#isOutdated = true;
     if (this.#isScheduled) return;
     this.#isScheduled = true;
-    this.#runtime.clock.after(settleMs, () => {
+    const delayMs = Math.max(settleMs.min, settleMs.perObject * this.#demands.size);
+    this.#runtime.clock.after(delayMs, () => {
       this.#isScheduled = false;
       this.#allocate();
       const changed = [...this.#changed.values()];
@@ -193,10 +207,12 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
       this.#runtime.log.info("an object fits the memory budget again", { object: id });
     }
     this.#blocked.clear();
+    this.#committed = refusals.size === 0 ? undefined : this.#demanded.copy();
     for (const [id, demand] of this.#demands) {
       const refusal = refusals.get(demand);
       if (refusal === undefined) continue;
       const described = this.#refuse(id, demand, refusal);
+      this.#committed!.add(demand.namespace, refusal.grantedBytes - demand.bytes);
       if (refusal.grantedBytes > 0) continue;
       const byKind = getOrInsert(this.#blocked, demand.namespace, () => ({ [demand.kind]: described }));
       const other = byKind[demand.kind]?.demand;
@@ -209,8 +225,8 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
   #refuse(id: string, demand: Demand, refusal: Refusal): Described {
     const { limit, grantedBytes } = refusal;
     const cacheBytes = limit === "totalBytes" ? this.#cacheBytes : 0;
-    const namespaceBytes = demand.kind === "Zone" ? 0 : this.#bytesByNamespace.get(demand.namespace)!;
-    const neededBytes = memoryLimitFor(this.#bytes + this.#cacheBytes, namespaceBytes);
+    const namespaceBytes = demand.kind === "Zone" ? 0 : this.#demanded.of(demand.namespace);
+    const neededBytes = memoryLimitFor(this.#demanded.sum + this.#cacheBytes, namespaceBytes);
     const old = this.#refused.get(id);
     const isSame = old?.demand === demand && old.limit === limit && old.object.grantedBytes === grantedBytes;
     if (isSame && old.cacheBytes === cacheBytes && old.neededBytes === neededBytes) return old;

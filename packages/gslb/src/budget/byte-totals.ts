@@ -1,0 +1,26 @@
+/** A number of bytes per namespace, and their sum. */
+export class ByteTotals {
+  readonly #byNamespace = new Map<string, number>();
+  #sum = 0;
+
+  get sum(): number {
+    return this.#sum;
+  }
+
+  of(namespace: string): number {
+    return this.#byNamespace.get(namespace) ?? 0;
+  }
+
+  add(namespace: string, bytes: number): void {
+    const total = this.of(namespace) + bytes;
+    if (total === 0) this.#byNamespace.delete(namespace);
+    else this.#byNamespace.set(namespace, total);
+    this.#sum += bytes;
+  }
+
+  copy(): ByteTotals {
+    const copy = new ByteTotals();
+    for (const [namespace, bytes] of this.#byNamespace) copy.add(namespace, bytes);
+    return copy;
+  }
+}
