@@ -52,6 +52,12 @@ test("a new host, or one whose stored answer is held, is not a cluster change", 
   );
 });
 
+test("a held host has new targets only once its decision is served", () => {
+  const held = planned(["us"], failover, { held: true });
+  assert.deepEqual(planChanges(undefined, held).withNewTargets, []);
+  assert.equal(planChanges(held, planned(["us"], failover)).withNewTargets.length, 1);
+});
+
 const view = (geoTag: string, state: PeerView["state"], ...targets: readonly string[]): PeerView => ({
   geoTag,
   family: "A",

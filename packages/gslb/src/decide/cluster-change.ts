@@ -45,7 +45,7 @@ export function* comparePlans(before: GslbPlan | undefined, after: GslbPlan): St
     const old = previous.get(host.host);
     const change = old && clusterChange(old, host, after.policy.policy?.strategy);
     if (change !== undefined) clusters.push(change);
-    if (withNewTargets.length <= reportedHostsMax && hasNewTargets(old?.decision, host.decision))
+    if (withNewTargets.length <= reportedHostsMax && hasNewTargets(servedDecision(old), servedDecision(host)))
       withNewTargets.push(host);
   }
   const hasNewRecords = !(yield* areSameRecords(before?.records, after.records));
@@ -60,6 +60,11 @@ export function* areSameRecords(a: GslbPlan["records"], b: GslbPlan["records"]):
     yield;
   }
   return true;
+}
+
+/** A held host keeps its stored answer, because its decision lacks the peers that have not responded yet. */
+function servedDecision(host: HostPlan | undefined): Decision | undefined {
+  return host?.held === false ? host.decision : undefined;
 }
 
 function hasNewTargets(old: Decision | undefined, decision: Decision | undefined): boolean {
