@@ -1,4 +1,5 @@
 import type { ClusterCache } from "../cache/cluster-cache.ts";
+import type { Gslb } from "../resources/gslb.ts";
 import type { GslbController } from "./gslb-controller.ts";
 
 /**
@@ -13,10 +14,16 @@ export async function registerInitialClaims(
   await cache.optional.settled();
   for (let isFirst = true; ; isFirst = false) {
     const { kindCount } = cache.optional;
-    const all = cache.gslbs.lister.list();
+    // In the budget's order, so that a Gslb is not admitted and then displaced by an older one.
+    const all = cache.gslbs.lister.list().toSorted(byCreation);
     if (isFirst) for (const gslb of all) gslbs.reserve(gslb);
     for (const gslb of all) gslbs.register(gslb);
     await cache.optional.settled();
     if (cache.optional.kindCount === kindCount) return;
   }
+}
+
+function byCreation(a: Gslb, b: Gslb): number {
+  const [first = "", second = ""] = [a.metadata.creationTimestamp, b.metadata.creationTimestamp];
+  return Number(first > second) - Number(first < second);
 }

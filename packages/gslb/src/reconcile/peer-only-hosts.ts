@@ -121,6 +121,8 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
 
   /** Counts the stored hosts in the memory budget. Startup does so before it registers any Gslb. */
   reserve(): void {
+    // Until `load`, a sync would find no served hosts, and give their memory to new Gslbs.
+    this.#sync.pause();
     if (this.#options.admission !== undefined) this.#admitStored(this.#shards.stored());
   }
 
@@ -134,6 +136,7 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
           this.#adopt(host, { zone, storedKey, ...stored });
       this.controller.enqueue(storedKey);
     }
+    this.#sync.resume();
   }
 
   get hosts(): Iterable<string> {

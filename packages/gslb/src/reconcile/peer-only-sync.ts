@@ -43,6 +43,7 @@ export class PeerOnlySync {
   readonly #dirtyZones = new Set<string>();
   /** The zones that have changed since their unfinished sync began. */
   readonly #outdatedZones = new Set<string>();
+  #isPaused = false;
 
   constructor(options: PeerOnlySyncOptions) {
     this.#options = options;
@@ -51,9 +52,23 @@ export class PeerOnlySync {
   /** Syncs a zone in a microtask, which batches the changes. */
   touch(zone: string): void {
     this.#dirtyZones.add(canonicalName(zone));
-    if (this.#dirtyZones.size > 1) return;
+    if (this.#dirtyZones.size === 1) this.#schedule();
+  }
+
+  /** Postpones all syncs until `resume` is called. */
+  pause(): void {
+    this.#isPaused = true;
+  }
+
+  resume(): void {
+    this.#isPaused = false;
+    this.#schedule();
+  }
+
+  #schedule(): void {
     this.#options.tasks.start("sync hosts declared by peers", async () => {
       await Promise.resolve();
+      if (this.#isPaused) return;
       const zones = [...this.#dirtyZones];
       this.#dirtyZones.clear();
       for (const each of zones) this.#start(each);

@@ -89,6 +89,21 @@ test("a new local Gslb never takes the memory of a peer's served hosts, and gets
   assert.deepEqual([served("eu", "main").length, refused("eu")], [40, []]);
 });
 
+test("a restart keeps a peer's served hosts, although their local Gslb is refused", async () => {
+  const { fleet, setHosts, served, refused } = await open();
+  await setHosts("us", "app", 100);
+  await setHosts("eu", "app", 40);
+  const before = [served("eu", "app").length, refused("eu")];
+  assert.deepEqual(before, [100, ["Gslb app"]]);
+  // Without the peer, only the stored hosts can be served.
+  fleet.kill("us");
+  await fleet.complete((await fleet.restart("eu")).ready);
+  await fleet.pass(20_000);
+  const records = fleet.clusters.get("eu")!.authority.zone(zone)!;
+  const existing = labels("app", 100).filter((label) => records.recordSetsOf(`${label}.${zone}`).length > 0);
+  assert.deepEqual([existing.length, refused("eu")], before);
+});
+
 test("a local Gslb takes a peer's hosts over without a gap, although both do not fit together", async () => {
   const { fleet, setHosts, served, refused } = await open();
   await setHosts("us", "app", 45);
