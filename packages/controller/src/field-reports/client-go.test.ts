@@ -144,7 +144,7 @@ test("client-go#1330: a hung handler costs one entry per object, which is freed 
   const listener = new HandlerListener<unknown>(
     { onKey: () => new Promise(() => {}) },
     {
-      clock: { after: () => () => {} },
+      clock: { monotonicMs: () => 0, after: () => () => {} },
       objects: arena,
       stopped: false,
       onError: assert.fail,

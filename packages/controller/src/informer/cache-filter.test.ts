@@ -1,6 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { configMapType, type ConfigMap } from "@meridian/kube";
+import { readingOf } from "../client/object-reading.ts";
+import type { CollectionClient } from "../reflector/reflector-options.ts";
 import { testApi } from "../testing/index.ts";
 import { Informer } from "./informer.ts";
 
@@ -90,4 +92,38 @@ test("objects that are indexed during a restore do not stay decoded", () => {
   informer.restore([configMap("a", "admit")]);
   assert.deepEqual(informer.getOnce("demo/a"), indexed.get("demo/a"));
   assert.notEqual(informer.getOnce("demo/a"), indexed.get("demo/a"));
+});
+
+test("fetchOmitted brings objects back while the watch continues, but not one that is deleted meanwhile", async () => {
+  const { truth, clock, client, runtime } = testApi({ types: [configMapType] });
+  for (const name of "abc") truth.put(configMap(name, ""));
+  let lateItems: readonly object[] = [];
+  const slowClient: CollectionClient = {
+    watchRaw: (type, options) => client.watchRaw(type, options),
+    async listRaw(type, options, onItem) {
+      await clock.sleep(1_000);
+      for (const item of lateItems) onItem(readingOf(item));
+      return client.listRaw(type, options, onItem);
+    },
+  };
+  const informer = new Informer<ConfigMap>(runtime, { client: slowClient, type: configMapType, pageSize: 1 });
+  const stopping = new AbortController();
+  const running = informer.run(stopping.signal);
+  await clock.outcome(informer.synced);
+  const metadata = { namespace: "demo", name: "ahead-of-the-watch", resourceVersion: "999999" };
+  lateItems = [informer.lister.get("demo/b")!, { ...configMap("", ""), metadata }];
+  for (const name of "abc") informer.evict(`demo/${name}`);
+  const fetched = informer.fetchOmitted();
+  truth.remove(configMapType, { namespace: "demo", name: "b" });
+  truth.put(configMap("d", ""));
+  await clock.advance(500);
+  assert.deepEqual([...informer.lister.keys()], ["demo/d"]);
+  assert.equal(await clock.outcome(fetched), true);
+  assert.deepEqual(
+    [[...informer.lister.keys()].sort(), informer.status.watches],
+    [["demo/a", "demo/c", "demo/d"], 1],
+  );
+  stopping.abort(new Error("stopped"));
+  await clock.outcome(running);
+  assert.equal(await informer.fetchOmitted(), false);
 });

@@ -1,6 +1,6 @@
 /**
  * Decides which objects an informer caches, to bound its memory. Readers and handlers see an object that is not admitted
- * as deleted. To drop a cached object, call `Informer.evict`. To get an omitted one back, call `Informer.relist`.
+ * as deleted. To drop a cached object, call `Informer.evict`. To get an omitted one back, call `Informer.fetchOmitted`.
  */
 export interface CacheFilter<T> {
   /**

@@ -1,6 +1,8 @@
 import type { ObjectLike } from "@meridian/kube";
 import type { ObjectReading } from "../client/object-reading.ts";
 import { ControllerError } from "../controller-error.ts";
+import { compareVersions } from "../reflector/compare-versions.ts";
+import type { Reflector } from "../reflector/reflector.ts";
 import type { ReflectorTarget } from "../reflector/reflector-options.ts";
 import type { CacheFilter } from "./cache-filter.ts";
 import type { Change } from "./delivery.ts";
@@ -28,6 +30,8 @@ export class CachePartition<T extends ObjectLike> implements ReflectorTarget {
   #collected = new Map<string, RawObject<T>>();
   /** Keys of the list in progress whose objects are not in `#collected` because of the filter. */
   readonly #omitted = new Set<string>();
+  /** For each running `fetchOmitted`, the keys that have had an event since it began. */
+  readonly #fetches = new Set<Set<string>>();
   #complete = false;
   /** The object from the last `versionOf` call, which saves a lookup in `apply`. */
   #lastLookup: RawObject<T> | undefined;
@@ -85,6 +89,29 @@ export class CachePartition<T extends ObjectLike> implements ReflectorTarget {
     this.#cache.release(before);
   }
 
+  /** Adds the listed objects that are not cached. Those that change meanwhile are left to the watch. */
+  async fetchOmitted(
+    reflector: Pick<Reflector, "listBesideWatch" | "version">,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const changed = new Set<string>();
+    this.#fetches.add(changed);
+    const offer = (reading: ObjectReading): void => {
+      const { key, version } = reading;
+      if (!this.#fetches.has(changed) || changed.has(key) || this.#cache.get(key) !== undefined) return;
+      // A relist that has passed the object would undo this.
+      if (this.#collected.has(key) || this.#omitted.has(key)) return;
+      const isAheadOfWatch =
+        reflector.version === "" || (compareVersions(String(version), reflector.version) ?? 0) > 0;
+      if (!isAheadOfWatch) this.apply("ADDED", reading);
+    };
+    try {
+      await reflector.listBesideWatch(offer, signal);
+    } finally {
+      this.#fetches.delete(changed);
+    }
+  }
+
   discard(): void {
     for (const key of this.#collected.keys()) this.#drop(key);
     this.#collected = new Map();
@@ -92,6 +119,8 @@ export class CachePartition<T extends ObjectLike> implements ReflectorTarget {
   }
 
   replace(): void {
+    // Their lists may be older than this one.
+    this.#fetches.clear();
     const collected = this.#collected;
     this.#options.filter?.onListed(
       (key) => this.covers(key) && !collected.has(key) && !this.#omitted.has(key),
@@ -124,6 +153,7 @@ export class CachePartition<T extends ObjectLike> implements ReflectorTarget {
 
   apply(type: "ADDED" | "MODIFIED" | "DELETED", reading: ObjectReading): void {
     const { key } = reading;
+    for (const changed of this.#fetches) changed.add(key);
     // The reflector has usually just called `versionOf` for this key.
     const before = this.#lastLookup?.key === key ? this.#lastLookup : this.#cache.get(key);
     this.#lastLookup = undefined;

@@ -24,7 +24,13 @@ test("a large object is not decoded again if garbage is collected while its deli
   };
 
   const delivered = await new Promise((onAdd, onError) => {
-    const options = { clock: { after }, objects: arena, stopped: false, onError, onRemove() {} };
+    const options = {
+      clock: { monotonicMs: () => 0, after },
+      objects: arena,
+      stopped: false,
+      onError,
+      onRemove() {},
+    };
     new HandlerListener({ onAdd }, options).change([{ key: "large", before: undefined, after: object }]);
   });
   assert.equal(parse.mock.callCount(), 0);
@@ -39,7 +45,7 @@ test("a long queue of small objects is delivered without a yield, and only its s
     after: arena.put(readingOf({ metadata: { name }, data: "x".repeat(100_000) }), name),
   }));
   const onAdd = t.mock.fn();
-  const clock = { after: () => assert.fail("yielded") };
+  const clock = { monotonicMs: () => 0, after: () => assert.fail("yielded") };
   const options = { clock, objects: arena, stopped: false, onError: assert.ifError, onRemove() {} };
   new HandlerListener({ onAdd }, options).change(changes);
   await Promise.resolve();
@@ -49,3 +55,24 @@ test("a long queue of small objects is delivered without a yield, and only its s
     ["a", "b", "c"],
   );
 });
+
+for (const [source, delivered] of [
+  ["watch events", 2],
+  ["a relist", 4],
+] as const)
+  test(`a slow handler gets ${delivered} of 4 changes from ${source} before it yields`, async () => {
+    const arena = new SlabArena<object>((value) => value);
+    const changes = [..."abcd"].map((key) => ({
+      key,
+      before: undefined,
+      after: arena.put(readingOf({ metadata: { name: key } }), key),
+    }));
+    let calls = 0;
+    const clock = { monotonicMs: () => 3 * calls, after: () => () => {} };
+    const options = { clock, objects: arena, stopped: false, onError: assert.ifError, onRemove() {} };
+    const listener = new HandlerListener({ onAdd: () => void calls++ }, options);
+    if (source === "a relist") listener.change(changes);
+    else for (const change of changes) listener.change([change]);
+    await new Promise(setImmediate);
+    assert.equal(calls, delivered);
+  });

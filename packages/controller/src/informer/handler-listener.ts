@@ -18,7 +18,7 @@ export interface ObjectHolder<T> {
 }
 
 export interface HandlerListenerOptions<T> {
-  readonly clock: Pick<Clock, "after">;
+  readonly clock: Pick<Clock, "after" | "monotonicMs">;
   readonly objects: ObjectHolder<T>;
   /** Default: large objects are decoded in one step. */
   readonly decoder?: SlicedDecoder | undefined;
@@ -30,6 +30,8 @@ export interface HandlerListenerOptions<T> {
 /** Initial and maximum exponential backoff after a failed handler call. */
 const retryMs = 1_000;
 const retryMsMax = 60_000;
+/** Delivery yields to I/O after this long, because one read can bring hundreds of events. */
+const sliceMs = 5;
 
 /** Queued after the initial objects. The handler is synced when delivery reaches it. */
 const syncMark = Symbol("synced");
@@ -61,6 +63,8 @@ export class HandlerListener<T> implements HandlerRegistration {
   /** The size of the objects that were memoized since delivery last started or yielded. */
   #memoizedBytes = 0;
   #resolveSynced: () => void = () => {};
+  /** A relist's changes are in no meaningful order, so a handler gets them all before other work sees a part. */
+  #hasRelist = false;
   #hasSynced = false;
   #stopped: boolean;
   #removed = false;
@@ -91,7 +95,8 @@ export class HandlerListener<T> implements HandlerRegistration {
     this.#drain();
   }
 
-  change(changes: Iterable<Change<T>>): void {
+  change(changes: readonly Change<T>[]): void {
+    this.#hasRelist ||= changes.length > 1;
     this.#queueInitial();
     for (const change of changes) {
       const failed = this.#failed.size === 0 ? undefined : this.#failed.get(change.key);
@@ -161,10 +166,16 @@ export class HandlerListener<T> implements HandlerRegistration {
     this.#initial = [];
     this.#initialAt = 0;
     this.#memoizedBytes = 0;
+    const { clock } = this.#options;
+    let yieldAtMs = clock.monotonicMs() + sliceMs;
     // Map iteration also visits entries added during the loop.
     for (const key of this.#queue.keys()) {
       const { before, after, final } = this.#queue.get(key)!;
-      if (isLarge(before) || isLarge(after)) await this.#yieldAndDecode([final ?? before, after]);
+      const isOverdue = !this.#hasRelist && clock.monotonicMs() > yieldAtMs;
+      if (isOverdue || isLarge(before) || isLarge(after)) {
+        await this.#yieldAndDecode([final ?? before, after]);
+        yieldAtMs = clock.monotonicMs() + sliceMs;
+      }
       if (this.#stopped || this.#removed) return;
       const pending = this.#queue.get(key)!;
       this.#queue.delete(key);
@@ -189,6 +200,7 @@ export class HandlerListener<T> implements HandlerRegistration {
       }
       this.#release(pending);
     }
+    this.#hasRelist = false;
   }
 
   /** Keeps the objects decoded, because after a garbage collection the handler would decode them again without pauses. */

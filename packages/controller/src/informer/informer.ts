@@ -173,6 +173,7 @@ export class Informer<T extends ObjectLike = KubeObject> {
   /** The number of partitions that have not synced yet. */
   #incomplete: number;
   #running = false;
+  #runSignal: AbortSignal | undefined;
   #handlerErrors = 0;
 
   constructor(runtime: InformerRuntime, options: InformerOptions<T>) {
@@ -385,6 +386,24 @@ export class Informer<T extends ObjectLike = KubeObject> {
     for (const reflector of this.#reflectors) reflector.relist(new Error(reason));
   }
 
+  /**
+   * Lists again while the watch continues, and offers the objects that are not cached to the filter.
+   *
+   * @returns false if the informer is not running, or stops meanwhile
+   * @throws the error of a failed request
+   */
+  async fetchOmitted(): Promise<boolean> {
+    const signal = this.#runSignal;
+    if (signal === undefined) return false;
+    try {
+      for (const [index, partition] of this.#partitions.entries())
+        await partition.fetchOmitted(this.#reflectors[index]!, signal);
+    } catch (error) {
+      if (!signal.aborted) throw error;
+    }
+    return !signal.aborted;
+  }
+
   /** Removes an object from the cache until its next change or the next list. Handlers get a deletion (`missed`). */
   evict(key: string): void {
     this.#partitions.find((partition) => partition.covers(key))?.evict(key);
@@ -410,6 +429,7 @@ export class Informer<T extends ObjectLike = KubeObject> {
     }
     using stopping = deadlineSignal(this.#clock, { signal });
     setMaxListeners(0, stopping.signal); // One listener per namespace is expected, so disable the leak warning.
+    this.#runSignal = stopping.signal;
     const follow = async (reflector: Reflector): Promise<void> => {
       try {
         await reflector.run(stopping.signal);
@@ -425,6 +445,7 @@ export class Informer<T extends ObjectLike = KubeObject> {
       for (const end of ends) if (end.status === "rejected") throw end.reason;
     } finally {
       this.#running = false;
+      this.#runSignal = undefined;
       this.#observer?.onStop(this);
       for (const entry of this.#listeners.values()) entry.cancelResync();
       await Promise.all(Array.from(this.#listeners.keys(), (listener) => listener.stop()));

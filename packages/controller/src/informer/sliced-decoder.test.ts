@@ -47,7 +47,7 @@ test("both versions of a large update are parsed in parts before a handler gets 
   };
   const versions = await new Promise((resolve, onError) => {
     const options = {
-      clock: { after },
+      clock: { monotonicMs: () => 0, after },
       objects: arena,
       decoder: new SlicedDecoder(),
       stopped: false,

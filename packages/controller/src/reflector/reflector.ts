@@ -91,6 +91,16 @@ export class Reflector {
     this.#abortWatch?.(cause);
   }
 
+  /** Lists the collection without affecting the watch or the target. A reading is valid only during the call. */
+  async listBesideWatch(onItem: (reading: ObjectReading) => void, signal: AbortSignal): Promise<void> {
+    const { client, type, pageSize: limit, wireFormat, compressed } = this.#options;
+    let continueToken: string | undefined;
+    do {
+      const query = { ...this.#selection, signal, wireFormat, compressed, limit, continueToken };
+      continueToken = (await client.listRaw(type, query, onItem)).continue;
+    } while (continueToken !== undefined && continueToken !== "");
+  }
+
   /** Runs until the signal aborts. @throws the error for which `onFailure` returned `stop` */
   async run(signal: AbortSignal): Promise<void> {
     try {
