@@ -62,12 +62,28 @@ export function allocateCache(
   for (const [namespace, demand] of namespaces) {
     if (excessBytes(demand) <= shareBytes) continue;
     const allowedBytes = demand.creditBytes + shareBytes;
-    let freeBytes = allowedBytes;
-    const ordered = [...demand.demands].sort((a, b) => byPrecedence(a, b, used));
-    const firstOmitted = ordered.find(({ bytes }) => (freeBytes -= bytes) < 0)!;
+    const firstOmitted = firstBeyond([...demand.demands], allowedBytes, used);
     cutoffs.set(namespace, { firstOmitted, allowedBytes });
   }
   return cutoffs;
+}
+
+/** The first demand that does not fit. It sorts the distinct ranks and then one rank's demands, which is faster than sorting all. */
+function firstBeyond(
+  demands: readonly CacheDemand[],
+  allowedBytes: number,
+  used: ReadonlySet<string>,
+): CacheDemand {
+  const ranks = demands.map((demand) => rankOf(demand, used));
+  const bytesByRank = new Map<number, number>();
+  ranks.forEach((rank, at) => bytesByRank.set(rank, (bytesByRank.get(rank) ?? 0) + demands[at]!.bytes));
+  let freeBytes = allowedBytes;
+  const lastRank = Float64Array.from(bytesByRank.keys())
+    .sort()
+    .find((rank) => (freeBytes -= bytesByRank.get(rank)!) < 0)!;
+  freeBytes += bytesByRank.get(lastRank)!;
+  const tied = demands.filter((_, at) => ranks[at] === lastRank).sort(byKey);
+  return tied.find(({ bytes }) => (freeBytes -= bytes) < 0)!;
 }
 
 /** How large the caches may be while the served hosts take `heldBytes` of the total budget. */
@@ -96,11 +112,16 @@ export function excessBytes({ bytes, creditBytes }: Omit<NamespaceDemand, "deman
  * the EndpointSlices. The others are ordered by age, so that new ones displace nothing.
  */
 export function byPrecedence(a: CacheDemand, b: CacheDemand, used: ReadonlySet<string>): number {
-  const isUsed = ({ served, usedAs }: CacheDemand): boolean => served !== undefined || used.has(usedAs);
-  if (isUsed(a) !== isUsed(b)) return isUsed(a) ? -1 : 1;
-  return (
-    (isUsed(a) ? a.bytes - b.bytes : a.since - b.since) || byText(a.key, b.key) || byText(a.kind, b.kind)
-  );
+  return rankOf(a, used) - rankOf(b, used) || byKey(a, b);
+}
+
+/** Negative for a used object. */
+function rankOf({ served, usedAs, bytes, since }: CacheDemand, used: ReadonlySet<string>): number {
+  return served !== undefined || used.has(usedAs) ? bytes - Number.MAX_SAFE_INTEGER : since;
+}
+
+function byKey(a: CacheDemand, b: CacheDemand): number {
+  return byText(a.key, b.key) || byText(a.kind, b.kind);
 }
 
 /** The max-min fair share of `limit`: the cap on each amount, given that smaller amounts are granted in full. */

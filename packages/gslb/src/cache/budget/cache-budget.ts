@@ -44,7 +44,7 @@ interface DeletedGslbs {
 
 /** What the budget knows about one informer's objects. */
 interface Tracked {
-  readonly informer: Pick<Informer, "type" | "evict" | "relist"> & {
+  readonly informer: Pick<Informer, "type" | "evict" | "fetchOmitted"> & {
     readonly lister: Pick<Informer["lister"], "has">;
   };
   readonly demands: Map<string, CacheDemand>;
@@ -62,7 +62,7 @@ interface Tracked {
 const settleMs = 5_000;
 /** It runs at once if the caches grow by this part of the limit meanwhile. */
 const slackShare = 1 / 8;
-/** A relist interrupts the watch for every namespace. This is long enough for the informer's backoff to reset. */
+/** A list of all namespaces is costly for the API server. */
 const relistIntervalMs = 180_000;
 
 /** Keeps the informer caches of namespaced kinds within their memory limit, by omitting objects from them. */
@@ -146,7 +146,7 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
         // The allocation still needs the demand for its report.
         clock.after(0, () => gslbs.dropDeleted(key));
       },
-      relist() {},
+      fetchOmitted: async () => false,
     });
     const update = (key: string): void => {
       const record = gslbs.records.get(key);
@@ -218,6 +218,10 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
   #onListed(tracked: Tracked, isDeleted: (key: string) => boolean): void {
     for (const key of tracked.demands.keys()) if (isDeleted(key)) this.#forget(tracked, key);
     tracked.returning.clear();
+    this.#afterList(tracked);
+  }
+
+  #afterList(tracked: Tracked): void {
     tracked.isIncomplete = false;
     tracked.cancelRelist?.();
     // An object may have got room after the list had passed it.
@@ -235,7 +239,7 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
   }
 
   #fits(demand: CacheDemand): boolean {
-    const cutoff = this.#cutoffs.get(parseObjectKey(demand.key).namespace ?? "");
+    const cutoff = this.#cutoffs.get(demand.key.slice(0, demand.key.indexOf("/")));
     return cutoff === undefined || byPrecedence(demand, cutoff.firstOmitted, this.#used) < 0;
   }
 
@@ -287,8 +291,23 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
     tracked.isIncomplete = true;
     tracked.cancelRelist = clock.after(delayMs, () => {
       tracked.relistedAtMs = clock.monotonicMs();
-      tracked.informer.relist("the cache budget has room for omitted objects");
+      void this.#fetchOmitted(tracked);
     });
+  }
+
+  /** Never rejects. */
+  async #fetchOmitted(tracked: Tracked): Promise<void> {
+    const { informer } = tracked;
+    try {
+      if (!(await informer.fetchOmitted())) return;
+    } catch (error) {
+      const fields = { kind: informer.type.kind, error };
+      this.#runtime.log.warn(
+        "failed to list the objects that fit the cache budget again; retrying later",
+        fields,
+      );
+    }
+    this.#afterList(tracked);
   }
 
   #report(demand: CacheDemand): void {
