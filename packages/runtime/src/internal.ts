@@ -3,6 +3,7 @@
 export { backgroundClock } from "./background-clock.ts";
 export { getOrInsert } from "./get-or-insert.ts";
 export { hasHostBits, ipFromText, ipToText, sharesPrefix, unmapIpv4 } from "./ip-address.ts";
+export { partitionPoint } from "./partition-point.ts";
 export { printable } from "./printable.ts";
 export { finish, type Steps } from "./steps.ts";
 export { tryParseJson } from "./try-parse-json.ts";

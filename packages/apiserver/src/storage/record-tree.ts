@@ -1,3 +1,4 @@
+import { partitionPoint } from "@meridian/runtime/internal";
 import { compareKeys } from "./key-order.ts";
 import type { StoredRecord } from "./storage.ts";
 
@@ -91,7 +92,7 @@ export class RecordTree {
     let node = this.#root;
     let count = 0;
     while (node.kind === "branch") {
-      const at = Math.max(partition(node.firstKeys, isBelow) - 1, 0);
+      const at = Math.max(partitionPoint(node.firstKeys, isBelow) - 1, 0);
       for (let i = 0; i < at; i++) count += sizeOf(node.children[i]!);
       node = node.children[at]!;
     }
@@ -140,18 +141,6 @@ function withChild(node: Branch, at: number, child: Node): Branch {
     firstKeys,
     size: node.size - sizeOf(node.children[at]!) + sizeOf(child),
   };
-}
-
-/** Counts the leading `keys` that satisfy the predicate, by binary search. */
-function partition(keys: readonly string[], isBelow: (key: string) => boolean): number {
-  let low = 0;
-  let high = keys.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (isBelow(keys[middle]!)) low = middle + 1;
-    else high = middle;
-  }
-  return low;
 }
 
 /** Returns the index of the child whose range contains the key. */

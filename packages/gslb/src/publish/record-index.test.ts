@@ -1,8 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import fc from "fast-check";
 import { defaultAnswerModes } from "../decide/answer-modes.ts";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
-import { RecordIndex, type RecordSource } from "./record-index.ts";
+import { byAge, RecordIndex, type RecordSource } from "./record-index.ts";
 
 function object(
   key: string,
@@ -341,4 +342,50 @@ test("peer-only records are ignored while a Gslb defines the name, and changing 
   assert.deepEqual([...recordIndex.remove("d/app")], ["app.x"]);
   assert.deepEqual(dataOf(recordIndex, "app.x"), { A: ["192.0.2.3"] });
   assert.deepEqual([...recordIndex.remove("k8gb/fleet")], ["app.x"]);
+});
+
+test("the claims at a shared name stay in order of age through edits, recreations and removals", () => {
+  const state = fc.record({
+    key: fc.constantFrom("d/a", "d/b", "d/c", "d/d"),
+    since: fc.constantFrom("1", "2", "3"),
+    records: fc.uniqueArray(fc.tuple(fc.constantFrom("A", "MX", "TXT"), fc.constantFrom("x", "y")), {
+      selector: ([type]) => type,
+    }),
+  });
+  const property = fc.property(fc.array(state, { maxLength: 20 }), (states) => {
+    const recordIndex = new RecordIndex();
+    const expected = new Map<string, string[]>();
+    for (const { key, since, records } of states) {
+      recordIndex.set(
+        object(
+          key,
+          records.map(([recordType, data]) => a("n.x", [data], { recordType })),
+          { since },
+        ),
+      );
+      expected.set(
+        key,
+        records.map((record) => [since, key, ...record].join()),
+      );
+      const claims = recordIndex.claimsAt("n.x");
+      assert.deepEqual(claims, claims.toSorted(byAge));
+      assert.deepEqual(
+        claims.map((claim) => [claim.since, claim.key, claim.type, claim.targets].join()).sort(),
+        [...expected.values()].flat().sort(),
+      );
+    }
+  });
+  fc.assert(property, { seed: 1, numRuns: 300 });
+});
+
+test("a further claim at a name is compared with only a few of the others", () => {
+  const claimant = (at: number) => object(`d/o${at}`, [a("n.x", ["192.0.2.1"])]);
+  const recordIndex = indexOf(...Array.from({ length: 1_000 }, (_, at) => claimant(at)));
+  const visited = new Set();
+  for (const claim of recordIndex.claimsAt("n.x")) {
+    const { since } = claim;
+    Object.defineProperty(claim, "since", { get: () => visited.add(claim) && since });
+  }
+  recordIndex.set(claimant(1_000));
+  assert.ok(visited.size <= 20, `${visited.size} claims were compared`);
 });

@@ -1,6 +1,6 @@
 import type { RecordSet } from "@meridian/dns";
 import { deepEqual } from "@meridian/kube";
-import { getOrInsert } from "@meridian/runtime/internal";
+import { getOrInsert, partitionPoint } from "@meridian/runtime/internal";
 import { fallbackNameLabel } from "../decide/answer-labels.ts";
 import { defaultAnswerModes, type AnswerModes } from "../decide/answer-modes.ts";
 import { isInZone } from "../names/dns-name.ts";
@@ -80,15 +80,18 @@ interface Cover {
   readonly hiddenOwner: string | undefined;
 }
 
+/** A claim that was added, replaced or removed. */
+interface Edit {
+  readonly name: string;
+  readonly before: Claim | undefined;
+  readonly after: Claim | undefined;
+}
+
 /** The difference between two states of an object. */
 interface Diff {
   readonly claims: readonly Claim[];
-  /** The claims that were added, replaced or removed. */
-  readonly edits: readonly {
-    readonly name: string;
-    readonly before: Claim | undefined;
-    readonly after: Claim | undefined;
-  }[];
+  /** Additions come last. */
+  readonly edits: readonly Edit[];
   readonly dirty: Set<string>;
   /** By how much the number of a Gslb's claims below each name changes. */
   readonly counts: ReadonlyMap<string, number>;
@@ -105,7 +108,7 @@ interface Diff {
 export class RecordIndex {
   readonly #objects = new Map<string, readonly Claim[]>();
   /** Oldest first. */
-  readonly #names = new Map<string, Claim[]>();
+  readonly #names = new Map<string, readonly Claim[]>();
   /** The names for which some object defines an NS or DNAME record. */
   readonly #covers = new Map<string, Cover>();
   /** For each name, the number of claims below it, by Gslb key. Most names have none, and no entry. */
@@ -258,28 +261,20 @@ export class RecordIndex {
   }
 
   /** Rewrites the claims of each name once, however many of them change. */
-  #applyEdits(edits: Diff["edits"]): void {
-    const replaced = new Map<Claim, Claim | undefined>();
-    const shared = new Set<string>();
-    for (const { name, before, after } of edits) {
+  #applyEdits(edits: readonly Edit[]): void {
+    const shared = new Map<string, Edit[]>();
+    for (const edit of edits) {
+      const { name, before, after } = edit;
       const present = this.#names.get(name);
-      if (present !== undefined && (before === undefined || present.length > 1)) {
-        shared.add(name);
-        if (before === undefined) present.push(after!);
-        else replaced.set(before, after);
-      } else if (after === undefined) this.#names.delete(name);
+      if (present !== undefined && (before === undefined || present.length > 1))
+        getOrInsert(shared, name, (): Edit[] => []).push(edit);
+      else if (after === undefined) this.#names.delete(name);
       else this.#names.set(name, [after]);
     }
-    for (const name of shared) {
-      const claims = this.#names.get(name)!;
-      let count = 0;
-      for (const claim of claims) {
-        const current = replaced.has(claim) ? replaced.get(claim) : claim;
-        if (current !== undefined) claims[count++] = current;
-      }
-      claims.length = count;
-      if (count === 0) this.#names.delete(name);
-      else claims.sort(byAge);
+    for (const [name, ofName] of shared) {
+      const claims = withEdits(this.#names.get(name)!, ofName);
+      if (claims.length === 0) this.#names.delete(name);
+      else this.#names.set(name, claims);
     }
   }
 
@@ -416,7 +411,7 @@ function refusedTargets({ name, type }: Claim, refused: readonly string[]): stri
 
 /** Compares claim by claim: an object may define thousands of names, of which only one changed. Consumes `given`. */
 function* diffOf(present: readonly Claim[], given: Map<string, Claim>): Steps<Diff> {
-  const edits: Diff["edits"][number][] = [];
+  const edits: Edit[] = [];
   const claims: Claim[] = [];
   const dirty = new Set<string>();
   const own = new Map<string, number>();
@@ -440,6 +435,24 @@ function* diffOf(present: readonly Claim[], given: Map<string, Claim>): Steps<Di
     claims.push(after);
   }
   return { claims, edits, dirty, counts: yield* countsBelow(own) };
+}
+
+/** Applies one object's edits to the claims at a name. It does not visit the others, of which there can be thousands. */
+function withEdits(claims: readonly Claim[], edits: readonly Edit[]): readonly Claim[] {
+  const olderThan = (list: readonly Claim[], claim: Claim): number =>
+    partitionPoint(list, (each) => byAge(each, claim) < 0);
+  // An object's claims are adjacent.
+  const any = edits[0]!.before ?? edits[0]!.after!;
+  const [start, end] = [olderThan(claims, any), partitionPoint(claims, (each) => byAge(each, any) <= 0)];
+  const replaced = new Map(edits.map(({ before, after }) => [before, after]));
+  const own = claims
+    .slice(start, end)
+    .flatMap((claim) => (replaced.has(claim) ? (replaced.get(claim) ?? []) : claim));
+  for (const { before, after } of edits) if (before === undefined) own.push(after!);
+  const others = start === end ? claims : claims.toSpliced(start, end - start);
+  if (own.length === 0) return others;
+  const at = olderThan(others, own[0]!);
+  return others.slice(0, at).concat(own, others.slice(at));
 }
 
 /** For each ancestor, the sum of the counts below it. Siblings are summed first, so that common ancestors are visited once. */

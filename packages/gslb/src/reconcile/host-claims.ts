@@ -1,3 +1,4 @@
+import { partitionPoint } from "@meridian/runtime/internal";
 import { canonicalName } from "../names/dns-name.ts";
 
 export interface HostClaim {
@@ -87,8 +88,7 @@ export class HostClaims {
   ): void {
     const before = this.#claimants.get(host) ?? [];
     const others = before.filter((each) => each.key !== key);
-    const after = claimant === undefined ? others : others.concat(claimant);
-    if (after.length > 1) after.sort(byRank);
+    const after = claimant === undefined ? others : withClaimant(others, claimant);
     if (after.length === 0) this.#claimants.delete(host);
     else this.#claimants.set(host, after);
     if (before[0]?.key === after[0]?.key) return;
@@ -96,6 +96,14 @@ export class HostClaims {
     for (const other of others) affected.add(other.key);
     if (before[0] !== undefined) this.#onMove?.({ host, from: before[0].key, to: after[0]?.key });
   }
+}
+
+function withClaimant(ranked: readonly Claimant[], claimant: Claimant): Claimant[] {
+  return ranked.toSpliced(
+    partitionPoint(ranked, (each) => byRank(each, claimant) < 0),
+    0,
+    claimant,
+  );
 }
 
 function byRank(a: Claimant, b: Claimant): number {
