@@ -30,6 +30,12 @@ test("large Services at an address hide only later ones of their own namespace",
   truth.remove(serviceType, { namespace: "tenant", name: "a" });
   await clock.until(() => !informer.lister.has("tenant/a"));
   assert.deepEqual(index.keysOf("address 192.0.2.1"), ["tenant/b", "tenant/c", "web/proxy"]);
+  truth.put(service("tenant", "d", 1));
+  await clock.until(() => informer.lister.has("tenant/d"));
+  assert.equal(index.keysOf("address 192.0.2.1"), index.keysOf("address 192.0.2.1"), "the result is reused");
+  truth.put(service("tenant", "b", 1));
+  await clock.until(() => informer.lister.get("tenant/b")?.spec?.ports?.length === 1);
+  assert.ok(index.keysOf("address 192.0.2.1").includes("tenant/d"));
 });
 
 test("the first 1,000 labels of a Service are cached", () => {

@@ -21,18 +21,31 @@ interface ExposedService {
 export class ExposureIndex {
   readonly #lister: Informer<Service>["lister"];
   readonly #services: ReadonlyMap<string, ExposedService>;
+  /** The results that leave Services out. One is outdated if the number of matches differs, as after a deletion. */
+  readonly #results = new Map<string, { readonly matchCount: number; readonly keys: readonly string[] }>();
 
   constructor(informer: Informer<Service>) {
     this.#lister = informer.lister;
-    this.#services = informer.addSummaries(indexName, summaryOf);
+    this.#services = informer.addSummaries(indexName, (service) => {
+      const summary = summaryOf(service);
+      if (summary !== undefined) this.#results.clear();
+      return summary;
+    });
     informer.addIndex(indexName, exposedServiceKeys);
   }
 
   /** The keys of each namespace's oldest Services, so that no Service displaces an older one or one of another namespace. */
   keysOf(indexKey: string): readonly string[] {
-    const services = Array.from(this.#lister.keysByIndex(indexName, indexKey), (key) =>
-      this.#services.get(key)!,
-    );
+    const matches = this.#lister.keysByIndex(indexName, indexKey);
+    const known = this.#results.get(indexKey);
+    if (known?.matchCount === matches.size) return known.keys;
+    const keys = this.#oldestOf(matches);
+    if (keys.length < matches.size) this.#results.set(indexKey, { matchCount: matches.size, keys });
+    return keys;
+  }
+
+  #oldestOf(matches: ReadonlySet<string>): readonly string[] {
+    const services = Array.from(matches, (key) => this.#services.get(key)!);
     services.sort((a, b) => a.createdAtMs - b.createdAtMs || (a.key < b.key ? -1 : 1));
     const spent = new Map<string, number>();
     const keys: string[] = [];

@@ -34,7 +34,7 @@ function controllerFixture(
   },
 ): GslbController {
   const cache: GslbControllerOptions["cache"] & SnapshotSources["cache"] = {
-    gslbs: { lister: { get: parts.cached, keys: () => [].values(), list: () => [] } },
+    gslbs: { lister: { get: parts.cached, keys: () => [].values() } },
     endpoints: { lister: { get: () => undefined } },
     ingresses: { lister: { get: () => undefined } },
     state: () => ({ is: "complete" }),
@@ -128,6 +128,15 @@ test("a Gslb with thousands of hosts is throttled", async () => {
   assert.equal(await plansInASecond(2520), 1);
 });
 
+const gslbOf = (key: string): Gslb => ({
+  apiVersion: "k8gb.io/v1beta1",
+  kind: "Gslb",
+  metadata: { namespace: key.split("/")[0]!, name: key.split("/")[1]!, uid: key },
+  spec: {
+    strategy: { type: "roundRobin" },
+    ingress: { rules: [{ host: hostOf(key), http: { paths: [] } }] },
+  },
+});
 const hostOf = (key: string): string => `${key.split("/")[1]}.cloud.example.com`;
 
 /** Returns a function that makes time pass during synchronous work. */
@@ -199,15 +208,6 @@ async function decidedInBurst(
   const simulation = new Simulation({ seed: 1 });
   const { runtime } = simulation.node({ name: "eu", addresses: ["10.0.0.1"] });
   const keys = [...Array.from({ length: 60 }, (_, index) => `tenant/t${index}`), "demo/app"];
-  const gslbOf = (key: string): Gslb => ({
-    apiVersion: "k8gb.io/v1beta1",
-    kind: "Gslb",
-    metadata: { namespace: key.split("/")[0]!, name: key.split("/")[1]!, uid: key },
-    spec: {
-      strategy: { type: "roundRobin" },
-      ingress: { rules: [{ host: hostOf(key), http: { paths: [] } }] },
-    },
-  });
   const stored = new Map(keys.map((key) => [key, gslbOf(key)]));
   let isInBurst = false;
   const decided: string[] = [];
@@ -241,6 +241,34 @@ test("namespaces take turns when a change in the fleet outdates many answers", a
 test("a health change does not wait for another namespace's part of a burst", async () => {
   const decided = await decidedInBurst((gslbs, count) => count === 10 && gslbs.enqueueHealth("demo/app"));
   assert.deepEqual(decided.slice(9, 12), ["tenant/t8", "tenant/t9", "demo/app"].map(hostOf));
+});
+
+test("a change at a peer does not wait for another namespace's part of a burst either", async () => {
+  const decided = await decidedInBurst(
+    (gslbs, count) => count === 10 && gslbs.enqueueHost(hostOf("demo/app")),
+  );
+  assert.deepEqual(decided.slice(9, 12), ["tenant/t8", "tenant/t9", "demo/app"].map(hostOf));
+});
+
+test("health changes alternate with the other reconciles, however many namespaces are queued", async () => {
+  const simulation = new Simulation({ seed: 1 });
+  const { runtime } = simulation.node({ name: "eu", addresses: ["10.0.0.1"] });
+  const keyOf = (at: number) => `team${at}/app${at}`;
+  const decided: string[] = [];
+  const gslbs = controllerFixture(runtime, {
+    cached: gslbOf,
+    updateStatus: echo,
+    onPlan() {},
+    onDecide: (host) => void decided.push(host),
+  });
+  for (let at = 0; at < 30; at++) gslbs.controller.enqueue(keyOf(at));
+  for (const at of [29, 28]) gslbs.enqueueHealth(keyOf(at));
+  const stop = new AbortController();
+  const running = gslbs.run(stop.signal);
+  await simulation.complete(runtime.clock.sleep(100));
+  stop.abort();
+  await simulation.complete(running);
+  assert.deepEqual(decided.slice(0, 6), [0, 29, 1, 28, 2, 3].map(keyOf).map(hostOf));
 });
 
 /** `run` plans the 1,000 hosts of `tenant/large` in slices, and makes a change during the first host's. */

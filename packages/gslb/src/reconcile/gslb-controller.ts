@@ -54,7 +54,7 @@ export interface GslbControllerOptions {
     EmbeddedIngressOptions["cache"] &
     ReferenceSource & {
       readonly gslbs: Partial<Pick<GslbsWithGrace, "setStatus">> & {
-        readonly lister: Pick<Lister<Gslb>, "keys" | "list">;
+        readonly lister: Pick<Lister<Gslb>, "keys">;
       };
     };
   readonly events: GslbWriterOptions["events"];
@@ -190,15 +190,18 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
     for (const key of this.#options.cache.gslbs.lister.keys()) this.#enqueueOutdated(key);
   }
 
+  /** Matches each Gslb as it was last planned, to avoid decoding them all. An unfinished plan may have a newer spec. */
   enqueueWhere(matches: (gslb: Gslb) => boolean): void {
-    for (const gslb of this.#options.cache.gslbs.lister.list())
-      if (matches(gslb)) this.controller.enqueue(objectKey(gslb.metadata));
+    for (const key of this.#options.cache.gslbs.lister.keys()) {
+      const planned = this.slices.has(key) ? undefined : this.#plans.get(key)?.gslb;
+      if (planned === undefined || matches(planned)) this.controller.enqueue(key);
+    }
   }
 
-  /** Enqueues a Gslb whose local health may have changed. It does not wait for other namespaces' part of a burst. */
+  /** Enqueues a Gslb whose local health may have changed. It goes ahead of reconciles that have other causes. */
   enqueueHealth(key: string): void {
+    this.#outdated.add(key, "health");
     this.controller.enqueue(key);
-    this.#outdated.onHealthChange(key);
     this.#scheduler.endPauseFor(key);
   }
 
@@ -263,12 +266,13 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
   }
 
   #schedule(key: string): Promise<void> {
-    this.#outdated.delete(key);
+    const next = this.#outdated.promoteAfter(key);
+    if (next !== undefined) this.controller.enqueue(next, { priority: 1 });
     return this.#scheduler.run(key, () => this.#reconcile(key));
   }
 
   #enqueueOutdated(key: string): void {
-    if (this.#plans.latest.has(key)) this.#outdated.add(key);
+    if (this.#plans.latest.has(key)) this.#outdated.add(key, "fleet");
     this.controller.enqueue(key);
   }
 

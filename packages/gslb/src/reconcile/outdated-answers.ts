@@ -3,45 +3,46 @@ import { UpdateQueue } from "../publish/update-queue.ts";
 /** If a change in the fleet affects this many Gslbs, their answers are all updated before any is reconciled. */
 const burstSizeMin = 50;
 
-/** The queued Gslbs whose records do not reflect the latest change in the fleet, such as a lost peer. */
+/** The queued Gslbs that may be failing over. They are taken round robin by namespace. */
 export class OutdatedAnswers {
-  readonly #keys = new Set<string>();
-  /** Set during a burst: the Gslbs to answer, and those of them whose health has changed meanwhile. */
-  #burst: { readonly queue: UpdateQueue; readonly changed: Set<string> } | undefined;
+  readonly #queue = new UpdateQueue();
+  /** Those whose records do not reflect the latest change in the fleet, such as a lost peer. */
+  readonly #byFleet = new Set<string>();
+  readonly #byHealth = new Set<string>();
+  /** The last result of `promoteAfter`. */
+  #promoted: string | undefined;
 
   get isBurst(): boolean {
-    return this.#keys.size >= burstSizeMin;
+    return this.#byFleet.size >= burstSizeMin;
   }
 
-  add(key: string): void {
-    this.#keys.add(key);
+  add(key: string, cause: "fleet" | "health"): void {
+    (cause === "fleet" ? this.#byFleet : this.#byHealth).add(key);
+    this.#queue.add(key);
   }
 
-  delete(key: string): void {
-    this.#keys.delete(key);
+  /**
+   * Call it when a Gslb is reconciled. Outdated Gslbs get every second turn, so that they do not wait for one reconcile of
+   * each namespace, and cannot starve the others either.
+   *
+   * @returns the Gslb to reconcile next, if any
+   */
+  promoteAfter(key: string): string | undefined {
+    this.#queue.delete(key);
+    this.#byFleet.delete(key);
+    this.#byHealth.delete(key);
+    return (this.#promoted = key === this.#promoted ? undefined : this.#queue.take());
   }
 
-  /** Adds a Gslb to the running burst, if there is one, so that it does not wait for other namespaces' Gslbs. */
-  onHealthChange(key: string): void {
-    this.#burst?.queue.add(key);
-    this.#burst?.changed.add(key);
-  }
-
-  /** Calls `answer` for each outdated Gslb, round robin by namespace. */
+  /** Calls `answer` for each Gslb that the fleet has outdated. Other changes take turns with them, but do not prolong this. */
   async answerAll(answer: (key: string, hasHealthChanged: boolean) => Promise<void>): Promise<void> {
-    const { queue, changed } = (this.#burst = { queue: new UpdateQueue(), changed: new Set<string>() });
-    // Health changes alone must not keep the burst going.
-    const remaining = new Set(this.#keys);
-    for (const key of remaining) queue.add(key);
-    try {
-      while (remaining.size > 0) {
-        const key = queue.take()!;
-        remaining.delete(key);
-        this.#keys.delete(key);
-        await answer(key, changed.delete(key));
-      }
-    } finally {
-      this.#burst = undefined;
+    const remaining = new Set(this.#byFleet);
+    if (this.#promoted !== undefined) this.#queue.add(this.#promoted);
+    while (remaining.size > 0 && !this.#queue.isEmpty) {
+      const key = this.#queue.take()!;
+      remaining.delete(key);
+      this.#byFleet.delete(key);
+      await answer(key, this.#byHealth.delete(key));
     }
   }
 }

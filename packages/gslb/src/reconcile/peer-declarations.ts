@@ -21,6 +21,7 @@ export interface PeerDeclarationsOptions {
 }
 
 const listedHostsMax = 5;
+const skippedPerStep = 16;
 
 /** Reads the hosts that peers declare, and reports those that have no local Gslb. */
 export class PeerDeclarations {
@@ -38,15 +39,19 @@ export class PeerDeclarations {
     this.#options = options;
   }
 
-  /** The valid hosts of a zone that peers declare. Takes a step per wanted host. */
+  /** The valid hosts of a zone that peers declare. Takes a step per wanted host, and per `skippedPerStep` others. */
   *hosts(zone: string, isWanted: (host: string) => boolean): Steps<ReadonlySet<string>> {
     const { peers, zones } = this.#options;
     const served = zones();
     const declared = new Set<string>();
+    let skipped = 0;
     // Copied, because a transfer may change a view between two steps.
     for (const hosts of peers.sessions(zone).map(({ transferredView }) => [...transferredView.hosts()]))
       for (const host of hosts) {
-        if (declared.has(host) || !isWanted(host)) continue;
+        if (declared.has(host) || !isWanted(host)) {
+          if (++skipped % skippedPerStep === 0) yield;
+          continue;
+        }
         const isOfZone = canonicalName(zoneOf(host, served) ?? "") === zone;
         if (isOfZone && balancedHostProblem(host, zone) === undefined) declared.add(host);
         yield;

@@ -84,7 +84,8 @@ export class ReconcileScheduler {
     if (this.#pause === undefined || this.#urgent !== undefined || namespaceOf(key) === this.#busyNamespace)
       return;
     this.#urgent = key;
-    this.#pause.abort();
+    // The default reason would capture a stack trace.
+    this.#pause.abort("urgent");
   }
 
   async #yieldToEventLoop(): Promise<void> {
