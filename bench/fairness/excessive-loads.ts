@@ -1,21 +1,7 @@
 import type { KubeClient } from "@meridian/controller";
-import { forEachParallel } from "@meridian/runtime";
 import { gslb, ingress, service, slice, types } from "../../test/simulation/fleet/application.ts";
-import { benchZone } from "../gslb/fleet-addresses.ts";
-import {
-  create,
-  hostOf,
-  indexes,
-  setReady,
-  tenantNamespace,
-  type TenantLoad,
-  type TenantStep,
-} from "./tenant-loads.ts";
-
-type Change = TenantStep["apply"];
-
-const target = "192.0.2.10";
-const backend = { namespace: tenantNamespace, name: "backend" };
+import { backend, createGslb, createRecords, loadOf, repeated } from "./load-steps.ts";
+import { create, hostOf, indexes, setReady, type TenantLoad } from "./tenant-loads.ts";
 
 /**
  * Objects that the operator refuses, and objects that are costly for their size.
@@ -88,57 +74,6 @@ export function excessiveLoads(scale: number): readonly TenantLoad[] {
     },
   });
   return [refused, costly, complex];
-}
-
-/** Not all of these changes show in DNS, so each ends with a record in the tenant's oldest DNSEndpoint, which is never refused. */
-function loadOf(name: string, changes: Readonly<Record<string, Change>>): TenantLoad {
-  const steps = Object.entries(changes).map(([step, change], index): TenantStep => {
-    const dnsName = `step-${index}.${benchZone}`;
-    const marker = { namespace: tenantNamespace, name: "a-marker" };
-    const body = { spec: { endpoints: [{ dnsName, recordType: "A", targets: [target] }] } };
-    return {
-      name: step,
-      apply: async (client) => {
-        if (index === 0) await createRecords(client, marker.name, { names: [] });
-        await change(client);
-        await client.patch(types.endpoint, marker, { type: "merge", body });
-      },
-      answer: { name: dnsName, target },
-    };
-  });
-  return { name, steps, followsPeers: false };
-}
-
-function repeated(count: number, change: (client: KubeClient, index: number) => Promise<unknown>): Change {
-  return (client) =>
-    forEachParallel(indexes(Math.ceil(count)), 2, async (index) => void (await change(client, index)));
-}
-
-interface Records {
-  readonly names: readonly string[];
-  readonly recordType?: string;
-  readonly targets?: readonly string[];
-}
-
-function createRecords(
-  client: KubeClient,
-  name: string,
-  { names, recordType = "A", targets = [target] }: Records,
-): Promise<unknown> {
-  return create(client, types.endpoint, {
-    apiVersion: "externaldns.k8s.io/v1alpha1",
-    kind: "DNSEndpoint",
-    metadata: { name, labels: { "k8gb.io/dnstype": "local" } },
-    spec: { endpoints: names.map((dnsName) => ({ dnsName, recordType, targets })) },
-  });
-}
-
-async function createGslb(client: KubeClient, name: string): Promise<void> {
-  await create(client, types.ingress, {
-    ...ingress(backend.name, `tenant-${name}.${benchZone}`),
-    metadata: { name },
-  });
-  await create(client, types.gslb, gslb(name, { type: "roundRobin" }));
 }
 
 async function createRules(client: KubeClient, name: string, rules: readonly object[]): Promise<void> {

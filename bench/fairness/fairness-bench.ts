@@ -24,6 +24,7 @@ import type { Sample } from "../report/sample.ts";
 import type { SingleSection } from "../report/single-section.ts";
 import { summary } from "../summary.ts";
 import { excessiveLoads } from "./excessive-loads.ts";
+import { besideManyNamespaces } from "./many-namespaces.ts";
 import {
   gslbsByLabel,
   largeEndpoint,
@@ -97,9 +98,12 @@ export function runFairnessBench(options: BenchRunOptions<FairnessSettings>): Pr
   });
   const cases = [
     ...sizes.map((hosts) => caseOf(largeGslb(hosts), hosts > defaultLimit.hostsMax ? 512 : defaultLimit.MiB)),
-    ...[largeEndpoint(endpointNames), gslbsByLabel(gslbs), ...excessiveLoads(gslbs)].map((load) =>
-      caseOf(load, defaultLimit.MiB),
-    ),
+    ...[
+      largeEndpoint(endpointNames),
+      gslbsByLabel(gslbs),
+      ...excessiveLoads(gslbs),
+      besideManyNamespaces(gslbs),
+    ].map((load) => caseOf(load, defaultLimit.MiB)),
   ];
   return runImageBench(options, {
     results,
