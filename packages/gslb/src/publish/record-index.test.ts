@@ -389,3 +389,10 @@ test("a further claim at a name is compared with only a few of the others", () =
   recordIndex.set(claimant(1_000));
   assert.ok(visited.size <= 20, `${visited.size} claims were compared`);
 });
+
+test("a failover does not rebuild the name of an NS record above it", () => {
+  const gslb = (target: string) => object("d/app", [a("app.x", [target])], { isOwn: true });
+  const recordIndex = indexOf(gslb("192.0.2.1"), object("t/ns", [a("x", ["ns.y"], { recordType: "NS" })]));
+  assert.deepEqual([...recordIndex.set(gslb("192.0.2.2"))], ["app.x"]);
+  assert.deepEqual([...recordIndex.remove("d/app")], ["app.x", "x"]);
+});

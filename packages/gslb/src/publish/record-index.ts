@@ -234,21 +234,23 @@ export class RecordIndex {
   }
 
   #commit(key: string, { claims, edits, dirty, counts }: Diff): Set<string> {
+    // Whether a cover is accepted depends on which Gslbs have names below it, and on their age. A failover changes neither.
+    const covers = new Set<string>();
+    const hasNewAge = this.claimsOf(key)[0]?.since !== claims[0]?.since;
     if (claims.length === 0) this.#objects.delete(key);
     else this.#objects.set(key, claims);
     for (const [name, step] of counts) {
       const owners = this.#ownBelow.get(name) ?? new Map<string, number>();
       const count = (owners.get(key) ?? 0) + step;
+      if (this.#covers.has(name) && (count === 0 || !owners.has(key))) covers.add(name);
       if (count !== 0) this.#ownBelow.set(name, owners.set(key, count));
       else if (owners.delete(key) && owners.size === 0) this.#ownBelow.delete(name);
     }
     this.#applyEdits(edits);
-    const covers = new Set<string>();
     for (const { name, before, after } of edits) {
       if (this.#isIgnored((after ?? before)!)) dirty.delete(name);
       if ((after !== undefined && isCover(after)) || this.#covers.has(name)) covers.add(name);
-      // Whether a cover is accepted depends on the names of Gslbs below it.
-      if (this.#covers.size > 0 && (before?.isOwn || after?.isOwn))
+      if (hasNewAge && this.#covers.size > 0 && (before?.isOwn || after?.isOwn))
         for (const above of atOrAbove(name)) if (this.#covers.has(above)) covers.add(above);
     }
     for (const name of covers) {

@@ -13,12 +13,6 @@ export class UpdateQueue {
     this.#byNamespace.set(namespace, (this.#byNamespace.get(namespace) ?? new Set<string>()).add(key));
   }
 
-  delete(key: string): void {
-    const { namespace = "" } = parseObjectKey(key);
-    const keys = this.#byNamespace.get(namespace);
-    if (keys?.delete(key) === true && keys.size === 0) this.#byNamespace.delete(namespace);
-  }
-
   take(): string | undefined {
     for (const [namespace, keys] of this.#byNamespace)
       for (const key of keys) {
