@@ -118,3 +118,14 @@ test("further refused Gslbs need no allocation if they take over peer-only hosts
   counts.visits = 0;
   assert.deepEqual([request(200), request(1), counts.visits], ["namespace", "namespace", 0]);
 });
+
+test("further Gslbs whose new hosts are refused need no allocation, and keep their served hosts", () => {
+  const { ledger, counts, gslb } = countingLedger();
+  for (let at = 1; at <= 200; at += 1) ledger.record({ ...gslb(at, 2), heldBytes: 2 });
+  const request = (at: number, bytes: number) =>
+    ledger.request({ ...gslb(at, bytes), heldBytes: 2 })?.grantedBytes;
+  for (let at = 1; at <= manyRefusals; at += 1) request(at, 200);
+  counts.visits = 0;
+  assert.deepEqual([request(150, 200), request(151, 300), counts.visits], [2, 2, 0]);
+  assert.equal(request(152, 50), undefined);
+});

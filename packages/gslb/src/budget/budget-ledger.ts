@@ -56,7 +56,7 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
   #committed: ByteTotals | undefined;
   readonly #changed = new Map<string, Pick<Demand, "kind" | "namespace" | "name">>();
   readonly #refused = new Map<string, Described>();
-  /** By namespace and kind, the smallest object for which the last allocation had no room at all. */
+  /** By namespace and kind, the smallest addition for which the last allocation had no room at all. */
   readonly #blocked = new Map<string, Partial<Record<Demand["kind"], Described>>>();
   #heldBytes = 0;
   #cacheBytes = 0;
@@ -102,34 +102,40 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
   /** Records an object's demand. @returns why it is not granted in full, if it is not */
   request(demand: Demand): RefusedObject | undefined {
     const id = idOf(demand.kind, objectKey(demand));
-    const blocked =
-      this.grantedBytes(demand.kind, objectKey(demand)) === 0 ? this.#blockedBefore(demand) : undefined;
+    const hasOnlyHeld = this.grantedBytes(demand.kind, objectKey(demand)) <= demand.heldBytes;
     this.record(demand);
-    if (blocked !== undefined && this.#isOutdated)
+    const blocked = hasOnlyHeld && this.#isOutdated ? this.#blockedBefore(demand) : undefined;
+    if (blocked !== undefined)
       this.#refuse(id, this.#demands.get(id)!, {
         limit: (this.#refused.get(id) ?? blocked).limit,
-        grantedBytes: 0,
+        grantedBytes: demand.heldBytes,
       });
     else if (this.#refused.has(id) || !this.#displacesNothing(demand)) this.#allocate();
     this.#changed.delete(id);
     return this.#refused.get(id)?.object;
   }
 
+  get #isBelowCeiling(): boolean {
+    return this.#heldBytes <= heldCeiling * this.#limits.totalBytes;
+  }
+
   /** Such a demand is granted without an allocation, which takes time in proportion to all objects. */
   #displacesNothing(demand: Demand): boolean {
-    if (demand.bytes === demand.heldBytes) return this.#heldBytes <= heldCeiling * this.#limits.totalBytes;
+    if (demand.bytes === demand.heldBytes) return this.#isBelowCeiling;
     return this.#committed !== undefined && this.#fits(demand, this.#committed);
   }
 
   /** A refusal that implies this one: its own, or an older object's. If room has been freed since, the scheduled allocation corrects that. */
   #blockedBefore(demand: Demand): Described | undefined {
-    if (this.#refused.size < manyRefusals || demand.heldBytes > 0) return undefined;
+    if (this.#refused.size < manyRefusals || newBytesOf(demand) === 0) return undefined;
+    if (demand.heldBytes > 0 && !this.#isBelowCeiling) return undefined;
     const own = this.#refused.get(idOf(demand.kind, objectKey(demand)));
     if (deepEqual(own?.demand, demand)) return own;
     const blocked = this.#blocked.get(demand.namespace)?.[demand.kind];
     if (blocked === undefined || byAge(blocked.demand, demand) >= 0) return undefined;
-    const { bytes, replacedBytes = 0 } = blocked.demand;
-    return bytes <= demand.bytes && replacedBytes >= (demand.replacedBytes ?? 0) ? blocked : undefined;
+    const sizeOf = blocked.limit === "objectBytes" ? ({ bytes }: Demand): number => bytes : newBytesOf;
+    const freesMore = (demand.replacedBytes ?? 0) > (blocked.demand.replacedBytes ?? 0);
+    return sizeOf(demand) < sizeOf(blocked.demand) || freesMore ? undefined : blocked;
   }
 
   release(kind: Demand["kind"], key: string): void {
@@ -213,10 +219,10 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
       if (refusal === undefined) continue;
       const described = this.#refuse(id, demand, refusal);
       this.#committed!.add(demand.namespace, refusal.grantedBytes - demand.bytes);
-      if (refusal.grantedBytes > 0) continue;
+      if (refusal.grantedBytes !== demand.heldBytes) continue;
       const byKind = getOrInsert(this.#blocked, demand.namespace, () => ({ [demand.kind]: described }));
       const other = byKind[demand.kind]?.demand;
-      if (other === undefined || (demand.bytes - other.bytes || byAge(demand, other)) < 0)
+      if (other === undefined || (newBytesOf(demand) - newBytesOf(other) || byAge(demand, other)) < 0)
         byKind[demand.kind] = described;
     }
   }
@@ -269,6 +275,10 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
       `remove names or addresses, or raise the operator's memory limit ${raised}`;
     return { kind, namespace, name, limit: label, grantedBytes, message };
   }
+}
+
+function newBytesOf({ bytes, heldBytes }: Demand): number {
+  return bytes - heldBytes;
 }
 
 function idOf(kind: Demand["kind"], key: string): string {
