@@ -339,6 +339,11 @@ export class Informer<T extends ObjectLike = KubeObject> {
     if (object !== undefined) yield* this.#decoder.decode(object);
   }
 
+  /** The keys of the objects in one namespace. It decodes nothing. */
+  keysIn(namespace: string): ReadonlySet<string> {
+    return this.#cache.store.keysIn(namespace);
+  }
+
   /** The resource version of a cached object. It decodes nothing. */
   versionOf(key: string): string | undefined {
     return this.#cache.get(key)?.resourceVersion;

@@ -57,11 +57,15 @@ export class ObjectStore<T> implements Lister<T> {
 
   list(namespace?: string): readonly T[] {
     if (namespace === undefined) return Array.from(this.#objects.values(), (object) => object.decode());
+    return this.#at(this.keysIn(namespace));
+  }
+
+  keysIn(namespace: string): ReadonlySet<string> {
     if (this.#namespaces === undefined) {
       this.#namespaces = new ObjectIndex(namespaceOf);
       for (const key of this.#objects.keys()) this.#namespaces.put(key, key);
     }
-    return this.#at(this.#namespaces.keys(namespace));
+    return this.#namespaces.keys(namespace);
   }
 
   byIndex(name: string, value: string): readonly T[] {

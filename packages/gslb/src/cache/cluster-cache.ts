@@ -12,9 +12,10 @@ import {
 import type { Runtime } from "@meridian/runtime";
 import type { CacheBudget } from "./budget/cache-budget.ts";
 import type { BackendState, ServiceRef } from "../decide/gslb-snapshot.ts";
+import { memoizeOnList } from "../decide/memoize-on-list.ts";
 import { backendState } from "../references/backend-state.ts";
 import type { CacheState, ReferenceSource, Selection } from "../references/reference-source.ts";
-import { sliceSummary, type SliceSummary } from "../references/service-ports.ts";
+import type { SliceSummary } from "../references/service-ports.ts";
 import type { DnsEndpoint } from "../resources/dns-endpoint.ts";
 import type { Gslb } from "../resources/gslb.ts";
 import { legacyGslbs } from "../resources/legacy-gslb.ts";
@@ -23,12 +24,13 @@ import { dnsEndpointType, gslbType, zoneDelegationType } from "../resources/reso
 import type { ZoneDelegation } from "../resources/zone-delegation.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 import { EffectiveGslbs } from "./effective-gslbs.ts";
-import { trimService, trimEndpointSlice, serviceKeyOf } from "./cache-transforms.ts";
+import { trimService, trimEndpointSlice } from "./cache-transforms.ts";
 import { GslbsWithGrace } from "./gslbs-with-grace.ts";
 import { ExposureIndex } from "./exposure-index.ts";
 import { LabelIndex } from "./label-index.ts";
 import { OptionalInformers } from "./optional-informers.ts";
 import type { OptionalInformer } from "./optional-informer.ts";
+import { SliceIndex } from "./slice-index.ts";
 
 export interface ClusterCacheOptions {
   readonly client: KubeClient;
@@ -38,8 +40,6 @@ export interface ClusterCacheOptions {
   /** `MERIDIAN_DELETION_GRACE_SECONDS` */
   readonly deletionGraceSeconds?: number | undefined;
 }
-
-const byService = "service";
 
 /** The informer caches for everything that the operator reads from its cluster. */
 export class ClusterCache implements ReferenceSource {
@@ -55,7 +55,7 @@ export class ClusterCache implements ReferenceSource {
   /** Informers for kinds that the cluster may not have. */
   readonly optional: OptionalInformers;
   readonly budget: CacheBudget | undefined;
-  readonly #sliceSummaries: ReadonlyMap<string, SliceSummary>;
+  readonly #sliceIndex: SliceIndex;
   readonly #exposure: ExposureIndex;
   readonly #labels = new WeakMap<object, LabelIndex>();
 
@@ -90,8 +90,7 @@ export class ClusterCache implements ReferenceSource {
     this.slices = informer(endpointSliceType, trimEndpointSlice, { secondConnection: true });
     this.#exposure = new ExposureIndex(this.services);
     for (const each of this.#referenced) this.#labels.set(each, new LabelIndex(each));
-    this.#sliceSummaries = this.slices.addSummaries("endpoints", sliceSummary);
-    this.slices.addIndex(byService, (slice) => serviceKeyOf(slice) ?? []);
+    this.#sliceIndex = new SliceIndex(this.slices);
   }
 
   get all(): readonly SourceInformer[] {
@@ -122,16 +121,18 @@ export class ClusterCache implements ReferenceSource {
 
   backend({ namespace, name, ports }: ServiceRef): BackendState {
     const key = `${namespace}/${name}`;
-    return backendState(this.services.lister.get(key), this.sliceSummaries(key), ports);
+    const slices = this.sliceSummaries(key);
+    return memoizeOnList(slices, ["backend", this.services.versionOf(key), ports], () =>
+      backendState(this.services.lister.get(key), slices, ports),
+    );
   }
 
   slicesOf(serviceKey: string): readonly EndpointSlice[] {
-    return this.slices.lister.byIndex(byService, serviceKey);
+    return this.#sliceIndex.slicesOf(serviceKey);
   }
 
   sliceSummaries(serviceKey: string): readonly SliceSummary[] {
-    const keys = this.slices.lister.keysByIndex(byService, serviceKey);
-    return [...keys].flatMap((key) => this.#sliceSummaries.get(key) ?? []);
+    return this.#sliceIndex.summariesOf(serviceKey);
   }
 
   exposedServices(indexKey: string): readonly string[] {

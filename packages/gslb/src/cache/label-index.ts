@@ -11,11 +11,11 @@ const manyLabels = "*";
 
 /** Matches label selectors against an informer's objects, without decoding any. */
 export class LabelIndex<T extends KubeObject = KubeObject> {
-  readonly #lister: Pick<Informer["lister"], "keys" | "keysByIndex">;
+  readonly #informer: Pick<Informer<T>, "lister" | "keysIn">;
   readonly #labels: ReadonlyMap<string, Readonly<Record<string, string>>>;
 
   constructor(informer: Informer<T>) {
-    this.#lister = informer.lister;
+    this.#informer = informer;
     this.#labels = informer.addSummaries(indexName, ({ metadata }) => metadata.labels ?? undefined);
     informer.addIndex(indexName, bucketsOf);
   }
@@ -29,15 +29,15 @@ export class LabelIndex<T extends KubeObject = KubeObject> {
 
   /** The keys of the objects that may match. An `=` or `in` requirement narrows them down. */
   candidates({ requirements }: LabelSelector, namespace: string | undefined): readonly string[] {
-    if (namespace === undefined) return [...this.#lister.keys()];
+    if (namespace === undefined) return [...this.#informer.lister.keys()];
     const prefix = `${namespace}/`;
     const inNamespace = (keys: Iterable<string>): string[] =>
       [...keys].filter((key) => key.startsWith(prefix));
     const required = requirements.filter(({ operator }) => operator === "=" || operator === "in");
-    if (required.length === 0) return inNamespace(this.#lister.keys());
+    if (required.length === 0) return [...this.#informer.keysIn(namespace)];
 
     const keysOf = (label: string): ReadonlySet<string> =>
-      this.#lister.keysByIndex(indexName, bucketOf(namespace, label));
+      this.#informer.lister.keysByIndex(indexName, bucketOf(namespace, label));
     const fewest = required
       .map(({ key, values }) => values.map((value) => keysOf(`${key}=${value}`)))
       .reduce((a, b) => (totalSize(a) <= totalSize(b) ? a : b));

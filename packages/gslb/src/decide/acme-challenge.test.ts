@@ -121,3 +121,14 @@ test("a full name takes values from every namespace, in any order of arrival", (
   assert.ok(served.includes(late.data));
   assert.deepEqual(plan([late, ...crowd]).answers.get(name), served);
 });
+
+test("the hosts below a name are checked once per namespace", (t) => {
+  const all = ownersOf(Object.fromEntries(Array.from({ length: 100 }, (_, at) => [`h${at}`, { eu: "a" }])));
+  const hosts = all.below(zone);
+  const owners = { of: t.mock.fn((host: string) => all.of(host)), below: () => hosts };
+  const isAllowed = (namespace: string) =>
+    challengeOwnershipProblem(zone, { geoTag: "eu", namespace, isTrusted: false }, { zone, owners }) ===
+    undefined;
+  assert.deepEqual(["a", "b", "a", "a"].map(isAllowed), [true, false, true, true]);
+  assert.ok(owners.of.mock.callCount() < 120);
+});

@@ -1,4 +1,5 @@
 import { hostNameProblem, isInZone } from "../names/dns-name.ts";
+import { memoizeOnList } from "./memoize-on-list.ts";
 
 /** ACME servers query TXT at this prefix plus the name that they validate (RFC 8555 §8.4). */
 export const challengePrefix = "_acme-challenge.";
@@ -53,7 +54,7 @@ export interface HostOwners {
    * has the host. A wildcard is taken literally.
    */
   of(host: string): ReadonlyMap<string, string> | undefined;
-  /** The hosts of Gslbs that are exactly one label below a name. */
+  /** The hosts of Gslbs that are exactly one label below a name. The same list is returned only while their owners stay the same. */
   below(name: string): readonly string[];
   /** No wildcard host is longer. It saves lookups for the ancestors of deep names. */
   readonly wildcardLengthMax?: number;
@@ -102,7 +103,21 @@ export function challengeOwnershipProblem(
     );
     return above === undefined ? [] : [`*.${above}`];
   };
-  const hosts = named.length > 0 ? named : [...closestWildcard(), ...owners.below(name)];
+  if (named.length > 0) return firstOwnershipProblem(named, writer, owners);
+  const below = owners.below(name);
+  return (
+    firstOwnershipProblem(closestWildcard(), writer, owners) ??
+    memoizeOnList(below, ["ownership", writer.geoTag, writer.namespace], () =>
+      firstOwnershipProblem(below, writer, owners),
+    )
+  );
+}
+
+function firstOwnershipProblem(
+  hosts: readonly string[],
+  writer: ChallengeWriter,
+  owners: HostOwners,
+): string | undefined {
   for (const host of hosts) {
     const problem = hostOwnershipProblem(host, writer, owners);
     if (problem !== undefined) return problem;

@@ -1,6 +1,7 @@
 import { objectKey, type KubeObject, type LoadBalancerIngress, type Service } from "@meridian/kube";
 import { getOrInsert } from "@meridian/runtime/internal";
 import type { ProxyPort } from "../decide/gslb-snapshot.ts";
+import { memoizeOnList } from "../decide/memoize-on-list.ts";
 import type { Gslb } from "../resources/gslb.ts";
 import { servicesAt } from "./exposed-services.ts";
 import { teardownOf, type Frontend } from "./kinds/reference-kind.ts";
@@ -92,15 +93,18 @@ export function isTracked({ service }: Proxy, reads: RecordedReads): boolean {
   const slices = reads.sliceSummaries(objectKey(service.metadata));
   return Object.keys(service.spec?.selector ?? {}).length > 0
     ? slices.length > 0
-    : slices.some(({ size }) => size > 0);
+    : memoizeOnList(slices, ["has endpoints"], () => slices.some(({ size }) => size > 0));
 }
 
 function isDown(proxy: Proxy, reads: RecordedReads): boolean {
   const { service, ports } = proxy;
   const names = ports.map(({ name = "" }) => name);
   const slices = reads.sliceSummaries(objectKey(service.metadata));
+  const isUnready = (): boolean =>
+    slicesServing(service, slices, names).every(({ ready }) => ready.length === 0);
   return (
-    isTracked(proxy, reads) && slicesServing(service, slices, names).every(({ ready }) => ready.length === 0)
+    isTracked(proxy, reads) &&
+    memoizeOnList(slices, ["unready", service.metadata.resourceVersion, names], isUnready)
   );
 }
 

@@ -1,5 +1,6 @@
 import { type EndpointSlice, type KubeObject, type LabelSelector, type Service } from "@meridian/kube";
 import { readyNodes } from "../decide/health/health.ts";
+import { memoizeOnList } from "../decide/memoize-on-list.ts";
 import { ownAnnotations } from "../resources/gslb-annotations.ts";
 import { kindName, serviceObjects, type ObjectKind } from "../resources/object-kind.ts";
 import { decodingCost, itemCost, ResolutionCost } from "./resolution-cost.ts";
@@ -222,5 +223,7 @@ export class RecordedReads {
 }
 
 function portCount(slices: readonly SliceSummary[]): number {
-  return slices.reduce((sum, { ports }) => sum + 1 + ports.length, 0);
+  return memoizeOnList(slices, ["port count"], () =>
+    slices.reduce((sum, { ports }) => sum + 1 + ports.length, 0),
+  );
 }

@@ -1,6 +1,7 @@
 import type { EndpointSlice, Service } from "@meridian/kube";
 import { getOrInsert } from "@meridian/runtime/internal";
 import { endpointSummary, type EndpointSummary } from "../decide/health/health.ts";
+import { memoizeOnList } from "../decide/memoize-on-list.ts";
 
 export type ServicePort = NonNullable<NonNullable<Service["spec"]>["ports"]>[number];
 
@@ -42,12 +43,17 @@ export function slicesServing(
 
 /** Looks up the container ports that a Service port leads to. There are none for a named target port that no Pod has. */
 export function targetPortsIn(slices: readonly SliceSummary[]): (port: ServicePort) => readonly number[] {
+  const byName = memoizeOnList(slices, ["target ports"], () => portsByName(slices));
+  return (port) =>
+    hasNamedTarget(port) ? (byName.get(nameOf(port)) ?? []) : [Number(port.targetPort || port.port)];
+}
+
+function portsByName(slices: readonly SliceSummary[]): ReadonlyMap<string, readonly number[]> {
   const byName = new Map<string, number[]>();
   for (const { ports } of slices)
     for (const each of ports)
       if (typeof each.port === "number") getOrInsert(byName, nameOf(each), () => []).push(each.port);
-  return (port) =>
-    hasNamedTarget(port) ? (byName.get(nameOf(port)) ?? []) : [Number(port.targetPort || port.port)];
+  return byName;
 }
 
 function nameOf({ name }: { readonly name?: string | null }): string {
