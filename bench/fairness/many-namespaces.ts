@@ -22,6 +22,10 @@ export function besideManyNamespaces(scale: number): TenantLoad {
   return loadOf("Beside many namespaces", {
     "the namespaces are created": repeated(2 * scale, createTeam),
     "a Service takes their proxy's address": (client) => createProxyLookalike(client, 0),
+    "that Service gets EndpointSlices": repeated(scale, (client, index) => {
+      const { metadata, ...rest } = slice("lookalike-0", true);
+      return create(client, types.slice, { ...rest, metadata: { ...metadata, name: `part-${index}` } });
+    }),
     "Gslbs are created beside a wildcard": async (client) => {
       await createRecords(client, "wildcard", { names: [`*.tenant.${benchZone}`], recordType: "TXT" });
       await repeated(scale / 5, (_, index) => createGslb(client, `app-${index}`))(client);
@@ -62,6 +66,6 @@ async function createTeam(client: KubeClient, index: number): Promise<void> {
 
 /** Every Gslb reads the Services that have its address. */
 function createProxyLookalike(client: KubeClient, index: number): Promise<unknown> {
-  const spec = { externalIPs: [targetOf(ownTag)], ports: [{ port: 8_000 }] };
+  const spec = { externalIPs: [targetOf(ownTag)], ports: [{ name: "http", port: 80 }] };
   return create(client, types.service, { ...service(`lookalike-${index}`), spec });
 }

@@ -8,8 +8,8 @@ export class UpdateQueue {
     return this.#byNamespace.size === 0;
   }
 
-  add(key: string): void {
-    const { namespace = "" } = parseObjectKey(key);
+  /** @param namespace whose turn the key takes. It can be queued in several. */
+  add(key: string, namespace: string = parseObjectKey(key).namespace ?? ""): void {
     this.#byNamespace.set(namespace, (this.#byNamespace.get(namespace) ?? new Set<string>()).add(key));
   }
 

@@ -250,10 +250,12 @@ test("a change at a peer does not wait for another namespace's part of a burst e
   assert.deepEqual(decided.slice(9, 12), ["tenant/t8", "tenant/t9", "demo/app"].map(hostOf));
 });
 
-test("health changes alternate with the other reconciles, however many namespaces are queued", async () => {
+const keyOf = (at: number) => `team${at}/app${at}`;
+
+/** The first six hosts that are planned, if 30 namespaces each have a queued Gslb. */
+async function firstPlanned(enqueue: (gslbs: GslbController) => void): Promise<readonly string[]> {
   const simulation = new Simulation({ seed: 1 });
   const { runtime } = simulation.node({ name: "eu", addresses: ["10.0.0.1"] });
-  const keyOf = (at: number) => `team${at}/app${at}`;
   const decided: string[] = [];
   const gslbs = controllerFixture(runtime, {
     cached: gslbOf,
@@ -262,13 +264,26 @@ test("health changes alternate with the other reconciles, however many namespace
     onDecide: (host) => void decided.push(host),
   });
   for (let at = 0; at < 30; at++) gslbs.controller.enqueue(keyOf(at));
-  for (const at of [29, 28]) gslbs.enqueueHealth(keyOf(at));
+  enqueue(gslbs);
   const stop = new AbortController();
   const running = gslbs.run(stop.signal);
   await simulation.complete(runtime.clock.sleep(100));
   stop.abort();
   await simulation.complete(running);
-  assert.deepEqual(decided.slice(0, 6), [0, 29, 1, 28, 2, 3].map(keyOf).map(hostOf));
+  return decided.slice(0, 6);
+}
+
+test("health changes alternate with the other reconciles, however many namespaces are queued", async () => {
+  const planned = await firstPlanned((gslbs) => [29, 28].forEach((at) => gslbs.enqueueHealth(keyOf(at))));
+  assert.deepEqual(planned, [0, 29, 1, 28, 2, 3].map(keyOf).map(hostOf));
+});
+
+test("a Service that affects every namespace takes only its own namespace's turns", async () => {
+  const planned = await firstPlanned((gslbs) => {
+    for (let at = 0; at < 30; at++) gslbs.enqueueHealth(keyOf(at), "tenant/lookalike");
+    gslbs.enqueueHealth(keyOf(29));
+  });
+  assert.deepEqual(planned, [0, 29, 1, 2, 3, 4].map(keyOf).map(hostOf));
 });
 
 /** `run` plans the 1,000 hosts of `tenant/large` in slices, and makes a change during the first host's. */

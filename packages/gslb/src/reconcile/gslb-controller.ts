@@ -32,7 +32,7 @@ import type { Gslb, GslbServer, GslbStatus } from "../resources/gslb.ts";
 import type { HostStates } from "../standing/host-states.ts";
 import { desiredEndpoint } from "../status/desired-dns-endpoint.ts";
 import { GslbWriter, type GslbWriterOptions } from "../status/gslb-writer.ts";
-import { SlicedWork } from "../tasks/sliced-work.ts";
+import { namespaceOf, SlicedWork } from "../tasks/sliced-work.ts";
 import { finish, unslicedHostsMax, type Steps } from "../tasks/steps.ts";
 import { DecodedObjects } from "./decoded-objects.ts";
 import type { GslbObserver } from "./gslb-observer.ts";
@@ -198,11 +198,16 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
     }
   }
 
-  /** Enqueues a Gslb whose local health may have changed. It goes ahead of reconciles that have other causes. */
-  enqueueHealth(key: string): void {
-    this.#outdated.add(key, "health");
+  /**
+   * Enqueues a Gslb whose local health or addresses may have changed. It goes ahead of reconciles that have other causes.
+   *
+   * @param changedKey the object that has changed. The reconcile takes a turn of that object's namespace.
+   */
+  enqueueHealth(key: string, changedKey: string = key): void {
+    const namespace = namespaceOf(changedKey);
+    this.#outdated.add(key, "health", namespace);
     this.controller.enqueue(key);
-    this.#scheduler.endPauseFor(key);
+    if (key.startsWith(`${namespace}/`)) this.#scheduler.endPauseFor(key);
   }
 
   /** Enqueues the Gslb that owns a host, and returns its key. */

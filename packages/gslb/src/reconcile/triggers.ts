@@ -14,11 +14,11 @@ import type { ObjectPair } from "../cache/optional-informers.ts";
 import { endpointCounts, endpointSummary, readyEndpoints, readyNodes } from "../decide/health/health.ts";
 import type { ZoneDelegationController } from "../delegation/zone-delegation-controller.ts";
 import type { ZonePublisher } from "../publish/zone-publisher.ts";
-import type { SlicePart } from "../references/reference-source.ts";
 import { ownAnnotations } from "../resources/gslb-annotations.ts";
 import { legacyGslbs } from "../resources/legacy-gslb.ts";
 import { ingressObjects, kindName, serviceObjects, type ObjectKind } from "../resources/object-kind.ts";
 import { isGslbReference } from "../resources/owner.ts";
+import { oncePerBatch } from "../tasks/once-per-batch.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 import type { GslbController } from "./gslb-controller.ts";
 import { sameRelevantFields } from "./relevant-fields.ts";
@@ -88,22 +88,24 @@ function watchEndpoints({ cache, gslbs, publisher }: TriggerTargets): void {
 
 /** Handles EndpointSlice changes that affect the readiness of their Service. */
 function watchBackends({ cache, gslbs }: TriggerTargets): void {
-  const enqueueForService = (key: string | undefined): void => {
-    if (key !== undefined) for (const gslb of gslbs.index.ofService(key)) gslbs.enqueueHealth(gslb);
+  const enqueuerOf = (
+    gslbsOf: (serviceKey: string) => Iterable<string>,
+  ): ((slice: EndpointSlice) => void) => {
+    const enqueue = oncePerBatch((serviceKey) => {
+      for (const key of gslbsOf(serviceKey)) gslbs.enqueueHealth(key, serviceKey);
+    });
+    return (slice) => serviceKeyOf(slice)?.forEach(enqueue);
   };
-  const enqueueForShare = (slice: EndpointSlice): void => {
-    for (const key of gslbs.index.ofService(serviceKeyOf(slice)?.[0] ?? "")) {
-      const usesShare = gslbs.plans.get(key)?.plan.policy.policy?.minReady?.unit === "percent";
-      // An unfinished plan may have a newer policy.
-      if (usesShare || gslbs.slices.has(key)) gslbs.enqueueHealth(key);
-    }
-  };
-  const enqueueReaders = (slice: EndpointSlice, part: SlicePart): void => {
-    for (const key of gslbs.index.ofSlices(serviceKeyOf(slice)?.[0] ?? "", part)) gslbs.enqueueHealth(key);
-  };
+  // An unfinished plan may have a newer policy.
+  const mayUseShare = (key: string): boolean =>
+    gslbs.plans.get(key)?.plan.policy.policy?.minReady?.unit === "percent" || gslbs.slices.has(key);
+  const enqueueForService = enqueuerOf((service) => gslbs.index.ofService(service));
+  const enqueueForShare = enqueuerOf((service) => [...gslbs.index.ofService(service)].filter(mayUseShare));
+  const enqueueForNodes = enqueuerOf((service) => gslbs.index.ofSlices(service, "nodes"));
+  const enqueueForReadiness = enqueuerOf((service) => gslbs.index.ofSlices(service, "readiness"));
   const enqueueForSlice = (slice: EndpointSlice): void => {
-    enqueueForService(serviceKeyOf(slice)?.[0]);
-    enqueueReaders(slice, "readiness");
+    enqueueForService(slice);
+    enqueueForReadiness(slice);
   };
   cache.slices.addHandler({
     onAdd: (slice, { initial }) => {
@@ -114,11 +116,11 @@ function watchBackends({ cache, gslbs }: TriggerTargets): void {
         enqueueForSlice(old);
         enqueueForSlice(slice);
       }
-      if (readyEndpoints(old) !== readyEndpoints(slice)) enqueueForService(serviceKeyOf(slice)?.[0]);
+      if (readyEndpoints(old) !== readyEndpoints(slice)) enqueueForService(slice);
       else if (!deepEqual(sizeOf(old), sizeOf(slice))) enqueueForShare(slice);
-      if (!deepEqual(readyNodes(old), readyNodes(slice))) enqueueReaders(slice, "nodes");
+      if (!deepEqual(readyNodes(old), readyNodes(slice))) enqueueForNodes(slice);
       // Every Gslb behind a proxy reads its Service, so scaling the proxy must not reconcile them all.
-      if (readinessOf(old) !== readinessOf(slice)) enqueueReaders(slice, "readiness");
+      if (readinessOf(old) !== readinessOf(slice)) enqueueForReadiness(slice);
     },
     onDelete: enqueueForSlice,
   });
@@ -143,7 +145,15 @@ function watchReferences(targets: TriggerTargets): void {
     const isSame = old !== undefined && now !== undefined && sameRelevantFields(kind, old, now);
     const keys = new Set(gslbs.index.ofChange(kind, { old, now, isSame }));
     if (!isSame) for (const object of [old, now]) for (const key of gslbOwners(object)) keys.add(key);
-    enqueue(keys);
+    // Other changes can move a host between Gslbs, so they stay in order with the Gslbs' own edits.
+    const isStatusChange =
+      !isSame &&
+      old !== undefined &&
+      now !== undefined &&
+      old.metadata.generation === now.metadata.generation;
+    if (kind !== serviceObjects && !isStatusChange) return enqueue(keys);
+    const changedKey = objectKey((now ?? old)!.metadata);
+    for (const key of keys) gslbs.enqueueHealth(key, changedKey);
   };
   cache.optional.onChange(changed);
   cache.budget?.on("change", (type, key) => {

@@ -137,7 +137,7 @@ function subscribe({ gslbs, peerOnlyHosts }: Reconcilers, inputs: Inputs): void 
   inputs.servedZones.on("change", replanAll);
   inputs.peers.on("keyChange", replanAll);
   inputs.addresses.on("change", (key) => {
-    if (key !== ownAddressKey) gslbs.controller.enqueue(key);
+    if (key !== ownAddressKey) gslbs.enqueueHealth(key);
   });
   inputs.budget?.on("change", (kind, key) => {
     if (kind === "Gslb") gslbs.controller.enqueue(key);
