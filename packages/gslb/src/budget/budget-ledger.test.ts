@@ -129,3 +129,13 @@ test("further Gslbs whose new hosts are refused need no allocation, and keep the
   assert.deepEqual([request(150, 200), request(151, 300), counts.visits], [2, 2, 0]);
   assert.equal(request(152, 50), undefined);
 });
+
+test("an object that the total has no room for still counts towards its namespace", () => {
+  for (const others of [0, 1_000]) {
+    const { ledger, gslb } = countingLedger();
+    for (let at = 0; at < others; at += 1) ledger.record(gslb(at, 0, "idle"));
+    ledger.record({ ...gslb(1, 800, "b"), heldBytes: 800 });
+    const limits = [gslb(2, 800, "a"), gslb(3, 300, "a")].map((demand) => ledger.request(demand)?.limit);
+    assert.deepEqual(limits, ["total", "namespace"]);
+  }
+});

@@ -36,6 +36,8 @@ interface BudgetLedgerEvents {
 const settleMs = { min: 50, perObject: 0.05 };
 /** With this many refused objects, further ones are refused without an allocation each. */
 export const manyRefusals = 100;
+/** At a full budget, a grant without an allocation can bypass a refused object. That is accepted only from this many objects. */
+const manyDemands = 1_000;
 
 /** A refusal, and what its message was made from. */
 interface Described {
@@ -104,7 +106,7 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
     const id = idOf(demand.kind, objectKey(demand));
     const hasOnlyHeld = this.grantedBytes(demand.kind, objectKey(demand)) <= demand.heldBytes;
     this.record(demand);
-    const blocked = hasOnlyHeld && this.#isOutdated ? this.#blockedBefore(demand) : undefined;
+    const blocked = hasOnlyHeld && this.#isOutdated ? this.#impliedRefusal(demand) : undefined;
     if (blocked !== undefined)
       this.#refuse(id, this.#demands.get(id)!, {
         limit: (this.#refused.get(id) ?? blocked).limit,
@@ -126,11 +128,11 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
   }
 
   /** A refusal that implies this one: its own, or an older object's. If room has been freed since, the scheduled allocation corrects that. */
-  #blockedBefore(demand: Demand): Described | undefined {
+  #impliedRefusal(demand: Demand): Described | undefined {
     if (this.#refused.size < manyRefusals || newBytesOf(demand) === 0) return undefined;
     if (demand.heldBytes > 0 && !this.#isBelowCeiling) return undefined;
     const own = this.#refused.get(idOf(demand.kind, objectKey(demand)));
-    if (deepEqual(own?.demand, demand)) return own;
+    if (this.#committed !== undefined && deepEqual(own?.demand, demand)) return own;
     const blocked = this.#blocked.get(demand.namespace)?.[demand.kind];
     if (blocked === undefined || byAge(blocked.demand, demand) >= 0) return undefined;
     const sizeOf = blocked.limit === "objectBytes" ? ({ bytes }: Demand): number => bytes : newBytesOf;
@@ -213,12 +215,16 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
       this.#runtime.log.info("an object fits the memory budget again", { object: id });
     }
     this.#blocked.clear();
-    this.#committed = refusals.size === 0 ? undefined : this.#demanded.copy();
+    const isFull = [...refusals.values()].some(({ limit }) => limit === "totalBytes");
+    const allowsShortcut = isFull ? this.#demands.size >= manyDemands : refusals.size > 0;
+    this.#committed = allowsShortcut ? this.#demanded.copy() : undefined;
     for (const [id, demand] of this.#demands) {
       const refusal = refusals.get(demand);
       if (refusal === undefined) continue;
       const described = this.#refuse(id, demand, refusal);
-      this.#committed!.add(demand.namespace, refusal.grantedBytes - demand.bytes);
+      // `allocate` charges a namespace even for what the total has no room for.
+      const namespace = refusal.limit === "totalBytes" ? "" : demand.namespace;
+      this.#committed?.add(namespace, refusal.grantedBytes - demand.bytes);
       if (refusal.grantedBytes !== demand.heldBytes) continue;
       const byKind = getOrInsert(this.#blocked, demand.namespace, () => ({ [demand.kind]: described }));
       const other = byKind[demand.kind]?.demand;
