@@ -42,3 +42,25 @@ test("an object that gets room during the list that omitted it is listed again",
   assert.deepEqual([omissions, budget.omission(configMapType, "demo/b")], [[true, true], undefined]);
   await clock.outcome(tasks.close());
 });
+
+test("a failed list of omitted objects is retried within seconds, and the watch stays open", async (t) => {
+  const { runtime, client, truth, clock } = testApi({ types: [configMapType] });
+  for (const name of ["a", "b"]) {
+    const metadata = { namespace: "demo", name, annotations: { padding: "x".repeat(60_000) } };
+    truth.put({ apiVersion: "v1", kind: "ConfigMap", metadata });
+  }
+  const limits = { cacheBytes: 100_000, totalBytes: 200_000, peerCount: 0 };
+  const budget = new CacheBudget(runtime, { limits, exemptNamespace: "k8gb", events: { record() {} } });
+  const tasks = new TaskScope(runtime.log);
+  const configMaps = budget.informer({ client, type: configMapType });
+  tasks.start("configmaps", (signal) => configMaps.run(signal));
+  await clock.outcome(configMaps.synced);
+  const failed = t.mock.method(client, "listRaw", () => Promise.reject(new Error("reset")), { times: 1 });
+  truth.remove(configMapType, { namespace: "demo", name: "a" });
+  await clock.advance(15_000);
+  assert.deepEqual(
+    [failed.mock.callCount(), [...configMaps.lister.keys()], configMaps.status.watches],
+    [1, ["demo/b"], 1],
+  );
+  await clock.outcome(tasks.close());
+});

@@ -53,9 +53,10 @@ interface Tracked {
   readonly returning: Set<string>;
   /** Whether an omitted object fits now, and waits for a list. */
   isIncomplete: boolean;
-  /** Cancels the next relist, if one is scheduled. */
-  cancelRelist?: () => void;
-  relistedAtMs: number;
+  /** Cancels the next fetch, if one is scheduled. */
+  cancelFetch?: () => void;
+  /** On the monotonic clock. */
+  nextFetchAtMs: number;
 }
 
 /** An allocation takes time in proportion to all objects, so changes are collected for this long. */
@@ -63,7 +64,8 @@ const settleMs = 5_000;
 /** It runs at once if the caches grow by this part of the limit meanwhile. */
 const slackShare = 1 / 8;
 /** A list of all namespaces is costly for the API server. */
-const relistIntervalMs = 180_000;
+const fetchIntervalMs = 180_000;
+const fetchRetryMs = 5_000;
 
 /** Keeps the informer caches of namespaced kinds within their memory limit, by omitting objects from them. */
 export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
@@ -170,7 +172,7 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
       omitted: new Set(),
       returning: new Set(),
       isIncomplete: false,
-      relistedAtMs: -Infinity,
+      nextFetchAtMs: -Infinity,
     };
     this.#tracked.set(informer, tracked);
     return tracked;
@@ -223,7 +225,7 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
 
   #afterList(tracked: Tracked): void {
     tracked.isIncomplete = false;
-    tracked.cancelRelist?.();
+    tracked.cancelFetch?.();
     // An object may have got room after the list had passed it.
     if (tracked.omitted.size > 0) this.#enforce(tracked);
   }
@@ -281,16 +283,16 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
   #enforce(tracked: Tracked): void {
     for (const [key, demand] of tracked.demands) {
       if (!this.#fits(demand)) this.#omit(tracked, key);
-      else if (tracked.omitted.has(key) && !tracked.isIncomplete) this.#relist(tracked);
+      else if (tracked.omitted.has(key) && !tracked.isIncomplete) this.#scheduleFetch(tracked);
     }
   }
 
-  #relist(tracked: Tracked): void {
+  #scheduleFetch(tracked: Tracked): void {
     const { clock } = this.#runtime;
-    const delayMs = Math.max(0, tracked.relistedAtMs + relistIntervalMs - clock.monotonicMs());
+    const delayMs = Math.max(0, tracked.nextFetchAtMs - clock.monotonicMs());
     tracked.isIncomplete = true;
-    tracked.cancelRelist = clock.after(delayMs, () => {
-      tracked.relistedAtMs = clock.monotonicMs();
+    tracked.cancelFetch = clock.after(delayMs, () => {
+      tracked.nextFetchAtMs = clock.monotonicMs() + fetchIntervalMs;
       void this.#fetchOmitted(tracked);
     });
   }
@@ -301,12 +303,14 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
     try {
       if (!(await informer.fetchOmitted())) return;
     } catch (error) {
+      tracked.nextFetchAtMs = this.#runtime.clock.monotonicMs() + fetchRetryMs;
       const fields = { kind: informer.type.kind, error };
       this.#runtime.log.warn(
         "failed to list the objects that fit the cache budget again; retrying later",
         fields,
       );
     }
+    for (const key of tracked.returning) if (informer.lister.has(key)) tracked.returning.delete(key);
     this.#afterList(tracked);
   }
 
