@@ -37,7 +37,7 @@ export class SurroundingRecords {
       const wasAbsent = (each: string): boolean => this.#existence.get(each) === false;
       return this.#existence.size > 0 && [name, ...ancestorsOf(name, this.#zone)].some(wasAbsent);
     }
-    const { sets } = this.#index.resolve(name, this.#zone);
+    const sets = this.#resolve(name);
     return name.startsWith("*.") ? !deepEqual(sets, seen) : !deepEqual(outline(sets), outline(seen));
   }
 
@@ -89,11 +89,20 @@ export class SurroundingRecords {
   #setsOf(name: string, depth = 0): readonly RecordSet[] {
     const isDefined = this.#index.claimsAt(name).length > 0;
     if (isDefined || depth <= trackedDepth)
-      return getOrInsert(this.#seen, name, () =>
-        isDefined ? this.#index.resolve(name, this.#zone).sets : [],
-      );
+      return getOrInsert(this.#seen, name, () => (isDefined ? this.#resolve(name) : []));
     this.#hasUntracked = true;
     return [];
+  }
+
+  /** Thousands of DNSEndpoints can define a name, and only the oldest for each type can be served. */
+  #resolve(name: string): readonly RecordSet[] {
+    const types = new Set<string>();
+    const candidates = this.#index
+      .claimsAt(name)
+      .filter(({ type, isOwn, isPeerOnly }) => isOwn || isPeerOnly || types.size < types.add(type).size);
+    return this.#index.resolve(name, this.#zone, {
+      claimsAt: (each) => (each === name ? candidates : undefined),
+    }).sets;
   }
 
   #exists(name: string): boolean {

@@ -2,6 +2,8 @@ import { getOrInsert } from "@meridian/runtime/internal";
 
 /** Reading a shorter list again costs less than keeping the result. */
 export const memoizedLengthMin = 8;
+/** Keys can include resource versions, so old results must not pile up. */
+const resultsPerListMax = 16;
 
 const results = new WeakMap<readonly unknown[], Map<string, unknown>>();
 
@@ -14,6 +16,9 @@ export function memoizeOnList<T>(list: readonly unknown[], key: readonly unknown
   if (list.length < memoizedLengthMin) return compute();
   const known = getOrInsert(results, list, () => new Map<string, unknown>());
   const text = JSON.stringify(key);
-  if (!known.has(text)) known.set(text, compute());
-  return known.get(text) as T;
+  if (known.has(text)) return known.get(text) as T;
+  const result = compute();
+  if (known.size >= resultsPerListMax) known.clear();
+  known.set(text, result);
+  return result;
 }

@@ -152,7 +152,9 @@ export class RecordedReads {
   /** What it costs a plan to count the endpoints of a Service once. */
   countingCost(serviceKey: string): number {
     const slices = this.#source.sliceSummaries(serviceKey);
-    return slices.reduce((sum, { size }) => sum + (size >> 2), portCount(slices));
+    return memoizeOnList(slices, ["counting cost"], () =>
+      slices.reduce((sum, { size }) => sum + (size >> 2), portCount(slices)),
+    );
   }
 
   /** The exposed Services that have any of these index keys, sorted by name. */
