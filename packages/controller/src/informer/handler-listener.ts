@@ -95,6 +95,7 @@ export class HandlerListener<T> implements HandlerRegistration {
     this.#drain();
   }
 
+  /** Takes one watch event, or all changes of a relist. */
   change(changes: readonly Change<T>[]): void {
     this.#hasRelist ||= changes.length > 1;
     this.#queueInitial();

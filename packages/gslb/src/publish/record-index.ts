@@ -439,7 +439,7 @@ function* diffOf(present: readonly Claim[], given: Map<string, Claim>): Steps<Di
   return { claims, edits, dirty, counts: yield* countsBelow(own) };
 }
 
-/** Applies one object's edits to the claims at a name. It does not visit the others, of which there can be thousands. */
+/** Applies one object's edits to the claims at a name. It does not sort the others, of which there can be thousands. */
 function withEdits(claims: readonly Claim[], edits: readonly Edit[]): readonly Claim[] {
   const olderThan = (list: readonly Claim[], claim: Claim): number =>
     partitionPoint(list, (each) => byAge(each, claim) < 0);

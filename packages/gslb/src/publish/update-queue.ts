@@ -8,7 +8,7 @@ export class UpdateQueue {
     return this.#byNamespace.size === 0;
   }
 
-  /** @param namespace whose turn the key takes. It can be queued in several. */
+  /** @param namespace the one that the key is charged to. A key can be queued for several. */
   add(key: string, namespace: string = parseObjectKey(key).namespace ?? ""): void {
     this.#byNamespace.set(namespace, (this.#byNamespace.get(namespace) ?? new Set<string>()).add(key));
   }

@@ -239,7 +239,7 @@ test("namespaces take turns when a change in the fleet outdates many answers", a
 });
 
 test("a health change does not wait for another namespace's part of a burst", async () => {
-  const decided = await decidedInBurst((gslbs, count) => count === 10 && gslbs.enqueueHealth("demo/app"));
+  const decided = await decidedInBurst((gslbs, count) => count === 10 && gslbs.enqueueUrgent("demo/app"));
   assert.deepEqual(decided.slice(9, 12), ["tenant/t8", "tenant/t9", "demo/app"].map(hostOf));
 });
 
@@ -274,17 +274,55 @@ async function firstPlanned(enqueue: (gslbs: GslbController) => void): Promise<r
 }
 
 test("health changes alternate with the other reconciles, however many namespaces are queued", async () => {
-  const planned = await firstPlanned((gslbs) => [29, 28].forEach((at) => gslbs.enqueueHealth(keyOf(at))));
+  const planned = await firstPlanned((gslbs) => [29, 28].forEach((at) => gslbs.enqueueUrgent(keyOf(at))));
   assert.deepEqual(planned, [0, 29, 1, 28, 2, 3].map(keyOf).map(hostOf));
 });
 
 test("a Service that affects every namespace takes only its own namespace's turns", async () => {
   const planned = await firstPlanned((gslbs) => {
-    for (let at = 0; at < 30; at++) gslbs.enqueueHealth(keyOf(at), "tenant/lookalike");
-    gslbs.enqueueHealth(keyOf(29));
+    for (let at = 0; at < 30; at++) gslbs.enqueueUrgent(keyOf(at), "tenant/lookalike");
+    gslbs.enqueueUrgent(keyOf(29));
   });
   assert.deepEqual(planned, [0, 29, 1, 2, 3, 4].map(keyOf).map(hostOf));
 });
+
+test("a burst does not plan a Gslb in full for a change in another namespace", async () => {
+  let plans = 0;
+  const decided = await decidedInBurst((gslbs, count) => {
+    if (count === 10) gslbs.enqueueUrgent("demo/app", "other/lookalike");
+    if (count === 20)
+      plans = [...gslbs.plans.values()].filter(({ at }) => at !== gslbs.plans.get("tenant/t0")!.at).length;
+  });
+  assert.deepEqual([decided[11], plans], [hostOf("demo/app"), 0]);
+});
+
+for (const isDeleted of [false, true])
+  test(`a moved host is never unowned, although its ${isDeleted ? "deleted" : "edited"} Gslb is promoted`, async () => {
+    const simulation = new Simulation({ seed: 1 });
+    const { runtime } = simulation.node({ name: "eu", addresses: ["10.0.0.1"] });
+    const others = Array.from({ length: 30 }, (_, at) => keyOf(at));
+    const stored = new Map([...others, "demo/a", "demo/b"].map((key) => [key, gslbOf(key)]));
+    const owners = new Set<string | undefined>();
+    const gslbs = controllerFixture(runtime, {
+      cached: (key) => stored.get(key)!,
+      updateStatus: echo,
+      onPlan() {},
+      onDecide: () => void owners.add(gslbs.claims.holder(hostOf("demo/a"))),
+    });
+    const stop = new AbortController();
+    const running = gslbs.run(stop.signal);
+    gslbs.controller.enqueue("demo/a");
+    await simulation.complete(runtime.clock.sleep(100));
+    stored.set("demo/b", { ...gslbOf("demo/a"), metadata: gslbOf("demo/b").metadata });
+    stored.set("demo/a", { ...gslbOf("demo/c"), metadata: gslbOf("demo/a").metadata });
+    if (isDeleted) stored.delete("demo/a");
+    for (const key of [...others, "demo/b", "demo/a"]) gslbs.controller.enqueue(key);
+    gslbs.enqueueUrgent("demo/a");
+    await simulation.complete(runtime.clock.sleep(100));
+    stop.abort();
+    await simulation.complete(running);
+    assert.deepEqual([...owners], ["demo/a", "demo/b"]);
+  });
 
 /** `run` plans the 1,000 hosts of `tenant/large` in slices, and makes a change during the first host's. */
 function slicingFixture(large: Pick<Gslb, "status"> = {}) {

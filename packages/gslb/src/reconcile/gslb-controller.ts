@@ -130,6 +130,8 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
   readonly #outdated = new OutdatedAnswers();
   /** The Gslbs whose sliced plan was cancelled. Their next plan is never cancelled, so that churn cannot starve them. */
   readonly #interrupted = new Set<string>();
+  /** The Gslbs that `#requeuesBeforeRelease` has requeued. They are not reconciled ahead of the queue. */
+  readonly #releasing = new Set<string>();
   /** The Gslb whose hosts are being registered with the peers. It is planned next, so it need not be enqueued. */
   #aboutToPlan: string | undefined;
 
@@ -201,13 +203,14 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
   /**
    * Enqueues a Gslb whose local health or addresses may have changed. It goes ahead of reconciles that have other causes.
    *
-   * @param changedKey the object that has changed. The reconcile takes a turn of that object's namespace.
+   * @param changedKey the object that has changed. For fair queuing, the reconcile is charged to its namespace.
    */
-  enqueueHealth(key: string, changedKey: string = key): void {
+  enqueueUrgent(key: string, changedKey: string = key): void {
     const namespace = namespaceOf(changedKey);
-    this.#outdated.add(key, "health", namespace);
+    const isOwn = key.startsWith(`${namespace}/`);
+    this.#outdated.onHealthChange(key, isOwn ? undefined : namespace);
     this.controller.enqueue(key);
-    if (key.startsWith(`${namespace}/`)) this.#scheduler.endPauseFor(key);
+    if (isOwn) this.#scheduler.endPauseFor(key);
   }
 
   /** Enqueues the Gslb that owns a host, and returns its key. */
@@ -271,13 +274,14 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
   }
 
   #schedule(key: string): Promise<void> {
-    const next = this.#outdated.promoteAfter(key);
-    if (next !== undefined) this.controller.enqueue(next, { priority: 1 });
+    this.#outdated.delete(key);
+    const next = this.#outdated.nextToPromote(key);
+    if (next !== undefined && !this.#releasing.has(next)) this.controller.enqueue(next, { priority: 1 });
     return this.#scheduler.run(key, () => this.#reconcile(key));
   }
 
   #enqueueOutdated(key: string): void {
-    if (this.#plans.latest.has(key)) this.#outdated.add(key, "fleet");
+    if (this.#plans.latest.has(key)) this.#outdated.onFleetChange(key);
     this.controller.enqueue(key);
   }
 
@@ -287,7 +291,8 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
       this.#scheduler.run(key, () => {
         const latest = this.#plans.get(key);
         // A deleted Gslb's own health depends on its peers.
-        if (hasHealthChanged || graceOf(latest?.gslb) !== undefined) return this.#reconcile(key);
+        const needsPlan = hasHealthChanged || graceOf(latest?.gslb) !== undefined;
+        if (needsPlan && !this.#releasing.has(key)) return this.#reconcile(key);
         if (latest === undefined || this.#waitsForSlices(key)) return;
         const isSliced = this.#slicing.isSliced(latest.plan.hosts.length);
         const answer = this.#answer(key, latest);
@@ -338,7 +343,9 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
       this.#slots.run(this.#trackedHosts.countOf(key), (cost) => this.#resolve(gslb, cost));
     let admitted = yield* resolve();
     if (admitted === undefined) return this.controller.enqueueAfter(key, slotRetryMs);
-    if (this.#mustWaitForNextOwner(key, serversOf(admitted.gslb, admitted.resolved))) yield;
+    const servers = serversOf(admitted.gslb, admitted.resolved);
+    if (this.#requeuesBeforeRelease(key, servers)) return;
+    if (this.#mustWaitForNextOwner(key, servers)) yield;
     // An object that was read in an earlier slice, and was no dependency yet, may have changed without a trigger.
     const isUntracked = ({ resolved }: ResolvedGslb): boolean =>
       this.slices.has(key) && !this.index.covers(key, resolved.reads);
@@ -348,6 +355,7 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
       if (admitted === undefined) return this.controller.enqueueAfter(key, slotRetryMs);
       if (isUntracked(admitted)) this.controller.enqueue(key);
     }
+    this.#releasing.delete(key);
     this.#claim(admitted);
     const hostCount = serversOf(admitted.gslb, admitted.resolved).length;
     // Throttle before planning, so that a failing Gslb is throttled too.
@@ -573,13 +581,26 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
    * host, so this one queues behind it.
    */
   #mustWaitForNextOwner(key: string, servers: readonly GslbServer[]): boolean {
-    if (this.slices.has(key) || !this.slices.isBusyWithNamespaceOf(key)) return false;
+    return !this.slices.has(key) && this.slices.isBusyWithNamespaceOf(key) && this.#givesUpHost(key, servers);
+  }
+
+  /** A queued Gslb may be about to claim a host that this one gives up, so this one goes to the end of the queue, once. */
+  #requeuesBeforeRelease(key: string, servers: readonly GslbServer[]): boolean {
+    if (this.#releasing.has(key) || this.controller.counts.queued === 0 || !this.#givesUpHost(key, servers))
+      return false;
+    this.#releasing.add(key);
+    this.controller.enqueue(key);
+    return true;
+  }
+
+  #givesUpHost(key: string, servers: readonly GslbServer[]): boolean {
     const kept = new Set(hostsOf(servers));
     return this.#plans.get(key)?.plan.hosts.some(({ host }) => !kept.has(host)) === true;
   }
 
   #onDeleted(key: string): void {
     this.slices.cancel(key);
+    if (this.#requeuesBeforeRelease(key, [])) return;
     const job = `${key} deleted`;
     const isLarge = this.#slicing.isSliced(this.#trackedHosts.countOf(key));
     if (!isLarge && !this.#mustWaitForNextOwner(key, [])) this.#forget(key);
@@ -607,6 +628,7 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
   #forget(key: string): void {
     this.slices.cancel(key);
     this.#interrupted.delete(key);
+    this.#releasing.delete(key);
     this.decoded.release(key);
     this.#options.observer?.onDeleted(key);
     this.#releaseHosts(key);

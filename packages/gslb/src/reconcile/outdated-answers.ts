@@ -8,41 +8,52 @@ export class OutdatedAnswers {
   readonly #queue = new UpdateQueue();
   /** Those whose records do not reflect the latest change in the fleet, such as a lost peer. */
   readonly #byFleet = new Set<string>();
-  readonly #byHealth = new Set<string>();
-  /** The last result of `promoteAfter`. */
+  /** Those whose health may have changed, and whether the cause is in their own namespace. */
+  readonly #byHealth = new Map<string, boolean>();
   #promoted: string | undefined;
 
   get isBurst(): boolean {
     return this.#byFleet.size >= burstSizeMin;
   }
 
-  add(key: string, cause: "fleet" | "health", namespace?: string): void {
-    (cause === "fleet" ? this.#byFleet : this.#byHealth).add(key);
-    this.#queue.add(key, namespace);
+  onFleetChange(key: string): void {
+    this.#byFleet.add(key);
+    this.#queue.add(key);
+  }
+
+  /** @param otherNamespace where the cause is, unless that is the Gslb's own namespace */
+  onHealthChange(key: string, otherNamespace: string | undefined): void {
+    if (otherNamespace !== undefined && this.#byHealth.has(key)) return;
+    this.#byHealth.set(key, otherNamespace === undefined);
+    this.#queue.add(key, otherNamespace);
+  }
+
+  delete(key: string): void {
+    this.#byFleet.delete(key);
+    this.#byHealth.delete(key);
   }
 
   /**
-   * Call it when a Gslb is reconciled. Outdated Gslbs get every second turn, so that they do not wait for one reconcile of
-   * each namespace, and cannot starve the others either.
-   *
-   * @returns the Gslb to reconcile next, if any
+   * The Gslb to reconcile right after this one, if any. Outdated Gslbs get every second reconcile, so that they do not wait
+   * for each queued namespace, and cannot starve the others either.
    */
-  promoteAfter(key: string): string | undefined {
-    this.#byFleet.delete(key);
-    this.#byHealth.delete(key);
-    return (this.#promoted = key === this.#promoted ? undefined : this.#take());
+  nextToPromote(reconciled: string): string | undefined {
+    this.#promoted = reconciled === this.#promoted ? undefined : this.#take();
+    return this.#promoted;
   }
 
-  /** Calls `answer` for each Gslb that the fleet has outdated. Other changes take turns with them, but do not prolong this. */
-  async answerAll(answer: (key: string, hasHealthChanged: boolean) => Promise<void>): Promise<void> {
+  /** Calls `answer` for each Gslb that the fleet has outdated. Other changes alternate with them, but do not prolong this. */
+  async answerAll(answer: (key: string, hasOwnHealthChanged: boolean) => Promise<void>): Promise<void> {
     const remaining = new Set(this.#byFleet);
+    // `nextToPromote` may have taken some.
+    for (const key of remaining) this.#queue.add(key);
     if (this.#promoted !== undefined) this.#queue.add(this.#promoted);
     while (remaining.size > 0) {
-      const key = this.#take();
-      if (key === undefined) return;
+      const key = this.#take()!;
+      const hasOwnHealthChanged = this.#byHealth.get(key) === true;
       remaining.delete(key);
-      this.#byFleet.delete(key);
-      await answer(key, this.#byHealth.delete(key));
+      this.delete(key);
+      await answer(key, hasOwnHealthChanged);
     }
   }
 

@@ -18,7 +18,7 @@ import { ownAnnotations } from "../resources/gslb-annotations.ts";
 import { legacyGslbs } from "../resources/legacy-gslb.ts";
 import { ingressObjects, kindName, serviceObjects, type ObjectKind } from "../resources/object-kind.ts";
 import { isGslbReference } from "../resources/owner.ts";
-import { oncePerBatch } from "../tasks/once-per-batch.ts";
+import { oncePerMicrotask } from "../tasks/once-per-microtask.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 import type { GslbController } from "./gslb-controller.ts";
 import { sameRelevantFields } from "./relevant-fields.ts";
@@ -91,8 +91,8 @@ function watchBackends({ cache, gslbs }: TriggerTargets): void {
   const enqueuerOf = (
     gslbsOf: (serviceKey: string) => Iterable<string>,
   ): ((slice: EndpointSlice) => void) => {
-    const enqueue = oncePerBatch((serviceKey) => {
-      for (const key of gslbsOf(serviceKey)) gslbs.enqueueHealth(key, serviceKey);
+    const enqueue = oncePerMicrotask((serviceKey) => {
+      for (const key of gslbsOf(serviceKey)) gslbs.enqueueUrgent(key, serviceKey);
     });
     return (slice) => serviceKeyOf(slice)?.forEach(enqueue);
   };
@@ -145,15 +145,15 @@ function watchReferences(targets: TriggerTargets): void {
     const isSame = old !== undefined && now !== undefined && sameRelevantFields(kind, old, now);
     const keys = new Set(gslbs.index.ofChange(kind, { old, now, isSame }));
     if (!isSame) for (const object of [old, now]) for (const key of gslbOwners(object)) keys.add(key);
-    // Other changes can move a host between Gslbs, so they stay in order with the Gslbs' own edits.
-    const isStatusChange =
+    // A change to a Service or a status can be a failover. An edit of a route's spec is not urgent.
+    const isSameGeneration =
       !isSame &&
       old !== undefined &&
       now !== undefined &&
       old.metadata.generation === now.metadata.generation;
-    if (kind !== serviceObjects && !isStatusChange) return enqueue(keys);
+    if (kind !== serviceObjects && !isSameGeneration) return enqueue(keys);
     const changedKey = objectKey((now ?? old)!.metadata);
-    for (const key of keys) gslbs.enqueueHealth(key, changedKey);
+    for (const key of keys) gslbs.enqueueUrgent(key, changedKey);
   };
   cache.optional.onChange(changed);
   cache.budget?.on("change", (type, key) => {

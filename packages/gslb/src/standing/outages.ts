@@ -146,11 +146,11 @@ function whileLost(
   const witnesses = peers.filter((peer) => hasLost(peer, geoTag));
   const isolatedSince = isMajorityWith(witnesses) ? (outage.isolatedSince ?? now) : undefined;
   // A cluster that is itself cut off loses its peers one by one, and regains them before it has read their new reports.
-  const current = witnesses.filter(
+  const withCurrentReport = witnesses.filter(
     (peer) => peer.respondedAt >= outage.since && !isReturning(outages[peer.geoTag]),
   );
   let { isolation } = outage;
-  if (isMajorityWith(current)) isolation ??= "short";
+  if (isMajorityWith(withCurrentReport)) isolation ??= "short";
   if (isolatedSince !== undefined && now - isolatedSince >= longMs) isolation = "long";
   return {
     ...outage,

@@ -137,13 +137,13 @@ function subscribe({ gslbs, peerOnlyHosts }: Reconcilers, inputs: Inputs): void 
   inputs.servedZones.on("change", replanAll);
   inputs.peers.on("keyChange", replanAll);
   inputs.addresses.on("change", (key) => {
-    if (key !== ownAddressKey) gslbs.enqueueHealth(key);
+    if (key !== ownAddressKey) gslbs.enqueueUrgent(key);
   });
   inputs.budget?.on("change", (kind, key) => {
     if (kind === "Gslb") gslbs.controller.enqueue(key);
     else if (kind === "Zone") peerOnlyHosts.touchZone(key);
   });
-  inputs.checks.on("change", (key) => gslbs.enqueueHealth(key));
+  inputs.checks.on("change", (key) => gslbs.enqueueUrgent(key));
   inputs.outside.on("change", (host) => gslbs.enqueueHost(host));
   gslbs.on("records", (key) => {
     const hosts = gslbs.plans.get(key)?.plan.hosts ?? [];

@@ -1,5 +1,5 @@
 /** Drops calls that repeat a key before the next microtask, as when one read brings many events about the same Service. */
-export function oncePerBatch(handle: (key: string) => void): (key: string) => void {
+export function oncePerMicrotask(handle: (key: string) => void): (key: string) => void {
   const handled = new Set<string>();
   return (key) => {
     if (handled.has(key)) return;

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { oncePerBatch } from "./once-per-batch.ts";
+import { oncePerMicrotask } from "./once-per-microtask.ts";
 
 test("a key is handled at once, and again only after a microtask", async () => {
   let handled = "";
-  const handle = oncePerBatch((key) => (handled += key));
+  const handle = oncePerMicrotask((key) => (handled += key));
   for (const key of "abab") handle(key);
   assert.equal(handled, "ab");
   await Promise.resolve();
