@@ -59,10 +59,11 @@ test("a long queue of small objects is delivered without a yield, and only its s
 for (const [source, delivered] of [
   ["watch events", 2],
   ["a relist", 4],
+  ["evictions", 4],
 ] as const)
   test(`a slow handler gets ${delivered} of 4 changes from ${source} before it yields`, async () => {
     const arena = new SlabArena<object>((value) => value);
-    const changes = [..."abcd"].map((key) => ({
+    const changes = ["a", "b", "c", "d"].map((key) => ({
       key,
       before: undefined,
       after: arena.put(readingOf({ metadata: { name: key } }), key),
@@ -70,8 +71,10 @@ for (const [source, delivered] of [
     let calls = 0;
     const clock = { monotonicMs: () => 3 * calls, after: () => () => {} };
     const options = { clock, objects: arena, stopped: false, onError: assert.ifError, onRemove() {} };
-    const listener = new HandlerListener({ onAdd: () => void calls++ }, options);
+    const listener = new HandlerListener({ onKey: () => void calls++ }, options);
     if (source === "a relist") listener.change(changes);
+    else if (source === "evictions")
+      for (const { key, after } of changes) listener.change([{ key, before: after, after: undefined }]);
     else for (const change of changes) listener.change([change]);
     await new Promise(setImmediate);
     assert.equal(calls, delivered);

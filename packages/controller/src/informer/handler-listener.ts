@@ -63,8 +63,11 @@ export class HandlerListener<T> implements HandlerRegistration {
   /** The size of the objects that were memoized since delivery last started or yielded. */
   #memoizedBytes = 0;
   #resolveSynced: () => void = () => {};
-  /** A relist's changes are in no meaningful order, so a handler gets them all before other work sees a part. */
-  #hasRelist = false;
+  /**
+   * Set after a relist, whose changes are in no meaningful order, so other work must not see a part of them. Also set after
+   * evictions, which come in hundreds: each pause would delay the watch events behind them.
+   */
+  #isUnsliced = false;
   #hasSynced = false;
   #stopped: boolean;
   #removed = false;
@@ -95,9 +98,10 @@ export class HandlerListener<T> implements HandlerRegistration {
     this.#drain();
   }
 
-  /** Takes one watch event, or all changes of a relist. */
+  /** Takes one watch event, one eviction, or all changes of a relist. */
   change(changes: readonly Change<T>[]): void {
-    this.#hasRelist ||= changes.length > 1;
+    this.#isUnsliced ||=
+      changes.length > 1 || changes.some(({ after, final }) => (after ?? final) === undefined);
     this.#queueInitial();
     for (const change of changes) {
       const failed = this.#failed.size === 0 ? undefined : this.#failed.get(change.key);
@@ -172,7 +176,7 @@ export class HandlerListener<T> implements HandlerRegistration {
     // Map iteration also visits entries added during the loop.
     for (const key of this.#queue.keys()) {
       const { before, after, final } = this.#queue.get(key)!;
-      const isOverdue = !this.#hasRelist && clock.monotonicMs() > yieldAtMs;
+      const isOverdue = !this.#isUnsliced && clock.monotonicMs() > yieldAtMs;
       if (isOverdue || isLarge(before) || isLarge(after)) {
         await this.#yieldAndDecode([final ?? before, after]);
         yieldAtMs = clock.monotonicMs() + sliceMs;
@@ -201,7 +205,7 @@ export class HandlerListener<T> implements HandlerRegistration {
       }
       this.#release(pending);
     }
-    this.#hasRelist = false;
+    this.#isUnsliced = false;
   }
 
   /** Keeps the objects decoded, because after a garbage collection the handler would decode them again without pauses. */
