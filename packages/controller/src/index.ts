@@ -77,6 +77,7 @@ export type {
   HandlerRegistration,
   InformerHandler,
   KeyChange,
+  MergedChange,
   KeyQueue,
 } from "./informer/informer-handler.ts";
 export type {

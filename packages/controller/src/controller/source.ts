@@ -68,7 +68,10 @@ export function watchMapped<T extends ObjectLike = KubeObject>(
   };
 }
 
-function filtered<T>(handler: InformerHandler<T>, predicate: Predicate<T>): InformerHandler<T> {
+function filtered<T extends ObjectLike>(
+  handler: InformerHandler<T>,
+  predicate: Predicate<T>,
+): InformerHandler<T> {
   return {
     onAdd: (object, about) =>
       predicate.onAdd?.(object, about) === false ? undefined : handler.onAdd?.(object, about),
@@ -76,5 +79,11 @@ function filtered<T>(handler: InformerHandler<T>, predicate: Predicate<T>): Info
       predicate.onUpdate?.(old, object, about) === false ? undefined : handler.onUpdate?.(old, object, about),
     onDelete: (object, about) =>
       predicate.onDelete?.(object, about) === false ? undefined : handler.onDelete?.(object, about),
+    onMerge({ key, old, object }) {
+      // A predicate never gets an add or a delete twice, or an update across two objects.
+      if (old === undefined || object === undefined || old.metadata?.uid !== object.metadata?.uid) return;
+      if (predicate.onUpdate?.(old, object, { resync: false }) !== false)
+        handler.onMerge?.({ key, old, object });
+    },
   };
 }

@@ -92,6 +92,7 @@ export class CachePartition<T extends ObjectLike> implements ReflectorTarget {
   /** Adds the listed objects that are not cached. Those that change meanwhile are left to the watch. */
   async fetchOmitted(
     reflector: Pick<Reflector, "listBesideWatch" | "version">,
+    isWanted: (key: string) => boolean,
     signal: AbortSignal,
   ): Promise<void> {
     const changed = new Set<string>();
@@ -103,7 +104,7 @@ export class CachePartition<T extends ObjectLike> implements ReflectorTarget {
       if (this.#collected.has(key) || this.#omitted.has(key)) return;
       const isAheadOfWatch =
         reflector.version === "" || (compareVersions(String(version), reflector.version) ?? 0) > 0;
-      if (!isAheadOfWatch) this.apply("ADDED", reading);
+      if (!isAheadOfWatch && isWanted(key)) this.apply("ADDED", reading);
     };
     try {
       await reflector.listBesideWatch(offer, signal);

@@ -69,7 +69,7 @@ for (const [source, delivered] of [
       after: arena.put(readingOf({ metadata: { name: key } }), key),
     }));
     let calls = 0;
-    const clock = { monotonicMs: () => 3 * calls, after: () => () => {} };
+    const clock = { monotonicMs: () => 12 * calls, after: () => () => {} };
     const options = { clock, objects: arena, stopped: false, onError: assert.ifError, onRemove() {} };
     const listener = new HandlerListener({ onKey: () => void calls++ }, options);
     if (source === "a relist") listener.change(changes);
@@ -78,4 +78,26 @@ for (const [source, delivered] of [
     else for (const change of changes) listener.change([change]);
     await new Promise(setImmediate);
     assert.equal(calls, delivered);
+  });
+
+for (const fails of [false, true])
+  test(`a reverted change is reported as merged ${fails ? "after a failed call" : "before its delivery"}`, async () => {
+    const arena = new SlabArena<{ data: string }>((value) => value as never);
+    const [a, b, c] = ["up", "down", "up"].map((data) =>
+      arena.put(readingOf({ metadata: { name: "x" }, data }), "x"),
+    );
+    const merged: string[] = [];
+    const clock = { monotonicMs: () => 0, after: () => () => {} };
+    const listener = new HandlerListener(
+      {
+        onUpdate: () => (fails ? Promise.reject(new Error("failed")) : undefined),
+        onMerge: ({ old, object }) => void merged.push(`${old?.data} ${object?.data}`),
+      },
+      { clock, objects: arena, stopped: false, onError() {}, onRemove() {} },
+    );
+    listener.change([{ key: "x", before: a, after: b }]);
+    if (fails) await Promise.resolve();
+    listener.change([{ key: "x", before: b, after: c }]);
+    await new Promise(setImmediate);
+    assert.deepEqual(merged, ["down up"]);
   });

@@ -31,7 +31,7 @@ export interface HandlerListenerOptions<T> {
 const retryMs = 1_000;
 const retryMsMax = 60_000;
 /** Delivery yields to I/O after this long, because one read can bring hundreds of events. */
-const sliceMs = 5;
+const sliceMs = 20;
 
 /** Queued after the initial objects. The handler is synced when delivery reaches it. */
 const syncMark = Symbol("synced");
@@ -45,7 +45,7 @@ interface Failed<T> {
 /**
  * Queues notifications for one handler, like client-go's `processorListener`, in the order in which objects first
  * changed. Undelivered changes to an object are merged, so a slow handler costs at most one entry per object and always
- * sees the latest state. Calls to one handler never overlap, and handlers do not block each other.
+ * sees the latest state. Calls to one handler never overlap, except `onMerge`, and handlers do not block each other.
  */
 export class HandlerListener<T> implements HandlerRegistration {
   readonly synced: Promise<void>;
@@ -67,7 +67,7 @@ export class HandlerListener<T> implements HandlerRegistration {
    * Set after a relist, whose changes are in no meaningful order, so other work must not see a part of them. Also set after
    * evictions, which come in hundreds: each pause would delay the watch events behind them.
    */
-  #isUnsliced = false;
+  #mustNotYield = false;
   #hasSynced = false;
   #stopped: boolean;
   #removed = false;
@@ -100,11 +100,13 @@ export class HandlerListener<T> implements HandlerRegistration {
 
   /** Takes one watch event, one eviction, or all changes of a relist. */
   change(changes: readonly Change<T>[]): void {
-    this.#isUnsliced ||=
+    this.#mustNotYield ||=
       changes.length > 1 || changes.some(({ after, final }) => (after ?? final) === undefined);
     this.#queueInitial();
     for (const change of changes) {
       const failed = this.#failed.size === 0 ? undefined : this.#failed.get(change.key);
+      if (failed !== undefined || this.#queue.has(change.key)) this.#reportMerge(change);
+      if (this.#removed) return;
       if (failed === undefined) {
         const before = this.#queue.get(change.key);
         this.#put(change.key, mergeChange(before, change));
@@ -151,6 +153,23 @@ export class HandlerListener<T> implements HandlerRegistration {
     this.#drain();
   }
 
+  #reportMerge({ key, before, after }: Change<T>): void {
+    if (this.#stopped) return;
+    try {
+      this.#handler.onMerge?.({
+        key,
+        get old() {
+          return before && decodePast(before);
+        },
+        get object() {
+          return after && decodePast(after);
+        },
+      });
+    } catch (error) {
+      this.#options.onError(error, { event: "merge", key });
+    }
+  }
+
   #drain(): void {
     if (this.#stopped || this.#removed || this.#draining !== undefined || this.#queue.size === 0) return;
     this.#draining = this.#deliver().finally(() => {
@@ -176,7 +195,7 @@ export class HandlerListener<T> implements HandlerRegistration {
     // Map iteration also visits entries added during the loop.
     for (const key of this.#queue.keys()) {
       const { before, after, final } = this.#queue.get(key)!;
-      const isOverdue = !this.#isUnsliced && clock.monotonicMs() > yieldAtMs;
+      const isOverdue = !this.#mustNotYield && clock.monotonicMs() > yieldAtMs;
       if (isOverdue || isLarge(before) || isLarge(after)) {
         await this.#yieldAndDecode([final ?? before, after]);
         yieldAtMs = clock.monotonicMs() + sliceMs;
@@ -205,7 +224,7 @@ export class HandlerListener<T> implements HandlerRegistration {
       }
       this.#release(pending);
     }
-    this.#isUnsliced = false;
+    this.#mustNotYield = false;
   }
 
   /** Keeps the objects decoded, because after a garbage collection the handler would decode them again without pauses. */
@@ -259,8 +278,9 @@ export class HandlerListener<T> implements HandlerRegistration {
 
   /** Schedules a retry of a failed notification, merged with any change that was queued during the call. */
   #retryLater(key: string, pending: Pending<T>): void {
-    if (this.#removed) return;
     const newer = this.#queue.get(key);
+    if (newer !== undefined && newer.before !== newer.after) this.#reportMerge({ key, ...newer });
+    if (this.#removed) return;
     this.#queue.delete(key);
     const rest = newer === undefined ? pending : { ...mergeChange(pending, newer), resync: false };
     this.#hold(rest);

@@ -12,10 +12,19 @@ export interface KeyChange {
   readonly missed: boolean;
 }
 
+/** The objects are decoded when they are read, which is possible only during the call. */
+export interface MergedChange<T> {
+  readonly key: string;
+  /** `undefined` for an add. */
+  readonly old: T | undefined;
+  /** `undefined` for a delete. */
+  readonly object: T | undefined;
+}
+
 /**
  * Receives an informer's events, like client-go's `ResourceEventHandler`.
  *
- * Calls are sequential, and a returned promise is awaited. The cache is always at least as new as the event. If the
+ * Calls other than `onMerge` are sequential, and a returned promise is awaited. The cache is always at least as new as the event. If the
  * handler falls behind, changes to an object are merged. A call that throws or rejects is logged and retried with
  * backoff, merged with any newer changes, without blocking other objects.
  */
@@ -28,6 +37,11 @@ export interface InformerHandler<T = KubeObject> {
   onDelete?(object: T, about: { readonly missed: boolean }): void | Promise<void>;
   /** Called for every event, before `onAdd`, `onUpdate` or `onDelete`. */
   onKey?(change: KeyChange): void | Promise<void>;
+  /**
+   * Called at once for a change that is merged into an undelivered event, even while another call runs. It is not retried.
+   * The other methods never get the replaced state, although a reconcile may have read it from the cache.
+   */
+  onMerge?(change: MergedChange<T>): void;
 }
 
 /** The handle that `Informer.addHandler` returns. */
@@ -60,7 +74,11 @@ export function enqueueKeys<T>(
   keysOf?: (object: T) => Iterable<string>,
 ): InformerHandler<T> {
   if (keysOf === undefined) {
-    return { onKey: ({ key, initial, resync }) => queue.enqueue(key, priorityOptions(initial || resync)) };
+    return {
+      onKey: ({ key, initial, resync }) => queue.enqueue(key, priorityOptions(initial || resync)),
+      // For an add and a delete that cancel each other.
+      onMerge: ({ key }) => queue.enqueue(key),
+    };
   }
   const enqueue = (objects: readonly T[], isUnchanged: boolean): void => {
     for (const key of new Set(objects.flatMap((object) => [...keysOf(object)])))
@@ -70,6 +88,11 @@ export function enqueueKeys<T>(
     onAdd: (object, { initial }) => enqueue([object], initial),
     onUpdate: (old, object, { resync }) => enqueue([old, object], resync),
     onDelete: (object) => enqueue([object], false),
+    onMerge: ({ old, object }) =>
+      enqueue(
+        [old, object].filter((each) => each !== undefined),
+        false,
+      ),
   };
 }
 

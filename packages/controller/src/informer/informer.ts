@@ -26,7 +26,7 @@ import { VersionWaiters } from "./version-waiters.ts";
 
 /** The parts of the runtime that an informer uses. */
 export interface InformerRuntime {
-  readonly clock: Pick<Clock, "monotonicMs" | "after" | "sleep">;
+  readonly clock: Pick<Clock, "monotonicMs" | "after" | "sleep" | "garbageCollection">;
   readonly random: Pick<Random, "float">;
   readonly log: Logger;
   /** Notified of every informer that runs with this runtime. */
@@ -172,7 +172,7 @@ export class Informer<T extends ObjectLike = KubeObject> {
   #resolveSynced: () => void = () => {};
   /** The number of partitions that have not synced yet. */
   #incomplete: number;
-  #running = false;
+  /** Set while the informer runs. */
   #runSignal: AbortSignal | undefined;
   #handlerErrors = 0;
 
@@ -286,7 +286,7 @@ export class Informer<T extends ObjectLike = KubeObject> {
       clock: this.#clock,
       objects: this.#cache,
       decoder: this.#options.decodeAhead === true ? this.#decoder : undefined,
-      stopped: !this.#running,
+      stopped: this.#runSignal === undefined,
       onError: (error, about) => this.#report("handler failed", error, about),
       onRemove: (removed) => {
         this.#listeners.get(removed)?.cancelResync();
@@ -298,7 +298,7 @@ export class Informer<T extends ObjectLike = KubeObject> {
       resyncMs: resyncMs === undefined ? undefined : Math.max(resyncMs, resyncMsMin),
       cancelResync: noop,
     });
-    if (this.#running) this.#scheduleResync(listener);
+    if (this.#runSignal !== undefined) this.#scheduleResync(listener);
     if (this.hasSynced) listener.present(this.#cache.objects());
     return listener;
   }
@@ -394,15 +394,16 @@ export class Informer<T extends ObjectLike = KubeObject> {
   /**
    * Lists again while the watch continues, and offers the objects that are not cached to the filter.
    *
+   * @param isWanted objects for which it returns false are skipped without being decoded
    * @returns false if the informer is not running, or stops meanwhile
    * @throws the error of a failed request
    */
-  async fetchOmitted(): Promise<boolean> {
+  async fetchOmitted(isWanted: (key: string) => boolean = () => true): Promise<boolean> {
     const signal = this.#runSignal;
     if (signal === undefined) return false;
     try {
       for (const [index, partition] of this.#partitions.entries())
-        await partition.fetchOmitted(this.#reflectors[index]!, signal);
+        await partition.fetchOmitted(this.#reflectors[index]!, isWanted, signal);
     } catch (error) {
       if (!signal.aborted) throw error;
     }
@@ -421,13 +422,12 @@ export class Informer<T extends ObjectLike = KubeObject> {
    * @throws ControllerError `AlreadyRunning`; the error for which `onFailure` returned `stop`
    */
   async run(signal: AbortSignal): Promise<void> {
-    if (this.#running) {
+    if (this.#runSignal !== undefined) {
       throw new ControllerError(
         "AlreadyRunning",
         `the informer for ${describeTarget(this.type)} is already running`,
       );
     }
-    this.#running = true;
     for (const listener of this.#listeners.keys()) {
       listener.resume();
       this.#scheduleResync(listener);
@@ -449,7 +449,6 @@ export class Informer<T extends ObjectLike = KubeObject> {
       const ends = await Promise.allSettled(this.#reflectors.map(follow));
       for (const end of ends) if (end.status === "rejected") throw end.reason;
     } finally {
-      this.#running = false;
       this.#runSignal = undefined;
       this.#observer?.onStop(this);
       for (const entry of this.#listeners.values()) entry.cancelResync();

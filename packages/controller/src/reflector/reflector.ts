@@ -23,13 +23,15 @@ import type { ReflectorEffect, ReflectorInput, ReflectorPlace, ReflectorState } 
 const streamIdleTimeoutMs = 10_000;
 /** Overall timeout for a streaming list. A server that ignores `sendInitialEvents` never marks its end. */
 const streamTimeoutMs = 60_000;
+/** Watch events wait while a page is processed, so the pages of `listBesideWatch` are small. */
+const pageSizeBesideWatch = 100;
 
 /**
  * Lists and watches one collection, reconnecting or relisting as needed, like client-go's `Reflector`. `reflectorStep`
  * makes the decisions and this class does the I/O. Failures are retried unless `onFailure` returns `stop`.
  */
 export class Reflector {
-  readonly #clock: Pick<Clock, "monotonicMs" | "after" | "sleep">;
+  readonly #clock: Pick<Clock, "monotonicMs" | "after" | "sleep" | "garbageCollection">;
   readonly #random: Pick<Random, "float">;
   readonly #log: Logger;
   readonly #options: ReflectorOptions;
@@ -46,7 +48,7 @@ export class Reflector {
 
   constructor(
     runtime: {
-      readonly clock: Pick<Clock, "monotonicMs" | "after" | "sleep">;
+      readonly clock: Pick<Clock, "monotonicMs" | "after" | "sleep" | "garbageCollection">;
       readonly random: Pick<Random, "float">;
       readonly log: Logger;
     },
@@ -93,9 +95,11 @@ export class Reflector {
 
   /** Lists the collection without affecting the watch or the target. A reading is valid only during the call. */
   async listBesideWatch(onItem: (reading: ObjectReading) => void, signal: AbortSignal): Promise<void> {
-    const { client, type, pageSize: limit, wireFormat, compressed } = this.#options;
+    const { client, type, pageSize, wireFormat, compressed } = this.#options;
+    const limit = Math.min(pageSize || Infinity, pageSizeBesideWatch);
     let continueToken: string | undefined;
     do {
+      await this.#clock.garbageCollection?.();
       const query = { ...this.#selection, signal, wireFormat, compressed, limit, continueToken };
       continueToken = (await client.listRaw(type, query, onItem)).continue;
     } while (continueToken !== undefined && continueToken !== "");
