@@ -64,3 +64,33 @@ test("a failed list of omitted objects is retried within seconds, and the watch 
   );
   await clock.outcome(tasks.close());
 });
+
+test("objects that get room one after another return within seconds, and the others are not decoded", async () => {
+  const { runtime, client, truth, clock } = testApi({ types: [configMapType] });
+  for (const name of ["a", "b", "c", "d"]) {
+    const metadata = { namespace: "demo", name, annotations: { padding: "x".repeat(60_000) } };
+    truth.put({ apiVersion: "v1", kind: "ConfigMap", metadata });
+  }
+  const limits = { cacheBytes: 100_000, totalBytes: 200_000, peerCount: 0 };
+  const budget = new CacheBudget(runtime, { limits, exemptNamespace: "k8gb", events: { record() {} } });
+  const tasks = new TaskScope(runtime.log);
+  const decoded = new Set<string | undefined>();
+  const transform = (object: ConfigMap) => {
+    decoded.add(object.metadata.name);
+    return object;
+  };
+  const configMaps = budget.informer({ client, type: configMapType, transform });
+  tasks.start("configmaps", (signal) => configMaps.run(signal));
+  await clock.outcome(configMaps.synced);
+  decoded.clear();
+  for (const [name, next] of [
+    ["a", "demo/b"],
+    ["b", "demo/c"],
+  ] as const) {
+    truth.remove(configMapType, { namespace: "demo", name });
+    await clock.advance(11_000);
+    assert.deepEqual([...configMaps.lister.keys()], [next]);
+  }
+  assert.equal(decoded.has("d"), false);
+  await clock.outcome(tasks.close());
+});

@@ -7,6 +7,7 @@ import {
 } from "@meridian/controller";
 import { apiVersionOf, parseObjectKey, type KubeObject } from "@meridian/kube";
 import { mebibytesText, type BudgetReading } from "../../config/budget-config.ts";
+import { namespaceOf } from "../../names/namespace-of.ts";
 import { gslbType } from "../../resources/resource-types.ts";
 import { deletedGslb, type GraceRecord } from "../grace-record.ts";
 import {
@@ -57,15 +58,18 @@ interface Tracked {
   cancelFetch?: () => void;
   /** On the monotonic clock. */
   nextFetchAtMs: number;
+  intervalMs: number;
 }
 
 /** An allocation takes time in proportion to all objects, so changes are collected for this long. */
 const settleMs = 5_000;
 /** It runs at once if the caches grow by this part of the limit meanwhile. */
 const slackShare = 1 / 8;
-/** A list of all namespaces is costly for the API server. */
-const fetchIntervalMs = 180_000;
-const fetchRetryMs = 5_000;
+/**
+ * A list of all namespaces is costly for the API server, so the interval doubles while lists keep being needed. Many new Gslbs
+ * need a few in a row, because each one that is served makes room for more.
+ */
+const fetchIntervalMs = { min: 5_000, max: 180_000 };
 
 /** Keeps the informer caches of namespaced kinds within their memory limit, by omitting objects from them. */
 export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
@@ -173,6 +177,7 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
       returning: new Set(),
       isIncomplete: false,
       nextFetchAtMs: -Infinity,
+      intervalMs: fetchIntervalMs.min,
     };
     this.#tracked.set(informer, tracked);
     return tracked;
@@ -241,7 +246,7 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
   }
 
   #fits(demand: CacheDemand): boolean {
-    const cutoff = this.#cutoffs.get(demand.key.slice(0, demand.key.indexOf("/")));
+    const cutoff = this.#cutoffs.get(namespaceOf(demand.key));
     return cutoff === undefined || byPrecedence(demand, cutoff.firstOmitted, this.#used) < 0;
   }
 
@@ -292,18 +297,21 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
     const delayMs = Math.max(0, tracked.nextFetchAtMs - clock.monotonicMs());
     tracked.isIncomplete = true;
     tracked.cancelFetch = clock.after(delayMs, () => {
-      tracked.nextFetchAtMs = clock.monotonicMs() + fetchIntervalMs;
+      const { min, max } = fetchIntervalMs;
+      const wasIdle = clock.monotonicMs() - tracked.nextFetchAtMs > max;
+      tracked.intervalMs = wasIdle ? min : Math.min(2 * tracked.intervalMs, max);
+      tracked.nextFetchAtMs = clock.monotonicMs() + tracked.intervalMs;
       void this.#fetchOmitted(tracked);
     });
   }
 
   /** Never rejects. */
   async #fetchOmitted(tracked: Tracked): Promise<void> {
-    const { informer } = tracked;
+    const { informer, demands } = tracked;
     try {
-      if (!(await informer.fetchOmitted())) return;
+      if (!(await informer.fetchOmitted((key) => demands.has(key) && this.#fits(demands.get(key)!)))) return;
     } catch (error) {
-      tracked.nextFetchAtMs = this.#runtime.clock.monotonicMs() + fetchRetryMs;
+      tracked.nextFetchAtMs = this.#runtime.clock.monotonicMs() + fetchIntervalMs.min;
       const fields = { kind: informer.type.kind, error };
       this.#runtime.log.warn(
         "failed to list the objects that fit the cache budget again; retrying later",
