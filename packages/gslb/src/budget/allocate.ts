@@ -36,8 +36,10 @@ export interface Refusal {
 /** Served hosts may exceed the budget by this factor, as after it was lowered. Beyond it, the process would be killed. */
 export const heldCeiling = 1.2;
 
-/** DNSEndpoints that take a namespace past this part of what the caches leave come last, or they would block all new hosts. */
-const dominantShare = 0.9;
+/** DNSEndpoints that take a namespace past this size come last, or they would block all new hosts. */
+export function dominantBytesOf({ totalBytes }: BudgetLimits, cacheBytes: number): number {
+  return 0.9 * (totalBytes - cacheBytes);
+}
 
 const kindOrder: readonly Demand["kind"][] = ["DNSEndpoint", "Zone", "Gslb"];
 
@@ -84,7 +86,7 @@ export function allocate(
     });
 
   const refusals = new Map<Demand, Refusal>();
-  const dominantBytes = dominantShare * (limits.totalBytes - cacheBytes);
+  const dominantBytes = dominantBytesOf(limits, cacheBytes);
   const rankOf = ({ demand: { kind }, level }: Request): number =>
     kind === "DNSEndpoint" && level > dominantBytes ? kindOrder.length : kindOrder.indexOf(kind);
   requests.sort((a, b) => rankOf(a) - rankOf(b) || a.level - b.level);
@@ -169,7 +171,9 @@ function byKind(a: Demand, b: Demand): number {
   return a.kind === b.kind ? 0 : kindOrder.indexOf(a.kind) - kindOrder.indexOf(b.kind);
 }
 
-export function byAge(a: Demand, b: Demand): number {
+type Aged = Pick<Demand, "since" | "namespace" | "name">;
+
+export function byAge(a: Aged, b: Aged): number {
   if (a.since !== b.since) return a.since < b.since ? -1 : 1;
   if (a.namespace !== b.namespace) return a.namespace < b.namespace ? -1 : 1;
   return a.name < b.name ? -1 : Number(a.name > b.name);

@@ -1,9 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import fc from "fast-check";
 import { testApi } from "@meridian/controller/testing";
+import { objectKey } from "@meridian/kube";
 import { Simulation } from "@meridian/runtime/sim";
 import { mebibyte, parseBudgetConfig } from "../config/budget-config.ts";
 import { EnvironmentReader } from "../config/environment-reader.ts";
+import { allocate, type Demand } from "./allocate.ts";
 import { BudgetLedger, manyRefusals } from "./budget-ledger.ts";
 
 /** The refusal of a Gslb of 203 MiB, while another namespace holds `otherMiB`. */
@@ -138,4 +141,50 @@ test("an object that the total has no room for still counts towards its namespac
     const limits = [gslb(2, 800, "a"), gslb(3, 300, "a")].map((demand) => ledger.request(demand)?.limit);
     assert.deepEqual(limits, ["total", "namespace"]);
   }
+});
+
+test("at a full budget, Gslbs that are admitted and served in the order of their age need no allocation", () => {
+  const { ledger, counts, gslb } = countingLedger();
+  ledger.record(gslb(1, 800, "b"));
+  assert.equal(ledger.request(gslb(2, 800, "a"))?.limit, "total");
+  counts.visits = 0;
+  const added = Array.from({ length: 50 }, (_, at) => gslb(10 + at, 10, `team${at % 3}`));
+  const served = added.flatMap((demand) => [demand, { ...demand, heldBytes: 10 }]);
+  for (const demand of [...added, ...served]) assert.equal(ledger.request(demand), undefined);
+  assert.equal(counts.visits, 0);
+});
+
+test("a request gets what a new allocation would grant, whatever came before it", () => {
+  const limits = { totalBytes: 100, namespaceBytes: 90, objectBytes: 60, hasDefaultLimits: true };
+  const { runtime } = testApi({ types: [] });
+  const step = fc.record({
+    action: fc.constantFrom("resize", "resize", "repeat", "repeat", "serve", "unserve", "release", "cache"),
+    at: fc.nat(11),
+    bytes: fc.constantFrom(1, 2, 3, 5, 8, 13, 21, 34, 55, 70),
+  });
+  const property = fc.property(fc.array(step, { minLength: 60, maxLength: 60 }), (steps) => {
+    const ledger = new BudgetLedger(runtime, limits);
+    const demands = new Map<number, Demand>();
+    let cacheBytes = 0;
+    for (const { action, at, bytes: newBytes } of steps) {
+      const kind = at === 11 ? "Zone" : at % 5 === 4 ? "DNSEndpoint" : "Gslb";
+      const place = { namespace: kind === "Zone" ? "" : `team${at % 2}`, name: `o${at}` };
+      if (action === "cache") ledger.setCacheBytes((cacheBytes = at));
+      else if (action === "release") {
+        demands.delete(at);
+        ledger.release(kind, objectKey(place));
+      } else {
+        const before = demands.get(at);
+        const bytes = action === "resize" ? newBytes : (before?.bytes ?? newBytes);
+        const isServed = action === "serve" && kind !== "DNSEndpoint";
+        const heldBytes = isServed
+          ? bytes
+          : Math.min(action === "unserve" ? 0 : bytes, before?.heldBytes ?? 0);
+        const demand = { kind, ...place, since: `${10 + at}`, bytes, heldBytes } as const;
+        const expected = allocate([...demands.set(at, demand).values()], limits, cacheBytes).get(demand);
+        assert.equal(ledger.request(demand)?.grantedBytes, expected?.grantedBytes);
+      }
+    }
+  });
+  fc.assert(property, { seed: 1, numRuns: 1_500 });
 });

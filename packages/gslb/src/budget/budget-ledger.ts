@@ -12,6 +12,7 @@ import {
 import {
   allocate,
   byAge,
+  dominantBytesOf,
   heldCeiling,
   sharesOf,
   type BudgetLimits,
@@ -19,6 +20,7 @@ import {
   type Refusal,
 } from "./allocate.ts";
 import { ByteTotals } from "./byte-totals.ts";
+import { Grants } from "./grants.ts";
 
 /** An object that is not served in full. */
 export interface RefusedObject extends OverBudgetObject {
@@ -36,8 +38,6 @@ interface BudgetLedgerEvents {
 const settleMs = { min: 50, perObject: 0.05 };
 /** With this many refused objects, further ones are refused without an allocation each. */
 export const manyRefusals = 100;
-/** At a full budget, a grant without an allocation can bypass a refused object. That is accepted only from this many objects. */
-const manyDemands = 1_000;
 
 /** A refusal, and what its message was made from. */
 interface Described {
@@ -54,8 +54,8 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
   readonly #limits: BudgetLimits;
   readonly #demands = new Map<string, Demand>();
   readonly #demanded = new ByteTotals();
-  /** The grants of the last allocation, plus all growth since. Set only while that allocation's refusals still hold. */
-  #committed: ByteTotals | undefined;
+  /** Set only while the last allocation has refusals, and they still hold. */
+  #grants: Grants | undefined;
   readonly #changed = new Map<string, Pick<Demand, "kind" | "namespace" | "name">>();
   readonly #refused = new Map<string, Described>();
   /** By namespace and kind, the smallest addition for which the last allocation had no room at all. */
@@ -91,7 +91,7 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
 
   /** Sets the part of the total that the informer caches take. */
   setCacheBytes(bytes: number): void {
-    if (bytes < this.#cacheBytes) this.#committed = undefined;
+    this.#grants = undefined;
     this.#cacheBytes = bytes;
     if (this.#refused.size > 0 || this.#demanded.sum + bytes > this.#limits.totalBytes) this.#invalidate();
   }
@@ -123,8 +123,9 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
 
   /** Such a demand is granted without an allocation, which takes time in proportion to all objects. */
   #displacesNothing(demand: Demand): boolean {
-    if (demand.bytes === demand.heldBytes) return this.#isBelowCeiling;
-    return this.#committed !== undefined && this.#fits(demand, this.#committed);
+    if (!this.#isBelowCeiling) return false;
+    if (demand.bytes === demand.heldBytes) return true;
+    return this.#grants !== undefined && this.#fits(demand, this.#grants.bytes);
   }
 
   /** A refusal that implies this one: its own, or an older object's. If room has been freed since, the scheduled allocation corrects that. */
@@ -132,7 +133,7 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
     if (this.#refused.size < manyRefusals || newBytesOf(demand) === 0) return undefined;
     if (demand.heldBytes > 0 && !this.#isBelowCeiling) return undefined;
     const own = this.#refused.get(idOf(demand.kind, objectKey(demand)));
-    if (this.#committed !== undefined && deepEqual(own?.demand, demand)) return own;
+    if (this.#grants !== undefined && deepEqual(own?.demand, demand)) return own;
     const blocked = this.#blocked.get(demand.namespace)?.[demand.kind];
     if (blocked === undefined || byAge(blocked.demand, demand) >= 0) return undefined;
     const sizeOf = blocked.limit === "objectBytes" ? ({ bytes }: Demand): number => bytes : newBytesOf;
@@ -153,24 +154,18 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
 
   #replace(id: string, demand: Demand | undefined): void {
     const before = this.#demands.get(id);
-    this.#commit(id, demand);
     if (before !== undefined) this.#count(before, -1);
     if (demand === undefined) this.#demands.delete(id);
     else this.#count(this.#demands.set(id, demand).get(id)!, 1);
+    const unheldBytes = this.bytesForRecords - this.#heldBytes;
+    if (demand === undefined || this.#refused.has(id) || !this.#grants?.update(before, demand, unheldBytes))
+      this.#grants = undefined;
     // The `replacedBytes` of a refused Gslb may have grown, and only a new request updates them.
     if (demand?.kind === "Zone" && demand.heldBytes > (before?.heldBytes ?? 0))
       for (const [other, { object }] of this.#refused)
         if (object.kind === "Gslb" && object.limit === "total") this.#changed.set(other, object);
     if (this.#refused.size > 0 || (demand !== undefined && !this.#fits(demand, this.#demanded)))
       this.#invalidate();
-  }
-
-  #commit(id: string, demand: Demand | undefined): void {
-    const { kind, namespace, name } = demand ?? this.#demands.get(id)!;
-    const grownBytes = (demand?.bytes ?? 0) - this.grantedBytes(kind, objectKey({ namespace, name }));
-    // Refused objects have precedence for freed memory. A zone shrinks whenever a Gslb takes over one of its hosts.
-    if (grownBytes < 0 && kind !== "Zone") this.#committed = undefined;
-    else this.#committed?.add(namespace, Math.max(0, grownBytes));
   }
 
   #count({ namespace, bytes, heldBytes }: Demand, sign: 1 | -1): void {
@@ -205,7 +200,8 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
   #allocate(): void {
     if (!this.#isOutdated) return;
     this.#isOutdated = false;
-    const refusals = allocate([...this.#demands.values()], this.#limits, this.#cacheBytes);
+    const demands = [...this.#demands.values()];
+    const refusals = allocate(demands, this.#limits, this.#cacheBytes);
     for (const [id, { object }] of this.#refused) {
       const demand = this.#demands.get(id);
       if (demand !== undefined && refusals.has(demand)) continue;
@@ -215,16 +211,12 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
       this.#runtime.log.info("an object fits the memory budget again", { object: id });
     }
     this.#blocked.clear();
-    const isFull = [...refusals.values()].some(({ limit }) => limit === "totalBytes");
-    const allowsShortcut = isFull ? this.#demands.size >= manyDemands : refusals.size > 0;
-    this.#committed = allowsShortcut ? this.#demanded.copy() : undefined;
+    const dominantBytes = dominantBytesOf(this.#limits, this.#cacheBytes);
+    this.#grants = refusals.size > 0 ? new Grants(demands, refusals, dominantBytes) : undefined;
     for (const [id, demand] of this.#demands) {
       const refusal = refusals.get(demand);
       if (refusal === undefined) continue;
       const described = this.#refuse(id, demand, refusal);
-      // `allocate` charges a namespace even for what the total has no room for.
-      const namespace = refusal.limit === "totalBytes" ? "" : demand.namespace;
-      this.#committed?.add(namespace, refusal.grantedBytes - demand.bytes);
       if (refusal.grantedBytes !== demand.heldBytes) continue;
       const byKind = getOrInsert(this.#blocked, demand.namespace, () => ({ [demand.kind]: described }));
       const other = byKind[demand.kind]?.demand;

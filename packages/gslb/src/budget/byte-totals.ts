@@ -17,10 +17,4 @@ export class ByteTotals {
     else this.#byNamespace.set(namespace, total);
     this.#sum += bytes;
   }
-
-  copy(): ByteTotals {
-    const copy = new ByteTotals();
-    for (const [namespace, bytes] of this.#byNamespace) copy.add(namespace, bytes);
-    return copy;
-  }
 }

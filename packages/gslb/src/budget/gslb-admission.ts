@@ -184,7 +184,7 @@ function withoutChecks(gslb: Gslb): Gslb {
   return { ...gslb, metadata: { ...gslb.metadata, annotations: Object.fromEntries(kept) } };
 }
 
-function identityOf({ metadata }: Gslb): Omit<Demand, "bytes" | "heldBytes"> {
+export function identityOf({ metadata }: Gslb): Omit<Demand, "bytes" | "heldBytes"> {
   const { namespace = "", name = "", creationTimestamp: since = "" } = metadata;
   return { kind: "Gslb", namespace, name, since };
 }

@@ -1,5 +1,6 @@
+import { byAge } from "../budget/allocate.ts";
+import { identityOf } from "../budget/gslb-admission.ts";
 import type { ClusterCache } from "../cache/cluster-cache.ts";
-import type { Gslb } from "../resources/gslb.ts";
 import type { GslbController } from "./gslb-controller.ts";
 
 /**
@@ -15,15 +16,10 @@ export async function registerInitialClaims(
   for (let isFirst = true; ; isFirst = false) {
     const { kindCount } = cache.optional;
     // In the budget's order, so that a Gslb is not admitted and then displaced by an older one.
-    const all = cache.gslbs.lister.list().toSorted(byCreation);
+    const all = cache.gslbs.lister.list().toSorted((a, b) => byAge(identityOf(a), identityOf(b)));
     if (isFirst) for (const gslb of all) gslbs.reserve(gslb);
     for (const gslb of all) gslbs.register(gslb);
     await cache.optional.settled();
     if (cache.optional.kindCount === kindCount) return;
   }
-}
-
-function byCreation(a: Gslb, b: Gslb): number {
-  const [first = "", second = ""] = [a.metadata.creationTimestamp, b.metadata.creationTimestamp];
-  return Number(first > second) - Number(first < second);
 }
