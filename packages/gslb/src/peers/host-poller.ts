@@ -11,6 +11,7 @@ import { liveName } from "../protocol/published-host.ts";
 import { ChildAbort } from "../tasks/child-abort.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 import { peerAnswer } from "./peer-answer.ts";
+import { pollOrder } from "./poll-order.ts";
 import { lateFraction, maxConsecutiveFailures, probesPerPeriod, spreadFraction } from "./timeouts.ts";
 
 /** How many hosts `queryNow` queries in parallel. Each takes two queries. */
@@ -49,6 +50,7 @@ export interface HostPollerOptions extends PeerTimeouts {
   readonly onServer: (server: Endpoint) => void;
   /** Whether to query a host's report along with its targets. */
   readonly hasReport: (host: string) => boolean;
+  readonly namespaceOf: (host: string) => string;
   /** Queued queries are dropped when this returns false. */
   readonly isNeeded: () => boolean;
   readonly nextOrder: () => number;
@@ -99,13 +101,13 @@ export class HostPoller {
   }
 
   /**
-   * Like `queryNow`, for all hosts. It stops an earlier call and starts with the hosts that that call had left, so that
+   * Like `queryNow`, for all hosts. It stops an earlier call and prefers the hosts that that call had left, so that
    * frequent changes do not starve the last hosts.
    */
   queryAll(hosts: readonly string[], key: TsigKey | undefined): Promise<boolean> {
     const remaining = (this.#remaining = new Set([...this.#remaining, ...hosts]));
     return this.queryNow(
-      [...remaining],
+      pollOrder([...remaining], this.#options.namespaceOf),
       key,
       (host) => this.#remaining === remaining && remaining.delete(host),
     );

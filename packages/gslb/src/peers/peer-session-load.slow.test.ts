@@ -132,6 +132,25 @@ test("frequent changes at a polled peer do not multiply the queries, and every h
   assert.deepEqual(new Set(hosts.map(harness.seen)), new Set(["fresh 192.0.2.1"]));
 });
 
+test("without the peer key, a failover does not wait for the queries of another namespace's hosts", async () => {
+  const hosts = hostNames(3_000);
+  const small = hosts.at(-1)!;
+  const harness = openPeerHarness(hosts, { link: { delayMs: { min: 20, max: 20 } } });
+  harness.views.namespaceOf = (host) => (host === small ? "demo" : "tenant");
+  const peer = await startPeer(harness, {});
+  harness.session.setServers([peerServer]);
+  await harness.advance(6_000);
+  // The second change arrives while the first one's queries are still being sent.
+  for (const target of ["192.0.2.1", "192.0.2.2"]) {
+    peer.publish(new Map([[small, [target]]]));
+    harness.session.handleNotify({ serial: peer.serial });
+    // One round trip for the serial, and one for the host.
+    await harness.advance(90);
+    assert.equal(harness.seen(small), `fresh ${target}`);
+    await harness.advance(1_000);
+  }
+});
+
 test("frequent changes at a polled peer that loses queries do not pile them up, and the last change arrives", async () => {
   const hosts = hostNames(60);
   const harness = openPeerHarness(hosts, { key: fleetKey() });

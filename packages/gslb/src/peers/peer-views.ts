@@ -76,6 +76,8 @@ interface PeerViewsEvents {
  * a slow failure never hides a newer success.
  */
 export class PeerViews extends EventEmitter<PeerViewsEvents> {
+  /** The namespace of the Gslb that owns a host, or "" if there is none. Set when the Gslb controller is created. */
+  namespaceOf: (host: string) => string = () => "";
   readonly #hosts = new Map<string, HostViews>();
   readonly #peers = new Map<string, readonly string[]>();
   /** When each peer's transferred view was last confirmed to be current, by zone and geo tag. */

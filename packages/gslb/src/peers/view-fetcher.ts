@@ -50,6 +50,7 @@ export class ViewFetcher {
       servers: () => orderedServers(state()),
       nextOrder: () => recorder.nextOrder(),
       hasReport: (host) => options.views.hasReport(host),
+      namespaceOf: (host) => options.views.namespaceOf(host),
       isNeeded: () => state().fetch.mode !== "transfer",
       onServer: (server) => dispatch({ seen: "server responded", server }),
       onAnswer: (result) => {

@@ -5,6 +5,7 @@ import { PeerOnlyAdmission } from "../../budget/peer-only-admission.ts";
 import type { TrafficState } from "../../decide/traffic/traffic-state.ts";
 import { ownAddressKey } from "../../delegation/discovery/own-dns-addresses.ts";
 import { canonicalName } from "../../names/dns-name.ts";
+import { namespaceOf } from "../../names/namespace-of.ts";
 import type { Instrumentation } from "../../observability/instrumentation.ts";
 import { strategyKind } from "../../policy/strategy-table.ts";
 import { GslbController } from "../../reconcile/gslb-controller.ts";
@@ -104,6 +105,7 @@ export function assembleReconcilers(runtime: Runtime, options: Options, inputs: 
     meter,
   });
 
+  views.namespaceOf = (host) => namespaceOf(gslbs.claims.holder(host) ?? "");
   subscribe({ gslbs, peerOnlyHosts }, inputs);
   return { gslbs, peerOnlyHosts };
 }

@@ -1,0 +1,19 @@
+import { groupBy } from "../text/group-by.ts";
+
+/**
+ * The order in which to query all hosts of a peer after a change. Every second host is picked round robin by namespace, so
+ * that a large namespace does not delay a small one. The others keep their order, so that many small ones cannot starve it.
+ */
+export function pollOrder(
+  hosts: readonly string[],
+  namespaceOf: (host: string) => string,
+): readonly string[] {
+  const byNamespace = roundRobin(groupBy(hosts, namespaceOf));
+  return [...new Set(roundRobin([hosts, byNamespace]))];
+}
+
+function roundRobin(lists: readonly (readonly string[])[]): readonly string[] {
+  const rounds: string[][] = [];
+  for (const list of lists) list.forEach((item, round) => (rounds[round] ??= []).push(item));
+  return rounds.flat();
+}
