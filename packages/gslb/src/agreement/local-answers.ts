@@ -5,7 +5,7 @@ import type { GslbPlan } from "../decide/plan-gslb.ts";
 import { SharedValues } from "../decide/shared-values.ts";
 import type { ServedZones } from "../delegation/served-zones.ts";
 import { canonicalName, isInZone, zoneOf } from "../names/dns-name.ts";
-import type { Claim } from "../publish/record-index.ts";
+import type { Claim } from "../publish/record-claims.ts";
 import type { ZonePublisher } from "../publish/zone-publisher.ts";
 import type { GslbController } from "../reconcile/gslb-controller.ts";
 import type { PeerOnlyHosts } from "../reconcile/peer-only-hosts.ts";

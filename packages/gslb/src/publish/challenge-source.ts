@@ -2,7 +2,8 @@ import type { RecordSet } from "@meridian/dns";
 import type { ExplainedChallenge } from "../decide/acme-challenge.ts";
 import type { Steps } from "../tasks/steps.ts";
 import type { IndexedEndpoint } from "./indexed-endpoint.ts";
-import type { RecordIndex, RecordSource } from "./record-index.ts";
+import type { RecordSource } from "./record-claims.ts";
+import type { RecordIndex } from "./record-index.ts";
 
 /** The records of a DNSEndpoint that may be served. `commit` stores its challenges. */
 export interface ScreenedSource {

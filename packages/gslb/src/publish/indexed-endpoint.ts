@@ -15,7 +15,7 @@ import type { Gslb } from "../resources/gslb.ts";
 import { omitUndefined } from "../resources/omit-undefined.ts";
 import { isGslbReference, isPredecessor } from "../resources/owner.ts";
 import { gslbType } from "../resources/resource-types.ts";
-import type { RecordSource } from "./record-index.ts";
+import type { RecordSource } from "./record-claims.ts";
 
 /** The records to serve for an object, and the DNSEndpoint on which their problems are reported. */
 export interface IndexedEndpoint {

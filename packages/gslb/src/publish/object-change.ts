@@ -1,6 +1,7 @@
 import { deepEqual } from "@meridian/kube";
 import { isLocalTargetsName } from "../protocol/local-targets-name.ts";
-import type { Claim, RecordIndex } from "./record-index.ts";
+import type { Claim } from "./record-claims.ts";
+import type { RecordIndex } from "./record-index.ts";
 
 /** A change to one object that is in the index, but not yet in the zones. */
 export class ObjectChange {

@@ -3,7 +3,8 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { defaultAnswerModes } from "../decide/answer-modes.ts";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
-import { byAge, RecordIndex, type RecordSource } from "./record-index.ts";
+import { byAge, type RecordSource } from "./record-claims.ts";
+import { RecordIndex } from "./record-index.ts";
 
 function object(
   key: string,

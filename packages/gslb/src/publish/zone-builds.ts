@@ -7,7 +7,8 @@ import { finish, type Steps } from "../tasks/steps.ts";
 import type { ChallengeSource } from "./challenge-source.ts";
 import { ChangeGroup } from "./change-group.ts";
 import { ObjectChange } from "./object-change.ts";
-import { byAge, type Claim, type RecordIndex } from "./record-index.ts";
+import { byAge, type Claim } from "./record-claims.ts";
+import type { RecordIndex } from "./record-index.ts";
 import type { UnindexedStates } from "./unindexed-states.ts";
 
 export interface BuildOptions {

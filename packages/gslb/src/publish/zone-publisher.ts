@@ -27,13 +27,8 @@ import { ChangeScheduler, type ChangeSchedulerOptions } from "./change-scheduler
 import type { IndexedEndpoint } from "./indexed-endpoint.ts";
 import { LiveZone } from "./live-zone.ts";
 import { LocalView } from "./local-view.ts";
-import {
-  RecordIndex,
-  type Claim,
-  type DeclaredPolicy,
-  type EndpointProblem,
-  type RecordSource,
-} from "./record-index.ts";
+import type { Claim, RecordSource } from "./record-claims.ts";
+import { RecordIndex, type DeclaredPolicy, type EndpointProblem } from "./record-index.ts";
 import { shortMessage, type RecordProblems } from "./record-problems.ts";
 import { RefusalEvents } from "./refusal-events.ts";
 import { reservedSubtree } from "./reserved-names.ts";
