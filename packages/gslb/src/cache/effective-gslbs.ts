@@ -50,7 +50,7 @@ export class EffectiveGslbs {
     return is === "waiting" || is === "unreadable";
   }
 
-  /** Adds a handler, which first receives the existing Gslbs. */
+  /** Adds a handler, which first receives the existing Gslbs. Its `onMerge` also gets legacy ones that are not in effect. */
   addHandler(handler: InformerHandler<Gslb>): void {
     const { canonical, legacy } = this.#groups;
     for (const gslb of this.#legacy()) void handler.onAdd?.(gslb, { initial: true });
@@ -63,6 +63,7 @@ export class EffectiveGslbs {
           : handler.onUpdate?.(before, gslb, { resync: false });
       },
       onUpdate: (old, gslb, about) => handler.onUpdate?.(old, gslb, about),
+      onMerge: (change) => handler.onMerge?.(change),
       onDelete(gslb, about) {
         const next = inEffect(legacy.get(objectKey(gslb.metadata)));
         return next === undefined
@@ -87,6 +88,7 @@ export class EffectiveGslbs {
       onAdd: (gslb) => notify(undefined, inEffect(gslb)),
       onUpdate: (old, gslb) => notify(inEffect(old), inEffect(gslb)),
       onDelete: (gslb) => notify(inEffect(gslb), undefined),
+      onMerge: (change) => this.#handlers.forEach((handler) => handler.onMerge?.(change)),
     });
   }
 

@@ -132,9 +132,12 @@ export class OptionalInformer<T extends KubeObject = KubeObject> {
 
   /** Forwards an informer's events to the handlers. Objects that the previous informer had are reported as updates. */
   #forwarder(previous: Informer<T> | undefined): InformerHandler<T> {
-    const forward = async (call: (handler: InformerHandler<T>) => void | Promise<void>): Promise<void> => {
-      for (const handler of this.#handlers) await call(handler);
-    };
+    // Synchronous while the handlers are, so that consecutive events share one `FanOut`.
+    const forward = (call: (handler: InformerHandler<T>) => void | Promise<void>): void | Promise<void> =>
+      this.#handlers.reduce<void | Promise<void>>(
+        (running, handler) => (running === undefined ? call(handler) : running.then(() => call(handler))),
+        undefined,
+      );
     return {
       onAdd: (object, about) => {
         const old = about.initial ? previous?.lister.get(objectKey(object.metadata)) : undefined;
@@ -146,6 +149,7 @@ export class OptionalInformer<T extends KubeObject = KubeObject> {
       },
       onUpdate: (old, object, about) => forward((handler) => handler.onUpdate?.(old, object, about)),
       onDelete: (object, about) => forward((handler) => handler.onDelete?.(object, about)),
+      onMerge: (change) => this.#handlers.forEach((handler) => handler.onMerge?.(change)),
     };
   }
 

@@ -97,6 +97,7 @@ export class OptionalInformers {
       onAdd: (now) => changed({ now }),
       onUpdate: (old, now) => changed({ old, now }),
       onDelete: (old) => changed({ old }),
+      onMerge: ({ old, object: now }) => changed({ old, now }),
     });
     this.#informers.set(name, informer);
     queueMicrotask(() => this.#selectVersion(informer));

@@ -22,7 +22,7 @@ import type { ApiContact } from "../replicas/api-contact.ts";
 import type { Leadership } from "../replicas/leadership.ts";
 import type { ReplicaSurvey } from "../replicas/replica-survey.ts";
 import type { Watchdog } from "../replicas/watchdog.ts";
-import { oncePerMicrotask } from "../tasks/once-per-microtask.ts";
+import { FanOut } from "../reconcile/fan-out.ts";
 import { ConvergenceTimer } from "./convergence-timer.ts";
 import { DelegationCounters } from "./delegation-counters.ts";
 import { GslbCounters } from "./gslb-counters.ts";
@@ -91,12 +91,11 @@ export class Instrumentation implements GslbObserver {
 
   /** Starts timing convergence after EndpointSlice changes, for the Gslbs that depend on them. */
   watch(cache: Pick<ClusterCache, "slices">, gslbs: Pick<GslbController, "index">): void {
-    const begin = oncePerMicrotask((service) => {
-      for (const key of gslbs.index.ofService(service)) this.convergence.begin(key, "endpoints");
-    });
+    const begin = new FanOut((key) => this.convergence.begin(key, "endpoints"));
     cache.slices.addHandler({
       onUpdate: (old, slice) => {
-        if (readyEndpoints(old) !== readyEndpoints(slice)) serviceKeyOf(slice)?.forEach(begin);
+        if (readyEndpoints(old) === readyEndpoints(slice)) return;
+        for (const service of serviceKeyOf(slice) ?? []) begin.add([gslbs.index.ofService(service)], "");
       },
     });
   }

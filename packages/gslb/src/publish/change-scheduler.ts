@@ -1,15 +1,17 @@
 import type { Runtime } from "@meridian/runtime";
 import { backgroundClock } from "@meridian/runtime/internal";
 import { challengePrefix } from "../decide/acme-challenge.ts";
+import { namespaceOf } from "../names/namespace-of.ts";
 import { labelCount } from "../resources/record-cost.ts";
-import { namespaceOf, SlicedWork } from "../tasks/sliced-work.ts";
+import { SlicedWork } from "../tasks/sliced-work.ts";
 import { finish, type Steps } from "../tasks/steps.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 import type { IndexedEndpoint } from "./indexed-endpoint.ts";
 import { LatestNames } from "./latest-names.ts";
 import { MemoryQueue, type MemoryUse } from "./memory-queue.ts";
 import { ObjectChange } from "./object-change.ts";
-import type { RecordIndex, RecordSource } from "./record-index.ts";
+import type { RecordSource } from "./record-claims.ts";
+import type { RecordIndex } from "./record-index.ts";
 import { expandedBytes } from "./record-size.ts";
 import { UnindexedStates } from "./unindexed-states.ts";
 import { UpdateQueue } from "./update-queue.ts";
@@ -182,7 +184,7 @@ export class ChangeScheduler {
       ) ?? 1;
     for (const key of dirty) take(key);
     while (!isFull()) {
-      const key = this.#queue.take();
+      const key = this.#queue.take()?.key;
       if (key === undefined) break;
       this.#names.forget(key);
       this.#used.records += take(key);

@@ -1,4 +1,10 @@
-import { parseObjectKey } from "@meridian/kube";
+import { namespaceOf } from "../names/namespace-of.ts";
+
+export interface QueuedKey {
+  readonly key: string;
+  /** The namespace that the key is charged to. */
+  readonly namespace: string;
+}
 
 /** Object keys, taken round robin by namespace, and oldest first within a namespace. */
 export class UpdateQueue {
@@ -8,18 +14,18 @@ export class UpdateQueue {
     return this.#byNamespace.size === 0;
   }
 
-  /** @param namespace the one that the key is charged to. A key can be queued for several. */
-  add(key: string, namespace: string = parseObjectKey(key).namespace ?? ""): void {
+  /** A key can be queued for several namespaces. */
+  add(key: string, namespace: string = namespaceOf(key)): void {
     this.#byNamespace.set(namespace, (this.#byNamespace.get(namespace) ?? new Set<string>()).add(key));
   }
 
-  take(): string | undefined {
+  take(): QueuedKey | undefined {
     for (const [namespace, keys] of this.#byNamespace)
       for (const key of keys) {
         keys.delete(key);
         this.#byNamespace.delete(namespace);
         if (keys.size > 0) this.#byNamespace.set(namespace, keys);
-        return key;
+        return { key, namespace };
       }
     return undefined;
   }

@@ -252,8 +252,11 @@ test("a change at a peer does not wait for another namespace's part of a burst e
 
 const keyOf = (at: number) => `team${at}/app${at}`;
 
-/** The first six hosts that are planned, if 30 namespaces each have a queued Gslb. */
-async function firstPlanned(enqueue: (gslbs: GslbController) => void): Promise<readonly string[]> {
+/** The first six hosts that are planned, if `queued` namespaces each have a queued Gslb. */
+async function firstPlanned(
+  enqueue: (gslbs: GslbController) => void,
+  queued = 30,
+): Promise<readonly string[]> {
   const simulation = new Simulation({ seed: 1 });
   const { runtime } = simulation.node({ name: "eu", addresses: ["10.0.0.1"] });
   const decided: string[] = [];
@@ -263,7 +266,7 @@ async function firstPlanned(enqueue: (gslbs: GslbController) => void): Promise<r
     onPlan() {},
     onDecide: (host) => void decided.push(host),
   });
-  for (let at = 0; at < 30; at++) gslbs.controller.enqueue(keyOf(at));
+  for (let at = 0; at < queued; at++) gslbs.controller.enqueue(keyOf(at));
   enqueue(gslbs);
   const stop = new AbortController();
   const running = gslbs.run(stop.signal);
@@ -280,20 +283,39 @@ test("health changes alternate with the other reconciles, however many namespace
 
 test("a Service that affects every namespace takes only its own namespace's turns", async () => {
   const planned = await firstPlanned((gslbs) => {
-    for (let at = 0; at < 30; at++) gslbs.enqueueUrgent(keyOf(at), "tenant/lookalike");
+    for (let at = 0; at < 30; at++) gslbs.enqueueUrgent(keyOf(at), "tenant");
     gslbs.enqueueUrgent(keyOf(29));
   });
   assert.deepEqual(planned, [0, 29, 1, 2, 3, 4].map(keyOf).map(hostOf));
 });
 
-test("a burst does not plan a Gslb in full for a change in another namespace", async () => {
-  let plans = 0;
-  const decided = await decidedInBurst((gslbs, count) => {
-    if (count === 10) gslbs.enqueueUrgent("demo/app", "other/lookalike");
-    if (count === 20)
-      plans = [...gslbs.plans.values()].filter(({ at }) => at !== gslbs.plans.get("tenant/t0")!.at).length;
+test("a namespace's own Gslb does not wait behind the other readers of its Service", async () => {
+  const planned = await firstPlanned((gslbs) => {
+    for (let at = 0; at < 30; at++) gslbs.enqueueUrgent(keyOf(at), "team29");
   });
-  assert.deepEqual([decided[11], plans], [hostOf("demo/app"), 0]);
+  assert.deepEqual(planned.slice(0, 2), [0, 29].map(keyOf).map(hostOf));
+});
+
+test("an edit does not wait for every namespace that reads another's Service", async () => {
+  const planned = await firstPlanned((gslbs) => {
+    for (let at = 0; at < 30; at++) gslbs.enqueueUrgent(keyOf(at), "tenant");
+    for (const at of [28, 29]) gslbs.controller.enqueue(keyOf(at));
+  }, 0);
+  assert.deepEqual(planned.slice(0, 4), [28, 0, 29, 1].map(keyOf).map(hostOf));
+});
+
+test("in a burst, a change to a shared proxy is reconciled within its namespace's share", async () => {
+  let before = new Set<unknown>();
+  let reconciled: string[] = [];
+  await decidedInBurst((gslbs, count) => {
+    if (count === 10) {
+      before = new Set(Array.from(gslbs.plans.values(), ({ plan }) => plan));
+      for (const key of [...gslbs.plans.keys()].reverse()) gslbs.enqueueUrgent(key, "proxy");
+    }
+    if (count === 17)
+      reconciled = [...gslbs.plans].flatMap(([key, { plan }]) => (before.has(plan) ? [] : key));
+  });
+  assert.deepEqual(reconciled.sort(), ["tenant/t57", "tenant/t58", "tenant/t59"]);
 });
 
 for (const isDeleted of [false, true])

@@ -16,6 +16,7 @@ import {
   type EmbeddedIngressOptions,
 } from "../ingresses/embedded-ingress-controller.ts";
 import { canonicalName, zoneOf } from "../names/dns-name.ts";
+import { namespaceOf } from "../names/namespace-of.ts";
 import { balancedHostProblem } from "../protocol/local-targets-name.ts";
 import { gslbRecordSource, type IndexedEndpoint } from "../publish/indexed-endpoint.ts";
 import type { ReferenceSource } from "../references/reference-source.ts";
@@ -32,11 +33,13 @@ import type { Gslb, GslbServer, GslbStatus } from "../resources/gslb.ts";
 import type { HostStates } from "../standing/host-states.ts";
 import { desiredEndpoint } from "../status/desired-dns-endpoint.ts";
 import { GslbWriter, type GslbWriterOptions } from "../status/gslb-writer.ts";
-import { namespaceOf, SlicedWork } from "../tasks/sliced-work.ts";
+import { KeyTimers } from "../tasks/key-timers.ts";
+import { SlicedWork } from "../tasks/sliced-work.ts";
 import { finish, unslicedHostsMax, type Steps } from "../tasks/steps.ts";
 import { DecodedObjects } from "./decoded-objects.ts";
 import type { GslbObserver } from "./gslb-observer.ts";
 import { HostClaims } from "./host-claims.ts";
+import { HostReleases } from "./host-releases.ts";
 import { OutdatedAnswers } from "./outdated-answers.ts";
 import { PlanSlicing } from "./plan-slicing.ts";
 import { ReconcileScheduler } from "./reconcile-scheduler.ts";
@@ -126,12 +129,13 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
       if (standing !== undefined) this.#options.hostStates?.set(host, standing, policy);
     },
   };
+  /** A plan changes by itself when a failback delay, a grace period or the split-brain threshold ends. */
+  readonly #timers: KeyTimers;
+  readonly #releases: HostReleases;
   readonly #slots = new ResolutionSlots();
   readonly #outdated = new OutdatedAnswers();
   /** The Gslbs whose sliced plan was cancelled. Their next plan is never cancelled, so that churn cannot starve them. */
   readonly #interrupted = new Set<string>();
-  /** The Gslbs that `#requeuesBeforeRelease` has requeued. They are not reconciled ahead of the queue. */
-  readonly #releasing = new Set<string>();
   /** The Gslb whose hosts are being registered with the peers. It is planned next, so it need not be enqueued. */
   #aboutToPlan: string | undefined;
 
@@ -149,6 +153,7 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
       latest: (key) => this.#plans.get(key),
       enqueue: (key) => this.controller.enqueue(key),
     });
+    this.#timers = new KeyTimers(runtime.clock, (key) => this.enqueueUrgent(key));
     this.#startup = new StartupAllowance(runtime);
     this.#tracer = options.tracer ?? silentTracer;
     const isQueueEmpty = (): boolean => this.controller.counts.queued === 0;
@@ -177,9 +182,21 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
       reconcile: (key) =>
         this.isInBurst ? this.#answerBurst().then(() => this.#schedule(key)) : this.#schedule(key),
     });
+    this.#releases = new HostReleases({
+      controller: this.controller,
+      slices: this.slices,
+      slicing: this.#slicing,
+      plans: this.#plans,
+      trackedHosts: this.#trackedHosts,
+      scheduler: this.#scheduler,
+      exists: (key) => this.#activeGslb(key) !== undefined,
+      releaseHosts: (key) => this.#releaseHosts(key),
+      forget: (key) => this.#forget(key),
+    });
   }
 
   async run(signal: AbortSignal): Promise<void> {
+    signal.addEventListener("abort", () => this.#timers.stop());
     await Promise.all([this, this.#writer, this.#ingresses].map(({ controller }) => controller.run(signal)));
   }
 
@@ -203,13 +220,13 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
   /**
    * Enqueues a Gslb whose local health or addresses may have changed. It goes ahead of reconciles that have other causes.
    *
-   * @param changedKey the object that has changed. For fair queuing, the reconcile is charged to its namespace.
+   * @param namespace that of the changed object. For fair queuing, the reconcile is charged to it.
    */
-  enqueueUrgent(key: string, changedKey: string = key): void {
-    const namespace = namespaceOf(changedKey);
+  enqueueUrgent(key: string, namespace: string = namespaceOf(key)): void {
+    this.#outdated.onHealthChange(key, namespace);
     const isOwn = key.startsWith(`${namespace}/`);
-    this.#outdated.onHealthChange(key, isOwn ? undefined : namespace);
-    this.controller.enqueue(key);
+    // One Service can affect every namespace. Its readers are promoted like any failover, and otherwise wait for other work.
+    this.controller.enqueue(key, { priority: isOwn ? 0 : -1 });
     if (isOwn) this.#scheduler.endPauseFor(key);
   }
 
@@ -271,12 +288,15 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
     this.#claim(resolvedGslb);
     finish(this.#trackHosts(resolvedGslb));
     this.#options.snapshots.warmUp(resolvedGslb);
+    // Startup registers the oldest first. Reconciling in another order would allocate a full budget again for each new Gslb.
+    this.controller.enqueue(objectKey(gslb.metadata));
   }
 
   #schedule(key: string): Promise<void> {
     this.#outdated.delete(key);
     const next = this.#outdated.nextToPromote(key);
-    if (next !== undefined && !this.#releasing.has(next)) this.controller.enqueue(next, { priority: 1 });
+    if (next !== undefined && !this.#releases.isRequeued(next))
+      this.controller.enqueue(next, { priority: 1 });
     return this.#scheduler.run(key, () => this.#reconcile(key));
   }
 
@@ -287,12 +307,12 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
 
   /** Serves new answers for all outdated Gslbs. Their reconciles stay queued, and add the statuses, events and logs. */
   #answerBurst(): Promise<void> {
-    return this.#outdated.answerAll((key, hasHealthChanged) =>
+    return this.#outdated.answerAll((key, needsReconcile) =>
       this.#scheduler.run(key, () => {
         const latest = this.#plans.get(key);
         // A deleted Gslb's own health depends on its peers.
-        const needsPlan = hasHealthChanged || graceOf(latest?.gslb) !== undefined;
-        if (needsPlan && !this.#releasing.has(key)) return this.#reconcile(key);
+        const needsPlan = needsReconcile || graceOf(latest?.gslb) !== undefined;
+        if (needsPlan && !this.#releases.isRequeued(key)) return this.#reconcile(key);
         if (latest === undefined || this.#waitsForSlices(key)) return;
         const isSliced = this.#slicing.isSliced(latest.plan.hosts.length);
         const answer = this.#answer(key, latest);
@@ -316,7 +336,7 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
   #reconcile(key: string): void {
     if (this.#waitsForSlices(key)) return;
     const gslb = this.#activeGslb(key);
-    if (gslb === undefined) return this.#onDeleted(key);
+    if (gslb === undefined) return this.#releases.onDeleted(key);
     try {
       const steps = this.#resolveAndPlan(gslb);
       if (!this.slices.isRunning) return finish(steps);
@@ -343,9 +363,9 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
       this.#slots.run(this.#trackedHosts.countOf(key), (cost) => this.#resolve(gslb, cost));
     let admitted = yield* resolve();
     if (admitted === undefined) return this.controller.enqueueAfter(key, slotRetryMs);
-    const servers = serversOf(admitted.gslb, admitted.resolved);
-    if (this.#requeuesBeforeRelease(key, servers)) return;
-    if (this.#mustWaitForNextOwner(key, servers)) yield;
+    const wait = this.#releases.waitBefore(key, hostsOf(serversOf(admitted.gslb, admitted.resolved)));
+    if (wait === "requeued") return;
+    if (wait === "slices") yield;
     // An object that was read in an earlier slice, and was no dependency yet, may have changed without a trigger.
     const isUntracked = ({ resolved }: ResolvedGslb): boolean =>
       this.slices.has(key) && !this.index.covers(key, resolved.reads);
@@ -355,7 +375,7 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
       if (admitted === undefined) return this.controller.enqueueAfter(key, slotRetryMs);
       if (isUntracked(admitted)) this.controller.enqueue(key);
     }
-    this.#releasing.delete(key);
+    this.#releases.end(key);
     this.#claim(admitted);
     const hostCount = serversOf(admitted.gslb, admitted.resolved).length;
     // Throttle before planning, so that a failing Gslb is throttled too.
@@ -465,8 +485,7 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
       this.#writer.forget(key);
       this.#options.cache.gslbs.setStatus?.(key, plan.status);
     }
-    if (plan.afterMs !== undefined)
-      this.controller.enqueueAfter(key, startedMs + plan.afterMs - this.#clock.monotonicMs());
+    this.#timers.set(key, plan.afterMs && startedMs + plan.afterMs - this.#clock.monotonicMs());
   }
 
   /** Returns `undefined` if the Gslb must be reconciled again first, as when its reference waits for an informer. */
@@ -576,49 +595,6 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
     yield* this.#trackedHosts.retain(key, held);
   }
 
-  /**
-   * Whether a Gslb gives up a host while a large one in its namespace is unfinished. That one may be about to claim the
-   * host, so this one queues behind it.
-   */
-  #mustWaitForNextOwner(key: string, servers: readonly GslbServer[]): boolean {
-    return !this.slices.has(key) && this.slices.isBusyWithNamespaceOf(key) && this.#givesUpHost(key, servers);
-  }
-
-  /** A queued Gslb may be about to claim a host that this one gives up, so this one goes to the end of the queue, once. */
-  #requeuesBeforeRelease(key: string, servers: readonly GslbServer[]): boolean {
-    if (this.#releasing.has(key) || this.controller.counts.queued === 0 || !this.#givesUpHost(key, servers))
-      return false;
-    this.#releasing.add(key);
-    this.controller.enqueue(key);
-    return true;
-  }
-
-  #givesUpHost(key: string, servers: readonly GslbServer[]): boolean {
-    const kept = new Set(hostsOf(servers));
-    return this.#plans.get(key)?.plan.hosts.some(({ host }) => !kept.has(host)) === true;
-  }
-
-  #onDeleted(key: string): void {
-    this.slices.cancel(key);
-    if (this.#requeuesBeforeRelease(key, [])) return;
-    const job = `${key} deleted`;
-    const isLarge = this.#slicing.isSliced(this.#trackedHosts.countOf(key));
-    if (!isLarge && !this.#mustWaitForNextOwner(key, [])) this.#forget(key);
-    else if (!this.slices.has(job)) this.slices.start(job, this.#forgetUnlessRecreated(key));
-  }
-
-  *#forgetUnlessRecreated(key: string): Steps {
-    yield;
-    // A large Gslb's records stay until peer-only records can replace them.
-    // If it is recreated meanwhile, its plan is queued behind this job.
-    if (this.#activeGslb(key) === undefined && this.#slicing.isSliced(this.#trackedHosts.countOf(key))) {
-      this.#releaseHosts(key);
-      yield* this.#trackedHosts.retain(key, new Set());
-    }
-    if (this.#activeGslb(key) === undefined) this.#forget(key);
-    this.#scheduler.publishBatch();
-  }
-
   /** Lets other Gslbs, or the peers' declarations, take over the hosts and their share of the budget. */
   #releaseHosts(key: string): void {
     this.#replan(this.claims.remove(key));
@@ -628,7 +604,7 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
   #forget(key: string): void {
     this.slices.cancel(key);
     this.#interrupted.delete(key);
-    this.#releasing.delete(key);
+    this.#releases.end(key);
     this.decoded.release(key);
     this.#options.observer?.onDeleted(key);
     this.#releaseHosts(key);
@@ -636,6 +612,7 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
     this.index.remove(key);
     this.#options.snapshots.forget(key);
     this.#scheduler.forget(key);
+    this.#timers.set(key, undefined);
     this.#writer.forget(key);
     this.#plans.delete(key);
   }

@@ -1,4 +1,4 @@
-import { UpdateQueue } from "../publish/update-queue.ts";
+import { UpdateQueue, type QueuedKey } from "../publish/update-queue.ts";
 
 /** If a change in the fleet affects this many Gslbs, their answers are all updated before any is reconciled. */
 const burstSizeMin = 50;
@@ -8,8 +8,8 @@ export class OutdatedAnswers {
   readonly #queue = new UpdateQueue();
   /** Those whose records do not reflect the latest change in the fleet, such as a lost peer. */
   readonly #byFleet = new Set<string>();
-  /** Those whose health may have changed, and whether the cause is in their own namespace. */
-  readonly #byHealth = new Map<string, boolean>();
+  /** Those whose health may have changed, and the part of `#queue` that is charged for their reconcile. */
+  readonly #byHealth = new Map<string, string>();
   #promoted: string | undefined;
 
   get isBurst(): boolean {
@@ -21,11 +21,14 @@ export class OutdatedAnswers {
     this.#queue.add(key);
   }
 
-  /** @param otherNamespace where the cause is, unless that is the Gslb's own namespace */
-  onHealthChange(key: string, otherNamespace: string | undefined): void {
-    if (otherNamespace !== undefined && this.#byHealth.has(key)) return;
-    this.#byHealth.set(key, otherNamespace === undefined);
-    this.#queue.add(key, otherNamespace);
+  /** @param namespace that of the changed object. The Gslb's own namespace takes precedence over another. */
+  onHealthChange(key: string, namespace: string): void {
+    const isOwn = key.startsWith(`${namespace}/`);
+    if (!isOwn && this.#byHealth.has(key)) return;
+    // Any tenant can refer to a namespace's objects, so its own Gslbs must not wait behind those readers.
+    const charged = isOwn ? namespace : `readers of ${namespace}`;
+    this.#byHealth.set(key, charged);
+    this.#queue.add(key, charged);
   }
 
   delete(key: string): void {
@@ -38,30 +41,34 @@ export class OutdatedAnswers {
    * for each queued namespace, and cannot starve the others either.
    */
   nextToPromote(reconciled: string): string | undefined {
-    this.#promoted = reconciled === this.#promoted ? undefined : this.#take();
+    this.#promoted = reconciled === this.#promoted ? undefined : this.#take()?.key;
     return this.#promoted;
   }
 
-  /** Calls `answer` for each Gslb that the fleet has outdated. Other changes alternate with them, but do not prolong this. */
-  async answerAll(answer: (key: string, hasOwnHealthChanged: boolean) => Promise<void>): Promise<void> {
+  /**
+   * Calls `answer` for each Gslb that the fleet has outdated. Health changes alternate with them, but do not prolong this.
+   * A health change needs a costly reconcile, so it waits until the namespace that caused it is next.
+   */
+  async answerAll(answer: (key: string, needsReconcile: boolean) => Promise<void>): Promise<void> {
     const remaining = new Set(this.#byFleet);
     // `nextToPromote` may have taken some.
     for (const key of remaining) this.#queue.add(key);
-    if (this.#promoted !== undefined) this.#queue.add(this.#promoted);
+    if (this.#promoted !== undefined) this.#queue.add(this.#promoted, this.#byHealth.get(this.#promoted));
     while (remaining.size > 0) {
-      const key = this.#take()!;
-      const hasOwnHealthChanged = this.#byHealth.get(key) === true;
+      const { key, namespace } = this.#take()!;
+      const needsReconcile = this.#byHealth.get(key) === namespace;
       remaining.delete(key);
-      this.delete(key);
-      await answer(key, hasOwnHealthChanged);
+      this.#byFleet.delete(key);
+      if (needsReconcile) this.#byHealth.delete(key);
+      await answer(key, needsReconcile);
     }
   }
 
   /** Skips the Gslbs that have been reconciled since they were queued. */
-  #take(): string | undefined {
+  #take(): QueuedKey | undefined {
     for (;;) {
-      const key = this.#queue.take();
-      if (key === undefined || this.#byFleet.has(key) || this.#byHealth.has(key)) return key;
+      const next = this.#queue.take();
+      if (next === undefined || this.#byFleet.has(next.key) || this.#byHealth.has(next.key)) return next;
     }
   }
 }

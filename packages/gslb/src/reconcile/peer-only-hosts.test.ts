@@ -367,6 +367,23 @@ test("failing writes delay no answer and are retried", async () => {
   assert.equal(server.writes, 1);
 });
 
+test("the split-brain threshold ends on time while a write hangs", async (t) => {
+  const server = new FakeObjects();
+  t.mock.method(server.client, "create", () => new Promise(() => {}));
+  const fixture = open(server);
+  fixture.sessions[0].declare({ app: failover });
+  fixture.hosts.touchZone(zone);
+  await fixture.advance();
+  serve(fixture, "eu", "192.0.2.1");
+  serve(fixture, "us", "198.51.100.1");
+  for (const family of ["A", "AAAA"] as const)
+    fixture.views.record({ zone, geoTag: "us", host: app, family }, { kind: "failed", verdict: "" }, ++order);
+  await fixture.advance(59_900);
+  assert.equal(fixture.answer(), "198.51.100.1");
+  await fixture.advance(200);
+  assert.equal(fixture.answer(), "192.0.2.1");
+});
+
 test("invalid and reserved names from a peer are ignored", async () => {
   const fixture = open();
   fixture.sessions[0].declare({ "localtargets-app": failover, "bad name": failover });

@@ -16,6 +16,7 @@ import type { ReportCipher } from "../protocol/sealed-report.ts";
 import type { IndexedEndpoint } from "../publish/indexed-endpoint.ts";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import type { HostStates } from "../standing/host-states.ts";
+import { KeyTimers } from "../tasks/key-timers.ts";
 import type { SlicedWork } from "../tasks/sliced-work.ts";
 import { unslicedHostsMax, type Steps } from "../tasks/steps.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
@@ -82,6 +83,7 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
   readonly #dirtyHosts = new Set<string>();
   readonly #touchedHosts = new Set<string>();
   readonly #shared = new SharedValues();
+  readonly #timers: KeyTimers;
   #batches = 0;
   #revision = 0;
 
@@ -89,6 +91,8 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
     super();
     this.#runtime = runtime;
     this.#options = options;
+    this.#timers = new KeyTimers(runtime.clock, (host) => this.touchHost(host));
+    options.tasks.signal.addEventListener("abort", () => this.#timers.stop());
     this.#declarations = new PeerDeclarations(runtime.log, options);
     this.#shards = new PeerOnlyShards(runtime, options, this.#hosts);
     this.#sync = new PeerOnlySync({
@@ -353,6 +357,7 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
     const known = this.#hosts.get(host);
     if (known === undefined) return;
     this.#hosts.delete(host);
+    this.#timers.set(host, undefined);
     this.#revision += 1;
     this.#shards.remove(known.key, host);
     this.#changed(known.key);
@@ -385,7 +390,7 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
     known.decision = { zone: known.zone, ...decision };
     const records = withPolicy(planned, known.policy);
     const { key } = known;
-    if (afterMs !== undefined) this.controller.enqueueAfter(key, afterMs);
+    this.#timers.set(host, afterMs);
     if (deepEqual(records, known.records)) return;
     known.records = withSharedParts(records, this.#shared);
     this.#changed(key);

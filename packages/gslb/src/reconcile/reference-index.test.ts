@@ -19,7 +19,7 @@ function triggers(namespaceOf: (index: number) => string, { isServed }: { isServ
     ["n0/s0", "n0/unused", "other/unused"].filter((key) => {
       const [namespace = "", name = ""] = key.split("/");
       const now = object("v1", kind.kind, { namespace, name });
-      return index.ofChange(kind, { old: now, now, isSame: false }).has("n0/app");
+      return index.ofChange(kind, { old: now, now, isSame: false }).some((keys) => keys.has("n0/app"));
     }),
   );
 }

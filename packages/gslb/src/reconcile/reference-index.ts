@@ -44,6 +44,9 @@ export interface ObjectChange extends ObjectPair {
   readonly isSame: boolean;
 }
 
+/** Groups of Gslb keys, which may overlap. They are the index's own sets, so a lookup copies no keys. */
+export type Readers = readonly ReadonlySet<string>[];
+
 /** Maps objects to the Gslbs that looked them up, so that a change enqueues only those Gslbs. */
 export class ReferenceIndex {
   readonly #entries = new Map<string, Entry>();
@@ -106,13 +109,13 @@ export class ReferenceIndex {
   }
 
   /** Gslbs whose hosts are served by a Service. */
-  ofService(serviceKey: string): Iterable<string> {
-    return this.#byService.get(serviceKey) ?? [];
+  ofService(serviceKey: string): ReadonlySet<string> {
+    return this.#byService.get(serviceKey) ?? new Set();
   }
 
   /** Gslbs that read this part of a Service's EndpointSlices. */
-  ofSlices(serviceKey: string, part: SlicePart): Iterable<string> {
-    return this.#readersOf(slicesDependency(serviceKey, part)).flatMap((keys) => [...keys]);
+  ofSlices(serviceKey: string, part: SlicePart): Readers {
+    return this.#readersOf(slicesDependency(serviceKey, part));
   }
 
   /** Gslbs that read objects of a kind. They are enqueued when that kind's informer changes state. */
@@ -121,34 +124,33 @@ export class ReferenceIndex {
   }
 
   /** Gslbs that read the changed fields of an object, or whose selector has started or stopped matching it. */
-  ofChange(kind: ObjectKind, { old, now, isSame }: ObjectChange): ReadonlySet<string> {
-    const keys = new Set<string>();
+  ofChange(kind: ObjectKind, { old, now, isSame }: ObjectChange): Readers {
     const object = now ?? old;
-    if (object === undefined) return keys;
+    if (object === undefined) return [];
+    const groups = new Set<ReadonlySet<string>>();
     const { namespace = "" } = object.metadata;
     const reads = isSame ? [] : [objectDependency(kind, objectKey(object.metadata))];
     if (kind === serviceObjects) {
       // After a failed lookup, a Gslb depends on its last known Services without having read them.
-      if (old === undefined || now === undefined)
-        for (const key of this.ofService(objectKey(object.metadata))) keys.add(key);
+      if (old === undefined || now === undefined) groups.add(this.ofService(objectKey(object.metadata)));
       const [before, after] = [old, now].map((service) =>
         service === undefined ? [] : exposedServiceKeys(service),
       );
       if (!isSame || !deepEqual(before, after))
         reads.push(...[...before!, ...after!].map(exposedServicesDependency));
     }
-    for (const readers of new Set(reads.flatMap((read) => this.#readersOf(read))))
-      for (const key of readers) keys.add(key);
+    for (const read of reads) for (const group of this.#readersOf(read)) groups.add(group);
+    if (isSame && deepEqual(old?.metadata.labels, now?.metadata.labels)) return [...groups];
     for (const scope of [scopeOf(kind, namespace), scopeOf(kind, undefined)])
       for (const { selector, keys: users } of this.#bySelection.get(scope)?.values() ?? []) {
         const matchedBefore = old !== undefined && matchesLabels(selector, old.metadata.labels);
         const matchesNow = now !== undefined && matchesLabels(selector, now.metadata.labels);
-        if (matchedBefore !== matchesNow || (matchesNow && !isSame)) for (const key of users) keys.add(key);
+        if (matchedBefore !== matchesNow || (matchesNow && !isSame)) groups.add(users);
       }
-    return keys;
+    return [...groups];
   }
 
-  #readersOf(dependency: string): readonly ReadonlySet<string>[] {
+  #readersOf(dependency: string): Readers {
     const all = [dependency, ...widenings.map((widen) => widen(dependency))];
     return all.flatMap((each) => this.#byObject.get(each) ?? []);
   }

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { Informer, type InformerHandler } from "@meridian/controller";
 import {
   endpointSliceType,
   ingressType,
@@ -409,5 +410,75 @@ for (const { name, change: make, reconciles } of changes)
     await fixture.clock.advance(5000);
     const found = fixture.takeReconciled().map((key) => key.replace("demo/", ""));
     assert.deepEqual(found, reconciles);
+    await fixture.close();
+  });
+
+const named = { ...toIngress, name: "named" };
+const reverted = [
+  ["an EndpointSlice fails", "named", slice("s-named", 1, { ready: [false] }), put(slice("s-named", 1))],
+  [
+    "an EndpointSlice is added",
+    "far",
+    slice("s-far", 1, { namespace: "other" }),
+    remove(endpointSliceType, "s-far-1", "other"),
+  ],
+  [
+    "an Ingress gets another address",
+    "named",
+    ingress("named", { status: istioAddress }),
+    put(ingress("named")),
+  ],
+  [
+    "a Gateway gets another address",
+    "http",
+    gateway("g1", at("192.0.2.9")),
+    put(gateway("g1", at("192.0.2.2"))),
+  ],
+  ["a Gslb is annotated", "named", gslb("named", named, { annotations: exposed }), put(gslb("named", named))],
+  ["a Gslb is added", "added", gslb("added", undefined), remove(gslbType, "added")],
+] as const;
+
+for (const [what, name, changed, revert] of reverted)
+  test(`${what}, is read by a reconcile, and is reverted before the handler has its event`, async (t) => {
+    const fixture = createGslbFixture();
+    const { clock, gslbs, truth, runtime } = fixture;
+    // oxlint-disable-next-line typescript/unbound-method -- called with `this` below
+    const { addHandler } = Informer.prototype;
+    t.mock.method(Informer.prototype, "addHandler", function (this: Informer, handler: InformerHandler) {
+      return addHandler.call(this, {
+        ...handler,
+        onKey: (event) =>
+          event.key.startsWith("slow/") ? runtime.clock.sleep(2_000) : handler.onKey?.(event),
+      });
+    });
+    fill(fixture);
+    await fixture.start();
+    truth.put({ ...changed, metadata: { namespace: "slow", name: "first" } });
+    truth.put(changed);
+    await clock.advance(100);
+    gslbs.controller.enqueue(`demo/${name}`);
+    await clock.advance(1_000);
+    const outdated = gslbs.plans.get(`demo/${name}`);
+    revert(fixture);
+    await clock.advance(10_000);
+    assert.notEqual(gslbs.plans.get(`demo/${name}`)?.at, outdated!.at);
+    await fixture.close();
+  });
+
+for (const [what, make, expected] of [
+  ["a deleted Service", remove(serviceType, "s-http"), ["demo/http"]],
+  ["a deleted Ingress", remove(ingressType, "named"), ["demo/named"]],
+  ["a new address", change(ingressType, "named", { status: istioAddress }), ["demo/named"]],
+  ["a Gslb's annotation", change(gslbType, "named", { metadata: { annotations: exposed } }), ["demo/named"]],
+  ["a new Ingress", put(ingress("missing")), []],
+] as const)
+  test(`${what} is ${expected.length > 0 ? "" : "not "}reconciled as a failover`, async (t) => {
+    const fixture = createGslbFixture();
+    fill(fixture);
+    await fixture.start();
+    const { mock } = t.mock.method(fixture.gslbs, "enqueueUrgent");
+    make(fixture);
+    await fixture.clock.advance(1_000);
+    assert.deepEqual([...new Set(mock.calls.map((call) => call.arguments[0]))], expected);
     await fixture.close();
   });

@@ -15,11 +15,12 @@ import { endpointCounts, endpointSummary, readyEndpoints, readyNodes } from "../
 import type { ZoneDelegationController } from "../delegation/zone-delegation-controller.ts";
 import type { ZonePublisher } from "../publish/zone-publisher.ts";
 import { ownAnnotations } from "../resources/gslb-annotations.ts";
+import type { Gslb } from "../resources/gslb.ts";
 import { legacyGslbs } from "../resources/legacy-gslb.ts";
 import { ingressObjects, kindName, serviceObjects, type ObjectKind } from "../resources/object-kind.ts";
 import { isGslbReference } from "../resources/owner.ts";
-import { oncePerMicrotask } from "../tasks/once-per-microtask.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
+import { FanOut } from "./fan-out.ts";
 import type { GslbController } from "./gslb-controller.ts";
 import { sameRelevantFields } from "./relevant-fields.ts";
 
@@ -42,29 +43,39 @@ export interface TriggerTargets {
 export function watchCluster(targets: TriggerTargets, restoreZones: () => Promise<void>): void {
   watchGslbs(targets);
   watchEndpoints(targets);
-  watchBackends(targets);
-  watchReferences(targets);
+  const urgent = new FanOut((key, namespace) => targets.gslbs.enqueueUrgent(key, namespace));
+  watchBackends(targets, urgent);
+  watchReferences(targets, urgent);
   watchZones(targets, restoreZones);
 }
 
+/** Calls `changed` for every change after the initial list, including those that the informer merges. */
+function onEveryChange<T>(changed: (old: T | undefined, now: T | undefined) => void): InformerHandler<T> {
+  return {
+    onAdd: (now, { initial }) => (initial ? undefined : changed(undefined, now)),
+    onUpdate: changed,
+    onDelete: (old) => changed(old, undefined),
+    onMerge: ({ old, object }) => changed(old, object),
+  };
+}
+
 function watchGslbs({ cache, gslbs }: TriggerTargets): void {
-  cache.gslbs.addHandler({
-    onAdd(gslb, { initial }) {
-      if (!initial) gslbs.controller.enqueue(objectKey(gslb.metadata));
-    },
-    onUpdate(old, gslb) {
-      const key = objectKey(gslb.metadata);
-      gslbs.decoded.keep(key, { gslb });
-      const isSame =
-        old.metadata.generation === gslb.metadata.generation &&
-        old.metadata.uid === gslb.metadata.uid &&
-        deepEqual(ownAnnotations(old), ownAnnotations(gslb)) &&
-        deepEqual(old.spec, gslb.spec);
-      if (isSame) gslbs.stored.checkStatus(old, gslb);
-      else gslbs.controller.enqueue(key);
-    },
-    onDelete: (gslb) => gslbs.controller.enqueue(objectKey(gslb.metadata)),
-  });
+  const changed = (old: Gslb | undefined, gslb: Gslb | undefined): void => {
+    const key = objectKey((gslb ?? old)!.metadata);
+    if (old === undefined || gslb === undefined) return gslbs.controller.enqueue(key);
+    gslbs.decoded.keep(key, { gslb });
+    // A new primary or a drain annotation is a manual failover.
+    if (!deepEqual([old.spec?.strategy, ownAnnotations(old)], [gslb.spec?.strategy, ownAnnotations(gslb)]))
+      return gslbs.enqueueUrgent(key);
+    const isSame =
+      old.metadata.generation === gslb.metadata.generation &&
+      old.metadata.uid === gslb.metadata.uid &&
+      deepEqual(old.spec, gslb.spec);
+    if (isSame) gslbs.stored.checkStatus(old, gslb);
+    else gslbs.controller.enqueue(key);
+  };
+  // By key, because `onMerge` cannot decode a large status in slices.
+  cache.gslbs.addHandler({ ...onEveryChange(changed), onMerge: ({ key }) => gslbs.controller.enqueue(key) });
 }
 
 function watchEndpoints({ cache, gslbs, publisher }: TriggerTargets): void {
@@ -78,6 +89,12 @@ function watchEndpoints({ cache, gslbs, publisher }: TriggerTargets): void {
       if (stored === undefined) gslbs.controller.enqueue(key);
       else gslbs.stored.checkEndpoint(gslb, stored);
     },
+    // `onKey` is not called for an add and a delete that cancel each other.
+    onMerge({ key }) {
+      if (cache.endpoints.lister.has(key)) return;
+      publisher.enqueue(key);
+      if (gslbs.plans.has(key)) gslbs.controller.enqueue(key);
+    },
   });
   // While the legacy Gslbs are unknown, the DNSEndpoints of deleted ones are served too.
   cache.optional.onState((kind) => {
@@ -87,43 +104,31 @@ function watchEndpoints({ cache, gslbs, publisher }: TriggerTargets): void {
 }
 
 /** Handles EndpointSlice changes that affect the readiness of their Service. */
-function watchBackends({ cache, gslbs }: TriggerTargets): void {
-  const enqueuerOf = (
-    gslbsOf: (serviceKey: string) => Iterable<string>,
-  ): ((slice: EndpointSlice) => void) => {
-    const enqueue = oncePerMicrotask((serviceKey) => {
-      for (const key of gslbsOf(serviceKey)) gslbs.enqueueUrgent(key, serviceKey);
-    });
-    return (slice) => serviceKeyOf(slice)?.forEach(enqueue);
-  };
-  // An unfinished plan may have a newer policy.
-  const mayUseShare = (key: string): boolean =>
-    gslbs.plans.get(key)?.plan.policy.policy?.minReady?.unit === "percent" || gslbs.slices.has(key);
-  const enqueueForService = enqueuerOf((service) => gslbs.index.ofService(service));
-  const enqueueForShare = enqueuerOf((service) => [...gslbs.index.ofService(service)].filter(mayUseShare));
-  const enqueueForNodes = enqueuerOf((service) => gslbs.index.ofSlices(service, "nodes"));
-  const enqueueForReadiness = enqueuerOf((service) => gslbs.index.ofSlices(service, "readiness"));
-  const enqueueForSlice = (slice: EndpointSlice): void => {
-    enqueueForService(slice);
-    enqueueForReadiness(slice);
-  };
-  cache.slices.addHandler({
-    onAdd: (slice, { initial }) => {
-      if (!initial) enqueueForSlice(slice);
-    },
-    onUpdate(old, slice) {
-      if (serviceKeyOf(old)?.[0] !== serviceKeyOf(slice)?.[0] || !deepEqual(old.ports, slice.ports)) {
-        enqueueForSlice(old);
-        enqueueForSlice(slice);
-      }
-      if (readyEndpoints(old) !== readyEndpoints(slice)) enqueueForService(slice);
-      else if (!deepEqual(sizeOf(old), sizeOf(slice))) enqueueForShare(slice);
-      if (!deepEqual(readyNodes(old), readyNodes(slice))) enqueueForNodes(slice);
-      // Every Gslb behind a proxy reads its Service, so scaling the proxy must not reconcile them all.
-      if (readinessOf(old) !== readinessOf(slice)) enqueueForReadiness(slice);
-    },
-    onDelete: enqueueForSlice,
+function watchBackends({ cache, gslbs }: TriggerTargets, urgent: FanOut): void {
+  const { index } = gslbs;
+  const byShare = new FanOut((key, namespace) => {
+    // An unfinished plan may have a newer policy.
+    if (gslbs.plans.get(key)?.plan.policy.policy?.minReady?.unit === "percent" || gslbs.slices.has(key))
+      gslbs.enqueueUrgent(key, namespace);
   });
+  const serviceOf = (slice: EndpointSlice | undefined): string | undefined =>
+    slice && serviceKeyOf(slice)?.[0];
+  const changed = (old: EndpointSlice | undefined, slice: EndpointSlice | undefined): void => {
+    const { namespace = "" } = (slice ?? old)!.metadata;
+    const service = serviceOf(slice);
+    if (serviceOf(old) !== service || !deepEqual(old?.ports, slice?.ports))
+      for (const each of [serviceOf(old), service])
+        if (each !== undefined)
+          urgent.add([index.ofService(each), ...index.ofSlices(each, "readiness")], namespace);
+    if (old === undefined || slice === undefined || service === undefined) return;
+    if (readyEndpoints(old) !== readyEndpoints(slice)) urgent.add([index.ofService(service)], namespace);
+    else if (!deepEqual(sizeOf(old), sizeOf(slice))) byShare.add([index.ofService(service)], namespace);
+    if (!deepEqual(readyNodes(old), readyNodes(slice)))
+      urgent.add(index.ofSlices(service, "nodes"), namespace);
+    // Every Gslb behind a proxy reads its Service, so scaling the proxy must not reconcile them all.
+    if (readinessOf(old) !== readinessOf(slice)) urgent.add(index.ofSlices(service, "readiness"), namespace);
+  };
+  cache.slices.addHandler(onEveryChange(changed));
 }
 
 function sizeOf(slice: EndpointSlice): readonly number[] {
@@ -136,24 +141,20 @@ function readinessOf(slice: EndpointSlice): "ready" | "unready" | "empty" {
   return (slice.endpoints ?? []).length > 0 ? "unready" : "empty";
 }
 
-function watchReferences(targets: TriggerTargets): void {
-  const { cache, gslbs, zones } = targets;
+function watchReferences({ cache, gslbs, zones }: TriggerTargets, urgent: FanOut): void {
   const enqueue = (keys: Iterable<string>): void => {
     for (const key of keys) gslbs.controller.enqueue(key);
   };
+  const ordinary = new FanOut((key) => gslbs.controller.enqueue(key));
   const changed = (kind: ObjectKind, { old, now }: ObjectPair): void => {
     const isSame = old !== undefined && now !== undefined && sameRelevantFields(kind, old, now);
-    const keys = new Set(gslbs.index.ofChange(kind, { old, now, isSame }));
-    if (!isSame) for (const object of [old, now]) for (const key of gslbOwners(object)) keys.add(key);
-    // A change to a Service or a status can be a failover. An edit of a route's spec is not urgent.
-    const isSameGeneration =
-      !isSame &&
-      old !== undefined &&
-      now !== undefined &&
-      old.metadata.generation === now.metadata.generation;
-    if (kind !== serviceObjects && !isSameGeneration) return enqueue(keys);
-    const changedKey = objectKey((now ?? old)!.metadata);
-    for (const key of keys) gslbs.enqueueUrgent(key, changedKey);
+    const owners = new Set(isSame ? [] : [old, now].flatMap(gslbOwners));
+    const readers = [...gslbs.index.ofChange(kind, { old, now, isSame }), owners];
+    // A change to a Service or a status can be a failover, and so can a deletion. A new route or an edit of its spec is not urgent.
+    const isStatusChange =
+      !isSame && old !== undefined && old.metadata.generation === now?.metadata.generation;
+    const fanOut = kind === serviceObjects || isStatusChange || now === undefined ? urgent : ordinary;
+    fanOut.add(readers, (now ?? old)?.metadata.namespace ?? "");
   };
   cache.optional.onChange(changed);
   cache.budget?.on("change", (type, key) => {
@@ -162,21 +163,11 @@ function watchReferences(targets: TriggerTargets): void {
   });
   cache.optional.onState((kind) => enqueue(gslbs.index.ofKind(kind)));
 
-  const handlerOf = (kind: ObjectKind): InformerHandler => ({
-    onAdd: (now, { initial }) => {
-      if (initial) return;
-      changed(kind, { now });
-      if (exposesDnsServer(now)) zones.enqueueAll();
-    },
-    onUpdate(old, now) {
+  const handlerOf = (kind: ObjectKind): InformerHandler =>
+    onEveryChange((old, now) => {
       changed(kind, { old, now });
-      if ((exposesDnsServer(old) || exposesDnsServer(now)) && !sameAddresses(old, now)) zones.enqueueAll();
-    },
-    onDelete(old) {
-      changed(kind, { old });
-      if (exposesDnsServer(old)) zones.enqueueAll();
-    },
-  });
+      if ([old, now].some(exposesDnsServer) && !(old && now && sameAddresses(old, now))) zones.enqueueAll();
+    });
   cache.ingresses.addHandler(handlerOf(ingressObjects));
   cache.services.addHandler(handlerOf(serviceObjects));
 }
@@ -198,8 +189,8 @@ function sameAddresses(
   );
 }
 
-function exposesDnsServer(object: KubeObject): boolean {
-  const labels = object.metadata.labels ?? {};
+function exposesDnsServer(object: KubeObject | undefined): boolean {
+  const labels = object?.metadata.labels ?? {};
   return labels["app.kubernetes.io/name"] === "coredns" || labels["k8gb.io/ip-source"] === "true";
 }
 
@@ -213,6 +204,7 @@ function watchZones({ tasks, cache, zones }: TriggerTargets, restoreZones: () =>
         old.metadata.deletionTimestamp === zone.metadata.deletionTimestamp;
       if (!isSame) zones.controller.enqueue(zone.metadata.name ?? "");
     },
+    onMerge: ({ key }) => zones.controller.enqueue(key),
     onDelete(zone) {
       zones.controller.enqueue(zone.metadata.name ?? "");
       tasks.start("recreate ZoneDelegations", restoreZones);

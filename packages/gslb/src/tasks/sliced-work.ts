@@ -1,7 +1,7 @@
 import { Controller } from "@meridian/controller";
-import { parseObjectKey } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
 import { getOrInsert } from "@meridian/runtime/internal";
+import { namespaceOf } from "../names/namespace-of.ts";
 import type { Steps } from "./steps.ts";
 
 /** A slice lasts as long as other work ran before it, within these limits, so that a busy event loop cannot starve it. */
@@ -124,8 +124,4 @@ export class SlicedWork {
     if (this.#jobs.has(namespace)) this.#usedMs.set(namespace, usedMs);
     this.#controller.enqueue(namespace);
   }
-}
-
-export function namespaceOf(key: string): string {
-  return parseObjectKey(key).namespace ?? "";
 }

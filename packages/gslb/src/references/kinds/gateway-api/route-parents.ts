@@ -94,10 +94,13 @@ function keyOf({ namespace, name }: ParentReference, { metadata }: Route): strin
 }
 
 function isSameParent(one: ParentReference, other: ParentReference, route: Route): boolean {
+  const { namespace = "" } = route.metadata;
   return (
-    (one.group ?? gatewayGroup) === (other.group ?? gatewayGroup) &&
-    parentName(one, route) === parentName(other, route) &&
+    one.name === other.name &&
     one.sectionName === other.sectionName &&
-    one.port === other.port
+    one.port === other.port &&
+    (one.namespace ?? namespace) === (other.namespace ?? namespace) &&
+    (one.kind ?? "Gateway") === (other.kind ?? "Gateway") &&
+    (one.group ?? gatewayGroup) === (other.group ?? gatewayGroup)
   );
 }

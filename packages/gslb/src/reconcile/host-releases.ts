@@ -1,0 +1,87 @@
+import type { Controller } from "@meridian/controller";
+import type { SlicedWork } from "../tasks/sliced-work.ts";
+import type { Steps } from "../tasks/steps.ts";
+import type { PlanSlicing } from "./plan-slicing.ts";
+import type { ReconcileScheduler } from "./reconcile-scheduler.ts";
+import type { ServedPlans } from "./served-plans.ts";
+import type { TrackedHosts } from "./tracked-hosts.ts";
+
+export interface HostReleasesOptions {
+  readonly controller: Controller;
+  readonly slices: SlicedWork;
+  readonly slicing: PlanSlicing;
+  readonly plans: ServedPlans;
+  readonly trackedHosts: TrackedHosts;
+  readonly scheduler: ReconcileScheduler;
+  readonly exists: (key: string) => boolean;
+  readonly releaseHosts: (key: string) => void;
+  readonly forget: (key: string) => void;
+}
+
+/** Delays an edited or deleted Gslb that gives up a host, so that the next owner claims it first and it keeps its answer. */
+export class HostReleases {
+  readonly #options: HostReleasesOptions;
+  readonly #requeued = new Set<string>();
+
+  constructor(options: HostReleasesOptions) {
+    this.#options = options;
+  }
+
+  /** Such a Gslb must not be reconciled ahead of the queue. */
+  isRequeued(key: string): boolean {
+    return this.#requeued.has(key);
+  }
+
+  /** Called when a Gslb's claims have been updated or removed. */
+  end(key: string): void {
+    this.#requeued.delete(key);
+  }
+
+  /**
+   * Call it before a Gslb's claims are replaced with `keptHosts`.
+   *
+   * @returns `requeued` if the Gslb has been moved behind the queued ones, which happens once; `slices` if it must wait for an
+   *   unfinished large Gslb of its namespace
+   */
+  waitBefore(key: string, keptHosts: readonly string[]): "requeued" | "slices" | undefined {
+    const { controller, slices } = this.#options;
+    const mayRequeue = !this.#requeued.has(key) && controller.counts.queued > 0;
+    const hasSlicesAhead = !slices.has(key) && slices.isBusyWithNamespaceOf(key);
+    if (!(mayRequeue || hasSlicesAhead) || !this.#givesUpHost(key, new Set(keptHosts))) return undefined;
+    if (!mayRequeue) return "slices";
+    this.#requeued.add(key);
+    controller.enqueue(key);
+    return "requeued";
+  }
+
+  onDeleted(key: string): void {
+    const { slices, forget } = this.#options;
+    slices.cancel(key);
+    const wait = this.waitBefore(key, []);
+    if (wait === "requeued") return;
+    const job = `${key} deleted`;
+    if (wait === undefined && !this.#isLarge(key)) forget(key);
+    else if (!slices.has(job)) slices.start(job, this.#forgetUnlessRecreated(key));
+  }
+
+  #givesUpHost(key: string, kept: ReadonlySet<string>): boolean {
+    return this.#options.plans.get(key)?.plan.hosts.some(({ host }) => !kept.has(host)) === true;
+  }
+
+  #isLarge(key: string): boolean {
+    return this.#options.slicing.isSliced(this.#options.trackedHosts.countOf(key));
+  }
+
+  *#forgetUnlessRecreated(key: string): Steps {
+    const { exists, releaseHosts, trackedHosts, forget, scheduler } = this.#options;
+    yield;
+    // A large Gslb's records stay until peer-only records can replace them.
+    // If it is recreated meanwhile, its plan is queued behind this job.
+    if (!exists(key) && this.#isLarge(key)) {
+      releaseHosts(key);
+      yield* trackedHosts.retain(key, new Set());
+    }
+    if (!exists(key)) forget(key);
+    scheduler.publishBatch();
+  }
+}
