@@ -3,7 +3,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { connectionFromKubeconfig, KubeClient } from "@meridian/controller";
 import { silentLogger } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
-import { namespaceName, types } from "../../test/simulation/fleet/application.ts";
+import { ingress, namespaceName, service, types } from "../../test/simulation/fleet/application.ts";
 import { until } from "../../test/support/eventually.ts";
 import { startContainer } from "../../test/support/container.ts";
 import { startMeridianApiserver } from "../../test/support/meridian-apiserver.ts";
@@ -59,8 +59,8 @@ const results: SingleSection = {
   frame: {
     title: "Fairness benchmark",
     reading: [
-      "- The operator's image runs against `meridian apiserver`, with one peer at a lower CPU priority, the peer key, a snapshot, and a metrics scrape every 5 s. One namespace makes each change, while a small Gslb in another fails and recovers continuously.",
-      "- A failover is timed from the API server's response to the EndpointSlice write until the DNS answer changes. `CPU` is the time that the operator's main thread ran meanwhile, which other processes do not inflate.",
+      "- The operator's image runs against `meridian apiserver`, with one peer at a lower CPU priority, the peer key, a snapshot, and a metrics scrape every 5 s. One namespace makes each change, while a small Gslb in another fails and recovers continuously. The cause alternates between its endpoints, the deletion of its Service, and an edit of its Ingress.",
+      "- A failover is timed from the API server's response until the DNS answer changes. `CPU` is the time that the operator's main thread ran meanwhile, which other processes do not inflate.",
       "- `served` is the time until the last name of the change is answered. For a lost peer, it is the time until the small Gslb is answered without it.",
       "- Cells show the median (min–max) of the rounds, or a single run.",
     ],
@@ -86,6 +86,17 @@ const scrapeIntervalMs = 5_000;
 const small = { namespace: namespaceName, name: appName(0) };
 /** The small Gslb's primary is the peer, so only its local targets follow its health. */
 const smallName = `localtargets-${hostName(0)}`;
+
+/** Each takes another informer, so that a backlog in any of them is measured. */
+const causes: readonly ((client: KubeClient, isReady: boolean) => Promise<unknown>)[] = [
+  (client, isReady) => setReady(client, small, isReady),
+  (client, isReady) =>
+    isReady ? client.create(types.service, service(small.name)) : client.delete(types.service, small),
+  (client, isReady) => {
+    const { spec } = ingress(isReady ? small.name : "missing", hostName(0));
+    return client.patch(types.ingress, small, { type: "merge", body: { spec } });
+  },
+];
 
 /** Measures how long large changes in one namespace delay the failover of another. Returns what failed. */
 export function runFairnessBench(options: BenchRunOptions<FairnessSettings>): Promise<readonly string[]> {
@@ -187,9 +198,9 @@ async function timeFailovers(
   signal: AbortSignal,
 ): Promise<readonly { readonly ms: number; readonly cpuMs: number }[]> {
   const failovers = [];
-  while (!signal.aborted)
+  for (let round = 0; !signal.aborted; round++)
     for (const isReady of [false, true]) {
-      await setReady(cluster.client, small, isReady);
+      await causes[round % causes.length]!(cluster.client, isReady);
       const [startMs, startCpuMs] = [machineMs(), mainThreadCpuMs(cluster)];
       await untilAnswered(cluster, { name: smallName, target: isReady ? targetOf(ownTag) : undefined }, 2);
       failovers.push({ ms: machineMs() - startMs, cpuMs: mainThreadCpuMs(cluster) - startCpuMs });
