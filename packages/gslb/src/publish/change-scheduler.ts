@@ -1,8 +1,8 @@
 import type { Runtime } from "@meridian/runtime";
 import { backgroundClock } from "@meridian/runtime/internal";
 import { challengePrefix } from "../decide/acme-challenge.ts";
-import { namespaceOf } from "../names/namespace-of.ts";
 import { labelCount } from "../resources/record-cost.ts";
+import { namespaceOf } from "../tasks/namespace-of.ts";
 import { SlicedWork } from "../tasks/sliced-work.ts";
 import { finish, type Steps } from "../tasks/steps.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";

@@ -1,4 +1,4 @@
-import { namespaceOf } from "../names/namespace-of.ts";
+import { namespaceOf } from "../tasks/namespace-of.ts";
 
 export interface QueuedKey {
   readonly key: string;

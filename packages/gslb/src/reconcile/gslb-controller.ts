@@ -16,7 +16,6 @@ import {
   type EmbeddedIngressOptions,
 } from "../ingresses/embedded-ingress-controller.ts";
 import { canonicalName, zoneOf } from "../names/dns-name.ts";
-import { namespaceOf } from "../names/namespace-of.ts";
 import { balancedHostProblem } from "../protocol/local-targets-name.ts";
 import { gslbRecordSource, type IndexedEndpoint } from "../publish/indexed-endpoint.ts";
 import type { ReferenceSource } from "../references/reference-source.ts";
@@ -34,6 +33,7 @@ import type { HostStates } from "../standing/host-states.ts";
 import { desiredEndpoint } from "../status/desired-dns-endpoint.ts";
 import { GslbWriter, type GslbWriterOptions } from "../status/gslb-writer.ts";
 import { KeyTimers } from "../tasks/key-timers.ts";
+import { namespaceOf } from "../tasks/namespace-of.ts";
 import { SlicedWork } from "../tasks/sliced-work.ts";
 import { finish, unslicedHostsMax, type Steps } from "../tasks/steps.ts";
 import { DecodedObjects } from "./decoded-objects.ts";
@@ -218,7 +218,7 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
   }
 
   /**
-   * Enqueues a Gslb whose local health or addresses may have changed. It goes ahead of reconciles that have other causes.
+   * Enqueues a Gslb that may be failing over for a local reason. It goes ahead of reconciles that have other causes.
    *
    * @param namespace that of the changed object. For fair queuing, the reconcile is charged to it.
    */

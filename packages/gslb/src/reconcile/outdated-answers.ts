@@ -8,7 +8,7 @@ export class OutdatedAnswers {
   readonly #queue = new UpdateQueue();
   /** Those whose records do not reflect the latest change in the fleet, such as a lost peer. */
   readonly #byFleet = new Set<string>();
-  /** Those whose health may have changed, and the part of `#queue` that is charged for their reconcile. */
+  /** Those with a local change, such as in their health, and the part of `#queue` that is charged for their reconcile. */
   readonly #byHealth = new Map<string, string>();
   #promoted: string | undefined;
 

@@ -1,5 +1,5 @@
 import type { Clock } from "@meridian/runtime";
-import { namespaceOf } from "../names/namespace-of.ts";
+import { namespaceOf } from "../tasks/namespace-of.ts";
 
 /** A batch is published, as one update per zone, once it holds this many hosts. The event loop runs before the next. */
 const batchHostsMax = 100;

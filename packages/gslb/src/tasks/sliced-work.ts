@@ -1,7 +1,7 @@
 import { Controller } from "@meridian/controller";
 import type { Runtime } from "@meridian/runtime";
 import { getOrInsert } from "@meridian/runtime/internal";
-import { namespaceOf } from "../names/namespace-of.ts";
+import { namespaceOf } from "./namespace-of.ts";
 import type { Steps } from "./steps.ts";
 
 /** A slice lasts as long as other work ran before it, within these limits, so that a busy event loop cannot starve it. */

@@ -7,8 +7,8 @@ import {
 } from "@meridian/controller";
 import { apiVersionOf, parseObjectKey, type KubeObject } from "@meridian/kube";
 import { mebibytesText, type BudgetReading } from "../../config/budget-config.ts";
-import { namespaceOf } from "../../names/namespace-of.ts";
 import { gslbType } from "../../resources/resource-types.ts";
+import { namespaceOf } from "../../tasks/namespace-of.ts";
 import { deletedGslb, type GraceRecord } from "../grace-record.ts";
 import {
   allocateCache,
