@@ -114,6 +114,10 @@ export class InstalledFleet implements AsyncDisposable {
   async withoutFailoverAtPeer(action: () => Promise<void>): Promise<void> {
     const changes = () =>
       Promise.all(this.us.pods.map((pod) => metric(pod, /^meridian_gslb_cluster_changes_total/)));
+    // After a change at a peer, answers change first, and the reconciles that count them follow.
+    await this.until("earlier failovers are reconciled", async () => {
+      for (const pod of this.us.pods) assert.equal(await metric(pod, /^workqueue_depth\{.*name="gslb"/), 0);
+    });
     const earlier = await changes();
     assert.ok(earlier.length > 0 && earlier.every((count) => count > 0), "earlier failovers were counted");
     await action();
