@@ -82,7 +82,7 @@ for (const [source, delivered] of [
 
 for (const fails of [false, true])
   test(`a reverted change is reported as merged ${fails ? "after a failed call" : "before its delivery"}`, async () => {
-    const arena = new SlabArena<{ data: string }>((value) => value as never);
+    const arena = new SlabArena<{ data: string }>((value) => value);
     const [a, b, c] = ["up", "down", "up"].map((data) =>
       arena.put(readingOf({ metadata: { name: "x" }, data }), "x"),
     );
