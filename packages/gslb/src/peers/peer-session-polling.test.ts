@@ -59,6 +59,22 @@ for (const [what, theirs] of [
     }
   });
 
+test("a second NOTIFY for a serial that is being polled does not query the hosts again", async () => {
+  const hosts = hostNames(600);
+  const harness = openPeerHarness(hosts, { periodMs: 1e9, link: { delayMs: { min: 100, max: 100 } } });
+  const peer = await startPeer(harness, {});
+  harness.session.setServers([peerServer]);
+  await harness.advance(10_000);
+  peer.publish(new Map(hosts.map((host) => [host, ["192.0.2.1"]])));
+  harness.packets.length = 0;
+  harness.session.handleNotify();
+  harness.session.handleNotify();
+  await harness.advance(10_000);
+  assert.deepEqual(new Set(hosts.map(harness.seen)), new Set(["fresh 192.0.2.1"]));
+  const sent = harness.packets.filter((line) => line.includes("datagram 10.0.0.1"));
+  assert.equal(sent.length, 2 * hosts.length + 2, "A and AAAA for each host, and two serial checks");
+});
+
 test("each host is queried once per interval, and the queries are spread over it", async () => {
   const hosts = hostNames(600);
   const harness = openPeerHarness(hosts);

@@ -33,6 +33,8 @@ export class ViewFetcher {
   readonly #pollNow = new Wakeup();
   /** New hosts that are queried together in the next microtask. */
   readonly #newHosts = new Set<string>();
+  /** The running poll of all hosts for a new serial. */
+  #serialPoll: { readonly serial: number; readonly isComplete: Promise<boolean> } | undefined;
 
   constructor(context: SessionContext, checker: SerialChecker) {
     const { runtime, options, tasks, dnsClient, transfer, recorder, state, dispatch } = context;
@@ -194,8 +196,18 @@ export class ViewFetcher {
     // The peer was still starting when the key was last tried. Try again, without delaying the host queries.
     if (checker.canTransfer && !state().servesView) checker.checkInBackground();
     if (check.serial === state().polledSerial && isReachable(reachability)) return;
+    await this.#pollSerial(check.serial);
+  }
+
+  /** Each replica's NOTIFY and the next heartbeat all report the same serial, often before its poll has ended. */
+  async #pollSerial(serial: number): Promise<void> {
+    const { options, dispatch } = this.#context;
+    const running = this.#serialPoll;
+    if (running?.serial === serial && ((await running.isComplete) || this.#serialPoll !== undefined)) return;
     options.onEvent?.("hostPoll");
-    if (await this.#queryAllHosts()) dispatch({ seen: "all hosts polled", serial: check.serial });
+    const poll = (this.#serialPoll = { serial, isComplete: this.#queryAllHosts() });
+    if (await poll.isComplete) dispatch({ seen: "all hosts polled", serial });
+    if (this.#serialPoll === poll) this.#serialPoll = undefined;
   }
 
   async #fetchNewHosts(): Promise<void> {
