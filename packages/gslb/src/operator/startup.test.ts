@@ -10,6 +10,7 @@ import { textHash } from "../decide/text-hash.ts";
 import { drainConfigMap, drainLabel } from "../reports/drain-object.ts";
 import type { Gslb } from "../resources/gslb.ts";
 import { dnsEndpointType, gslbType, zoneDelegationType } from "../resources/resource-types.ts";
+import { desiredEndpoint } from "../status/desired-dns-endpoint.ts";
 import { operatorTypes } from "../testdata/operator-types.ts";
 import { startOperator, type OperatorReplica } from "./operator.ts";
 
@@ -49,12 +50,16 @@ interface Started extends Pick<TestApi, "truth" | "clock"> {
 
 /**
  * Starts an operator on these objects. `intercept` runs before each request, and yielding to the event loop takes
- * `yieldMs`.
+ * `yieldMs`. With `peerMs`, the peer answers queries for its targets after that long.
  */
 async function started(
   objects: readonly KubeObject[],
   intercept: (request: HttpClientRequest, api: TestApi) => Promise<unknown> | undefined,
-  { yieldMs = 0, settings = {} }: { readonly yieldMs?: number; readonly settings?: object } = {},
+  {
+    yieldMs = 0,
+    settings = {},
+    peerMs,
+  }: { readonly peerMs?: number; readonly yieldMs?: number; readonly settings?: object } = {},
 ): Promise<Started> {
   const api = testApi({ types: operatorTypes, unserved: "answer" });
   const { clock, truth, box } = api;
@@ -86,10 +91,26 @@ async function started(
     CLUSTER_EXPOSED_IPS: "192.0.2.1",
     ...settings,
   });
+  const dnsClient = new DnsClient(runtime, { from: "10.0.0.1" });
+  if (peerMs !== undefined)
+    dnsClient.query = async ({ name, type, servers, signal }) => {
+      if (name.startsWith("localtargets-")) await clock.sleep(peerMs, signal);
+      const records = type === "A" ? [{ name, type, class: 1, ttl: 30, data: "192.0.2.9" }] : [];
+      const outcome = type === "A" ? "data" : "nodata";
+      return {
+        state: "answered",
+        outcome,
+        authoritative: true,
+        records,
+        authority: [],
+        additional: [],
+        server: servers[0]!,
+      };
+    };
   const operator = startOperator(runtime, {
     client: new KubeClient(runtime, { origin: "http://truth" }),
     authority: new Authority({ random: runtime.random, clock: runtime.clock }),
-    dnsClient: new DnsClient(runtime, { from: "10.0.0.1" }),
+    dnsClient,
     config: config!,
   });
   const startedMs = clock.monotonicMs();
@@ -150,6 +171,47 @@ test("the operator is not ready until every Gslb is planned, however slow the ma
   }));
   const { operator, clock } = await started(many, () => undefined, { yieldMs: 10_000 });
   assert.equal([...operator.readings.plans].length, many.length);
+  await clock.outcome(operator.stop());
+});
+
+const polledPeer = { MERIDIAN_PEERS: "us=10.0.0.2:53", MERIDIAN_HEARTBEAT_MS: "0" };
+
+function ingressWith(length: number): Ingress {
+  const rules = Array.from({ length }, (_, at) => ({ ...ingress.spec!.rules![0], host: `h${at}.${host}` }));
+  return { ...ingress, spec: { rules } };
+}
+
+test("without the peer key, the first answers for new hosts have the peer's targets", async () => {
+  const { operator, clock } = await started([ingressWith(300), gslb], () => undefined, {
+    settings: polledPeer,
+    peerMs: 1_000,
+  });
+  const records = [...operator.readings.plans].flatMap(([, { plan }]) => plan.records ?? []);
+  assert.equal(records.filter(({ targets }) => targets?.join() === "192.0.2.9").length, 300);
+  await clock.outcome(operator.stop());
+});
+
+for (const [what, peerMs, limitMs] of [
+  ["stops answering", 60_000, 4_000],
+  ["needs a long time for all hosts", 3_000, 15_000],
+] as const)
+  test(`a peer that ${what} delays the start by ${limitMs} ms`, async () => {
+    const { operator, clock, readyAfterMs } = await started([ingressWith(600), gslb], () => undefined, {
+      settings: polledPeer,
+      peerMs,
+    });
+    assert.ok(readyAfterMs >= limitMs && readyAfterMs < limitMs + 500, `${readyAfterMs} ms`);
+    await clock.outcome(operator.stop());
+  });
+
+test("a start does not wait for a polled peer if the answers are stored", async () => {
+  const endpoints = [{ dnsName: host, recordType: "A", targets: ["192.0.2.9"] }];
+  const { operator, clock, readyAfterMs } = await started(
+    [ingress, gslb, desiredEndpoint(gslb, endpoints)],
+    () => undefined,
+    { settings: polledPeer, peerMs: 1_000 },
+  );
+  assert.ok(readyAfterMs < 1_000, `${readyAfterMs} ms`);
   await clock.outcome(operator.stop());
 });
 

@@ -6,6 +6,7 @@ import { withStoredSpelling } from "../config/dns-zones.ts";
 import type { OperatorConfig } from "../config/operator-config.ts";
 import { applyConfiguredZones, isDelegationOf } from "../delegation/configured-zones.ts";
 import { RestartSharing } from "../fleet/restart-sharing.ts";
+import { canonicalName } from "../names/dns-name.ts";
 import { RelayServer } from "../peers/relay/relay-server.ts";
 import { registerInitialClaims } from "../reconcile/initial-claims.ts";
 import { watchCluster } from "../reconcile/triggers.ts";
@@ -231,12 +232,43 @@ function startControllers(runtime: Runtime, parts: OperatorParts, options: Opera
       // A Gslb that is planned before the peers' targets arrive must be planned again.
       const ms = Math.floor(cache.gslbs.lister.size / 100) * peerHeadStartMs;
       if (ms > 0) await waitAtMost(runtime, { ms, signal }, parts.peers.synced());
+      await waitForNewHosts(runtime, parts, config);
       await gslbs.run(signal);
     }),
   );
   parts.provisioning.start("annotated ingresses", (signal) =>
     parts.annotatedIngresses.controller.run(signal),
   );
+}
+
+/**
+ * Waits until the peers have been queried for the hosts that have no stored answer. Without the peer key that can take seconds,
+ * during which a secondary would store and serve its own addresses.
+ */
+async function waitForNewHosts(
+  runtime: Runtime,
+  { tasks: { signal }, cache, gslbs, servedZones, views }: OperatorParts,
+  { peerDeadlineMs }: OperatorConfig,
+): Promise<void> {
+  const isNew = (host: string): boolean => {
+    const key = gslbs.claims.holder(host);
+    return key !== undefined && !cache.endpoints.lister.has(key);
+  };
+  const isUnknown = (host: string): boolean => views.of(host).some(({ state }) => state === "unknown");
+  let hosts = servedZones.zones.flatMap((zone) => views.hosts(canonicalName(zone))).filter(isNew);
+  const endMs = runtime.clock.monotonicMs() + stepTimeoutMs;
+  let countBefore = Infinity;
+  while ((hosts = hosts.filter(isUnknown)).length > 0) {
+    const timeoutMs = Math.min(2 * peerDeadlineMs, endMs - runtime.clock.monotonicMs());
+    if (hosts.length === countBefore || timeoutMs <= 0)
+      return runtime.log.warn(
+        "timed out waiting for peers; the first answers for new hosts may omit their targets",
+        { hosts: hosts.length },
+      );
+    countBefore = hosts.length;
+    // From the end, because the first hosts are queried first.
+    await pollUntil(runtime, { signal, timeoutMs }, () => hosts.findLast(isUnknown) === undefined);
+  }
 }
 
 /**
